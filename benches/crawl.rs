@@ -16,8 +16,8 @@ use std::{
 use common::{NodeHarness, memory::resident_memory_kb};
 use kadscope::{
     ui::{
-        Focus, Page, Pane, Ui,
-        node_list::{NodeListState, NodesView},
+        ClickTarget, Page, Pane, Ui,
+        action::{Action, AppAction},
     },
     view::{Scene, Theme, draw},
 };
@@ -73,15 +73,22 @@ async fn measure_healthy_crawls(network: &mut NodeHarness) {
 }
 
 fn measure_views(network: &NodeHarness) {
-    let list = Ui {
-        pane: Pane::Nodes,
-        focus: Focus::Pane,
-        nodes: NodeListState { view: NodesView::Crawl, ..NodeListState::default() },
-        ..Ui::default()
+    let demo = network.demo.borrow().clone();
+    let after = |mut ui: Ui, actions: &[Action]| {
+        for action in actions {
+            ui.update(action.clone(), &network.state, &demo, network.now());
+        }
+        ui
     };
+
+    // The crawl is the third view of the pane, after the map and the list of demo nodes.
+    let list =
+        after(Ui::default(), &[Action::Click(ClickTarget::Pane(Pane::Nodes)), Action::NextView, Action::NextView]);
+    let filtered = after(list.clone(), &[Action::Filter, Action::Paste("nobody".to_owned()), Action::Submit]);
+    let census = after(list.clone(), &[AppAction::OpenPage(Page::Census).into()]);
     measure_frames("a frame of the list", network, &list);
-    measure_frames("the same, filtered", network, &Ui { filter: "nobody".to_owned(), ..list.clone() });
-    measure_frames("a frame of the census", network, &Ui { pages: vec![Page::Census.into()], ..list });
+    measure_frames("the same, filtered", network, &filtered);
+    measure_frames("a frame of the census", network, &census);
 }
 
 async fn measure_lookups_during_crawl(network: &mut NodeHarness) {

@@ -14,9 +14,9 @@ use std::{
 use criterion::{BenchmarkGroup, Criterion, criterion_group, criterion_main, measurement::WallTime};
 use kadscope::{
     ui::{
-        Focus, LookupView, Page, Pane, Row, Sort, Ui,
-        action::Action,
-        node_list::{NodeColumn, NodesView},
+        ClickTarget, Page, Pane, Row, Ui,
+        action::{Action, AppAction},
+        node_list::{NodeColumn, NodeList, NodesView},
     },
     view::{self, Scene, Theme},
 };
@@ -146,10 +146,24 @@ impl Fixture {
         black_box(ui.update(action, &self.state, &self.demo, Timestamp(0)));
     }
 
+    /// Returns a new UI after some actions.
+    fn ui_after(&self, actions: impl IntoIterator<Item = Action>) -> Ui {
+        let mut ui = Ui::default();
+        for action in actions {
+            self.perform(&mut ui, action);
+        }
+        ui
+    }
+
+    /// Returns a UI in which a pane is focused and filtered.
+    fn with_filter(&self, pane: Pane, filter: &str) -> Ui {
+        self.ui_after([focus(pane), Action::Filter, Action::Paste(filter.to_owned()), Action::Submit])
+    }
+
     /// Returns a UI in which the peer in the middle of the list is selected.
     fn with_middle_peer_selected(&self) -> Ui {
         let peer = self.state.peers.iter().nth(self.state.peers.len() / 2).expect("the list should not be empty");
-        Ui { selected: [(Pane::Peers, Row::Peer(peer.id))].into(), ..Ui::default() }
+        self.ui_after([select_peer(Pane::Peers, peer.id)])
     }
 }
 
@@ -187,8 +201,12 @@ fn frame_group(criterion: &mut Criterion, sample_size: usize) -> BenchmarkGroup<
     group
 }
 
-fn focused_on(pane: Pane) -> Ui {
-    Ui { focus: Focus::Pane, pane, ..Ui::default() }
+fn focus(pane: Pane) -> Action {
+    Action::Click(ClickTarget::Pane(pane))
+}
+
+fn select_peer(pane: Pane, peer: PeerId) -> Action {
+    Action::Click(ClickTarget::Row(pane, Row::Peer(peer), None))
 }
 
 fn peer_list(criterion: &mut Criterion) {
@@ -198,7 +216,7 @@ fn peer_list(criterion: &mut Criterion) {
         for (case, ui) in [
             ("top of the list", Ui::default()),
             ("middle of the list", fixture.with_middle_peer_selected()),
-            ("a filter that nothing matches", Ui { filter: "no such peer".to_owned(), ..Ui::default() }),
+            ("a filter that nothing matches", fixture.with_filter(Pane::Peers, "no such peer")),
         ] {
             group.bench_function(format!("{count} peers, {case}"), |bencher| bencher.iter(|| fixture.draw(&ui)));
         }
@@ -215,28 +233,30 @@ fn demo_network(criterion: &mut Criterion) {
         fixture.perform(&mut ui, Action::Tick);
         let name = format!("{LARGE_COUNT} nodes, {case}");
         group.bench_function(&name, |bencher| bencher.iter(|| fixture.draw(&ui)));
-        if ui.nodes.view == NodesView::List {
+        if ui.nodes_view() == NodesView::List {
             group
                 .bench_function(name + ", a key", |bencher| bencher.iter(|| fixture.perform(&mut ui, Action::Move(1))));
         }
     };
 
     measure(&mut fixture, "idle map", Ui::default());
-    measure(&mut fixture, "zoomed routing table", Ui { zoomed: true, ..focused_on(Pane::Buckets) });
+    let ui = fixture.ui_after([focus(Pane::Buckets), Action::ToggleZoom]);
+    measure(&mut fixture, "zoomed routing table", ui);
 
     let key = Key::new("greeting");
     for index in fixture.demo.closest(&key.position(), BUCKET_SIZE, Some(&fixture.state.session.peer)) {
         fixture.demo.set_holder(index, RecordKind::Value, &key, true);
     }
     fixture.run_lookup(&key);
-    measure(&mut fixture, "network map", focused_on(Pane::Nodes));
-    measure(&mut fixture, "finished lookup", Ui::default());
-    measure(&mut fixture, "finished lookup, timeline", Ui { lookup_view: LookupView::Timeline, ..Ui::default() });
-    measure(
-        &mut fixture,
-        "finished lookup, page",
-        Ui { pages: vec![Page::Query(LATEST_QUERY).into()], ..Ui::default() },
-    );
+    for (case, action) in [
+        ("network map", focus(Pane::Nodes)),
+        ("finished lookup", Action::FocusPrompt),
+        ("finished lookup, timeline", Action::NextView),
+        ("finished lookup, page", AppAction::OpenPage(Page::Query(LATEST_QUERY)).into()),
+    ] {
+        let ui = fixture.ui_after([action]);
+        measure(&mut fixture, case, ui);
+    }
 
     for (case, column, filter) in [
         ("by number", NodeColumn::Node, ""),
@@ -245,10 +265,12 @@ fn demo_network(criterion: &mut Criterion) {
         ("by nearness, filtered", NodeColumn::Distance, "n1"),
         ("a filter that nothing matches", NodeColumn::Distance, "no such node"),
     ] {
-        let mut ui = Ui { filter: filter.to_owned(), ..focused_on(Pane::Nodes) };
-        ui.nodes.view = NodesView::List;
-        ui.nodes.sort = Some(Sort { column, is_reversed: false });
-        ui.selected.insert(Pane::Nodes, Row::Peer(fixture.demo.nodes[5_000].peer));
+        let mut ui = fixture.with_filter(Pane::Nodes, filter);
+        fixture.perform(&mut ui, Action::NextView);
+        while NodeList::new(&ui, &fixture.state, &fixture.demo).sort.column != column {
+            fixture.perform(&mut ui, Action::SortByNextColumn);
+        }
+        fixture.perform(&mut ui, select_peer(Pane::Nodes, fixture.demo.nodes[5_000].peer));
         measure(&mut fixture, case, ui);
     }
     group.finish();
@@ -271,7 +293,7 @@ fn crawl(criterion: &mut Criterion) {
 
     let mut group = frame_group(criterion, 20);
     for filter in ["", "kubo", "nobody"] {
-        let ui = Ui { filter: filter.to_owned(), ..focused_on(Pane::Nodes) };
+        let ui = fixture.with_filter(Pane::Nodes, filter);
         let name = format!("{LARGE_COUNT} crawled peers, filter \"{filter}\"");
         group.bench_function(name, |bencher| bencher.iter(|| fixture.draw(&ui)));
     }
@@ -311,8 +333,7 @@ fn long_texts(_: &mut Criterion) {
         fixture.apply(Event::Notice { warning: Warning::Recorded(text.clone()) });
         measure(&mut fixture, "a notice", &Ui::default());
 
-        let mut typing = Ui::default();
-        typing.prompt.input = text.clone().into();
+        let typing = fixture.ui_after([Action::Paste(text.clone())]);
         measure(&mut fixture, "a notice and the command line", &typing);
 
         fixture.start_query(LATEST_QUERY, Kind::Get, Key::new(text), Vec::new());

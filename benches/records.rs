@@ -14,7 +14,7 @@ use std::{
 };
 
 use kadscope::{
-    ui::{Focus, Pane, Row, Ui, action::Action},
+    ui::{ClickTarget, Pane, Row, Ui, action::Action},
     view::{Scene, Theme, draw},
 };
 use kadscope_engine::{
@@ -52,10 +52,11 @@ fn measure_records(state: &mut State, peers: &[PeerId]) {
     let added_mb = (resident_memory_kb() - memory_before) / 1024;
     println!("{RECORD_COUNT} records: {elapsed:?}, {added_mb} MB more (target 64)");
 
-    let middle_row = state.records.iter().nth(RECORD_COUNT / 2).map(|(id, _)| (Pane::Records, Row::Record(id)));
-    let at_top = Ui { pane: Pane::Records, focus: Focus::Pane, ..Ui::default() };
-    let at_middle = Ui { selected: middle_row.into_iter().collect(), ..at_top.clone() };
-    let filtered = Ui { filter: "no such key".to_owned(), ..at_middle.clone() };
+    let (middle, _) = state.records.iter().nth(RECORD_COUNT / 2).expect("the records should be stored");
+    let at_top = after(Ui::default(), state, [Action::Click(ClickTarget::Pane(Pane::Records))]);
+    let at_middle =
+        after(at_top.clone(), state, [Action::Click(ClickTarget::Row(Pane::Records, Row::Record(middle), None))]);
+    let filtered = with_unmatched_filter(at_middle.clone(), state);
     measure_frames("records, at the top", state, at_top);
     measure_frames("records, in the middle", state, at_middle);
     measure_frames("records, filtered by what nothing has", state, filtered);
@@ -71,10 +72,21 @@ fn measure_requests(state: &mut State, peers: &[PeerId]) {
     let added_mb = resident_memory_kb().saturating_sub(memory_before) / 1024;
     println!("{REQUEST_COUNT} requests, in and out: {elapsed:?}, {added_mb} MB more (target 64)");
 
-    let unfiltered = Ui { pane: Pane::Requests, focus: Focus::Pane, ..Ui::default() };
-    let filtered = Ui { filter: "no such key".to_owned(), ..unfiltered.clone() };
+    let unfiltered = after(Ui::default(), state, [Action::Click(ClickTarget::Pane(Pane::Requests))]);
+    let filtered = with_unmatched_filter(unfiltered.clone(), state);
     measure_frames("requests", state, unfiltered);
     measure_frames("requests, filtered by what nothing has", state, filtered);
+}
+
+fn after(mut ui: Ui, state: &State, actions: impl IntoIterator<Item = Action>) -> Ui {
+    for action in actions {
+        ui.update(action, state, &DemoNetwork::default(), Timestamp(0));
+    }
+    ui
+}
+
+fn with_unmatched_filter(ui: Ui, state: &State) -> Ui {
+    after(ui, state, [Action::Filter, Action::Paste("no such key".to_owned()), Action::Submit])
 }
 
 /// Alternates between drawing a frame and handling a key press, and prints the median and maximum time of each.

@@ -13,8 +13,8 @@ use crate::{
     history::History,
     lifecycle::{self, Error, ExitReason},
     metrics, script, stderr,
-    terminal::{self, Screen, Tty},
-    ui::{Focus, Pane, Prompt, Script, Ui},
+    terminal::{self, MouseCapture, Screen, Tty},
+    ui::{ScreenMode, Script, Source, Ui, UiOptions},
     view::{self, Charset, Colors, Scene, Theme, Themes},
 };
 pub use event_loop::{Channels, run};
@@ -79,8 +79,6 @@ pub async fn start(config: Config) -> Result<ExitReason, Error> {
         Some(StartupScript::File(path)) => Some(script::load(&path, &|name| config.session.peer_by_name(name))?),
         None => None,
     };
-    // A small window shows only this pane.
-    let pane = if script.is_some() { Pane::Queries } else { Pane::Peers };
 
     // The recording starts first, so that its errors are printed before the screen opens.
     let (session, ()) = lifecycle::start_session(config.session, config.record.as_ref(), |_| Ok(()))?;
@@ -88,8 +86,7 @@ pub async fn start(config: Config) -> Result<ExitReason, Error> {
         listener.serve(session.observed.clone())?;
     }
 
-    let ui = Ui { pane, script, ..Ui::default() };
-    let exit_reason = run_in_terminal(config.settings, ui, session, None, shutdown).await?;
+    let exit_reason = run_in_terminal(config.settings, script, session, None, shutdown).await?;
     if matches!(exit_reason, ExitReason::Done)
         && let Some(command_line) = config.rerun_command
     {
@@ -110,31 +107,30 @@ pub async fn replay(settings: Settings, source: EventSource) -> Result<ExitReaso
         opened = source::open(source, settings.is_presentation) => opened?,
     };
 
-    let mut ui = Ui { replay: Some(replay.borrow().clone()), ..Ui::default() };
-    if ui.is_replay() && !settings.is_presentation {
-        // Few commands work in a replay, so the playback keys are more useful than the prompt.
-        ui.focus = Focus::Pane;
-    }
-    run_in_terminal(settings, ui, session, Some(replay), shutdown).await
+    run_in_terminal(settings, None, session, Some(replay), shutdown).await
 }
 
 /// Takes over the terminal, shows a session until it ends, and restores the terminal.
 async fn run_in_terminal(
     settings: Settings,
-    mut ui: Ui,
+    script: Option<Script>,
     Session { task, observed, demo, commands }: Session,
     replay: Option<watch::Receiver<PlaybackState>>,
     shutdown: impl Future<Output = Result<ExitReason, Error>>,
 ) -> Result<ExitReason, Error> {
     let history = History::load();
-    ui.prompt = Prompt::with_history(history.lines().to_vec());
-    ui.is_presenting = settings.is_presentation;
+    let mut ui = Ui::new(UiOptions {
+        source: replay.as_ref().map_or(Source::Live, |playback| playback.borrow().clone().into()),
+        mode: if settings.is_presentation { ScreenMode::Presentation } else { ScreenMode::Explorer },
+        script,
+        history: history.lines().to_vec(),
+    });
     let hub = commands.hub.clone();
     let remote = commands.remote().cloned();
 
     let mut tty = Tty::enter()?;
     if settings.no_mouse {
-        tty.set_mouse(false)?;
+        tty.set_mouse(MouseCapture::Disabled)?;
     }
     let theme = initial_theme(&settings);
     let events = terminal::spawn_event_reader()?;

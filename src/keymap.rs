@@ -94,19 +94,19 @@ impl Precondition {
     fn is_met(self, ui: &Ui) -> bool {
         match self {
             Self::Always => true,
-            Self::PageOpen => !ui.pages.is_empty(),
+            Self::PageOpen => ui.top_page().is_some(),
             Self::QueryPage => matches!(ui.top_page(), Some(Page::Query(_))),
-            Self::NoPage => ui.pages.is_empty(),
+            Self::NoPage => ui.top_page().is_none(),
             Self::HelpPage => matches!(ui.top_page(), Some(Page::Help { topic: None } | Page::Glossary(_))),
-            Self::SharedScreen => ui.pages.is_empty() && !ui.pane.is_full_screen(),
-            Self::NodesPane => ui.pages.is_empty() && ui.pane == Pane::Nodes,
+            Self::SharedScreen => ui.top_page().is_none() && !ui.pane().is_full_screen(),
+            Self::NodesPane => ui.top_page().is_none() && ui.pane() == Pane::Nodes,
             Self::TimelineShown => match ui.top_page() {
                 Some(page) => matches!(page, Page::Query(_)),
-                None => ui.pane == Pane::Queries,
+                None => ui.pane() == Pane::Queries,
             },
-            Self::Replay => ui.replay.is_some(),
+            Self::Replay => !ui.is_live(),
             Self::Lecture => is_lecture(ui),
-            Self::Live => ui.replay.is_none(),
+            Self::Live => ui.is_live(),
             Self::Script => script_handles_enter(ui),
             Self::NoScript => !script_handles_enter(ui) && !is_lecture(ui),
         }
@@ -118,17 +118,17 @@ impl Precondition {
 /// During a presentation, the script keeps the key after its last command, so that an extra press only reports that
 /// the script has ended.
 fn script_handles_enter(ui: &Ui) -> bool {
-    ui.script.as_ref().is_some_and(Script::handles_enter) || (ui.is_presenting && ui.active_script().is_some())
+    ui.script().is_some_and(Script::handles_enter) || (ui.is_presenting() && ui.active_script().is_some())
 }
 
 /// Returns whether a recording is being presented to an audience.
 fn is_lecture(ui: &Ui) -> bool {
-    ui.replay.as_ref().is_some_and(|replay| replay.is_lecture)
+    ui.playback().is_some_and(|replay| replay.is_lecture)
 }
 
 /// Returns whether the UI is attached to a node in another process.
 fn is_attached(ui: &Ui) -> bool {
-    ui.replay.as_ref().is_some_and(|replay| replay.source_name.is_some())
+    ui.playback().is_some_and(|replay| replay.source_name.is_some())
 }
 
 /// A key, its modifiers and the action it triggers. Shift is omitted if it only produces a different character.
@@ -164,18 +164,18 @@ impl Hint {
 /// Returns the hints that are most relevant to the current focus.
 pub fn footer_hints(ui: &Ui, state: &State) -> Vec<Hint> {
     let mut available = available_hints(ui, state);
-    let is_typing = !matches!(ui.focus, Focus::Prompt | Focus::Pane) || !ui.prompt.is_empty();
+    let is_typing = !matches!(ui.focus(), Focus::Prompt | Focus::Pane) || !ui.prompt().is_empty();
     if is_typing {
         available.truncate(MAX_FOOTER_HINTS);
         return available;
     }
 
-    let has_views = ui.top_page().is_some() || matches!(ui.pane, Pane::Queries | Pane::Nodes);
+    let has_views = ui.top_page().is_some() || matches!(ui.pane(), Pane::Queries | Pane::Nodes);
     if !has_views {
         available.retain(|hint| hint.label != HintLabel::View);
     }
     // At the prompt, Esc would end the script, which the footer should not suggest.
-    if ui.focus == Focus::Prompt && ui.active_script().is_some() {
+    if ui.focus() == Focus::Prompt && ui.active_script().is_some() {
         available.retain(|hint| hint.label != HintLabel::Back);
     }
 
@@ -188,10 +188,10 @@ pub fn footer_hints(ui: &Ui, state: &State) -> Vec<Hint> {
 
 /// Returns the groups of hints for the middle of the footer, in order of priority.
 fn focus_hint_groups(ui: &Ui) -> &'static [&'static [HintLabel]] {
-    let has_selection = ui.top_page().is_some() || ui.selected.contains_key(&ui.pane) || ui.pane.is_full_screen();
-    match ui.focus {
+    let has_selection = ui.top_page().is_some() || ui.selected_row(ui.pane()).is_some() || ui.pane().is_full_screen();
+    match ui.focus() {
         Focus::Pane if has_selection => &[LIST_HINTS, &[HintLabel::Select, HintLabel::Scroll, HintLabel::Explain]],
-        _ if ui.replay.is_some() => &[REPLAY_HINTS, &[HintLabel::Help, HintLabel::Explain]],
+        _ if ui.playback().is_some() => &[REPLAY_HINTS, &[HintLabel::Help, HintLabel::Explain]],
         Focus::Pane => &[&[HintLabel::Select], LIST_HINTS, &[HintLabel::Explain]],
         _ => &[PROMPT_HINTS],
     }
@@ -217,10 +217,12 @@ fn has_effect(label: HintLabel, ui: &Ui, state: &State) -> bool {
     match label {
         HintLabel::Step => state.paused.is_some() && !script_handles_enter(ui),
         HintLabel::Back => ui.can_go_back(),
-        HintLabel::UseSuggestion => ui.prompt.suggestion().is_some(),
+        HintLabel::UseSuggestion => ui.prompt().suggestion().is_some(),
         HintLabel::Open => ui.can_open(state),
-        HintLabel::Sort => (ui.pane == Pane::Nodes || ui.followed_query(state).is_some()) && !ui.is_guessing(),
-        HintLabel::View => ui.pane == Pane::Nodes || (!ui.pane.is_full_screen() && ui.followed_query(state).is_some()),
+        HintLabel::Sort => (ui.pane() == Pane::Nodes || ui.followed_query(state).is_some()) && !ui.is_guessing(),
+        HintLabel::View => {
+            ui.pane() == Pane::Nodes || (!ui.pane().is_full_screen() && ui.followed_query(state).is_some())
+        }
         _ => true,
     }
 }
@@ -261,10 +263,10 @@ fn may_follow_escape(key: &KeyEvent) -> bool {
 
 /// Returns the scopes that currently apply.
 fn active_scopes(ui: &Ui) -> &'static [Scope] {
-    match ui.focus {
+    match ui.focus() {
         Focus::Filter => &[Scope::Filter, Scope::Everywhere],
         Focus::Search => &[Scope::Search, Scope::Everywhere],
-        _ if !ui.prompt.is_empty() => &[Scope::CommandLine, Scope::Everywhere],
+        _ if !ui.prompt().is_empty() => &[Scope::CommandLine, Scope::Everywhere],
         Focus::Prompt => &[Scope::Prompt, Scope::EmptyLine, Scope::Everywhere],
         Focus::Pane => &[Scope::Panes, Scope::EmptyLine, Scope::Everywhere],
     }
@@ -329,8 +331,8 @@ fn normalize_key(key: &KeyEvent) -> (KeyCode, KeyModifiers) {
 /// Adapts the label of a key whose effect depends on the current state, such as a toggle.
 fn current_label(label: HintLabel, ui: &Ui) -> HintLabel {
     match label {
-        HintLabel::Freeze if ui.frozen => HintLabel::Unfreeze,
-        HintLabel::Play => match &ui.replay {
+        HintLabel::Freeze if ui.is_frozen() => HintLabel::Unfreeze,
+        HintLabel::Play => match ui.playback() {
             Some(replay) if replay.is_disconnected() => HintLabel::Connect,
             Some(replay) if replay.is_playing && is_attached(ui) => HintLabel::Hold,
             Some(replay) if replay.is_playing => HintLabel::Stop,
@@ -339,17 +341,17 @@ fn current_label(label: HintLabel, ui: &Ui) -> HintLabel {
         HintLabel::StartOrEnd if is_attached(ui) => HintLabel::StartOrNow,
         // Quitting a viewer leaves the node running.
         HintLabel::Quit if is_attached(ui) => HintLabel::Close,
-        HintLabel::Zoom if ui.zoomed => HintLabel::Unzoom,
-        HintLabel::NextPane if ui.pane == Pane::Nodes && ui.focus == Focus::Prompt => HintLabel::Network,
-        HintLabel::NextPane if ui.pane.is_full_screen() && ui.pages.is_empty() => HintLabel::Prompt,
+        HintLabel::Zoom if ui.is_zoomed() => HintLabel::Unzoom,
+        HintLabel::NextPane if ui.pane() == Pane::Nodes && ui.focus() == Focus::Prompt => HintLabel::Network,
+        HintLabel::NextPane if ui.pane().is_full_screen() && ui.top_page().is_none() => HintLabel::Prompt,
         HintLabel::Open if ui.is_script_guess_complete() => HintLabel::Next,
         HintLabel::Open if ui.is_guessing() => HintLabel::Mark,
         HintLabel::Open if matches!(ui.selected_page_row(), Some(Row::SwitchTo(_))) => HintLabel::SwitchTo,
         HintLabel::Scroll if matches!(ui.top_page(), Some(Page::Query(_) | Page::Notices)) => HintLabel::Select,
         HintLabel::Explain if ui.glossary_topic().is_none() => HintLabel::Help,
-        HintLabel::Back if ui.focus == Focus::Filter => HintLabel::ShowAll,
-        HintLabel::Back if !ui.pages.is_empty() && !ui.active_filter().is_empty() => HintLabel::ShowAll,
-        HintLabel::Back if !ui.pages.is_empty() => HintLabel::Close,
+        HintLabel::Back if ui.focus() == Focus::Filter => HintLabel::ShowAll,
+        HintLabel::Back if ui.top_page().is_some() && !ui.active_filter().is_empty() => HintLabel::ShowAll,
+        HintLabel::Back if ui.top_page().is_some() => HintLabel::Close,
         _ => label,
     }
 }

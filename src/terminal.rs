@@ -26,7 +26,11 @@ use crossterm::{
     terminal::{self, BeginSynchronizedUpdate, EndSynchronizedUpdate, EnterAlternateScreen, LeaveAlternateScreen},
 };
 use parking_lot::Mutex;
-use ratatui::{Frame, Terminal, TerminalOptions, Viewport, backend::CrosstermBackend, layout::Rect};
+use ratatui::{
+    Frame, Terminal, TerminalOptions, Viewport,
+    backend::CrosstermBackend,
+    layout::{Rect, Size},
+};
 use tokio::sync::{Notify, mpsc};
 
 use guard::Guard;
@@ -61,6 +65,14 @@ static DEFERRED_PANICS: Mutex<Option<Vec<String>>> = Mutex::new(None);
 /// Signals that a panic message has been deferred.
 static PANIC_NOTIFY: Notify = Notify::const_new();
 
+/// Whether the explorer receives clicks and scrolling.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum MouseCapture {
+    Enabled,
+    /// The terminal uses the mouse to select text.
+    Disabled,
+}
+
 /// The surface that the explorer draws on: a terminal, or a buffer in tests.
 pub trait Screen {
     /// Draws a frame.
@@ -75,11 +87,11 @@ pub trait Screen {
     /// Returns an error if writing to the terminal fails.
     fn copy(&mut self, text: &str) -> io::Result<()>;
 
-    /// Enables or disables mouse capture. While it is disabled, the terminal uses the mouse to select text.
+    /// Enables or disables mouse capture.
     ///
     /// # Errors
     /// Returns an error if writing to the terminal fails.
-    fn set_mouse(&mut self, enabled: bool) -> io::Result<()>;
+    fn set_mouse(&mut self, capture: MouseCapture) -> io::Result<()>;
 
     /// Makes the next call to [`draw`](Self::draw) repaint the whole screen.
     ///
@@ -155,20 +167,20 @@ fn color_count_from_env(get_var: impl Fn(&str) -> Option<String>) -> u32 {
     }
 }
 
-/// Returns the size of the terminal as columns and rows.
+/// Returns the size of the terminal in cells.
 ///
 /// Serial consoles, `script` and `expect` may not report a size. It is then taken from `COLUMNS` and `LINES`, or else
 /// defaults to 80 by 24.
-pub fn size() -> (u16, u16) {
-    size_with_fallback(terminal::size().unwrap_or_default(), |name| env::var(name).ok())
+pub fn size() -> Size {
+    size_with_fallback(terminal::size().unwrap_or_default().into(), |name| env::var(name).ok())
 }
 
-fn size_with_fallback((columns, rows): (u16, u16), get_var: impl Fn(&str) -> Option<String>) -> (u16, u16) {
+fn size_with_fallback(reported: Size, get_var: impl Fn(&str) -> Option<String>) -> Size {
     let dimension = |reported, variable, default| match reported {
         0 => get_var(variable).and_then(|value| value.parse().ok()).filter(|&value| value > 0).unwrap_or(default),
         reported => reported,
     };
-    (dimension(columns, "COLUMNS", DEFAULT_COLUMNS), dimension(rows, "LINES", DEFAULT_ROWS))
+    Size::new(dimension(reported.width, "COLUMNS", DEFAULT_COLUMNS), dimension(reported.height, "LINES", DEFAULT_ROWS))
 }
 
 /// Returns whether the terminal has hung up.
@@ -229,7 +241,7 @@ pub async fn wait_for_panic() {
 pub struct Tty {
     /// This is never dropped. Its destructor prints an error if it cannot show the cursor, which panics after a hangup.
     terminal: ManuallyDrop<Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
-    is_mouse_captured: bool,
+    mouse_capture: MouseCapture,
     /// The guard is `None` if it could not be started. A crash then leaves the terminal in full-screen mode.
     #[cfg_attr(windows, expect(dead_code, reason = "on Windows, the guard is only dropped"))]
     guard: Option<Guard>,
@@ -254,8 +266,8 @@ impl Tty {
             }
         };
 
-        let mut tty = Self { terminal: ManuallyDrop::new(terminal), is_mouse_captured: false, guard };
-        tty.set_mouse(true)?;
+        let mut tty = Self { terminal: ManuallyDrop::new(terminal), mouse_capture: MouseCapture::Disabled, guard };
+        tty.set_mouse(MouseCapture::Enabled)?;
         Ok(tty)
     }
 }
@@ -275,9 +287,12 @@ impl Screen for Tty {
         execute!(self.terminal.backend_mut(), CopyToClipboard::to_clipboard_from(text))
     }
 
-    fn set_mouse(&mut self, enabled: bool) -> io::Result<()> {
-        self.is_mouse_captured = enabled;
-        if enabled { enable_mouse_capture() } else { disable_mouse_capture() }
+    fn set_mouse(&mut self, capture: MouseCapture) -> io::Result<()> {
+        self.mouse_capture = capture;
+        match capture {
+            MouseCapture::Enabled => enable_mouse_capture(),
+            MouseCapture::Disabled => disable_mouse_capture(),
+        }
     }
 
     /// Avoids `Terminal::clear`, which asks the terminal for the cursor position. The input thread would consume the
@@ -297,7 +312,7 @@ impl Screen for Tty {
 
         self.guard = Guard::spawn().ok();
         set_up_terminal()?;
-        self.set_mouse(self.is_mouse_captured)?;
+        self.set_mouse(self.mouse_capture)?;
         self.clear()
     }
 
@@ -324,8 +339,8 @@ fn create_ratatui_terminal() -> io::Result<Terminal<CrosstermBackend<BufWriter<S
 }
 
 fn screen_area() -> Rect {
-    let (columns, rows) = size();
-    Rect::new(0, 0, columns, rows)
+    let Size { width, height } = size();
+    Rect::new(0, 0, width, height)
 }
 
 fn set_up_terminal() -> io::Result<()> {
@@ -403,10 +418,10 @@ mod tests {
     #[test]
     fn missing_size_comes_from_the_environment() {
         let get_var = |name: &str| Some(if name == "LINES" { "50" } else { "132" }.to_owned());
-        assert_eq!(size_with_fallback((100, 30), get_var), (100, 30));
-        assert_eq!(size_with_fallback((0, 0), get_var), (132, 50));
-        assert_eq!(size_with_fallback((0, 0), |_| None), (80, 24));
-        assert_eq!(size_with_fallback((0, 0), |_| Some("0".to_owned())), (80, 24));
+        assert_eq!(size_with_fallback(Size::new(100, 30), get_var), Size::new(100, 30));
+        assert_eq!(size_with_fallback(Size::new(0, 0), get_var), Size::new(132, 50));
+        assert_eq!(size_with_fallback(Size::new(0, 0), |_| None), Size::new(80, 24));
+        assert_eq!(size_with_fallback(Size::new(0, 0), |_| Some("0".to_owned())), Size::new(80, 24));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use crate::{
     terminal::Screen,
     ui::{
         ClickTarget, Ui,
-        action::{Action, Effect},
+        action::{Action, AppAction, Effect},
     },
     view::{self, FrameInfo, Scene, Theme},
 };
@@ -56,20 +56,25 @@ impl DisplayState {
     }
 
     /// Applies an action to what is displayed, which may freeze or unfreeze it.
-    pub(super) fn update(&mut self, ui: &mut Ui, action: Action) -> Option<Effect> {
+    pub(super) fn update(&mut self, ui: &mut Ui, action: Action) -> Vec<Effect> {
         let now = self.hub.now();
-        let effect = match &self.frozen {
+        let effects = match &self.frozen {
             Some(snapshot) => ui.update(action, &snapshot.state, &snapshot.demo, now),
             None => ui.update(action, &self.node.borrow(), &self.demo.borrow(), now),
         };
-        if !ui.frozen {
+        if !ui.is_frozen() {
             self.frozen = None;
         } else if self.frozen.is_none() {
             let state = self.node.borrow().clone();
             let demo = self.demo.borrow().clone();
             self.frozen = Some(Snapshot { state, demo, at: self.hub.now() });
         }
-        effect
+        effects
+    }
+
+    /// Applies an action of the app. These have no effects.
+    pub(super) fn apply(&self, ui: &mut Ui, action: AppAction) {
+        ui.update(action.into(), &self.node.borrow(), &self.demo.borrow(), self.hub.now());
     }
 
     /// Returns the demo node whose page is open.
@@ -100,7 +105,7 @@ impl DisplayState {
             self.demo.mark_unchanged();
         }
         screen.draw(|frame| self.drawn = self.with_scene(ui, |scene| view::draw(frame, scene)))?;
-        ui.clamp_scroll(self.drawn.max_scroll);
+        self.apply(ui, AppAction::ClampScroll { max_scroll: self.drawn.max_scroll });
         Ok(())
     }
 }

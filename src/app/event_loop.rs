@@ -18,10 +18,10 @@ use crate::{
     keymap,
     lifecycle::{Error, ExitReason},
     log, script,
-    terminal::{self, Screen},
+    terminal::{self, MouseCapture, Screen},
     ui::{
         Ui,
-        action::{Action, Effect},
+        action::{Action, AppAction, Effect},
         status_message::StatusMessage,
     },
     view::{self, Scene, Theme, Themes},
@@ -118,8 +118,8 @@ pub async fn run(
                 Ok(()) => app.on_state_changed(),
                 Err(_) => return Ok(ExitReason::Closed),
             },
-            () = playback_changed(&mut replay), if !app.needs_redraw => {
-                app.ui.set_replay(replay.as_ref().map(|replay| replay.borrow().clone()));
+            playback = next_playback(&mut replay), if !app.needs_redraw => {
+                app.apply(AppAction::SetSource(playback.into()));
                 app.needs_redraw = true;
             }
             () = app.commands.closed() => return Ok(ExitReason::Closed),
@@ -145,13 +145,21 @@ struct App<'a, S> {
 }
 
 impl<S: Screen> App<'_, S> {
+    fn apply(&mut self, action: AppAction) {
+        self.display.apply(self.ui, action);
+    }
+
+    fn show_status(&mut self, message: StatusMessage) {
+        self.apply(AppAction::SetStatus(Some(message)));
+    }
+
     fn on_frame(&mut self) -> io::Result<()> {
         let is_recording = self.commands.is_recording();
-        if is_recording && !self.ui.is_recording {
+        if is_recording && !self.ui.is_recording() {
             // A recording that has just started needs the current caption too.
             self.recorded_caption = Caption::default();
         }
-        self.ui.is_recording = is_recording;
+        self.apply(AppAction::SetRecording { is_recording });
         self.refresh_status_message();
 
         if mem::take(&mut self.was_resized) {
@@ -161,7 +169,7 @@ impl<S: Screen> App<'_, S> {
         self.display.draw(self.screen, self.ui)?;
 
         self.commands.inspect(self.display.inspected_node(self.ui));
-        if self.ui.replay.is_none() {
+        if self.ui.is_live() {
             self.commands.hub.check_wall_clock();
             self.record_caption();
         }
@@ -172,15 +180,17 @@ impl<S: Screen> App<'_, S> {
     fn refresh_status_message(&mut self) {
         // This error replaces the current message, which may say that the recording has started.
         if let Some(error) = self.commands.remote().and_then(session::RemoteNode::take_finished_recording) {
-            self.ui.status = Some(error.into());
+            self.show_status(error.into());
         }
 
-        let says_command_is_queued = self.ui.status.as_ref().is_some_and(|message| message.clears_when_command_starts);
+        let says_command_is_queued = self.ui.status_message().is_some_and(|message| message.clears_when_command_starts);
         if says_command_is_queued && self.commands.has_last_command_started() {
-            self.ui.status = None;
+            self.apply(AppAction::SetStatus(None));
         }
-        if self.ui.status.is_none() {
-            self.ui.status = self.history.take_warning().or_else(log::take_warning).map(StatusMessage::error);
+        if self.ui.status_message().is_none()
+            && let Some(warning) = self.history.take_warning().or_else(log::take_warning)
+        {
+            self.show_status(StatusMessage::error(warning));
         }
     }
 
@@ -216,28 +226,21 @@ impl<S: Screen> App<'_, S> {
 
     fn on_action(&mut self, action: Action) -> io::Result<Option<ExitReason>> {
         self.needs_redraw = true;
-        let effect = self.display.update(self.ui, action);
-
-        for line in self.ui.prompt.unsaved_history.drain(..) {
-            self.history.add(&line);
+        for effect in self.display.update(self.ui, action) {
+            if let Some(exit_reason) = self.perform(effect)? {
+                return Ok(Some(exit_reason));
+            }
         }
-        if mem::take(&mut self.ui.resume_before_effect) {
-            // If this is refused, the next command is refused too, and reports it.
-            let _ = self.commands.submit_in_key_order("resume".to_owned(), Command::Node(NodeCommand::Resume));
-        }
-        match effect {
-            Some(effect) => self.perform(effect),
-            None => Ok(None),
-        }
+        Ok(None)
     }
 
     fn on_tick(&mut self) -> io::Result<()> {
-        let script_before = self.ui.script.clone();
-        let effect = self.display.update(self.ui, Action::Tick);
-        if effect.is_some() || !self.ui.needs_ticks() || self.ui.script != script_before {
+        let script_before = self.ui.script().cloned();
+        let effects = self.display.update(self.ui, Action::Tick);
+        if !effects.is_empty() || !self.ui.needs_ticks() || self.ui.script() != script_before.as_ref() {
             self.needs_redraw = true;
         }
-        if let Some(effect) = effect {
+        for effect in effects {
             self.perform(effect)?;
         }
         Ok(())
@@ -256,10 +259,19 @@ impl<S: Screen> App<'_, S> {
                 run_session_command(line, command, self.ui, &mut self.commands, &self.display);
             }
             Effect::Run { line, command } => self.submit(line, command),
+            Effect::ResumeQueries => {
+                // If this is refused, the next command is refused too, and reports it.
+                let _ = self.commands.submit_in_key_order("resume".to_owned(), Command::Node(NodeCommand::Resume));
+            }
+            Effect::SaveToHistory(line) => self.history.add(&line),
             Effect::Play(control) => self.commands.control_player(control),
-            Effect::SetTheme(name) => self.ui.status = Some(self.change_theme(name).into()),
+            Effect::SetTheme(name) => {
+                let result = self.change_theme(name);
+                self.show_status(result.into());
+            }
             Effect::Copy(text) => self.screen.copy(&text)?,
-            Effect::SetMouseCapture(is_captured) => self.screen.set_mouse(is_captured)?,
+            Effect::CaptureMouse => self.screen.set_mouse(MouseCapture::Enabled)?,
+            Effect::ReleaseMouse => self.screen.set_mouse(MouseCapture::Disabled)?,
             Effect::Redraw => self.screen.clear()?,
             Effect::Suspend => self.screen.suspend()?,
             Effect::StartLesson(lesson) => return Ok(Some(ExitReason::Lesson(lesson))),
@@ -273,12 +285,12 @@ impl<S: Screen> App<'_, S> {
         match self.commands.submit_in_key_order(line, command) {
             Ok(None) => {}
             Ok(Some(reason_for_waiting)) => {
-                self.ui.status = Some(StatusMessage {
+                self.show_status(StatusMessage {
                     clears_when_command_starts: true,
                     ..StatusMessage::success(reason_for_waiting)
                 });
             }
-            Err(refusal) => self.ui.status = Some(StatusMessage::error(refusal)),
+            Err(refusal) => self.show_status(StatusMessage::error(refusal)),
         }
     }
 
@@ -306,23 +318,24 @@ pub(super) fn run_session_command(
 ) {
     if let SessionCommand::Script(ScriptCommand::Play(path)) = &command {
         let demo = display.demo.borrow().clone();
-        match script::load(path, &|name| demo.peer_by_name(name)) {
-            Ok(script) => ui.play_script(script),
-            Err(error) => ui.status = Some(StatusMessage::error(error.to_string())),
-        }
+        let action = match script::load(path, &|name| demo.peer_by_name(name)) {
+            Ok(script) => AppAction::PlayScript(Box::new(script)),
+            Err(error) => AppAction::SetStatus(Some(StatusMessage::error(error.to_string()))),
+        };
+        display.apply(ui, action);
         return;
     }
 
-    let (width, height) = terminal::size();
+    let size = terminal::size();
     let export = |file: &Path, lines: Option<&str>| {
         display.with_scene(ui, |scene| session::export_document(file, (scene.state, scene.demo, scene.now), lines))
     };
-    let screenshot = |format| display.with_scene(ui, |scene| view::capture(scene, format, width, height));
+    let screenshot = |format| display.with_scene(ui, |scene| view::capture(scene, format, size.width, size.height));
     let receipt = session::run_file_command(commands, line, command, &export, &screenshot);
 
     // Replays and presentations do not show the command's notice.
-    if ui.replay.is_some() || ui.is_presenting {
-        ui.status = receipt.answer.map(StatusMessage::from);
+    if !ui.is_live() || ui.is_presenting() {
+        display.apply(ui, AppAction::SetStatus(receipt.answer.map(StatusMessage::from)));
     }
 }
 
@@ -333,19 +346,19 @@ fn delayed_interval(period: Duration) -> Interval {
     timer
 }
 
-/// Completes when the playback position changes, or never if no recording is being played.
-async fn playback_changed(replay: &mut Option<watch::Receiver<PlaybackState>>) {
+/// Returns the playback state once it changes, or never if no recording is being played.
+async fn next_playback(replay: &mut Option<watch::Receiver<PlaybackState>>) -> PlaybackState {
     if let Some(replay) = replay
         && replay.changed().await.is_ok()
     {
-        return;
+        return replay.borrow().clone();
     }
-    std::future::pending::<()>().await;
+    std::future::pending().await
 }
 
 /// Returns the current caption, or `None` while the script is waiting for its query to start.
 pub(super) fn settled_caption(scene: &Scene) -> Option<Caption> {
-    if scene.ui.script.as_ref().is_some_and(|script| script.is_awaiting_query(scene.state)) {
+    if scene.ui.script().is_some_and(|script| script.is_awaiting_query(scene.state)) {
         return None;
     }
     Some(view::recorded_caption(scene))

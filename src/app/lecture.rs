@@ -23,8 +23,8 @@ use crate::{
     script,
     stderr::{ProgressLine, print_message},
     ui::{
-        Pane, Script, Ui,
-        action::{Action, Effect},
+        ScreenMode, Script, Source, Ui, UiOptions,
+        action::{Action, AppAction, Effect},
     },
     view::{
         Scene, Theme,
@@ -101,7 +101,8 @@ pub struct Config {
 /// Returns an error if the recording cannot be read or the page cannot be written.
 pub fn export_recording(recording: &Path, options: &PageOptions) -> Result<ExitReason, Error> {
     options.check_extension()?;
-    let ui = Ui { replay: Some(PlaybackState::default()), is_presenting: true, is_web_page: true, ..Ui::default() };
+    let source = Source::Recording(PlaybackState::default());
+    let ui = Ui::new(UiOptions { source, mode: ScreenMode::WebPage, ..UiOptions::default() });
     let theme = Theme::color();
 
     let mut page = Page::default();
@@ -133,7 +134,7 @@ pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
     let hub = commands.hub.clone();
     let node = observed.borrow().clone();
     let presenter = Presenter {
-        ui: Ui { script: Some(script), is_presenting: true, is_web_page: true, pane: Pane::Queries, ..Ui::default() },
+        ui: Ui::new(UiOptions { mode: ScreenMode::WebPage, script: Some(script), ..UiOptions::default() }),
         display: DisplayState::new(node, demo, Theme::color(), hub.clone()),
         observed,
         commands,
@@ -201,7 +202,7 @@ impl Presenter {
             }
 
             // A command that was refused is still in the prompt.
-            self.ui.prompt.clear();
+            self.display.apply(&mut self.ui, AppAction::ClearPrompt);
             follows_command = self.ui.suggested_script_line().is_some();
             self.advance().await;
         }
@@ -244,9 +245,8 @@ impl Presenter {
     /// Returns the position in the script if a `wait` command is running there.
     fn wait_position(&self) -> Option<usize> {
         let script = self.ui.active_script()?;
-        script.remaining_wait(self.ui.now)?;
-        let (position, _) = script.position();
-        Some(position)
+        script.remaining_wait(self.ui.now())?;
+        Some(script.position().number)
     }
 
     async fn tick(&mut self) {
@@ -273,17 +273,19 @@ impl Presenter {
     }
 
     fn perform(&mut self, action: Action) {
-        match self.display.update(&mut self.ui, action) {
-            Some(Effect::Run { line, command: Command::Session(command) }) => {
-                run_session_command(line, command, &mut self.ui, &mut self.commands, &self.display);
-            }
-            Some(Effect::Run { line, command }) => {
-                if let Ok(number) = self.commands.submit(line, command) {
-                    self.pending.insert(number, CommandStage::Submitted);
+        for effect in self.display.update(&mut self.ui, action) {
+            match effect {
+                Effect::Run { line, command: Command::Session(command) } => {
+                    run_session_command(line, command, &mut self.ui, &mut self.commands, &self.display);
                 }
+                Effect::Run { line, command } => {
+                    if let Ok(number) = self.commands.submit(line, command) {
+                        self.pending.insert(number, CommandStage::Submitted);
+                    }
+                }
+                // All other effects need a terminal or a user who types commands.
+                _ => {}
             }
-            // All other effects need a terminal.
-            _ => {}
         }
     }
 

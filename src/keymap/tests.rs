@@ -5,37 +5,71 @@ use std::collections::HashSet;
 use super::*;
 use crate::{
     keymap::HintLabel,
-    ui::{FUNCTION_KEY_VIEWS, Page, Pane, Script},
+    ui::{
+        ClickTarget, FUNCTION_KEY_VIEWS, Page, Pane, ScreenMode, Script, Source, UiOptions, action::AppAction,
+        node_list::NodeList,
+    },
 };
 use kadscope_engine::{
     command::COMMANDS,
     dht::Timestamp,
-    dht::{PeerId, QueryId, SessionInfo},
+    dht::{Bucket, Entry, NodeEvent, PeerId, QueryId, SessionInfo},
     session::playback::{PlaybackState, PlayerCommand},
-    state::{DemoNetwork, State},
+    state::{DemoNetwork, State, demo::LifecycleState},
 };
 
-fn ui_with(focus: Focus, line: &str, page: Option<Page>) -> Ui {
-    let mut ui = Ui { focus, pages: page.into_iter().map(Into::into).collect(), ..Ui::default() };
-    ui.prompt.paste(line);
+/// Applies actions to a UI whose node is idle.
+fn after(mut ui: Ui, actions: impl IntoIterator<Item = Action>) -> Ui {
+    let state = idle_state();
+    for action in actions {
+        ui.update(action, &state, &DemoNetwork::default(), Timestamp(0));
+    }
     ui
 }
 
+/// Returns a new UI in which a pane is focused.
+fn ui_in_pane(options: UiOptions, pane: Pane) -> Ui {
+    after(Ui::new(options), [Action::Click(ClickTarget::Pane(pane))])
+}
+
+/// Types a line, opens a page, and then moves the focus.
+fn navigate(ui: Ui, focus: Focus, line: &str, page: Option<Page>) -> Ui {
+    let mut actions = vec![Action::Paste(line.to_owned())];
+    actions.extend(page.map(|page| Action::App(AppAction::OpenPage(page))));
+    actions.push(match focus {
+        Focus::Prompt => Action::FocusPrompt,
+        Focus::Pane => Action::FocusPane,
+        Focus::Filter => Action::Filter,
+        Focus::Search => Action::SearchHistory,
+    });
+    after(ui, actions)
+}
+
+fn ui_with(focus: Focus, line: &str, page: Option<Page>) -> Ui {
+    navigate(Ui::default(), focus, line, page)
+}
+
+fn replay_options() -> UiOptions {
+    UiOptions { source: Source::Recording(PlaybackState::default()), ..UiOptions::default() }
+}
+
+fn lecture_options() -> UiOptions {
+    let source = Source::Recording(PlaybackState { is_lecture: true, ..PlaybackState::default() });
+    UiOptions { source, mode: ScreenMode::Presentation, ..UiOptions::default() }
+}
+
 fn all_ui_states() -> Vec<Ui> {
+    let script_options = UiOptions { script: Some(Script::new(&["get a"])), ..UiOptions::default() };
+    let sessions = [replay_options(), lecture_options(), script_options, UiOptions::default()];
+
     let mut all = Vec::new();
     for focus in [Focus::Prompt, Focus::Pane, Focus::Filter, Focus::Search] {
         for line in ["", "get a"] {
             for page in [None, Some(Page::Help { topic: None }), Some(Page::Notices), Some(Page::Query(QueryId(1)))] {
                 for pane in [Pane::Peers, Pane::Nodes] {
-                    let live = Ui { pane, ..ui_with(focus, line, page.clone()) };
-                    all.push(Ui { replay: Some(PlaybackState::default()), ..live.clone() });
-                    all.push(Ui {
-                        replay: Some(PlaybackState { is_lecture: true, ..PlaybackState::default() }),
-                        is_presenting: true,
-                        ..live.clone()
-                    });
-                    all.push(Ui { script: Some(Script::new(&["get a"])), ..live.clone() });
-                    all.push(live);
+                    for options in sessions.clone() {
+                        all.push(navigate(ui_in_pane(options, pane), focus, line, page.clone()));
+                    }
                 }
             }
         }
@@ -60,14 +94,10 @@ fn key_action_depends_on_scope() {
     let typed_in_panes = ui_with(Focus::Pane, "get a", None);
     let page = ui_with(Focus::Pane, "", Some(Page::Notices));
     let filter = ui_with(Focus::Filter, "", None);
-    let network = Ui { pane: Pane::Nodes, ..ui_with(Focus::Pane, "", None) };
-    let replay = Ui { replay: Some(PlaybackState::default()), ..ui_with(Focus::Pane, "", None) };
-    let lecture = Ui {
-        replay: Some(PlaybackState { is_lecture: true, ..PlaybackState::default() }),
-        is_presenting: true,
-        ..ui_with(Focus::Prompt, "", None)
-    };
-    let looked_around = Ui { focus: Focus::Pane, ..lecture.clone() };
+    let network = ui_in_pane(UiOptions::default(), Pane::Nodes);
+    let replay = Ui::new(replay_options());
+    let lecture = Ui::new(lecture_options());
+    let looked_around = ui_in_pane(lecture_options(), Pane::Peers);
     let typed_char = |c| Some(Action::Edit(InputRequest::InsertChar(c)));
     for (ui, code, held, expected) in [
         (&empty, Char('q'), NONE, typed_char('q')),
@@ -141,11 +171,12 @@ fn no_key_is_bound_twice_at_once() {
 
 #[test]
 fn every_binding_is_reachable_and_described() {
+    let ui_states = all_ui_states();
     for binding in BINDINGS {
-        let ui = all_ui_states().into_iter().find(|ui| active_bindings(ui).any(|other| std::ptr::eq(other, binding)));
+        let ui = ui_states.iter().find(|ui| active_bindings(ui).any(|other| std::ptr::eq(other, binding)));
         let ui = ui.expect("every binding should be active in some state");
         for (code, held, expected) in binding.chords {
-            assert_eq!(press(*code, *held, &ui).as_ref(), Some(expected), "{}", binding.keys);
+            assert_eq!(press(*code, *held, ui).as_ref(), Some(expected), "{}", binding.keys);
         }
         assert!(!binding.keys.is_empty());
         assert!(!binding.description.is_empty());
@@ -198,15 +229,15 @@ fn hints_name_active_keys() {
     let typed = ui_with(Focus::Prompt, "get a", None);
     assert_eq!(hint_texts(&typed, &state), ["Enter run", "Tab complete", "↑↓ history", "Ctrl-C clear", "F1 help"]);
 
-    let frozen = Ui { focus: Focus::Pane, pane: Pane::Queries, frozen: true, zoomed: true, ..Ui::default() };
+    let frozen = after(ui_in_pane(UiOptions::default(), Pane::Queries), [Action::ToggleFreeze, Action::ToggleZoom]);
     for hint in ["! unfreeze", "+ unzoom"] {
         assert!(hint_texts(&frozen, &state).iter().any(|text| text == hint), "{hint}");
     }
 
-    let network = Ui { focus: Focus::Pane, pane: Pane::Nodes, ..Ui::default() };
+    let network = ui_in_pane(UiOptions::default(), Pane::Nodes);
     assert_eq!(hint_texts(&network, &state)[..5], ["↑↓ select", "Enter open", "Esc back", "Tab prompt", "? explain"]);
 
-    let replay = Ui { replay: Some(PlaybackState::default()), ..network };
+    let replay = ui_in_pane(replay_options(), Pane::Nodes);
     assert_eq!(
         hint_texts(&replay, &state)[..8],
         ["Space play", "←→ event", "↑↓ select", "Enter open", "Esc back", "Tab prompt", "? explain", "Ctrl-C quit"]
@@ -223,7 +254,10 @@ fn enter_has_hint_only_if_page_has_something_to_open() {
     let mut peer_page = ui_with(Focus::Pane, "", Some(Page::Peer(peer)));
     assert_eq!(enter_hint(&peer_page), None);
 
-    peer_page.pages[0].selected_row = Some(Row::SwitchTo(peer));
+    let mut demo = DemoNetwork::new(1);
+    demo.push(peer);
+    demo.set_state(0, LifecycleState::Running);
+    peer_page.update(Action::SelectFirst, &state, &demo, Timestamp(0));
     assert_eq!(enter_hint(&peer_page).as_deref(), Some("Enter switch to"));
 }
 
@@ -249,14 +283,8 @@ fn focusable_places() -> Vec<Ui> {
     for focus in [Focus::Prompt, Focus::Pane] {
         for pane in [Pane::Peers, Pane::Buckets, Pane::Queries, Pane::Nodes] {
             for page in pages.clone() {
-                for replay in [None, Some(PlaybackState::default())] {
-                    all.push(Ui {
-                        focus,
-                        pane,
-                        pages: page.clone().into_iter().map(Into::into).collect(),
-                        replay,
-                        ..Ui::default()
-                    });
+                for options in [UiOptions::default(), replay_options()] {
+                    all.push(navigate(ui_in_pane(options, pane), focus, "", page.clone()));
                 }
             }
         }
@@ -265,7 +293,15 @@ fn focusable_places() -> Vec<Ui> {
 }
 
 fn navigation_state(ui: &Ui) -> impl PartialEq + std::fmt::Debug + use<> {
-    (ui.pane, ui.pages.clone(), ui.filter.clone(), [ui.frozen, ui.zoomed], ui.open_bucket, ui.nodes.sort)
+    let node_sort = NodeList::new(ui, &idle_state(), &DemoNetwork::default()).sort;
+    (
+        ui.pane(),
+        ui.pages().to_vec(),
+        ui.filter().to_owned(),
+        [ui.is_frozen(), ui.is_zoomed()],
+        ui.open_bucket(),
+        node_sort,
+    )
 }
 
 #[test]
@@ -279,13 +315,13 @@ fn typing_command_has_no_side_effects() {
                 let action = press(KeyCode::Char(c), KeyModifiers::NONE, &ui).expect("the character should be typed");
                 assert_eq!(
                     ui.update(action, &state, &demo, Timestamp(0)),
-                    None,
+                    [],
                     "{c:?} of {} in {place:?}",
                     spec.example
                 );
             }
-            assert_eq!(ui.prompt.line(), spec.example);
-            assert_eq!(ui.focus, Focus::Prompt);
+            assert_eq!(ui.prompt().line(), spec.example);
+            assert_eq!(ui.focus(), Focus::Prompt);
             assert_eq!(navigation_state(&ui), navigation_state(&place), "{}", spec.example);
         }
     }
@@ -305,16 +341,28 @@ fn letters_and_digits_are_always_typed() {
 
 #[test]
 fn repeated_escape_returns_to_prompt_and_keeps_line() {
-    let state = idle_state();
+    let mut state = idle_state();
+    let peer = PeerId::random();
+    let bucket = Bucket { cpl: 0, entries: vec![Entry { peer, connected: false }], pending: false };
+    state.apply(&NodeEvent::RoutingTable { buckets: vec![bucket] }.into(), Timestamp(0));
     let demo = DemoNetwork::new(20);
+
     for place in focusable_places() {
         for (line, filter) in [("", ""), ("get a", ""), ("", "n1"), ("get a", "n1")] {
-            let mut ui = Ui { zoomed: true, filter: filter.to_owned(), open_bucket: Some(0), ..place.clone() };
-            ui.prompt.paste(line);
+            let options = if place.is_replay() { replay_options() } else { UiOptions::default() };
+            let mut ui = ui_in_pane(options, Pane::Buckets);
+            for action in [Action::SelectFirst, Action::Open, Action::ToggleZoom] {
+                ui.update(action, &state, &demo, Timestamp(0));
+            }
+            assert_eq!(ui.open_bucket(), Some(0));
+
+            let pane = Action::Click(ClickTarget::Pane(place.pane()));
+            ui = after(ui, [pane, Action::Filter, Action::Paste(filter.to_owned()), Action::Submit]);
+            ui = navigate(ui, place.focus(), line, place.top_page().cloned());
             for nth in 1..=20 {
                 let action = press(KeyCode::Esc, KeyModifiers::NONE, &ui).expect("Esc should always be bound");
-                assert_eq!(ui.update(action, &state, &demo, Timestamp(0)), None);
-                assert_eq!(ui.prompt.line(), line, "after {nth}, from {place:?}");
+                assert_eq!(ui.update(action, &state, &demo, Timestamp(0)), []);
+                assert_eq!(ui.prompt().line(), line, "after {nth}, from {place:?}");
             }
             assert!(!ui.can_go_back(), "{ui:?}");
         }

@@ -3,11 +3,11 @@
 
 use tui_input::InputRequest;
 
-use super::ClickTarget;
+use super::{ClickTarget, Page, Script, Source, status_message::StatusMessage};
 use kadscope_engine::{command::Command, session::playback::PlayerCommand};
 
-/// A user input or timer tick that changes the UI state.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// A user input, timer tick or report from the app that changes the UI state.
+#[derive(Clone, PartialEq, Debug)]
 pub enum Action {
     /// Edit the filter or the history search if one is active, and otherwise the command line.
     Edit(InputRequest),
@@ -85,6 +85,32 @@ pub enum Action {
     ClearOrQuit,
     /// Quit. This must be repeated if it would end a demo network or a recording.
     Quit,
+    App(AppAction),
+}
+
+/// A change that does not come from the user. Unlike input, it dismisses no message and no request for confirmation.
+#[derive(Clone, PartialEq, Debug)]
+pub enum AppAction {
+    /// Replace or clear the status message.
+    SetStatus(Option<StatusMessage>),
+    /// Report the new position of the player, or the state of its connection.
+    SetSource(Source),
+    /// Report whether events are being recorded.
+    SetRecording { is_recording: bool },
+    /// Play a script from its start.
+    PlayScript(Box<Script>),
+    /// Open and focus a page, without selecting any of its rows.
+    OpenPage(Page),
+    /// Limit how far the top page is scrolled. Only a drawn frame reveals how long the page is.
+    ClampScroll { max_scroll: u16 },
+    /// Discard the command line.
+    ClearPrompt,
+}
+
+impl From<AppAction> for Action {
+    fn from(action: AppAction) -> Self {
+        Self::App(action)
+    }
 }
 
 /// Work that the app must do in response to an [`Action`].
@@ -96,13 +122,19 @@ pub enum Effect {
         line: String,
         command: Command,
     },
+    /// Resume the queries that a script has paused, so that they do not block the command that follows.
+    ResumeQueries,
+    /// Append a line to the history file.
+    SaveToHistory(String),
     Play(PlayerCommand),
     /// Put this text on the clipboard.
     Copy(String),
     /// Switch to the named theme, or list the themes if no name is given.
     SetTheme(Option<String>),
-    /// Enable or disable mouse capture.
-    SetMouseCapture(bool),
+    /// Receive clicks and scrolling.
+    CaptureMouse,
+    /// Leave clicks and scrolling to the terminal.
+    ReleaseMouse,
     /// Redraw the whole screen.
     Redraw,
     /// Stop the process until the shell continues it.

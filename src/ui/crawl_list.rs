@@ -67,7 +67,7 @@ impl<'a> CrawlList<'a> {
     pub fn new(crawl: &'a Crawl, ui: &Ui, state: &State, demo: &DemoNetwork) -> Self {
         let origin = ui.sort_target(state).map_or(state.position, |target| target.position);
         let entries = Vec::with_capacity(crawl.peers.len());
-        let mut list = Self { crawl, sort: ui.nodes.crawl_sort, origin, entries };
+        let mut list = Self { crawl, sort: ui.crawl_sort(), origin, entries };
 
         let filter = ui.filter_for(Pane::Nodes);
         for (index, peer) in crawl.peers.iter().enumerate() {

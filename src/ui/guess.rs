@@ -191,8 +191,8 @@ fn pick_choices(lookup: &Lookup, solution: &[PeerId], required: usize, rule: Ste
 impl Ui {
     /// Returns the current guess if its query's page is open.
     pub fn guess(&self) -> Option<&Guess> {
-        let guess = self.guess.as_ref()?;
-        let is_page_open = self.pages.iter().any(|open| open.page == Page::Query(guess.query));
+        let guess = self.stepping.guess.as_ref()?;
+        let is_page_open = self.navigation.pages.iter().any(|open| open.page == Page::Query(guess.query));
         is_page_open.then_some(guess)
     }
 
@@ -200,7 +200,7 @@ impl Ui {
     ///
     /// They stay hidden after a guess, since another may follow, until the user makes a step without guessing.
     pub fn hides_next_step(&self) -> bool {
-        self.guess.is_some() || self.script.as_ref().is_some_and(Script::wants_guess)
+        self.stepping.guess.is_some() || self.script.as_ref().is_some_and(Script::wants_guess)
     }
 
     /// Returns whether the result of a script's guess is shown. Pressing Enter then continues the script.
@@ -214,13 +214,13 @@ impl Ui {
 
     /// Returns whether the top page belongs to the current guess. Pressing Enter then marks the selected peer.
     pub fn is_guessing(&self) -> bool {
-        self.guess.as_ref().is_some_and(|guess| self.top_page() == Some(&Page::Query(guess.query)))
+        self.stepping.guess.as_ref().is_some_and(|guess| self.top_page() == Some(&Page::Query(guess.query)))
     }
 
     /// Closes the page of a guess. An incomplete guess still triggers the step, unless a script will do that itself.
     pub(super) fn leave_guess(&mut self, state: &State) -> Option<Effect> {
         let is_incomplete = self.guess().is_some_and(Guess::is_incomplete);
-        self.close_page();
+        self.navigation.close_page();
         if is_incomplete && !self.is_guess_from_script() { self.step_queries(state) } else { None }
     }
 
@@ -231,20 +231,20 @@ impl Ui {
         self.open_page(Page::Query(guess.query), state, demo);
 
         if peers.is_empty() {
-            self.guess = Some(guess);
+            self.stepping.guess = Some(guess);
             return None;
         }
-        self.guess = Some(guess.with_peers(peers));
+        self.stepping.guess = Some(guess.with_peers(peers));
         Some(node_command_effect(NodeCommand::Step { steps: 1 }))
     }
 
     /// Marks or unmarks a peer. If the guess is already complete, starts the next one instead.
     pub(super) fn toggle_mark(&mut self, peer: PeerId, state: &State) -> Option<Effect> {
-        let guess = self.guess.as_mut()?;
+        let guess = self.stepping.guess.as_mut()?;
         if !guess.is_incomplete() {
             let query_id = guess.query;
-            self.guess = Some(self.try_create_guess(Some(query_id), state)?);
-            self.pages.last_mut()?.selected_row = None;
+            self.stepping.guess = Some(self.try_create_guess(Some(query_id), state)?);
+            self.navigation.pages.last_mut()?.selected_row = None;
             return None;
         }
         if !guess.choices.contains(&peer) {

@@ -18,7 +18,7 @@ pub const MAX_FILTERED_RECORDS: usize = 2_000;
 impl Ui {
     /// Returns the selectable rows of the current pane.
     pub(super) fn pane_rows<'a>(&'a self, anchor: RowAnchor, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, ()> {
-        match (self.pane, self.open_bucket) {
+        match (self.navigation.pane, self.navigation.open_bucket) {
             (Pane::Peers, _) => self.peer_rows(anchor, state, demo).without_items(),
             (Pane::Buckets, None) => self.bucket_rows(anchor, state, demo).without_items(),
             (Pane::Buckets, Some(cpl)) => self.bucket_peer_rows(cpl, anchor, state, demo).without_items(),
@@ -119,17 +119,17 @@ impl Ui {
 
     /// Returns the filter that applies to a pane. An empty filter matches every row.
     pub fn filter_for(&self, pane: Pane) -> &str {
-        if self.pane == pane { &self.filter } else { "" }
+        if self.navigation.pane == pane { &self.navigation.filter } else { "" }
     }
 
     /// Returns the anchor around which the view draws a pane's rows.
     pub fn anchor_for(&self, pane: Pane) -> RowAnchor {
-        self.selected.get(&pane).copied().into()
+        self.navigation.selected.get(&pane).copied().into()
     }
 
     /// Returns the selected query.
     pub fn selected_query(&self) -> Option<QueryId> {
-        match self.selected.get(&Pane::Queries) {
+        match self.navigation.selected.get(&Pane::Queries) {
             Some(Row::Query(id)) => Some(*id),
             _ => None,
         }
@@ -141,8 +141,8 @@ impl Ui {
     /// observed application started. Kademlia's automatic queries are skipped, because they would take over the view
     /// every few minutes.
     pub fn followed_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
-        let newest = |is_it: fn(&Query) -> bool| {
-            let all = state.queries.iter().filter(|query| is_it(query));
+        let newest = |predicate: fn(&Query) -> bool| {
+            let all = state.queries.iter().filter(|query| predicate(query));
             all.max_by_key(|query| query.id)
         };
         let selected = self.selected_query().and_then(|id| state.queries.get(id));
@@ -151,11 +151,11 @@ impl Ui {
 
     /// Returns the open or selected bucket.
     pub fn selected_bucket(&self, state: &State) -> Option<u16> {
-        let selected = match self.selected.get(&Pane::Buckets) {
+        let selected = match self.navigation.selected.get(&Pane::Buckets) {
             Some(Row::Bucket(cpl)) => Some(*cpl),
             _ => None,
         };
-        self.open_bucket.or(selected).filter(|cpl| *cpl < state.buckets.depth())
+        self.navigation.open_bucket.or(selected).filter(|cpl| *cpl < state.buckets.depth())
     }
 }
 

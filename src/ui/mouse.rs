@@ -39,7 +39,7 @@ pub enum ClickTarget {
 
 impl Ui {
     pub(super) fn on_click(&mut self, target: ClickTarget, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let had_focus = !self.focus.is_at_prompt();
+        let had_focus = !self.navigation.focus.is_at_prompt();
         if !matches!(target, ClickTarget::Candidate(_) | ClickTarget::Menu) {
             self.prompt.dismiss_completion();
         }
@@ -52,36 +52,37 @@ impl Ui {
                 let offset = time.since(Timestamp::default());
                 return Some(Effect::Play(PlayerCommand::SeekTime(offset)));
             }
-            ClickTarget::Prompt => self.focus = Focus::Prompt,
+            ClickTarget::Prompt => self.navigation.focus = Focus::Prompt,
             ClickTarget::Notices => self.open_page(Page::Notices, state, demo),
             ClickTarget::View(number) => self.show_view(number, state, demo),
             // These targets are covered while a page is open.
-            ClickTarget::Pane(_) | ClickTarget::Row(..) | ClickTarget::Lookup(..) if !self.pages.is_empty() => {}
-            ClickTarget::Pane(pane) => self.focus_pane(pane),
+            ClickTarget::Pane(_) | ClickTarget::Row(..) | ClickTarget::Lookup(..)
+                if !self.navigation.pages.is_empty() => {}
+            ClickTarget::Pane(pane) => self.navigation.focus_pane(pane),
             ClickTarget::Row(pane, row, _)
-                if had_focus && self.pane == pane && self.selected.get(&pane) == Some(&row) =>
+                if had_focus && self.navigation.pane == pane && self.navigation.selected.get(&pane) == Some(&row) =>
             {
                 return self.open_selection(state, demo);
             }
             ClickTarget::Row(pane, row, line) => {
-                self.focus_pane(pane);
+                self.navigation.focus_pane(pane);
                 self.select_row(row, state);
-                self.clicked_line = line;
+                self.navigation.clicked_line = line;
             }
             ClickTarget::Lookup(query, peer) => {
-                self.focus_pane(Pane::Queries);
+                self.navigation.focus_pane(Pane::Queries);
                 self.select_row(Row::Query(query), state);
                 self.open_page(Page::Query(query), state, demo);
                 if let Some(peer) = peer {
                     self.select_page_row(Row::Peer(peer), None, state, demo);
                 }
             }
-            ClickTarget::Page => self.focus = Focus::Pane,
+            ClickTarget::Page => self.navigation.focus = Focus::Pane,
             ClickTarget::PageRow(row, _) if had_focus && self.selected_page_row() == Some(row) => {
                 return self.open_selection(state, demo);
             }
             ClickTarget::PageRow(row, line) => {
-                self.focus = Focus::Pane;
+                self.navigation.focus = Focus::Pane;
                 self.select_page_row(row, line, state, demo);
             }
         }
@@ -91,8 +92,8 @@ impl Ui {
     /// Scrolls the list under the pointer down by `rows`, or up if negative.
     pub(super) fn on_scroll(&mut self, target: ClickTarget, rows: i32, state: &State, demo: &DemoNetwork) {
         match target {
-            ClickTarget::Pane(pane) | ClickTarget::Row(pane, _, Some(_)) => self.focus_pane(pane),
-            ClickTarget::Page | ClickTarget::PageRow(..) => self.focus = Focus::Pane,
+            ClickTarget::Pane(pane) | ClickTarget::Row(pane, _, Some(_)) => self.navigation.focus_pane(pane),
+            ClickTarget::Page | ClickTarget::PageRow(..) => self.navigation.focus = Focus::Pane,
             // A row without a line is part of a chart. Charts do not scroll, and neither do the other targets.
             ClickTarget::Row(_, _, None)
             | ClickTarget::Lookup(..)
@@ -109,12 +110,12 @@ impl Ui {
 
     /// Selects a row of the current pane. In the routing table, selecting a peer also opens its bucket.
     fn select_row(&mut self, row: Row, state: &State) {
-        if self.pane == Pane::Buckets {
-            self.open_bucket = match row {
+        if self.navigation.pane == Pane::Buckets {
+            self.navigation.open_bucket = match row {
                 Row::Peer(peer) => state.buckets.bucket_containing(&peer).map(|bucket| bucket.cpl),
                 _ => None,
             };
         }
-        self.selected.insert(self.pane, row);
+        self.navigation.selected.insert(self.navigation.pane, row);
     }
 }

@@ -7,7 +7,7 @@ use strum::VariantArray;
 use super::{
     Pane, Row, RowAnchor, Rows, Sort, Ui,
     crawl_list::CrawlColumn,
-    sort::{SortColumn, descending_rank, distance_rank},
+    sort::{SortChange, SortColumn, descending_rank, distance_rank},
 };
 use kadscope_engine::{
     dht::{Key, Kind, Position, QueryId, Timestamp},
@@ -48,7 +48,7 @@ impl NodeOrder {
 
 /// A `NodeOrder` that is reused across frames.
 #[derive(Clone, Debug)]
-pub struct CachedOrder {
+pub(super) struct CachedOrder {
     order: Arc<NodeOrder>,
     expires_at: Timestamp,
 }
@@ -62,18 +62,18 @@ enum RowDirection {
 
 /// The user's settings for the node list.
 #[derive(Clone, Debug, Default)]
-pub struct NodeListState {
+pub(super) struct NodeListState {
     /// The sort order that the user chose. By default, nodes are sorted by distance to the target key if there is one,
     /// and otherwise by index.
-    pub sort: Option<Sort<NodeColumn>>,
-    pub view: NodesView,
+    pub(super) sort: Option<Sort<NodeColumn>>,
+    pub(super) view: NodesView,
     /// The sort order of the peers that a crawl found.
-    pub crawl_sort: Sort<CrawlColumn>,
+    pub(super) crawl_sort: Sort<CrawlColumn>,
     /// The key of the latest query. It is remembered because the user may switch to a node that does not know the
     /// query.
-    pub target: Option<SortTarget>,
+    pub(super) target: Option<SortTarget>,
     /// The cached order of a large network.
-    pub cached_order: Option<CachedOrder>,
+    pub(super) cached_order: Option<CachedOrder>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -134,8 +134,8 @@ impl SortColumn for NodeColumn {
 impl NodeListState {
     /// Returns the sort order that the user chose, or the default order for `target`.
     fn effective_sort(&self, target: Option<&SortTarget>) -> Sort<NodeColumn> {
-        let by = if target.is_some() { NodeColumn::Distance } else { NodeColumn::Node };
-        self.sort.unwrap_or(Sort { column: by, is_reversed: false })
+        let column = if target.is_some() { NodeColumn::Distance } else { NodeColumn::Node };
+        self.sort.unwrap_or(Sort { column, is_reversed: false })
     }
 
     /// Returns the key that nodes are compared to.
@@ -160,46 +160,47 @@ impl Ui {
     /// Returns `Some` if the pane shows a crawl instead of the demo nodes. The inner value is `None` if no crawl has
     /// run yet.
     pub fn visible_crawl<'a>(&self, state: &'a State, demo: &DemoNetwork) -> Option<Option<&'a Crawl>> {
-        let is_shown = !demo.exists() || self.nodes.view == NodesView::Crawl;
+        let is_shown = !demo.exists() || self.navigation.nodes.view == NodesView::Crawl;
         is_shown.then_some(state.crawls.latest.as_deref())
     }
 
     /// Returns the key that nodes are compared to, if any.
     pub fn sort_target(&self, state: &State) -> Option<SortTarget> {
-        self.nodes.target(self.selected_query(), &state.queries)
+        self.navigation.nodes.target(self.selected_query(), &state.queries)
     }
 
     /// Sorts the list of nodes or the timeline by the next column, or reverses its order.
-    pub(super) fn change_sort(&mut self, reverse: bool, state: &State, demo: &DemoNetwork) {
-        if self.pane != Pane::Nodes || self.top_page().is_some() {
-            self.timeline_sort = self.timeline_sort.cycled(reverse);
+    pub(super) fn change_sort(&mut self, change: SortChange, state: &State, demo: &DemoNetwork) {
+        if self.navigation.pane != Pane::Nodes || self.top_page().is_some() {
+            self.navigation.timeline_sort = self.navigation.timeline_sort.changed(change);
             return;
         }
 
         if self.visible_crawl(state, demo).is_some() {
-            self.nodes.crawl_sort = self.nodes.crawl_sort.cycled(reverse);
+            self.navigation.nodes.crawl_sort = self.navigation.nodes.crawl_sort.changed(change);
         } else {
-            let current = self.nodes.effective_sort(self.sort_target(state).as_ref());
-            self.nodes.sort = Some(current.cycled(reverse));
+            let current = self.navigation.nodes.effective_sort(self.sort_target(state).as_ref());
+            self.navigation.nodes.sort = Some(current.changed(change));
         }
     }
 
     /// Refreshes the cached order of a large network if it is out of date, so that drawing a frame never has to sort.
     pub(super) fn refresh_node_order(&mut self, state: &State, demo: &DemoNetwork) {
-        if demo.nodes.len() <= MAX_UNCACHED_NODES || self.pane != Pane::Nodes {
-            self.nodes.cached_order = None;
+        if demo.nodes.len() <= MAX_UNCACHED_NODES || self.navigation.pane != Pane::Nodes {
+            self.navigation.nodes.cached_order = None;
             return;
         }
 
-        let expires_at = match &self.nodes.cached_order {
+        let expires_at = match &self.navigation.nodes.cached_order {
             Some(cached) if cached.expires_at > self.now => cached.expires_at,
             _ => {
-                self.nodes.cached_order = None;
+                self.navigation.nodes.cached_order = None;
                 let node_count = u32::try_from(demo.nodes.len()).unwrap_or(u32::MAX);
                 self.now.after(ORDER_TTL_PER_NODE * node_count)
             }
         };
-        self.nodes.cached_order = NodeList::new(self, state, demo).order.map(|order| CachedOrder { order, expires_at });
+        self.navigation.nodes.cached_order =
+            NodeList::new(self, state, demo).order.map(|order| CachedOrder { order, expires_at });
     }
 }
 
@@ -223,7 +224,7 @@ impl<'a> NodeList<'a> {
     pub fn new(ui: &Ui, state: &State, demo: &'a DemoNetwork) -> Self {
         let target = ui.sort_target(state);
         let holders = target.iter().flat_map(|target| demo.holders(target.kind, &target.key)).collect();
-        let sort = ui.nodes.effective_sort(target.as_ref());
+        let sort = ui.navigation.nodes.effective_sort(target.as_ref());
         let origin = target.as_ref().map_or(state.position, |target| target.position);
         let mut list = Self { demo, sort, target, origin, holders, order: None };
 
@@ -233,7 +234,7 @@ impl<'a> NodeList<'a> {
         }
 
         let params = OrderParams { filter: filter.to_owned(), sort, origin };
-        let order = match &ui.nodes.cached_order {
+        let order = match &ui.navigation.nodes.cached_order {
             Some(CachedOrder { order, .. })
                 if order.params == params && order.row_by_node.len() <= demo.nodes.len() =>
             {

@@ -3,7 +3,7 @@
 use std::{mem, time::Duration};
 
 use super::{
-    Focus, Pane, Row, Rows, Ui,
+    Pane, Row, Rows, Ui,
     action::Effect,
     selection::{Movement, row_after_move},
     timeline,
@@ -92,74 +92,47 @@ impl From<Page> for OpenPage {
 impl Ui {
     /// Returns the top page.
     pub fn top_page(&self) -> Option<&Page> {
-        self.pages.last().map(|open| &open.page)
+        self.navigation.pages.last().map(|open| &open.page)
     }
 
     /// Returns the number of lines that the top page is scrolled past its selected row.
     pub fn page_scroll(&self) -> u16 {
-        self.pages.last().map_or(0, |open| open.scroll)
+        self.navigation.pages.last().map_or(0, |open| open.scroll)
     }
 
     /// Returns the filter that `/` edits: the top page's, or the pane's if no page is open.
     pub fn active_filter(&self) -> &str {
-        self.pages.last().map_or(&self.filter, |open| &open.filter)
-    }
-
-    pub(super) fn active_filter_mut(&mut self) -> &mut String {
-        self.pages.last_mut().map_or(&mut self.filter, |open| &mut open.filter)
+        self.navigation.pages.last().map_or(&self.navigation.filter, |open| &open.filter)
     }
 
     /// Returns the selected row of the top page.
     pub fn selected_page_row(&self) -> Option<Row> {
-        self.pages.last().and_then(|open| open.selected_row)
-    }
-
-    /// Clamps the scroll offset of the top page. Only the view knows how long the page is.
-    pub fn clamp_scroll(&mut self, max: u16) {
-        if let Some(open) = self.pages.last_mut() {
-            open.scroll = open.scroll.min(max);
-        }
+        self.navigation.pages.last().and_then(|open| open.selected_row)
     }
 
     /// Returns the running demo node whose page is open, so that the app can fetch its state.
     pub fn inspected_node(&self, state: &State, demo: &DemoNetwork) -> Option<PeerId> {
-        if self.replay.is_some() {
+        if !self.is_live() {
             return None;
         }
         let (Page::Peer(peer) | Page::Records(peer)) = self.top_page()? else { return None };
         (is_running_demo_node(peer, demo) && *peer != state.session.peer).then_some(*peer)
     }
 
-    /// Opens and focuses a page. Typed text still goes to the prompt.
-    ///
-    /// If the page is already open, it moves to the top. On a peer's page, the first action is selected.
+    /// Opens and focuses a page. On a peer's page, the first action is selected.
     pub(super) fn open_page(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
-        if self.pages.is_empty() {
-            self.focus_before_page = if self.focus.is_at_prompt() { Focus::Prompt } else { Focus::Pane };
-        }
-
-        self.pages.retain(|open| open.page != page);
-        let row = match &page {
+        let selected_row = match &page {
             Page::Peer(peer) => self.peer_actions(peer, state, demo).first().copied(),
             _ => None,
         };
-        self.pages.push(OpenPage { selected_row: row, ..OpenPage::from(page) });
-        self.focus = Focus::Pane;
-    }
-
-    /// Closes the top page.
-    pub(super) fn close_page(&mut self) {
-        self.pages.pop();
-        if self.pages.is_empty() && !self.focus.is_at_prompt() {
-            self.focus = self.focus_before_page;
-        }
+        self.navigation.push_page(OpenPage { selected_row, ..OpenPage::from(page) });
     }
 
     /// Opens a page, or closes the top page if it is of the same kind.
     pub(super) fn toggle_page(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
         let is_same_kind = self.top_page().is_some_and(|top| mem::discriminant(top) == mem::discriminant(&page));
         if is_same_kind {
-            self.close_page();
+            self.navigation.close_page();
         } else {
             self.open_page(page, state, demo);
         }
@@ -170,7 +143,7 @@ impl Ui {
     pub(super) fn toggle_glossary(&mut self, state: &State, demo: &DemoNetwork) {
         let topic = match self.glossary_topic() {
             Some(Topic::Pane(Pane::Nodes)) if self.visible_crawl(state, demo).is_some() => Some(Topic::Crawl),
-            None if self.pages.is_empty() => Some(Topic::Screen),
+            None if self.navigation.pages.is_empty() => Some(Topic::Screen),
             topic => topic,
         };
         self.toggle_page(topic.map_or(Page::Help { topic: None }, Page::Glossary), state, demo);
@@ -188,8 +161,8 @@ impl Ui {
             Some(Page::Record(_) | Page::Records(_)) => Some(Topic::Pane(Pane::Records)),
             Some(Page::RoutingChanges(_)) => Some(Topic::Pane(Pane::Buckets)),
             Some(Page::Help { .. } | Page::Notices | Page::Notice(_)) => None,
-            None if self.focus.is_at_prompt() => None,
-            None => Some(Topic::Pane(self.pane)),
+            None if self.navigation.focus.is_at_prompt() => None,
+            None => Some(Topic::Pane(self.navigation.pane)),
         }
     }
 
@@ -215,7 +188,7 @@ impl Ui {
     pub(super) fn move_page_selection(&mut self, movement: Movement, state: &State, demo: &DemoNetwork) {
         let rows = self.page_rows(state, demo);
         let is_guessing = self.is_guessing();
-        let Some(open) = self.pages.last_mut() else { return };
+        let Some(open) = self.navigation.pages.last_mut() else { return };
         open.clicked_line = None;
 
         // A guess starts at the last row, which is the closest to the key.
@@ -247,7 +220,7 @@ impl Ui {
     /// Selects a row of the top page, if the page has that row.
     pub(super) fn select_page_row(&mut self, row: Row, line: Option<u16>, state: &State, demo: &DemoNetwork) {
         if self.page_rows(state, demo).contains(&row)
-            && let Some(open) = self.pages.last_mut()
+            && let Some(open) = self.navigation.pages.last_mut()
         {
             open.selected_row = Some(row);
             open.scroll = 0;
@@ -291,17 +264,18 @@ impl Ui {
             }
             Some(Page::Query(id)) => {
                 let lookup = state.queries.get(*id).and_then(|query| query.lookup());
-                let rows =
-                    lookup.into_iter().flat_map(|lookup| timeline::sorted_hops(lookup, self.timeline_sort, self.now));
-                rows.map(|(_, hop)| Row::Peer(hop.id)).collect()
+                let rows = lookup
+                    .into_iter()
+                    .flat_map(|lookup| timeline::sorted_hops(lookup, self.navigation.timeline_sort, self.now));
+                rows.map(|ranked| Row::Peer(ranked.peer.id)).collect()
             }
             Some(Page::Record(id)) => {
                 let key = record_key(*id, state);
                 let queries = state.queries.iter().filter(|query| Some(&query.key) == key);
                 queries.map(|query| Row::Query(query.id)).collect()
             }
-            Some(Page::Copies { key, kind: what }) => {
-                let last_round = state.copy_history.get(key, *what).map(|rounds| &rounds.latest);
+            Some(Page::Copies { key, kind }) => {
+                let last_round = state.copy_history.get(key, *kind).map(|rounds| &rounds.latest);
                 let closest = last_round.into_iter().flat_map(|round| &round.copies.closest);
                 let query_row = last_round.map(|round| Row::Query(round.query));
                 closest.map(|copy| Row::Peer(copy.peer)).chain(query_row).collect()
@@ -324,7 +298,7 @@ impl Ui {
                 let query = query_for_notice(*number, state)?;
                 self.open_page(Page::Query(query), state, demo);
             }
-            _ if self.is_script_guess_complete() => self.close_page(),
+            _ if self.is_script_guess_complete() => self.navigation.close_page(),
             (_, Some(Row::Peer(peer))) if self.is_guessing() => return self.toggle_mark(peer, state),
             (_, Some(row)) => return self.open_row(row, state, demo),
             (_, None) if !self.content_rows(state).is_empty() => {
@@ -335,22 +309,6 @@ impl Ui {
             _ => {}
         }
         None
-    }
-
-    /// Closes the pages and clears the selections that belong to the previously selected node.
-    pub(super) fn close_node_pages(&mut self) {
-        self.selected.retain(|pane, _| !matches!(pane, Pane::Records | Pane::Requests));
-        self.pages.retain(|open| {
-            matches!(
-                open.page,
-                Page::Help { .. }
-                    | Page::Glossary(_)
-                    | Page::Peer(_)
-                    | Page::Records(_)
-                    | Page::Region(_)
-                    | Page::Notices
-            )
-        });
     }
 }
 

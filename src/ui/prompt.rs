@@ -28,9 +28,9 @@ pub struct Prompt {
     pub input: Input,
     /// The error in the submitted line. The next edit clears it.
     pub error: Option<ParseError>,
-    /// The most recently interpreted line and its interpretation. This is cached because computing it may scan a
-    /// million nodes.
-    pub interpretation: (String, Option<Interpretation>),
+    /// The meaning of `interpreted_line`. This is cached because computing it may scan a million nodes.
+    interpretation: Option<Interpretation>,
+    interpreted_line: String,
     /// Whether the line was rejected and has not been edited since.
     is_rejected: bool,
     /// The completion candidates that are currently offered.
@@ -42,7 +42,7 @@ pub struct Prompt {
     /// Previously submitted lines, oldest first.
     pub history: Vec<String>,
     /// History lines that have not been saved yet.
-    pub unsaved_history: Vec<String>,
+    pub(super) unsaved_history: Vec<String>,
     /// The index of the recalled history line, counted from the newest. This is `None` while a new line is typed.
     pub history_index: Option<usize>,
     /// The text that was typed before browsing the history. Moving past the newest line restores it.
@@ -54,7 +54,7 @@ pub struct Prompt {
 
 impl Prompt {
     /// Creates an empty prompt with the given history, oldest line first.
-    pub fn with_history(mut history: Vec<String>) -> Self {
+    pub(super) fn with_history(mut history: Vec<String>) -> Self {
         truncate_history(&mut history);
         Self { history, ..Self::default() }
     }
@@ -67,6 +67,19 @@ impl Prompt {
         self.line().is_empty()
     }
 
+    /// Returns how the key or peer in the line is interpreted.
+    pub fn interpretation(&self) -> Option<&Interpretation> {
+        self.interpretation.as_ref()
+    }
+
+    /// Interprets the line again if it has changed.
+    pub(super) fn refresh_interpretation(&mut self, interpret: impl FnOnce(&str) -> Option<Interpretation>) {
+        if self.interpreted_line != self.line() {
+            self.interpreted_line = self.line().to_owned();
+            self.interpretation = interpret(&self.interpreted_line);
+        }
+    }
+
     /// Returns the cursor's position as a byte index into the line.
     pub fn cursor(&self) -> usize {
         self.line().char_indices().nth(self.input.cursor()).map_or(self.line().len(), |(offset, _)| offset)
@@ -75,7 +88,7 @@ impl Prompt {
     /// Edits the text or moves the cursor. Moving past the end of the line accepts the suggestion.
     ///
     /// Returns `false` if the line would become too long.
-    pub fn edit(&mut self, request: InputRequest) -> bool {
+    pub(super) fn edit(&mut self, request: InputRequest) -> bool {
         if matches!(request, InputRequest::GoToNextChar | InputRequest::GoToEnd)
             && let Some(suggestion) = self.suggestion()
         {
@@ -113,7 +126,7 @@ impl Prompt {
     ///
     /// Tabs become spaces, and other control characters and byte-order marks are dropped. If a line would become too
     /// long, this inserts nothing and returns `false`.
-    pub fn paste(&mut self, text: &str) -> bool {
+    pub(super) fn paste(&mut self, text: &str) -> bool {
         let mut lines = self.split_pasted_text(text);
         let Some(first) = lines.pop_front() else { return true };
 
@@ -146,13 +159,13 @@ impl Prompt {
     }
 
     /// Clears the line, its error and any queued lines.
-    pub fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.replace_line("");
         self.queued_lines.clear();
     }
 
     /// Takes the line and adds it to the history. The next queued line, if any, replaces it.
-    pub fn submit(&mut self) -> String {
+    pub(super) fn submit(&mut self) -> String {
         let line = self.line().trim().to_owned();
         let next = self.queued_lines.pop_front().unwrap_or_default();
         self.replace_line(&next);
@@ -175,7 +188,7 @@ impl Prompt {
     }
 
     /// Adds a line to the history, unless it repeats the last one.
-    pub fn add_to_history(&mut self, line: &str) {
+    pub(super) fn add_to_history(&mut self, line: &str) {
         if !line.is_empty() && self.history.last().is_none_or(|last| last != line) {
             self.history.push(line.to_owned());
             self.unsaved_history.push(line.to_owned());
@@ -186,7 +199,7 @@ impl Prompt {
     /// Keeps a rejected line for correction, with the cursor after the offending word.
     ///
     /// Typing a letter then starts a new line, since every command begins with one. Any other input edits this line.
-    pub fn reject(&mut self, error: ParseError) {
+    pub(super) fn reject(&mut self, error: ParseError) {
         self.dismiss_completion();
         let cursor = self.line().get(..error.span.end).map_or(usize::MAX, |before| before.chars().count());
         self.input.handle(InputRequest::SetCursor(cursor));
@@ -195,14 +208,14 @@ impl Prompt {
     }
 
     /// Replaces the line with the current match of the history search.
-    pub fn accept_search_match(&mut self) {
+    pub(super) fn accept_search_match(&mut self) {
         if let Some(line) = self.search.current_match(&self.history).map(str::to_owned) {
             self.replace_line(&line);
         }
     }
 
     /// Shows the previous line of the history.
-    pub fn history_previous(&mut self) {
+    pub(super) fn history_previous(&mut self) {
         let older = self.history_index.map_or(0, |index| index + 1);
         if older >= self.history.len() {
             return;
@@ -214,7 +227,7 @@ impl Prompt {
     }
 
     /// Shows the next line of the history, or the draft after the newest line.
-    pub fn history_next(&mut self) {
+    pub(super) fn history_next(&mut self) {
         if let Some(index) = self.history_index {
             self.recall(index.checked_sub(1));
         }
@@ -252,7 +265,7 @@ impl Prompt {
     }
 
     /// Completes the word under the cursor as far as it is unambiguous. Further calls cycle through the candidates.
-    pub fn complete(&mut self, sources: CompletionSources<'_>) {
+    pub(super) fn complete(&mut self, sources: CompletionSources<'_>) {
         if !self.candidates.is_empty() {
             let next = self.selected_candidate.map_or(0, |index| (index + 1) % self.candidates.len());
             self.select_candidate(next);
@@ -281,20 +294,20 @@ impl Prompt {
     }
 
     /// Hides the candidates.
-    pub fn dismiss_completion(&mut self) {
+    pub(super) fn dismiss_completion(&mut self) {
         self.selected_candidate = None;
         self.candidates.clear();
     }
 
     /// Inserts the previous candidate.
-    pub fn complete_previous(&mut self) {
+    pub(super) fn complete_previous(&mut self) {
         let last = self.candidates.len().saturating_sub(1);
         let previous = self.selected_candidate.and_then(|index| index.checked_sub(1)).unwrap_or(last);
         self.select_candidate(previous);
     }
 
     /// Inserts the candidate at `index`, if there is one.
-    pub fn select_candidate(&mut self, index: usize) {
+    pub(super) fn select_candidate(&mut self, index: usize) {
         if let Some(word) = self.candidates.get(index).map(|candidate| candidate.word.clone()) {
             self.insert_completion(&word);
             self.selected_candidate = Some(index);

@@ -61,6 +61,32 @@ pub struct Progress {
     pub total: usize,
 }
 
+/// The place of a cue in its script.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct CuePosition {
+    /// The number of the cue, counted from 1.
+    pub number: usize,
+    pub total: usize,
+}
+
+/// The texts that a script shows at one moment. Missing parts are empty.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct CaptionParts<'a> {
+    /// The feedback on the last guess or quiz answer.
+    pub feedback: &'a str,
+    pub text: &'a str,
+    /// The question of a quiz.
+    pub question: &'a str,
+}
+
+impl CaptionParts<'_> {
+    /// Joins the parts that are present into one paragraph.
+    pub fn joined(&self) -> String {
+        let parts = [self.feedback, self.text, self.question];
+        parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+    }
+}
+
 impl Cue {
     fn new(kind: CueKind) -> Self {
         Self {
@@ -282,8 +308,8 @@ impl Script {
     /// Returns the script rewound to its start. Queries that it has paused stay paused for now.
     #[must_use]
     pub(super) fn restarted(self) -> Self {
-        let Self { cues, origin, has_paused, name, cooldown_until: rests_until, next_lesson, .. } = self;
-        Self { cues, origin, has_paused, name, cooldown_until: rests_until, next_lesson, ..Self::default() }
+        let Self { cues, origin, has_paused, name, cooldown_until, next_lesson, .. } = self;
+        Self { cues, origin, has_paused, name, cooldown_until, next_lesson, ..Self::default() }
     }
 
     /// Returns the current cue, or `None` if the script is closed.
@@ -299,19 +325,20 @@ impl Script {
         self.reviewed_cue.unwrap_or(self.cue_index)
     }
 
-    /// Returns the feedback on the last answer, the current caption, and the quiz question. Missing parts are empty.
-    pub fn caption(&self) -> [&str; 3] {
+    /// Returns the caption of the displayed cue.
+    pub fn caption(&self) -> CaptionParts<'_> {
         if let Some(index) = self.reviewed_cue {
             let cue = &self.cues[index];
-            return ["", &cue.caption, cue.question()];
+            return CaptionParts { feedback: "", text: &cue.caption, question: cue.question() };
         }
 
+        let feedback = self.feedback.as_str();
         match self.current_cue() {
-            None => [&self.feedback, "", ""],
+            None => CaptionParts { feedback, ..CaptionParts::default() },
             Some(Cue { kind: CueKind::Guess, .. }) if !self.wants_guess() => {
-                [&self.feedback, NO_GUESS_LEFT_CAPTION, ""]
+                CaptionParts { feedback, text: NO_GUESS_LEFT_CAPTION, question: "" }
             }
-            Some(cue) => [&self.feedback, &cue.caption, cue.question()],
+            Some(cue) => CaptionParts { feedback, text: &cue.caption, question: cue.question() },
         }
     }
 
@@ -334,7 +361,7 @@ impl Script {
 
     /// Returns the key of the next command that stores or fetches a record.
     pub fn upcoming_key(&self) -> Option<Key> {
-        self.cues[self.cue_index..].iter().find_map(Cue::record_target).map(|(_, key)| key)
+        self.cues[self.cue_index..].iter().find_map(Cue::record_target).map(|record| record.key)
     }
 
     pub fn title(&self) -> String {
@@ -389,7 +416,7 @@ impl Script {
             ScriptOrigin::File => None,
             ScriptOrigin::Lesson | ScriptOrigin::Tour => Some(Spotlight::Queries),
         };
-        if self.active_query.as_ref().is_none_or(|playing| playing.query(state).is_none()) {
+        if self.active_query.as_ref().is_none_or(|active_query| active_query.query(state).is_none()) {
             return self.current_cue()?.spotlight.or(default);
         }
 
@@ -431,12 +458,11 @@ impl Script {
         }
     }
 
-    /// Returns the one-based number of the displayed cue and the total number of cues.
-    pub fn position(&self) -> (usize, usize) {
+    /// Returns the position of the displayed cue.
+    pub fn position(&self) -> CuePosition {
         // The final cue only marks the end and is not counted.
         let total = self.cues.len() - 1;
-        let current = (self.displayed_index() + 1).min(total);
-        (current, total)
+        CuePosition { number: (self.displayed_index() + 1).min(total), total }
     }
 
     /// Returns whether this is the guided tour and it has not reached its end.
@@ -476,24 +502,26 @@ impl Script {
 
     /// Returns whether the script has started a query, which may be running or paused.
     pub fn has_query(&self) -> bool {
-        !self.is_closed && self.active_query.as_ref().is_some_and(|playing| playing.started_at.is_some())
+        !self.is_closed && self.active_query.as_ref().is_some_and(|active_query| active_query.started_at.is_some())
     }
 
     /// Returns whether the script has run a command whose query has not appeared in `state` yet.
     pub fn is_awaiting_query(&self, state: &State) -> bool {
-        self.active_query.as_ref().is_some_and(|playing| playing.started_at.is_some() && playing.query(state).is_none())
+        self.active_query
+            .as_ref()
+            .is_some_and(|active_query| active_query.started_at.is_some() && active_query.query(state).is_none())
     }
 
     /// Returns whether the user is due to guess the next step.
     pub fn wants_guess(&self) -> bool {
         self.active_query
             .as_ref()
-            .is_some_and(|playing| playing.cue_index < self.cue_index && !playing.is_guessing_done)
+            .is_some_and(|active_query| active_query.cue_index < self.cue_index && !active_query.is_guessing_done)
     }
 
     /// Returns whether the page for guessing the next step is open.
     pub fn is_guessing(&self) -> bool {
-        self.active_query.as_ref().is_some_and(|playing| playing.is_guessing)
+        self.active_query.as_ref().is_some_and(|active_query| active_query.is_guessing)
     }
 
     /// Returns the variable that the current quiz asks for.
@@ -512,7 +540,7 @@ impl Script {
 
     /// Returns whether the script's query is paused between two steps and has no responses pending.
     pub fn is_awaiting_step(&self, state: &State, now: Timestamp) -> bool {
-        let query = self.active_query.as_ref().and_then(|playing| playing.query(state));
+        let query = self.active_query.as_ref().and_then(|active_query| active_query.query(state));
         let lookup =
             query.filter(|query| query.finished.is_none() && query.store_requests == 0).and_then(Query::lookup);
         state.paused.is_some() && lookup.is_some_and(|lookup| lookup.awaited_responses(now) == 0)
@@ -586,8 +614,8 @@ impl Script {
         if has_next_guess {
             self.cue_index += 1;
         }
-        if let Some(playing) = &mut self.active_query {
-            playing.is_guessing_done = !has_next_guess;
+        if let Some(active_query) = &mut self.active_query {
+            active_query.is_guessing_done = !has_next_guess;
         }
     }
 
@@ -618,7 +646,7 @@ impl CueKind {
     fn from_line(line: &str) -> Option<Self> {
         match parse(line, &|_| NameMatch::None) {
             Ok(Command::Session(SessionCommand::Guess { peers })) if peers.is_empty() => Some(Self::Guess),
-            Ok(Command::Session(SessionCommand::Quiz { variable: figure, text })) => Some(Self::Quiz(figure, text)),
+            Ok(Command::Session(SessionCommand::Quiz { variable, text })) => Some(Self::Quiz(variable, text)),
             Ok(Command::Session(SessionCommand::Wait { duration })) => {
                 if duration <= MAX_WAIT {
                     Some(Self::Wait(duration))

@@ -6,7 +6,7 @@
 use std::{mem, time::Duration};
 
 use super::{
-    Focus, Page, Pane, Script, Spotlight, Ui,
+    Focus, Page, Script, Spotlight, Ui,
     action::Effect,
     guess::{Guess, GuessError},
     node_command_effect,
@@ -33,10 +33,22 @@ pub(super) enum CueTrigger {
     Typed,
 }
 
+/// The direction in which the presenter moves through a script or recording.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum SlideDirection {
+    Forward,
+    Backward,
+}
+
 impl Ui {
+    /// Returns the last script that was played, even if it has been closed.
+    pub fn script(&self) -> Option<&Script> {
+        self.script.as_ref()
+    }
+
     /// Returns the script's suggested command, if the prompt is focused and empty.
     pub fn suggested_script_line(&self) -> Option<&str> {
-        if self.focus != Focus::Prompt || !self.prompt.is_empty() {
+        if self.navigation.focus != Focus::Prompt || !self.prompt.is_empty() {
             return None;
         }
         self.script.as_ref()?.suggested_command()
@@ -60,31 +72,17 @@ impl Ui {
     /// Returns the panes that the current caption refers to, or `None` if no pane should be dimmed.
     pub fn spotlight(&self, state: &State) -> Option<Spotlight> {
         // A user who is exploring the panes must be able to read them.
-        if !self.focus.is_at_prompt() {
+        if !self.navigation.focus.is_at_prompt() {
             return None;
         }
         self.active_script()?.spotlight(state)
     }
 
     /// Plays a script from its start.
-    pub fn play_script(&mut self, mut script: Script) {
+    pub(super) fn play_script(&mut self, mut script: Script) {
         script.has_paused = self.script.take().is_some_and(|previous| previous.has_paused);
         self.script = Some(script);
-        self.reveal_queries_pane();
-    }
-
-    /// Closes everything that covers the Queries pane, where captions and lookups appear. If that pane is zoomed, it
-    /// stays zoomed.
-    pub(super) fn reveal_queries_pane(&mut self) {
-        self.pages.clear();
-        if self.pane.is_full_screen() {
-            self.focus_pane(self.previous_pane);
-        }
-        if self.pane != Pane::Queries {
-            self.zoomed = false;
-        }
-        self.pane = Pane::Queries;
-        self.focus = Focus::Prompt;
+        self.navigation.reveal_queries_pane();
     }
 
     /// Runs a command from a script or during a presentation.
@@ -103,19 +101,20 @@ impl Ui {
 
         let effect = self.execute(line, command, state, demo);
         if !opens_text_page && !self.is_guessing() {
-            self.focus = Focus::Prompt;
+            self.navigation.focus = Focus::Prompt;
         }
         if shows_pane {
-            self.zoomed = true;
+            self.navigation.is_zoomed = true;
         }
         effect
     }
 
     /// Handles Enter in a script: runs the suggested command, advances its query, or reveals the answer to a quiz.
     pub(super) fn advance_script(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        self.reveal_queries_pane();
-        self.unfreeze();
+        self.navigation.reveal_queries_pane();
+        self.navigation.unfreeze();
 
+        let is_presenting = self.is_presenting();
         let script = self.script.as_mut()?;
         if script.is_suspended {
             script.is_suspended = false;
@@ -134,12 +133,12 @@ impl Ui {
         }
 
         if script.quiz().is_some() {
-            if self.is_presenting || script.confirming_reveal {
+            if is_presenting || script.confirming_reveal {
                 self.answer_quiz(None, state, demo);
             } else {
                 // Ask for a second Enter, because the first may have been meant for the preceding lookup.
                 script.confirming_reveal = true;
-                self.status =
+                self.status.message =
                     Some(StatusMessage::success("type a number and press Enter, or press Enter again to see it"));
             }
             return None;
@@ -148,21 +147,21 @@ impl Ui {
         if script.has_query() && script.wants_guess() {
             return self.start_script_guess(state, demo);
         }
-        if let Some(playing) = &mut script.active_query
-            && playing.started_at.is_some()
+        if let Some(active_query) = &mut script.active_query
+            && active_query.started_at.is_some()
         {
             // No step is possible while the query runs freely or the previous step is still in progress.
-            if state.paused.is_none() || playing.last_step_request == state.paused {
+            if state.paused.is_none() || active_query.last_step_request == state.paused {
                 return self.show_error("waiting for responses");
             }
-            playing.last_step_request = state.paused;
+            active_query.last_step_request = state.paused;
             // The feedback referred to the previous step.
             script.feedback.clear();
             return self.step_queries(state);
         }
 
         if script.has_ended() {
-            self.status = Some(script.end_message());
+            self.status.message = Some(script.end_message());
             return None;
         }
 
@@ -182,11 +181,17 @@ impl Ui {
     }
 
     /// Moves forward or backward in the script or recording. Presentation remotes trigger this.
-    pub(super) fn turn_slide(&mut self, is_forward: bool, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        if let Some(replay) = &self.replay {
+    pub(super) fn turn_slide(
+        &mut self,
+        direction: SlideDirection,
+        state: &State,
+        demo: &DemoNetwork,
+    ) -> Option<Effect> {
+        let is_forward = direction == SlideDirection::Forward;
+        if let Some(playback) = self.playback() {
             let command =
-                if replay.is_lecture { PlayerCommand::Press(is_forward) } else { PlayerCommand::Round(is_forward) };
-            self.reveal_queries_pane();
+                if playback.is_lecture { PlayerCommand::Press(is_forward) } else { PlayerCommand::Round(is_forward) };
+            self.navigation.reveal_queries_pane();
             return Some(Effect::Play(command));
         }
         if is_forward {
@@ -210,12 +215,12 @@ impl Ui {
 
     /// Opens the page on which the user marks the peers of the next step.
     fn start_script_guess(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let playing = self.script.as_ref()?.active_query.as_ref()?;
-        let query_id = playing.query(state)?.id;
+        let active_query = self.script.as_ref()?.active_query.as_ref()?;
+        let query_id = active_query.query(state)?.id;
         let guess = self.try_create_guess(Some(query_id), state)?;
 
         self.script.as_mut()?.active_query.as_mut()?.is_guessing = true;
-        self.guess = Some(guess);
+        self.stepping.guess = Some(guess);
         self.open_page(Page::Query(query_id), state, demo);
         None
     }
@@ -223,7 +228,7 @@ impl Ui {
     /// Shows the result of a guess whose page was closed, and moves on to the next guess. If the guess was incomplete,
     /// the step has not run yet, so this triggers it.
     fn finish_script_guess(&mut self, demo: &DemoNetwork) -> Option<Effect> {
-        let guess = self.guess.take()?;
+        let guess = self.stepping.guess.take()?;
         let script = self.script.as_mut()?;
         script.feedback = format!("{}.", guess.format_result(demo));
         script.active_query.as_mut()?.is_guessing = false;
@@ -267,7 +272,7 @@ impl Ui {
     /// Closes the script, but keeps it so that `script again` can restart it.
     pub(super) fn close_script(&mut self) {
         if let Some(script) = &mut self.script {
-            self.status = Some(script.end_message());
+            self.status.message = Some(script.end_message());
             script.active_query = None;
             script.is_closed = true;
         }
@@ -297,19 +302,19 @@ impl Ui {
             script.delay_next_lesson(self.now.after(NEXT_LESSON_COOLDOWN));
             let effect = self.execute_for_audience(line, command, state, demo);
             // Even on a text page, Enter must continue the script.
-            self.focus = Focus::Prompt;
+            self.navigation.focus = Focus::Prompt;
             return effect;
         }
 
         script.begin_query();
         let is_typed_in_tour = script.is_tour() && trigger == CueTrigger::Typed;
         if is_typed_in_tour || script.current_cue().is_some_and(|cue| cue.skips_steps) {
-            self.resume_before_effect = mem::take(&mut script.has_paused);
+            self.stepping.resume_before_effect = mem::take(&mut script.has_paused);
             return self.start_script_query(line, command, state, demo);
         }
 
         if demo.is_starting() {
-            self.status = Some(StatusMessage::waiting_for_network());
+            self.status.message = Some(StatusMessage::waiting_for_network());
         }
         if state.paused.is_some() {
             return None;
@@ -327,10 +332,10 @@ impl Ui {
         demo: &DemoNetwork,
     ) -> Option<Effect> {
         let script = self.script.as_mut()?;
-        let playing = script.active_query.as_mut()?;
-        playing.started_at = Some(self.now);
-        playing.node = Some(state.session.peer);
-        playing.previous_query = state.queries.iter().map(|query| query.id).max();
+        let active_query = script.active_query.as_mut()?;
+        active_query.started_at = Some(self.now);
+        active_query.node = Some(state.session.peer);
+        active_query.previous_query = state.queries.iter().map(|query| query.id).max();
 
         script.feedback.clear();
         // The script may ask the user to guess the very first step.
@@ -344,17 +349,17 @@ impl Ui {
         let is_resume = *command == Command::Node(NodeCommand::Resume);
         match (command, &mut script.active_query) {
             (Command::Session(_) | Command::Node(NodeCommand::Step { .. }), _) => return,
-            (Command::Node(NodeCommand::Pause), Some(playing)) => {
-                playing.last_step_request = None;
+            (Command::Node(NodeCommand::Pause), Some(active_query)) => {
+                active_query.last_step_request = None;
                 return;
             }
-            (_, Some(playing)) => playing.should_repeat = script.has_paused && !is_resume,
+            (_, Some(active_query)) => active_query.should_repeat = script.has_paused && !is_resume,
             (_, None) => {}
         }
 
         let had_paused = mem::take(&mut script.has_paused);
         if had_paused && !is_resume {
-            self.resume_before_effect = true;
+            self.stepping.resume_before_effect = true;
         }
     }
 
@@ -367,7 +372,8 @@ impl Ui {
             return self.finish_script_guess(demo);
         }
 
-        let has_pending_query = script.active_query.as_ref().is_some_and(|playing| playing.started_at.is_none());
+        let has_pending_query =
+            script.active_query.as_ref().is_some_and(|active_query| active_query.started_at.is_none());
         let is_waiting_for_pause = script.has_paused && state.paused.is_none();
         if has_pending_query && !is_waiting_for_pause {
             let line = script.current_cue()?.line.clone();
@@ -385,7 +391,7 @@ impl Ui {
             script.cooldown_until = None;
         }
         if script.poll_wait(self.now) {
-            self.reveal_queries_pane();
+            self.navigation.reveal_queries_pane();
         }
 
         let script = self.script.as_mut()?;
@@ -400,28 +406,28 @@ impl Ui {
     fn drive_script_query(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let script = self.script.as_mut()?;
         let wants_guess = script.wants_guess();
-        let playing = script.active_query.as_mut()?;
+        let active_query = script.active_query.as_mut()?;
 
         // The command is still waiting for the network, so it must not time out yet.
-        if playing.started_at.is_some() && demo.is_starting() {
-            playing.started_at = Some(self.now);
+        if active_query.started_at.is_some() && demo.is_starting() {
+            active_query.started_at = Some(self.now);
         }
 
         // Skip the guess if the next step is empty or cannot be predicted.
-        let query = playing.query(state)?;
+        let query = active_query.query(state)?;
         if wants_guess
             && matches!(
                 Guess::new(state, Some(query), self.now),
                 Err(GuessError::NoNextRequest | GuessError::DisjointPaths)
             )
         {
-            playing.is_guessing_done = true;
+            active_query.is_guessing_done = true;
         }
 
         // Once the record is stored, the last step only ends the query and has nothing to show.
         let is_last_step = query.finished.is_none() && query.is_store_phase_done();
-        if is_last_step && state.paused.is_some() && playing.last_step_request != state.paused {
-            playing.last_step_request = state.paused;
+        if is_last_step && state.paused.is_some() && active_query.last_step_request != state.paused {
+            active_query.last_step_request = state.paused;
             return Some(node_command_effect(NodeCommand::Step { steps: 1 }));
         }
         None
@@ -431,14 +437,15 @@ impl Ui {
     fn finish_script_query(&mut self, state: &State) {
         let now = self.now;
         let Some(script) = &mut self.script else { return };
-        let Some(ended) = script.active_query.take_if(|playing| !playing.is_guessing && playing.has_ended(state, now))
+        let Some(ended) =
+            script.active_query.take_if(|active_query| !active_query.is_guessing && active_query.has_ended(state, now))
         else {
             return;
         };
 
         script.end_query(&ended);
         // Any status message was about waiting for this query.
-        self.status = None;
+        self.status.message = None;
 
         let offers_next_lesson = script.is_at_end() && script.next_lesson.is_some();
         let cooldown = if offers_next_lesson { NEXT_LESSON_COOLDOWN } else { QUERY_COOLDOWN };

@@ -1,6 +1,6 @@
 //! Moves, opens and copies the selection. A list is never iterated further than the selection moves.
 
-use super::{Page, Pane, Row, RowAnchor, Rows, Ui, action::Effect, pages::record_key, status_message::StatusMessage};
+use super::{Page, Row, RowAnchor, Rows, Ui, action::Effect, pages::record_key, status_message::StatusMessage};
 use kadscope_engine::{
     command::{Command, DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector, format_key},
     dht::{Key, PeerId, hex, short_id},
@@ -19,31 +19,31 @@ pub(super) enum Movement {
 impl Ui {
     /// Moves the selection on the top page, or in the pane if no page is open.
     pub(super) fn move_selection(&mut self, movement: Movement, state: &State, demo: &DemoNetwork) {
-        if !self.pages.is_empty() {
+        if !self.navigation.pages.is_empty() {
             self.move_page_selection(movement, state, demo);
             return;
         }
 
-        self.clicked_line = None;
-        let selected = self.selected.get(&self.pane).copied();
+        self.navigation.clicked_line = None;
+        let selected = self.navigation.selected.get(&self.navigation.pane).copied();
         if let Some(row) = row_after_move(movement, selected, |anchor| self.pane_rows(anchor, state, demo)) {
-            self.selected.insert(self.pane, row);
+            self.navigation.selected.insert(self.navigation.pane, row);
         } else {
-            self.selected.remove(&self.pane);
+            self.navigation.selected.remove(&self.navigation.pane);
         }
     }
 
     /// Returns the pane's selected row if it is still in the list.
-    fn selected_row(&self, state: &State, demo: &DemoNetwork) -> Option<Row> {
-        self.pane_rows(self.anchor_for(self.pane), state, demo).current.map(|(row, ())| row)
+    fn valid_pane_selection(&self, state: &State, demo: &DemoNetwork) -> Option<Row> {
+        self.pane_rows(self.anchor_for(self.navigation.pane), state, demo).current.map(|(row, ())| row)
     }
 
     /// Opens the selected row of the top page or the pane.
     pub(super) fn open_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        if !self.pages.is_empty() {
+        if !self.navigation.pages.is_empty() {
             return self.open_page_selection(state, demo);
         }
-        if let Some(row) = self.selected_row(state, demo) {
+        if let Some(row) = self.valid_pane_selection(state, demo) {
             return self.open_row(row, state, demo);
         }
 
@@ -60,7 +60,7 @@ impl Ui {
                 return self.show_error("this bucket is empty");
             }
             Row::Bucket(cpl) => {
-                self.open_bucket = Some(cpl);
+                self.navigation.open_bucket = Some(cpl);
                 self.move_selection(Movement::First, state, demo);
                 return None;
             }
@@ -70,11 +70,11 @@ impl Ui {
             Row::Notice(number) => Page::Notice(number),
             Row::SwitchTo(peer) => return self.switch_to_node(&peer, demo),
             Row::Ping(peer) => {
-                self.unfreeze();
+                self.navigation.unfreeze();
                 return Some(direct_query_effect(peer, DirectQuery::Ping));
             }
             Row::ReadTable(peer) => {
-                self.unfreeze();
+                self.navigation.unfreeze();
                 self.open_page(Page::RoutingTable(peer), state, demo);
                 if self.is_replay() {
                     return None;
@@ -97,11 +97,12 @@ impl Ui {
             (Some(Page::Copies { key, .. }), _) => Some(ClipboardItem::from_record_key(key)),
             (Some(Page::Mdns | Page::RoutingTable(_) | Page::Census), _) => None,
             (Some(_), _) => return self.show_error("nothing to copy here"),
-            (None, _) => self.selected_row(state, demo).and_then(|row| ClipboardItem::from_row(row, state)),
+            (None, _) => self.valid_pane_selection(state, demo).and_then(|row| ClipboardItem::from_row(row, state)),
         };
 
         let Some(item) = item else {
-            let is_bucket = self.pages.is_empty() && matches!(self.selected.get(&self.pane), Some(Row::Bucket(_)));
+            let is_bucket = self.navigation.pages.is_empty()
+                && matches!(self.navigation.selected.get(&self.navigation.pane), Some(Row::Bucket(_)));
             let reason = if is_bucket {
                 "this is a bucket: open it and select a peer first"
             } else {
@@ -110,32 +111,20 @@ impl Ui {
             return self.show_error(reason);
         };
 
-        self.status = Some(StatusMessage::success(format!("copied the {}", item.description)));
+        self.status.message = Some(StatusMessage::success(format!("copied the {}", item.description)));
         Some(Effect::Copy(item.text))
     }
 
     /// Switches to a demo node and closes all pages.
     fn switch_to_node(&mut self, peer: &PeerId, demo: &DemoNetwork) -> Option<Effect> {
         let node_index = demo.index_of(peer)?;
-        self.unfreeze();
-        self.pages.clear();
+        self.navigation.unfreeze();
+        self.navigation.pages.clear();
 
         let node = NodeSelector::Range { first: node_index, last: node_index };
         let command = Command::Demo(DemoCommand::Be { node, disjoint_paths: false });
         self.release_script_query(&command);
         Some(Effect::from_command(command))
-    }
-
-    /// Closes the open bucket, and moves the selection from its peers back to the bucket itself.
-    pub(super) fn close_bucket(&mut self) {
-        if let Some(cpl) = self.open_bucket.take() {
-            self.selected.insert(Pane::Buckets, Row::Bucket(cpl));
-        }
-    }
-
-    /// Unfreezes the screen, so that the user sees the result of the command that is about to run.
-    pub(super) fn unfreeze(&mut self) {
-        self.frozen = false;
     }
 }
 

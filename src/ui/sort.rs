@@ -17,13 +17,20 @@ pub struct Sort<C> {
     pub is_reversed: bool,
 }
 
+/// A change to a sort order.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum SortChange {
+    /// Sort by the next column, in its default direction.
+    NextColumn,
+    Reverse,
+}
+
 impl<C: SortColumn> Sort<C> {
-    /// Returns the reversed order if `reverse` is set, and otherwise the default order of the next column.
-    pub(super) fn cycled(self, reverse: bool) -> Self {
-        if reverse {
-            Self { column: self.column, is_reversed: !self.is_reversed }
-        } else {
-            Self { column: next_variant(self.column), is_reversed: false }
+    /// Returns the order that results from `change`.
+    pub(super) fn changed(self, change: SortChange) -> Self {
+        match change {
+            SortChange::NextColumn => Self { column: next_variant(self.column), is_reversed: false },
+            SortChange::Reverse => Self { column: self.column, is_reversed: !self.is_reversed },
         }
     }
 

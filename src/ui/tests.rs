@@ -21,6 +21,7 @@ use kadscope_engine::{
         Bucket, Cause, Direction, Entry, Event, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo,
         Via,
     },
+    session::playback::PlaybackState,
     state::{Query, demo::LifecycleState, resolve_peer_name},
 };
 
@@ -72,22 +73,43 @@ fn sample_state() -> State {
     state
 }
 
+/// Applies an action, and returns its last effect other than saving the history.
+fn update(ui: &mut Ui, action: Action, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    let effects = ui.update(action, state, demo, Timestamp(0));
+    effects.into_iter().rfind(|effect| !matches!(effect, Effect::SaveToHistory(_)))
+}
+
 /// Performs actions, and returns the effect of the last one.
 fn perform(ui: &mut Ui, state: &State, actions: impl IntoIterator<Item = Action>) -> Option<Effect> {
     let demo = DemoNetwork::default();
-    actions.into_iter().map(|action| ui.update(action, state, &demo, Timestamp(0))).last().flatten()
+    actions.into_iter().map(|action| update(ui, action, state, &demo)).last().flatten()
+}
+
+/// Returns a new UI after some actions in the sample state.
+fn ui_after(actions: impl IntoIterator<Item = Action>) -> Ui {
+    let mut ui = Ui::default();
+    perform(&mut ui, &sample_state(), actions);
+    ui
+}
+
+fn click_on_row(pane: Pane, row: Row) -> Action {
+    Action::Click(ClickTarget::Row(pane, row, None))
 }
 
 fn focused_on(pane: Pane) -> Ui {
-    Ui { focus: Focus::Pane, pane, ..Ui::default() }
+    ui_after([Action::Click(ClickTarget::Pane(pane))])
 }
 
 fn with_selection(pane: Pane, row: Row) -> Ui {
-    Ui { selected: [(pane, row)].into(), ..focused_on(pane) }
+    ui_after([click_on_row(pane, row)])
 }
 
-fn selected_row(ui: &Ui, pane: Pane) -> Option<Row> {
-    ui.selected.get(&pane).copied()
+fn with_page(page: Page) -> Ui {
+    ui_after([AppAction::OpenPage(page).into()])
+}
+
+fn recording() -> Source {
+    Source::Recording(PlaybackState::default())
 }
 
 fn submit(ui: &mut Ui, state: &State, line: &str) -> Option<Effect> {
@@ -105,9 +127,9 @@ fn submitted_line_runs_and_joins_history() {
     let effect = submit(&mut ui, &state, " get greeting ");
     let command = NodeCommand::Get { key: Key::new("greeting") };
     assert_eq!(effect, Some(Effect::Run { line: "get greeting".to_owned(), command: Command::Node(command) }));
-    assert_eq!(ui.prompt.line(), "");
-    assert_eq!(ui.focus, Focus::Prompt);
-    assert_eq!(ui.prompt.history, ["get greeting"]);
+    assert_eq!(ui.prompt().line(), "");
+    assert_eq!(ui.focus(), Focus::Prompt);
+    assert_eq!(ui.prompt().history, ["get greeting"]);
     assert_eq!(submit(&mut ui, &state, "  "), None);
     perform(&mut ui, &state, [Action::ClearOrQuit]);
     assert_eq!(submit(&mut ui, &state, "help put"), None);
@@ -115,15 +137,38 @@ fn submitted_line_runs_and_joins_history() {
 }
 
 #[test]
+fn submitted_line_is_saved_once_before_it_runs() {
+    let state = sample_state();
+    let demo = DemoNetwork::default();
+    let mut ui = ui_after([Action::Paste("quit".to_owned())]);
+    let effects = ui.update(Action::Submit, &state, &demo, Timestamp(0));
+    assert_eq!(effects, [Effect::SaveToHistory("quit".to_owned()), Effect::Quit]);
+    assert_eq!(ui.update(Action::Tick, &state, &demo, Timestamp(0)), []);
+}
+
+/// The app sends these actions for every frame, so they fall between any two key presses.
+#[test]
+fn app_actions_keep_message_and_pending_confirmation() {
+    let state = sample_state();
+    let mut ui = ui_after([AppAction::SetRecording { is_recording: true }.into()]);
+    assert_eq!(perform(&mut ui, &state, [Action::Quit]), None);
+
+    let frame = [AppAction::SetRecording { is_recording: true }, AppAction::ClampScroll { max_scroll: 0 }];
+    perform(&mut ui, &state, frame.map(Action::App));
+    assert_eq!(ui.status_message(), Some(&StatusMessage::error("press again to quit: the recording will end")));
+    assert_eq!(perform(&mut ui, &state, [Action::Quit]), Some(Effect::Quit));
+}
+
+#[test]
 fn invalid_line_stays_for_correction() {
     let mut ui = Ui::default();
     let state = sample_state();
     assert_eq!(submit(&mut ui, &state, "gte greeting"), None);
-    assert_eq!(ui.prompt.line(), "gte greeting");
-    assert!(ui.prompt.error.as_ref().is_some_and(|error| error.span == (0..3)));
+    assert_eq!(ui.prompt().line(), "gte greeting");
+    assert!(ui.prompt().error.as_ref().is_some_and(|error| error.span == (0..3)));
     perform(&mut ui, &state, [Action::Edit(InputRequest::DeletePrevChar)]);
-    assert_eq!(ui.prompt.error, None);
-    assert!(ui.prompt.history.is_empty());
+    assert_eq!(ui.prompt().error, None);
+    assert!(ui.prompt().history.is_empty());
 }
 
 #[test]
@@ -131,12 +176,12 @@ fn tab_completes_known_keys_and_peers() {
     let mut ui = Ui::default();
     let state = sample_state();
     perform(&mut ui, &state, [Action::Paste("get gr".to_owned()), Action::Complete]);
-    assert_eq!(ui.prompt.line(), "get greeting ");
+    assert_eq!(ui.prompt().line(), "get greeting ");
     perform(&mut ui, &state, [Action::ClearOrQuit, Action::Paste("forget ".to_owned()), Action::Complete]);
-    assert_eq!(ui.prompt.candidates.len(), 9);
+    assert_eq!(ui.prompt().candidates.len(), 9);
     perform(&mut ui, &state, [Action::Back]);
-    assert!(ui.prompt.candidates.is_empty());
-    assert!(ui.focus == Focus::Prompt);
+    assert!(ui.prompt().candidates.is_empty());
+    assert!(ui.focus() == Focus::Prompt);
 }
 
 #[test]
@@ -145,7 +190,7 @@ fn tab_cycles_through_panes_and_prompt() {
     let state = sample_state();
     let mut focus_after = |action: &Action| {
         perform(&mut ui, &state, [action.clone()]);
-        (ui.focus, ui.pane)
+        (ui.focus(), ui.pane())
     };
     let panes = [Pane::Peers, Pane::Buckets, Pane::Queries].map(|pane| (Focus::Pane, pane));
     let forward = [0, 1, 2].map(|_| focus_after(&Action::NextPane));
@@ -177,12 +222,12 @@ fn selection_moves_by_rows_and_follows_its_peer() {
         (Action::Move(2), 2),
     ] {
         perform(&mut ui, &state, [action.clone()]);
-        assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(list[row])), "{action:?}");
+        assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(list[row])), "{action:?}");
     }
     state.apply(&Event::Node(NodeEvent::DialFailed { peer: list[2], failure: Failure::Refused }), Timestamp::default());
     assert_eq!(peer_ids(&state).last(), Some(&list[2]), "the peer moved to the end");
     perform(&mut ui, &state, [Action::Move(-1)]);
-    assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(list[8])), "the selection moved with the peer");
+    assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(list[8])), "the selection moved with the peer");
 }
 
 #[test]
@@ -193,32 +238,30 @@ fn actions_on_empty_lists_do_nothing() {
         for action in [Action::Open, Action::Move(1), Action::SelectLast, Action::Open, Action::Copy] {
             assert_eq!(perform(&mut ui, &state, [action]), None);
         }
-        assert_eq!(selected_row(&ui, Pane::Peers), None);
+        assert_eq!(ui.selected_row(Pane::Peers), None);
         assert_eq!(ui.selected_query(), None);
         assert_eq!(ui.top_page().cloned(), None);
-        assert!(ui.status.is_some());
+        assert!(ui.status_message().is_some());
     }
 }
 
 #[test]
 fn vanished_selection_is_replaced_by_first_row() {
     let state = sample_state();
-    let mut ui = focused_on(Pane::Peers);
-    ui.selected = [
-        (Pane::Peers, Row::Peer(peer(99))),
-        (Pane::Buckets, Row::Bucket(99)),
-        (Pane::Queries, Row::Query(QueryId(99))),
-    ]
-    .into();
+    let mut ui = ui_after([
+        click_on_row(Pane::Buckets, Row::Bucket(99)),
+        click_on_row(Pane::Queries, Row::Query(QueryId(99))),
+        click_on_row(Pane::Peers, Row::Peer(peer(99))),
+    ]);
     perform(&mut ui, &state, [Action::Open]);
     assert_eq!(ui.top_page().cloned(), None, "the first Enter selects the row, but does not open it");
-    assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peer(5))));
+    assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peer(5))));
     perform(
         &mut ui,
         &state,
         [Action::SelectFirst, Action::ShowView(2), Action::Move(1), Action::ShowView(3), Action::Move(1)],
     );
-    assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peer(5))));
+    assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peer(5))));
     assert_eq!(ui.selected_bucket(&state), Some(0));
     assert_eq!(ui.selected_query(), Some(QueryId(2)));
 }
@@ -229,21 +272,21 @@ fn selection_moves_among_filtered_rows() {
     let state = sample_state();
     let text = "connected".chars().map(|c| Action::Edit(InputRequest::InsertChar(c)));
     perform(&mut ui, &state, [Action::Filter].into_iter().chain(text).chain([Action::Submit]));
-    assert_eq!(ui.filter.as_str(), "connected");
-    assert_eq!(ui.focus, Focus::Pane);
+    assert_eq!(ui.filter(), "connected");
+    assert_eq!(ui.focus(), Focus::Pane);
     perform(&mut ui, &state, [Action::Move(1), Action::Move(1), Action::SelectLast]);
-    assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peer(5))));
+    assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peer(5))));
     perform(&mut ui, &state, [Action::Back]);
-    assert_eq!(ui.filter.as_str(), "");
-    assert_eq!(ui.focus, Focus::Pane);
+    assert_eq!(ui.filter(), "");
+    assert_eq!(ui.focus(), Focus::Pane);
     let actions = [Action::Filter, Action::Paste("!!".to_owned()), Action::Move(1), Action::Open];
     perform(&mut ui, &state, actions);
-    assert_eq!(selected_row(&ui, Pane::Peers), None, "no row matches the filter");
+    assert_eq!(ui.selected_row(Pane::Peers), None, "no row matches the filter");
     assert_eq!(ui.top_page().cloned(), None);
     perform(&mut ui, &state, [Action::Edit(InputRequest::DeletePrevChar)]);
-    assert_eq!(ui.filter, "!");
+    assert_eq!(ui.filter(), "!");
     perform(&mut ui, &state, [Action::ShowView(3)]);
-    assert_eq!(ui.filter, "", "the filter belonged to the other pane");
+    assert_eq!(ui.filter(), "", "the filter belonged to the other pane");
 }
 
 #[test]
@@ -252,26 +295,26 @@ fn escape_closes_one_thing_at_a_time() {
     let state = sample_state();
     perform(&mut ui, &state, [Action::Move(1), Action::Open]);
     assert_eq!(ui.selected_bucket(&state), Some(0), "it is empty");
-    assert_eq!(ui.open_bucket, None);
+    assert_eq!(ui.open_bucket(), None);
     perform(&mut ui, &state, [Action::SelectLast, Action::Open, Action::Move(1), Action::ToggleZoom, Action::Open]);
     assert_eq!(ui.selected_bucket(&state), Some(2));
-    assert_eq!(ui.open_bucket, Some(2));
+    assert_eq!(ui.open_bucket(), Some(2));
     assert_eq!(ui.top_page().cloned(), Some(Page::Peer(peer(2))));
     perform(&mut ui, &state, [Action::Move(3), Action::Back]);
     assert_eq!(ui.top_page().cloned(), None);
-    assert_eq!(ui.open_bucket, Some(2));
+    assert_eq!(ui.open_bucket(), Some(2));
     perform(&mut ui, &state, [Action::Back]);
-    assert_eq!(ui.open_bucket, None);
+    assert_eq!(ui.open_bucket(), None);
     assert_eq!(ui.selected_bucket(&state), Some(2));
-    assert!(ui.zoomed);
+    assert!(ui.is_zoomed());
     perform(&mut ui, &state, [Action::Back]);
-    assert!(!ui.zoomed);
-    assert_eq!(ui.focus, Focus::Pane);
+    assert!(!ui.is_zoomed());
+    assert_eq!(ui.focus(), Focus::Pane);
     perform(&mut ui, &state, [Action::Back]);
-    assert_eq!(ui.focus, Focus::Prompt);
+    assert_eq!(ui.focus(), Focus::Prompt);
     perform(&mut ui, &state, [Action::Back]);
-    assert_eq!(ui.focus, Focus::Prompt, "Esc at the prompt does nothing");
-    assert_eq!(ui.pane, Pane::Buckets);
+    assert_eq!(ui.focus(), Focus::Prompt, "Esc at the prompt does nothing");
+    assert_eq!(ui.pane(), Pane::Buckets);
 }
 
 #[test]
@@ -282,12 +325,12 @@ fn selection_or_open_page_is_copied() {
         other => panic!("{other:?}"),
     };
     assert_eq!(copied(with_selection(Pane::Peers, Row::Peer(peer(3)))), peer(3).to_base58());
-    let bucket = Ui { open_bucket: Some(2), ..with_selection(Pane::Buckets, Row::Peer(peer(1))) };
+    let bucket = with_selection(Pane::Buckets, Row::Peer(peer(1)));
     assert_eq!(copied(bucket), peer(1).to_base58());
     assert_eq!(copied(with_selection(Pane::Queries, Row::Query(QueryId(1)))), "greeting");
-    assert_eq!(copied(Ui { pages: vec![Page::Query(QueryId(1)).into()], ..Ui::default() }), "hello");
-    assert_eq!(copied(Ui { pages: vec![Page::Query(QueryId(2)).into()], ..Ui::default() }), "name");
-    assert_eq!(copied(Ui { pages: vec![Page::Peer(peer(7)).into()], ..Ui::default() }), peer(7).to_base58());
+    assert_eq!(copied(with_page(Page::Query(QueryId(1)))), "hello");
+    assert_eq!(copied(with_page(Page::Query(QueryId(2)))), "name");
+    assert_eq!(copied(with_page(Page::Peer(peer(7)))), peer(7).to_base58());
 }
 
 #[test]
@@ -296,32 +339,25 @@ fn quitting_demo_network_needs_second_press() {
     let demo = DemoNetwork::new(200);
     for quit in [Action::Quit, Action::ClearOrQuit] {
         let mut ui = Ui::default();
-        assert_eq!(ui.update(quit.clone(), &state, &demo, Timestamp(0)), None);
-        assert!(ui.confirming_quit);
-        assert!(ui.status.is_some());
-        assert_eq!(ui.update(Action::Redraw, &state, &demo, Timestamp(0)), Some(Effect::Redraw));
-        assert!(!ui.confirming_quit);
-        assert!(ui.status.is_none());
-        assert_eq!(ui.update(quit.clone(), &state, &demo, Timestamp(0)), None);
-        assert_eq!(ui.update(quit.clone(), &state, &demo, Timestamp(0)), Some(Effect::Quit));
-        assert_eq!(
-            Ui::default().update(quit.clone(), &state, &DemoNetwork::default(), Timestamp(0)),
-            Some(Effect::Quit)
-        );
-        let mut replayed = Ui { replay: Some(PlaybackState::default()), ..Ui::default() };
-        assert_eq!(
-            replayed.update(quit, &state, &demo, Timestamp(0)),
-            Some(Effect::Quit),
-            "quitting a replay loses nothing"
-        );
+        assert_eq!(update(&mut ui, quit.clone(), &state, &demo), None);
+        assert_eq!(ui.status.pending_confirmation, Some(Confirmation::Quit));
+        assert!(ui.status_message().is_some());
+        assert_eq!(update(&mut ui, Action::Redraw, &state, &demo), Some(Effect::Redraw));
+        assert_eq!(ui.status.pending_confirmation, None);
+        assert!(ui.status_message().is_none());
+        assert_eq!(update(&mut ui, quit.clone(), &state, &demo), None);
+        assert_eq!(update(&mut ui, quit.clone(), &state, &demo), Some(Effect::Quit));
+        assert_eq!(update(&mut Ui::default(), quit.clone(), &state, &DemoNetwork::default()), Some(Effect::Quit));
+        let mut replayed = Ui::new(UiOptions { source: recording(), ..UiOptions::default() });
+        assert_eq!(update(&mut replayed, quit, &state, &demo), Some(Effect::Quit), "quitting a replay loses nothing");
     }
     let mut ui = Ui::default();
-    ui.update(Action::Paste("get a".to_owned()), &state, &demo, Timestamp(0));
-    assert_eq!(ui.update(Action::ClearOrQuit, &state, &demo, Timestamp(0)), None);
-    assert!(ui.prompt.is_empty());
-    assert!(!ui.confirming_quit);
-    ui.update(Action::Paste("quit".to_owned()), &state, &demo, Timestamp(0));
-    assert_eq!(ui.update(Action::Submit, &state, &demo, Timestamp(0)), Some(Effect::Quit), "the command quits at once");
+    update(&mut ui, Action::Paste("get a".to_owned()), &state, &demo);
+    assert_eq!(update(&mut ui, Action::ClearOrQuit, &state, &demo), None);
+    assert!(ui.prompt().is_empty());
+    assert_eq!(ui.status.pending_confirmation, None);
+    update(&mut ui, Action::Paste("quit".to_owned()), &state, &demo);
+    assert_eq!(update(&mut ui, Action::Submit, &state, &demo), Some(Effect::Quit), "the command quits at once");
 }
 
 #[test]
@@ -408,9 +444,9 @@ proptest! {
         let state = sample_state();
         let demo = demo_network(5);
         for action in actions {
-            ui.update(action, &state, &demo, Timestamp(0));
-            prop_assert!(ui.prompt.line().is_char_boundary(ui.prompt.cursor()));
-            for (pane, row) in &ui.selected {
+            update(&mut ui, action, &state, &demo);
+            prop_assert!(ui.prompt().line().is_char_boundary(ui.prompt().cursor()));
+            for (pane, row) in &ui.navigation.selected {
                 let exists = match (pane, row) {
                     (Pane::Peers | Pane::Buckets, Row::Peer(peer)) => state.peers.get(peer).is_some(),
                     (Pane::Buckets, Row::Bucket(cpl)) => *cpl < state.buckets.depth(),
@@ -420,8 +456,8 @@ proptest! {
                 };
                 prop_assert!(exists, "{:?} in {:?}", row, pane);
             }
-            let error = ui.prompt.error.as_ref();
-            prop_assert!(error.is_none_or(|error| ui.prompt.line().get(error.span.clone()).is_some()));
+            let error = ui.prompt().error.as_ref();
+            prop_assert!(error.is_none_or(|error| ui.prompt().line().get(error.span.clone()).is_some()));
         }
     }
 }
@@ -438,7 +474,7 @@ fn clear_hides_only_earlier_notices() {
     assert!(ui.visible_notices(&state).next().is_some());
     perform(&mut ui, &state, [Action::Paste("clear".to_owned()), Action::Submit]);
     assert_eq!(ui.visible_notices(&state).count(), 0);
-    assert_eq!(ui.prompt.line(), "");
+    assert_eq!(ui.prompt().line(), "");
     warn(&mut state, 2_000_000);
     assert_eq!(ui.visible_notices(&state).count(), 1);
 }

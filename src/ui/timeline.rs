@@ -27,20 +27,28 @@ impl SortColumn for TimelineColumn {
     }
 }
 
-/// Returns the peers of a lookup in the given order, each with its 1-based rank by distance.
+/// A row of the timeline.
+#[derive(Clone, Copy)]
+pub struct RankedPeer<'a> {
+    /// The peer's rank by distance to the key, counted from 1.
+    pub rank: usize,
+    pub peer: &'a LookupPeer,
+}
+
+/// Returns the peers of a lookup in the given order.
 ///
 /// Unless the order is by distance, peers that were never queried come last.
-pub fn sorted_hops(lookup: &Lookup, sort: Sort<TimelineColumn>, now: Timestamp) -> Vec<(usize, &LookupPeer)> {
-    let mut rows: Vec<(usize, &LookupPeer)> = (1..).zip(lookup.peers.values()).collect();
+pub fn sorted_hops(lookup: &Lookup, sort: Sort<TimelineColumn>, now: Timestamp) -> Vec<RankedPeer<'_>> {
+    let mut rows: Vec<_> = (1..).zip(lookup.peers.values()).map(|(rank, peer)| RankedPeer { rank, peer }).collect();
     let lookup_end = lookup.ended.unwrap_or(now);
 
     match sort.column {
-        TimelineColumn::Start => rows.sort_by_key(|(_, hop)| hop.requested_at),
+        TimelineColumn::Start => rows.sort_by_key(|row| row.peer.requested_at),
         // The lookup already keeps its peers in order of distance.
         TimelineColumn::Distance => {}
-        TimelineColumn::Duration => rows.sort_by_key(|(_, hop)| {
-            let end = hop.completed_at.unwrap_or(lookup_end);
-            Reverse(hop.requested_at.map(|start| end.since(start)))
+        TimelineColumn::Duration => rows.sort_by_key(|row| {
+            let end = row.peer.completed_at.unwrap_or(lookup_end);
+            Reverse(row.peer.requested_at.map(|start| end.since(start)))
         }),
     }
     if sort.is_reversed {
@@ -49,7 +57,7 @@ pub fn sorted_hops(lookup: &Lookup, sort: Sort<TimelineColumn>, now: Timestamp) 
 
     // The sort is stable, so this only moves the unqueried peers to the end.
     if sort.column != TimelineColumn::Distance {
-        rows.sort_by_key(|(_, hop)| hop.requested_at.is_none());
+        rows.sort_by_key(|row| row.peer.requested_at.is_none());
     }
     rows
 }

@@ -32,12 +32,12 @@ impl Ui {
     /// Edits the filter or the history search if one is active. Otherwise, focuses and edits the command line without
     /// closing any pages.
     pub(super) fn edit(&mut self, request: InputRequest) {
-        match (self.focus, request) {
+        match (self.navigation.focus, request) {
             (Focus::Filter, _) => self.edit_filter(request),
             (Focus::Search, InputRequest::InsertChar(character)) => self.prompt.search.push(character),
             (Focus::Search, InputRequest::DeletePrevChar) => self.prompt.search.pop(),
             (Focus::Prompt | Focus::Pane | Focus::Search, _) => {
-                self.focus = Focus::Prompt;
+                self.navigation.focus = Focus::Prompt;
                 if !self.prompt.edit(request) {
                     self.report_line_too_long();
                 }
@@ -46,14 +46,14 @@ impl Ui {
     }
 
     pub(super) fn paste(&mut self, text: &str) {
-        if matches!(self.focus, Focus::Filter | Focus::Search) {
+        if matches!(self.navigation.focus, Focus::Filter | Focus::Search) {
             for character in text.chars() {
                 self.edit(InputRequest::InsertChar(character));
             }
             return;
         }
 
-        self.focus = Focus::Prompt;
+        self.navigation.focus = Focus::Prompt;
         if !self.prompt.paste(text) {
             self.report_line_too_long();
         }
@@ -61,17 +61,17 @@ impl Ui {
 
     /// Starts a history search, or moves to an older match.
     pub(super) fn search_history(&mut self) {
-        if self.focus == Focus::Search {
+        if self.navigation.focus == Focus::Search {
             self.prompt.search.select_older_match(&self.prompt.history);
         } else {
-            self.focus = Focus::Search;
+            self.navigation.focus = Focus::Search;
             self.prompt.search = HistorySearch::default();
         }
     }
 
     /// Focuses the prompt and moves through its history with `navigate`.
     pub(super) fn browse_history(&mut self, navigate: impl FnOnce(&mut Prompt)) {
-        self.focus = Focus::Prompt;
+        self.navigation.focus = Focus::Prompt;
         navigate(&mut self.prompt);
     }
 
@@ -80,7 +80,7 @@ impl Ui {
     }
 
     fn edit_filter(&mut self, request: InputRequest) {
-        let filter = self.active_filter_mut();
+        let filter = self.navigation.active_filter_mut();
         match request {
             InputRequest::InsertChar(character)
                 if !character.is_control() && filter.len() + character.len_utf8() <= MAX_FILTER_BYTES =>
@@ -99,14 +99,14 @@ impl Ui {
 
     /// Runs the command line, confirms the filter, or accepts the result of the history search.
     pub(super) fn submit(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        match self.focus {
+        match self.navigation.focus {
             Focus::Filter => {
-                self.focus = Focus::Pane;
+                self.navigation.focus = Focus::Pane;
                 None
             }
             Focus::Search => {
                 self.prompt.accept_search_match();
-                self.focus = Focus::Prompt;
+                self.navigation.focus = Focus::Prompt;
                 None
             }
             Focus::Prompt | Focus::Pane if self.prompt.line().trim().is_empty() => None,
@@ -158,18 +158,18 @@ impl Ui {
         if !controls_stepping && let Some(script) = &mut self.script {
             script.on_user_command();
         }
-        if self.is_presenting && matches!(command, Command::Node(_) | Command::Demo(_)) {
-            self.reveal_queries_pane();
+        if self.is_presenting() && matches!(command, Command::Node(_) | Command::Demo(_)) {
+            self.navigation.reveal_queries_pane();
         }
 
         let warning = free_text_warning(&line);
-        let effect = if self.is_presenting {
+        let effect = if self.is_presenting() {
             self.execute_for_audience(line, command, state, demo)
         } else {
             self.execute(line, command, state, demo)
         };
-        if self.status.is_none() {
-            self.status = warning.map(StatusMessage::error);
+        if self.status.message.is_none() {
+            self.status.message = warning.map(StatusMessage::error);
         }
         effect
     }
@@ -188,11 +188,11 @@ impl Ui {
         let Command::Session(command) = command else { return Some(self.dispatch(line, command, state, demo)) };
 
         match command {
-            SessionCommand::Jump { target: to } => match self.seek_command(to) {
+            SessionCommand::Jump { target } => match self.seek_command(target) {
                 Ok(seek) => return Some(Effect::Play(seek)),
                 Err(reason) => return self.show_error(reason),
             },
-            SessionCommand::Speed { exponent: power } => return Some(Effect::Play(PlayerCommand::SetSpeed(power))),
+            SessionCommand::Speed { exponent } => return Some(Effect::Play(PlayerCommand::SetSpeed(exponent))),
             // These commands were already rejected above.
             SessionCommand::Wait { .. } | SessionCommand::Expect(_) | SessionCommand::Quiz { .. } => {}
             SessionCommand::Record { .. } | SessionCommand::Export { .. } | SessionCommand::Screen { .. } => {
@@ -206,20 +206,20 @@ impl Ui {
                 } else {
                     "mouse off: clicks and scrolling go to the terminal"
                 };
-                self.status = Some(StatusMessage::success(message));
-                return Some(Effect::SetMouseCapture(on));
+                self.status.message = Some(StatusMessage::success(message));
+                return Some(if on { Effect::CaptureMouse } else { Effect::ReleaseMouse });
             }
             SessionCommand::Theme { name } => return Some(Effect::SetTheme(name)),
             SessionCommand::Mdns => self.open_page(Page::Mdns, state, demo),
             SessionCommand::Records { node: Some(node) } if node != state.session.peer => {
                 self.open_page(Page::Records(node), state, demo);
             }
-            SessionCommand::Records { .. } => self.focus_pane(Pane::Records),
-            SessionCommand::Peers => self.focus_pane(Pane::Peers),
-            SessionCommand::Buckets => self.focus_pane(Pane::Buckets),
-            SessionCommand::Queries => self.focus_pane(Pane::Queries),
-            SessionCommand::Network => self.focus_pane(Pane::Nodes),
-            SessionCommand::Requests => self.focus_pane(Pane::Requests),
+            SessionCommand::Records { .. } => self.navigation.focus_pane(Pane::Records),
+            SessionCommand::Peers => self.navigation.focus_pane(Pane::Peers),
+            SessionCommand::Buckets => self.navigation.focus_pane(Pane::Buckets),
+            SessionCommand::Queries => self.navigation.focus_pane(Pane::Queries),
+            SessionCommand::Network => self.navigation.focus_pane(Pane::Nodes),
+            SessionCommand::Requests => self.navigation.focus_pane(Pane::Requests),
             SessionCommand::Log => self.open_page(Page::Notices, state, demo),
             SessionCommand::Changes { last } => self.open_page(Page::RoutingChanges(last), state, demo),
             SessionCommand::Census { key: Some(key) } => match state.format_key_census(&key) {
@@ -227,7 +227,7 @@ impl Ui {
                 Err(reason) => return self.show_error(reason),
             },
             SessionCommand::Census { key: None } => self.open_page(Page::Census, state, demo),
-            SessionCommand::Clear => self.cleared_at = state.notices.last().map(|notice| notice.at),
+            SessionCommand::Clear => self.status.cleared_at = state.notices.last().map(|notice| notice.at),
             SessionCommand::Quit => return Some(Effect::Quit),
             SessionCommand::Help { topic } => self.open_page(Page::Help { topic }, state, demo),
         }
@@ -237,8 +237,8 @@ impl Ui {
     /// Shows the view in which the result of a node or demo command will appear, and returns the effect that runs it.
     fn dispatch(&mut self, line: String, command: Command, state: &State, demo: &DemoNetwork) -> Effect {
         // The command may change what the next step does.
-        self.guess = None;
-        self.unfreeze();
+        self.stepping.guess = None;
+        self.navigation.unfreeze();
 
         match &command {
             Command::Node(NodeCommand::Ask { target, query: DirectQuery::Table }) => {
@@ -246,26 +246,26 @@ impl Ui {
                     self.open_page(Page::RoutingTable(peer), state, demo);
                 } else {
                     // The page can only open once the response reveals the peer's ID.
-                    self.pending_table_since = Some(state.notices.last().map_or(0, |notice| notice.number));
+                    self.navigation.pending_table_since = Some(state.notices.last().map_or(0, |notice| notice.number));
                 }
             }
-            Command::Node(NodeCommand::Copies { key, kind: what, .. }) => {
-                self.open_page(Page::Copies { key: key.clone(), kind: *what }, state, demo);
+            Command::Node(NodeCommand::Copies { key, kind, .. }) => {
+                self.open_page(Page::Copies { key: key.clone(), kind: *kind }, state, demo);
             }
             Command::Node(NodeCommand::Crawl(_)) => {
-                self.nodes.view = NodesView::Crawl;
-                self.focus_pane(Pane::Nodes);
+                self.navigation.nodes.view = NodesView::Crawl;
+                self.navigation.focus_pane(Pane::Nodes);
             }
-            Command::Demo(DemoCommand::Be { .. }) => self.close_node_pages(),
+            Command::Demo(DemoCommand::Be { .. }) => self.navigation.close_node_pages(),
             _ => {}
         }
 
         if matches!(&command, Command::Node(command) if command.is_query()) {
             // Without a selection, the view follows the new query.
-            self.selected.remove(&Pane::Queries);
+            self.navigation.selected.remove(&Pane::Queries);
         }
         if demo.is_starting() {
-            self.status = Some(StatusMessage::waiting_for_network());
+            self.status.message = Some(StatusMessage::waiting_for_network());
         }
         Effect::Run { line, command }
     }
@@ -278,21 +278,21 @@ impl Ui {
             JumpTarget::Percent(100) | JumpTarget::Now => PlayerCommand::End,
             JumpTarget::Percent(percent) => PlayerCommand::SeekPercent(percent),
             JumpTarget::Back(duration) => {
-                let now = self.replay.as_ref().map(|replay| replay.now).unwrap_or_default();
+                let now = self.playback().map(|playback| playback.now).unwrap_or_default();
                 PlayerCommand::SeekTime(now.before(duration).since(Timestamp::default()))
             }
             JumpTarget::TimeOfDay(time) => {
-                let replay = self.replay.clone().unwrap_or_default();
+                let playback = self.playback().cloned().unwrap_or_default();
                 let (Some((_, first_clock)), Some((last_timestamp, last_clock))) =
-                    (replay.wall_clock_anchors.first(), replay.wall_clock_anchors.last())
+                    (playback.wall_clock_anchors.first(), playback.wall_clock_anchors.last())
                 else {
                     return Err("this recording does not say at which time of day it began: use a time since then");
                 };
 
                 let timestamp = last_clock
-                    .checked_add(replay.end.since(*last_timestamp))
+                    .checked_add(playback.end.since(*last_timestamp))
                     .and_then(|end_clock| time_of_day::latest_occurrence(time, end_clock))
-                    .and_then(|clock| replay.timestamp_at(clock));
+                    .and_then(|clock| playback.timestamp_at(clock));
                 if timestamp.is_none() {
                     let start = time_of_day::format_time(*first_clock);
                     self.show_error(format!("nothing is recorded before {start}: this is the start"));
@@ -306,7 +306,7 @@ impl Ui {
     /// Returns the reason why a command is unavailable in this session, if it is.
     fn unavailable_reason(&self, command: &Command, demo: &DemoNetwork) -> Option<&'static str> {
         let reason = match command {
-            Command::Session(SessionCommand::Jump { .. } | SessionCommand::Speed { .. }) if self.replay.is_none() => {
+            Command::Session(SessionCommand::Jump { .. } | SessionCommand::Speed { .. }) if self.is_live() => {
                 REPLAY_ONLY_MESSAGE
             }
             Command::Session(SessionCommand::Wait { .. } | SessionCommand::Expect(_) | SessionCommand::Quiz { .. }) => {
@@ -321,7 +321,7 @@ impl Ui {
             ) if self.is_replay() => UNAVAILABLE_IN_REPLAY_MESSAGE,
             Command::Session(
                 SessionCommand::Export { last: Some(_), .. } | SessionCommand::Record { last: Some(_), .. },
-            ) if self.replay.is_some() => {
+            ) if !self.is_live() => {
                 "`--last` does not work in a window: `record FILE` saves everything the window has received"
             }
             Command::Demo(_) if !demo.exists() => NEEDS_DEMO_MESSAGE,
@@ -333,7 +333,7 @@ impl Ui {
     /// Opens the page for a routing table that was requested by address. The peer's ID is only known once the table has
     /// been read.
     pub(super) fn open_pending_table(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let last_seen = self.pending_table_since?;
+        let last_seen = self.navigation.pending_table_since?;
         let new_notices = state.notices.newest_first().take_while(|notice| notice.number > last_seen);
         // An outcome is the peer whose table was read, or `None` if the address was unreachable.
         let outcomes = new_notices.filter_map(|notice| match &notice.kind {
@@ -344,21 +344,21 @@ impl Ui {
             _ => None,
         });
         let oldest_outcome = outcomes.last()?;
-        self.pending_table_since = None;
+        self.navigation.pending_table_since = None;
         let peer = oldest_outcome?;
 
-        let previous_focus = self.focus;
+        let previous_focus = self.navigation.focus;
         self.open_page(Page::RoutingTable(peer), state, demo);
         // The page must not take Enter away from a script.
         if self.script.as_ref().is_some_and(Script::handles_enter) {
-            self.focus = previous_focus;
+            self.navigation.focus = previous_focus;
         }
         Some(Effect::Redraw)
     }
 
     /// Completes the word under the cursor.
     pub(super) fn complete(&mut self, state: &State, demo: &DemoNetwork) {
-        self.focus = Focus::Prompt;
+        self.navigation.focus = Focus::Prompt;
         let node_names = (0..demo.nodes.len()).map(|node_index| format!("n{node_index}"));
         let short_ids = state.peers.iter().take(MAX_COMPLETION_PEERS).map(|peer| short_id(&peer.id));
         self.prompt.complete(CompletionSources {
@@ -369,10 +369,10 @@ impl Ui {
 
     /// Clears the current input. Returns `false` if there was nothing to clear.
     pub(super) fn clear_input(&mut self) -> bool {
-        match self.focus {
-            Focus::Filter if !self.active_filter().is_empty() => self.active_filter_mut().clear(),
+        match self.navigation.focus {
+            Focus::Filter if !self.active_filter().is_empty() => self.navigation.active_filter_mut().clear(),
             Focus::Prompt | Focus::Pane if !self.prompt.is_empty() => self.prompt.clear(),
-            Focus::Search => self.focus = Focus::Prompt,
+            Focus::Search => self.navigation.focus = Focus::Prompt,
             Focus::Filter | Focus::Prompt | Focus::Pane => return false,
         }
         true

@@ -16,16 +16,20 @@ const MAX_LISTED_NODES: usize = 8;
 const VERDICT_PLACEHOLDER: &str = "{verdict}";
 
 /// The kind and key of the record that a query stores or looks for.
-pub type RecordTarget = (RecordKind, Key);
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RecordTarget {
+    pub kind: RecordKind,
+    pub key: Key,
+}
 
 /// Returns the record that a command stores or looks for.
 pub fn record_target(command: &Command) -> Option<RecordTarget> {
     match command {
         Command::Node(NodeCommand::Put { key, .. } | NodeCommand::Get { key }) => {
-            Some((RecordKind::Value, key.clone()))
+            Some(RecordTarget { kind: RecordKind::Value, key: key.clone() })
         }
         Command::Node(NodeCommand::Provide { key } | NodeCommand::Providers { key }) => {
-            Some((RecordKind::Provider, key.clone()))
+            Some(RecordTarget { kind: RecordKind::Provider, key: key.clone() })
         }
         _ => None,
     }
@@ -129,9 +133,10 @@ fn explain_value(
 }
 
 /// Lists the nodes that hold a record, or returns `None` if no node does.
-fn list_holders((kind, key): &RecordTarget, state: &State, demo: &DemoNetwork) -> Option<String> {
+fn list_holders(record: &RecordTarget, state: &State, demo: &DemoNetwork) -> Option<String> {
     let own_index = demo.index_of(&state.session.peer);
-    let (own, others): (Vec<_>, Vec<_>) = demo.holders(*kind, key).partition(|index| Some(*index) == own_index);
+    let (own, others): (Vec<_>, Vec<_>) =
+        demo.holders(record.kind, &record.key).partition(|index| Some(*index) == own_index);
     let names = list_names(others.iter().map(|index| format!("n{index}")), MAX_LISTED_NODES, 0);
     match (own.is_empty(), others.is_empty()) {
         (true, true) => None,
@@ -153,7 +158,7 @@ pub fn evaluate(variable: ScriptVariable, state: &State, demo: &DemoNetwork, rec
         ScriptVariable::Nodes if demo.is_starting() => demo.initial_size,
         ScriptVariable::Nodes => demo.count(LifecycleState::Running),
         ScriptVariable::K => state.session.k,
-        ScriptVariable::Holders => record.map_or(0, |(kind, key)| demo.holders(*kind, key).count()),
+        ScriptVariable::Holders => record.map_or(0, |record| demo.holders(record.kind, &record.key).count()),
         ScriptVariable::Peers => state.buckets.entry_count(),
         ScriptVariable::Far => demo.count_running_with_cpl(&state.position, 0),
         ScriptVariable::FarPeers => state.buckets.get(0).map_or(0, |bucket| bucket.entries.len()),

@@ -44,7 +44,7 @@ const CHANGES_HEIGHT: u16 = 6;
 /// Returns the height at which the pane, including its frame, shows everything.
 pub(super) fn preferred_height(scene: &Scene, width: u16) -> u16 {
     let buckets = &scene.state.buckets;
-    if let Some(cpl) = scene.ui.open_bucket {
+    if let Some(cpl) = scene.ui.open_bucket() {
         let entries = buckets.get(cpl).map_or(1, |bucket| bucket.entries.len());
         return TABLE_OVERHEAD + 1 + to_u16(entries);
     }
@@ -56,13 +56,13 @@ pub(super) fn preferred_height(scene: &Scene, width: u16) -> u16 {
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, .. } = *scene;
     let inside = pane::draw(canvas, area, scene, Pane::Buckets, title(scene));
-    let shows_map = ui.zoomed && state.buckets.entry_count() > 0 && map::fits(inside);
+    let shows_map = ui.is_zoomed() && state.buckets.entry_count() > 0 && map::fits(inside);
 
     let (legend, overflow) = if shows_map && inside.width >= MIN_WIDTH_FOR_DETAILS {
         let (details, map_area) = split_left(inside, DETAILS_WIDTH);
         draw_details(canvas, details, scene);
         (map::draw_own_table(canvas, map_area, scene, Pane::Buckets), Overflow::default())
-    } else if let Some(cpl) = ui.open_bucket {
+    } else if let Some(cpl) = ui.open_bucket() {
         (Legend::default(), draw_members(canvas, inside, scene, cpl))
     } else if shows_map && pane::filter(scene, Pane::Buckets).is_none() {
         let (summary, map_area) = split_top(inside, u16::from(ui.selected_bucket(state).is_some()));
@@ -106,7 +106,7 @@ fn legend(scene: &Scene) -> Legend {
 fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, .. } = *scene;
     let table_height = (preferred_height(scene, area.width) - 2).max(state.buckets.depth() + 2);
-    let max_height = if ui.open_bucket.is_some() { area.height / 2 } else { area.height };
+    let max_height = if ui.open_bucket().is_some() { area.height / 2 } else { area.height };
     let (table, rest) = split_top(area, table_height.min(max_height));
     draw_table(canvas, table, scene);
 
@@ -152,7 +152,7 @@ impl TableLayout {
         let prefix = (bits::width(depth) + 1).max("bucket, prefix ".len() - number - 1);
         if prefix + slots <= room {
             let has_extra_columns =
-                scene.ui.zoomed && !scene.ui.is_presenting && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
+                scene.ui.is_zoomed() && !scene.ui.is_presenting() && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
             let spare = if has_extra_columns { 0 } else { (room - prefix - slots).min(2) };
             Self { number, prefix: prefix + spare, slots, count, has_extra_columns }
         } else {
@@ -205,7 +205,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let selected = selected.filter(|cpl| cpls.contains(cpl));
     let above = cpls.iter().copied().filter(|cpl| Some(*cpl) < selected).rev();
     let below = cpls.iter().copied().filter(|cpl| Some(*cpl) > selected);
-    let clicked_line = if ui.open_bucket.is_none() { pane::clicked_line(scene, Pane::Buckets) } else { None };
+    let clicked_line = if ui.open_bucket().is_none() { pane::clicked_line(scene, Pane::Buckets) } else { None };
     let window = list::window(above, selected, below, (height, clicked_line), |_| 1);
 
     let layout = TableLayout::new(scene, area.width);

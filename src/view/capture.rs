@@ -27,13 +27,13 @@ const MAP_HEIGHT: u16 = 20;
 pub fn capture(scene: &Scene, drawing: ScreenFormat, width: u16, height: u16) -> String {
     let render_screen = |scene: &Scene| render(width, height, |frame| _ = draw(frame, scene));
     match drawing {
-        ScreenFormat::Text { diagram_only: is_alone } => {
-            to_text(&if is_alone { render_figure(scene, width) } else { render_screen(scene) })
+        ScreenFormat::Text { diagram_only } => {
+            to_text(&if diagram_only { render_figure(scene, width) } else { render_screen(scene) })
         }
-        ScreenFormat::Svg { is_light, diagram_only: is_alone } => {
+        ScreenFormat::Svg { is_light, diagram_only } => {
             let palette = if is_light || scene.theme.is_light() { Palette::LIGHT } else { Palette::DARK };
             let scene = &Scene { theme: &Theme::color(), ..*scene };
-            svg::render_svg(&if is_alone { render_figure(scene, width) } else { render_screen(scene) }, &palette)
+            svg::render_svg(&if diagram_only { render_figure(scene, width) } else { render_screen(scene) }, &palette)
         }
     }
 }

@@ -14,7 +14,7 @@ use super::{
     pane::{self, Emphasis},
     text,
 };
-use crate::ui::{Cue, Focus, Progress, Script, variables};
+use crate::ui::{Cue, CuePosition, Focus, Progress, Script, variables};
 use kadscope_engine::{dht::Caption, state::Query};
 
 /// The longest caption of the tour, in columns. The card has room for this much, so that it keeps its height.
@@ -33,17 +33,17 @@ const TEXT_SEPARATOR: &str = "  ";
 ///
 /// The result is empty if there is no caption.
 pub fn caption(scene: &Scene) -> String {
-    if scene.ui.replay.is_some() {
+    if scene.ui.playback().is_some() {
         return text::escape(&scene.demo.caption.text).into_owned();
     }
     let Some(script) = scene.ui.active_script() else { return String::new() };
-    let (current, total) = script.position();
-    format!("{current}{POSITION_SEPARATOR}{total}{TEXT_SEPARATOR}{}", script_text(scene, script))
+    let CuePosition { number, total } = script.position();
+    format!("{number}{POSITION_SEPARATOR}{total}{TEXT_SEPARATOR}{}", script_text(scene, script))
 }
 
 /// Returns the current caption with everything that a recording or a web page needs.
 pub fn recorded_caption(scene: &Scene) -> Caption {
-    if scene.ui.replay.is_some() {
+    if scene.ui.playback().is_some() {
         return scene.demo.caption.clone();
     }
     let Some(script) = scene.ui.active_script() else { return Caption::default() };
@@ -54,13 +54,12 @@ pub fn recorded_caption(scene: &Scene) -> Caption {
     for span in paragraphs.iter_mut().flatten() {
         span.text = variables::expand_variables(&span.text, scene.state, scene.demo, held.as_ref());
     }
-    let [answer, ..] = script.caption();
     Caption {
         text: caption(scene),
         guess: scene.ui.hides_next_step(),
-        quiz: script.quiz().map(|figure| figure.word().to_owned()),
+        quiz: script.quiz().map(|variable| variable.word().to_owned()),
         slide: script.current_cue().is_some_and(Cue::is_slide),
-        answer: answer.to_owned(),
+        answer: script.caption().feedback.to_owned(),
         markup: Some(paragraphs),
     }
 }
@@ -76,9 +75,8 @@ pub(super) fn split_caption(caption: &str) -> (Option<Progress>, &str) {
 }
 
 fn script_text(scene: &Scene, script: &Script) -> String {
-    let sentences: Vec<&str> = script.caption().into_iter().filter(|sentence| !sentence.is_empty()).collect();
     let filled = variables::expand_variables(
-        &sentences.join(" "),
+        &script.caption().joined(),
         scene.state,
         scene.demo,
         script.last_record_target().as_ref(),
@@ -94,7 +92,7 @@ struct Card {
 
 impl Card {
     fn new(scene: &Scene) -> Option<Self> {
-        if scene.ui.replay.is_some() {
+        if scene.ui.playback().is_some() {
             let caption = caption(scene);
             let (progress, text) = split_caption(&caption);
             let card = Self { title: "Lecture".to_owned(), progress, text: text.to_owned() };
@@ -127,7 +125,7 @@ pub(super) fn height(scene: &Scene, window: Rect) -> u16 {
     }
 
     let usual = to_u16(USUAL_CAPTION_WIDTH.div_ceil(width));
-    let remaining = if scene.ui.is_presenting { MIN_REMAINING_HEIGHT_UNFRAMED } else { MIN_REMAINING_HEIGHT };
+    let remaining = if scene.ui.is_presenting() { MIN_REMAINING_HEIGHT_UNFRAMED } else { MIN_REMAINING_HEIGHT };
     (needed.max(usual) + 2).min(window.height - remaining)
 }
 
@@ -188,8 +186,8 @@ fn key_hints(scene: &Scene) -> Part {
     let ui = scene.ui;
     let keys: &[(&str, &str)] = match ui.active_script() {
         None => &[],
-        Some(_) if ui.is_presenting || ui.is_guessing() => &[],
-        Some(_) if ui.focus != Focus::Prompt => &[("Esc", "back")],
+        Some(_) if ui.is_presenting() || ui.is_guessing() => &[],
+        Some(_) if ui.focus() != Focus::Prompt => &[("Esc", "back")],
         Some(script) if script.handles_enter() && !script.has_ended() => &[("Enter", "next"), ("Esc", "leave")],
         Some(_) => &[("Esc", "leave")],
     };

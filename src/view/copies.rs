@@ -74,10 +74,10 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyK
         });
     }
     page.blank_line();
-    if !scene.ui.is_web_page {
+    if !scene.ui.is_web_page() {
         page.row(Row::Query(last.query), vec![Line::raw("  Open the lookup that found these peers (Enter)")]);
     }
-    if rounds.summaries.len() == 1 && !scene.ui.is_replay() && !scene.ui.is_web_page {
+    if rounds.summaries.len() == 1 && !scene.ui.is_replay() && !scene.ui.is_web_page() {
         let providers = if kind == CopyKind::Provider { "--providers " } else { "" };
         let key = text::truncate(&format_key(key), MAX_KEY_WIDTH).into_owned();
         page.paragraph(&format!("`copies {providers}{key} --every 30s` repeats this check, `copies off` stops it."));

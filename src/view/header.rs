@@ -46,12 +46,12 @@ fn badges_need_own_line(badges: &[Part], width: u16) -> bool {
 }
 
 pub(super) fn height(scene: &Scene, width: u16) -> u16 {
-    1 + u16::from(badges_need_own_line(&badges(scene), width)) + u16::from(scene.ui.replay.is_some())
+    1 + u16::from(badges_need_own_line(&badges(scene), width)) + u16::from(scene.ui.playback().is_some())
 }
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let (area, playback_line) = split_top(area, area.height.saturating_sub(u16::from(scene.ui.replay.is_some())));
-    if let Some(replay) = &scene.ui.replay
+    let (area, playback_line) = split_top(area, area.height.saturating_sub(u16::from(scene.ui.playback().is_some())));
+    if let Some(replay) = scene.ui.playback()
         && !playback_line.is_empty()
     {
         replay::draw(canvas, padded(playback_line), scene, replay);
@@ -93,7 +93,7 @@ fn facts(scene: &Scene) -> Vec<Part> {
     let quiet = |priority: u8, text: String| part(priority, text, theme.quiet);
 
     let mut facts = vec![part(0, names::short(scene, &session.peer), theme.strong)];
-    if let Some(place) = ui.replay.as_ref().and_then(|replay| replay.source_name.as_ref()) {
+    if let Some(place) = ui.playback().and_then(|replay| replay.source_name.as_ref()) {
         facts.push(quiet(2, text::escape(place).into_owned()));
     }
     // A tapped program does not report its network or its parameters.
@@ -117,7 +117,7 @@ fn facts(scene: &Scene) -> Vec<Part> {
     if session.mode == Mode::Server && !session.is_demo() {
         facts.push(quiet(4, "server".to_owned()));
     }
-    if !ui.is_presenting {
+    if !ui.is_presenting() {
         facts.push(quiet(6, text::escape(&session.protocol).into_owned()));
     }
     if let Some(uptime) = text::format_uptime(now) {
@@ -156,7 +156,7 @@ fn badges(scene: &Scene) -> Vec<Part> {
         badges.push(part(priority, format!(" {text} "), theme.badge.patch(color)));
     };
 
-    if let Some(replay) = &ui.replay {
+    if let Some(replay) = ui.playback() {
         let (text, color) = playback_status(scene, replay);
         add(0, text, color);
     }
@@ -165,14 +165,14 @@ fn badges(scene: &Scene) -> Vec<Part> {
         let program = text::escape_truncated(program, 16);
         add(0, &format!("{program} has not polled its swarm for {seconds} s: is its event loop blocked?"), theme.bad);
     }
-    if ui.frozen {
+    if ui.is_frozen() {
         add(0, "FROZEN", theme.active);
     }
     // A script pauses queries for every lookup that it steps through, and its card says so.
     if state.paused.is_some() && !ui.is_script_stepping() {
         add(0, "PAUSED", theme.active);
     }
-    if ui.is_recording {
+    if ui.is_recording() {
         add(1, "REC", theme.bad);
     }
     match state.session.mode {

@@ -173,10 +173,10 @@ pub(super) fn write_glossary(page: &mut PageWriter, scene: &Scene, topic: Topic)
 /// Returns the section about the largest view behind the page.
 fn section_for_main_view(scene: &Scene) -> &'static Section {
     let Scene { ui, state, .. } = *scene;
-    if ui.pane.is_full_screen() || ui.zoomed {
-        return section_for(Topic::Pane(ui.pane));
+    if ui.pane().is_full_screen() || ui.is_zoomed() {
+        return section_for(Topic::Pane(ui.pane()));
     }
-    match ui.lookup_view {
+    match ui.lookup_view() {
         _ if ui.followed_query(state).is_none() => glossary::section(MAP_SECTION),
         LookupView::Both | LookupView::Diagram => section_for(Topic::Lookup),
         LookupView::Timeline => glossary::section(TIMELINE_SECTION),

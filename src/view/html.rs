@@ -84,9 +84,9 @@ impl Page {
         for notice in notices.into_iter().rev().filter(|notice| is_shown(notice, state)) {
             html += &result_paragraph(notice.kind.tone(), &notice.kind.text());
         }
-        if let Some(error) = &ui.prompt.error {
+        if let Some(error) = &ui.prompt().error {
             html += &result_paragraph(Tone::Problem, &error.to_string());
-        } else if let Some(refusal) = ui.status.as_ref().filter(|remark| !remark.is_success) {
+        } else if let Some(refusal) = ui.status_message().filter(|remark| !remark.is_success) {
             html += &result_paragraph(Tone::Problem, &refusal.text);
         }
         html

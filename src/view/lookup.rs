@@ -56,15 +56,15 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
     let timeline = Timeline::new(scene, query, lookup, padded(area).width, timeline::Scope::Requests);
     // The ranks in the timeline would give a guess away.
     let may_show_timeline = !scene.hides_next_step() && scene.quiz() != Some(ScriptVariable::Asked);
-    if ui.lookup_view == LookupView::Timeline && may_show_timeline {
+    if ui.lookup_view() == LookupView::Timeline && may_show_timeline {
         timeline.draw(canvas, area);
         return timeline.legend();
     }
 
     let mut diagram = Diagram::new(scene, query, lookup, padded(area).as_size());
-    let is_narrated = ui.is_presenting || ui.spotlight(scene.state).is_some();
+    let is_narrated = ui.is_presenting() || ui.spotlight(scene.state).is_some();
     let timeline_height = to_u16(2 + timeline.len().min(MIN_TIMELINE_ROWS));
-    let has_timeline = ui.lookup_view == LookupView::Both
+    let has_timeline = ui.lookup_view() == LookupView::Both
         && may_show_timeline
         && !is_narrated
         && timeline.len() > 0

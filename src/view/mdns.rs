@@ -80,7 +80,7 @@ fn announcement_lines(
 ) -> Vec<Line<'static>> {
     let glyph = if heard.expires_at > scene.now { "◆" } else { "◇" };
     let known_agent = scene.state.peers.get(peer).and_then(|peer| peer.agent.as_deref());
-    let agent = if scene.ui.is_presenting { "" } else { known_agent.unwrap_or_default() };
+    let agent = if scene.ui.is_presenting() { "" } else { known_agent.unwrap_or_default() };
     let description = format!("{}  {}  {agent}", names::full(scene, peer), format_announcement(scene, heard));
     let lines = text::wrap_escaped(&description, page.width.saturating_sub(4));
     line::hanging_indent(&format!("  {glyph} "), 4, scene.theme.active, lines)

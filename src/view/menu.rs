@@ -20,14 +20,14 @@ const MAX_CANDIDATE_WIDTH: usize = 30;
 
 /// Draws the menu above the typed line, over whatever is there.
 pub(super) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
-    let candidates = &scene.ui.prompt.candidates;
+    let candidates = &scene.ui.prompt().candidates;
     let available_height = usize::from(prompt_area.y.saturating_sub(canvas.frame.area().y)).saturating_sub(2);
     let visible_count = candidates.len().min(MAX_VISIBLE_CANDIDATES).min(available_height);
     if candidates.len() < 2 || visible_count == 0 || prompt_area.height == 0 {
         return;
     }
 
-    let selected = scene.ui.prompt.selected_candidate;
+    let selected = scene.ui.prompt().selected_candidate;
     let first_visible = selected.unwrap_or(0).saturating_sub(visible_count / 2).min(candidates.len() - visible_count);
     let label = |candidate: &Candidate| text::escape_truncated(&candidate.word, MAX_CANDIDATE_WIDTH);
     let word_width = candidates.iter().map(|candidate| text::width(&label(candidate))).max().unwrap_or(0);
@@ -46,7 +46,7 @@ pub(super) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
     let width = rows.iter().map(Line::width).max().unwrap_or(0) + 4;
     let width = to_u16(width).min(prompt_area.width);
     let height = to_u16(visible_count + 2);
-    let x = prompt::screen_column(scene, prompt_area, scene.ui.prompt.completion_range.start).saturating_sub(2);
+    let x = prompt::screen_column(scene, prompt_area, scene.ui.prompt().completion_range.start).saturating_sub(2);
     let x = x.max(prompt_area.x).min(prompt_area.right().saturating_sub(width));
     let area = Rect { x, y: prompt_area.y - height, width, height };
 

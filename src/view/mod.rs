@@ -101,10 +101,10 @@ impl Scene<'_> {
 
     /// Returns the number that a quiz is asking for. The screen must not show it.
     fn quiz(&self) -> Option<ScriptVariable> {
-        if self.ui.replay.is_some() {
+        if self.ui.playback().is_some() {
             return self.demo.caption.quiz.as_deref().and_then(ScriptVariable::from_name);
         }
-        self.ui.script.as_ref().and_then(Script::quiz)
+        self.ui.script().and_then(Script::quiz)
     }
 
     /// Returns whether a quiz asks how many nodes or peers there are, which the panes and the map would give away.
@@ -128,12 +128,12 @@ impl Scene<'_> {
 
     /// Returns a hint about keys, or nothing on a web page, where the keys do not work.
     fn key_hint(&self, hint: &'static str) -> &'static str {
-        if self.ui.is_web_page { "" } else { hint }
+        if self.ui.is_web_page() { "" } else { hint }
     }
 
     /// Returns whether the viewer is to guess the next step of a lookup.
     fn hides_next_step(&self) -> bool {
-        self.ui.hides_next_step() || self.ui.replay.is_some() && self.demo.caption.guess
+        self.ui.hides_next_step() || self.ui.playback().is_some() && self.demo.caption.guess
     }
 }
 
@@ -183,7 +183,7 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
 /// Draws the frame of the Command pane, and returns the area inside.
 fn draw_console_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     let title = vec![line::part(0, "Command", scene.theme.strong)];
-    let inside = pane::draw_frame(canvas, area, scene, scene.ui.focus.is_at_prompt().into(), title);
+    let inside = pane::draw_frame(canvas, area, scene, scene.ui.focus().is_at_prompt().into(), title);
     canvas.add_click_target(area, ClickTarget::Prompt);
     if !header::has_page_keys(area.width) {
         panes::draw_page_keys(canvas, padded(area), scene);
@@ -202,13 +202,13 @@ fn draw_console(canvas: &mut Canvas, notices: Rect, prompt: Rect, scene: &Scene)
 
 /// Returns whether a page or a single pane takes the place of the three panes.
 fn is_body_covered(ui: &Ui) -> bool {
-    ui.top_page().is_some() || ui.zoomed || ui.pane.is_full_screen()
+    ui.top_page().is_some() || ui.is_zoomed() || ui.pane().is_full_screen()
 }
 
 /// Draws the open page, or else the current pane.
 fn draw_page_or_pane(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     match scene.ui.top_page() {
         Some(page) => page::draw(canvas, area, scene, page),
-        None => panes::draw(canvas, area, scene, scene.ui.pane),
+        None => panes::draw(canvas, area, scene, scene.ui.pane()),
     }
 }

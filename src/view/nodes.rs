@@ -63,7 +63,7 @@ fn draw_map_and_list(
     scene: &Scene,
     draw_list: impl FnOnce(&mut Canvas, Rect) -> Overflow,
 ) -> (Legend, Overflow) {
-    let wants_map = scene.ui.nodes.view == NodesView::Map && map::fits(area);
+    let wants_map = scene.ui.nodes_view() == NodesView::Map && map::fits(area);
     if wants_map && area.width >= MIN_WIDTH_FOR_BOTH {
         let (map_area, list_area) = split_left(area, area.width - (area.width * 2 / 5).min(86));
         (map::draw_network(canvas, map_area, scene), draw_list(canvas, list_area))
@@ -141,7 +141,7 @@ fn are_holders_known(scene: &Scene, target: &SortTarget) -> bool {
 
 /// Returns whether the load and the stores of the nodes are known. Recordings do not have them.
 fn are_stats_known(scene: &Scene) -> bool {
-    scene.ui.replay.is_none()
+    scene.ui.is_live()
 }
 
 fn is_held_locally(scene: &Scene, node_list: &NodeList) -> bool {

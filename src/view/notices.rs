@@ -80,15 +80,15 @@ fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>>
     };
     let warning = Span::styled("!", theme.active);
 
-    if let Some(error) = &ui.prompt.error {
+    if let Some(error) = &ui.prompt().error {
         return format(Span::styled("✗", theme.bad), &error.to_string(), Style::new());
     }
-    if let Some(remark) = ui.status.as_ref().filter(|remark| !remark.clears_when_network_ready || demo.is_starting()) {
+    if let Some(remark) = ui.status_message().filter(|remark| !remark.clears_when_network_ready || demo.is_starting()) {
         let glyph = if remark.is_success { Span::styled("✓", theme.good) } else { warning };
         return format(glyph, &remark.text, theme.strong);
     }
-    if !ui.prompt.queued_lines.is_empty() {
-        let count = ui.prompt.queued_lines.len() + 1;
+    if !ui.prompt().queued_lines.is_empty() {
+        let count = ui.prompt().queued_lines.len() + 1;
         let message = format!("pasted {count} lines: press Enter to run them one by one, or Ctrl-C to discard them");
         return format(warning, &message, theme.strong);
     }

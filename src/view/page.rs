@@ -22,7 +22,7 @@ const MAX_KEY_WIDTH: usize = 60;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) {
     canvas.add_click_target(area, ClickTarget::Page);
-    let has_focus = !scene.ui.focus.is_at_prompt();
+    let has_focus = !scene.ui.focus().is_at_prompt();
     let inside = pane::draw_frame(canvas, area, scene, has_focus.into(), title(scene, page));
 
     let mut writer = PageWriter::new(scene, padded(inside).width);
@@ -41,7 +41,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         Page::Mdns => mdns::write(&mut writer, scene),
         Page::Record(id) => records::write(&mut writer, scene, *id),
         Page::RoutingChanges(period) => changes::write(&mut writer, scene, *period),
-        Page::Copies { key, kind: what } => copies::write(&mut writer, scene, key, *what),
+        Page::Copies { key, kind } => copies::write(&mut writer, scene, key, *kind),
         Page::Region(lines) => write_preformatted(&mut writer, lines),
         Page::Census => census::write(&mut writer, scene),
         Page::RoutingTable(peer) => remote_table::write(&mut writer, scene, peer),
@@ -63,8 +63,8 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
         Page::Mdns => "mDNS".to_owned(),
         Page::Record(_) => "Record".to_owned(),
         Page::Records(peer) => format!("Records of {}", names::full(scene, peer)),
-        Page::Copies { key, kind: what } => {
-            let subject = if *what == CopyKind::Value { "Copies of" } else { "Provider records for" };
+        Page::Copies { key, kind } => {
+            let subject = if *kind == CopyKind::Value { "Copies of" } else { "Provider records for" };
             format!("{subject} {}", text::escape_truncated(&display_key(key), MAX_KEY_WIDTH))
         }
         Page::Census | Page::Region(_) => "Census".to_owned(),
@@ -79,7 +79,7 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
 }
 
 fn title_with_key(scene: &Scene, key: &str, title: &str) -> Vec<Part> {
-    if scene.ui.is_web_page {
+    if scene.ui.is_web_page() {
         return vec![part(0, title, scene.theme.strong)];
     }
     let mut first = part(0, format!("{key} "), scene.theme.strong_accent);

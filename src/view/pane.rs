@@ -82,12 +82,12 @@ impl Legend {
 
 /// Returns whether the arrow keys move the selection in this pane.
 pub(super) fn has_focus(scene: &Scene, pane: Pane) -> bool {
-    !scene.ui.focus.is_at_prompt() && scene.ui.pane == pane && scene.ui.pages.is_empty()
+    !scene.ui.focus().is_at_prompt() && scene.ui.pane() == pane && scene.ui.top_page().is_none()
 }
 
 /// Returns the line of the pane in which its selected row was clicked. The row stays in that line.
 pub(super) fn clicked_line(scene: &Scene, pane: Pane) -> Option<u16> {
-    if scene.ui.pane == pane { scene.ui.clicked_line } else { None }
+    if scene.ui.pane() == pane { scene.ui.clicked_line() } else { None }
 }
 
 /// Returns the pane's filter, unless it is empty.
@@ -98,9 +98,9 @@ pub(super) fn filter<'a>(scene: &Scene<'a>, pane: Pane) -> Option<&'a str> {
 /// Returns the style of a row if it is selected. An open bucket counts as selected, along with one of its peers.
 pub(super) fn selection_style(scene: &Scene, pane: Pane, row: Row) -> Option<Style> {
     let Scene { ui, theme, .. } = *scene;
-    let is_selected = ui.selected.get(&pane) == Some(&row);
-    let is_open_bucket = pane == Pane::Buckets && ui.open_bucket.map(Row::Bucket) == Some(row);
-    if !ui.pages.is_empty() {
+    let is_selected = ui.selected_row(pane) == Some(row);
+    let is_open_bucket = pane == Pane::Buckets && ui.open_bucket().map(Row::Bucket) == Some(row);
+    if ui.top_page().is_some() {
         None
     } else if is_selected && has_focus(scene, pane) {
         Some(theme.selected)
@@ -113,7 +113,7 @@ pub(super) fn selection_style(scene: &Scene, pane: Pane, row: Row) -> Option<Sty
 
 /// Returns the rows that fit into an area below a line of column titles.
 pub(super) fn visible_rows<T>(scene: &Scene, pane: Pane, area: Rect, rows: Rows<T>) -> RowWindow<(Row, T)> {
-    let is_at_selection = rows.current.as_ref().map(|(row, _)| row) == scene.ui.selected.get(&pane);
+    let is_at_selection = rows.current.as_ref().map(|(row, _)| *row) == scene.ui.selected_row(pane);
     let line = if is_at_selection { clicked_line(scene, pane) } else { None };
     let height = usize::from(area.height.saturating_sub(1));
     list::window(rows.above, rows.current, rows.below, (height, line), |_| 1)
@@ -126,7 +126,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, m
     }
     canvas.add_click_target(area, ClickTarget::Pane(pane));
 
-    let view = (1..).zip(FUNCTION_KEY_VIEWS).find(|(_, other)| *other == Some(pane) && !scene.ui.is_web_page);
+    let view = (1..).zip(FUNCTION_KEY_VIEWS).find(|(_, other)| *other == Some(pane) && !scene.ui.is_web_page());
     if let (Some((view, _)), Some(name)) = (view, title.first_mut()) {
         name.spans.insert(0, Span::styled(format!("F{} ", view + 1), scene.theme.strong_accent));
         if is_framed(canvas, area) {
@@ -188,7 +188,7 @@ pub(super) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend
     }
     let border = padded(area);
     let y = area.bottom() - 1;
-    let hint = if scene.ui.is_web_page { overflow.omission_note() } else { overflow.hint() };
+    let hint = if scene.ui.is_web_page() { overflow.omission_note() } else { overflow.hint() };
     let hint = hint.map(|hint| format!(" {hint} ")).unwrap_or_default();
     let hint_x = border.right().saturating_sub(to_u16(text::width(&hint)));
 
@@ -241,7 +241,7 @@ pub(super) fn draw_no_match(canvas: &mut Canvas, area: Rect, scene: &Scene, noun
         Searched::All => "",
         Searched::AroundSelection => " near the selected row",
     };
-    let filter = text::escape(&scene.ui.filter);
+    let filter = text::escape(scene.ui.filter());
     let message = format!("No {noun}{scope} matches “{filter}”. Press Esc to clear the filter.");
     draw_message(canvas, area, scene.theme.quiet, &message);
 }

@@ -73,10 +73,10 @@ fn item_count(scene: &Scene, pane: Pane) -> usize {
 /// Draws the tabs of a window that shows one pane at a time.
 pub(super) fn draw_tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { ui, theme, .. } = *scene;
-    let has_room_for_counts = area.width >= if ui.pane.is_full_screen() { 56 } else { 40 };
+    let has_room_for_counts = area.width >= if ui.pane().is_full_screen() { 56 } else { 40 };
 
     let mut x = area.x;
-    for &pane in Pane::VARIANTS.iter().filter(|pane| !pane.is_full_screen() || ui.pane == **pane) {
+    for &pane in Pane::VARIANTS.iter().filter(|pane| !pane.is_full_screen() || ui.pane() == **pane) {
         if x > area.x {
             x = canvas.print(area, x, area.y, &[Span::styled("│", theme.frame)]).right();
         }
@@ -87,7 +87,7 @@ pub(super) fn draw_tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         } else {
             format!(" {} {} ", name(pane), item_count(scene, pane))
         };
-        let style = if pane == ui.pane { theme.selected } else { theme.quiet };
+        let style = if pane == ui.pane() { theme.selected } else { theme.quiet };
         let tab = canvas.print(area, x, area.y, &[Span::styled(title, style)]);
         canvas.add_click_target(tab, ClickTarget::Pane(pane));
         x = tab.right();
@@ -117,7 +117,7 @@ pub(super) fn draw_page_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 fn is_open(ui: &Ui, pane: Option<Pane>) -> bool {
     match (ui.top_page(), pane) {
         (Some(top), None) => matches!(top, Page::Notices | Page::Notice(_)),
-        (None, Some(pane)) => ui.pane == pane,
+        (None, Some(pane)) => ui.pane() == pane,
         (Some(_), Some(_)) | (None, None) => false,
     }
 }

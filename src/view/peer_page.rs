@@ -55,7 +55,7 @@ pub(super) fn state_of<'a>(scene: &Scene<'a>, peer: &PeerId) -> Option<&'a State
     if scene.state.session.peer == *peer {
         return Some(scene.state);
     }
-    scene.demo.inspected_state.as_deref().filter(|state| state.session.peer == *peer && scene.ui.replay.is_none())
+    scene.demo.inspected_state.as_deref().filter(|state| state.session.peer == *peer && scene.ui.is_live())
 }
 
 fn write_actions(page: &mut PageWriter, scene: &Scene, id: PeerId) {
@@ -72,7 +72,7 @@ fn write_actions(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     }
     if id == state.session.peer {
         page.paragraph("This is the selected node: your commands run on it.");
-    } else if !actions.is_empty() && !ui.is_replay() && !ui.is_web_page {
+    } else if !actions.is_empty() && !ui.is_replay() && !ui.is_web_page() {
         page.line(Line::styled(format!("  To query it for a key, type `ask {} KEY`.", short_id(&id)), theme.quiet));
     }
 }
@@ -98,7 +98,7 @@ fn write_demo_node(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     let node = &scene.demo.nodes[index];
     let mut facts = vec![format!("n{index}"), node.state.text().to_owned()];
     // Recordings do not have the statistics.
-    if scene.ui.replay.is_none() {
+    if scene.ui.is_live() {
         facts.push(format!("{} in its table", pluralize(node.table_size, "peer")));
         facts.push(pluralize(node.connection_count, "connection"));
         facts.push(format!("{} stored", pluralize(node.record_count, "key")));

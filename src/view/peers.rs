@@ -140,7 +140,7 @@ fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let mut lines = vec![Line::styled("Others can reach you at", theme.quiet)];
     lines.extend(text::wrap_escaped(&address.to_string(), area.width.into()));
     let height = to_u16(lines.len());
-    if area.height > height && !ui.is_presenting {
+    if area.height > height && !ui.is_presenting() {
         canvas.write_lines(split_top(area, area.height - height).1, lines);
     }
 }
@@ -220,7 +220,7 @@ pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
 
     let name_width = if is_demo && demo.guests.iter().len() == 0 { demo_name_width(scene) } else { TAIL };
     let status_width = if is_detailed { 11 } else { 1 };
-    let has_addresses = !ui.is_presenting && (!is_demo || is_detailed);
+    let has_addresses = !ui.is_presenting() && (!is_demo || is_detailed);
     let has_announcements = is_detailed && !state.mdns.announcements.is_empty();
     let active_peers = incoming::recent_senders(scene);
 
@@ -264,9 +264,12 @@ pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             row.peer.map(|peer| text::duration_sparkline(peer.rtt_history.recent(now, width)))
         })
         // Demo nodes all report the same agent.
-        .text("agent", width_if(is_detailed && !ui.is_presenting, [12, 30]), if is_demo { 12 } else { 8 }, |row, _| {
-            row.peer.map(|peer| agent(scene, peer))
-        })
+        .text(
+            "agent",
+            width_if(is_detailed && !ui.is_presenting(), [12, 30]),
+            if is_demo { 12 } else { 8 },
+            |row, _| row.peer.map(|peer| agent(scene, peer)),
+        )
         .number("since", width_if(is_detailed, [6, 6]), 13, |row, _| row.peer.map(|peer| age(peer.discovered_at)))
         .draw(canvas, area, scene, pane, rows);
 }

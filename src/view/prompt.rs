@@ -29,11 +29,11 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(1), ..area };
     let Scene { ui, theme, .. } = scene;
-    let input = &ui.prompt.input;
-    let (prefix, line, cursor) = match ui.focus {
+    let input = &ui.prompt().input;
+    let (prefix, line, cursor) = match ui.focus() {
         Focus::Filter => ("/".to_owned(), ui.active_filter(), ui.active_filter().chars().count()),
         Focus::Search => {
-            let pattern = &ui.prompt.search.pattern;
+            let pattern = &ui.prompt().search.pattern;
             ("history: ".to_owned(), pattern.as_str(), pattern.chars().count())
         }
         Focus::Prompt | Focus::Pane => (prompt_text(scene), input.value(), input.cursor()),
@@ -42,12 +42,12 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let VisibleInput { spans: input_spans, cursor_column } = visible_input(scene, line, cursor, input_width);
     let mut remaining = input_width.saturating_sub(input_spans.iter().map(Span::width).sum::<usize>());
 
-    let suggestion = if is_command_input(scene) { ui.prompt.suggestion() } else { None };
+    let suggestion = if is_command_input(scene) { ui.prompt().suggestion() } else { None };
     let suggestion =
         suggestion.map(|rest| text::escape_truncated(text::visible_prefix(&rest, remaining, 1), remaining));
     remaining = remaining.saturating_sub(suggestion.as_deref().map_or(0, text::width));
 
-    let style = if ui.focus == Focus::Pane { theme.quiet } else { theme.strong_accent };
+    let style = if ui.focus() == Focus::Pane { theme.quiet } else { theme.strong_accent };
     let cursor_x = area.x.saturating_add(to_u16(text::width(&prefix) + cursor_column));
     let mut spans = vec![Span::styled(prefix, style)];
     spans.extend(input_spans);
@@ -60,7 +60,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 /// Returns the screen column of a byte of the line, or the left edge if the line is scrolled.
 pub(super) fn screen_column(scene: &Scene, area: Rect, byte_offset: usize) -> u16 {
     let prefix_width = text::width(&prompt_text(scene)) + 1;
-    let before = scene.ui.prompt.line().get(..byte_offset).map_or(0, |before| text::width(&text::escape(before)));
+    let before = scene.ui.prompt().line().get(..byte_offset).map_or(0, |before| text::width(&text::escape(before)));
     let column = prefix_width + before;
     if column < usize::from(area.width) { area.x.saturating_add(u16::try_from(column).unwrap_or(0)) } else { area.x }
 }
@@ -72,7 +72,7 @@ fn prompt_text(scene: &Scene) -> String {
 
 /// Returns whether the input line holds a command, rather than a filter or a history search.
 fn is_command_input(scene: &Scene) -> bool {
-    matches!(scene.ui.focus, Focus::Prompt | Focus::Pane)
+    matches!(scene.ui.focus(), Focus::Prompt | Focus::Pane)
 }
 
 /// The assumed maximum of characters per column, including combining marks. It limits how much text around the cursor
@@ -94,7 +94,7 @@ struct VisibleInput<'a> {
 
 /// Scrolls `line` so that the cursor is within `width` columns. `cursor` counts characters.
 fn visible_input<'a>(scene: &Scene, line: &'a str, cursor: usize, width: usize) -> VisibleInput<'a> {
-    let error = if is_command_input(scene) { scene.ui.prompt.error.as_ref() } else { None };
+    let error = if is_command_input(scene) { scene.ui.prompt().error.as_ref() } else { None };
     let cursor_offset = line.char_indices().nth(cursor).map_or(line.len(), |(offset, _)| offset);
     let max_chars = (width + 1) * MAX_CHARS_PER_COLUMN;
     let start = line[..cursor_offset].char_indices().rev().nth(max_chars).map_or(0, |(offset, _)| offset);
@@ -146,12 +146,12 @@ fn visible_input<'a>(scene: &Scene, line: &'a str, cursor: usize, width: usize) 
 
 /// Returns what the typed command expects, or what can be typed, as far as it fits.
 fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
-    let message = match (scene.ui.focus, line.is_empty()) {
+    let message = match (scene.ui.focus(), line.is_empty()) {
         (Focus::Filter, true) if scene.ui.top_page().is_some() => "text to find".to_owned(),
         (Focus::Filter, true) => "text that rows must contain".to_owned(),
         (Focus::Filter, false) => return None,
         (Focus::Search, true) => "text in an earlier line".to_owned(),
-        (Focus::Search, false) => match scene.ui.prompt.search.current_match(&scene.ui.prompt.history) {
+        (Focus::Search, false) => match scene.ui.prompt().search.current_match(&scene.ui.prompt().history) {
             Some(found) => format!("  {}", text::escape(text::visible_prefix(found, width, 1))),
             None => "  no earlier line matches".to_owned(),
         },
@@ -162,7 +162,7 @@ fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
         (_, true) if scene.ui.is_replay() => "type a command, e.g. jump 1m30s".to_owned(),
         (_, true) if scene.state.session.mode == Mode::Client => "type a command, e.g. closest greeting".to_owned(),
         (_, true) => "put KEY VALUE, get KEY, provide KEY, providers KEY, help".to_owned(),
-        (_, false) => match &scene.ui.prompt.interpretation.1 {
+        (_, false) => match scene.ui.prompt().interpretation() {
             Some(meaning) => format!("  {meaning}"),
             None => command::command_for_line(line)
                 .map(|spec| format!("  {} {} · {}", spec.name, spec.arguments, spec.about))?,

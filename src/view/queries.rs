@@ -62,14 +62,14 @@ fn title(scene: &Scene) -> Vec<Part> {
 /// Draws everything inside the frame. Returns the legend, and whether queries are hidden.
 pub(super) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
     let Scene { state, ui, .. } = *scene;
-    let has_charts = !ui.is_presenting
+    let has_charts = !ui.is_presenting()
         && ui.active_script().is_none()
-        && (ui.zoomed && area.height >= 24 || area.height >= MIN_HEIGHT_FOR_CHARTS);
+        && (ui.is_zoomed() && area.height >= 24 || area.height >= MIN_HEIGHT_FOR_CHARTS);
     let (charts, area) = split_top(area, has_charts.into());
     if has_charts {
         pulse::draw(canvas, charts, scene);
     }
-    if ui.lookup_view == LookupView::Hidden && !state.queries.is_empty() {
+    if ui.lookup_view() == LookupView::Hidden && !state.queries.is_empty() {
         return (Legend::default(), table::draw(canvas, area, scene));
     }
     if let Some(legend) = idle::draw_lesson_figure(canvas, padded(area), scene) {
@@ -96,7 +96,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Q
     let is_filtered = pane::filter(scene, Pane::Queries).is_some();
     let height = if pane::has_focus(scene, Pane::Queries) || is_filtered {
         area.height / 3
-    } else if ui.is_presenting || ui.spotlight(state).is_some() {
+    } else if ui.is_presenting() || ui.spotlight(state).is_some() {
         1
     } else {
         (area.height / 8).max(to_u16(state.queries.running_count()).min(area.height / 3))
@@ -189,7 +189,7 @@ pub(super) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
 
 /// Requests further frames if a query's spinner is turning.
 pub(super) fn animate_if_running(canvas: &mut Canvas, scene: &Scene, query: &Query) {
-    let is_time_passing = scene.ui.replay.as_ref().is_none_or(|replay| replay.is_playing);
+    let is_time_passing = scene.ui.playback().is_none_or(|replay| replay.is_playing);
     canvas.drawn.is_animated |= query.finished.is_none() && scene.state.paused.is_none() && is_time_passing;
 }
 

@@ -30,7 +30,7 @@ impl Scrolled {
     pub(super) fn new(scene: &Scene, line_count: usize, selected: Option<Range<usize>>, height: u16) -> Self {
         let height = usize::from(height);
         let max_first_line = line_count.saturating_sub(height);
-        let clicked_line = scene.ui.pages.last().and_then(|page| page.clicked_line);
+        let clicked_line = scene.ui.pages().last().and_then(|page| page.clicked_line);
         let anchor = selected.map_or(0, |lines| {
             // A clicked row stays under the mouse. Any other is centered, as far as all of its lines remain visible.
             let centered = (height / 2).min(height.saturating_sub(lines.len()));
@@ -57,7 +57,7 @@ impl Scrolled {
             canvas.write_lines(pointer, vec![Line::styled("›", theme.strong_accent)]);
             canvas.replace_style(
                 row_area,
-                if scene.ui.focus.is_at_prompt() { theme.selected_unfocused } else { theme.selected },
+                if scene.ui.focus().is_at_prompt() { theme.selected_unfocused } else { theme.selected },
             );
         }
     }
@@ -67,7 +67,7 @@ impl Scrolled {
         canvas.drawn.max_scroll = to_u16(self.max_first_line - self.anchor);
 
         let area = scrollbar_area.intersection(canvas.frame.area());
-        if self.max_first_line > 0 && !area.is_empty() && !scene.ui.is_web_page {
+        if self.max_first_line > 0 && !area.is_empty() && !scene.ui.is_web_page() {
             let scrollbar = Scrollbar::new(ScrollbarOrientation::VerticalRight)
                 .begin_symbol(None)
                 .end_symbol(None)

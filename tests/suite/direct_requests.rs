@@ -3,7 +3,7 @@
 
 use std::{fs, process::Command, time::Duration};
 
-use kadscope::ui::{Row, Ui};
+use kadscope::ui::{Row, Source, Ui, UiOptions};
 use kadscope_engine::{
     demo,
     dht::{Event, Failure, PeerId, Timestamp},
@@ -177,7 +177,7 @@ fn direct_responses_are_recorded_and_replayed() {
     assert!(unreported.is_empty(), "{unreported:?}");
     assert!(outdated.is_empty(), "{outdated:?}");
 
-    let ui = Ui { replay: Some(PlaybackState::default()), ..Ui::default() };
+    let ui = Ui::new(UiOptions { source: Source::Recording(PlaybackState::default()), ..UiOptions::default() });
     assert_eq!(ui.peer_actions(&peer, state, demo), [Row::ReadTable(peer)]);
 }
 

@@ -14,8 +14,8 @@ use kadscope::{
     app::{self, Channels},
     history::History,
     lifecycle::ExitReason,
-    terminal::Screen,
-    ui::{Focus, Ui},
+    terminal::{MouseCapture, Screen},
+    ui::{Ui, action::Action},
     view::{Theme, Themes},
 };
 use kadscope_engine::{
@@ -72,8 +72,8 @@ impl Screen for MemoryScreen {
         Ok(())
     }
 
-    fn set_mouse(&mut self, enabled: bool) -> io::Result<()> {
-        lock_log(&self.log).has_mouse = enabled;
+    fn set_mouse(&mut self, capture: MouseCapture) -> io::Result<()> {
+        lock_log(&self.log).has_mouse = capture == MouseCapture::Enabled;
         Ok(())
     }
 
@@ -204,8 +204,17 @@ fn assert_steady_frame_rate(controls: &Controls) {
     assert!(average_gap < Duration::from_millis(40), "{average_gap:?} between frames");
 }
 
+/// Returns a new UI after some actions.
+fn ui_after(actions: &[Action]) -> Ui {
+    let mut ui = Ui::default();
+    for action in actions {
+        ui.update(action.clone(), &initial_state(), &DemoNetwork::default(), Timestamp::default());
+    }
+    ui
+}
+
 fn with_pane_focus() -> Ui {
-    Ui { focus: Focus::Pane, ..Ui::default() }
+    ui_after(&[Action::FocusPane])
 }
 
 #[tokio::test(start_paused = true)]
@@ -472,7 +481,7 @@ async fn explorer_ends_when_input_closes() {
 
 #[tokio::test(start_paused = true)]
 async fn explorer_ends_when_node_ends() {
-    for ui in [with_pane_focus(), Ui { frozen: true, ..with_pane_focus() }] {
+    for ui in [with_pane_focus(), ui_after(&[Action::FocusPane, Action::ToggleFreeze])] {
         let (end, _) = run_explorer(ui, DemoNetwork::default(), async |controls| {
             sleep(Duration::from_secs(1)).await;
             controls.press(KeyCode::Down, KeyModifiers::NONE).await;

@@ -38,6 +38,7 @@ mod screens;
 mod stepping;
 mod tap;
 mod tidy;
+mod ui_boundary;
 mod unsent;
 mod verdicts;
 mod websocket;

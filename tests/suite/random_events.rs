@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use fastrand::Rng;
 use kadscope::{
-    ui::{Pane, Ui},
+    ui::{ClickTarget, Pane, Ui, action::Action},
     view::{Scene, Theme, draw},
 };
 use kadscope_engine::{
@@ -59,7 +59,8 @@ fn render_panes(state: &State, now: Timestamp) -> [Buffer; 3] {
 
 fn render_pane(state: &State, now: Timestamp, pane: Pane) -> Buffer {
     let demo = DemoNetwork::default();
-    let ui = Ui { pane, ..Ui::default() };
+    let mut ui = Ui::default();
+    ui.update(Action::Click(ClickTarget::Pane(pane)), state, &demo, now);
     let theme = Theme::color();
     let mut terminal = Terminal::new(TestBackend::new(120, 40)).expect("a test backend cannot fail");
     let scene = Scene { state, demo: &demo, ui: &ui, theme: &theme, now };

@@ -25,7 +25,10 @@ use std::{
 };
 
 use kadscope::{
-    ui::{ClickTarget, Focus, LookupView, Page, Pane, Row, Script, Topic, Ui},
+    ui::{
+        ClickTarget, Focus, LookupView, Page, Pane, Row, Script, Topic, Ui, UiOptions,
+        action::{Action, AppAction},
+    },
     view::{self, Charset, Scene, Theme, Themes},
 };
 use kadscope_engine::{

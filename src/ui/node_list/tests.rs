@@ -3,6 +3,7 @@
 use libp2p::identity::Keypair;
 
 use super::*;
+use crate::ui::{ClickTarget, action::Action};
 use kadscope_engine::{
     dht::{Cause, Event, NodeEvent, Outcome, PeerId, SessionInfo, Timestamp},
     state::demo::LifecycleState,
@@ -48,9 +49,22 @@ fn listed(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<usize> {
     NodeList::new(ui, state, demo).rows(RowAnchor::Top).below.map(|(_, number)| number).collect()
 }
 
-fn sorted_by(by: NodeColumn, is_reversed: bool) -> Ui {
-    let nodes = NodeListState { sort: Some(Sort { column: by, is_reversed }), ..NodeListState::default() };
-    Ui { nodes, ..Ui::default() }
+/// Returns a UI whose Nodes pane has this sort order and filter.
+fn nodes_pane(sort: Sort<NodeColumn>, filter: &str, state: &State, demo: &DemoNetwork) -> Ui {
+    let mut ui = Ui::default();
+    let perform = |ui: &mut Ui, action| ui.update(action, state, demo, Timestamp(0));
+
+    perform(&mut ui, Action::Click(ClickTarget::Pane(Pane::Nodes)));
+    while NodeList::new(&ui, state, demo).sort.column != sort.column {
+        perform(&mut ui, Action::SortByNextColumn);
+    }
+    if sort.is_reversed {
+        perform(&mut ui, Action::ReverseSort);
+    }
+    for action in [Action::Filter, Action::Paste(filter.to_owned()), Action::Submit] {
+        perform(&mut ui, action);
+    }
+    ui
 }
 
 #[test]
@@ -63,7 +77,7 @@ fn rows_around_each_node_match_whole_sorted_list() {
     }
     let mut sort = Sort::default();
     for reversed in [false, true].repeat(8) {
-        let ui = sorted_by(sort.column, reversed);
+        let ui = nodes_pane(Sort { column: sort.column, is_reversed: reversed }, "", &state, &demo);
         let whole = listed(&ui, &state, &demo);
         assert_eq!(whole.len(), 60);
         for (index, number) in whole.iter().enumerate() {
@@ -77,7 +91,7 @@ fn rows_around_each_node_match_whole_sorted_list() {
         let last = NodeList::new(&ui, &state, &demo).rows(RowAnchor::Bottom).above.next();
         assert_eq!(last.map(|(_, number)| number).as_ref(), whole.last());
         if reversed {
-            sort = sort.cycled(false);
+            sort = sort.changed(SortChange::NextColumn);
         }
     }
     assert_eq!(sort, Sort::default(), "the first column follows the last");
@@ -91,8 +105,8 @@ fn each_column_has_its_default_order() {
     for number in [3, 9, 28] {
         demo.set_holder(number, RecordKind::Value, &Key::new("a"), true);
     }
-    let first = |column, reversed, rows| {
-        let mut all = listed(&sorted_by(column, reversed), &state, &demo);
+    let first = |column, is_reversed, rows| {
+        let mut all = listed(&nodes_pane(Sort { column, is_reversed }, "", &state, &demo), &state, &demo);
         all.truncate(rows);
         all
     };
@@ -125,8 +139,7 @@ fn filter_matches_name_id_status_and_holders() {
     let mut state = state();
     let mut demo = demo();
     let filtered = |state: &State, demo: &DemoNetwork, filter: &str| {
-        let nodes = NodeListState { sort: Some(Sort::default()), ..NodeListState::default() };
-        listed(&Ui { pane: Pane::Nodes, filter: filter.to_owned(), nodes, ..Ui::default() }, state, demo)
+        listed(&nodes_pane(Sort::default(), filter, state, demo), state, demo)
     };
     demo.set_holder(3, RecordKind::Value, &Key::new("a"), true);
     assert_eq!(filtered(&state, &demo, "holds"), Vec::<usize>::new(), "there is no key yet");
@@ -140,8 +153,7 @@ fn filter_matches_name_id_status_and_holders() {
     assert!(listed("n5").contains(&51));
     assert_eq!(listed(&peer(17).to_base58()[40..]), [17]);
     assert_eq!(listed("no such node"), Vec::<usize>::new());
-    let nodes = NodeListState { sort: Some(Sort::default()), ..NodeListState::default() };
-    let ui = Ui { pane: Pane::Nodes, filter: "stopped".to_owned(), nodes, ..Ui::default() };
+    let ui = nodes_pane(Sort::default(), "stopped", &state, &demo);
     let around = |peer| {
         let rows = NodeList::new(&ui, &state, &demo).rows(RowAnchor::Row(Row::Peer(peer)));
         (rows.above.count(), rows.current.is_some(), rows.below.count())
@@ -172,14 +184,12 @@ fn sort_target_is_selected_or_latest_typed_query() {
 
 #[test]
 fn large_network_is_sorted_by_keys_and_ticks_and_not_by_frames() {
-    use crate::ui::action::Action;
     use kadscope_engine::state::demo::DemoNode;
 
     let state = state();
     let mut demo = demo();
     demo.extend((0..MAX_UNCACHED_NODES).map(|_| DemoNode::new(PeerId::random())));
-    let mut ui = Ui { pane: Pane::Nodes, ..Ui::default() };
-    ui.nodes.sort = Some(Sort { column: NodeColumn::RequestsServed, is_reversed: false });
+    let mut ui = nodes_pane(Sort { column: NodeColumn::RequestsServed, is_reversed: false }, "", &state, &demo);
     ui.update(Action::Tick, &state, &demo, Timestamp(0));
     demo.nodes[7_000].requests_served = 9;
     assert_eq!(listed(&ui, &state, &demo)[0], 2);

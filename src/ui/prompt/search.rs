@@ -13,7 +13,7 @@ pub struct HistorySearch {
 
 impl HistorySearch {
     /// Appends a character to the pattern and returns to the newest match.
-    pub fn push(&mut self, character: char) {
+    pub(in crate::ui) fn push(&mut self, character: char) {
         if !character.is_control() && self.pattern.len() < MAX_PATTERN_BYTES {
             self.pattern.push(character);
         }
@@ -21,13 +21,13 @@ impl HistorySearch {
     }
 
     /// Removes the last character of the pattern and returns to the newest match.
-    pub fn pop(&mut self) {
+    pub(in crate::ui) fn pop(&mut self) {
         self.pattern.pop();
         self.match_index = 0;
     }
 
     /// Moves to an older match, if there is one. `history` is ordered oldest first.
-    pub fn select_older_match(&mut self, history: &[String]) {
+    pub(in crate::ui) fn select_older_match(&mut self, history: &[String]) {
         if self.matches(history).nth(self.match_index + 1).is_some() {
             self.match_index += 1;
         }

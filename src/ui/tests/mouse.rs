@@ -26,36 +26,36 @@ pub(super) fn click_targets() -> Vec<ClickTarget> {
 }
 
 fn click(ui: &mut Ui, state: &State, target: ClickTarget) -> Option<Effect> {
-    ui.update(Action::Click(target), state, &demo_network(5), Timestamp(0))
+    update(ui, Action::Click(target), state, &demo_network(5))
 }
 
 #[test]
 fn first_click_selects_and_second_opens() {
     let mut ui = Ui::default();
     let state = sample_state();
-    ui.prompt.paste("get a");
+    perform(&mut ui, &state, [Action::Paste("get a".to_owned())]);
     let third = ClickTarget::Row(Pane::Peers, Row::Peer(peer(3)), Some(7));
     click(&mut ui, &state, third);
-    assert_eq!(ui.focus, Focus::Pane);
-    assert_eq!(ui.pane, Pane::Peers);
-    assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peer(3))));
-    assert_eq!(ui.clicked_line, Some(7));
+    assert_eq!(ui.focus(), Focus::Pane);
+    assert_eq!(ui.pane(), Pane::Peers);
+    assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peer(3))));
+    assert_eq!(ui.clicked_line(), Some(7));
     assert_eq!(ui.top_page(), None);
     click(&mut ui, &state, third);
     assert_eq!(ui.top_page().cloned(), Some(Page::Peer(peer(3))));
     click(&mut ui, &state, ClickTarget::Prompt);
-    assert_eq!(ui.focus, Focus::Prompt, "the typed text is kept");
-    assert_eq!(ui.prompt.line(), "get a");
+    assert_eq!(ui.focus(), Focus::Prompt, "the typed text is kept");
+    assert_eq!(ui.prompt().line(), "get a");
     perform(&mut ui, &state, [Action::Back]);
     click(&mut ui, &state, third);
     assert_eq!(ui.top_page(), None, "the first click only moves the focus from the prompt to the pane");
     click(&mut ui, &state, ClickTarget::Pane(Pane::Queries));
-    assert_eq!(ui.pane, Pane::Queries);
+    assert_eq!(ui.pane(), Pane::Queries);
     assert_eq!(ui.selected_query(), None);
-    assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peer(3))));
+    assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peer(3))));
     click(&mut ui, &state, ClickTarget::Row(Pane::Buckets, Row::Bucket(2), Some(2)));
     click(&mut ui, &state, ClickTarget::Row(Pane::Buckets, Row::Bucket(2), Some(2)));
-    assert_eq!(ui.open_bucket, Some(2));
+    assert_eq!(ui.open_bucket(), Some(2));
     click(&mut ui, &state, ClickTarget::Row(Pane::Queries, Row::Query(QueryId(1)), None));
     click(&mut ui, &state, ClickTarget::Row(Pane::Queries, Row::Query(QueryId(1)), None));
     assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(1))));
@@ -72,7 +72,7 @@ fn first_click_selects_and_second_opens() {
 
 #[test]
 fn third_click_on_node_switches_to_it() {
-    let mut ui = Ui { pane: Pane::Nodes, ..Ui::default() };
+    let mut ui = focused_on(Pane::Nodes);
     let state = sample_state();
     let row = ClickTarget::Row(Pane::Nodes, Row::Peer(peer(3)), Some(1));
     assert_eq!(click(&mut ui, &state, row), None);
@@ -90,26 +90,26 @@ fn wheel_moves_selection_or_scrolls() {
     let state = sample_state();
     let demo = demo_network(5);
     let wheel = |ui: &mut Ui, target, rows| {
-        assert_eq!(ui.update(Action::Scroll(target, rows), &state, &demo, Timestamp(0)), None);
+        assert_eq!(update(ui, Action::Scroll(target, rows), &state, &demo), None);
     };
     let peers = peer_ids(&state);
     wheel(&mut ui, ClickTarget::Pane(Pane::Peers), 3);
     wheel(&mut ui, ClickTarget::Row(Pane::Peers, Row::Peer(peers[0]), Some(0)), 3);
-    assert_eq!(ui.focus, Focus::Pane);
-    assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peers[3])));
+    assert_eq!(ui.focus(), Focus::Pane);
+    assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peers[3])));
     wheel(&mut ui, ClickTarget::Pane(Pane::Peers), -3);
-    assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peers[0])));
+    assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peers[0])));
     wheel(&mut ui, ClickTarget::Prompt, 3);
-    assert_eq!(ui.focus, Focus::Pane, "there is nothing to scroll");
-    assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peers[0])));
-    ui.update(Action::Help, &state, &demo, Timestamp(0));
+    assert_eq!(ui.focus(), Focus::Pane, "there is nothing to scroll");
+    assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peers[0])));
+    update(&mut ui, Action::Help, &state, &demo);
     wheel(&mut ui, ClickTarget::Page, 3);
     assert_eq!(ui.page_scroll(), 3);
 }
 
 #[test]
 fn click_on_hidden_row_does_nothing() {
-    let mut ui = Ui { pane: Pane::Nodes, ..Ui::default() };
+    let mut ui = focused_on(Pane::Nodes);
     let state = sample_state();
     let row = ClickTarget::Row(Pane::Nodes, Row::Peer(peer(3)), Some(1));
     for _ in 0..5 {
@@ -126,13 +126,13 @@ fn click_inserts_candidate_or_closes_menu() {
     let state = sample_state();
     perform(&mut ui, &state, [Action::Paste("p".to_owned()), Action::Complete]);
     click(&mut ui, &state, ClickTarget::Candidate(2));
-    assert_eq!(ui.prompt.line(), "providers");
+    assert_eq!(ui.prompt().line(), "providers");
     click(&mut ui, &state, ClickTarget::Candidate(99));
     click(&mut ui, &state, ClickTarget::Menu);
-    assert_eq!(ui.prompt.line(), "providers");
-    assert_eq!(ui.prompt.candidates.len(), 7);
+    assert_eq!(ui.prompt().line(), "providers");
+    assert_eq!(ui.prompt().candidates.len(), 7);
     click(&mut ui, &state, ClickTarget::Pane(Pane::Queries));
-    assert_eq!(ui.prompt.line(), "providers");
-    assert_eq!(ui.prompt.candidates.len(), 0);
-    assert_eq!(ui.pane, Pane::Queries);
+    assert_eq!(ui.prompt().line(), "providers");
+    assert_eq!(ui.prompt().candidates.len(), 0);
+    assert_eq!(ui.pane(), Pane::Queries);
 }

@@ -1,11 +1,12 @@
 //! Selection in the list of demo nodes.
 
 use super::*;
+use crate::ui::node_list::NodeList;
 
 /// Performs actions in a demo network, and returns the effect of the last one.
 fn perform_in_demo(ui: &mut Ui, demo: &DemoNetwork, actions: impl IntoIterator<Item = Action>) -> Option<Effect> {
     let state = sample_state();
-    actions.into_iter().map(|action| ui.update(action, &state, demo, Timestamp(0))).last().flatten()
+    actions.into_iter().map(|action| update(ui, action, &state, demo)).last().flatten()
 }
 
 #[test]
@@ -14,7 +15,7 @@ fn demo_network_opens_and_closes_from_every_pane() {
     let demo = demo_network(5);
     let mut focus_after = |action: &Action| {
         perform_in_demo(&mut ui, &demo, [action.clone()]);
-        (ui.focus, ui.pane)
+        (ui.focus(), ui.pane())
     };
     let network = Pane::Nodes;
     for (action, expected) in [
@@ -38,18 +39,21 @@ fn demo_network_opens_and_closes_from_every_pane() {
         assert_eq!(focus_after(&action), expected, "{action:?}");
     }
     perform(&mut ui, &sample_state(), [Action::ShowView(5)]);
-    assert_eq!(ui.pane, network, "without a demo network, the pane shows the known or crawled peers");
+    assert_eq!(ui.pane(), network, "without a demo network, the pane shows the known or crawled peers");
 }
 
 #[test]
 fn second_enter_on_node_switches_to_it() {
-    let mut ui = Ui { frozen: true, ..Ui::default() };
+    let mut ui = ui_after([Action::ToggleFreeze]);
     let demo = demo_network(5);
-    ui.nodes.sort = Some(Sort::default());
-    assert_eq!(perform_in_demo(&mut ui, &demo, [Action::ShowView(5), Action::Open]), None);
+    perform_in_demo(&mut ui, &demo, [Action::ShowView(5)]);
+    while NodeList::new(&ui, &sample_state(), &demo).sort != Sort::default() {
+        perform_in_demo(&mut ui, &demo, [Action::SortByNextColumn]);
+    }
+    assert_eq!(perform_in_demo(&mut ui, &demo, [Action::Open]), None);
     assert_eq!(
-        ui.selected.get(&Pane::Nodes),
-        Some(&Row::Peer(peer(0))),
+        ui.selected_row(Pane::Nodes),
+        Some(Row::Peer(peer(0))),
         "without a selection, the first row is selected"
     );
 
@@ -71,7 +75,7 @@ fn second_enter_on_node_switches_to_it() {
     let ping = format!("ping {}", peer(4));
     let down = Action::Move(1);
     assert_eq!(open(&mut ui, &[down.clone(), down.clone()]), page_of(2, Some("be n2")));
-    assert!(!ui.frozen, "the result is visible");
+    assert!(!ui.is_frozen(), "the result is visible");
     assert!(ui.top_page().is_none(), "the result is visible");
     assert_eq!(open(&mut ui, &[Action::SelectFirst]), page_of(0, None), "n0 is already selected");
     assert_eq!(
@@ -96,5 +100,5 @@ fn second_enter_on_node_switches_to_it() {
     assert_eq!(perform_in_demo(&mut ui, &demo, [Action::Copy]), None, "the stopped node is not listed");
     assert_eq!(open(&mut ui, &[down.clone(), down.clone()]), page_of(1, Some("be n1")));
     perform_in_demo(&mut ui, &demo, [Action::Back, Action::Filter, Action::Paste("zzz".to_owned()), down]);
-    assert_eq!(ui.selected.get(&Pane::Nodes), None, "no row matches the filter");
+    assert_eq!(ui.selected_row(Pane::Nodes), None, "no row matches the filter");
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 use kadscope_engine::{
-    dht::{CommandReply, ReplyDetail},
+    dht::{CommandReply, ReplyDetail, Warning},
     session::playback::PlayerCommand,
 };
 
@@ -15,9 +15,9 @@ fn each_view_has_a_command() {
         assert_eq!(submit(&mut typed, &state, word), None, "{word}");
         let key = u8::try_from(number + 1).expect("a function key");
         perform(&mut pressed, &state, [Action::ShowView(key)]);
-        assert_eq!(typed.pane, pressed.pane, "{word}");
+        assert_eq!(typed.pane(), pressed.pane(), "{word}");
         assert_eq!(typed.top_page(), pressed.top_page(), "{word}");
-        assert_eq!(typed.focus, pressed.focus, "{word}");
+        assert_eq!(typed.focus(), pressed.focus(), "{word}");
     }
 }
 
@@ -26,8 +26,8 @@ fn speed_works_only_in_recordings() {
     let mut ui = Ui::default();
     let state = sample_state();
     assert_eq!(submit(&mut ui, &state, "speed 2"), None);
-    assert_eq!(ui.status, Some(StatusMessage::error(REPLAY_ONLY_MESSAGE)));
-    ui.replay = Some(PlaybackState::default());
+    assert_eq!(ui.status_message(), Some(&StatusMessage::error(REPLAY_ONLY_MESSAGE)));
+    perform(&mut ui, &state, [AppAction::SetSource(recording()).into()]);
     assert_eq!(submit(&mut ui, &state, "speed 2"), Some(Effect::Play(PlayerCommand::SetSpeed(1))));
 }
 
@@ -52,7 +52,7 @@ fn page_without_rows_scrolls() {
         assert_eq!(ui.page_scroll(), scroll);
     }
     perform(&mut ui, &state, [Action::SelectLast]);
-    ui.clamp_scroll(7);
+    perform(&mut ui, &state, [AppAction::ClampScroll { max_scroll: 7 }.into()]);
     perform(&mut ui, &state, [Action::Move(-1)]);
     assert_eq!(ui.page_scroll(), 6);
     assert_eq!(ui.selected_query(), Some(QueryId(2)));
@@ -101,7 +101,7 @@ fn enter_on_lookup_row_opens_its_peer() {
     assert_eq!(ui.selected_page_row(), Some(Row::Peer(by_distance[2])));
     perform(&mut ui, &state, [Action::Back]);
     assert_eq!(ui.top_page(), None);
-    assert_eq!(ui.focus, Focus::Pane);
+    assert_eq!(ui.focus(), Focus::Pane);
 }
 
 #[test]
@@ -115,7 +115,7 @@ fn notice_opens_in_full_then_its_query() {
     assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(1))));
     perform(&mut ui, &state, [Action::Back, Action::Back, Action::Back]);
     assert_eq!(ui.top_page(), None, "Esc closes one page at a time and returns to the previous focus");
-    assert_eq!(ui.focus, Focus::Prompt);
+    assert_eq!(ui.focus(), Focus::Prompt);
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn typed_query_is_followed_until_another_is_selected() {
     let automatic = |id, kind| query_started(id, kind, "x", Cause::Automatic);
     state.apply(&automatic(3, Kind::Closest), Timestamp::from(Duration::from_secs(2)));
     assert_eq!(followed(&ui, &state), Some(2), "an automatic query is not followed");
-    ui.selected.insert(Pane::Queries, Row::Query(QueryId(3)));
+    perform(&mut ui, &state, [click_on_row(Pane::Queries, Row::Query(QueryId(3)))]);
     assert_eq!(followed(&ui, &state), Some(3), "a selected query is followed");
     submit(&mut ui, &state, "quorum 2");
     assert_eq!(followed(&ui, &state), Some(3));
@@ -147,7 +147,7 @@ fn help_can_be_searched() {
     let text = |text: &str| Action::Paste(text.to_owned());
     perform(&mut ui, &state, [Action::Filter, text("n7"), Action::Submit, Action::Help, Action::Filter, text("alpha")]);
     assert_eq!(ui.active_filter(), "alpha", "the pane keeps its own filter");
-    assert_eq!(ui.filter.as_str(), "n7");
+    assert_eq!(ui.filter(), "n7");
     perform(&mut ui, &state, [Action::Submit, Action::Back]);
     assert_eq!(ui.active_filter(), "", "Esc clears the page's filter first");
     assert!(ui.top_page().is_some());
@@ -168,28 +168,31 @@ fn help_and_notices_can_be_toggled() {
     assert_eq!(ui.top_page().cloned(), Some(Page::Help { topic: None }), "the help page is below");
     perform(&mut ui, &state, [Action::Help]);
     assert_eq!(ui.top_page().cloned(), None);
-    assert_eq!(ui.focus, Focus::Prompt);
+    assert_eq!(ui.focus(), Focus::Prompt);
     perform(&mut ui, &state, [Action::Help, Action::FocusPrompt]);
     assert!(ui.top_page().is_some(), "the open page stays open");
-    assert_eq!(ui.focus, Focus::Prompt);
+    assert_eq!(ui.focus(), Focus::Prompt);
     perform(&mut ui, &state, [Action::Back]);
     assert_eq!(ui.top_page().cloned(), None);
-    assert_eq!(ui.focus, Focus::Prompt);
+    assert_eq!(ui.focus(), Focus::Prompt);
     perform(&mut ui, &state, [Action::SearchHistory, Action::Help, Action::Back]);
     assert_eq!(ui.top_page().cloned(), None, "a search in the history focuses the prompt");
-    assert_eq!(ui.focus, Focus::Prompt);
+    assert_eq!(ui.focus(), Focus::Prompt);
 }
 
 #[test]
 fn vanished_row_is_replaced_by_first_row() {
     let mut ui = Ui::default();
     let state = sample_state();
-    perform(&mut ui, &state, [Action::ShowView(4), Action::Move(1)]);
-    assert!(matches!(ui.selected_page_row(), Some(Row::Notice(_))));
-    ui.pages[0].selected_row = Some(Row::Notice(77));
+    let mut other_state = state.clone();
+    let warning = Warning::Recorded("only in the other state".to_owned());
+    other_state.apply(&Event::Notice { warning }, Duration::from_secs(2).into());
+    perform(&mut ui, &other_state, [Action::ShowView(4), Action::Move(1)]);
+    let vanished = ui.selected_page_row();
+    assert!(matches!(vanished, Some(Row::Notice(_))));
     perform(&mut ui, &state, [Action::Open]);
-    assert_eq!(ui.pages.len(), 1);
-    assert_ne!(ui.selected_page_row(), Some(Row::Notice(77)), "the first is selected in its place");
+    assert_eq!(ui.pages().len(), 1);
+    assert_ne!(ui.selected_page_row(), vanished, "the first is selected in its place");
 }
 
 #[test]

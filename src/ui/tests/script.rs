@@ -38,15 +38,27 @@ struct Harness {
 
 impl Harness {
     fn new() -> Self {
-        let mut demo = demo_network(5);
-        demo.started_count = 5;
-        let script = Script::new(&LECTURE.lines().collect::<Vec<_>>());
-        let ui = Ui { script: Some(script), ..Ui::default() };
-        Self { ui, state: empty_state(), demo, now: Duration::from_secs(1) }
+        Self::playing(Script::new(&LECTURE.lines().collect::<Vec<_>>()))
     }
 
+    fn playing(script: Script) -> Self {
+        Self::with_options(UiOptions { script: Some(script), ..UiOptions::default() })
+    }
+
+    fn presenting(script: Option<Script>) -> Self {
+        Self::with_options(UiOptions { script, mode: ScreenMode::Presentation, ..UiOptions::default() })
+    }
+
+    fn with_options(options: UiOptions) -> Self {
+        let mut demo = demo_network(5);
+        demo.started_count = 5;
+        Self { ui: Ui::new(options), state: empty_state(), demo, now: Duration::from_secs(1) }
+    }
+
+    /// Applies an action, and returns its last effect other than saving the history.
     fn update(&mut self, action: Action) -> Option<Effect> {
-        self.ui.update(action, &self.state, &self.demo, self.now.into())
+        let effects = self.ui.update(action, &self.state, &self.demo, self.now.into());
+        effects.into_iter().rfind(|effect| !matches!(effect, Effect::SaveToHistory(_)))
     }
 
     /// Performs an action, and then lets 600 ms pass. Returns the commands that ran.
@@ -54,12 +66,12 @@ impl Harness {
         let mut lines = Vec::new();
         for action in std::iter::once(action).chain(vec![Action::Tick; 20]) {
             self.now += Duration::from_millis(30);
-            let effect = self.update(action);
-            if std::mem::take(&mut self.ui.resume_before_effect) {
-                self.execute("resume");
-                lines.push("resume".to_owned());
-            }
-            if let Some(Effect::Run { line, .. }) = effect {
+            for effect in self.ui.update(action, &self.state, &self.demo, self.now.into()) {
+                let line = match effect {
+                    Effect::ResumeQueries => "resume".to_owned(),
+                    Effect::Run { line, .. } => line,
+                    _ => continue,
+                };
                 self.execute(&line);
                 lines.push(line);
             }
@@ -126,9 +138,9 @@ fn each_enter_continues_script() {
     assert_eq!(harness.caption(), Some("The end."));
     assert_eq!(harness.ui.suggested_script_line(), None);
     assert_eq!(harness.press_enter(), NO_COMMANDS);
-    let says_end = harness.ui.status.as_ref().is_some_and(|remark| remark.text.starts_with("the script has ended"));
-    assert!(says_end, "{:?}", harness.ui.status);
-    assert_eq!(harness.ui.prompt.history, ["put greeting hello", "kill holders:half", "get greeting"]);
+    let says_end = harness.ui.status_message().is_some_and(|remark| remark.text.starts_with("the script has ended"));
+    assert!(says_end, "{:?}", harness.ui.status_message());
+    assert_eq!(harness.ui.prompt().history, ["put greeting hello", "kill holders:half", "get greeting"]);
 }
 
 #[test]
@@ -175,8 +187,7 @@ fn late_report_of_step_does_not_pause_again() {
 
 #[test]
 fn typing_suggested_command_continues_tour_and_another_command_suspends_it() {
-    let mut harness = Harness::new();
-    harness.ui.script = Some(Script::tour(&Key::new("other").position(), 4));
+    let mut harness = Harness::playing(Script::tour(&Key::new("other").position(), 4));
     let suggested = harness.ui.suggested_script_line().expect("the tour should start with a command").to_owned();
     harness.perform(Action::Paste(suggested.clone()));
     assert_eq!(harness.perform(Action::Submit), [suggested], "a typed query is not paused");
@@ -207,7 +218,7 @@ fn letter_at_once_after_pause_undoes_it_and_types_both() {
         harness.now += Duration::from_millis(wait);
         let effect = harness.update(action);
         let line = if let Some(Effect::Run { line, .. }) = effect { line } else { String::new() };
-        (line, harness.ui.prompt.line().to_owned(), harness.ui.pages.len())
+        (line, harness.ui.prompt().line().to_owned(), harness.ui.pages().len())
     };
     let letter = || Action::Edit(InputRequest::InsertChar('u'));
     assert_eq!(press(Action::TogglePause, 0), ("pause".to_owned(), String::new(), 1));
@@ -264,7 +275,7 @@ fn script_waits_while_viewer_does_something_else() {
 fn suggestion_can_be_changed_or_typed() {
     let mut harness = Harness::new();
     harness.perform(Action::EditScriptLine);
-    assert_eq!(harness.ui.prompt.line(), "put greeting hello");
+    assert_eq!(harness.ui.prompt().line(), "put greeting hello");
     harness.perform(Action::Paste(" all".to_owned()));
     assert_eq!(harness.perform(Action::Submit), ["put greeting hello all"]);
     assert_eq!(
@@ -303,18 +314,17 @@ fn tour_begins_with_key_far_from_this_node() {
 
 #[test]
 fn wrong_answer_to_question_is_cleared_and_explained() {
-    let mut harness = Harness::new();
     let lines = ["quiz peers How many nodes do you know?", "put a b"];
-    harness.ui.script = Some(Script::new(&lines));
+    let mut harness = Harness::playing(Script::new(&lines));
     for (typed, stays) in [("four", ""), ("3.5", ""), ("put", "put")] {
         harness.perform(Action::Paste(typed.to_owned()));
         let effect = harness.update(Action::Submit);
         assert_eq!(effect, None, "{typed}");
-        assert_eq!(harness.ui.prompt.line(), stays, "{typed}");
-        let remark = harness.ui.status.as_ref().map(|remark| remark.text.as_str());
+        assert_eq!(harness.ui.prompt().line(), stays, "{typed}");
+        let remark = harness.ui.status_message().map(|remark| remark.text.as_str());
         assert_eq!(remark.is_some_and(|text| text.starts_with("type a number")), stays.is_empty(), "{typed}");
     }
-    harness.ui.prompt.clear();
+    harness.perform(Action::ClearOrQuit);
     harness.perform(Action::Paste("0".to_owned()));
     harness.perform(Action::Submit);
     assert_eq!(harness.ui.suggested_script_line(), Some("put a b"), "a number is an answer");
@@ -322,31 +332,26 @@ fn wrong_answer_to_question_is_cleared_and_explained() {
 
 #[test]
 fn steps_after_the_last_guess_have_a_caption() {
-    let mut harness = Harness::new();
-    harness.ui.script = Some(Script::new(&["closest a", "# Which are next?", "guess", "# The end."]));
+    let mut harness = Harness::playing(Script::new(&["closest a", "# Which are next?", "guess", "# The end."]));
     harness.press_enter();
     harness.start_query(1, Kind::Closest);
     assert_eq!(harness.press_enter(), NO_COMMANDS, "the viewer can guess");
     assert_eq!(harness.perform(Action::Back), ["step"]);
     let script = harness.ui.active_script().expect("its query runs");
     assert!(!script.wants_guess(), "{:?}", script.caption());
-    assert_ne!(script.caption().concat(), "");
+    assert_ne!(script.caption().joined(), "");
 }
 
 #[test]
 fn presenter_key_ends_guess_and_makes_step() {
     let next = Action::MovePage(1);
-    let mut harness = Harness::new();
-    harness.ui.is_presenting = true;
-    harness.ui.script = Some(Script::new(&["closest a", "guess"]));
+    let mut harness = Harness::presenting(Some(Script::new(&["closest a", "guess"])));
     assert_eq!(harness.perform(next.clone()), ["pause", "closest a"]);
     harness.start_query(1, Kind::Closest);
     assert_eq!(harness.perform(next.clone()), NO_COMMANDS, "the viewer can guess");
     assert_eq!(harness.perform(next.clone()), ["step"]);
 
-    let mut typed = Harness::new();
-    typed.ui.is_presenting = true;
-    typed.ui.script = None;
+    let mut typed = Harness::presenting(None);
     typed.apply(&Event::Paused);
     typed.start_query(1, Kind::Closest);
     typed.perform(Action::Paste("guess".to_owned()));
@@ -357,8 +362,7 @@ fn presenter_key_ends_guess_and_makes_step() {
 
 #[test]
 fn first_enter_without_number_answers_no_question() {
-    let mut harness = Harness::new();
-    harness.ui.script = Some(Script::new(&["quiz peers How many nodes do you know?", "put a b"]));
+    let mut harness = Harness::playing(Script::new(&["quiz peers How many nodes do you know?", "put a b"]));
     harness.press_enter();
     assert_eq!(harness.ui.suggested_script_line(), None, "it may have been meant for the lookup before");
     harness.press_enter();
@@ -368,8 +372,7 @@ fn first_enter_without_number_answers_no_question() {
 /// Starting a lesson ends the current network, and Enter is easily pressed once too often.
 #[test]
 fn end_of_tour_ignores_enter_for_a_moment_and_then_starts_lesson() {
-    let mut harness = Harness::new();
-    harness.ui.script = Some(Script::tour(&Key::new("other").position(), 4));
+    let mut harness = Harness::playing(Script::tour(&Key::new("other").position(), 4));
     let is_at_end = |harness: &Harness| harness.caption().is_some_and(|text| text.starts_with("That was the tour."));
     for press in 1.. {
         assert!(press < 20, "the tour is stuck at {:?}", harness.caption());
@@ -409,8 +412,8 @@ fn command_typed_after_escape_leaves_queries_paused() {
     assert_eq!(harness.update(Action::TogglePause), None);
     assert!(harness.ui.needs_ticks());
     assert_eq!(harness.perform(Action::Edit(InputRequest::InsertChar('u'))), NO_COMMANDS);
-    assert_eq!(harness.ui.prompt.line(), "pu");
-    assert_eq!(harness.ui.pages.len(), 0);
+    assert_eq!(harness.ui.prompt().line(), "pu");
+    assert_eq!(harness.ui.pages().len(), 0);
     harness.perform(Action::ClearOrQuit);
     harness.perform(Action::Help);
     assert_eq!(harness.perform(Action::TogglePause), ["resume"], "no letter followed");

@@ -33,7 +33,7 @@ pub(super) fn shows_page_or_pane(scene: &Scene) -> bool {
     match ui.top_page() {
         // Unlike the panes, pages do not hide the answer of a quiz.
         Some(_) => !ui.is_guessing() && scene.quiz().is_none(),
-        None => is_body_covered(ui) && ui.pane != Pane::Queries,
+        None => is_body_covered(ui) && ui.pane() != Pane::Queries,
     }
 }
 
@@ -48,7 +48,7 @@ fn render_form(scene: &Scene, columns: u16) -> String {
     let followed = if shows_lesson_figure(scene) { None } else { ui.followed_query(scene.state) };
 
     let buffer = if shows_page_or_pane(scene) {
-        let has_map = ui.top_page().is_none() && matches!(ui.pane, Pane::Buckets | Pane::Nodes);
+        let has_map = ui.top_page().is_none() && matches!(ui.pane(), Pane::Buckets | Pane::Nodes);
         let size = Size::new(columns, if has_map { MAP_HEIGHT } else { PAGE_HEIGHT });
         capture::render_cropped(size, |canvas, area| draw_page_or_pane(canvas, area, scene))
     } else if let Some(mut diagram) = followed.and_then(|query| lookup::Diagram::with_all_names(scene, query, columns))

@@ -24,9 +24,9 @@ pub(in crate::view) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) 
     if let Some(guess) = ui.guess().filter(|guess| guess.query == query.id) {
         let ending = if !guess.is_incomplete() {
             "."
-        } else if ui.is_presenting {
+        } else if ui.is_presenting() {
             ". Press PageDown to skip."
-        } else if ui.script.as_ref().is_some_and(Script::is_guessing) {
+        } else if ui.script().is_some_and(Script::is_guessing) {
             ". Press Esc to skip."
         } else {
             ". Press Esc to cancel."

@@ -80,8 +80,8 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scen
 
     // A clicked row must stay under the mouse, so only a row selected with the keys takes lines from the diagram.
     let is_expanded =
-        ui.selected_page_row().is_some() && ui.pages.last().is_some_and(|page| page.clicked_line.is_none());
-    let max_diagram_height = match ui.lookup_view {
+        ui.selected_page_row().is_some() && ui.pages().last().is_some_and(|page| page.clicked_line.is_none());
+    let max_diagram_height = match ui.lookup_view() {
         LookupView::Diagram => rest.height,
         LookupView::Timeline => 0,
         _ if is_expanded => rest.height.saturating_sub(MIN_EXPANDED_TIMELINE_HEIGHT),
@@ -90,7 +90,7 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scen
     let mut legend = Legend::default();
     if max_diagram_height >= MIN_DIAGRAM_HEIGHT {
         let mut diagram = Diagram::new(scene, query, lookup, Size::new(padded(rest).width, max_diagram_height));
-        if ui.lookup_view == LookupView::Diagram {
+        if ui.lookup_view() == LookupView::Diagram {
             diagram.spread(max_diagram_height);
         }
         let (top, below) = split_top(rest, diagram.height());
@@ -100,7 +100,7 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scen
     }
 
     let mut overflow = Overflow::default();
-    if ui.lookup_view != LookupView::Diagram {
+    if ui.lookup_view() != LookupView::Diagram {
         overflow = draw_timeline_and_details(canvas, rest, scene, query, lookup);
     }
     pane::draw_legend(canvas, frame, scene, &legend, overflow);
@@ -125,7 +125,7 @@ fn draw_timeline_and_details(
 
     let reachable = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed);
     let kth_peer = reachable.map(|hop| hop.id).nth(lookup.num_results.saturating_sub(1));
-    let is_by_distance = scene.ui.timeline_sort.is_ascending(TimelineColumn::Distance) == Some(true);
+    let is_by_distance = scene.ui.timeline_sort().is_ascending(TimelineColumn::Distance) == Some(true);
 
     let mut items = Vec::new();
     let mut selected = None;

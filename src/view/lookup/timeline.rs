@@ -78,9 +78,9 @@ pub(super) struct Timeline<'a> {
 impl<'a> Timeline<'a> {
     pub(super) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, width: u16, scope: Scope) -> Self {
         let next = next_peers(scene, query);
-        let requests = timeline::sorted_hops(lookup, scene.ui.timeline_sort, scene.now)
+        let requests = timeline::sorted_hops(lookup, scene.ui.timeline_sort(), scene.now)
             .into_iter()
-            .map(|(rank, hop)| Request { hop, rank, is_next: next.contains(&hop.id) })
+            .map(|row| Request { hop: row.peer, rank: row.rank, is_next: next.contains(&row.peer.id) })
             .filter(|request| scope == Scope::AllPeers || request.hop.requested_at.is_some() || request.is_next)
             .collect();
         let axis = Axis::new(lookup.peers.values().filter_map(|hop| period(lookup, hop, scene.now)));
@@ -98,7 +98,7 @@ impl<'a> Timeline<'a> {
         let shown = if self.len() > height { height.saturating_sub(1) } else { self.len() };
         // While the lookup runs, the latest requests are the interesting ones.
         let follows_latest = self.query.finished.is_none()
-            && self.scene.ui.timeline_sort.is_ascending(TimelineColumn::Start) == Some(true);
+            && self.scene.ui.timeline_sort().is_ascending(TimelineColumn::Start) == Some(true);
         let first_open =
             self.requests.iter().position(|request| request.is_next || request.hop.is_pending(self.scene.now));
         let first =
@@ -157,7 +157,7 @@ impl<'a> Timeline<'a> {
 
     pub(super) fn columns(&self) -> Columns<'_, Request<'a>> {
         let Scene { state, demo, ui, theme, .. } = *self.scene;
-        let sort = ui.timeline_sort;
+        let sort = ui.timeline_sort();
         let is_detailed = self.width >= MIN_DETAILED_WIDTH;
         let is_page = self.scope == Scope::AllPeers;
         let width_if = |is_shown: bool, width: usize| if is_shown { [width, width] } else { [0, 0] };

@@ -57,7 +57,7 @@ pub(in crate::view) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Sce
     let mut markers = Markers { scene, dots: BTreeMap::new(), legend: Legend::default() };
     markers.add_all(target.as_ref(), &crowd);
     let Markers { dots: highlights, mut legend, .. } = markers;
-    let selected = ui.selected.get(&Pane::Nodes).copied();
+    let selected = ui.selected_row(Pane::Nodes);
     let map = Map { scene, center, crowd, highlights, selected };
 
     let (depth, skipped) = choose_depth(&map, area, target.is_some());
@@ -170,8 +170,8 @@ impl Markers<'_> {
                 self.label(peer.id);
             }
         }
-        if let Some(Row::Peer(peer)) = ui.selected.get(&Pane::Nodes) {
-            self.label(*peer);
+        if let Some(Row::Peer(peer)) = ui.selected_row(Pane::Nodes) {
+            self.label(peer);
         }
     }
 

@@ -61,7 +61,7 @@ pub(in crate::view) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &S
     } else {
         Crowd::None
     };
-    let selected = if ui.focus.is_at_prompt() { None } else { ui.selected.get(&pane).copied() };
+    let selected = if ui.focus().is_at_prompt() { None } else { ui.selected_row(pane) };
     let map = Map { scene, center: state.position, crowd, highlights, selected };
 
     let mut has_shading = false;

@@ -59,7 +59,7 @@ fn draw_known_peers(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
 fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Overflow {
     let Scene { state, demo, ui, .. } = *scene;
-    if crawl_list.is_empty() && ui.filter.is_empty() {
+    if crawl_list.is_empty() && ui.filter().is_empty() {
         pane::draw_message(canvas, area, scene.theme.quiet, "No responses yet.");
         return Overflow::default();
     }
@@ -71,7 +71,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl, craw
     let window = pane::visible_rows(scene, Pane::Nodes, area, crawl_list.rows(ui.anchor_for(Pane::Nodes)));
     let overflow = Overflow { hidden: Some(crawl_list.len() - window.rows.len()), ..window.overflow };
 
-    let sort = ui.nodes.crawl_sort;
+    let sort = ui.crawl_sort();
     let name_width = TAIL + if demo.exists() { 9 } else { 0 };
     let width_if_tables_read = |width| if crawl.plan.read_tables { [width, width] } else { [0, 0] };
     let table_size = |crawled: &CrawledPeer| {

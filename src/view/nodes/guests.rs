@@ -42,7 +42,7 @@ fn guest_line(scene: &Scene, peer: &PeerId, guest: &Guest, width: usize) -> Line
     let agent = guest.agent.as_deref().or(peer_agent);
 
     let mut parts = vec![short_id(peer)];
-    if !scene.ui.is_presenting {
+    if !scene.ui.is_presenting() {
         if let Some(agent) = agent {
             parts.push(agent.to_owned());
         } else if are_stats_known(scene) {

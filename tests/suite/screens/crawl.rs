@@ -70,8 +70,7 @@ fn crawling(mut world: World, start: f64, peers: u16, has_tables: bool) -> World
         requests: 3 * u64::from(peers),
     };
     world.apply(start + f64::from(peers) / 10.0, Event::Crawling(counts));
-    world.ui.nodes.view = NodesView::Crawl;
-    world
+    world.with_nodes_view(NodesView::Crawl).with_pane(Pane::Peers).at_prompt()
 }
 
 /// Returns a finished crawl.
@@ -95,8 +94,8 @@ pub(super) fn crawled_twice() -> World {
 }
 
 /// Adds one round of `copies` with 20 peers. `change` receives the rank of each peer, and can edit its copy.
-fn add_copies_round(world: &mut World, seconds: f64, query: u64, what: CopyKind, change: impl Fn(u16, &mut PeerCopy)) {
-    world.start_query(seconds, query, what.query_kind(), "greeting");
+fn add_copies_round(world: &mut World, seconds: f64, query: u64, kind: CopyKind, change: impl Fn(u16, &mut PeerCopy)) {
+    world.start_query(seconds, query, kind.query_kind(), "greeting");
     let target = Key::new("greeting").position();
     let mut closest: Vec<u16> = (1..PEER_COUNT).collect();
     closest.sort_by_key(|number| Position::from_peer(&id(*number)).distance(&target));
@@ -104,7 +103,7 @@ fn add_copies_round(world: &mut World, seconds: f64, query: u64, what: CopyKind,
         let peer = id(*number);
         let time_to_live = Duration::from_secs(3_600 + u64::from(rank) * 777);
         let mut copy = PeerCopy { has_record: true, ..PeerCopy::empty(peer) };
-        match what {
+        match kind {
             CopyKind::Value => {
                 copy.value = Some(b"hello world".to_vec());
                 copy.expires_in = Some(time_to_live);
@@ -120,11 +119,11 @@ fn add_copies_round(world: &mut World, seconds: f64, query: u64, what: CopyKind,
     let ended =
         Event::Node(NodeEvent::QueryFinished { query: QueryId(query), asked: 24, answered: 22, failed: 2, outcome });
     world.apply(seconds + 0.2, ended);
-    let providers = match what {
+    let providers = match kind {
         CopyKind::Value => vec![],
         CopyKind::Provider => vec![(id(5), None), (id(9), Some(Failure::Refused))],
     };
-    let copies = Box::new(CopyReport { kind: what, closest, is_stored_locally: false, providers });
+    let copies = Box::new(CopyReport { kind, closest, is_stored_locally: false, providers });
     world.apply(seconds + 0.4, Event::Copies { query: QueryId(query), key: Key::new("greeting"), copies });
 }
 

@@ -83,7 +83,7 @@ fn starting_a_query_moves_no_border() {
 #[test]
 fn only_focused_frame_has_heavy_border_without_color() {
     let heavy_titles = |focus: Focus, world: World| -> Vec<String> {
-        let screen = world.with_ui(|ui| ui.focus = focus).draw(160, 48, &Theme::plain()).text();
+        let screen = world.with_focus(focus).draw(160, 48, &Theme::plain()).text();
         let borders = screen.lines().flat_map(|line| line.split('┏').skip(1));
         borders.map(|border| border.split(['·', '━']).next().unwrap_or_default().trim().to_owned()).collect()
     };

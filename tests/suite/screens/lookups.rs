@@ -1,7 +1,7 @@
 //! The diagram, the timeline and the page of a lookup.
 
 use crossterm::event::KeyCode;
-use kadscope::{ui::action::Action, view::Colors};
+use kadscope::view::Colors;
 use kadscope_engine::{
     dht::{GroundTruth, StoreCheck},
     state::lookup::PeerStage,
@@ -174,17 +174,18 @@ fn timeline_peers(world: &World) -> Vec<PeerId> {
 #[test]
 fn scrolling_reaches_every_part_of_lookup_page() {
     let mut world = done();
-    let max_scroll = world.drawn(80, 24).max_scroll;
-    let mut screen_at = |scroll| {
-        world.ui.pages[0].scroll = scroll;
-        world.screen(80, 24)
-    };
+    let end = world.clone().after(Action::SelectLast).screen(80, 24);
 
-    let screens: Vec<String> = (0..max_scroll + 4).step_by(4).map(&mut screen_at).collect();
+    // Moving down passes through the rows of the page, and then scrolls.
+    let mut screens = vec![world.screen(80, 24)];
+    while screens.last() != Some(&end) {
+        assert!(screens.len() < 100, "the end was not reached\n{}", world.screen(80, 24));
+        world.perform(Action::Move(4));
+        screens.push(world.screen(80, 24));
+    }
     for part in ["@ you", "referred by", "acknowledged", "stored on  ", "key hash"] {
         assert!(screens.iter().any(|screen| screen.contains(part)), "{part}");
     }
-    assert_eq!(screens.last(), Some(&screen_at(u16::MAX)));
 }
 
 #[test]
@@ -230,7 +231,7 @@ fn all_counts_of_acknowledgments_agree() {
 
 #[test]
 fn missed_peers_are_listed_once() {
-    let world = scored().with_ui(|ui| ui.pages[0].scroll = u16::MAX);
+    let world = scored().after(Action::SelectLast);
     for width in [80, 100, 160] {
         let screen = world.screen(width, 80);
         assert_eq!(screen.matches("now behind a").count(), 1, "{screen}");
@@ -266,7 +267,7 @@ fn diagram_of_large_network_shows_key_and_responses() {
 #[test]
 fn diagram_rows_keep_their_places_from_start_to_result() {
     let prefixes = |world: &World, width, height| -> Vec<(usize, String)> {
-        let world = world.clone().with_ui(|ui| ui.lookup_view = LookupView::Diagram);
+        let world = world.clone().with_lookup_view(LookupView::Diagram);
         let queries = world.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
         let labels =
             queries.lines().map(|line| line.trim_start_matches(['│', ' ']).chars().take(9).collect::<String>());
@@ -293,7 +294,7 @@ fn diagram_rows_keep_their_places_from_start_to_result() {
 
 #[test]
 fn click_on_peer_in_diagram_opens_query_with_that_peer() {
-    let mut world = paused().at_prompt().with_ui(|ui| ui.lookup_view = LookupView::Diagram);
+    let mut world = paused().at_prompt().with_lookup_view(LookupView::Diagram);
     let targets = world.drawn(120, 40).click_targets;
     let peer = targets.iter().find_map(|(_, target)| match target {
         ClickTarget::Lookup(_, peer) => *peer,
@@ -310,7 +311,7 @@ fn click_on_peer_in_diagram_opens_query_with_that_peer() {
 
 #[test]
 fn highlighted_path_leads_through_referrer_to_selected_peer() {
-    let mut world = paused().with_ui(|ui| ui.lookup_view = LookupView::Diagram);
+    let mut world = paused().with_lookup_view(LookupView::Diagram);
     let responders = lookup(&world).peers.values().filter(|hop| hop.stage == PeerStage::Responded);
     let referrals: Vec<(PeerId, PeerId)> = responders.filter_map(|hop| Some((hop.referrer?, hop.id))).collect();
     let referrers: BTreeSet<PeerId> = referrals.iter().map(|(referrer, _)| *referrer).collect();
@@ -318,7 +319,9 @@ fn highlighted_path_leads_through_referrer_to_selected_peer() {
 
     for (index, (referrer, peer)) in referrals.iter().enumerate() {
         // Without a selection, the path leads to the closest peer that responded.
-        world.ui.pages[0].selected_row = if index == 0 { None } else { Some(Row::Peer(*peer)) };
+        if index > 0 {
+            world = world.with_page_selection(Row::Peer(*peer));
+        }
         let frame = world.draw(160, 48, &Theme::color());
         let is_path = |cell: &Cell| cell.fg == Colors::TERMINAL.accent() && "─╮╯┤┬┴┼├╰╭".contains(cell.symbol());
         let locate = |peer: &PeerId| frame.find_all(&format!("●{} ", world.name(peer)))[0];
@@ -390,7 +393,7 @@ fn query_page_works_out_distance_of_selected_peer_from_key() {
 
     let target = lookup(&world).target;
     let second = lookup(&world).peers.values().nth(1).expect("the lookup should know many peers").id;
-    world.ui.pages[0].selected_row = Some(Row::Peer(second));
+    world = world.with_page_selection(Row::Peer(second));
     for (width, height) in [(80, 24), (120, 40)] {
         let screen = world.screen(width, height);
         panes::assert_shows_xor(&screen, target, Position::from_peer(&second));

@@ -1,7 +1,7 @@
 //! The main screen while queries run, and the screen for an audience.
 
 use crossterm::event::KeyCode;
-use kadscope::view::Palette;
+use kadscope::{ui::ScreenMode, view::Palette};
 use kadscope_engine::command::ScreenFormat;
 
 use super::{
@@ -19,7 +19,7 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
 }
 
 fn presented(world: World) -> World {
-    world.at_prompt().with_ui(|ui| ui.is_presenting = true)
+    world.with_options(UiOptions { mode: ScreenMode::Presentation, ..UiOptions::default() })
 }
 
 fn three_running_queries() -> World {
@@ -57,7 +57,7 @@ fn semicolon_cycles_through_views_of_lookup() {
 
     let mut world = lookups::scored().at_prompt();
     for view in [LookupView::Both, LookupView::Timeline, LookupView::Diagram, LookupView::Hidden] {
-        assert_eq!(world.ui.lookup_view, view);
+        assert_eq!(world.ui.lookup_view(), view);
         for (width, height) in WINDOW_SIZES {
             let screen = world.screen(width, height);
             let has_diagram = matches!(view, LookupView::Both | LookupView::Diagram);
@@ -68,12 +68,12 @@ fn semicolon_cycles_through_views_of_lookup() {
         }
         world.press(KeyCode::Char(';'));
     }
-    assert_eq!(world.ui.lookup_view, LookupView::Both);
+    assert_eq!(world.ui.lookup_view(), LookupView::Both);
 }
 
 #[test]
 fn next_peers_are_not_named_repeatedly() {
-    let world = lookups::paused().at_prompt().with_ui(|ui| ui.lookup_view = LookupView::Diagram);
+    let world = lookups::paused().at_prompt().with_lookup_view(LookupView::Diagram);
     let next = world.name(&lookup(&world).next_peers(world.now)[0]);
     for (width, height) in WINDOW_SIZES {
         let queries = world.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
@@ -97,8 +97,7 @@ fn screen_is_animated_only_while_a_query_runs() {
     assert!(!is_animated(lookups::paused().at_prompt()));
     assert!(!is_animated(lookups::running().with_page(Page::Help { topic: None })), "no spinner is visible");
 
-    let stopped_replay = PlaybackState { is_playing: false, ..PlaybackState::default() };
-    assert!(!is_animated(lookups::running().with_ui(|ui| ui.replay = Some(stopped_replay))));
+    assert!(!is_animated(lookups::running().in_replay()), "the replay has stopped");
 }
 
 #[test]

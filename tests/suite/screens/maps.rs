@@ -1,6 +1,6 @@
 //! The map of the keyspace: around this node in the zoomed routing table, and around a key on `F6`.
 
-use kadscope::ui::{action::Action, node_list::NodesView};
+use kadscope::ui::node_list::NodesView;
 
 use super::{panes::lan, *};
 
@@ -22,7 +22,7 @@ fn table_map(world: World) -> World {
 }
 
 fn network_map(world: World) -> World {
-    world.with_pane(Pane::Nodes).with_ui(|ui| ui.nodes.view = NodesView::Map)
+    world.with_nodes_view(NodesView::Map)
 }
 
 /// Returns the area of each node on a map that can be clicked.
@@ -138,7 +138,7 @@ fn click_on_node_selects_it_and_enter_opens_it() {
             let mut world = world.clone();
             let target = frame.drawn.click_target_at(area.x, area.y).expect("the node should be clickable");
             world.perform(Action::Click(*target));
-            assert_eq!(world.ui.selected.get(&world.ui.pane), Some(&Row::Peer(peer)));
+            assert_eq!(world.ui.selected_row(world.ui.pane()), Some(Row::Peer(peer)));
             assert_eq!(world.ui.top_page(), None);
 
             world.perform(Action::Open);

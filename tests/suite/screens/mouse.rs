@@ -5,7 +5,10 @@ use std::{collections::HashSet, mem::discriminant};
 use crossterm::event::{Event as TerminalEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use kadscope::{
     keymap,
-    ui::{Sort, action::Effect, node_list::NodesView},
+    ui::{
+        action::Effect,
+        node_list::{NodeColumn, NodesView},
+    },
     view::FrameInfo,
 };
 use ratatui::layout::Position as ScreenPosition;
@@ -36,7 +39,7 @@ impl Window {
         let action = keymap::action_for_event(&TerminalEvent::Mouse(mouse), &self.world.ui, self.target_at(position))?;
         let effect = self.world.perform(action);
         self.drawn = self.world.drawn(self.width, self.height);
-        self.world.ui.clamp_scroll(self.drawn.max_scroll);
+        self.world.perform(AppAction::ClampScroll { max_scroll: self.drawn.max_scroll });
         effect
     }
 
@@ -66,22 +69,18 @@ fn row_of(target: ClickTarget) -> Option<Row> {
 
 /// Returns the list of demo nodes, sorted by number and without a selection.
 fn node_list() -> World {
-    let mut world = networks::value_stored();
-    world.ui.nodes.view = NodesView::List;
-    world.ui.nodes.sort = Some(Sort::default());
-    world.ui.selected.clear();
-    world
+    networks::value_stored().with_nodes_view(NodesView::List).with_nodes_sorted_by(NodeColumn::Node).without_selection()
 }
 
 /// Returns a world for each pane and page, with some text in the command line.
 fn panes_and_pages() -> Vec<World> {
     let mut worlds = vec![
         node_list(),
-        panes::bucket_opened().with_ui(|ui| ui.selected.clear()),
+        panes::bucket_opened().without_selection(),
         busy().with_zoomed(Pane::Buckets),
         busy().with_page(Page::Notices),
         busy().with_page(Page::Notice(0)),
-        busy().with_page(Page::Peer(id(3))).with_ui(|ui| ui.pages[0].selected_row = Some(Row::SwitchTo(id(3)))),
+        busy().with_page(Page::Peer(id(3))).with_page_selection(Row::SwitchTo(id(3))),
         busy().with_page(Page::Help { topic: None }),
         busy().with_page(Page::Glossary(Topic::Lookup)),
         lookups::running().with_pane(Pane::Peers),
@@ -92,10 +91,7 @@ fn panes_and_pages() -> Vec<World> {
         worlds.push(busy().with_pane(pane));
         worlds.push(busy().with_pane(pane).at_prompt());
     }
-    for world in &mut worlds {
-        world.ui.prompt.paste(TYPED_TEXT);
-    }
-    worlds
+    worlds.into_iter().map(|world| world.with_typed(TYPED_TEXT)).collect()
 }
 
 /// Clicks twice on the first row of each kind, and on every `stride`th row.
@@ -119,10 +115,12 @@ fn check_clicks_on_rows(sizes: &[Size], stride: usize) {
                 let effect = window.send(CLICK, position);
 
                 let ui = &window.world.ui;
-                let has_opened = ui.pages.len() > world.ui.pages.len() || ui.open_bucket.is_some() || effect.is_some();
-                let is_empty_bucket = matches!(target, ClickTarget::Row(Pane::Buckets, ..)) && ui.status.is_some();
+                let has_opened =
+                    ui.pages().len() > world.ui.pages().len() || ui.open_bucket().is_some() || effect.is_some();
+                let is_empty_bucket =
+                    matches!(target, ClickTarget::Row(Pane::Buckets, ..)) && ui.status_message().is_some();
                 assert!(has_opened || is_empty_bucket, "{target:?}\n{}", window.screen());
-                assert_eq!(ui.prompt.line(), TYPED_TEXT);
+                assert_eq!(ui.prompt().line(), TYPED_TEXT);
             }
         }
     }
@@ -140,7 +138,7 @@ fn check_typed_text_is_kept(sizes: &[Size], row_stride: usize) {
                     for kind in [CLICK, MouseEventKind::ScrollDown, MouseEventKind::Down(MouseButton::Right)] {
                         window.send(kind, ScreenPosition::new(x, y));
                     }
-                    assert_eq!(window.world.ui.prompt.line(), TYPED_TEXT, "{x},{y} of {width}x{height}");
+                    assert_eq!(window.world.ui.prompt().line(), TYPED_TEXT, "{x},{y} of {width}x{height}");
                 }
             }
         }
@@ -185,7 +183,7 @@ fn clicked_completion_is_inserted() {
         let (area, _) = *second.expect("the menu should show two candidates");
 
         window.send(CLICK, ScreenPosition::new(area.x + 3, area.y));
-        assert_eq!(window.world.ui.prompt.line(), "provide");
+        assert_eq!(window.world.ui.prompt().line(), "provide");
         assert_eq!(window.world.ui.top_page(), None);
     }
 }

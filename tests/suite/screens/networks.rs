@@ -1,9 +1,6 @@
 //! The view of the whole demo network on `F6`, and what the header says about that network.
 
-use kadscope::ui::{
-    Sort,
-    node_list::{NodeColumn, NodesView},
-};
+use kadscope::ui::node_list::{NodeColumn, NodesView};
 use kadscope_engine::dht::NodeRoles;
 
 use super::*;
@@ -51,14 +48,11 @@ fn value_stored_under(name: &str) -> World {
 
 /// Returns the view before any query, when distances are measured from this node.
 fn before_first_query() -> World {
-    demo_network(200).with_ui(|ui| ui.pane = Pane::Nodes)
+    demo_network(200).with_pane(Pane::Nodes).at_prompt()
 }
 
 fn filtered(filter: &str) -> World {
-    value_stored().with_ui(|ui| {
-        filter.clone_into(&mut ui.filter);
-        ui.nodes.sort = Some(Sort { column: NodeColumn::RequestsServed, is_reversed: true });
-    })
+    value_stored().with_nodes_sorted_by(NodeColumn::RequestsServed).after(Action::ReverseSort).with_filter(filter)
 }
 
 /// Returns a network with six guests. One has not identified itself, and one is unreachable.
@@ -100,7 +94,7 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
         ("network-no-match", filtered("zzz")),
         ("network-guests", with_guests()),
         ("network-building", building()),
-        ("network-not-yet", panes::building().with_ui(|ui| ui.pane = Pane::Nodes)),
+        ("network-not-yet", panes::building().with_pane(Pane::Nodes).at_prompt()),
     ]
 }
 
@@ -158,7 +152,7 @@ fn header_shows_kademlia_parameters_and_log_shows_where_k_does_not_apply() {
 fn large_network_shows_nodes_around_selection() {
     let mut world = before_first_query().with_filter("n1");
     world.grow_demo_network(10_000);
-    world.ui.nodes.sort = Some(Sort { column: NodeColumn::Distance, is_reversed: false });
+    world = world.with_nodes_sorted_by(NodeColumn::Distance);
     let selected = Row::Peer(world.demo.nodes[1_500].peer);
 
     let screen = world.with_selection(Pane::Nodes, selected).screen(160, 48);
@@ -170,7 +164,7 @@ fn large_network_shows_nodes_around_selection() {
 fn sybils_are_marked_in_list_and_map_also_in_ascii() {
     let mut world = before_first_query();
     world.demo.set_roles(&Arc::new(NodeRoles { sybils: vec![198, 199], ..NodeRoles::default() }));
-    let list = world.clone().with_filter("sybil").with_ui(|ui| ui.nodes.view = NodesView::List);
+    let list = world.clone().with_filter("sybil").with_nodes_view(NodesView::List);
 
     for (charset, glyph) in [(Charset::Unicode, '▲'), (Charset::Ascii, '^')] {
         let theme = Theme::color().with_charset(charset);

@@ -2,18 +2,15 @@
 
 use std::net::IpAddr;
 
-use kadscope_engine::{
-    command::{CompletionSources, NameMatch, parse},
-    dht::{
-        Announcement, IgnoredResponse, LAN_PROTOCOL, MdnsInterface, MdnsReport, Mode, PROTOCOL, RemoteEntry,
-        RemoteTable, UnusableReason, Warning, group_into_buckets,
-    },
+use kadscope_engine::dht::{
+    Announcement, IgnoredResponse, LAN_PROTOCOL, MdnsInterface, MdnsReport, Mode, PROTOCOL, RemoteEntry, RemoteTable,
+    UnusableReason, Warning, group_into_buckets,
 };
 
 use super::*;
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
-    let filtered = |filter| busy().with_filter(filter).with_ui(|ui| ui.focus = Focus::Filter);
+    let filtered = |filter| busy().with_filter(filter).with_focus(Focus::Filter);
     vec![
         ("lonely", lonely()),
         ("building", building()),
@@ -26,7 +23,7 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
         ("queries", query_selected()),
         ("bucket", bucket_opened()),
         ("zoomed", peer_selected().with_zoomed(Pane::Peers)),
-        ("frozen", busy().with_ui(|ui| ui.frozen = true)),
+        ("frozen", busy().after(Action::ToggleFreeze)),
         ("candidates", completion_menu()),
         ("filter", filtered("n1")),
         ("no-match", filtered("zzz")),
@@ -274,25 +271,16 @@ fn query_selected() -> World {
 }
 
 pub(super) fn bucket_opened() -> World {
-    busy().with_selection(Pane::Buckets, Row::Peer(id(2))).with_ui(|ui| ui.open_bucket = Some(0))
+    busy().with_selection(Pane::Buckets, Row::Peer(id(2)))
 }
 
 /// Returns the screen after typing `p` and pressing Tab twice.
 pub(super) fn completion_menu() -> World {
-    let mut world = busy();
-    world.ui.prompt.paste("p");
-    for _ in 0..2 {
-        world.ui.prompt.complete(CompletionSources { keys: &mut std::iter::empty(), peers: &mut std::iter::empty() });
-    }
-    world
+    busy().with_typed("p").after(Action::Complete).after(Action::Complete)
 }
 
 fn mistyped_command() -> World {
-    let line = "putt greeting hello";
-    let mut world = busy();
-    world.ui.prompt.input = line.into();
-    world.ui.prompt.error = parse(line, &|_| NameMatch::None).err();
-    world
+    busy().with_typed("putt greeting hello").after(Action::Submit)
 }
 
 #[test]
@@ -307,7 +295,10 @@ fn control_characters_from_peers_are_escaped() {
     world.apply(86.0, NodeEvent::DialFailed { peer: id(4), failure: Failure::Other(HOSTILE.to_owned()) });
     world.apply(86.0, identified(id(3), &format!("a\n{HOSTILE}"), &[PROTOCOL, &format!("/{HOSTILE}/1"), HOSTILE]));
     world.receive(86.0, RpcKind::PutValue, id(3), Key::new(HOSTILE), Some(Reply::Stored));
-    world.ui.prompt.input = HOSTILE.into();
+    // Pasting would drop the control characters, but a line from the history file keeps them.
+    let options = UiOptions { history: vec![HOSTILE.to_owned()], ..UiOptions::default() };
+    let world = world.with_options(options).after(Action::HistoryPrevious);
+    assert_eq!(world.ui.prompt().line(), HOSTILE);
 
     let zoomed_peers = world.clone().with_zoomed(Pane::Peers);
     assert_shows(&zoomed_peers.screen(240, 48), "a\\nx\\u{202e}\\u{");
@@ -371,7 +362,7 @@ fn long_list_shows_rows_around_selection() {
 #[test]
 fn cursor_is_where_next_character_goes() {
     let cursor = |world: World| world.draw(80, 24, &Theme::color()).cursor.expect("the cursor should be shown");
-    let cursor_after = |line: &str| cursor(lonely().with_ui(|ui| ui.prompt.input = line.into()));
+    let cursor_after = |line: &str| cursor(lonely().with_typed(line));
 
     assert_eq!(cursor_after(""), (4, 21).into());
     assert_eq!(cursor_after("get a"), (9, 21).into());
@@ -401,8 +392,9 @@ fn reachable_node_with_seeded_key_is_warned() {
 
 #[test]
 fn page_scrolled_too_far_shows_its_end() {
-    let scrolled_to =
-        |scroll| busy().with_page(Page::Query(QueryId(2))).with_ui(|ui| ui.pages[0].scroll = scroll).screen(60, 15);
+    let world = busy().with_page(Page::Query(QueryId(2))).after(Action::SelectLast);
+    assert_eq!(world.ui.page_scroll(), u16::MAX);
+    let scrolled_to = |max_scroll| world.clone().after(AppAction::ClampScroll { max_scroll }).screen(60, 15);
     assert_eq!(scrolled_to(u16::MAX), scrolled_to(1_000));
     assert_shows(&scrolled_to(u16::MAX), "key hash");
 }

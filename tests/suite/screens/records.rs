@@ -141,10 +141,7 @@ fn other_node_page() -> World {
         };
     }
     world.demo.inspected_state = Some(Arc::new(other));
-    world.ui.pages = vec![Page::Peer(id(3)).into()];
-    world.ui.focus = Focus::Pane;
-    world.ui.clamp_scroll(0);
-    world
+    world.with_page(Page::Peer(id(3)))
 }
 
 /// Returns the ID of the nth record in the list.

@@ -2,13 +2,13 @@
 
 use std::{fs, path::Path, thread};
 
-use kadscope::ui::status_message::StatusMessage;
+use kadscope::ui::Source;
 use kadscope_engine::{
     recording::{
         Overview, Player,
         line::{Derived, Encoder},
     },
-    session::{ReplayModel, UNAVAILABLE_IN_REPLAY_MESSAGE},
+    session::ReplayModel,
 };
 
 use super::*;
@@ -103,31 +103,30 @@ fn replay_at(seconds: f64) -> World {
     World {
         state: player.state().state().expect("a node should be selected").clone(),
         demo: player.state().demo().clone(),
-        ui: Ui { focus: Focus::Pane, replay: Some(replay), ..Ui::default() },
+        ui: Ui::new(UiOptions { source: Source::Recording(replay), ..UiOptions::default() }),
         now,
         events: Vec::new(),
     }
 }
 
 fn stopped_at(seconds: f64) -> World {
-    replay_at(seconds).with_ui(|ui| change_replay(ui, |replay| replay.is_playing = false))
+    with_playback(replay_at(seconds), |playback| playback.is_playing = false)
 }
 
-fn change_replay(ui: &mut Ui, change: impl FnOnce(&mut PlaybackState)) {
-    change(ui.replay.as_mut().expect("a recording is played"));
+fn with_playback(world: World, change: impl FnOnce(&mut PlaybackState)) -> World {
+    let mut playback = world.ui.playback().expect("the world should show a recording").clone();
+    change(&mut playback);
+    world.after(AppAction::SetSource(playback.into()))
 }
 
 /// Returns a replay at double speed, before the first query.
 fn playing() -> World {
-    replay_at(68.0).with_ui(|ui| change_replay(ui, |replay| replay.speed_exponent = 1))
+    with_playback(replay_at(68.0), |playback| playback.speed_exponent = 1)
 }
 
 /// Returns a replay that has stopped during the put, whose page is open.
 fn during_lookup() -> World {
-    stopped_at(70.03).with_ui(|ui| {
-        ui.pages = vec![Page::Query(QueryId(1)).into()];
-        change_replay(ui, |replay| replay.speed_exponent = -3);
-    })
+    with_playback(stopped_at(70.03), |playback| playback.speed_exponent = -3).with_page(Page::Query(QueryId(1)))
 }
 
 /// Returns a moment at which the recorded queries were paused.
@@ -137,31 +136,23 @@ fn paused() -> World {
 
 /// Returns the end of the replay, after typing a command that needs a network.
 fn at_end() -> World {
-    stopped_at(END_SECONDS).with_ui(|ui| {
-        ui.focus = Focus::Prompt;
-        ui.status = Some(StatusMessage::error(UNAVAILABLE_IN_REPLAY_MESSAGE));
-    })
+    stopped_at(END_SECONDS).after(Action::Paste("get greeting".to_owned())).after(Action::Submit)
 }
 
 /// Returns a replay whose file has only been read in part.
 fn still_reading() -> World {
-    replay_at(62.0).with_ui(|ui| {
-        change_replay(ui, |replay| {
-            replay.end = timestamp(82.0);
-            replay.event_count = 2_000;
-            replay.is_fully_read = false;
-            let read = usize::try_from(82_000_000 / replay.micros_per_mark).expect("few marks");
-            replay.marks = replay.marks[..read].to_vec().into();
-        });
+    with_playback(replay_at(62.0), |playback| {
+        playback.end = timestamp(82.0);
+        playback.event_count = 2_000;
+        playback.is_fully_read = false;
+        let read = usize::try_from(82_000_000 / playback.micros_per_mark).expect("few marks");
+        playback.marks = playback.marks[..read].to_vec().into();
     })
 }
 
 /// Returns the demo network as the recording describes it.
 fn network() -> World {
-    stopped_at(81.0).with_ui(|ui| {
-        ui.pane = Pane::Nodes;
-        ui.selected.insert(Pane::Nodes, Row::Peer(id(3)));
-    })
+    stopped_at(81.0).with_selection(Pane::Nodes, Row::Peer(id(3)))
 }
 
 pub(super) fn worlds() -> Vec<NamedWorld> {

@@ -1,9 +1,6 @@
 //! The tour, lessons and scripts: their card, their directives, and what they hide.
 
-use kadscope::{
-    ui::action::{Action, Effect},
-    view::Colors,
-};
+use kadscope::{ui::action::Effect, view::Colors};
 use kadscope_engine::command::ScriptVariable;
 
 use super::{
@@ -20,9 +17,9 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
 }
 
 fn tour() -> World {
-    let mut world = panes::demo_network_with_k(NODE_COUNT, 4);
-    world.ui.play_script(Script::tour(&world.state.position, 4));
-    world
+    let world = panes::demo_network_with_k(NODE_COUNT, 4);
+    let script = Some(Script::tour(&world.state.position, 4));
+    world.with_options(UiOptions { script, ..UiOptions::default() })
 }
 
 fn guessing() -> World {
@@ -57,8 +54,8 @@ fn each_quiz_hides_its_answer_in_all_panes() {
     let open = all_views(&world);
 
     let mut leaks = Vec::new();
-    for figure in ScriptVariable::ALL {
-        let giveaways: &[&str] = match figure {
+    for variable in ScriptVariable::ALL {
+        let giveaways: &[&str] = match variable {
             ScriptVariable::Nodes => &["200 nodes", "200 running", "199 known"],
             ScriptVariable::K => &["k 20", "16/20", "20 of 100 known", "20 closest"],
             ScriptVariable::Holders => &["stored on 20", "Stored on the 20", "held by you", "■"],
@@ -67,7 +64,7 @@ fn each_quiz_hides_its_answer_in_all_panes() {
             ScriptVariable::FarPeers => &["20/20+", "20 of 100 known"],
             ScriptVariable::Asked => &["├ Requests"],
         };
-        let quiz = format!("quiz {} How many?", figure.word());
+        let quiz = format!("quiz {} How many?", variable.word());
         let asking = world.clone().with_script(&[&quiz]);
         let hidden = all_views(&asking);
         assert_shows(&hidden, "How many?");

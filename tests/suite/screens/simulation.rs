@@ -124,22 +124,22 @@ impl Simulation {
 
     /// Makes one step of a paused query: a round of requests, the stores of a put, or the end.
     pub(super) fn step(&mut self) {
-        let mut asks = self.next_peers();
-        if !asks.is_empty() {
-            for peer in &asks {
+        let mut recipients = self.next_peers();
+        if !recipients.is_empty() {
+            for peer in &recipients {
                 self.report(RpcKind::FindNode, *peer, ASKED);
             }
-            for peer in &asks {
+            for peer in &recipients {
                 self.respond(*peer);
             }
         } else if self.query().kind.stores() && self.query().store_requests == 0 {
-            asks = self.closest_peers();
-            self.store(&asks, None);
+            recipients = self.closest_peers();
+            self.store(&recipients, None);
         } else {
             self.finish();
         }
         let step = self.world.state.paused.expect("queries should be paused") + 1;
-        self.world.apply(self.seconds, Event::Stepped { step, queried_peers: asks });
+        self.world.apply(self.seconds, Event::Stepped { step, queried_peers: recipients });
     }
 
     /// Sends the value to peers. All acknowledge it, except for `failing`.

@@ -5,7 +5,11 @@ use std::sync::LazyLock;
 use crossterm::event::{Event as TerminalEvent, KeyCode};
 use kadscope::{
     keymap,
-    ui::action::{Action, Effect},
+    ui::{
+        Sort, Source,
+        action::Effect,
+        node_list::{NodeColumn, NodeList, NodesView},
+    },
     view::FrameInfo,
 };
 use ratatui::{layout::Position as ScreenPosition, text::Span};
@@ -119,55 +123,125 @@ impl World {
         self.demo.name(peer).unwrap_or_else(|| short_id(peer))
     }
 
-    pub(super) fn with_ui(mut self, change: impl FnOnce(&mut Ui)) -> Self {
-        change(&mut self.ui);
+    /// Returns the world after an action.
+    pub(super) fn after(mut self, action: impl Into<Action>) -> Self {
+        self.perform(action);
         self
+    }
+
+    /// Repeats an action that cycles through a few states, until the wanted one is reached.
+    #[track_caller]
+    fn after_repeating(mut self, action: &Action, is_done: impl Fn(&Self) -> bool) -> Self {
+        const MAX_REPETITIONS: usize = 10;
+
+        for _ in 0..MAX_REPETITIONS {
+            if is_done(&self) {
+                return self;
+            }
+            self.perform(action.clone());
+        }
+        panic!("{action:?} did not lead to the wanted state: {:?}", self.ui);
+    }
+
+    /// Replaces the UI with a new one.
+    pub(super) fn with_options(self, options: UiOptions) -> Self {
+        Self { ui: Ui::new(options), ..self }
+    }
+
+    fn without_pages(self) -> Self {
+        self.after_repeating(&Action::Back, |world| world.ui.top_page().is_none())
+    }
+
+    pub(super) fn with_focus(self, focus: Focus) -> Self {
+        self.after(match focus {
+            Focus::Prompt => Action::FocusPrompt,
+            Focus::Pane => Action::FocusPane,
+            Focus::Filter => Action::Filter,
+            Focus::Search => Action::SearchHistory,
+        })
     }
 
     /// Closes all pages, and focuses the command line.
-    pub(super) fn at_prompt(mut self) -> Self {
-        self.ui.focus = Focus::Prompt;
-        self.ui.pages.clear();
-        self
+    pub(super) fn at_prompt(self) -> Self {
+        self.without_pages().with_focus(Focus::Prompt)
     }
 
     /// Closes all pages, and focuses a pane.
-    pub(super) fn with_pane(mut self, pane: Pane) -> Self {
-        self.ui.focus = Focus::Pane;
-        self.ui.pane = pane;
-        self.ui.pages.clear();
-        self
+    pub(super) fn with_pane(self, pane: Pane) -> Self {
+        self.without_pages().after(Action::Click(ClickTarget::Pane(pane)))
     }
 
     pub(super) fn with_zoomed(self, pane: Pane) -> Self {
-        self.with_pane(pane).with_ui(|ui| ui.zoomed = true)
+        self.with_pane(pane).after_repeating(&Action::ToggleZoom, |world| world.ui.is_zoomed())
     }
 
-    pub(super) fn with_selection(mut self, pane: Pane, row: Row) -> Self {
-        self.ui.selected.insert(pane, row);
-        self.with_pane(pane)
+    /// Closes all pages, and selects a row of a pane. Selecting a peer in the routing table opens its bucket.
+    pub(super) fn with_selection(self, pane: Pane, row: Row) -> Self {
+        // A click from the prompt never opens the row, even if it is already selected.
+        self.at_prompt().after(Action::Click(ClickTarget::Row(pane, row, None)))
     }
 
-    pub(super) fn with_page(mut self, page: Page) -> Self {
-        self.ui.focus = Focus::Pane;
-        self.ui.pages = vec![page.into()];
-        self
+    /// Drops the selection of the focused pane, by moving it while a filter hides every row.
+    pub(super) fn without_selection(self) -> Self {
+        self.after(Action::Filter)
+            .after(Action::Paste("no such row".to_owned()))
+            .after(Action::Move(1))
+            .after(Action::Back)
     }
 
+    /// Replaces all open pages with one.
+    pub(super) fn with_page(self, page: Page) -> Self {
+        self.without_pages().after(AppAction::OpenPage(page))
+    }
+
+    /// Selects a row of the top page.
+    pub(super) fn with_page_selection(self, row: Row) -> Self {
+        let world = self.with_focus(Focus::Prompt).after(Action::Click(ClickTarget::PageRow(row, None)));
+        assert_eq!(world.ui.selected_page_row(), Some(row));
+        world
+    }
+
+    /// Types a filter, and returns to the previous focus.
     pub(super) fn with_filter(self, filter: &str) -> Self {
-        self.with_ui(|ui| filter.clone_into(&mut ui.filter))
+        let focus = self.ui.focus();
+        self.after(Action::Filter).after(Action::Paste(filter.to_owned())).with_focus(focus)
+    }
+
+    /// Types into the command line, and returns to the previous focus.
+    pub(super) fn with_typed(self, text: &str) -> Self {
+        let focus = self.ui.focus();
+        self.after(Action::Paste(text.to_owned())).with_focus(focus)
+    }
+
+    pub(super) fn with_lookup_view(self, view: LookupView) -> Self {
+        self.after_repeating(&Action::NextView, |world| world.ui.lookup_view() == view)
+    }
+
+    /// Focuses the Nodes pane, and switches it to a view.
+    pub(super) fn with_nodes_view(self, view: NodesView) -> Self {
+        self.with_pane(Pane::Nodes).after_repeating(&Action::NextView, |world| world.ui.nodes_view() == view)
+    }
+
+    /// Focuses the Nodes pane, and sorts it by a column in that column's default direction.
+    pub(super) fn with_nodes_sorted_by(self, column: NodeColumn) -> Self {
+        let sort = Sort { column, is_reversed: false };
+        let is_sorted = |world: &Self| NodeList::new(&world.ui, &world.state, &world.demo).sort == sort;
+        self.with_pane(Pane::Nodes).after_repeating(&Action::SortByNextColumn, is_sorted)
     }
 
     pub(super) fn with_script(self, lines: &[&str]) -> Self {
-        self.with_ui(|ui| ui.play_script(Script::new(lines)))
+        self.after(AppAction::PlayScript(Box::new(Script::new(lines))))
     }
 
+    /// Shows the world as a recording. The default playback state has stopped.
     pub(super) fn in_replay(self) -> Self {
-        self.with_ui(|ui| ui.replay = Some(PlaybackState::default()))
+        self.after(AppAction::SetSource(Source::Recording(PlaybackState::default())))
     }
 
-    pub(super) fn perform(&mut self, action: Action) -> Option<Effect> {
-        self.ui.update(action, &self.state, &self.demo, self.now)
+    /// Performs an action, and returns its last effect other than saving the history.
+    pub(super) fn perform(&mut self, action: impl Into<Action>) -> Option<Effect> {
+        let effects = self.ui.update(action.into(), &self.state, &self.demo, self.now);
+        effects.into_iter().rfind(|effect| !matches!(effect, Effect::SaveToHistory(_)))
     }
 
     pub(super) fn press(&mut self, key: KeyCode) -> Option<Effect> {

@@ -1,0 +1,77 @@
+//! What the UI tells the user about the session: the status message, the notices, and requests for confirmation.
+
+use super::{Ui, action::Effect, status_message::StatusMessage};
+use kadscope_engine::{
+    dht::Timestamp,
+    state::{DemoNetwork, Notice, State, notices::NoticeKind},
+};
+
+/// A step that cannot be undone, so its key has to be pressed twice.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Confirmation {
+    Quit,
+    EndScript,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Status {
+    /// Feedback on the last key press, such as what was copied or why nothing happened.
+    pub(super) message: Option<StatusMessage>,
+    /// The step that the next key press can confirm.
+    pub(super) pending_confirmation: Option<Confirmation>,
+    /// When the user last ran `clear`. Older notices are hidden.
+    pub(super) cleared_at: Option<Timestamp>,
+    pub(super) is_recording: bool,
+}
+
+impl Ui {
+    /// Returns the feedback on the last key press.
+    pub fn status_message(&self) -> Option<&StatusMessage> {
+        self.status.message.as_ref()
+    }
+
+    /// Returns whether events are being recorded.
+    pub fn is_recording(&self) -> bool {
+        self.status.is_recording
+    }
+
+    /// Shows an error in the status line. It always returns `None`, so that handlers can return its result.
+    pub(super) fn show_error(&mut self, message: impl Into<String>) -> Option<Effect> {
+        self.status.message = Some(StatusMessage::error(message));
+        None
+    }
+
+    /// Returns the visible notices, newest first. Presentations and the tour show only results. Query results are
+    /// hidden during the tour, whose diagram already shows them, and during a quiz, whose answer they could reveal.
+    pub fn visible_notices<'a>(&self, state: &'a State) -> impl Iterator<Item = &'a Notice> {
+        let cleared_at = self.status.cleared_at;
+        let shows_only_results = self.is_presenting() || self.is_in_tour();
+        let hides_query_results = self.is_in_tour() || self.is_quiz_active();
+
+        state
+            .notices
+            .newest_first()
+            .take_while(move |notice| cleared_at.is_none_or(|time| notice.at > time))
+            .filter(move |notice| !shows_only_results || notice.kind.is_result())
+            .filter(move |notice| !(hides_query_results && matches!(notice.kind, NoticeKind::QueryFinished { .. })))
+    }
+
+    /// Quits, or first asks for confirmation if quitting would end a demo network or a recording.
+    pub(super) fn request_quit(&mut self, confirmed: Option<Confirmation>, demo: &DemoNetwork) -> Option<Effect> {
+        let owns_demo_network = demo.exists() && self.is_live();
+        let needs_confirmation = owns_demo_network || self.status.is_recording;
+        if confirmed == Some(Confirmation::Quit) || !needs_confirmation {
+            return Some(Effect::Quit);
+        }
+
+        let warning = if owns_demo_network {
+            "press again to quit: the demo network will be lost"
+        } else {
+            "press again to quit: the recording will end"
+        };
+        self.status.pending_confirmation = Some(Confirmation::Quit);
+        // An error in the prompt would hide the warning.
+        self.prompt.error = None;
+        self.show_error(warning)
+    }
+}

@@ -1,0 +1,106 @@
+//! Pauses, steps and resumes the queries in response to keys.
+
+use std::time::Duration;
+
+use tui_input::InputRequest;
+
+use super::{Script, Ui, action::Effect, guess::Guess, node_command_effect};
+use kadscope_engine::{
+    command::{Command, NodeCommand},
+    dht::Timestamp,
+    state::State,
+};
+
+/// If a letter follows `Alt-P` within this time, the user is assumed to have typed `Esc` and `p` instead.
+const ESCAPE_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The state needed to undo an `Alt-P`. Terminals send the same bytes for `Esc` followed quickly by `p`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct AmbiguousAltP {
+    pressed_at: Timestamp,
+    undo_command: NodeCommand,
+    /// The state of the script before the key press.
+    previous_script: Option<Script>,
+}
+
+/// What the UI remembers about paused queries. The node itself knows whether they are paused.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Stepping {
+    /// The user's most recent guess, which is kept until the next step.
+    pub(super) guess: Option<Guess>,
+    /// Whether the queries must be resumed before the effect of the current action.
+    pub(super) resume_before_effect: bool,
+    pub(super) ambiguous_alt_p: Option<AmbiguousAltP>,
+    /// When `Alt-P` resumes the queries, unless it turns out to be `Esc` and `p`.
+    pub(super) resumes_at: Option<Timestamp>,
+}
+
+impl Ui {
+    /// Pauses or resumes the queries, and remembers how to undo this in case the key was really `Esc` and `p`.
+    pub(super) fn toggle_pause(&mut self, state: &State) -> Option<Effect> {
+        // A second press cancels a pending resume, so the queries stay paused.
+        if self.stepping.resumes_at.take().is_some() {
+            return None;
+        }
+
+        let is_paused = state.paused.is_some();
+        let undo = if is_paused { NodeCommand::Pause } else { NodeCommand::Resume };
+        self.stepping.ambiguous_alt_p =
+            Some(AmbiguousAltP { pressed_at: self.now, undo_command: undo, previous_script: self.script.clone() });
+
+        // The user may have pressed Esc to close a layer. Resuming a lookup cannot be undone, so it is deferred.
+        if is_paused && self.has_open_layer() {
+            self.stepping.resumes_at = Some(self.now.after(ESCAPE_TIMEOUT));
+            return None;
+        }
+
+        let command = if is_paused { NodeCommand::Resume } else { NodeCommand::Pause };
+        self.release_script_query(&Command::Node(command.clone()));
+        Some(node_command_effect(command))
+    }
+
+    /// Handles a letter that follows `Alt-P`. If it arrived quickly, the `Alt-P` is undone and treated as `Esc` and
+    /// `p`.
+    pub(super) fn on_letter_after_alt_p(&mut self, letter: InputRequest, alt_p: AmbiguousAltP) -> Option<Effect> {
+        if self.now.since(alt_p.pressed_at) > ESCAPE_TIMEOUT {
+            self.edit(letter);
+            return None;
+        }
+
+        // A deferred resume has not taken effect yet, so canceling it is enough.
+        let needs_undo = self.stepping.resumes_at.take().is_none();
+        if needs_undo {
+            self.script = alt_p.previous_script;
+        }
+
+        self.go_back(None);
+        self.status.message = None;
+        self.status.pending_confirmation = None;
+        self.edit(InputRequest::InsertChar('p'));
+        self.edit(letter);
+
+        if needs_undo { Some(node_command_effect(alt_p.undo_command)) } else { None }
+    }
+
+    /// Resumes the queries if the timeout after `Alt-P` has expired without a letter being typed.
+    pub(super) fn resume_if_due(&mut self, state: &State) -> Option<Effect> {
+        let now = self.now;
+        let is_due = self.stepping.resumes_at.take_if(|deadline| *deadline <= now).is_some();
+        if !is_due || state.paused.is_none() {
+            return None;
+        }
+
+        self.release_script_query(&Command::Node(NodeCommand::Resume));
+        Some(node_command_effect(NodeCommand::Resume))
+    }
+
+    /// Advances paused queries by one step.
+    pub(super) fn step_queries(&mut self, state: &State) -> Option<Effect> {
+        if state.paused.is_none() {
+            return self.show_error("not paused: run `pause` first, then press Space for each step");
+        }
+
+        self.stepping.guess = None;
+        Some(node_command_effect(NodeCommand::Step { steps: 1 }))
+    }
+}
