@@ -9,7 +9,7 @@ use strum::IntoStaticStr;
 use tui_input::InputRequest;
 
 use crate::ui::{ClickTarget, Focus, Page, Pane, Row, Script, Ui, action::Action};
-use kadscope_engine::state::State;
+use kadscope_engine::state::{DemoNetwork, State};
 
 const ROWS_PER_WHEEL_NOTCH: i32 = 3;
 
@@ -162,8 +162,8 @@ impl Hint {
 }
 
 /// Returns the hints that are most relevant to the current focus.
-pub fn footer_hints(ui: &Ui, state: &State) -> Vec<Hint> {
-    let mut available = available_hints(ui, state);
+pub fn footer_hints(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<Hint> {
+    let mut available = available_hints(ui, state, demo);
     let is_typing = !matches!(ui.focus(), Focus::Prompt | Focus::Pane) || !ui.prompt().is_empty();
     if is_typing {
         available.truncate(MAX_FOOTER_HINTS);
@@ -198,10 +198,10 @@ fn focus_hint_groups(ui: &Ui) -> &'static [&'static [HintLabel]] {
 }
 
 /// Returns the hints for all keys that currently have an effect, in table order.
-pub fn available_hints(ui: &Ui, state: &State) -> Vec<Hint> {
+pub fn available_hints(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<Hint> {
     let mut hints: Vec<Hint> = Vec::new();
     for hint in active_bindings(ui).filter_map(|binding| binding.hint) {
-        if !has_effect(hint.label, ui, state) {
+        if !has_effect(hint.label, ui, state, demo) {
             continue;
         }
         let label = current_label(hint.label, ui);
@@ -213,12 +213,12 @@ pub fn available_hints(ui: &Ui, state: &State) -> Vec<Hint> {
 }
 
 /// Returns whether the key with this label would do anything in the current state.
-fn has_effect(label: HintLabel, ui: &Ui, state: &State) -> bool {
+fn has_effect(label: HintLabel, ui: &Ui, state: &State, demo: &DemoNetwork) -> bool {
     match label {
         HintLabel::Step => state.paused.is_some() && !script_handles_enter(ui),
         HintLabel::Back => ui.can_go_back(),
         HintLabel::UseSuggestion => ui.prompt().suggestion().is_some(),
-        HintLabel::Open => ui.can_open(state),
+        HintLabel::Open => ui.can_open(state, demo),
         HintLabel::Sort => (ui.pane() == Pane::Nodes || ui.followed_query(state).is_some()) && !ui.is_guessing(),
         HintLabel::View => {
             ui.pane() == Pane::Nodes || (!ui.pane().is_full_screen() && ui.followed_query(state).is_some())

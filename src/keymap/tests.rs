@@ -197,7 +197,10 @@ fn release_is_ignored_and_paste_always_typed() {
 
 /// Returns the hints that the footer can choose from, such as `Ctrl-C quit`.
 fn hint_texts(ui: &Ui, state: &State) -> Vec<String> {
-    available_hints(ui, state).iter().map(|hint| format!("{} {}", hint.key, <&str>::from(hint.label))).collect()
+    available_hints(ui, state, &DemoNetwork::default())
+        .iter()
+        .map(|hint| format!("{} {}", hint.key, <&str>::from(hint.label)))
+        .collect()
 }
 
 fn idle_state() -> State {
@@ -224,7 +227,10 @@ fn hints_name_active_keys() {
     );
 
     let paused = State { paused: Some(0), ..idle_state() };
-    assert_eq!(available_hints(&prompt, &paused)[0], Hint { key: "Space", label: HintLabel::Step });
+    assert_eq!(
+        available_hints(&prompt, &paused, &DemoNetwork::default())[0],
+        Hint { key: "Space", label: HintLabel::Step }
+    );
 
     let typed = ui_with(Focus::Prompt, "get a", None);
     assert_eq!(hint_texts(&typed, &state), ["Enter run", "Tab complete", "↑↓ history", "Ctrl-C clear", "F1 help"]);
@@ -265,7 +271,10 @@ fn enter_has_hint_only_if_page_has_something_to_open() {
 fn there_is_always_one_hint_for_help() {
     let state = idle_state();
     for ui in all_ui_states() {
-        let count = available_hints(&ui, &state).iter().filter(|hint| hint.label == HintLabel::Help).count();
+        let count = available_hints(&ui, &state, &DemoNetwork::default())
+            .iter()
+            .filter(|hint| hint.label == HintLabel::Help)
+            .count();
         assert_eq!(count, 1, "{:?}", hint_texts(&ui, &state));
     }
 }

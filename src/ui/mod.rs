@@ -46,7 +46,7 @@ use std::mem;
 
 use action::{Action, AppAction, Effect};
 use kadscope_engine::{
-    command::{Command, NodeCommand, interpret},
+    command::{Command, NodeCommand, ScriptVariable, interpret},
     dht::Timestamp,
     state::{DemoNetwork, State, resolve_peer_name},
 };
@@ -279,9 +279,18 @@ impl Ui {
             || self.script.as_ref().is_some_and(Script::needs_ticks)
     }
 
-    /// Returns whether a script is asking a quiz question, whose answer must stay off the screen.
-    pub fn is_quiz_active(&self) -> bool {
+    /// Returns whether the script that this UI plays is waiting for the answer to a quiz.
+    fn is_quiz_active(&self) -> bool {
         self.script.as_ref().is_some_and(|script| script.quiz().is_some())
+    }
+
+    /// Returns the variable that a script or a recorded caption is asking for. Its value must stay off the screen.
+    pub fn quiz(&self, demo: &DemoNetwork) -> Option<ScriptVariable> {
+        if self.is_live() {
+            self.script.as_ref().and_then(Script::quiz)
+        } else {
+            demo.caption.quiz.as_deref().and_then(ScriptVariable::from_name)
+        }
     }
 
     /// Returns whether Esc has any effect, which is the case if a layer is open or the prompt is not focused.

@@ -229,18 +229,18 @@ impl Ui {
     }
 
     /// Returns the selected row of the top page, if that row still exists.
-    pub(super) fn valid_page_selection(&self, state: &State) -> Option<Row> {
+    pub(super) fn valid_page_selection(&self, state: &State, demo: &DemoNetwork) -> Option<Row> {
         let is_action = |row: &Row| matches!(row, Row::SwitchTo(_) | Row::Ping(_) | Row::ReadTable(_));
-        self.selected_page_row().filter(|row| is_action(row) || self.content_rows(state).contains(row))
+        self.selected_page_row().filter(|row| is_action(row) || self.content_rows(state, demo).contains(row))
     }
 
     /// Returns whether pressing Enter would open anything.
-    pub fn can_open(&self, state: &State) -> bool {
+    pub fn can_open(&self, state: &State, demo: &DemoNetwork) -> bool {
         match self.top_page() {
             None => true,
             Some(Page::Peer(_)) => self.selected_page_row().is_some(),
             Some(Page::Notice(number)) => query_for_notice(*number, state).is_some(),
-            Some(_) => !self.content_rows(state).is_empty(),
+            Some(_) => !self.content_rows(state, demo).is_empty(),
         }
     }
 
@@ -248,12 +248,12 @@ impl Ui {
     fn page_rows(&self, state: &State, demo: &DemoNetwork) -> Vec<Row> {
         match self.top_page() {
             Some(Page::Peer(peer)) => self.peer_actions(peer, state, demo),
-            _ => self.content_rows(state),
+            _ => self.content_rows(state, demo),
         }
     }
 
     /// Returns the rows of the top page, excluding actions.
-    fn content_rows(&self, state: &State) -> Vec<Row> {
+    fn content_rows(&self, state: &State, demo: &DemoNetwork) -> Vec<Row> {
         match self.top_page() {
             Some(Page::RoutingTable(peer)) => {
                 let entries = state.remote_tables.get(peer).into_iter().flat_map(|remote| remote.table.entries());
@@ -286,14 +286,14 @@ impl Ui {
                 listed.map(|peer| Row::Peer(*peer)).collect()
             }
             Some(Page::Mdns) => state.mdns.announcements.keys().map(|peer| Row::Peer(*peer)).collect(),
-            Some(Page::Notices) => self.visible_notices(state).map(|notice| Row::Notice(notice.number)).collect(),
+            Some(Page::Notices) => self.visible_notices(state, demo).map(|notice| Row::Notice(notice.number)).collect(),
             _ => Vec::new(),
         }
     }
 
     /// Opens the selected row of the top page.
     pub(super) fn open_page_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        match (self.top_page()?, self.valid_page_selection(state)) {
+        match (self.top_page()?, self.valid_page_selection(state, demo)) {
             (Page::Notice(number), _) => {
                 let query = query_for_notice(*number, state)?;
                 self.open_page(Page::Query(query), state, demo);
@@ -301,7 +301,7 @@ impl Ui {
             _ if self.is_script_guess_complete() => self.navigation.close_page(),
             (_, Some(Row::Peer(peer))) if self.is_guessing() => return self.toggle_mark(peer, state),
             (_, Some(row)) => return self.open_row(row, state, demo),
-            (_, None) if !self.content_rows(state).is_empty() => {
+            (_, None) if !self.content_rows(state, demo).is_empty() => {
                 // Nothing is selected yet. Select a row, so that the next Enter opens it.
                 let movement = if self.is_guessing() { Movement::By(1) } else { Movement::First };
                 self.move_page_selection(movement, state, demo);

@@ -88,7 +88,7 @@ impl Ui {
 
     /// Copies the selection, or the subject of the top page, to the clipboard.
     pub(super) fn copy_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let item = match (self.top_page(), self.valid_page_selection(state)) {
+        let item = match (self.top_page(), self.valid_page_selection(state, demo)) {
             (Some(&(Page::Peer(peer) | Page::Records(peer))), _) | (_, Some(Row::Peer(peer))) => {
                 Some(ClipboardItem::from_peer(peer))
             }

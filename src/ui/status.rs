@@ -43,10 +43,14 @@ impl Ui {
 
     /// Returns the visible notices, newest first. Presentations and the tour show only results. Query results are
     /// hidden during the tour, whose diagram already shows them, and during a quiz, whose answer they could reveal.
-    pub fn visible_notices<'a>(&self, state: &'a State) -> impl Iterator<Item = &'a Notice> {
+    pub fn visible_notices<'a>(
+        &self,
+        state: &'a State,
+        demo: &DemoNetwork,
+    ) -> impl Iterator<Item = &'a Notice> + use<'a> {
         let cleared_at = self.status.cleared_at;
         let shows_only_results = self.is_presenting() || self.is_in_tour();
-        let hides_query_results = self.is_in_tour() || self.is_quiz_active();
+        let hides_query_results = self.is_in_tour() || self.is_quiz_active() || self.quiz(demo).is_some();
 
         state
             .notices

@@ -471,10 +471,10 @@ fn clear_hides_only_earlier_notices() {
         state.apply(&Event::Notice { warning }, Timestamp(micros));
     };
     warn(&mut state, 1_000_000);
-    assert!(ui.visible_notices(&state).next().is_some());
+    assert!(ui.visible_notices(&state, &DemoNetwork::default()).next().is_some());
     perform(&mut ui, &state, [Action::Paste("clear".to_owned()), Action::Submit]);
-    assert_eq!(ui.visible_notices(&state).count(), 0);
+    assert_eq!(ui.visible_notices(&state, &DemoNetwork::default()).count(), 0);
     assert_eq!(ui.prompt().line(), "");
     warn(&mut state, 2_000_000);
-    assert_eq!(ui.visible_notices(&state).count(), 1);
+    assert_eq!(ui.visible_notices(&state, &DemoNetwork::default()).count(), 1);
 }

@@ -14,7 +14,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
     let area = padded(area);
     let mut x = area.x;
-    for hint in keymap::footer_hints(scene.ui, scene.state) {
+    for hint in keymap::footer_hints(scene.ui, scene.state, scene.demo) {
         let label: &str = hint.label.into();
         let spans =
             [Span::styled(hint.key, scene.theme.strong_accent), Span::styled(format!(" {label}"), scene.theme.quiet)];

@@ -119,11 +119,10 @@ fn write_everything(page: &mut PageWriter, scene: &Scene) {
         write_whole_glossary(page, scene);
     }
 
-    // A tapped program takes no commands, which leaves only those of the viewer itself.
-    let is_available = |spec: &&CommandSpec| scene.state.session.program.is_none() || spec.is_session_command();
     for (title, names) in COMMAND_GROUPS {
         let specs = names.iter().filter_map(|name| COMMANDS.iter().find(|spec| spec.name == *name));
-        write_section(page, scene, title, specs.filter(is_available).map(|spec| (spec.usage(), spec.about)));
+        let available = specs.filter(|spec| is_available(spec, scene));
+        write_section(page, scene, title, available.map(|spec| (spec.usage(), spec.about)));
     }
     for (scope, title) in KEY_GROUPS {
         let bindings = BINDINGS.iter().filter(|binding| binding.scope == scope);
@@ -135,6 +134,16 @@ fn write_everything(page: &mut PageWriter, scene: &Scene) {
         write_whole_glossary(page, scene);
     }
     explain_if_empty(page, scene);
+}
+
+/// Returns whether the help lists a command.
+fn is_available(spec: &CommandSpec, scene: &Scene) -> bool {
+    // The tour needs a demo network in this process.
+    if spec.name == "tour" {
+        return scene.ui.is_live();
+    }
+    // A tapped program takes no commands, which leaves only those of the viewer itself.
+    scene.state.session.program.is_none() || spec.is_session_command()
 }
 
 fn write_whole_glossary(page: &mut PageWriter, scene: &Scene) {

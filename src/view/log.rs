@@ -17,13 +17,13 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
     let state = scene.state;
     let time_width = if state.wall_clock_at(scene.now).is_some() { 17 } else { 7 };
     let text_width = page.width.saturating_sub(time_width + 2);
-    for notice in scene.ui.visible_notices(state) {
+    for notice in scene.ui.visible_notices(state, scene.demo) {
         let wall_clock = state.wall_clock_at(notice.at).map(time_of_day::format_time).unwrap_or_default();
         let time = format!("{wall_clock}{:>1$}  ", text::format_session_time(notice.at), time_width - wall_clock.len());
         let lines = notices::notice_lines(scene.theme, &notice.kind.text(), notice.kind.tone(), text_width, usize::MAX);
         page.row(Row::Notice(notice.number), line::hanging_indent(&time, time_width + 2, scene.theme.quiet, lines));
     }
-    if scene.ui.visible_notices(state).next().is_none() {
+    if scene.ui.visible_notices(state, scene.demo).next().is_none() {
         page.paragraph("No notices yet.");
     }
 }

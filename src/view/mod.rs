@@ -74,7 +74,7 @@ pub use theme::{Charset, Colors, Theme, Themes};
 
 use ratatui::{Frame, layout::Rect};
 
-use crate::ui::{ClickTarget, Script, Ui};
+use crate::ui::{ClickTarget, Ui};
 use canvas::{Canvas, padded, split_top};
 use kadscope_engine::{
     command::ScriptVariable,
@@ -101,10 +101,7 @@ impl Scene<'_> {
 
     /// Returns the number that a quiz is asking for. The screen must not show it.
     fn quiz(&self) -> Option<ScriptVariable> {
-        if self.ui.playback().is_some() {
-            return self.demo.caption.quiz.as_deref().and_then(ScriptVariable::from_name);
-        }
-        self.ui.script().and_then(Script::quiz)
+        self.ui.quiz(self.demo)
     }
 
     /// Returns whether a quiz asks how many nodes or peers there are, which the panes and the map would give away.

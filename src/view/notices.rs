@@ -49,7 +49,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 /// Returns the notices to show, newest first. The in-process address of a demo node is of no use to anyone.
 fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (String, Tone)> + 'a {
     let is_memory_address = |address: &Multiaddr| matches!(address.iter().next(), Some(Protocol::Memory(_)));
-    let notices = scene.ui.visible_notices(scene.state);
+    let notices = scene.ui.visible_notices(scene.state, scene.demo);
     state::notice_lines(
         notices.filter(
             move |notice| !matches!(&notice.kind, NoticeKind::Listening(address) if is_memory_address(address)),

@@ -61,7 +61,8 @@ fn first_click_selects_and_second_opens() {
     assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(1))));
     perform(&mut ui, &state, [Action::Back]);
     click(&mut ui, &state, ClickTarget::Notices);
-    let notice = ui.visible_notices(&state).next().expect("the get should have left a notice").number;
+    let notice =
+        ui.visible_notices(&state, &DemoNetwork::default()).next().expect("the get should have left a notice").number;
     let row = ClickTarget::PageRow(Row::Notice(notice), Some(0));
     click(&mut ui, &state, row);
     assert_eq!(ui.top_page().cloned(), Some(Page::Notices));

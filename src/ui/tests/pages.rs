@@ -109,7 +109,8 @@ fn notice_opens_in_full_then_its_query() {
     let mut ui = Ui::default();
     let state = sample_state();
     perform(&mut ui, &state, [Action::ShowView(4), Action::Move(1), Action::Open]);
-    let newest = ui.visible_notices(&state).next().expect("the get should have left a notice").number;
+    let newest =
+        ui.visible_notices(&state, &DemoNetwork::default()).next().expect("the get should have left a notice").number;
     assert_eq!(ui.top_page().cloned(), Some(Page::Notice(newest)));
     perform(&mut ui, &state, [Action::Open]);
     assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(1))));

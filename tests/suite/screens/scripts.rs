@@ -1,7 +1,7 @@
 //! The tour, lessons and scripts: their card, their directives, and what they hide.
 
 use kadscope::{ui::action::Effect, view::Colors};
-use kadscope_engine::command::ScriptVariable;
+use kadscope_engine::{command::ScriptVariable, session::playback::LinkState};
 
 use super::{
     simulation::{NODE_COUNT, Simulation},
@@ -75,6 +75,34 @@ fn each_quiz_hides_its_answer_in_all_panes() {
         }
     }
     assert!(leaks.is_empty(), "{leaks:#?}");
+}
+
+#[test]
+fn recorded_quiz_hides_last_result() {
+    const RESULT: &str = "put greeting: acknowledged by 20";
+
+    let replay = lookups::scored().at_prompt().in_replay();
+    for mut world in [replay.clone(), replay.with_page(Page::Notices)] {
+        assert_shows(&world.screen(160, 48), RESULT);
+        world.demo.caption.quiz = Some(ScriptVariable::Holders.word().to_owned());
+        assert_hides(&world.screen(160, 48), RESULT);
+    }
+}
+
+#[test]
+fn help_offers_no_tour_when_attached() {
+    const DESCRIPTION: &str = "start the guided tour";
+
+    let help = |world: World| world.with_page(Page::Help { topic: None }).screen(160, 200);
+    assert_shows(&help(demo_network(10)), DESCRIPTION);
+
+    let tapped = World::new(SessionInfo { program: Some("kv-store".to_owned()), ..SessionInfo::new(id(0)) });
+    let playback = PlaybackState { link: Some(LinkState::Connected), ..PlaybackState::default() };
+    for world in [tapped, demo_network(10)] {
+        let screen = help(world.after(AppAction::SetSource(playback.clone().into())));
+        assert_shows(&screen, "Record, replay and script");
+        assert_hides(&screen, DESCRIPTION);
+    }
 }
 
 #[test]
