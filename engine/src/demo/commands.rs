@@ -220,6 +220,12 @@ impl Network {
             let verb = if not_alive.len() == 1 { "is" } else { "are" };
             return Err(format!("kill: {skipped} {verb} not running"));
         }
+        // Stopping takes a moment per node. A quiz that follows must not count the nodes when only some have stopped.
+        self.demo.send_modify(|demo| {
+            for &node_index in &alive {
+                demo.set_state(node_index, new_life);
+            }
+        });
         for &node_index in &alive {
             self.stop_node(node_index, new_life).await;
         }

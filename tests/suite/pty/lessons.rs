@@ -91,9 +91,16 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
 
 /// Runs the suggested `kill`, and waits until the header counts fewer nodes, because the next answer depends on it.
 fn stop_nodes(session: &mut PtySession, state: &ScriptState) {
-    let before = session.contents();
+    let before = running_nodes(&session.contents());
     advance(session, state);
-    session.wait_for_screen("the nodes to stop", |screen| screen.lines().next() != before.lines().next());
+    session.wait_for_screen("the nodes to stop", |screen| running_nodes(screen) < before);
+}
+
+/// Reads the number of running nodes from the header.
+fn running_nodes(screen: &str) -> usize {
+    let (_, rest) = screen.split_once("demo, ").unwrap_or_else(|| panic!("the header is missing:\n{screen}"));
+    let count = rest.split(' ').next().unwrap_or_default();
+    count.parse().expect("the header should count the nodes")
 }
 
 fn answer_quiz<'a>(
@@ -274,8 +281,10 @@ mod slow {
         thread::scope(|scope| {
             for lesson in ["distance", "lookup", "copies", "providers"] {
                 scope.spawn(move || {
-                    for seed in 1..=10 {
-                        play(lesson, &seed.to_string(), &ALL_VIEWERS);
+                    play(lesson, "1", &ALL_VIEWERS);
+                    // The seed only affects which answers are right.
+                    for seed in 2..=10 {
+                        play(lesson, &seed.to_string(), &[Viewer::AlwaysRight]);
                     }
                 });
             }

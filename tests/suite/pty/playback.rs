@@ -70,7 +70,10 @@ pub(super) fn wait_for_invitation(session: &PtySession) -> ScriptState {
     session.wait_for_value("the script to need a key", |screen| {
         let state = ScriptState::from_screen(screen);
         let is_ready = match state.invitation? {
-            Invitation::Step | Invitation::Guess => state.paused_query.is_some(),
+            // The prompt stops waiting for responses after a few seconds, which is too early on a busy machine.
+            Invitation::Step | Invitation::Guess => {
+                state.paused_query.as_ref().is_some_and(|row| !row.contains(" waiting"))
+            }
             _ => !state.card_title.is_empty(),
         };
         is_ready.then_some(state)
