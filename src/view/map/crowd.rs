@@ -28,13 +28,35 @@ pub(super) enum Crowd<'a> {
     /// The peers that a crawl found, and their common prefix lengths with the center.
     Crawled {
         crawl: &'a Crawl,
-        cpls: Vec<u16>,
+        cpls: CplIndex,
     },
     /// The peers that this node knows, and their common prefix lengths with the center.
     Known {
         peers: Vec<&'a Peer>,
-        cpls: Vec<u16>,
+        cpls: CplIndex,
     },
+}
+
+/// The indices of a list of peers, grouped by their common prefix length with the center of the map.
+pub(super) struct CplIndex(Vec<Vec<usize>>);
+
+impl CplIndex {
+    fn groups(&self, range: &RangeInclusive<u16>) -> impl Iterator<Item = &Vec<usize>> {
+        self.0.iter().take(usize::from(*range.end()) + 1).skip(usize::from(*range.start()))
+    }
+}
+
+impl FromIterator<u16> for CplIndex {
+    fn from_iter<I: IntoIterator<Item = u16>>(cpls: I) -> Self {
+        let mut groups: Vec<Vec<usize>> = Vec::new();
+        for (index, cpl) in cpls.into_iter().map(usize::from).enumerate() {
+            if groups.len() <= cpl {
+                groups.resize_with(cpl + 1, Vec::new);
+            }
+            groups[cpl].push(index);
+        }
+        Self(groups)
+    }
 }
 
 impl<'a> Crowd<'a> {
@@ -54,9 +76,7 @@ impl<'a> Crowd<'a> {
         match self {
             Self::None => 0,
             Self::Demo { demo, center } => demo.count_in_subtrees(center, range),
-            Self::Crawled { cpls, .. } | Self::Known { cpls, .. } => {
-                cpls.iter().filter(|cpl| range.contains(cpl)).count()
-            }
+            Self::Crawled { cpls, .. } | Self::Known { cpls, .. } => cpls.groups(range).map(Vec::len).sum(),
         }
     }
 
@@ -70,7 +90,6 @@ impl<'a> Crowd<'a> {
 
     pub(super) fn dots(&self, scene: &Scene, range: &RangeInclusive<u16>) -> Vec<Dot> {
         let theme = scene.theme;
-        let indices = |cpls: &[u16]| (0..cpls.len()).filter(|index| range.contains(&cpls[*index])).collect::<Vec<_>>();
         match self {
             Self::None => Vec::new(),
             Self::Demo { demo, center } => {
@@ -87,7 +106,7 @@ impl<'a> Crowd<'a> {
                     };
                     dot(peer.peer, peer.position, glyph, Pane::Nodes)
                 };
-                indices(cpls).into_iter().map(to_dot).collect()
+                cpls.groups(range).flatten().copied().map(to_dot).collect()
             }
             Self::Known { peers, cpls } => {
                 let to_dot = |index: usize| {
@@ -97,7 +116,7 @@ impl<'a> Crowd<'a> {
                     let style = if peer.status == PeerStatus::Unreachable { label.style } else { theme.quiet };
                     dot(peer.id, peer.position, Span::styled(glyph, style), Pane::Peers)
                 };
-                indices(cpls).into_iter().map(to_dot).collect()
+                cpls.groups(range).flatten().copied().map(to_dot).collect()
             }
         }
     }
