@@ -1,4 +1,4 @@
-//! A minimal HTTP server that only serves `GET /metrics`.
+//! A minimal HTTP server that only serves `/metrics`.
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -140,18 +140,20 @@ async fn accept_loop(listener: TcpListener, metrics: Arc<Metrics>) {
 }
 
 async fn handle_connection(mut stream: TcpStream, metrics: &Metrics) -> io::Result<()> {
-    let status = match read_request_line(&mut stream).await? {
-        Some(request_line) => route(&request_line),
-        None => HttpStatus::BadRequest,
-    };
+    let request_line = read_request_line(&mut stream).await?;
+    let status = request_line.as_deref().map_or(HttpStatus::BadRequest, route);
     let body = if status == HttpStatus::Ok { metrics.render() } else { "only GET /metrics is served\n".to_owned() };
 
-    let response = format!(
+    let mut response = format!(
         "HTTP/1.1 {}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: {}\r\n\
-         Allow: GET\r\nConnection: close\r\n\r\n{body}",
+         Allow: GET, HEAD\r\nConnection: close\r\n\r\n",
         status.as_str(),
         body.len()
     );
+    let method = request_line.as_deref().and_then(|line| line.split_whitespace().next());
+    if method != Some("HEAD") {
+        response.push_str(&body);
+    }
     stream.write_all(response.as_bytes()).await?;
     stream.shutdown().await?;
 
@@ -185,7 +187,7 @@ fn route(request_line: &str) -> HttpStatus {
     let path = parts.next().and_then(|target| target.split('?').next());
 
     match (method, path) {
-        (Some("GET"), Some("/metrics")) => HttpStatus::Ok,
+        (Some("GET" | "HEAD"), Some("/metrics")) => HttpStatus::Ok,
         (_, Some("/metrics")) => HttpStatus::MethodNotAllowed,
         _ => HttpStatus::NotFound,
     }
