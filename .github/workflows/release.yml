@@ -13,12 +13,15 @@ jobs:
     strategy:
       matrix:
         include:
-          - { os: ubuntu-22.04, target: x86_64-unknown-linux-gnu }
-          - { os: ubuntu-22.04-arm, target: aarch64-unknown-linux-gnu }
+          # A binary needs the glibc that it was built with or a later one, so Linux builds run in an older container.
+          # AlmaLinux 8 has glibc 2.28, and is supported until 2029.
+          - { os: ubuntu-24.04, container: "almalinux:8", target: x86_64-unknown-linux-gnu }
+          - { os: ubuntu-24.04-arm, container: "almalinux:8", target: aarch64-unknown-linux-gnu }
           - { os: macos-latest, target: aarch64-apple-darwin }
           - { os: macos-latest, target: x86_64-apple-darwin }
           - { os: windows-latest, target: x86_64-pc-windows-msvc }
     runs-on: ${{ matrix.os }}
+    container: ${{ matrix.container }}
     timeout-minutes: 90
     defaults:
       run:
@@ -27,6 +30,12 @@ jobs:
       TARGET: ${{ matrix.target }}
       NAME: kadscope-${{ matrix.target }}
     steps:
+      - name: Install the build tools in the container
+        if: matrix.container
+        run: |
+          dnf install -y diffutils file findutils gcc git gzip make tar
+          curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh -s -- -y --default-toolchain none
+          echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
       - uses: actions/checkout@v4
       - run: rustup toolchain install stable --profile minimal --target "$TARGET"
       - run: rustup default stable
