@@ -26,7 +26,7 @@ use kadscope_engine::{
         line::{DecodedLine, Derived, Encoder, decode_line},
         stream,
     },
-    session::ReplayModel,
+    replay::ReplayModel,
 };
 use memory::resident_memory_kb;
 
@@ -56,7 +56,7 @@ fn measure_player(path: &Path) {
     let open_time = start.elapsed();
     player.seek_to_end();
     let play_time = start.elapsed();
-    assert_eq!(player.position().0, EVENT_COUNT, "not all events were played");
+    assert_eq!(player.position().events, EVENT_COUNT, "not all events were played");
     println!("opened after {open_time:.1?}, played to the end after {play_time:.2?}; target: 2 s");
     println!("memory: {} MB more", resident_memory_kb().saturating_sub(memory_before) / 1024);
 

@@ -100,7 +100,7 @@ async fn main() {
     let listener = Listener::bind(([127, 0, 0, 1], 0).into()).expect("failed to bind a port");
     let metrics_address = listener.address();
     listener.serve(scraped.observed.clone()).expect("failed to start the metrics server");
-    thread::spawn(move || scrape_forever(metrics_address));
+    thread::spawn(move || scrape_until_closed(metrics_address));
 
     let mut samples: [Vec<Sample>; NODE_NAMES.len()] = Default::default();
     for pair in 0..WARM_UP_PAIRS + MEASURED_PAIRS {
@@ -167,14 +167,19 @@ fn print_row(name: &str, samples: &[Sample], baseline: &[Sample]) {
     );
 }
 
-/// Reads the metrics once per second, as Prometheus would.
-fn scrape_forever(address: SocketAddr) {
-    loop {
-        let mut stream = TcpStream::connect(address).expect("the server should be listening");
-        stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").expect("failed to write");
-        stream.read_to_end(&mut Vec::new()).expect("failed to read the response");
+/// Reads the metrics once per second, as Prometheus would, until the server stops at the end of the benchmark.
+fn scrape_until_closed(address: SocketAddr) {
+    scrape(address).expect("the server should be listening");
+    while scrape(address).is_ok() {
         thread::sleep(Duration::from_secs(1));
     }
+}
+
+fn scrape(address: SocketAddr) -> std::io::Result<()> {
+    let mut stream = TcpStream::connect(address)?;
+    stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n")?;
+    stream.read_to_end(&mut Vec::new())?;
+    Ok(())
 }
 
 /// The duration and the request count of a single query.

@@ -1,5 +1,6 @@
 //! The full-screen explorer: starts a session, sets up the terminal, and runs the event loop.
 
+mod backend;
 mod display;
 mod event_loop;
 pub mod lecture;
@@ -7,7 +8,7 @@ mod source;
 
 use std::{future::Future, io, path::PathBuf, pin::pin};
 
-use tokio::{select, sync::watch};
+use tokio::{select, sync::watch, time::timeout};
 
 use crate::{
     history::History,
@@ -17,11 +18,13 @@ use crate::{
     ui::{ScreenMode, Script, Source, Ui, UiOptions},
     view::{self, Charset, Colors, Scene, Theme, Themes},
 };
+pub use backend::Backend;
 pub use event_loop::{Channels, run};
 use kadscope_engine::{
     command::ScreenFormat,
     dht::{Position, SessionInfo, Timestamp},
-    session::{self, RecordingOptions, ReplaySession, Session, Signal, playback::PlaybackState},
+    replay::{PlaybackState, ReplaySession},
+    session::{self, ObservedState, RecordingOptions, Session, Signal},
     state::{DemoNetwork, State},
 };
 pub use source::EventSource;
@@ -86,7 +89,13 @@ pub async fn start(config: Config) -> Result<ExitReason, Error> {
         listener.serve(session.observed.clone())?;
     }
 
-    let exit_reason = run_in_terminal(config.settings, script, session, None, shutdown).await?;
+    let Session { task, observed, demo, commands } = session;
+    let hub = commands.hub.clone();
+    let feed = Feed { observed, demo, backend: Backend::Live(commands), playback: None };
+    let loop_result = run_in_terminal(config.settings, script, feed, shutdown).await;
+    let session_result = lifecycle::finish_session(task, &hub).await;
+
+    let exit_reason = combine_results(loop_result, session_result)?;
     if matches!(exit_reason, ExitReason::Done)
         && let Some(command_line) = config.rerun_command
     {
@@ -101,21 +110,41 @@ pub async fn start(config: Config) -> Result<ExitReason, Error> {
 /// Returns an error if the source cannot be opened, or if the terminal fails.
 pub async fn replay(settings: Settings, source: EventSource) -> Result<ExitReason, Error> {
     let mut shutdown = pin!(shutdown_signal()?);
-    let ReplaySession { session, playback: replay } = select! {
+    let ReplaySession { task, observed, demo, controls, playback } = select! {
         biased;
         result = &mut shutdown => return result,
         opened = source::open(source, settings.is_presentation) => opened?,
     };
 
-    run_in_terminal(settings, None, session, Some(replay), shutdown).await
+    let remote = controls.remote().cloned();
+    let feed = Feed { observed, demo, backend: Backend::Replay(controls), playback: Some(playback) };
+    let loop_result = run_in_terminal(settings, None, feed, shutdown).await;
+    if let Some(warning) = remote.and_then(|remote| remote.close()) {
+        stderr::print_message(&warning);
+    }
+
+    let player_result = match timeout(lifecycle::SHUTDOWN_TIMEOUT, task).await {
+        Ok(Err(error)) if error.is_panic() => Err(Error::Panicked),
+        _ => Ok(()),
+    };
+    combine_results(loop_result, player_result)
+}
+
+/// The states that the explorer shows, and the receiver of its commands.
+struct Feed {
+    observed: ObservedState,
+    demo: watch::Receiver<DemoNetwork>,
+    backend: Backend,
+    playback: Option<watch::Receiver<PlaybackState>>,
 }
 
 /// Takes over the terminal, shows a session until it ends, and restores the terminal.
+///
+/// Printing is safe once this returns. The node or the player is stopping by then, because its backend was dropped.
 async fn run_in_terminal(
     settings: Settings,
     script: Option<Script>,
-    Session { task, observed, demo, commands }: Session,
-    replay: Option<watch::Receiver<PlaybackState>>,
+    Feed { observed, demo, backend, playback: replay }: Feed,
     shutdown: impl Future<Output = Result<ExitReason, Error>>,
 ) -> Result<ExitReason, Error> {
     let history = History::load();
@@ -125,8 +154,6 @@ async fn run_in_terminal(
         script,
         history: history.lines().to_vec(),
     });
-    let hub = commands.hub.clone();
-    let remote = commands.remote().cloned();
 
     let mut tty = Tty::enter()?;
     if settings.no_mouse {
@@ -134,16 +161,15 @@ async fn run_in_terminal(
     }
     let theme = initial_theme(&settings);
     let events = terminal::spawn_event_reader()?;
-    let channels = Channels { events, observed, demo, commands, replay, history, theme, themes: settings.themes };
-    let loop_result = run(&mut tty, &mut ui, channels, shutdown).await;
+    let channels = Channels { events, observed, demo, backend, replay, history, theme, themes: settings.themes };
+    run(&mut tty, &mut ui, channels, shutdown).await
+}
 
-    // Printing is safe from here on. The node is stopping, because `run` has dropped its inbox.
-    drop(tty);
-    if let Some(warning) = remote.and_then(|remote| remote.close()) {
-        stderr::print_message(&warning);
-    }
-    let session_result = lifecycle::finish_session(task, &hub).await;
-
+/// Returns the explorer's result, given those of its event loop and of the node or player behind it.
+fn combine_results(
+    loop_result: Result<ExitReason, Error>,
+    session_result: Result<(), Error>,
+) -> Result<ExitReason, Error> {
     match loop_result {
         // A hangup may first show as the end of input or as a failed write, before its signal arrives.
         Ok(ExitReason::Closed) | Err(Error::Io(_)) if terminal::has_hung_up() => Ok(ExitReason::Signal(Signal::HANGUP)),

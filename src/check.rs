@@ -23,7 +23,7 @@ use kadscope_engine::{
         verdict::OutcomeCode,
     },
     recording::{OpenError, Replayable as _, StreamEntry, stream},
-    session::ReplayModel,
+    replay::ReplayModel,
     state::{DemoNetwork, Query, lookup::RuleSet},
 };
 use lines::LookupLines;

@@ -39,7 +39,8 @@ use kadscope_engine::{
     data::LockOwner,
     dht::{Position, escape_unsafe_chars},
     files::expand_tilde,
-    session::{self, AttachTarget, RecordingOptions},
+    remote::AttachTarget,
+    session::{self, RecordingOptions},
 };
 
 use config::{ConfigFile, SectionName};
@@ -251,7 +252,7 @@ struct Attach {
     #[arg(value_name = "SOCKET|FILE", required_unless_present = "command", value_parser = path_parser())]
     place: Option<PathBuf>,
     /// Print the node's lines instead of showing a screen, and send it the lines of standard input
-    #[arg(long, requires = "place")]
+    #[arg(long)]
     lines: bool,
     /// Run this command on the node, print its result, and end with its status; may be repeated
     #[arg(short = 'c', long = "command", value_name = "COMMAND", conflicts_with = "lines")]
@@ -283,8 +284,8 @@ pub enum Task {
     ExportScript(app::lecture::Config),
     /// Saves a recording as a web page.
     ExportRecording { recording: PathBuf, page: app::lecture::PageOptions },
-    /// Connects standard input and output to the socket of a running node.
-    Forward(PathBuf),
+    /// Connects standard input and output to a running node.
+    Forward(AttachTarget),
     /// Runs commands on a node in another process, and prints their results.
     RunRemote { place: AttachTarget, commands: Vec<String> },
     /// Runs a script without a screen.
@@ -640,7 +641,8 @@ impl Demo {
 impl Attach {
     fn into_task(self, settings: app::Settings) -> Task {
         match self.place {
-            Some(socket) if self.lines => Task::Forward(socket),
+            Some(socket) if self.lines => Task::Forward(AttachTarget::Socket(socket)),
+            None if self.lines => Task::Forward(AttachTarget::Command(self.command)),
             Some(socket) if !self.run.is_empty() => {
                 Task::RunRemote { place: AttachTarget::Socket(socket), commands: self.run }
             }

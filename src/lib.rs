@@ -19,6 +19,7 @@
 //!
 //! | module | names | what is in it |
 //! |---|---|---|
+//! | `allocator` | | installs jemalloc, if that feature is enabled |
 //! | [`lessons`] | | the lessons of `kadscope learn` |
 //! | [`ui`] | lessons | interface state as plain data: focus, selections, pages, the command line and running scripts |
 //! | [`keymap`] | ui | the key bindings |
@@ -41,6 +42,8 @@
 //!
 //! See `docs/architecture.md` for where to make common changes.
 
+#[cfg(all(feature = "jemalloc", not(target_env = "msvc")))]
+mod allocator;
 pub mod app;
 pub mod check;
 pub mod cli;

@@ -20,7 +20,7 @@ use kadscope::{
 use kadscope_engine::{
     dht::{escape_unsafe_chars, plain_error_message},
     node::open_files,
-    session::{self, AttachTarget},
+    remote::{self, AttachTarget},
 };
 use tracing_subscriber::EnvFilter;
 
@@ -87,7 +87,7 @@ fn run_command(arguments: cli::Arguments) -> Result<ExitReason, Error> {
         Task::Show { settings, shown } => runtime.block_on(app::replay(settings, shown)),
         Task::ExportScript(config) => runtime.block_on(app::lecture::export_script(config)),
         Task::ExportRecording { recording, page } => app::lecture::export_recording(&recording, &page),
-        Task::Forward(socket) => forward(&socket),
+        Task::Forward(target) => forward(&target),
         Task::RunRemote { place, commands } => run_remote(&place, &commands),
         Task::Run(config) => runtime.block_on(headless::run(config)),
         Task::Compare(config) => runtime.block_on(compare::run(config)),
@@ -103,10 +103,10 @@ fn run_command(arguments: cli::Arguments) -> Result<ExitReason, Error> {
     result
 }
 
-/// Connects standard input and output to the node behind `socket`.
-fn forward(socket: &Path) -> Result<ExitReason, Error> {
-    session::relay_stdio(socket, |line| print_message(&format!("sent to the node: {}", escape_unsafe_chars(line))))
-        .map_err(|reason| Error::ReadEvents { file: socket.display().to_string(), reason })?;
+/// Connects standard input and output to a node in another process.
+fn forward(target: &AttachTarget) -> Result<ExitReason, Error> {
+    remote::relay_stdio(target, |line| print_message(&format!("sent to the node: {}", escape_unsafe_chars(line))))
+        .map_err(|reason| Error::ReadEvents { file: target.name(), reason })?;
     Ok(ExitReason::Done)
 }
 
@@ -116,7 +116,7 @@ fn run_remote(place: &AttachTarget, commands: &[String]) -> Result<ExitReason, E
         // The commands continue even if standard output has been closed.
         let _ = writeln!(io::stdout(), "{}", escape_unsafe_chars(result));
     };
-    let all_succeeded = session::run_remote_commands(place, commands, &mut print_result)
+    let all_succeeded = remote::run_remote_commands(place, commands, &mut print_result)
         .map_err(|reason| Error::ReadEvents { file: place.name(), reason })?;
     Ok(if all_succeeded { ExitReason::Done } else { ExitReason::CommandFailed })
 }

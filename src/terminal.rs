@@ -345,6 +345,7 @@ fn screen_area() -> Rect {
 
 fn set_up_terminal() -> io::Result<()> {
     terminal::enable_raw_mode()?;
+    kadscope_engine::files::set_terminal_in_use(true);
     execute!(stdout(), EnterAlternateScreen, EnableBracketedPaste, Hide)
 }
 
@@ -356,6 +357,7 @@ fn restore_terminal() {
     let _ = execute!(stdout(), LeaveAlternateScreen);
     let _ = execute!(stdout(), Show);
     let _ = terminal::disable_raw_mode();
+    kadscope_engine::files::set_terminal_in_use(false);
 }
 
 fn enable_mouse_capture() -> io::Result<()> {

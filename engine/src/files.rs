@@ -8,6 +8,7 @@ use std::{
     fs::{self, File, Metadata, OpenOptions},
     io::{self, ErrorKind, Seek as _, SeekFrom, Write},
     path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
     thread,
     time::{Duration, Instant},
 };
@@ -157,9 +158,16 @@ pub fn is_own_terminal(_file: &File) -> bool {
     false
 }
 
+static IS_TERMINAL_IN_USE: AtomicBool = AtomicBool::new(false);
+
 /// Returns `true` if the explorer is drawing on the terminal, so that any other output would garble the screen.
 pub fn is_terminal_in_use() -> bool {
-    crossterm::terminal::is_raw_mode_enabled().unwrap_or(false)
+    IS_TERMINAL_IN_USE.load(Ordering::Relaxed)
+}
+
+/// Declares whether a user interface is drawing on the terminal.
+pub fn set_terminal_in_use(is_in_use: bool) {
+    IS_TERMINAL_IN_USE.store(is_in_use, Ordering::Relaxed);
 }
 
 /// Locks a file until it is closed, so that other instances can neither record to it nor replace it.

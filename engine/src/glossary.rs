@@ -6,7 +6,12 @@ use std::sync::LazyLock;
 const DEFINITION_SEPARATOR: &str = " = ";
 
 /// A term and its definition. The term may be a comma-separated list of synonyms.
-pub type GlossaryEntry = (&'static str, &'static str);
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct GlossaryEntry {
+    pub term: &'static str,
+    /// A command name in braces, such as `{log}`, refers to the page that the command opens.
+    pub definition: &'static str,
+}
 
 /// The terms that belong to one pane, page or diagram.
 pub struct Section {
@@ -23,6 +28,7 @@ impl Section {
             .trim()
             .lines()
             .map(|line| line.split_once(DEFINITION_SEPARATOR).expect("every line has a definition"))
+            .map(|(term, definition)| GlossaryEntry { term, definition })
             .collect();
         Self { topic, title: format!("Glossary: {topic}"), entries }
     }
@@ -46,12 +52,12 @@ pub fn section(topic: &str) -> &'static Section {
 pub fn search(query: &str) -> Vec<(&'static Section, &'static GlossaryEntry)> {
     let query = query.to_lowercase();
 
-    let mut matches = filter_entries(|(term, _)| term.to_lowercase().split(',').any(|name| name.trim() == query));
+    let mut matches = filter_entries(|entry| entry.term.to_lowercase().split(',').any(|name| name.trim() == query));
     if matches.is_empty() {
-        matches = filter_entries(|(term, _)| term.to_lowercase().contains(&query));
+        matches = filter_entries(|entry| entry.term.to_lowercase().contains(&query));
     }
     if matches.is_empty() {
-        matches = filter_entries(|(_, definition)| contains_word(definition, &query));
+        matches = filter_entries(|entry| contains_word(entry.definition, &query));
     }
     matches
 }
@@ -69,7 +75,7 @@ pub fn exact_matches(term: &str) -> impl Iterator<Item = &'static GlossaryEntry>
     GLOSSARY
         .iter()
         .flat_map(|section| &section.entries)
-        .filter(move |(names, _)| names.split(',').any(|name| name.trim().eq_ignore_ascii_case(term)))
+        .filter(move |entry| entry.term.split(',').any(|name| name.trim().eq_ignore_ascii_case(term)))
 }
 
 /// Returns `true` if the glossary defines exactly this term, ignoring case.
@@ -88,7 +94,7 @@ mod tests {
 
     #[test]
     fn terms_are_found_exactly_or_by_part() {
-        let terms = |word| search(word).iter().map(|(_, (term, _))| *term).collect::<Vec<_>>();
+        let terms = |word| search(word).iter().map(|(_, entry)| entry.term).collect::<Vec<_>>();
         // Both the Peers pane and the routing table have a column with this title.
         assert_eq!(terms("Bucket"), ["bucket", "bucket"]);
         assert_eq!(terms("least recently"), ["least recently connected first"]);

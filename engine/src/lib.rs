@@ -29,16 +29,24 @@
 //! | [`recording`] | dht text files | writes and reads event logs in JSON Lines format |
 //! | [`state`] | dht command | a node's knowledge, query history and query results, as plain data |
 //! | [`demo`] | dht command node state | the demo network, which runs many nodes in one process |
-//! | [`session`] | dht command time_of_day text files node recording state demo | starts nodes, maintains the state of each observed node, and dispatches commands |
+//! | [`export`] | dht files command recording state | saves a state as JSON, CSV or Graphviz |
+//! | [`session`] | dht command time_of_day node recording state demo export | a live session: starts nodes, maintains the state of each observed node, and dispatches commands |
+//! | [`remote`] | dht files command recording | the client for a node that runs in another process |
+//! | [`replay`] | dht command text recording state demo export session remote | plays a recording, or the events of a remote node |
+
+#![forbid(unsafe_code)]
 
 pub mod command;
 pub mod data;
 pub mod demo;
 pub mod dht;
+pub mod export;
 pub mod files;
 pub mod glossary;
 pub mod node;
 pub mod recording;
+pub mod remote;
+pub mod replay;
 pub mod session;
 pub mod state;
 pub mod text;

@@ -15,7 +15,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
-    session::Hub,
+    session::Clock,
     state::{DemoNetwork, State},
 };
 
@@ -24,8 +24,7 @@ pub(super) struct DisplayState {
     pub(super) demo: watch::Receiver<DemoNetwork>,
     frozen: Option<Snapshot>,
     pub(super) theme: Theme,
-    /// The source of the session's time.
-    hub: Hub,
+    clock: Clock,
     /// The layout of the last frame, against which clicks are resolved.
     drawn: FrameInfo,
 }
@@ -42,9 +41,9 @@ impl DisplayState {
         node: watch::Receiver<Arc<State>>,
         demo: watch::Receiver<DemoNetwork>,
         theme: Theme,
-        hub: Hub,
+        clock: Clock,
     ) -> Self {
-        Self { node, demo, frozen: None, theme, hub, drawn: FrameInfo::default() }
+        Self { node, demo, frozen: None, theme, clock, drawn: FrameInfo::default() }
     }
 
     pub(super) fn is_frozen(&self) -> bool {
@@ -57,7 +56,7 @@ impl DisplayState {
 
     /// Applies an action to what is displayed, which may freeze or unfreeze it.
     pub(super) fn update(&mut self, ui: &mut Ui, action: Action) -> Vec<Effect> {
-        let now = self.hub.now();
+        let now = (self.clock)();
         let effects = match &self.frozen {
             Some(snapshot) => ui.update(action, &snapshot.state, &snapshot.demo, now),
             None => ui.update(action, &self.node.borrow(), &self.demo.borrow(), now),
@@ -67,14 +66,14 @@ impl DisplayState {
         } else if self.frozen.is_none() {
             let state = self.node.borrow().clone();
             let demo = self.demo.borrow().clone();
-            self.frozen = Some(Snapshot { state, demo, at: self.hub.now() });
+            self.frozen = Some(Snapshot { state, demo, at: (self.clock)() });
         }
         effects
     }
 
     /// Applies an action of the app. These have no effects.
     pub(super) fn apply(&self, ui: &mut Ui, action: AppAction) {
-        ui.update(action.into(), &self.node.borrow(), &self.demo.borrow(), self.hub.now());
+        ui.update(action.into(), &self.node.borrow(), &self.demo.borrow(), (self.clock)());
     }
 
     /// Returns the demo node whose page is open.
@@ -84,11 +83,11 @@ impl DisplayState {
 
     /// Passes the displayed scene to `read`.
     pub(super) fn with_scene<T>(&self, ui: &Ui, read: impl FnOnce(&Scene) -> T) -> T {
-        let Self { node, demo, frozen, theme, hub, .. } = self;
+        let Self { node, demo, frozen, theme, clock, .. } = self;
         if let Some(snapshot) = frozen {
             return read(&Scene { state: &snapshot.state, demo: &snapshot.demo, ui, theme, now: snapshot.at });
         }
-        read(&Scene { state: &node.borrow(), demo: &demo.borrow(), ui, theme, now: hub.now() })
+        read(&Scene { state: &node.borrow(), demo: &demo.borrow(), ui, theme, now: clock() })
     }
 
     /// Returns the click target under the mouse, if this is a mouse event.

@@ -12,7 +12,7 @@ use tokio::{
     time::{Instant, Interval, MissedTickBehavior, interval, sleep_until},
 };
 
-use super::display::DisplayState;
+use super::{Backend, display::DisplayState};
 use crate::{
     history::History,
     keymap,
@@ -28,8 +28,11 @@ use crate::{
 };
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand},
-    dht::{self, Caption},
-    session::{self, CommandSender, ObservedState, playback::PlaybackState},
+    dht::{self, Caption, CommandReply},
+    export::{self, Renderers},
+    remote::RemoteNode,
+    replay::PlaybackState,
+    session::ObservedState,
     state::DemoNetwork,
 };
 
@@ -50,7 +53,7 @@ pub struct Channels {
     pub events: mpsc::Receiver<Event>,
     pub observed: ObservedState,
     pub demo: watch::Receiver<DemoNetwork>,
-    pub commands: CommandSender,
+    pub backend: Backend,
     /// The playback position, if a recording is being played.
     pub replay: Option<watch::Receiver<PlaybackState>>,
     pub history: History,
@@ -72,13 +75,13 @@ pub async fn run(
     channels: Channels,
     shutdown: impl Future<Output = Result<ExitReason, Error>>,
 ) -> Result<ExitReason, Error> {
-    let Channels { mut events, mut observed, demo, commands, mut replay, history, theme, themes } = channels;
+    let Channels { mut events, mut observed, demo, backend, mut replay, history, theme, themes } = channels;
     let node = observed.borrow_and_update().clone();
     let mut app = App {
         screen,
         ui,
-        display: DisplayState::new(node, demo, theme, commands.hub.clone()),
-        commands,
+        display: DisplayState::new(node, demo, theme, backend.clock()),
+        backend,
         history,
         themes,
         recorded_caption: Caption::default(),
@@ -122,7 +125,7 @@ pub async fn run(
                 app.apply(AppAction::SetSource(playback.into()));
                 app.needs_redraw = true;
             }
-            () = app.commands.closed() => return Ok(ExitReason::Closed),
+            () = app.backend.closed() => return Ok(ExitReason::Closed),
             () = sleep_until(last_frame + redraw_interval), if !app.display.is_frozen() && !app.needs_redraw => {
                 app.needs_redraw = true;
             }
@@ -135,7 +138,7 @@ struct App<'a, S> {
     screen: &'a mut S,
     ui: &'a mut Ui,
     display: DisplayState,
-    commands: CommandSender,
+    backend: Backend,
     history: History,
     themes: Themes,
     /// The last caption that was emitted as an event.
@@ -154,7 +157,7 @@ impl<S: Screen> App<'_, S> {
     }
 
     fn on_frame(&mut self) -> io::Result<()> {
-        let is_recording = self.commands.is_recording();
+        let is_recording = self.backend.is_recording();
         if is_recording && !self.ui.is_recording() {
             // A recording that has just started needs the current caption too.
             self.recorded_caption = Caption::default();
@@ -168,9 +171,9 @@ impl<S: Screen> App<'_, S> {
         }
         self.display.draw(self.screen, self.ui)?;
 
-        self.commands.inspect(self.display.inspected_node(self.ui));
-        if self.ui.is_live() {
-            self.commands.hub.check_wall_clock();
+        if let Backend::Live(commands) = &mut self.backend {
+            commands.inspect(self.display.inspected_node(self.ui));
+            commands.hub.check_wall_clock();
             self.record_caption();
         }
         self.needs_redraw = false;
@@ -179,12 +182,12 @@ impl<S: Screen> App<'_, S> {
 
     fn refresh_status_message(&mut self) {
         // This error replaces the current message, which may say that the recording has started.
-        if let Some(error) = self.commands.remote().and_then(session::RemoteNode::take_finished_recording) {
+        if let Some(error) = self.backend.remote().and_then(RemoteNode::take_finished_recording) {
             self.show_status(error.into());
         }
 
         let says_command_is_queued = self.ui.status_message().is_some_and(|message| message.clears_when_command_starts);
-        if says_command_is_queued && self.commands.has_last_command_started() {
+        if says_command_is_queued && self.backend.has_last_command_started() {
             self.apply(AppAction::SetStatus(None));
         }
         if self.ui.status_message().is_none()
@@ -196,10 +199,11 @@ impl<S: Screen> App<'_, S> {
 
     /// Emits the script's caption if it has changed. In a recording, it must follow the command that led to it.
     fn record_caption(&mut self) {
+        let Backend::Live(commands) = &self.backend else { return };
         let Some(caption) = self.display.with_scene(self.ui, settled_caption) else { return };
-        if caption != self.recorded_caption && self.commands.has_last_command_started() {
+        if caption != self.recorded_caption && commands.has_last_command_started() {
             self.recorded_caption.clone_from(&caption);
-            self.commands.hub.emit(dht::Event::Caption(caption.into()));
+            commands.hub.emit(dht::Event::Caption(caption.into()));
         }
     }
 
@@ -256,15 +260,21 @@ impl<S: Screen> App<'_, S> {
     fn perform(&mut self, effect: Effect) -> io::Result<Option<ExitReason>> {
         match effect {
             Effect::Run { line, command: Command::Session(command) } => {
-                run_session_command(line, command, self.ui, &mut self.commands, &self.display);
+                run_session_command(command, self.ui, &self.display, |command, renderers| {
+                    self.backend.run_file_command(line, command, renderers)
+                });
             }
             Effect::Run { line, command } => self.submit(line, command),
             Effect::ResumeQueries => {
                 // If this is refused, the next command is refused too, and reports it.
-                let _ = self.commands.submit_in_key_order("resume".to_owned(), Command::Node(NodeCommand::Resume));
+                let _ = self.backend.submit("resume".to_owned(), Command::Node(NodeCommand::Resume));
             }
             Effect::SaveToHistory(line) => self.history.add(&line),
-            Effect::Play(control) => self.commands.control_player(control),
+            Effect::Play(command) => {
+                if let Backend::Replay(controls) = &self.backend {
+                    controls.control_player(command);
+                }
+            }
             Effect::SetTheme(name) => {
                 let result = self.change_theme(name);
                 self.show_status(result.into());
@@ -282,7 +292,7 @@ impl<S: Screen> App<'_, S> {
 
     /// Sends a command to the node, and tells the user if it was queued or refused.
     fn submit(&mut self, line: String, command: Command) {
-        match self.commands.submit_in_key_order(line, command) {
+        match self.backend.submit(line, command) {
             Ok(None) => {}
             Ok(Some(reason_for_waiting)) => {
                 self.show_status(StatusMessage {
@@ -310,11 +320,10 @@ impl<S: Screen> App<'_, S> {
 
 /// Runs a command that reads a script or writes a file.
 pub(super) fn run_session_command(
-    line: String,
     command: SessionCommand,
     ui: &mut Ui,
-    commands: &mut CommandSender,
     display: &DisplayState,
+    run_file_command: impl FnOnce(SessionCommand, Renderers<'_>) -> Option<CommandReply>,
 ) {
     if let SessionCommand::Script(ScriptCommand::Play(path)) = &command {
         let demo = display.demo.borrow().clone();
@@ -328,14 +337,14 @@ pub(super) fn run_session_command(
 
     let size = terminal::size();
     let export = |file: &Path, lines: Option<&str>| {
-        display.with_scene(ui, |scene| session::export_document(file, (scene.state, scene.demo, scene.now), lines))
+        display.with_scene(ui, |scene| export::render_document(file, scene.state, scene.demo, scene.now, lines))
     };
     let screenshot = |format| display.with_scene(ui, |scene| view::capture(scene, format, size.width, size.height));
-    let receipt = session::run_file_command(commands, line, command, &export, &screenshot);
+    let reply = run_file_command(command, Renderers { document: &export, screen: &screenshot });
 
     // Replays and presentations do not show the command's notice.
     if !ui.is_live() || ui.is_presenting() {
-        display.apply(ui, AppAction::SetStatus(receipt.answer.map(StatusMessage::from)));
+        display.apply(ui, AppAction::SetStatus(reply.map(StatusMessage::from)));
     }
 }
 

@@ -35,9 +35,8 @@ use kadscope_engine::{
     command::Command,
     dht::{CommandReply, Event, PeerId, ReplyDetail, pluralize},
     files,
-    session::{
-        self, CommandSender, LectureStop, ObservedState, Progress, RecordingOptions, Session, playback::PlaybackState,
-    },
+    replay::{self, LectureStop, PlaybackState},
+    session::{self, CommandSender, ObservedState, Progress, RecordingOptions, Session},
     state::notices::NoticeKind,
 };
 
@@ -111,7 +110,7 @@ pub fn export_recording(recording: &Path, options: &PageOptions) -> Result<ExitR
         page.add(&Scene { state, demo, ui: &ui, theme: &theme, now }, follows_command);
         !page.is_too_long()
     };
-    session::for_each_stop(recording, add_step)
+    replay::for_each_stop(recording, add_step)
         .map_err(|reason| Error::ReadEvents { file: recording.display().to_string(), reason })?;
     options.save(&page)
 }
@@ -135,7 +134,7 @@ pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
     let node = observed.borrow().clone();
     let presenter = Presenter {
         ui: Ui::new(UiOptions { mode: ScreenMode::WebPage, script: Some(script), ..UiOptions::default() }),
-        display: DisplayState::new(node, demo, Theme::color(), hub.clone()),
+        display: DisplayState::new(node, demo, Theme::color(), hub.clock()),
         observed,
         commands,
         progress,
@@ -276,7 +275,9 @@ impl Presenter {
         for effect in self.display.update(&mut self.ui, action) {
             match effect {
                 Effect::Run { line, command: Command::Session(command) } => {
-                    run_session_command(line, command, &mut self.ui, &mut self.commands, &self.display);
+                    run_session_command(command, &mut self.ui, &self.display, |command, renderers| {
+                        session::run_file_command(&mut self.commands, line, command, renderers).answer
+                    });
                 }
                 Effect::Run { line, command } => {
                     if let Ok(number) = self.commands.submit(line, command) {

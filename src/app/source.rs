@@ -18,7 +18,8 @@ use crate::{
 };
 use kadscope_engine::{
     recording::OpenError,
-    session::{self, AttachTarget, ReplaySession},
+    remote::{self, AttachTarget},
+    replay::{self, ReplaySession},
 };
 
 /// How often to check whether the observed program has started.
@@ -42,7 +43,7 @@ pub enum EventSource {
 impl EventSource {
     /// Returns the source for a path at which another process publishes its events: a socket or a file.
     pub fn from_path(path: PathBuf) -> Self {
-        let is_socket = is_socket(&path) || !path.exists() && !session::other_instances(&path).is_empty();
+        let is_socket = is_socket(&path) || !path.exists() && !remote::other_instances(&path).is_empty();
         if is_socket { Self::Remote(AttachTarget::Socket(path)) } else { Self::LiveRecording(path) }
     }
 
@@ -121,9 +122,9 @@ async fn try_open(
     let bytes_unpacked = Arc::new(AtomicU64::new(0));
     let counter = Arc::clone(&bytes_unpacked);
     let mut task = spawn_blocking(move || match source {
-        EventSource::Recording(file) => session::replay(&file, is_presentation, &|bytes| counter.store(bytes, Relaxed)),
-        EventSource::LiveRecording(file) => session::attach_to_file(&file),
-        EventSource::Remote(place) => session::attach_to_node(place),
+        EventSource::Recording(file) => replay::open(&file, is_presentation, &|bytes| counter.store(bytes, Relaxed)),
+        EventSource::LiveRecording(file) => replay::attach_to_file(&file),
+        EventSource::Remote(place) => replay::attach_to_node(place),
     });
 
     let result = loop {

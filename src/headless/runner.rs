@@ -25,6 +25,7 @@ use super::{
 };
 use crate::{
     stderr::{self, PROGRESS_DELAY, ProgressLine, print_message},
+    ui::key_names::{command_for_key, describe_command, expand_page_references},
     ui::{
         guess::{Guess, GuessError},
         status_message::REPLAY_ONLY_MESSAGE,
@@ -40,6 +41,7 @@ use kadscope_engine::{
         CommandReply, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Multiaddr, PeerId, QueryId, ReplyDetail, STEP_TIMEOUT,
         Timestamp, escape_unsafe_chars, short_id, verdict::OutcomeCode,
     },
+    export::{self, Renderers},
     glossary,
     recording::{RecordingEntry, RecordingWriter},
     session::{self, CommandOutcome, CommandSender, ObservedState, Progress, run_file_command},
@@ -306,10 +308,10 @@ impl Runner {
         let state = observed.borrow().clone();
 
         let document = |path: &Path, lines: Option<&str>| {
-            session::export_document(path, (&state.borrow(), &demo.borrow(), hub.now()), lines)
+            export::render_document(path, &state.borrow(), &demo.borrow(), hub.now(), lines)
         };
         let screen = |drawing| render_screen(&state.borrow(), &demo.borrow(), hub.now(), drawing);
-        run_file_command(commands, line, command, &document, &screen).command_id
+        run_file_command(commands, line, command, Renderers { document: &document, screen: &screen }).command_id
     }
 
     /// Asks a quiz question if the script is a lecture. Returns the text that reveals the correct answer.
@@ -598,20 +600,26 @@ fn format_help(topic: Option<&str>) -> String {
         return COMMANDS.iter().map(|spec| spec.name).collect::<Vec<_>>().join(", ");
     };
 
+    let topic = command_for_key(topic).unwrap_or(topic);
+
     let mut lines = Vec::new();
     if let Some(spec) = COMMANDS.iter().find(|spec| spec.name == topic) {
-        lines.push(format!("{}: {}, e.g. {}", spec.usage(), spec.about, spec.example));
-        lines.extend(glossary::exact_matches(spec.name).map(|(term, meaning)| format!("  {term}: {meaning}")));
+        lines.push(format!("{}: {}, e.g. {}", spec.usage(), describe_command(spec), spec.example));
+        lines.extend(glossary::exact_matches(spec.name).map(|entry| format!("  {}", format_entry(entry))));
         lines.extend(
             spec.options().map(|option| format!("  {option}: {}", CandidateKind::Keyword(option).description())),
         );
     } else {
-        for (section, (term, meaning)) in glossary::search(topic) {
-            lines.push(format!("{}, {term}: {meaning}", section.title));
+        for (section, entry) in glossary::search(topic) {
+            lines.push(format!("{}, {}", section.title, format_entry(entry)));
         }
-        lines.extend(commands_mentioning(topic).map(|spec| format!("{}: {}", spec.usage(), spec.about)));
+        lines.extend(commands_mentioning(topic).map(|spec| format!("{}: {}", spec.usage(), describe_command(spec))));
     }
     lines.join("\n")
+}
+
+fn format_entry(entry: &glossary::GlossaryEntry) -> String {
+    format!("{}: {}", entry.term, expand_page_references(entry.definition))
 }
 
 /// Formats a peer and all of its addresses as one indented line.

@@ -5,7 +5,7 @@ use tui_input::InputRequest;
 
 use super::{Binding, Hint, HintLabel, Precondition, Scope};
 use crate::ui::action::Action;
-use kadscope_engine::session::playback::PlayerCommand;
+use kadscope_engine::replay::{PlayerCommand, SeekDirection};
 
 const NONE: KeyModifiers = KeyModifiers::NONE;
 const CTRL: KeyModifiers = KeyModifiers::CONTROL;
@@ -385,8 +385,8 @@ pub static BINDINGS: &[Binding] = &[
         condition: Precondition::Replay,
         hint: Some(Hint::new(",.", HintLabel::Round)),
         chords: &[
-            (KeyCode::Char(','), NONE, Action::Replay(PlayerCommand::Round(false))),
-            (KeyCode::Char('.'), NONE, Action::Replay(PlayerCommand::Round(true))),
+            (KeyCode::Char(','), NONE, Action::Replay(PlayerCommand::Round(SeekDirection::Backward))),
+            (KeyCode::Char('.'), NONE, Action::Replay(PlayerCommand::Round(SeekDirection::Forward))),
         ],
     },
     Binding {
@@ -396,8 +396,8 @@ pub static BINDINGS: &[Binding] = &[
         condition: Precondition::Replay,
         hint: Some(Hint::new("()", HintLabel::Query)),
         chords: &[
-            (KeyCode::Char('('), NONE, Action::Replay(PlayerCommand::Query(false))),
-            (KeyCode::Char(')'), NONE, Action::Replay(PlayerCommand::Query(true))),
+            (KeyCode::Char('('), NONE, Action::Replay(PlayerCommand::Query(SeekDirection::Backward))),
+            (KeyCode::Char(')'), NONE, Action::Replay(PlayerCommand::Query(SeekDirection::Forward))),
         ],
     },
     Binding {
@@ -407,8 +407,8 @@ pub static BINDINGS: &[Binding] = &[
         condition: Precondition::Replay,
         hint: Some(Hint::new("[]", HintLabel::Speed)),
         chords: &[
-            (KeyCode::Char('['), NONE, Action::Replay(PlayerCommand::Speed(false))),
-            (KeyCode::Char(']'), NONE, Action::Replay(PlayerCommand::Speed(true))),
+            (KeyCode::Char('['), NONE, Action::Replay(PlayerCommand::Slower)),
+            (KeyCode::Char(']'), NONE, Action::Replay(PlayerCommand::Faster)),
         ],
     },
     Binding {

@@ -14,7 +14,7 @@ use kadscope_engine::{
     command::COMMANDS,
     dht::Timestamp,
     dht::{Bucket, Entry, NodeEvent, PeerId, QueryId, SessionInfo},
-    session::playback::{PlaybackState, PlayerCommand},
+    replay::{PlaybackState, PlayerCommand},
     state::{DemoNetwork, State, demo::LifecycleState},
 };
 

@@ -4,7 +4,7 @@
 use tui_input::InputRequest;
 
 use super::{ClickTarget, Page, Script, Source, status_message::StatusMessage};
-use kadscope_engine::{command::Command, session::playback::PlayerCommand};
+use kadscope_engine::{command::Command, replay::PlayerCommand};
 
 /// A user input, timer tick or report from the app that changes the UI state.
 #[derive(Clone, PartialEq, Debug)]

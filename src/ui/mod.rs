@@ -9,6 +9,7 @@
 pub mod action;
 pub mod crawl_list;
 pub mod guess;
+pub mod key_names;
 mod lists;
 mod mouse;
 mod navigation;
@@ -45,13 +46,13 @@ pub use spotlight::Spotlight;
 use std::mem;
 
 use action::{Action, AppAction, Effect};
+use kadscope_engine::replay::SeekDirection;
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable, interpret},
     dht::Timestamp,
     state::{DemoNetwork, State, resolve_peer_name},
 };
 use navigation::Navigation;
-use script_player::SlideDirection;
 use selection::Movement;
 use sort::SortChange;
 use status::{Confirmation, Status};
@@ -216,7 +217,7 @@ impl Ui {
             Action::PreviousPane => self.navigation.focus_next_pane(self.navigation.pane.tab_group().iter().rev()),
             Action::Move(rows) => self.move_selection(Movement::By(rows), state, demo),
             Action::MovePage(pages) if self.is_presenting() && self.navigation.focus.is_at_prompt() => {
-                let direction = if pages > 0 { SlideDirection::Forward } else { SlideDirection::Backward };
+                let direction = if pages > 0 { SeekDirection::Forward } else { SeekDirection::Backward };
                 return self.turn_slide(direction, state, demo);
             }
             Action::MovePage(1..) if self.is_presenting() && self.is_guessing() => return self.leave_guess(state),

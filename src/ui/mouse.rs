@@ -6,7 +6,7 @@
 use super::{Focus, Page, Pane, Row, Ui, action::Effect, selection::Movement};
 use kadscope_engine::{
     dht::{PeerId, QueryId, Timestamp},
-    session::playback::PlayerCommand,
+    replay::PlayerCommand,
     state::{DemoNetwork, State},
 };
 

@@ -199,7 +199,10 @@ impl Prompt {
     /// Keeps a rejected line for correction, with the cursor after the offending word.
     ///
     /// Typing a letter then starts a new line, since every command begins with one. Any other input edits this line.
-    pub(super) fn reject(&mut self, error: ParseError) {
+    pub(super) fn reject(&mut self, mut error: ParseError) {
+        if error.recommends_pages {
+            error.message.push_str(super::key_names::PAGE_KEYS_HINT);
+        }
         self.dismiss_completion();
         let cursor = self.line().get(..error.span.end).map_or(usize::MAX, |before| before.chars().count());
         self.input.handle(InputRequest::SetCursor(cursor));

@@ -16,7 +16,8 @@ use super::{
 };
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand, parse},
-    session::{NEEDS_DEMO_MESSAGE, UNAVAILABLE_IN_REPLAY_MESSAGE, playback::PlayerCommand},
+    replay::{PlayerCommand, SeekDirection, UNAVAILABLE_IN_REPLAY_MESSAGE},
+    session::NEEDS_DEMO_MESSAGE,
     state::{DemoNetwork, State, resolve_peer_name},
 };
 
@@ -31,13 +32,6 @@ pub(super) enum CueTrigger {
     Accepted,
     /// The user typed the command.
     Typed,
-}
-
-/// The direction in which the presenter moves through a script or recording.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum SlideDirection {
-    Forward,
-    Backward,
 }
 
 impl Ui {
@@ -181,20 +175,14 @@ impl Ui {
     }
 
     /// Moves forward or backward in the script or recording. Presentation remotes trigger this.
-    pub(super) fn turn_slide(
-        &mut self,
-        direction: SlideDirection,
-        state: &State,
-        demo: &DemoNetwork,
-    ) -> Option<Effect> {
-        let is_forward = direction == SlideDirection::Forward;
+    pub(super) fn turn_slide(&mut self, direction: SeekDirection, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         if let Some(playback) = self.playback() {
             let command =
-                if playback.is_lecture { PlayerCommand::Press(is_forward) } else { PlayerCommand::Round(is_forward) };
+                if playback.is_lecture { PlayerCommand::Press(direction) } else { PlayerCommand::Round(direction) };
             self.navigation.reveal_queries_pane();
             return Some(Effect::Play(command));
         }
-        if is_forward {
+        if direction == SeekDirection::Forward {
             return self.advance_script(state, demo);
         }
         if let Some(script) = &mut self.script {

@@ -1,7 +1,7 @@
 //! Where the events on the screen come from.
 
 use super::Ui;
-use kadscope_engine::session::playback::{LinkState, PlaybackState};
+use kadscope_engine::replay::{LinkState, PlaybackState};
 
 /// The origin of the events that the UI shows.
 #[derive(Clone, PartialEq, Debug, Default)]

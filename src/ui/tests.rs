@@ -21,7 +21,7 @@ use kadscope_engine::{
         Bucket, Cause, Direction, Entry, Event, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo,
         Via,
     },
-    session::playback::PlaybackState,
+    replay::PlaybackState,
     state::{Query, demo::LifecycleState, resolve_peer_name},
 };
 

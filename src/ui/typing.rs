@@ -17,7 +17,8 @@ use kadscope_engine::{
         command_for_line, free_text_warning, has_command, parse, strip_decorations,
     },
     dht::{CommandReply, ReplyDetail, Timestamp, short_id},
-    session::{NEEDS_DEMO_MESSAGE, UNAVAILABLE_IN_REPLAY_MESSAGE, playback::PlayerCommand},
+    replay::{PlayerCommand, UNAVAILABLE_IN_REPLAY_MESSAGE},
+    session::NEEDS_DEMO_MESSAGE,
     state::{DemoNetwork, State, notices::NoticeKind, resolve_peer_name},
     time_of_day,
 };

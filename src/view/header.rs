@@ -18,7 +18,7 @@ use super::{
 use kadscope_engine::{
     command::ScriptVariable,
     dht::{Mode, Multiaddr, Quorum, RECORD_TTL, pluralize, short_id},
-    session::playback::{LinkState, PlaybackState},
+    replay::{LinkState, PlaybackState},
     state::demo::LifecycleState,
 };
 

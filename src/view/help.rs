@@ -5,11 +5,12 @@ use ratatui::text::Line;
 use super::{Scene, writer::PageWriter};
 use crate::{
     keymap::{BINDINGS, Scope},
+    ui::key_names::{command_for_key, describe_command, expand_page_references},
     ui::{LookupView, Pane, Topic},
 };
 use kadscope_engine::{
     command::{COMMANDS, CandidateKind, CommandSpec, commands_mentioning},
-    glossary::{self, GlossaryEntry, Section},
+    glossary::{self, Section},
     state::filter::matches_filter,
 };
 
@@ -58,7 +59,7 @@ const KEY_GROUPS: [(Scope, &str); 7] = [
     (Scope::Search, "Keys while searching the history"),
 ];
 
-const MOUSE_ACTIONS: &[GlossaryEntry] = &[
+const MOUSE_ACTIONS: &[(&str, &str)] = &[
     ("click", "select a row or a node; click it again to open it"),
     ("wheel", "move the selection, or scroll"),
     ("Shift-drag", "select text in the terminal (on macOS: Option-drag)"),
@@ -68,6 +69,7 @@ const MOUSE_ACTIONS: &[GlossaryEntry] = &[
 /// Writes the help on a command or a term, or else on everything.
 pub(super) fn write(page: &mut PageWriter, scene: &Scene, topic: Option<&str>) {
     let Some(topic) = topic else { return write_everything(page, scene) };
+    let topic = command_for_key(topic).unwrap_or(topic);
     match COMMANDS.iter().find(|spec| spec.name == topic) {
         Some(spec) => write_command(page, scene, spec),
         None => write_term(page, topic),
@@ -76,10 +78,10 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, topic: Option<&str>) {
 
 fn write_command(page: &mut PageWriter, scene: &Scene, spec: &CommandSpec) {
     page.line(Line::styled(spec.usage(), scene.theme.strong_accent));
-    page.paragraph(spec.about);
+    page.paragraph(&describe_command(spec));
     page.blank_line();
-    for (term, meaning) in glossary::exact_matches(spec.name) {
-        page.field(term, meaning);
+    for entry in glossary::exact_matches(spec.name) {
+        page.field(entry.term, &expand_page_references(entry.definition));
     }
     page.field("example", spec.example);
     for option in spec.options() {
@@ -93,13 +95,13 @@ fn write_command(page: &mut PageWriter, scene: &Scene, spec: &CommandSpec) {
 /// Writes the entries for a term, the rest of their section, and the commands that have to do with it.
 fn write_term(page: &mut PageWriter, term: &str) {
     let matches = glossary::search(term);
-    for (_, (term, meaning)) in &matches {
-        page.definition(term, meaning);
+    for (_, entry) in &matches {
+        page.definition(entry.term, &expand_page_references(entry.definition));
     }
     if let Some((section, _)) = matches.first() {
         page.heading(&section.title);
-        for (term, meaning) in section.entries.iter().filter(|entry| matches.iter().all(|(_, found)| found != entry)) {
-            page.definition(term, meaning);
+        for entry in section.entries.iter().filter(|entry| matches.iter().all(|(_, found)| found != entry)) {
+            page.definition(entry.term, &expand_page_references(entry.definition));
         }
     }
 
@@ -108,7 +110,7 @@ fn write_term(page: &mut PageWriter, term: &str) {
         page.heading("Commands");
     }
     for spec in commands {
-        page.definition(&spec.usage(), spec.about);
+        page.definition(&spec.usage(), &describe_command(spec));
     }
 }
 
@@ -122,7 +124,7 @@ fn write_everything(page: &mut PageWriter, scene: &Scene) {
     for (title, names) in COMMAND_GROUPS {
         let specs = names.iter().filter_map(|name| COMMANDS.iter().find(|spec| spec.name == *name));
         let available = specs.filter(|spec| is_available(spec, scene));
-        write_section(page, scene, title, available.map(|spec| (spec.usage(), spec.about)));
+        write_section(page, scene, title, available.map(|spec| (spec.usage(), describe_command(spec))));
     }
     for (scope, title) in KEY_GROUPS {
         let bindings = BINDINGS.iter().filter(|binding| binding.scope == scope);
@@ -166,7 +168,7 @@ pub(super) fn write_glossary(page: &mut PageWriter, scene: &Scene, topic: Topic)
     }
 
     // The title of this section is that of the page.
-    write_section(page, scene, "", section_for(topic).entries.iter().copied());
+    write_section(page, scene, "", glossary_entries(section_for(topic)));
     let related: &[&Section] = match topic {
         Topic::Pane(Pane::Queries) => &[section_for(Topic::Lookup), glossary::section(TIMELINE_SECTION)],
         Topic::Lookup => &[glossary::section(TIMELINE_SECTION)],
@@ -209,25 +211,30 @@ fn section_for(topic: Topic) -> &'static Section {
 }
 
 fn write_glossary_section(page: &mut PageWriter, scene: &Scene, section: &Section) {
-    write_section(page, scene, &section.title, section.entries.iter().copied());
+    write_section(page, scene, &section.title, glossary_entries(section));
+}
+
+/// Returns the terms of a section, each with its definition.
+fn glossary_entries(section: &Section) -> impl Iterator<Item = (&'static str, String)> {
+    section.entries.iter().map(|entry| (entry.term, expand_page_references(entry.definition)))
 }
 
 /// Writes the entries that match the search below a title, or nothing if none does.
-fn write_section<'a, N: AsRef<str>>(
+fn write_section<N: AsRef<str>, D: AsRef<str>>(
     page: &mut PageWriter,
     scene: &Scene,
     title: &str,
-    entries: impl Iterator<Item = (N, &'a str)>,
+    entries: impl Iterator<Item = (N, D)>,
 ) {
     let search = scene.ui.active_filter();
     let mut entries = entries
-        .filter(|(name, about)| matches_filter(search, name.as_ref()) || matches_filter(search, about))
+        .filter(|(name, about)| matches_filter(search, name.as_ref()) || matches_filter(search, about.as_ref()))
         .peekable();
     if entries.peek().is_some() && !title.is_empty() {
         page.heading(title);
     }
     for (name, about) in entries {
-        page.definition(name.as_ref(), about);
+        page.definition(name.as_ref(), about.as_ref());
     }
 }
 

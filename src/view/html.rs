@@ -9,6 +9,7 @@ use std::{collections::HashSet, fmt::Write as _};
 
 use super::{Scene, card, lookup::narration, svg, text};
 use crate::ui::guess::GUESS_QUESTION;
+use crate::ui::key_names::describe_notice;
 use kadscope_engine::{
     dht::{Caption, Timestamp},
     state::{
@@ -82,7 +83,7 @@ impl Page {
 
         let mut html = String::new();
         for notice in notices.into_iter().rev().filter(|notice| is_shown(notice, state)) {
-            html += &result_paragraph(notice.kind.tone(), &notice.kind.text());
+            html += &result_paragraph(notice.kind.tone(), &describe_notice(&notice.kind));
         }
         if let Some(error) = &ui.prompt().error {
             html += &result_paragraph(Tone::Problem, &error.to_string());

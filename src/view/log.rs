@@ -4,6 +4,7 @@ use humantime::format_duration;
 
 use super::{Scene, line, notices, text, writer::PageWriter};
 use crate::ui::Row;
+use crate::ui::key_names::describe_notice;
 use kadscope_engine::{
     dht::{MAX_K, Mode},
     state::notices::NoticeKind,
@@ -20,7 +21,13 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
     for notice in scene.ui.visible_notices(state, scene.demo) {
         let wall_clock = state.wall_clock_at(notice.at).map(time_of_day::format_time).unwrap_or_default();
         let time = format!("{wall_clock}{:>1$}  ", text::format_session_time(notice.at), time_width - wall_clock.len());
-        let lines = notices::notice_lines(scene.theme, &notice.kind.text(), notice.kind.tone(), text_width, usize::MAX);
+        let lines = notices::notice_lines(
+            scene.theme,
+            &describe_notice(&notice.kind),
+            notice.kind.tone(),
+            text_width,
+            usize::MAX,
+        );
         page.row(Row::Notice(notice.number), line::hanging_indent(&time, time_width + 2, scene.theme.quiet, lines));
     }
     if scene.ui.visible_notices(state, scene.demo).next().is_none() {
@@ -70,7 +77,7 @@ pub(super) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
     page.blank_line();
     page.lines.extend(notices::notice_lines(
         scene.theme,
-        &notice.kind.text(),
+        &describe_notice(&notice.kind),
         notice.kind.tone(),
         page.width,
         usize::MAX,

@@ -12,8 +12,8 @@ use super::{
     canvas::{Canvas, to_u16},
     prompt, text,
 };
-use crate::ui::ClickTarget;
-use kadscope_engine::command::Candidate;
+use crate::ui::{ClickTarget, key_names::describe_command};
+use kadscope_engine::command::{Candidate, CandidateKind};
 
 const MAX_VISIBLE_CANDIDATES: usize = 10;
 const MAX_CANDIDATE_WIDTH: usize = 30;
@@ -34,7 +34,10 @@ pub(super) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
     let rows = candidates.iter().enumerate().skip(first_visible).take(visible_count).map(|(index, candidate)| {
         let word = label(candidate);
         let padding = " ".repeat(word_width - text::width(&word) + 2);
-        let description = candidate.kind.description();
+        let description = match candidate.kind {
+            CandidateKind::Command(spec) => describe_command(spec),
+            other => other.description().into(),
+        };
         if selected == Some(index) {
             Line::styled(format!("{word}{padding}{description}"), scene.theme.selected)
         } else {

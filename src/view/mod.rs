@@ -45,6 +45,7 @@ mod mdns;
 mod menu;
 mod names;
 mod nodes;
+mod notice_summary;
 mod notices;
 mod page;
 mod pane;

@@ -15,10 +15,7 @@ use super::{
     line, text,
     theme::Theme,
 };
-use kadscope_engine::state::{
-    self,
-    notices::{NoticeKind, Tone},
-};
+use kadscope_engine::state::notices::{NoticeKind, Tone};
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let width = usize::from(area.width);
@@ -50,7 +47,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (String, Tone)> + 'a {
     let is_memory_address = |address: &Multiaddr| matches!(address.iter().next(), Some(Protocol::Memory(_)));
     let notices = scene.ui.visible_notices(scene.state, scene.demo);
-    state::notice_lines(
+    super::notice_summary::summarize_notices(
         notices.filter(
             move |notice| !matches!(&notice.kind, NoticeKind::Listening(address) if is_memory_address(address)),
         ),

@@ -164,8 +164,9 @@ fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
         (_, true) => "put KEY VALUE, get KEY, provide KEY, providers KEY, help".to_owned(),
         (_, false) => match scene.ui.prompt().interpretation() {
             Some(meaning) => format!("  {meaning}"),
-            None => command::command_for_line(line)
-                .map(|spec| format!("  {} {} · {}", spec.name, spec.arguments, spec.about))?,
+            None => command::command_for_line(line).map(|spec| {
+                format!("  {} {} · {}", spec.name, spec.arguments, crate::ui::key_names::describe_command(spec))
+            })?,
         },
     };
     let width = width.checked_sub(2).filter(|width| *width >= 8)?;

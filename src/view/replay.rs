@@ -10,7 +10,7 @@ use crate::ui::ClickTarget;
 use kadscope_engine::{
     dht::{Timestamp, format_session_time},
     recording::TimelineMark,
-    session::playback::PlaybackState,
+    replay::PlaybackState,
 };
 
 /// A timeline narrower than this is not useful, and is omitted.

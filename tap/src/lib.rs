@@ -1,5 +1,6 @@
 //! Lets kadscope show what the Kademlia node in your rust-libp2p program is doing.
 #![doc = include_str!("../README.md")]
+#![forbid(unsafe_code)]
 //! # Architecture
 //!
 //! ```text

@@ -13,7 +13,7 @@ use kadscope_engine::{
         CrawlEnd, CrawlSummary, Direction, Event, Failure, Multiaddr, NodeEvent, PeerId, Position, RpcKind, VisitedPeer,
     },
     recording::Player,
-    session::ReplayModel,
+    replay::ReplayModel,
     state::{crawl::census::Census, demo::LifecycleState},
 };
 use serde_json::Value;

@@ -413,7 +413,7 @@ fn locked_data_directory_error_shows_process_and_socket() {
 #[cfg(target_os = "linux")]
 #[test]
 fn file_systems_without_locks_or_links_can_be_used() {
-    use crate::common::report_skipped;
+    use crate::common::{report_missing_tool, report_skipped};
 
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let path = |name: &str| dir.path().join(name).display().to_string();
@@ -433,7 +433,7 @@ fn file_systems_without_locks_or_links_can_be_used() {
         let output = match result {
             Ok(output) => combined_output(&output),
             Err(error) => {
-                report_skipped(&format!("there is no strace: {error}"));
+                report_missing_tool(&format!("strace ({error})"));
                 return;
             }
         };

@@ -9,7 +9,7 @@ use kadscope_engine::{
     dht::{Event, Failure, PeerId, Timestamp},
     node,
     recording::Player,
-    session::{ReplayModel, playback::PlaybackState},
+    replay::{PlaybackState, ReplayModel},
     state::DemoNetwork,
 };
 use tokio::time::Instant;

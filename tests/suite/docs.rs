@@ -20,7 +20,7 @@ use kadscope_engine::{
 };
 use kadscope_tap::{Key, Position};
 
-use crate::common::report_skipped;
+use crate::common::report_missing_tool;
 
 /// A Markdown file of the documentation.
 struct Page {
@@ -165,7 +165,7 @@ fn python_example_computes_same_prefix_length_as_kadscope() {
 
     for peer in [ED25519_PEER, SECP256K1_PEER, RSA_PEER] {
         let Ok(output) = Command::new("python3").args(["-c", program, "greeting", peer]).output() else {
-            report_skipped("there is no python3");
+            report_missing_tool("python3");
             return;
         };
 

@@ -181,7 +181,7 @@ async fn run_explorer<F: Future<Output = Controls>>(
         events: keys_rx,
         observed: observed_rx,
         demo: demo_rx,
-        commands: CommandSender::new(CommandTarget::Node(orders_tx), hub),
+        backend: app::Backend::Live(CommandSender::new(CommandTarget::Node(orders_tx), hub)),
         replay: None,
         history: History::default(),
         theme: Theme::plain(),

@@ -9,7 +9,7 @@ use std::{
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::common::report_skipped;
+use crate::common::report_missing_tool;
 
 const SHEBANG: &str = "#!/usr/bin/env -S kadscope run --demo 60 --k 4 --seed 7\n";
 /// A script with HTML in its caption, its key and its value.
@@ -399,7 +399,7 @@ fn page_works_in_browser() {
     let is_installed =
         |name: &&str| Command::new(name).arg("--version").output().is_ok_and(|output| output.status.success());
     let Some(browser_name) = ["chromium", "google-chrome"].into_iter().find(is_installed) else {
-        return report_skipped("Chromium is not installed");
+        return report_missing_tool("Chromium");
     };
     let lecture = Lecture::new(SCRIPT_WITH_HTML);
     lecture.write("test.html", &(lecture.export_script() + READER_SCRIPT));

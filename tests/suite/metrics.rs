@@ -219,6 +219,11 @@ async fn only_metrics_are_served_and_slow_clients_block_nothing() {
             assert!(response.starts_with(&format!("HTTP/1.1 {status} ")), "{request}: {response}");
         }
 
+        let head = send_request(address, "HEAD /metrics HTTP/1.1\r\n\r\n");
+        assert!(head.starts_with("HTTP/1.1 200 "), "{head}");
+        assert!(!head.contains("Content-Length: 0\r\n"), "HEAD should report the length of the metrics: {head}");
+        assert!(head.ends_with("\r\n\r\n"), "HEAD should get no body: {head}");
+
         // Open more connections than the server handles at once. Each sends a partial request and then stalls.
         let slow_clients: Vec<_> = (0..9)
             .map(|_| {

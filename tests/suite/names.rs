@@ -232,7 +232,8 @@ fn position_is_hash_of_decoded_peer_id() {
     let expected = "566b086a16b7d002b1b1f465d5f837985b1fbde5d760234fc435819fea030b39";
     assert_eq!(Base::Base16Lower.encode(position.bytes()), expected);
 
-    let is_explained = glossary::search("hash").into_iter().any(|(_, (_, text))| text.contains("decoded from base58"));
+    let is_explained =
+        glossary::search("hash").into_iter().any(|(_, entry)| entry.definition.contains("decoded from base58"));
     assert!(is_explained, "the glossary should say that the peer ID is decoded first");
 }
 

@@ -16,12 +16,15 @@ use kadscope_engine::{
     command::{Command, parse, parse_node_index},
     demo,
     dht::{Direction, Event, Failure, Multiaddr, NodeEvent, PeerId, RpcKind, SessionInfo, Timestamp, Warning},
+    export::{self, Renderers},
     node,
     recording::{
         Milestone, Player, Replayable, TimelineMark,
         line::{Derived, Encoder},
     },
-    session::{self, Progress, ReplayModel, Session},
+    replay,
+    replay::ReplayModel,
+    session::{self, Progress, Session},
     state::{DemoNetwork, Query, State, demo::LifecycleState, resolve_peer_name},
 };
 use libp2p::identity::Keypair;
@@ -279,7 +282,7 @@ async fn random_sessions_replay_to_same_state() {
 /// to it.
 fn assert_replay_matches(live: &FinalState, path: &Path, seed: u64) {
     let mut player = open_at_end(path);
-    let event_count = player.position().0;
+    let event_count = player.position().events;
     assert_same_state(&live.state, player.state().state().expect("a node is selected"));
     assert_eq!(live.nodes, node_liveness(player.state().demo()));
 
@@ -287,7 +290,7 @@ fn assert_replay_matches(live: &FinalState, path: &Path, seed: u64) {
     for _ in 0..3 {
         let target = rng.u64(1..=event_count);
         let mut sequential = Player::open(path, ReplayModel::default()).expect("failed to open recording");
-        while sequential.position().0 < target {
+        while sequential.position().events < target {
             assert!(sequential.step(), "the recording ended before event {target}");
         }
         player.seek_to_event(target);
@@ -401,7 +404,7 @@ fn verified_position(player: &Player<NoticeLog>) -> u64 {
         assert_eq!(*text, (index + 1).to_string());
     }
 
-    let position = player.position().0;
+    let position = player.position().events;
     assert_eq!(position, notices.len() as u64);
     position
 }
@@ -481,7 +484,7 @@ fn gzipped_recording_plays_even_if_truncated() {
     fs::write(&gzip_path, &compressed[..compressed.len() / 2]).expect("failed to write file");
     let mut player = Player::open(&gzip_path, NoticeLog::default()).expect("the first lines should be readable");
     player.seek_to_end();
-    let event_count = player.position().0;
+    let event_count = player.position().events;
     assert!(event_count > 100, "only {event_count} events were played");
 }
 
@@ -636,7 +639,7 @@ fn replaying_a_script_suggests_the_run_command() {
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let path = dir.path().join("lecture.kad");
     fs::write(&path, "# A value is stored.\nput a b\n").expect("failed to write file");
-    let error = session::replay(&path, false, &|_| ()).err().expect("a script is not a recording").to_string();
+    let error = replay::open(&path, false, &|_| ()).err().expect("a script is not a recording").to_string();
     assert!(error.starts_with("this is a script, not a recording: `kadscope run FILE`"), "{error}");
 }
 
@@ -818,8 +821,7 @@ async fn record_off_does_not_block_while_writing() {
             &mut commands,
             "record".to_owned(),
             SessionCommand::Record { file, last: None },
-            &|_, _| Ok(String::new()),
-            &|_| String::new(),
+            Renderers { document: &|_, _| Ok(String::new()), screen: &|_| String::new() },
         )
     };
 
@@ -876,7 +878,7 @@ fn parse_json(text: &str) -> Value {
 
 /// Returns the document that `export` would write.
 fn export_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
-    let document = session::export_document(Path::new("now.json"), (state, demo, now), None);
+    let document = export::render_document(Path::new("now.json"), state, demo, now, None);
     parse_json(&document.expect("a JSON export needs no crawl"))
 }
 
@@ -1181,18 +1183,18 @@ async fn lecture_with_late_caption_waits_for_first_key_press() {
     ];
     write_events(&path, (0..).map(Timestamp).zip(&events));
 
-    let playback = session::replay(&path, true, &|_| {}).expect("failed to open recording");
+    let playback = replay::open(&path, true, &|_| {}).expect("failed to open recording");
     let replay = playback.playback.borrow().clone();
     assert!(replay.is_lecture, "a recording with captions is a lecture");
     assert!(!replay.is_playing, "a lecture should wait for a key press");
-    assert_eq!(playback.session.demo.borrow().caption.text, "1 of 1  Where is it stored?");
+    assert_eq!(playback.demo.borrow().caption.text, "1 of 1  Where is it stored?");
 }
 
 #[tokio::test]
 async fn recording_without_captions_autoplays_even_when_presenting() {
     let path = golden_path("practice.jsonl.gz");
     for is_presenting in [false, true] {
-        let mut playback = session::replay(&path, is_presenting, &|_| {}).expect("failed to open recording");
+        let mut playback = replay::open(&path, is_presenting, &|_| {}).expect("failed to open recording");
         let started = playback.playback.wait_for(|replay| replay.is_playing && !replay.is_lecture);
         assert!(timeout(TEST_TIMEOUT, started).await.is_ok(), "playback did not start");
     }

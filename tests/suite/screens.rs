@@ -36,7 +36,7 @@ use kadscope_engine::{
         Bucket, Cause, Change, Direction, Entry, Event, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId,
         Phase, Position, QueryId, Reply, RoutingChange, Rpc, RpcKind, SessionInfo, Timestamp, Via, short_id,
     },
-    session::playback::PlaybackState,
+    replay::PlaybackState,
     state::{
         DemoNetwork, State,
         demo::{LifecycleState, RecordKind},

@@ -12,7 +12,6 @@ mod viewer;
 #[cfg(unix)]
 use std::fs;
 use std::{
-    io::{self, Write as _},
     path::{Path, PathBuf},
     process::Command,
     str,
@@ -187,7 +186,7 @@ fn replay(output: &[u8]) -> State {
 #[test]
 fn python_program_in_manual_shows_a_lookup() {
     let Ok(output) = Command::new("python3").arg(docs_dir().join("lookup.py")).output() else {
-        let _ = writeln!(io::stderr(), "SKIPPED: there is no python3");
+        crate::common::report_missing_tool("python3");
         return;
     };
 
@@ -221,7 +220,7 @@ fn javascript_glue_in_manual_shows_a_lookup() {
         docs_dir().join("kadscope.mjs").display().to_string()
     );
     let Ok(output) = Command::new("node").args(["--input-type=module", "--eval", &script]).output() else {
-        let _ = writeln!(io::stderr(), "SKIPPED: there is no node");
+        crate::common::report_missing_tool("Node.js");
         return;
     };
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -7,7 +7,7 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use crate::common::{NodeHarness, key, report_skipped};
+use crate::common::{NodeHarness, key, report_missing_tool};
 
 /// Starts a node that listens only on WebSocket.
 async fn start_websocket_node() -> NodeHarness {
@@ -117,7 +117,7 @@ impl Drop for ChildGuard {
 pub(crate) fn node_js_command() -> Option<Command> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/js");
     if !dir.join("node_modules").exists() || Command::new("node").arg("--version").output().is_err() {
-        report_skipped("js-libp2p is missing: install Node.js, and run `npm install` in tests/js");
+        report_missing_tool("js-libp2p (Node.js, and `npm install` in tests/js)");
         return None;
     }
 

@@ -31,11 +31,13 @@ pub struct ParseError {
     pub span: Range<usize>,
     /// The complete message. Any user input in it has been passed through [`sanitize_input`].
     pub message: String,
+    /// Whether the message recommends commands that open pages, for which a user interface may also have keys.
+    pub recommends_pages: bool,
 }
 
 impl ParseError {
     pub(super) fn new(span: Range<usize>, message: impl Into<String>) -> Self {
-        Self { span, message: message.into() }
+        Self { span, message: message.into(), recommends_pages: false }
     }
 
     /// Builds the error for an unknown command, with a suggestion if the intent can be guessed.
@@ -44,11 +46,11 @@ impl ParseError {
         let message = if name == "kadscope" {
             "this line is for your shell, not for this prompt: `quit` first, then type it there".to_owned()
         } else if let Some(commands) = commands_for_option_keys(name) {
-            let alternative = if commands.contains(&"pause") { "" } else { ", or press F1 to F8" };
-            let commands = commands.join(", ");
-            format!(
-                "{input} is what this terminal types for Option with a key. Type a word instead: {commands}{alternative}"
-            )
+            let message = format!(
+                "{input} is what this terminal types for Option with a key. Type a word instead: {}",
+                commands.join(", ")
+            );
+            return Self { span, message, recommends_pages: !commands.contains(&"pause") };
         } else if let Some(suggestion) = spec::suggest(name) {
             format!("unknown command {input}: did you mean {}?", suggestion.name)
         } else {
@@ -447,10 +449,7 @@ mod tests {
     #[test]
     fn unknown_command_suggests_alternative() {
         for (line, message) in [
-            (
-                "¡™£",
-                "¡™£ is what this terminal types for Option with a key. Type a word instead: help, peers, buckets, or press F1 to F8",
-            ),
+            ("¡™£", "¡™£ is what this terminal types for Option with a key. Type a word instead: help, peers, buckets"),
             ("π", "π is what this terminal types for Option with a key. Type a word instead: pause"),
             (
                 "kadscope learn copies",

@@ -182,7 +182,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "[off] [--tables] [--parallel N] [--limit N]",
         example: "crawl --tables",
-        about: "visit every reachable peer, and show the whole network (F6)",
+        about: "visit every reachable peer, and show the whole network",
         parse: |args| Ok(Node(args.crawl()?)),
     },
     CommandSpec {
@@ -360,21 +360,21 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "[NODE]",
         example: "records",
-        about: "show the records in the store of this node or another (F7)",
+        about: "show the records in the store of this node or another",
         parse: |args| Ok(Session(SessionCommand::Records { node: args.optional_peer()? })),
     },
-    CommandSpec::simple("peers", "show the peers that this node knows (F2)", |_| Ok(Session(SessionCommand::Peers))),
-    CommandSpec::simple("buckets", "show the routing table of this node, bucket by bucket (F3)", |_| {
+    CommandSpec::simple("peers", "show the peers that this node knows", |_| Ok(Session(SessionCommand::Peers))),
+    CommandSpec::simple("buckets", "show the routing table of this node, bucket by bucket", |_| {
         Ok(Session(SessionCommand::Buckets))
     }),
-    CommandSpec::simple("queries", "show the queries, and the lookup of the selected one (F4)", |_| {
+    CommandSpec::simple("queries", "show the queries, and the lookup of the selected one", |_| {
         Ok(Session(SessionCommand::Queries))
     }),
-    CommandSpec::simple("log", "show all notices, newest first (F5)", |_| Ok(Session(SessionCommand::Log))),
-    CommandSpec::simple("network", "show the nodes of the demo network, or the last crawl (F6)", |_| {
+    CommandSpec::simple("log", "show all notices, newest first", |_| Ok(Session(SessionCommand::Log))),
+    CommandSpec::simple("network", "show the nodes of the demo network, or the last crawl", |_| {
         Ok(Session(SessionCommand::Network))
     }),
-    CommandSpec::simple("requests", "show the requests that this node sends and receives (F8)", |_| {
+    CommandSpec::simple("requests", "show the requests that this node sends and receives", |_| {
         Ok(Session(SessionCommand::Requests))
     }),
     CommandSpec {

@@ -1,16 +1,10 @@
-//! Selects the allocator that keeps demo nodes small, and checks whether the machine or container has enough memory for
-//! more nodes.
+//! Checks whether the machine or container has enough memory for more demo nodes.
 
 use std::{fs, path::Path};
 
 use crate::dht::pluralize;
 
-/// `libp2p-kad` reserves 256 buckets of 8 KB per node, and writes to few of them. With jemalloc, the untouched buckets
-/// take no physical memory.
-#[cfg(all(feature = "jemalloc", not(target_env = "msvc")))]
-#[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
-
+/// With jemalloc, the buckets that libp2p-kad reserves but never writes to take no physical memory.
 const USES_JEMALLOC: bool = cfg!(all(feature = "jemalloc", not(target_env = "msvc")));
 
 /// The memory that a node's reserved buckets take. The system allocator touches one page of each.

@@ -15,6 +15,7 @@ mod append;
 mod cursor;
 mod gzip;
 pub mod line;
+pub(crate) mod messages;
 mod player;
 mod reader;
 mod recorded_file;
@@ -26,7 +27,7 @@ mod writer;
 
 pub use append::{AppendTarget, damaged_tail_path, open_for_append};
 pub use cursor::{Milestone, Replayable};
-pub use player::{Overview, Player, TimelineMark};
+pub use player::{Overview, Player, PlayerPosition, TimelineMark};
 pub use recorded_file::RecordingFile;
 pub use source::{OffsetReader, OpenError, is_recording_file};
 pub use spool::Spool;

@@ -101,6 +101,15 @@ impl Overview {
     }
 }
 
+/// How far a recording has been played.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct PlayerPosition {
+    /// The number of events that have been applied.
+    pub events: u64,
+    /// The time of the last of those events.
+    pub time: Timestamp,
+}
+
 /// A seekable recording that builds up a state of type `S`.
 pub struct Player<S> {
     index: Arc<Mutex<Index<S>>>,
@@ -216,9 +225,8 @@ impl<S: Replayable> Player<S> {
         &self.cursor.current.state
     }
 
-    /// Returns the number of events before the current position, and the time of the last of them.
-    pub fn position(&self) -> (u64, Timestamp) {
-        (self.events_applied(), self.cursor.current.time)
+    pub fn position(&self) -> PlayerPosition {
+        PlayerPosition { events: self.events_applied(), time: self.cursor.current.time }
     }
 
     /// Returns the time of the next event, or `None` at the end of the recording.

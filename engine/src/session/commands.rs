@@ -1,4 +1,4 @@
-//! Assigns IDs to commands and sends them to the node, the demo network or the player.
+//! Assigns IDs to commands and sends them to the node or the demo network.
 
 use tokio::sync::mpsc::{self, error::TrySendError};
 
@@ -6,8 +6,6 @@ use super::{
     CommandReceipt, Hub,
     file_commands::unavailable_message,
     hub::{Dispatch, InboxFull, Scheduling},
-    playback::PlayerCommand,
-    remote::RemoteNode,
 };
 use crate::{
     command::Command,
@@ -18,8 +16,6 @@ use crate::{
 
 /// The error message for a demo command in a session without a demo network.
 pub const NEEDS_DEMO_MESSAGE: &str = "this command needs a demo network: start one with `kadscope demo`";
-/// The error message for a network command during a replay.
-pub const UNAVAILABLE_IN_REPLAY_MESSAGE: &str = "not possible in a recording: it has no network to query";
 
 /// The handle through which the user interface and scripts submit commands.
 pub struct CommandSender {
@@ -36,9 +32,6 @@ pub struct CommandSender {
 pub enum CommandTarget {
     Node(mpsc::Sender<node::NodeMessage>),
     Demo(mpsc::Sender<demo::DemoOrder>),
-    /// The player of a recording, which accepts only player commands. If the events come from a remote node, other
-    /// commands go to that node.
-    Replay(mpsc::Sender<PlayerCommand>, Option<RemoteNode>),
 }
 
 impl CommandSender {
@@ -46,12 +39,11 @@ impl CommandSender {
         Self { inbox, last_command_id: 0, inspected: None, hub }
     }
 
-    /// Completes when the node, the demo network or the player has stopped.
+    /// Completes when the node or the demo network has stopped.
     pub async fn closed(&self) {
         match &self.inbox {
             CommandTarget::Node(inbox) => inbox.closed().await,
             CommandTarget::Demo(inbox) => inbox.closed().await,
-            CommandTarget::Replay(inbox, _) => inbox.closed().await,
         }
     }
 
@@ -68,25 +60,9 @@ impl CommandSender {
         }
     }
 
-    /// Sends a command to the player. Does nothing in a live session.
-    pub fn control_player(&self, command: PlayerCommand) {
-        if let CommandTarget::Replay(player, _) = &self.inbox {
-            // A lost key press does no harm.
-            let _ = player.try_send(command);
-        }
-    }
-
-    /// Returns the node in another process that this session is attached to, if any.
-    pub fn remote(&self) -> Option<&RemoteNode> {
-        match &self.inbox {
-            CommandTarget::Replay(_, remote) => remote.as_ref(),
-            CommandTarget::Node(_) | CommandTarget::Demo(_) => None,
-        }
-    }
-
     /// Returns whether events are being recorded.
     pub fn is_recording(&self) -> bool {
-        self.hub.recording_path().is_some() || self.remote().is_some_and(RemoteNode::is_recording)
+        self.hub.recording_path().is_some()
     }
 
     /// Returns whether the node has reported the start of the last command, which it does shortly after submission.
@@ -141,16 +117,6 @@ impl CommandSender {
             }
             (CommandTarget::Demo(inbox), Command::Demo(command)) => {
                 defer_send(inbox, demo::DemoOrder::Network { command_id, line, command })
-            }
-            (CommandTarget::Replay(player, Some(remote)), Command::Node(_) | Command::Demo(_)) => {
-                // Jump to the present, so that the user sees the result.
-                let _ = player.try_send(PlayerCommand::End);
-                remote.send(&typed_command)?;
-                self.last_command_id = command_id;
-                return Ok(None);
-            }
-            (CommandTarget::Replay(..), Command::Node(_) | Command::Demo(_)) => {
-                return Err(UNAVAILABLE_IN_REPLAY_MESSAGE.to_owned());
             }
             (CommandTarget::Node(_), Command::Demo(_)) => return Err(NEEDS_DEMO_MESSAGE.to_owned()),
             (_, Command::Session(command)) => return Err(unavailable_message(&command)),

@@ -333,9 +333,13 @@ impl Hub {
         });
     }
 
-    /// Returns the time since the start of the session. In a replay, this is the displayed time.
+    /// Returns the time since the start of the session.
     pub fn now(&self) -> Timestamp {
         (self.0.clock)()
+    }
+
+    pub fn clock(&self) -> Clock {
+        Arc::clone(&self.0.clock)
     }
 
     fn observed_node(&self) -> Option<SelectedNode> {

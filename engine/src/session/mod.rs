@@ -1,38 +1,26 @@
-//! The session that the explorer and scripts share. It starts nodes, keeps a state for each observed node, and accepts
-//! commands.
+//! A live session, which starts nodes, keeps a state for each observed node, and accepts commands.
 //!
 //! ```text
-//!   commands   assigns IDs to commands and sends them to a node or the demo network
-//!   observed   tracks the nodes observed so far, each with its state
-//!   hub        applies events to states, then forwards them to recordings and scripts
-//!   program    runs the commands that write files, which need no node
-//!   snapshot   converts a state into the events that a recording begins with
-//!   past       rebuilds from a recording what `observed` tracks live
-//!   replay     plays a recording in place of a network
-//!   remote     receives the events of a node in another process, for `replay`
-//!   export     converts a state into a JSON, CSV or Graphviz document
-//!   playback   holds the position and speed of a replay, and the commands that change them
+//!   commands        assigns IDs to commands and sends them to a node or the demo network
+//!   file_commands   runs the commands that write files, which need no node
+//!   observed        tracks the nodes observed so far, each with its state
+//!   hub             applies events to states, then forwards them to recordings and scripts
+//!   snapshot        converts a state into the events that a recording begins with
+//!   signals         waits for the signals that end a session
 //! ```
 
 mod commands;
-mod export;
 mod file_commands;
 mod hub;
 mod observed;
-pub mod playback;
-mod remote;
-mod replay;
-mod replay_model;
 mod signals;
 mod snapshot;
 
-pub use commands::{CommandSender, CommandTarget, NEEDS_DEMO_MESSAGE, UNAVAILABLE_IN_REPLAY_MESSAGE};
-pub use export::export_document;
-pub use file_commands::{CommandReceipt, DocumentRenderer, run_file_command};
+pub use commands::{CommandSender, CommandTarget, NEEDS_DEMO_MESSAGE};
+pub(crate) use file_commands::unavailable_message;
+pub use file_commands::{CommandReceipt, run_file_command};
 pub use hub::{CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport};
-pub use remote::{AttachTarget, RemoteNode, other_instances, relay_stdio, run_remote_commands};
-pub use replay::{LectureStop, ReplaySession, attach_to_file, attach_to_node, for_each_stop, replay};
-pub use replay_model::ReplayModel;
+pub(crate) use observed::MAX_OBSERVED;
 pub use signals::{Hangups, Signal, service_shutdown_signal, shutdown_signal};
 
 use std::sync::Arc;
@@ -53,8 +41,6 @@ use crate::{
 };
 use observed::ObservedNodes;
 
-/// Limit on queued player commands. Further ones are dropped.
-const PLAYER_QUEUE_CAPACITY: usize = 16;
 /// Limit on commands queued for the node. It is generous because another program may send many at once. Further ones
 /// are refused.
 const COMMAND_QUEUE_CAPACITY: usize = 4_096;

@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// Limit on the nodes whose state is retained. Each state may take many megabytes.
-pub(super) const MAX_OBSERVED: usize = 16;
+pub(crate) const MAX_OBSERVED: usize = 16;
 
 pub(super) struct ObservedNodes {
     hub: Hub,

@@ -95,9 +95,7 @@ impl State {
             | Event::NodeRoles(_)
             | Event::NodeStarted { .. }
             | Event::NodeStopped { .. } => false,
-            Event::GuestJoined { peer, .. } => {
-                self.notices.add(NoticeKind::Success(format!("a guest joined: {} (see F6)", short_id(peer))), now)
-            }
+            Event::GuestJoined { peer, .. } => self.notices.add(NoticeKind::GuestJoined(*peer), now),
             Event::GuestLeft { peer, failure } => self
                 .notices
                 .add(NoticeKind::Problem(format!("a guest left: {} is unreachable: {failure}", short_id(peer))), now),
@@ -650,7 +648,7 @@ impl State {
 }
 
 /// Returns a sort key that puts loopback addresses last, and TCP before QUIC, whose addresses take longer to type.
-pub(super) fn address_sort_key(address: &Multiaddr) -> (bool, bool) {
+pub fn address_sort_key(address: &Multiaddr) -> (bool, bool) {
     let is_loopback = address.iter().any(|protocol| match protocol {
         Protocol::Ip4(ip) => ip.is_loopback(),
         Protocol::Ip6(ip) => ip.is_loopback(),

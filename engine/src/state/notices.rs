@@ -71,6 +71,8 @@ pub enum NoticeKind {
     PeersReconnected {
         peers: Vec<PeerWithAddress>,
     },
+    /// A node of another process joined the demo network.
+    GuestJoined(PeerId),
     /// The local node is listening on a new address.
     Listening(Multiaddr),
     /// A free-form message about a success.
@@ -115,6 +117,7 @@ impl NoticeKind {
             Self::NodeSelected(name) => format!("switched to {name}"),
             Self::PeersLost { peers, failure } => format_lost_peers(peers, failure),
             Self::PeersReconnected { peers } => format_reconnected_peers(peers),
+            Self::GuestJoined(peer) => format!("a guest joined: {}", short_id(peer)),
             Self::Listening(address) => format!("listening on {address}"),
             Self::Success(text) | Self::Problem(text) => text.clone(),
             Self::NotPolled(duration) => format!("the program did not poll its swarm for {} s", duration.as_secs()),
@@ -153,6 +156,7 @@ impl NoticeKind {
             Self::QueryFinished { verdict, .. } => verdict.is_ok(),
             Self::Stepped { .. }
             | Self::NodeSelected(_)
+            | Self::GuestJoined(_)
             | Self::PeersReconnected { .. }
             | Self::Listening(_)
             | Self::Success(_) => true,

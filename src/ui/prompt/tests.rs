@@ -4,7 +4,7 @@ use super::*;
 use kadscope_engine::dht::Key;
 
 fn error_at(at: Range<usize>) -> ParseError {
-    ParseError { span: at, message: String::new() }
+    ParseError { span: at, message: String::new(), recommends_pages: false }
 }
 
 fn prompt_with(line: &str) -> Prompt {

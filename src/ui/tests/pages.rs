@@ -3,7 +3,7 @@
 use super::*;
 use kadscope_engine::{
     dht::{CommandReply, ReplyDetail, Warning},
-    session::playback::PlayerCommand,
+    replay::PlayerCommand,
 };
 
 #[test]

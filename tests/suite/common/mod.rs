@@ -52,7 +52,17 @@ pub(crate) fn file_not_found_message() -> String {
     kadscope_engine::dht::plain_error_message(&io::Error::from_raw_os_error(ENOENT))
 }
 
-/// Reports that a test was skipped. Writing to stderr directly bypasses the test runner's output capture.
+/// Reports that a test was skipped because a program is not installed.
+///
+/// CI installs all of them and sets `KADSCOPE_REQUIRE_TOOLS`, which makes this a failure.
+#[track_caller]
+pub(crate) fn report_missing_tool(tool: &str) {
+    assert!(std::env::var_os("KADSCOPE_REQUIRE_TOOLS").is_none(), "{tool} is not installed");
+    report_skipped(&format!("{tool} is not installed"));
+}
+
+/// Reports that a test was skipped because of the kernel or missing permissions. Writing to stderr directly bypasses
+/// the test runner's output capture.
 pub(crate) fn report_skipped(reason: &str) {
     let _ = writeln!(io::stderr(), "SKIPPED: {reason}");
 }

@@ -9,7 +9,7 @@ use super::load_pages;
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     process::{KADSCOPE_BIN, combined_output},
-    report_skipped,
+    report_missing_tool,
 };
 
 /// Returns the first code block in the manual that contains `text`.
@@ -37,7 +37,7 @@ fn alert_expressions() -> Vec<String> {
 /// Runs a tool in `dir`, asserts that it succeeds, and returns its output. Returns `None` if it is not installed.
 fn run_tool(program: &str, args: &[&str], dir: &Path) -> Option<String> {
     let Ok(output) = Command::new(program).args(args).current_dir(dir).output() else {
-        report_skipped(&format!("there is no {program}"));
+        report_missing_tool(program);
         return None;
     };
     let text = combined_output(&output);

@@ -2,7 +2,7 @@
 
 use std::{
     env, fs,
-    io::{self, BufRead as _, BufReader, Write as _},
+    io::{BufRead as _, BufReader, Write as _},
     path::PathBuf,
     process::{Child, ChildStdin, Command, Stdio},
     sync::{
@@ -12,7 +12,7 @@ use std::{
     thread,
 };
 
-use crate::common::TEST_TIMEOUT;
+use crate::common::{TEST_TIMEOUT, report_skipped};
 
 pub(super) const KADSCOPE_BIN: &str = env!("CARGO_BIN_EXE_kadscope");
 
@@ -33,7 +33,7 @@ impl Lan {
         let id = format!("kadscope-{}-{}", std::process::id(), NEXT_NETWORK_ID.fetch_add(1, Ordering::Relaxed));
         let mut lan = Self { namespaces: Vec::new() };
         if let Err(reason) = lan.add_namespace(format!("{id}-hub")) {
-            let _ = writeln!(io::stderr(), "SKIPPED: network namespaces cannot be created: {reason}");
+            report_skipped(&format!("network namespaces cannot be created: {reason}"));
             return None;
         }
         lan.connect_hosts(&id, addresses).expect("a permitted user can connect namespaces");

@@ -333,6 +333,17 @@ fn socket_is_private_and_wrong_paths_are_explained() {
 }
 
 #[test]
+fn events_of_a_command_are_printed_without_a_terminal() {
+    let mut server = Server::start(&[]);
+    let socket = server.socket();
+    let mut command = headless_command(PROGRAM, &["attach", "--lines", "--", PROGRAM, "attach", "--lines", &socket]);
+    let mut relay = spawn_with_input(command.stdout(Stdio::piped()), "");
+    assert_contains(&read_first_line(relay.stdout.take()), r#""event":"session""#);
+    assert!(relay.wait().expect("failed to wait for the program").success(), "a closed output is not an error");
+    server.stop();
+}
+
+#[test]
 fn owner_of_socket_is_named() {
     const UNPRIVILEGED_ID: u32 = 65_534;
 

@@ -5,7 +5,7 @@ use std::{fs, process::Command};
 use portable_pty::CommandBuilder;
 
 use super::{key, search_path_with_program, temp_dir, write_file};
-use crate::common::{report_skipped, terminal::Terminal};
+use crate::common::{report_missing_tool, terminal::Terminal};
 
 /// Each pair is what the user types, and what Tab completes it to.
 const COMPLETIONS: [(&str, &str); 11] = [
@@ -25,7 +25,7 @@ const COMPLETIONS: [(&str, &str); 11] = [
 /// Starts a shell without the user's settings, and loads the completions as `completions --help` describes.
 fn assert_completes(shell: &str, arguments: &[&str], load_command: &str) {
     if Command::new(shell).args(["-c", ":"]).output().is_err() {
-        report_skipped(&format!("{shell} is not installed"));
+        report_missing_tool(shell);
         return;
     }
     let folder = temp_dir();

@@ -12,7 +12,7 @@ use super::{
     LOOPBACK_ONLY, PROGRAM, PtySession, assert_contains, assert_lacks, headless_command, key, read_file, send_signal,
     server::Server, temp_dir, wait_for_file_text, wait_until, write_file,
 };
-use crate::common::report_skipped;
+use crate::common::report_missing_tool;
 
 const SESSION_EVENT: &str = r#""event":"session""#;
 const WITH_RECORDING_AND_LOG: [&str; 4] = ["--record", "rec", "--log", "log"];
@@ -120,7 +120,7 @@ fn notices_use_time_zone_of_tz_and_report_unknown_one() {
     assert_contains(&notices, " +00:00 ");
 
     if !Path::new("/usr/share/zoneinfo/Asia/Kathmandu").exists() {
-        report_skipped("this machine has no time zone files");
+        report_missing_tool("tzdata");
         return;
     }
     let notices = startup_notices(&temp_dir(), "TZ", "Asia/Kathmandu");

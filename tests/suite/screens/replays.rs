@@ -8,7 +8,7 @@ use kadscope_engine::{
         Overview, Player,
         line::{Derived, Encoder},
     },
-    session::ReplayModel,
+    replay::ReplayModel,
 };
 
 use super::*;
@@ -87,7 +87,7 @@ fn replay_at(seconds: f64) -> World {
         now,
         begin,
         end,
-        event_index: player.position().0,
+        event_index: player.position().events,
         event_count,
         is_playing: true,
         is_lecture: false,

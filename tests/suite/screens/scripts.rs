@@ -1,7 +1,7 @@
 //! The tour, lessons and scripts: their card, their directives, and what they hide.
 
 use kadscope::{ui::action::Effect, view::Colors};
-use kadscope_engine::{command::ScriptVariable, session::playback::LinkState};
+use kadscope_engine::{command::ScriptVariable, replay::LinkState};
 
 use super::{
     simulation::{NODE_COUNT, Simulation},

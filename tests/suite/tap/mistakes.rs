@@ -13,7 +13,7 @@ use futures::StreamExt as _;
 use kadscope_engine::{
     dht::{Change, NodeEvent, Obstacle, Position, RemovalReason, Verdict},
     recording::Player,
-    session::{ReplayModel, playback::PlaybackState},
+    replay::{PlaybackState, ReplayModel},
 };
 use kadscope_tap::{Tap, short_id};
 use libp2p::{

@@ -1,11 +1,6 @@
 //! Builds and runs a program against each older version of libp2p that the tap supports.
 
-use std::{
-    env,
-    io::{self, Write as _},
-    path::Path,
-    process::Command,
-};
+use std::{env, path::Path, process::Command};
 
 use super::{
     assert_all_message_kinds_recorded,
@@ -30,7 +25,7 @@ fn program_with_an_older_libp2p_is_seen_completely() {
     for version in ["libp2p-0.55", "libp2p-0.56"] {
         let fetch_status = cargo("fetch", version).status().expect("failed to run cargo");
         if !fetch_status.success() {
-            let _ = writeln!(io::stderr(), "SKIPPED: the crates of {version} cannot be downloaded");
+            crate::common::report_missing_tool(&format!("{version}, which cannot be downloaded,"));
             return;
         }
 

@@ -11,14 +11,15 @@ use std::{
 use parking_lot::MutexGuard;
 
 use super::{
-    super::file_commands::{NOT_RECORDING_MESSAGE, already_recording_message, recording_result, write_error_message},
     Event, Hub, Preamble, RecordingEntry, RecordingOutput, RecordingWriter, STALL_TIMEOUT, Subscribers, WriteError,
-    recent::snapshot_entries,
-    snapshot,
+    recent::snapshot_entries, snapshot,
 };
 use crate::{
     dht::{NodeRoles, Timestamp, Warning},
-    recording::{RecordingFile, damaged_tail_path},
+    recording::{
+        RecordingFile, damaged_tail_path,
+        messages::{NOT_RECORDING_MESSAGE, already_recording_message, recording_result, write_error_message},
+    },
     state::State,
 };
 
@@ -64,7 +65,7 @@ impl Hub {
         }
 
         // Opening a pipe blocks until it has a reader, so the file is opened before the lock is taken.
-        let describe_error = |error: io::Error| write_error_message("record", path, &error);
+        let describe_error = |error: io::Error| write_error_message(path, &error);
         let file = RecordingFile::open(path, max_bytes).map_err(describe_error)?;
         let on_error = {
             let hub = self.clone();
@@ -188,7 +189,7 @@ impl Hub {
         let thread = thread::Builder::new()
             .name("record off".to_owned())
             .spawn(close)
-            .map_err(|error| write_error_message("record", &path, &error))?;
+            .map_err(|error| write_error_message(&path, &error))?;
         subscribers.closing_recording = Some(thread);
         Ok(())
     }

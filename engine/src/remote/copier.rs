@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use super::super::file_commands::{recording_result, write_error_message};
+use crate::recording::messages::{recording_result, write_error_message};
 use crate::{
     files::{TimeoutWriter, file_id},
     recording::{AppendTarget, OffsetReader, damaged_tail_path, join_writer, open_for_append},
@@ -68,7 +68,7 @@ impl SpoolCopier {
         self.control.should_stop.store(true, Relaxed);
         let result = match join_writer(self.thread, &self.control.copied_bytes, STALL_TIMEOUT) {
             Some(Ok(Ok(line_count))) => recording_result(&self.path, Some(line_count)),
-            Some(Ok(Err(error))) => Err(write_error_message("record", &self.path, &error)),
+            Some(Ok(Err(error))) => Err(write_error_message(&self.path, &error)),
             // The thread panicked or stalled.
             Some(Err(_)) | None => recording_result(&self.path, None),
         };

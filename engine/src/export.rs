@@ -1,6 +1,9 @@
 //! Exports the current state as a JSON document: peers, routing table, queries with their lookups, and demo network.
 
 mod crawl;
+mod save;
+
+pub use save::{DocumentRenderer, Renderers};
 
 use std::{fmt::Write as _, path::Path, time::Duration};
 
@@ -24,9 +27,11 @@ use crate::{
 ///
 /// # Errors
 /// Returns an error if there was no crawl, or if a graph needs routing tables that the crawl did not read.
-pub fn export_document(
+pub fn render_document(
     path: &Path,
-    (state, demo, now): (&State, &DemoNetwork, Timestamp),
+    state: &State,
+    demo: &DemoNetwork,
+    now: Timestamp,
     recent_events: Option<&str>,
 ) -> Result<String, String> {
     let has_extension = |expected: &str| path.extension().is_some_and(|actual| actual.eq_ignore_ascii_case(expected));

@@ -17,7 +17,7 @@ pub fn other_instances(path: &Path) -> Vec<PathBuf> {
 
 /// Returns the files that other instances are recording to. An instance holds a lock on its file while it records.
 #[cfg(unix)]
-pub(in crate::session) fn other_recordings(path: &Path) -> Vec<PathBuf> {
+pub(crate) fn other_recordings(path: &Path) -> Vec<PathBuf> {
     find_instance_paths(path, |candidate| {
         candidate.is_file() && File::open(candidate).is_ok_and(|file| files::try_lock(&file).is_err())
     })
@@ -52,7 +52,7 @@ pub fn other_instances(_: &Path) -> Vec<PathBuf> {
 }
 
 #[cfg(not(unix))]
-pub(in crate::session) fn other_recordings(_: &Path) -> Vec<PathBuf> {
+pub(crate) fn other_recordings(_: &Path) -> Vec<PathBuf> {
     Vec::new()
 }
 

@@ -1,14 +1,14 @@
-//! Rebuilds the states of the observed nodes and the demo network from a recording. This mirrors what
-//! [`observed`](super::observed) does in a live session.
+//! Rebuilds the states of the observed nodes and the demo network from a recording. This mirrors what a live
+//! session does.
 
 use std::{collections::HashMap, sync::Arc};
 
-use super::observed::MAX_OBSERVED;
 use crate::{
     command::parse_node_index,
     demo::MAX_NODES,
     dht::{Direction, Event, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, StartedNodes, Timestamp, Warning},
     recording::{Milestone, Replayable},
+    session::MAX_OBSERVED,
     state::{
         DemoNetwork, Query, State,
         demo::{DemoNode, LifecycleState, RecordKind},

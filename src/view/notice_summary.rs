@@ -2,18 +2,19 @@
 
 use std::iter;
 
-use super::{
-    apply::address_sort_key,
+use crate::ui::key_names::describe_notice;
+use kadscope_engine::state::{
+    address_sort_key,
     notices::{Notice, NoticeKind, Tone},
 };
 
 /// Returns the text and tone of each line, given the notices newest first.
-pub fn notice_lines<'a>(notices: impl Iterator<Item = &'a Notice>) -> impl Iterator<Item = (String, Tone)> {
+pub(super) fn summarize_notices<'a>(notices: impl Iterator<Item = &'a Notice>) -> impl Iterator<Item = (String, Tone)> {
     let mut notices = notices.map(|notice| &notice.kind).peekable();
     iter::from_fn(move || {
         let notice = notices.next()?;
         let NoticeKind::Listening(address) = notice else {
-            return Some((notice.text(), notice.tone()));
+            return Some((describe_notice(notice), notice.tone()));
         };
 
         let mut best_address = address;

@@ -73,14 +73,16 @@ pub enum PlayerCommand {
     TogglePlay,
     /// Move by this many events; negative is back.
     Events(i64),
-    /// Go to the next round of a lookup (`true`), or to the previous one.
-    Round(bool),
-    /// Go forward (`true`) or back by the effect of one key press of the presenter.
-    Press(bool),
-    /// Go to the next query (`true`), or to the previous one.
-    Query(bool),
-    /// Double the speed (`true`), or halve it.
-    Speed(bool),
+    /// Go to the next or previous round of a lookup.
+    Round(SeekDirection),
+    /// Move by the effect of one key press of the presenter.
+    Press(SeekDirection),
+    /// Go to the next or previous query.
+    Query(SeekDirection),
+    /// Double the speed.
+    Faster,
+    /// Halve the speed.
+    Slower,
     /// Set the speed to 2 raised to this power.
     SetSpeed(i32),
     /// Go to a time.
@@ -89,4 +91,10 @@ pub enum PlayerCommand {
     SeekPercent(u8),
     Start,
     End,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum SeekDirection {
+    Forward,
+    Backward,
 }

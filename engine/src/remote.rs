@@ -25,14 +25,19 @@ use std::{
 
 use parking_lot::Mutex;
 
-use super::file_commands::{NOT_RECORDING_MESSAGE, already_recording_message, write_error_message};
-use crate::{command::Command, recording::OpenError};
+use crate::{
+    command::Command,
+    recording::{
+        OpenError,
+        messages::{NOT_RECORDING_MESSAGE, already_recording_message, write_error_message},
+    },
+};
 pub use batch::run_remote_commands;
 use connection::Connection;
 use copier::SpoolCopier;
 use feed::Feed;
 pub use instances::other_instances;
-pub(super) use instances::other_recordings;
+pub(crate) use instances::other_recordings;
 pub use relay::relay_stdio;
 
 /// The time between two attempts to connect, or to create a spool file.
@@ -101,7 +106,7 @@ impl RemoteNode {
     ///
     /// # Errors
     /// Returns an error if the connection cannot be established.
-    pub(super) fn connect(place: AttachTarget) -> Result<Self, OpenError> {
+    pub(crate) fn connect(place: AttachTarget) -> Result<Self, OpenError> {
         let viewer_id = ViewerId::random();
         let mut connection = Connection::open(&place, Some(&viewer_id))?;
         let mut feed = Feed::new()?;
@@ -137,12 +142,12 @@ impl RemoteNode {
     }
 
     /// Returns the file with the events received so far. A new file replaces it when it is full.
-    pub(super) fn spool_file(&self) -> Arc<File> {
+    pub(crate) fn spool_file(&self) -> Arc<File> {
         Arc::clone(&self.0.spool_file.lock())
     }
 
     /// Returns the path or command line as the user typed it.
-    pub(super) fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         self.0.place.name()
     }
 
@@ -151,7 +156,7 @@ impl RemoteNode {
     }
 
     /// Restarts the child process if it has exited. Sockets reconnect without this.
-    pub(super) fn request_restart(&self) {
+    pub(crate) fn request_restart(&self) {
         self.0.restart_requested.store(true, Relaxed);
     }
 
@@ -159,7 +164,7 @@ impl RemoteNode {
     ///
     /// # Errors
     /// Returns a message if there is no connection, or if the node accepts no commands.
-    pub(super) fn send(&self, command: &Command) -> Result<(), String> {
+    pub(crate) fn send(&self, command: &Command) -> Result<(), String> {
         if let Some(program) = &self.0.host_program {
             return Err(format!(
                 "{program} takes no commands from here. Use it where it runs; this window shows what it does"
@@ -175,7 +180,7 @@ impl RemoteNode {
     }
 
     /// Starts to save all past and future events to a file, and returns the result of the `record` command.
-    pub(super) fn start_recording(&self, path: &Path) -> Result<String, String> {
+    pub(crate) fn start_recording(&self, path: &Path) -> Result<String, String> {
         let mut recording = self.0.recording.lock();
         if let Some(copier) = &*recording
             && copier.is_running()
@@ -184,13 +189,13 @@ impl RemoteNode {
         }
 
         let remote = self.clone();
-        let copier = SpoolCopier::start(path, move || remote.spool_file())
-            .map_err(|error| write_error_message("record", path, &error))?;
+        let copier =
+            SpoolCopier::start(path, move || remote.spool_file()).map_err(|error| write_error_message(path, &error))?;
         *recording = Some(copier);
         Ok(format!("recording to {}", path.display()))
     }
 
-    pub(super) fn is_recording(&self) -> bool {
+    pub(crate) fn is_recording(&self) -> bool {
         self.0.recording.lock().as_ref().is_some_and(SpoolCopier::is_running)
     }
 
@@ -200,7 +205,7 @@ impl RemoteNode {
     }
 
     /// Stops the recording, and returns the result of the `record off` command.
-    pub(super) fn stop_recording(&self) -> Result<String, String> {
+    pub(crate) fn stop_recording(&self) -> Result<String, String> {
         match self.0.recording.lock().take() {
             Some(copier) => copier.stop(),
             None => Err(NOT_RECORDING_MESSAGE.to_owned()),

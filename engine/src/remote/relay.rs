@@ -1,13 +1,21 @@
-//! Relays between a node's socket and the standard streams. A viewer runs this on the node's machine, as over `ssh`.
+//! Relays between a node and the standard streams. A viewer runs this on the node's machine, as over `ssh`.
 
 use std::{
     io::{self, BufRead as _, IsTerminal as _, Write},
-    path::Path,
+    mem,
+    sync::mpsc::{self, Sender},
     thread,
 };
 
 use super::{AttachTarget, connection::Connection};
 use crate::recording::OpenError;
+
+/// Why relaying has ended.
+enum RelayEnd {
+    /// Standard output was closed, or the viewer on the other side has quit.
+    ReaderLeft,
+    NodeClosed,
+}
 
 /// Prints a node's events to standard output, and sends it the lines of standard input. Returns when standard output is
 /// closed.
@@ -15,31 +23,46 @@ use crate::recording::OpenError;
 /// `on_sent` receives each line that is forwarded from a pipe. Inside a shell loop such as `while read key`, that line
 /// may have been meant for the loop.
 ///
+/// Threads that are blocked on the standard streams cannot be stopped, so the caller should exit afterwards.
+///
 /// # Errors
 /// Returns an error if the connection cannot be established, or when the node closes it.
-pub fn relay_stdio(socket: &Path, on_sent: impl Fn(&str) + Send + 'static) -> Result<(), OpenError> {
-    let mut connection = Connection::open(&AttachTarget::Socket(socket.to_owned()), None)?;
+pub fn relay_stdio(target: &AttachTarget, on_sent: impl Fn(&str) + Send + 'static) -> Result<(), OpenError> {
+    let mut connection = Connection::open(target, None)?;
+    let (end_tx, end_rx) = mpsc::channel();
 
     if let Some(writer) = connection.writer.take()
         && stdin::is_for_node()
     {
-        thread::Builder::new().name("typed".to_owned()).spawn(move || forward_stdin(writer, &on_sent))?;
+        let end_tx = end_tx.clone();
+        thread::Builder::new().name("stdin".to_owned()).spawn(move || forward_stdin(writer, &on_sent, &end_tx))?;
     }
     #[cfg(unix)]
-    thread::Builder::new().name("output".to_owned()).spawn(exit_when_stdout_closes)?;
+    {
+        let end_tx = end_tx.clone();
+        thread::Builder::new().name("stdout".to_owned()).spawn(move || watch_stdout(&end_tx))?;
+    }
 
-    let mut stdout = io::stdout();
-    match stdout.write_all(&connection.first_line).and_then(|()| io::copy(&mut connection.reader, &mut stdout)) {
-        Ok(_) => Err(OpenError::Closed),
-        Err(_) => Ok(()),
+    // The connection stays on this thread, so that a child process is stopped when this function returns.
+    let first_line = mem::take(&mut connection.first_line);
+    let mut events = mem::replace(&mut connection.reader, io::BufReader::new(Box::new(io::empty())));
+    thread::Builder::new().name("events".to_owned()).spawn(move || {
+        let mut stdout = io::stdout();
+        let copied = stdout.write_all(&first_line).and_then(|()| io::copy(&mut events, &mut stdout));
+        let _ = end_tx.send(if copied.is_ok() { RelayEnd::NodeClosed } else { RelayEnd::ReaderLeft });
+    })?;
+
+    match end_rx.recv() {
+        Ok(RelayEnd::ReaderLeft) => Ok(()),
+        Ok(RelayEnd::NodeClosed) | Err(_) => Err(OpenError::Closed),
     }
 }
 
 /// Sends the lines of standard input to the node.
 ///
-/// A viewer identifies itself with a blank first line, and this process exits when a viewer's input ends. A script, in
+/// A viewer identifies itself with a blank first line, and relaying ends when a viewer's input does. A script, in
 /// contrast, may close its input and continue to read events.
-fn forward_stdin(mut writer: Box<dyn Write + Send>, on_sent: &dyn Fn(&str)) {
+fn forward_stdin(mut writer: Box<dyn Write + Send>, on_sent: &dyn Fn(&str), end_tx: &Sender<RelayEnd>) {
     let mut input = io::stdin().lock();
     let is_terminal = input.is_terminal();
     let mut line = Vec::new();
@@ -57,26 +80,26 @@ fn forward_stdin(mut writer: Box<dyn Write + Send>, on_sent: &dyn Fn(&str)) {
             on_sent(String::from_utf8_lossy(&line).trim());
         }
         if writer.write_all(&line).and_then(|()| writer.flush()).is_err() {
-            // The event stream ends too, and the main thread reports that.
+            // The event stream ends too, which is then reported.
             return;
         }
     }
 
     if starts_with_blank_line == Some(true) {
-        std::process::exit(0);
+        let _ = end_tx.send(RelayEnd::ReaderLeft);
     }
 }
 
-/// Exits the process when standard output is closed. A write would notice this only at the next event, which may be a
+/// Reports when standard output is closed. A write would notice this only at the next event, which may be a
 /// long time away.
 #[cfg(unix)]
-fn exit_when_stdout_closes() {
+fn watch_stdout(end_tx: &Sender<RelayEnd>) {
     use rustix::event::{PollFd, PollFlags, poll};
 
     let stdout = io::stdout();
     // A signal can interrupt the call.
     while poll(&mut [PollFd::new(&stdout, PollFlags::empty())], None).is_err() {}
-    std::process::exit(0);
+    let _ = end_tx.send(RelayEnd::ReaderLeft);
 }
 
 /// Decides whether and when this process may read standard input.

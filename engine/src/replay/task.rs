@@ -1,4 +1,4 @@
-//! Plays a recording in place of a network.
+//! The task that plays a recording, and publishes the resulting states and its position.
 
 use std::{
     path::{Path, PathBuf},
@@ -17,20 +17,17 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::{
-    AttachTarget, CommandSender, CommandTarget, Hub, PLAYER_QUEUE_CAPACITY, Session,
-    playback::{LinkState, PlaybackState, PlayerCommand},
-    remote::{RemoteNode, other_recordings},
-    replay_model::ReplayModel,
-};
+use super::{LinkState, PlaybackState, PlayerCommand, ReplayControls, ReplayModel, ReplaySession, SeekDirection};
 use crate::{
-    command::{NameMatch, SPEED_EXPONENTS, parse},
+    command::SPEED_EXPONENTS,
     dht::Timestamp,
     recording::{Milestone, OpenError, Player},
+    remote::{RemoteNode, other_recordings},
     state::{DemoNetwork, State},
-    text::Lines,
 };
 
+/// Limit on queued player commands. Further ones are dropped.
+const PLAYER_QUEUE_CAPACITY: usize = 16;
 /// The time between frames while playing.
 const FRAME_INTERVAL: Duration = Duration::from_millis(33);
 /// The time between frames while paused. These frames show how much of the recording has been read.
@@ -41,174 +38,20 @@ const FRAME_BUDGET: Duration = Duration::from_millis(20);
 const EVENTS_PER_BATCH: usize = 64;
 /// How often to check whether a followed file was replaced.
 const REPLACEMENT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// The time by which a node has reported its initial state, even if it first starts thousands of demo nodes.
-const INITIAL_STATE_DEADLINE: Timestamp = Timestamp(30_000_000);
-/// How many lines to search for a command when checking whether a file is a script. A script may begin with comments.
-const MAX_SCRIPT_PROBE_LINES: usize = 100;
 
 /// The source of new events for a recording that is still growing.
-enum LiveSource {
+pub(super) enum LiveSource {
     /// A file that another process is writing.
     File(PathBuf),
     Remote(RemoteNode),
 }
 
-/// A recording that is being played.
-pub struct ReplaySession {
-    /// Stands in for the session of a live network.
-    pub session: Session,
-    /// The state of the player.
-    pub playback: watch::Receiver<PlaybackState>,
-}
-
-/// Opens a recording and starts to play it.
-///
-/// If `present_lecture` is set and the recording is a lecture, playback waits for a key press. While a compressed file
-/// is being unpacked, `on_progress` receives the number of bytes unpacked so far.
-///
-/// # Errors
-/// Returns an error if the file cannot be read or is not a recording.
-pub fn replay(path: &Path, present_lecture: bool, on_progress: &dyn Fn(u64)) -> Result<ReplaySession, OpenError> {
-    let mut player = open_recording(path, on_progress)?;
-    seek_to_initial_state(&mut player)?;
-    let is_lecture = present_lecture && seek_to_lecture_start(&mut player);
-    spawn_player(player, None, is_lecture)
-}
-
-/// A point in a recording where a presenter would stop.
-#[derive(Clone, Copy)]
-pub struct LectureStop<'a> {
-    pub state: &'a State,
-    pub demo: &'a DemoNetwork,
-    pub now: Timestamp,
-    /// Whether a command other than `pause`, `step` or `resume` was entered since the previous stop.
-    pub follows_command: bool,
-}
-
-/// Calls `visit` at each point where a presenter would stop in a recording, until it returns `false`.
-///
-/// # Errors
-/// Returns an error if the file cannot be read or is not a recording.
-pub fn for_each_stop(path: &Path, mut visit: impl FnMut(LectureStop) -> bool) -> Result<(), OpenError> {
-    let mut player = open_recording(path, &|_| ())?;
-    seek_to_initial_state(&mut player)?;
-    let is_lecture = seek_to_lecture_start(&mut player);
-
-    let mut command_count = player.state().command_count();
-    while let Some(state) = player.state().state() {
-        let past = player.state();
-        let follows_command = past.command_count() > command_count;
-        command_count = past.command_count();
-
-        let should_continue =
-            visit(LectureStop { state, demo: past.demo(), now: event_time(&player), follows_command });
-        if !should_continue || player.next_event_time().is_none() {
-            break;
-        }
-        player.seek_next(|milestone| if is_lecture { milestone.key_press_ended } else { milestone.round_ended });
-    }
-    Ok(())
-}
-
-/// Follows a recording that another process is writing. Its earlier events can be played too.
-///
-/// # Errors
-/// Returns an error if the file cannot be read or is not a recording.
-pub fn attach_to_file(path: &Path) -> Result<ReplaySession, OpenError> {
-    let player = Player::follow(path, ReplayModel::default())?;
-    follow(player, LiveSource::File(path.to_owned()))
-}
-
-/// Attaches to a node that runs in another process and accepts commands.
-///
-/// # Errors
-/// Returns an error if the connection cannot be established.
-pub fn attach_to_node(place: AttachTarget) -> Result<ReplaySession, OpenError> {
-    let remote = RemoteNode::connect(place)?;
-    let player = open_remote(&remote)?;
-    follow(player, LiveSource::Remote(remote))
-}
-
-fn follow(mut player: Player<ReplayModel>, source: LiveSource) -> Result<ReplaySession, OpenError> {
-    seek_to_first_event(&mut player)?;
-    spawn_player(player, Some(source), false)
-}
-
-fn open_recording(path: &Path, on_progress: &dyn Fn(u64)) -> Result<Player<ReplayModel>, OpenError> {
-    match Player::open_with_progress(path, ReplayModel::default(), on_progress) {
-        Err(OpenError::InvalidFirstLine(_)) if is_script(path) => Err(OpenError::IsScript),
-        result => result,
-    }
-}
-
-fn open_remote(remote: &RemoteNode) -> Result<Player<ReplayModel>, OpenError> {
+pub(super) fn open_remote(remote: &RemoteNode) -> Result<Player<ReplayModel>, OpenError> {
     Player::follow_file(remote.spool_file(), Duration::ZERO, ReplayModel::default())
 }
 
-/// Returns whether one of the first lines of a file is a command.
-fn is_script(path: &Path) -> bool {
-    // Reading from a pipe could block.
-    if !path.is_file() {
-        return false;
-    }
-    let Ok(lines) = Lines::open(path) else { return false };
-    lines.map_while(Result::ok).take(MAX_SCRIPT_PROBE_LINES).any(|(_, line)| parse(&line, &|_| NameMatch::None).is_ok())
-}
-
-/// Returns the number of events that the player has applied.
-fn events_applied(player: &Player<ReplayModel>) -> u64 {
-    let (count, _) = player.position();
-    count
-}
-
-/// Returns the time of the last event that the player has applied.
-fn event_time(player: &Player<ReplayModel>) -> Timestamp {
-    let (_, time) = player.position();
-    time
-}
-
-/// Applies the first event, which must identify the node.
-fn seek_to_first_event(player: &mut Player<ReplayModel>) -> Result<(), OpenError> {
-    player.seek_to_event(1);
-    if player.state().state().is_none() {
-        return Err(OpenError::MissingNode);
-    }
-    Ok(())
-}
-
-/// Seeks to where the node has reported its initial state, because the screen is empty until then.
-///
-/// Stays at the first event if that does not happen near the start of the recording.
-fn seek_to_initial_state(player: &mut Player<ReplayModel>) -> Result<(), OpenError> {
-    seek_to_first_event(player)?;
-
-    let has_content = |state: &State| (state.has_snapshot && state.program.has_table) || !state.queries.is_empty();
-    while player.next_event_time().is_some_and(|time| time < INITIAL_STATE_DEADLINE) {
-        player.step();
-        if player.state().state().is_some_and(has_content) {
-            return Ok(());
-        }
-    }
-    player.seek_to_event(1);
-    Ok(())
-}
-
-/// Seeks to just before the presenter's first key press, so that the next press repeats it.
-///
-/// Returns `false` and restores the position if the recording is not a lecture.
-fn seek_to_lecture_start(player: &mut Player<ReplayModel>) -> bool {
-    let start = events_applied(player);
-    player.seek_next(|milestone| milestone.key_press_ended);
-
-    let is_lecture = !player.state().demo().caption.is_empty();
-    if !is_lecture {
-        player.seek_to_event(start);
-    }
-    is_lecture
-}
-
 /// Spawns the task that plays the recording from the player's current position.
-fn spawn_player(
+pub(super) fn spawn_player(
     player: Player<ReplayModel>,
     source: Option<LiveSource>,
     is_lecture: bool,
@@ -220,11 +63,9 @@ fn spawn_player(
     let (playback_tx, playback_rx) = watch::channel(PlaybackState::default());
     let (commands_tx, commands_rx) = mpsc::channel(PLAYER_QUEUE_CAPACITY);
 
-    let clock = DisplayClock::new(event_time(&player));
-    let hub_clock = clock.clone();
-    let hub = Hub::new(Arc::new(move || hub_clock.get()), demo.clone());
+    let clock = DisplayClock::new(player.position().time);
 
-    let (place, remote) = match &source {
+    let (source_name, remote) = match &source {
         Some(LiveSource::File(path)) => (Some(describe_followed_file(path).into()), None),
         Some(LiveSource::Remote(remote)) => (Some(remote.name().into()), Some(remote.clone())),
         None => (None, None),
@@ -233,19 +74,19 @@ fn spawn_player(
         is_playing: !is_lecture,
         is_live: source.is_some(),
         is_lecture,
-        source_name: place,
+        source_name,
         ..PlaybackState::default()
     };
 
     let mut replay_task = ReplayTask {
-        published_event: Some(events_applied(&player)),
+        published_event: Some(player.position().events),
         published_demo: Arc::clone(player.state().shared_demo()),
         player,
         state_tx,
         demo_tx,
         playback,
         playback_tx,
-        clock,
+        clock: clock.clone(),
         source,
         last_advance: Instant::now(),
         last_replacement_check: Instant::now(),
@@ -256,11 +97,10 @@ fn spawn_player(
     let task = spawn_blocking(move || {
         Handle::current().block_on(replay_task.run(commands_rx));
         drop(selected_tx);
-        Ok(())
     });
 
-    let commands = CommandSender::new(CommandTarget::Replay(commands_tx, remote), hub);
-    Ok(ReplaySession { session: Session { task, observed, demo, commands }, playback: playback_rx })
+    let controls = ReplayControls { player: commands_tx, remote, clock };
+    Ok(ReplaySession { task, observed, demo, controls, playback: playback_rx })
 }
 
 /// Returns the name of a followed file, along with the files that other instances of the program record to.
@@ -285,13 +125,13 @@ fn follow_replacement(current: &mut Player<ReplayModel>, path: &Path) -> Result<
     let session_id =
         |player: &Player<ReplayModel>| player.state().state().map(|state| (state.session.peer, state.session.started));
     let is_continuation =
-        session_id(&replacement) == session_id(current) && event_time(&replacement) >= event_time(current);
+        session_id(&replacement) == session_id(current) && replacement.position().time >= current.position().time;
     if is_continuation { Player::follow(path, current.state().clone()) } else { Ok(replacement) }
 }
 
-/// The displayed time, which the replay task sets and the hub reads.
+/// The displayed time, which the replay task sets and the user interface reads.
 #[derive(Clone)]
-struct DisplayClock {
+pub(super) struct DisplayClock {
     micros: Arc<AtomicU64>,
 }
 
@@ -300,7 +140,7 @@ impl DisplayClock {
         Self { micros: Arc::new(AtomicU64::new(time.0)) }
     }
 
-    fn get(&self) -> Timestamp {
+    pub(super) fn get(&self) -> Timestamp {
         Timestamp(self.micros.load(Relaxed))
     }
 
@@ -355,11 +195,15 @@ impl ReplayTask {
             return;
         }
 
-        let previous_position = events_applied(&self.player);
+        let previous_position = self.player.position().events;
         match command {
             // Changing the speed affects neither the position nor the live view.
-            PlayerCommand::Speed(faster) => {
-                self.set_speed(self.playback.speed_exponent + if faster { 1 } else { -1 });
+            PlayerCommand::Faster => {
+                self.set_speed(self.playback.speed_exponent + 1);
+                return;
+            }
+            PlayerCommand::Slower => {
+                self.set_speed(self.playback.speed_exponent - 1);
                 return;
             }
             PlayerCommand::SetSpeed(exponent) => {
@@ -371,9 +215,9 @@ impl ReplayTask {
                 self.playback.is_playing = false;
                 self.player.seek_to_event(previous_position.saturating_add_signed(offset).max(1));
             }
-            PlayerCommand::Round(forward) => self.seek_to_milestone(forward, |milestone| milestone.round_ended),
-            PlayerCommand::Press(forward) => self.seek_to_milestone(forward, |milestone| milestone.key_press_ended),
-            PlayerCommand::Query(forward) => self.seek_to_milestone(forward, |milestone| milestone.query_started),
+            PlayerCommand::Round(direction) => self.seek_to_milestone(direction, |milestone| milestone.round_ended),
+            PlayerCommand::Press(direction) => self.seek_to_milestone(direction, |milestone| milestone.key_press_ended),
+            PlayerCommand::Query(direction) => self.seek_to_milestone(direction, |milestone| milestone.query_started),
             PlayerCommand::SeekTime(time) => self.seek_to_time(Timestamp::from(time)),
             PlayerCommand::SeekPercent(percent) => {
                 let end = self.player.wait_for_end_time();
@@ -388,12 +232,12 @@ impl ReplayTask {
 
         // The displayed time may lie between two events after a pause or a seek by time.
         let snaps_to_event = match command {
-            PlayerCommand::TogglePlay => events_applied(&self.player) != previous_position,
+            PlayerCommand::TogglePlay => self.player.position().events != previous_position,
             PlayerCommand::SeekTime(_) | PlayerCommand::SeekPercent(_) => false,
             _ => true,
         };
         if snaps_to_event {
-            self.clock.set(event_time(&self.player));
+            self.clock.set(self.player.position().time);
         }
     }
 
@@ -409,21 +253,20 @@ impl ReplayTask {
         self.playback.is_playing = !self.playback.is_playing;
     }
 
-    fn seek_to_milestone(&mut self, forward: bool, predicate: impl Fn(Milestone) -> bool) {
+    fn seek_to_milestone(&mut self, direction: SeekDirection, predicate: impl Fn(Milestone) -> bool) {
         self.playback.is_playing = false;
-        if forward {
-            self.player.seek_next(predicate);
-        } else {
-            self.player.seek_previous(predicate);
-        }
+        match direction {
+            SeekDirection::Forward => self.player.seek_next(predicate),
+            SeekDirection::Backward => self.player.seek_previous(predicate),
+        };
     }
 
     fn seek_to_time(&mut self, time: Timestamp) {
         self.player.seek_to_time(time);
-        if events_applied(&self.player) == 0 {
+        if self.player.position().events == 0 {
             self.player.seek_to_event(1);
         }
-        self.clock.set(time.max(event_time(&self.player)).min(self.player.overview().end));
+        self.clock.set(time.max(self.player.position().time).min(self.player.overview().end));
     }
 
     /// Advances the displayed time, and applies the events up to it.
@@ -475,7 +318,7 @@ impl ReplayTask {
         // The clock stops at the last applied event if the recording has ended, or if not all events fit into the
         // frame.
         let reached_target = next_event_time.is_some_and(|time| time > target);
-        self.clock.set(if reached_target { target } else { event_time(&self.player) });
+        self.clock.set(if reached_target { target } else { self.player.position().time });
     }
 
     fn has_event_until(&mut self, time: Timestamp) -> bool {
@@ -509,7 +352,7 @@ impl ReplayTask {
 
     /// Publishes whatever has changed since the last call.
     fn publish(&mut self) {
-        let position = events_applied(&self.player);
+        let position = self.player.position().events;
         if self.published_event != Some(position) {
             self.published_event = Some(position);
             self.publish_states();

@@ -1,0 +1,77 @@
+//! The handle through which the user interface controls a replay, and the node behind it if there is one.
+
+use std::sync::Arc;
+
+use tokio::sync::mpsc;
+
+use super::{PlayerCommand, task::DisplayClock};
+use crate::{
+    command::{Command, SessionCommand},
+    dht::CommandReply,
+    export::Renderers,
+    remote::RemoteNode,
+    session::{Clock, unavailable_message},
+};
+
+/// The error message for a network command during a replay.
+pub const UNAVAILABLE_IN_REPLAY_MESSAGE: &str = "not possible in a recording: it has no network to query";
+
+/// Controls a replay. The player stops when this is dropped.
+pub struct ReplayControls {
+    pub(super) player: mpsc::Sender<PlayerCommand>,
+    pub(super) remote: Option<RemoteNode>,
+    pub(super) clock: DisplayClock,
+}
+
+impl ReplayControls {
+    /// Returns a clock that tells the displayed time.
+    pub fn clock(&self) -> Clock {
+        let clock = self.clock.clone();
+        Arc::new(move || clock.get())
+    }
+
+    /// Completes when the player has stopped.
+    pub async fn closed(&self) {
+        self.player.closed().await;
+    }
+
+    pub fn control_player(&self, command: PlayerCommand) {
+        // A lost key press does no harm.
+        let _ = self.player.try_send(command);
+    }
+
+    /// Returns the node in another process that the events come from, if any.
+    pub fn remote(&self) -> Option<&RemoteNode> {
+        self.remote.as_ref()
+    }
+
+    /// Returns whether the events of the remote node are being saved to a file.
+    pub fn is_recording(&self) -> bool {
+        self.remote().is_some_and(RemoteNode::is_recording)
+    }
+
+    /// Sends a command to the remote node, and jumps to the present so that the user sees its result.
+    ///
+    /// # Errors
+    /// Returns a message that explains why the command was refused.
+    pub fn submit(&self, command: &Command) -> Result<(), String> {
+        if let Command::Session(command) = command {
+            return Err(unavailable_message(command));
+        }
+        let remote = self.remote().ok_or(UNAVAILABLE_IN_REPLAY_MESSAGE)?;
+        self.control_player(PlayerCommand::End);
+        remote.send(command)
+    }
+
+    /// Runs a command that writes a file, and returns its result.
+    pub fn run_file_command(&self, command: &SessionCommand, renderers: Renderers<'_>) -> CommandReply {
+        let result = match (command, self.remote()) {
+            (SessionCommand::Record { file: Some(file), .. }, Some(remote)) => remote.start_recording(file),
+            (SessionCommand::Record { file: None, .. }, Some(remote)) => remote.stop_recording(),
+            (SessionCommand::Export { file, last: None }, _) => renderers.save_document(file, None),
+            (SessionCommand::Screen { file, format }, _) => renderers.save_screen(file, *format),
+            _ => Err(unavailable_message(command)),
+        };
+        result.into()
+    }
+}
