@@ -143,6 +143,9 @@ fn key_selectors() -> impl Strategy<Value = KeySelector> {
         (1..10_000_usize).prop_map(KeySelector::Holders),
         Just(KeySelector::HalfOfHolders),
         Just(KeySelector::AllHolders),
+        (0..=100_u8).prop_map(KeySelector::HoldersPercent),
+        (0..=100_u8).prop_map(KeySelector::ClosestPercent),
+        (0..=100_u8).prop_map(KeySelector::FarPercent),
         (1..10_000_usize).prop_map(KeySelector::Closest),
         (1..10_000_usize).prop_map(KeySelector::Far),
     ]
@@ -153,6 +156,7 @@ fn node_selections() -> impl Strategy<Value = NodeSelector> {
         (0..10_000_usize, 0..100_usize).prop_map(|(first, offset)| NodeSelector::Range { first, last: first + offset }),
         (1..10_000_usize).prop_map(NodeSelector::Random),
         Just(NodeSelector::RandomHalf),
+        (0..=100_u8).prop_map(NodeSelector::RandomPercent),
         (key_selectors(), option::of(keys())).prop_map(|(which, key)| NodeSelector::ByKey { selector: which, key }),
         any::<u8>().prop_map(|seed| NodeSelector::Peer(peer_from_seed(seed))),
     ]

@@ -236,6 +236,9 @@ impl<'a> ArgumentReader<'a> {
     pub(super) fn node(&mut self) -> Result<NodeSelector, ParseError> {
         let word = self.next_word("node")?;
         let selector = self.parse_selector(&word)?;
+        if selector.is_percentage() {
+            return Err(self.invalid(&word, "is a percentage, but exactly one node is needed: use a count of 1"));
+        }
         if !selector.is_single() {
             return Err(self.invalid(&word, "selects more than one node"));
         }
@@ -287,6 +290,10 @@ impl<'a> ArgumentReader<'a> {
             None => (parameters, None),
         };
 
+        if let Some(number) = count.strip_suffix('%') {
+            return self.percent_selector(word, kind, number, key);
+        }
+
         let selector = match (kind, count.parse()) {
             ("random", Ok(count @ 1..)) if key.is_none() => return Ok(NodeSelector::Random(count)),
             ("random", _) if parameters.eq_ignore_ascii_case("half") => return Ok(NodeSelector::RandomHalf),
@@ -297,9 +304,9 @@ impl<'a> ArgumentReader<'a> {
             ("far", Ok(count @ 1..)) => KeySelector::Far(count),
             _ => {
                 let alternatives = match kind {
-                    "holders" => ", half or all",
-                    "random" => ", or half",
-                    _ => "",
+                    "holders" => ", a percentage, half or all",
+                    "random" => ", a percentage or half",
+                    _ => " or a percentage",
                 };
                 let parameters = sanitize_input(parameters);
                 let selector = sanitize_input(word.unquoted());

@@ -20,7 +20,7 @@ const MAX_CANDIDATES: usize = 100;
 const SINGLE_NODE_SELECTORS: &[&str] = &["random:1", "holders:1", "closest:1", "far:1"];
 /// The selectors offered for an argument that takes any number of demo nodes.
 const MULTI_NODE_SELECTORS: &[&str] =
-    &["random:10", "random:half", "holders:10", "holders:half", "holders:all", "closest:10", "far:10"];
+    &["random:10", "random:25%", "random:half", "holders:10", "holders:half", "holders:all", "closest:10", "far:10"];
 
 /// The keys and peers from which candidates are drawn.
 pub struct CompletionSources<'a> {
@@ -280,6 +280,7 @@ impl CandidateKind {
                 "--last" => "also include earlier events, from the last DUR",
                 "random:10" => "ten random nodes",
                 "random:1" => "a random node",
+                "random:25%" => "25% of the nodes, at random",
                 "random:half" => "half of the nodes, at random",
                 "holders:10" => "ten nodes that hold the key of the last query",
                 "holders:half" => "half of the nodes that hold the key of the last query",

@@ -102,6 +102,8 @@ pub enum NodeSelector {
     Random(usize),
     /// `random:half`: a random half of the running nodes, rounded up.
     RandomHalf,
+    /// `random:25%`: a random percentage of the running nodes, rounded up.
+    RandomPercent(u8),
     /// `holders:10` or `holders:10:greeting`: nodes chosen by a key, which defaults to that of the last query.
     ByKey { selector: KeySelector, key: Option<Key> },
     /// The node with this peer ID.
@@ -117,15 +119,24 @@ pub enum KeySelector {
     /// Half of the nodes that hold the key, rounded up.
     #[strum(to_string = "holders:half")]
     HalfOfHolders,
+    /// A percentage of the nodes that hold the key, rounded up.
+    #[strum(to_string = "holders:{0}%")]
+    HoldersPercent(u8),
     /// All nodes that hold the key.
     #[strum(to_string = "holders:all")]
     AllHolders,
     /// The nodes closest to the key, whether or not they hold it.
     #[strum(to_string = "closest:{0}")]
     Closest(usize),
+    /// Like [`Self::Closest`], but a percentage of all candidates, rounded up.
+    #[strum(to_string = "closest:{0}%")]
+    ClosestPercent(u8),
     /// The nodes farthest from the key, among those that do not hold it.
     #[strum(to_string = "far:{0}")]
     Far(usize),
+    /// Like [`Self::Far`], but a percentage of all candidates, rounded up.
+    #[strum(to_string = "far:{0}%")]
+    FarPercent(u8),
 }
 
 impl NodeSelector {
@@ -138,11 +149,23 @@ impl NodeSelector {
                 selector: KeySelector::Holders(count) | KeySelector::Closest(count) | KeySelector::Far(count),
                 ..
             } => *count == 1,
-            Self::RandomHalf | Self::ByKey { selector: KeySelector::HalfOfHolders | KeySelector::AllHolders, .. } => {
-                false
-            }
+            Self::RandomHalf | Self::RandomPercent(_) | Self::ByKey { .. } => false,
             Self::Peer(_) => true,
         }
+    }
+
+    /// Returns `true` if the number of nodes is given as a percentage.
+    pub(super) fn is_percentage(&self) -> bool {
+        matches!(
+            self,
+            Self::RandomPercent(_)
+                | Self::ByKey {
+                    selector: KeySelector::HoldersPercent(_)
+                        | KeySelector::ClosestPercent(_)
+                        | KeySelector::FarPercent(_),
+                    ..
+                }
+        )
     }
 }
 
@@ -153,6 +176,7 @@ impl fmt::Display for NodeSelector {
             Self::Range { first, last } => write!(f, "n{first}-n{last}"),
             Self::Random(count) => write!(f, "random:{count}"),
             Self::RandomHalf => f.write_str("random:half"),
+            Self::RandomPercent(percent) => write!(f, "random:{percent}%"),
             Self::ByKey { selector: which, key: None } => which.fmt(f),
             Self::ByKey { selector: which, key: Some(key) } => {
                 let selector = format!("{which}:{}", format_key(key));

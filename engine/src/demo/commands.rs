@@ -5,8 +5,10 @@ use std::{collections::HashSet, time::Duration};
 use tokio::time::Instant;
 
 use super::{
-    DemoOrder, JOIN_TIMEOUT, MAX_NODES, Network, PendingSwitch, memory::Footprint, oracle::ObservedNode,
-    selectors::format_node_names,
+    DemoOrder, JOIN_TIMEOUT, MAX_NODES, Network, PendingSwitch,
+    memory::Footprint,
+    oracle::ObservedNode,
+    selectors::{NOTHING_SELECTED, format_node_names},
 };
 use crate::{
     command::{DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector},
@@ -202,6 +204,9 @@ impl Network {
     /// Runs `kill`. The nodes become [`LifecycleState::Silent`] or [`LifecycleState::Stopped`], as `new_life` says.
     async fn kill(&mut self, selectors: &[NodeSelector], new_life: LifecycleState) -> CommandResult {
         let node_indices = self.resolve_nodes(selectors).map_err(with_prefix("kill"))?;
+        if node_indices.is_empty() {
+            return Ok(NOTHING_SELECTED.to_owned());
+        }
         if node_indices.contains(&self.observed.node_index) {
             return Err(self.selected_node_error("kill"));
         }
@@ -262,6 +267,9 @@ impl Network {
 
     async fn restart(&mut self, selectors: &[NodeSelector]) -> CommandResult {
         let node_indices = self.resolve_stopped_nodes(selectors).map_err(with_prefix("restart"))?;
+        if node_indices.is_empty() {
+            return Ok(NOTHING_SELECTED.to_owned());
+        }
         let observed = self.observed.node_index;
         if node_indices.contains(&observed) && self.life(observed) == LifecycleState::Running {
             return Err(self.selected_node_error("restart"));
@@ -345,6 +353,9 @@ impl Network {
 
     fn partition(&mut self, selectors: &[NodeSelector]) -> CommandResult {
         let node_indices = self.resolve_nodes(selectors).map_err(with_prefix("partition"))?;
+        if node_indices.is_empty() {
+            return Ok(NOTHING_SELECTED.to_owned());
+        }
         let selected: HashSet<usize> = node_indices.iter().copied().collect();
         if self.alive_nodes().iter().all(|node_index| selected.contains(node_index)) {
             return Err("partition: this selects every node: leave at least one on the other side".to_owned());

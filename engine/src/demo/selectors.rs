@@ -14,6 +14,36 @@ const MAX_QUOTED_KEY_CHARS: usize = 60;
 /// Limit on the ranges in a list of node names. Further nodes are only counted.
 const MAX_LISTED_RANGES: usize = 6;
 
+/// The result of a command whose selectors match no node, which only `0%` can do.
+pub(super) const NOTHING_SELECTED: &str = "0% selects no nodes, so nothing changed";
+
+/// How many nodes a selector takes from its candidates.
+#[derive(Clone, Copy)]
+enum Amount {
+    Count(usize),
+    Percent(u8),
+}
+
+impl Amount {
+    /// Returns the number of nodes to take from `total` candidates.
+    fn resolve(self, total: usize) -> usize {
+        match self {
+            Self::Count(count) => count,
+            Self::Percent(0) => 0,
+            // Requiring at least one node makes it an error if there are no candidates.
+            Self::Percent(percent) => (total * usize::from(percent)).div_ceil(100).max(1),
+        }
+    }
+
+    /// Returns how many candidates must be listed to resolve this amount. A percentage depends on all of them.
+    fn candidate_limit(self) -> usize {
+        match self {
+            Self::Count(count) => count,
+            Self::Percent(_) => usize::MAX,
+        }
+    }
+}
+
 /// The words that describe a group of nodes in an error message, as in "only 2 other nodes are running".
 #[derive(Clone, Copy)]
 struct GroupDescription {
@@ -85,10 +115,9 @@ impl Network {
                 Err(format!("n{last} does not exist: this network has n0 to n{max_index}"))
             }
             NodeSelector::Range { first, last } => Ok((*first..=*last).collect()),
-            NodeSelector::Random(count) => self.choose_random(candidates, *count),
-            NodeSelector::RandomHalf => {
-                self.choose_random(candidates, candidates.node_indices.len().div_ceil(2).max(1))
-            }
+            NodeSelector::Random(count) => self.choose_random(candidates, Amount::Count(*count)),
+            NodeSelector::RandomHalf => self.choose_random(candidates, Amount::Percent(50)),
+            NodeSelector::RandomPercent(percent) => self.choose_random(candidates, Amount::Percent(*percent)),
             NodeSelector::ByKey { selector: which, key } => {
                 let Target { holding, key } = match key {
                     Some(key) => Target { holding: self.infer_holding(key), key: key.clone() },
@@ -96,12 +125,17 @@ impl Network {
                         format!("{selector} selects nodes by the key of the last query: run a query first")
                     })?,
                 };
-                match which {
-                    KeySelector::Holders(count) => self.choose_holders(holding, &key, |_| *count),
-                    KeySelector::HalfOfHolders => self.choose_holders(holding, &key, |total| total.div_ceil(2)),
-                    KeySelector::AllHolders => self.choose_holders(holding, &key, |total| total),
-                    KeySelector::Closest(count) => self.closest_nodes(&key, *count),
-                    KeySelector::Far(count) => self.farthest_nodes(holding, &key, *count),
+                match *which {
+                    KeySelector::Holders(count) => self.choose_holders(holding, &key, Amount::Count(count)),
+                    KeySelector::HalfOfHolders => self.choose_holders(holding, &key, Amount::Percent(50)),
+                    KeySelector::HoldersPercent(percent) => {
+                        self.choose_holders(holding, &key, Amount::Percent(percent))
+                    }
+                    KeySelector::AllHolders => self.choose_holders(holding, &key, Amount::Percent(100)),
+                    KeySelector::Closest(count) => self.closest_nodes(&key, Amount::Count(count)),
+                    KeySelector::ClosestPercent(percent) => self.closest_nodes(&key, Amount::Percent(percent)),
+                    KeySelector::Far(count) => self.farthest_nodes(holding, &key, Amount::Count(count)),
+                    KeySelector::FarPercent(percent) => self.farthest_nodes(holding, &key, Amount::Percent(percent)),
                 }
             }
             NodeSelector::Peer(peer) => match self.demo.borrow().index_of(peer) {
@@ -111,7 +145,8 @@ impl Network {
         }
     }
 
-    fn choose_random(&mut self, candidates: &Candidates, count: usize) -> Result<Vec<usize>, String> {
+    fn choose_random(&mut self, candidates: &Candidates, amount: Amount) -> Result<Vec<usize>, String> {
+        let count = amount.resolve(candidates.node_indices.len());
         let chosen = self.rng.choose_multiple(candidates.node_indices.iter().copied(), count);
         if chosen.len() < count {
             return Err(candidates.description.format_shortage(chosen.len()));
@@ -130,19 +165,12 @@ impl Network {
         }
     }
 
-    /// Chooses random holders of a key, excluding the observed node. `count_for` maps their total to how many to
-    /// choose.
-    fn choose_holders(
-        &mut self,
-        holding: RecordKind,
-        key: &Key,
-        count_for: impl Fn(usize) -> usize,
-    ) -> Result<Vec<usize>, String> {
+    /// Chooses random holders of a key, excluding the observed node.
+    fn choose_holders(&mut self, holding: RecordKind, key: &Key, amount: Amount) -> Result<Vec<usize>, String> {
         let mut holders: Vec<usize> = self.demo.borrow().holders(holding, key).collect();
         holders.retain(|node_index| *node_index != self.observed.node_index);
 
-        // Requiring at least one node makes a key without holders an error.
-        let count = count_for(holders.len()).max(1);
+        let count = amount.resolve(holders.len());
         let chosen = self.rng.choose_multiple(holders, count);
         if chosen.len() < count {
             let description = match holding {
@@ -154,19 +182,21 @@ impl Network {
         Ok(chosen)
     }
 
-    /// Returns the `count` running nodes closest to a key, excluding the observed node.
-    fn closest_nodes(&self, key: &Key, count: usize) -> Result<Vec<usize>, String> {
+    /// Returns the running nodes closest to a key, excluding the observed node.
+    fn closest_nodes(&self, key: &Key, amount: Amount) -> Result<Vec<usize>, String> {
         let demo = self.demo.borrow();
         let observed_peer = &demo.nodes[self.observed.node_index].peer;
-        let closest = demo.closest(&key.position(), count, Some(observed_peer));
-        if closest.len() != count {
+        let mut closest = demo.closest(&key.position(), amount.candidate_limit(), Some(observed_peer));
+        let count = amount.resolve(closest.len());
+        if closest.len() < count {
             return Err(GroupDescription::RUNNING.format_shortage(closest.len()));
         }
+        closest.truncate(count);
         Ok(closest)
     }
 
-    /// Returns the `count` running nodes farthest from a key, excluding its holders, sybils and the observed node.
-    fn farthest_nodes(&self, holding: RecordKind, key: &Key, count: usize) -> Result<Vec<usize>, String> {
+    /// Returns the running nodes farthest from a key, excluding its holders, sybils and the observed node.
+    fn farthest_nodes(&self, holding: RecordKind, key: &Key, amount: Amount) -> Result<Vec<usize>, String> {
         let demo = self.demo.borrow();
         let holders: HashSet<usize> = demo.holders(holding, key).collect();
         let is_eligible = |node_index: &usize| {
@@ -177,11 +207,13 @@ impl Network {
                 && !holders.contains(node_index)
         };
 
-        let farthest: Vec<usize> =
-            demo.by_distance(key.position(), false, None).filter(is_eligible).take(count).collect();
+        let mut farthest: Vec<usize> =
+            demo.by_distance(key.position(), false, None).filter(is_eligible).take(amount.candidate_limit()).collect();
+        let count = amount.resolve(farthest.len());
         if farthest.len() < count {
             return Err(GroupDescription::NON_HOLDERS.format_shortage_for_key(farthest.len(), key));
         }
+        farthest.truncate(count);
         Ok(farthest)
     }
 

@@ -1,12 +1,12 @@
-//! Parses the arguments of `copies`, `crawl` and `sybils`.
+//! Parses the arguments of `copies`, `crawl` and `sybils`, and node selectors with a percentage.
 
 use std::time::Duration;
 
 use super::{ArgumentReader, matches_flag};
 use crate::{
     command::{
-        DemoCommand, NodeCommand, ParseError, PlainKey,
-        words::{WordForm, option_name},
+        DemoCommand, KeySelector, NodeCommand, NodeSelector, ParseError, PlainKey,
+        words::{Word, WordForm, option_name},
     },
     dht::{CopyKind, CrawlPlan, sanitize_input},
 };
@@ -103,6 +103,31 @@ impl ArgumentReader<'_> {
             }
             _ => Err(self.error(&word, format!("{} {INVALID_SYBIL_KEY}", sanitize_input(word.raw)))),
         }
+    }
+
+    /// Parses a selector of the form `KIND:NUMBER%` or `KIND:NUMBER%:KEY` from its parts.
+    ///
+    /// Unlike a count, a percentage may be zero, because that is the baseline of an experiment.
+    pub(super) fn percent_selector(
+        &mut self,
+        word: &Word<'_>,
+        kind: &str,
+        number: &str,
+        key: Option<&str>,
+    ) -> Result<NodeSelector, ParseError> {
+        let Ok(percent @ 0..=100) = number.parse::<u8>() else {
+            return Err(self.invalid(word, "has an invalid percentage: use a whole number from 0% to 100%"));
+        };
+
+        let selector = match kind {
+            "holders" => KeySelector::HoldersPercent(percent),
+            "closest" => KeySelector::ClosestPercent(percent),
+            "far" => KeySelector::FarPercent(percent),
+            _ if key.is_some() => return Err(self.invalid(word, format!("does not take a key: use random:{percent}%"))),
+            _ => return Ok(NodeSelector::RandomPercent(percent)),
+        };
+        let key = key.map(|key| self.parse_embedded_key(key)).transpose()?;
+        Ok(NodeSelector::ByKey { selector, key })
     }
 
     /// Parses a number in `1..=max`.
