@@ -132,7 +132,7 @@ enum Subcommands {
     Inspect(Inspect),
     /// Run commands without a screen, one after another
     Run(Run),
-    /// Run commands in many demo networks, and compare the results in a table
+    /// Run an experiment in many demo networks, and tabulate or plot the results
     #[command(after_help = compare::EXAMPLES)]
     Compare(compare::Compare),
     /// Run a node without a screen until a signal ends it; `kadscope attach` looks in
@@ -480,7 +480,7 @@ impl Arguments {
 
         let is_compare = matches!(self.subcommand, Some(Subcommands::Compare(_)));
         if is_compare && self.raw_args.first().is_some_and(|arg| arg != "compare") {
-            return Err(conflict_error("the options of compare stand after it".to_owned()));
+            return Err(conflict_error("options must come after `compare`, as in `kadscope compare --k 4`".to_owned()));
         }
         match self.find_conflict().or_else(|| self.find_missing_bootstrap_peers()) {
             Some(message) => Err(conflict_error(message)),

@@ -36,7 +36,7 @@
 //! | [`app`] | ui keymap view terminal stderr history log script metrics lifecycle | the interactive event loop: wait, update, draw |
 //! | [`headless`] | ui stderr script metrics lifecycle | runs commands without the interface, and prints results as text or JSON Lines |
 //! | [`serve`] | stderr log metrics lifecycle | runs a long-lived node that logs notices and accepts viewers |
-//! | [`compare`] | stderr lifecycle | runs the same commands in several demo networks, and tabulates the results |
+//! | [`compare`] | view stderr script lifecycle | runs the same commands in several demo networks, and tabulates and plots the results |
 //! | [`cli`] | identity ui view lessons terminal stderr metrics check lifecycle app headless serve compare | turns command-line arguments into a configuration |
 //! | `main` | terminal stderr log check lifecycle app headless serve compare cli | the entry point |
 //!

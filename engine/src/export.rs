@@ -19,6 +19,7 @@ use crate::{
         requests::mean,
     },
 };
+pub use crawl::escape_formulas;
 
 /// Renders the document to export to `path`, in the format that its extension selects.
 ///

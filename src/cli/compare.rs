@@ -1,24 +1,26 @@
 //! The options of `kadscope compare`.
 
-use std::{num::NonZero, thread, time::Duration};
+use std::{num::NonZero, path::PathBuf, thread, time::Duration};
 
-use clap::{ArgMatches, Args, FromArgMatches};
+use clap::{ArgMatches, Args, FromArgMatches, ValueEnum};
 
 use super::{
     Run,
-    values::{parse_duration_or_zero, parse_node_count},
+    values::{parse_bucket_size, parse_duration_or_zero, parse_node_count, path_parser},
 };
-use crate::compare::{Condition, Config, Format};
-use kadscope_engine::demo::max_parallel_networks;
+use crate::compare::{Config, Format, Grid, NodeLimit, Variable};
+use kadscope_engine::demo::{MAX_PLAIN_NODES, MAX_RUNNING_NODES, max_parallel_networks};
 
-pub(super) const EXAMPLES: &str = "\
-Does k = 4 lose values when half of the nodes stop?
-  kadscope compare --demo 50,200 --k 4,20 -c \"put {word} x\" -c \"kill random:half\" -c \"be random:1\" -c \"get {word}\"";
+pub(super) const EXAMPLES: &str = r#"Examples:
+  Measure how the cost of a lookup grows with the network:
+    kadscope compare --demo 50,200,800 -c "closest {word}"
+
+  Plot how often a value is still found after some of the nodes fail:
+    kadscope compare --k 4,20 --vary share=25,50,75 --svg plot.svg -c "put {word} x" -c "kill random:{share}%" -c "be random:1" -c "get {word}""#;
 
 /// The options of `run` that are forwarded to each run unchanged. The other options would open ports, or make all runs
 /// write to the same file.
-const FORWARDED_OPTIONS: [&str; 8] =
-    ["disjoint_paths", "record_ttl", "republish", "max_records", "mode", "join", "plain", "timeout"];
+const FORWARDED_OPTIONS: [&str; 7] = ["record_ttl", "republish", "max_records", "mode", "join", "plain", "timeout"];
 
 /// Fragments of commands that make a network spend most of its time waiting.
 const IDLE_MARKERS: [&str; 5] = ["wait ", "latency ", "loss ", "partition ", "--silent"];
@@ -28,49 +30,71 @@ const IDLE_JOBS_PER_CPU: usize = 4;
 
 #[derive(Debug, Args)]
 pub(super) struct Compare {
-    /// Run this command; may be repeated. {word} is another word in each run. The last query is measured
+    /// Command to run in each network (repeatable). The last query is measured; {word} expands to a different key in each run
     #[arg(short, long, value_name = "COMMAND", required = true)]
     command: Vec<String>,
 
-    /// Numbers of nodes
+    /// Replace {NAME} in the commands with each of these values in turn (repeatable)
+    #[arg(long, value_name = "NAME=A,B,…")]
+    vary: Vec<Variable>,
+
+    /// Network sizes to compare, in nodes
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "200", value_parser = parse_node_count)]
     demo: Vec<usize>,
 
-    /// Bucket sizes, and copies of a record
-    #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "20")]
+    /// Bucket sizes to compare; k is also the replication factor
+    #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "20", value_parser = parse_bucket_size)]
     k: Vec<usize>,
 
-    /// Requests at a time [default: 3, or k if that is less]
-    #[arg(long, value_name = "N,…", value_delimiter = ',')]
+    /// Numbers of concurrent requests per lookup to compare [default: 3, or k if smaller]
+    #[arg(long, value_name = "N,…", value_delimiter = ',', value_parser = parse_alpha)]
     alpha: Vec<usize>,
 
-    /// One-way latencies between nodes
+    /// One-way latencies to compare
     #[arg(long, value_name = "DUR,…", value_delimiter = ',', default_value = "0", value_parser = parse_duration_or_zero)]
     latency: Vec<Duration>,
 
-    /// Run each combination N times, with the seeds 1 to N
+    /// Use disjoint paths for lookups (S/Kademlia); pass off,on to compare both
+    #[arg(long, value_name = "off,on", value_delimiter = ',', num_args = 0..=1, default_missing_value = "on")]
+    #[arg(hide_possible_values = true)]
+    disjoint_paths: Vec<Switch>,
+
+    /// Number of runs per combination, using the seeds 1 to N
     #[arg(long, value_name = "N", default_value = "20", value_parser = clap::value_parser!(u16).range(1..))]
     runs: u16,
 
-    /// Run N networks at a time [default: as far as memory and processors go]
+    /// Number of networks to run in parallel [default: based on CPUs and memory]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
 
-    /// Print the table as CSV
+    /// Print the results as CSV
     #[arg(long, conflicts_with = "json")]
     csv: bool,
 
-    /// Print each row as a JSON object, with all of its runs
+    /// Print the results as JSON Lines, including the individual runs
     #[arg(long)]
     json: bool,
+
+    /// Plot the success rate and its 95% CI to FILE, with the first --vary on the x axis
+    #[arg(long, value_name = "FILE", value_parser = path_parser())]
+    svg: Option<PathBuf>,
 
     #[command(flatten)]
     forwarded: ForwardedArgs,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+enum Switch {
+    Off,
+    On,
+}
+
+fn parse_alpha(text: &str) -> Result<usize, String> {
+    text.parse().map(NonZero::<usize>::get).map_err(|_| "expected a number from 1 to k".to_owned())
+}
+
 impl Compare {
     pub(super) fn into_config(self, ascii: bool) -> Config {
-        let conditions = self.conditions();
         let jobs = self.jobs.map_or_else(|| self.default_jobs(), usize::from);
         let format = if self.csv {
             Format::Csv
@@ -80,32 +104,55 @@ impl Compare {
             Format::Table { ascii }
         };
 
-        Config { conditions, commands: self.command, extra_args: self.forwarded.0, runs: self.runs, jobs, format }
+        let grid = Grid {
+            disjoint_paths: self.disjoint_path_modes(),
+            node_limit: self.node_limit(),
+            node_counts: self.demo,
+            bucket_sizes: self.k,
+            alphas: self.alpha,
+            latencies: self.latency,
+            variables: self.vary,
+        };
+        Config {
+            grid,
+            commands: self.command,
+            extra_args: self.forwarded.0,
+            runs: self.runs,
+            jobs,
+            format,
+            plot_path: self.svg,
+        }
     }
 
-    /// Returns every combination of network size, k, alpha and latency.
-    fn conditions(&self) -> Vec<Condition> {
-        let mut conditions = Vec::new();
-        for &nodes in &self.demo {
-            for &k in &self.k {
-                let default_alpha = [k.min(kadscope_tap::ALPHA)];
-                let alphas: &[usize] = if self.alpha.is_empty() { &default_alpha } else { &self.alpha };
-                for &alpha in alphas {
-                    conditions.extend(self.latency.iter().map(|&latency| Condition { nodes, k, alpha, latency }));
-                }
-            }
+    fn disjoint_path_modes(&self) -> Vec<bool> {
+        if self.disjoint_paths.is_empty() {
+            return vec![false];
         }
-        conditions
+
+        let mut modes: Vec<bool> = self.disjoint_paths.iter().map(|&switch| switch == Switch::On).collect();
+        // Repeating the option without a value must not repeat the runs.
+        modes.dedup();
+        modes
+    }
+
+    /// Returns the limit on the network size, if an option starts all nodes instead of only those that are needed.
+    fn node_limit(&self) -> Option<NodeLimit> {
+        let limits = [
+            NodeLimit { option: "--plain", max_nodes: MAX_PLAIN_NODES },
+            NodeLimit { option: "--join", max_nodes: MAX_RUNNING_NODES },
+        ];
+        limits.into_iter().find(|limit| self.forwarded.0.iter().any(|arg| arg == limit.option))
     }
 
     /// Returns how many networks this machine has the memory and the CPUs to run at the same time.
     fn default_jobs(&self) -> usize {
-        let has_idle_command = self.command.iter().any(|line| IDLE_MARKERS.iter().any(|marker| line.contains(marker)));
+        let mut texts = self.command.iter().chain(self.vary.iter().flat_map(Variable::values));
+        let has_idle_command = texts.any(|line| IDLE_MARKERS.iter().any(|marker| line.contains(marker)));
         let has_latency = self.latency.iter().any(|latency| !latency.is_zero());
         let jobs_per_cpu = if has_idle_command || has_latency { IDLE_JOBS_PER_CPU } else { 1 };
         let cpu_limit = jobs_per_cpu * thread::available_parallelism().map_or(1, NonZero::get);
 
-        let starts_all_nodes = self.forwarded.0.iter().any(|arg| arg == "--join" || arg == "--plain");
+        let starts_all_nodes = self.node_limit().is_some();
         let max_nodes = self.demo.iter().copied().max().unwrap_or(0);
         let memory_limit = max_parallel_networks(max_nodes, starts_all_nodes);
 
@@ -121,7 +168,7 @@ impl Args for ForwardedArgs {
     fn augment_args(command: clap::Command) -> clap::Command {
         let run = Run::augment_args(clap::Command::new("run"));
         let options = run.get_arguments().filter(|option| FORWARDED_OPTIONS.contains(&option.get_id().as_str()));
-        command.args(options.map(|option| option.clone().help_heading("Options of each run")))
+        command.args(options.map(|option| option.clone().help_heading("Options for each run")))
     }
 
     fn augment_args_for_update(command: clap::Command) -> clap::Command {

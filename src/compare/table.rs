@@ -1,4 +1,4 @@
-//! Summarizes the runs of `compare` as a table with a bar chart, as CSV, or as JSON Lines.
+//! Formats the results of `compare` as a table with a bar chart, as CSV, or as JSON Lines.
 
 use std::{
     io::{self, IsTerminal as _},
@@ -6,13 +6,19 @@ use std::{
     time::Duration,
 };
 
-use serde::Serialize;
+use serde_json::Value;
 
-use super::{Condition, Format, Measurement};
-use kadscope_engine::dht::{Kind, count_to_f64, format_short_duration};
+use super::{Format, condition::Setting, summary::Row};
+use crate::view::display_width;
+use kadscope_engine::{
+    dht::{Kind, format_short_duration},
+    export::escape_formulas,
+};
 
-/// The columns of the CSV output. Each is also a field of the JSON output.
-const CSV_COLUMNS: [&str; 13] = [
+/// The built-in columns of the CSV output. Each is also a field of the JSON output.
+///
+/// New columns go at the end, because scripts may select columns by position.
+pub(super) const CSV_COLUMNS: [&str; 15] = [
     "nodes",
     "k",
     "alpha",
@@ -26,155 +32,80 @@ const CSV_COLUMNS: [&str; 13] = [
     "steps",
     "median_ms",
     "p90_ms",
+    "disjoint_paths",
+    "own_copy",
 ];
 
 /// The width of a full bar in terminal columns.
 const BAR_WIDTH: u8 = 20;
 
-/// The z-score for a 95% confidence interval.
-const Z_95: f64 = 1.96;
-
-/// The statistics of all runs with the same condition.
-#[derive(Serialize)]
-struct Row {
-    #[serde(flatten)]
-    condition: Condition,
-    runs: usize,
-    /// The number of runs whose query succeeded.
-    ok: usize,
-    /// The lower bound of the 95% confidence interval for the success rate.
-    rate_low: f64,
-    /// The upper bound of that interval.
-    rate_high: f64,
-    #[serde(rename = "requests")]
-    mean_requests: f64,
-    #[serde(rename = "failed")]
-    mean_failed: f64,
-    #[serde(rename = "steps")]
-    mean_steps: f64,
-    median_ms: f64,
-    p90_ms: f64,
-    /// The individual runs, ordered by seed.
-    #[serde(rename = "each")]
-    measurements: Vec<Measurement>,
-}
-
-impl Row {
-    /// Summarizes `measurements`, which must not be empty.
-    fn new(condition: Condition, mut measurements: Vec<Measurement>) -> Self {
-        measurements.sort_by_key(|run| run.seed);
-
-        let runs = measurements.len();
-        let ok = measurements.iter().filter(|run| run.ok).count();
-        let (rate_low, rate_high) = wilson_interval(ok, runs);
-
-        let mut durations: Vec<f64> = measurements.iter().map(|run| run.duration_ms).collect();
-        durations.sort_by(f64::total_cmp);
-
-        Self {
-            condition,
-            runs,
-            ok,
-            rate_low,
-            rate_high,
-            mean_requests: mean(&measurements, |run| run.asked),
-            mean_failed: mean(&measurements, |run| run.failed),
-            mean_steps: mean(&measurements, |run| run.rounds.into()),
-            median_ms: percentile(&durations, 50),
-            p90_ms: percentile(&durations, 90),
-            measurements,
-        }
-    }
-}
-
-fn mean(measurements: &[Measurement], field: fn(&Measurement) -> u32) -> f64 {
-    let sum: f64 = measurements.iter().map(field).map(f64::from).sum();
-    round_to_thousandths(sum / count_to_f64(measurements.len()))
-}
-
-/// Returns a percentile of sorted values by the nearest-rank method.
-fn percentile(sorted: &[f64], percent: usize) -> f64 {
-    let rank = (sorted.len() * percent).div_ceil(100);
-    sorted[rank - 1]
-}
-
-/// Returns the lower and upper bound of the 95% Wilson score interval for a success rate.
-fn wilson_interval(successes: usize, trials: usize) -> (f64, f64) {
-    let successes = count_to_f64(successes);
-    let trials = count_to_f64(trials);
-    let z_squared = Z_95 * Z_95;
-
-    let center = successes + z_squared / 2.0;
-    let margin = Z_95 * (successes * (trials - successes) / trials + z_squared / 4.0).sqrt();
-    // `abs` keeps a lower bound of zero from being printed as `-0.0`.
-    let to_rate = |bound: f64| round_to_thousandths(bound / (trials + z_squared)).abs();
-    (to_rate(center - margin), to_rate(center + margin))
-}
-
-fn round_to_thousandths(number: f64) -> f64 {
-    (number * 1_000.0).round() / 1_000.0
-}
-
-/// Renders the summary. `runs` holds the measurements for each condition; conditions without any are left out.
-pub(super) fn render(conditions: &[Condition], runs: Vec<Vec<Measurement>>, format: Format) -> String {
-    let rows: Vec<Row> = iter::zip(conditions, runs)
-        .filter(|(_, measurements)| !measurements.is_empty())
-        .map(|(condition, measurements)| Row::new(*condition, measurements))
-        .collect();
+/// Renders the results. `settings` are those that identify a row of the table.
+pub(super) fn render(rows: &[Row], settings: &[Setting<'_>], format: Format) -> String {
     if rows.is_empty() {
         return String::new();
     }
 
     match format {
         Format::Json => rows.iter().flat_map(serde_json::to_string).map(|json| json + "\n").collect(),
-        Format::Csv => render_csv(&rows).expect("writing CSV to memory cannot fail"),
-        Format::Table { ascii } => render_table(&rows, if ascii { "#" } else { "■" }),
+        Format::Csv => render_csv(rows).expect("writing CSV to memory cannot fail"),
+        Format::Table { ascii } => render_table(rows, settings, if ascii { "#" } else { "■" }),
     }
 }
 
-/// Renders the rows as CSV, with numbers formatted as in the JSON output. No cell holds text, so a spreadsheet cannot
-/// mistake one for a formula.
+/// Renders the rows as CSV, with a column for each variable after the built-in ones.
 fn render_csv(rows: &[Row]) -> io::Result<String> {
+    let mut columns: Vec<&str> = CSV_COLUMNS.to_vec();
+    columns.extend(rows[0].condition.bindings.iter().map(|binding| binding.name.as_str()));
+
     let mut writer = csv::Writer::from_writer(Vec::new());
-    writer.write_record(CSV_COLUMNS)?;
+    writer.write_record(&columns)?;
     for row in rows {
         let fields = serde_json::to_value(row)?;
-        writer.write_record(CSV_COLUMNS.map(|column| fields[column].to_string()))?;
+        writer.write_record(columns.iter().map(|&column| format_csv_cell(&fields[column])))?;
     }
 
     let bytes = writer.into_inner().map_err(csv::IntoInnerError::into_error)?;
     String::from_utf8(bytes).map_err(io::Error::other)
 }
 
+/// Formats a number as in the JSON output, and a text so that a spreadsheet cannot mistake it for a formula.
+fn format_csv_cell(value: &Value) -> String {
+    match value {
+        Value::String(text) => escape_formulas(text),
+        other => other.to_string(),
+    }
+}
+
 /// Renders the table. If standard output is a terminal, a chart with bars made of `bar_symbol` follows.
-fn render_table(rows: &[Row], bar_symbol: &str) -> String {
-    let is_retrieval = matches!(rows[0].measurements[0].kind, Kind::Get | Kind::Providers);
+fn render_table(rows: &[Row], settings: &[Setting<'_>], bar_symbol: &str) -> String {
+    let is_retrieval = rows.iter().all(|row| matches!(row.kind(), Kind::Get | Kind::Providers));
     let success_title = if is_retrieval { "found" } else { "ok" };
     let format_ms = |ms: f64| format_short_duration(Duration::from_secs_f64(ms / 1_000.0));
 
-    let mut columns = condition_columns(rows);
+    let mut columns = setting_columns(rows, settings);
     columns.extend([
         TextColumn::new(success_title, rows, |row| format!("{} of {}", row.ok, row.runs)),
-        TextColumn::new("likely rate", rows, |row| {
-            format!("{:.0} to {:.0} %", row.rate_low * 100.0, row.rate_high * 100.0)
-        }),
+        TextColumn::new("95% CI", rows, |row| format!("{:.0}-{:.0}%", row.rate_low * 100.0, row.rate_high * 100.0)),
         TextColumn::new("requests", rows, |row| format!("{:.1}", row.mean_requests)),
         TextColumn::new("failed", rows, |row| format!("{:.1}", row.mean_failed)),
-        TextColumn::new("steps", rows, |row| format!("{:.1}", row.mean_steps)),
+        TextColumn::new("hops", rows, |row| format!("{:.1}", row.mean_steps)),
         TextColumn::new("median time", rows, |row| format_ms(row.median_ms)),
-        TextColumn::new("90 %", rows, |row| format_ms(row.p90_ms)),
+        TextColumn::new("p90 time", rows, |row| format_ms(row.p90_ms)),
     ]);
+    if rows.iter().any(|row| row.own_copies > 0) {
+        columns.push(TextColumn::new("own copy", rows, |row| row.own_copies.to_string()));
+    }
 
     let mut output = align_columns(&columns);
     if io::stdout().is_terminal() {
         output.push('\n');
-        output.push_str(&render_chart(rows, success_title, bar_symbol));
+        output.push_str(&render_chart(rows, settings, success_title, bar_symbol));
     }
     output
 }
 
 /// Renders one bar for the success rate and one for the mean number of requests in each row.
-fn render_chart(rows: &[Row], success_title: &str, bar_symbol: &str) -> String {
+fn render_chart(rows: &[Row], settings: &[Setting<'_>], success_title: &str, bar_symbol: &str) -> String {
     let width = usize::from(BAR_WIDTH);
     let align_left = |text: &str| format!("{text:width$}");
     let bar = |fraction: f64| {
@@ -183,26 +114,16 @@ fn render_chart(rows: &[Row], success_title: &str, bar_symbol: &str) -> String {
     };
     let max_requests = rows.iter().map(|row| row.mean_requests).fold(1.0, f64::max);
 
-    let mut columns = condition_columns(rows);
+    let mut columns = setting_columns(rows, settings);
     columns.extend([
-        TextColumn::new(&align_left(success_title), rows, |row| bar(count_to_f64(row.ok) / count_to_f64(row.runs))),
+        TextColumn::new(&align_left(success_title), rows, |row| bar(row.success_rate())),
         TextColumn::new(&align_left("requests"), rows, |row| bar(row.mean_requests / max_requests)),
     ]);
     align_columns(&columns)
 }
 
-/// Returns the columns that identify each row. Alpha and latency only appear if they differ between rows.
-fn condition_columns(rows: &[Row]) -> Vec<TextColumn> {
-    let mut columns = vec![
-        TextColumn::new("nodes", rows, |row| row.condition.nodes.to_string()),
-        TextColumn::new("k", rows, |row| row.condition.k.to_string()),
-    ];
-    let optional_columns = [
-        TextColumn::new("alpha", rows, |row| row.condition.alpha.to_string()),
-        TextColumn::new("latency", rows, |row| humantime::format_duration(row.condition.latency).to_string()),
-    ];
-    columns.extend(optional_columns.into_iter().filter(TextColumn::has_distinct_cells));
-    columns
+fn setting_columns(rows: &[Row], settings: &[Setting<'_>]) -> Vec<TextColumn> {
+    settings.iter().map(|setting| TextColumn::new(setting.name(), rows, |row| setting.value(&row.condition))).collect()
 }
 
 struct TextColumn {
@@ -215,10 +136,6 @@ impl TextColumn {
         Self { title: title.to_owned(), cells: rows.iter().map(format_cell).collect() }
     }
 
-    fn has_distinct_cells(&self) -> bool {
-        self.cells.iter().any(|cell| *cell != self.cells[0])
-    }
-
     /// Returns the title, followed by the cells.
     fn lines(&self) -> impl Iterator<Item = &String> {
         iter::once(&self.title).chain(&self.cells)
@@ -229,21 +146,10 @@ impl TextColumn {
 fn align_columns(columns: &[TextColumn]) -> String {
     let mut lines = vec![Vec::new(); columns[0].lines().count()];
     for column in columns {
-        let width = column.lines().map(|text| text.chars().count()).max().unwrap_or(0);
+        let width = column.lines().map(|text| display_width(text)).max().unwrap_or(0);
         for (line, text) in lines.iter_mut().zip(column.lines()) {
-            line.push(format!("{text:>width$}"));
+            line.push(" ".repeat(width - display_width(text)) + text);
         }
     }
     lines.into_iter().map(|line| line.join("  ").trim_end().to_owned() + "\n").collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn confidence_interval_narrows_with_more_runs() {
-        let intervals = [(17, 20), (0, 20), (20, 20), (850, 1_000)].map(|(ok, runs)| wilson_interval(ok, runs));
-        assert_eq!(format!("{intervals:?}"), "[(0.64, 0.948), (0.0, 0.161), (0.839, 1.0), (0.827, 0.871)]");
-    }
 }

@@ -70,7 +70,9 @@ mod xor;
 pub use canvas::FrameInfo;
 pub use capture::capture;
 pub use card::{caption, recorded_caption};
+pub(crate) use svg::escape as escape_xml;
 pub use svg::{Palette, render_svg};
+pub(crate) use text::width as display_width;
 pub use theme::{Charset, Colors, Theme, Themes};
 
 use ratatui::{Frame, layout::Rect};

@@ -242,7 +242,7 @@ fn runs(buffer: &Buffer) -> Vec<Run> {
 }
 
 /// Escapes a text for use as the content of an SVG or HTML element.
-pub(super) fn escape(text: &str) -> String {
+pub(crate) fn escape(text: &str) -> String {
     let valid = text.replace(|character| !is_xml_char(character), "\u{fffd}");
     valid.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

@@ -46,7 +46,7 @@ fn needs_escaping(c: char) -> bool {
 }
 
 /// Returns the number of columns that a text takes.
-pub(super) fn width(text: &str) -> usize {
+pub(crate) fn width(text: &str) -> usize {
     if text.is_ascii() { text.len() } else { Span::raw(text).width() }
 }
 

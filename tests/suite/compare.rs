@@ -1,5 +1,9 @@
 //! Tests of `kadscope compare`, and of the measurements in other results.
 
+mod plot;
+mod selectors;
+mod vary;
+
 use std::{fs, process::Command};
 
 use kadscope_engine::state::{Lookup, demo::LifecycleState};
@@ -31,6 +35,11 @@ fn run_kadscope(args: &str, commands: &[impl AsRef<str>]) -> RunOutput {
 
 fn parse_json_lines(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).expect(line)).collect()
+}
+
+/// Returns one field of each row.
+fn column(rows: &[Value], field: &str) -> Vec<Value> {
+    rows.iter().map(|row| row[field].clone()).collect()
 }
 
 fn number_field(object: &Value, field: &str) -> f64 {
@@ -71,8 +80,8 @@ fn table_and_csv_have_one_row_per_combination() {
     let args = "compare --demo 5 --latency 0,1ms --runs 2 --disjoint-paths";
 
     let table = run_kadscope(args, &["get {word}"]).stdout;
-    assert_starts_with(&table, "nodes   k  latency   found  likely rate  requests");
-    assert_eq!(table.matches("0 of 2    0 to 66 %").count(), 2, "{table}");
+    assert_starts_with(&table, "nodes   k  latency   found  95% CI  requests");
+    assert_eq!(table.matches("0 of 2   0-66%").count(), 2, "{table}");
 
     let csv = run_kadscope(&format!("{args} --csv"), &["get {word}"]).stdout;
     assert_starts_with(&csv, "nodes,k,alpha,latency_ms,runs,ok,");
@@ -82,11 +91,14 @@ fn table_and_csv_have_one_row_per_combination() {
 #[test]
 fn invalid_input_prints_error_instead_of_measurements() {
     for (args, commands, exit_code, error) in [
-        ("compare --k 2 --alpha 3", &["get a"][..], 2, "--alpha must be 1 to 2"),
+        ("compare --k 2 --alpha 3", &["get a"][..], 2, "cannot run --k 2 with --alpha 3: alpha must not exceed k"),
+        ("compare --k 4,21", &["get a"], 2, "at most 20"),
+        ("compare --alpha 0,1", &["get a"], 2, "expected a number from 1 to k"),
+        ("compare --disjoint-paths both", &["get a"], 2, "[possible values: off, on]"),
         ("compare", &["gett a"], 2, "did you mean get?"),
         ("compare --demo 5", &["kill n1"], 2, "nothing to measure"),
-        ("--k 4 compare", &["get a"], 2, "stand after it"),
-        ("compare --demo 5 --runs 2", &["kill random:9", "get a"], 1, "2 runs left out"),
+        ("--k 4 compare", &["get a"], 2, "options must come after `compare`"),
+        ("compare --demo 5 --runs 2", &["kill random:9", "get a"], 1, "excluded 2 failed runs"),
     ] {
         let output = run_kadscope(args, commands);
 
@@ -94,6 +106,62 @@ fn invalid_input_prints_error_instead_of_measurements() {
         assert_eq!(output.stdout, "", "{args}");
         assert_contains(&output.stderr, error);
     }
+}
+
+#[test]
+fn impossible_combinations_are_skipped() {
+    let output = run_kadscope("compare --demo 3 --k 2,4 --alpha 1,3 --latency 0,1ms --runs 1 --json", &["closest a"]);
+
+    assert_eq!(output.exit_code, Some(0), "{output:?}");
+    assert_eq!(output.stderr, "kadscope: skipping --k 2 with --alpha 3: alpha must not exceed k\n");
+    let rows = parse_json_lines(&output.stdout);
+    assert_eq!(column(&rows, "k"), [2, 2, 4, 4, 4, 4]);
+    assert_eq!(column(&rows, "alpha"), [1, 1, 1, 1, 3, 3]);
+}
+
+#[test]
+fn networks_too_large_for_an_option_are_skipped() {
+    let output = run_kadscope("compare --demo 2,301 --plain --runs 1 --json", &["closest a"]);
+
+    assert_eq!(output.exit_code, Some(0), "{output:?}");
+    assert_contains(&output.stderr, "skipping --demo 301 with --plain");
+    assert_eq!(column(&parse_json_lines(&output.stdout), "nodes"), [2]);
+}
+
+#[test]
+fn disjoint_paths_are_compared_off_and_on() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let recording = dir.path().join("runs.jsonl");
+    let commands = [&format!("record '{}'", recording.display()), "closest a"];
+
+    let output = run_kadscope("compare --demo 3 --disjoint-paths off,on --runs 1 --jobs 1 --json", &commands);
+
+    assert_eq!(column(&parse_json_lines(&output.stdout), "disjoint_paths"), [false, true]);
+    let mut sessions = parse_json_lines(&fs::read_to_string(&recording).expect("failed to read the recording"));
+    sessions.retain(|event| event["event"] == "session");
+    let uses_disjoint_paths: Vec<bool> = sessions.iter().map(|session| session["disjoint_paths"] == true).collect();
+    assert_eq!(uses_disjoint_paths, [false, true], "{sessions:?}");
+}
+
+#[test]
+fn disjoint_paths_without_a_value_are_on() {
+    let output = run_kadscope("compare --demo 3 --runs 1 --json --disjoint-paths", &["closest a"]);
+
+    assert_eq!(column(&parse_json_lines(&output.stdout), "disjoint_paths"), [true]);
+}
+
+#[test]
+fn get_that_finds_its_own_copy_is_reported() {
+    let commands = ["put a x", "get a", "be {reader}:1", "get a"];
+    let args = "compare --demo 10 --k 2 --runs 2 --vary reader=holders,far";
+
+    let output = run_kadscope(&format!("{args} --json"), &commands);
+
+    let rows = parse_json_lines(&output.stdout);
+    assert_eq!(column(&rows, "own_copy"), [2, 0]);
+    assert_eq!(rows[0]["each"][0]["own_copy"], true);
+    assert_contains(&output.stderr, "in 2 of 4 runs, the measured `get` found the node's own copy");
+    assert_contains(&run_kadscope(args, &commands).stdout, "own copy\n");
 }
 
 #[test]
@@ -201,7 +269,7 @@ fn terminal_shows_progress_and_prints_results_after_ctrl_c() {
 
     terminal.press(CTRL_C);
 
-    terminal.wait_for("likely rate");
+    terminal.wait_for("95% CI");
     terminal.wait_for("■■■■■■■■■■■■■■■■■■■■");
 }
 

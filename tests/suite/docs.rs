@@ -213,12 +213,22 @@ fn resolve_any_peer(_name: &str) -> NameMatch {
     NameMatch::One(PeerId::random())
 }
 
+/// Replaces each placeholder that a `--vary` among `words` defines with its first value.
+fn fill_variables(command: &str, words: &[String]) -> String {
+    let mut filled = command.to_owned();
+    for pair in words.windows(2).filter(|pair| pair[0] == "--vary") {
+        let (name, values) = pair[1].split_once('=').expect("--vary should have a name and values");
+        filled = filled.replace(&format!("{{{name}}}"), values.split(',').next().unwrap_or_default());
+    }
+    filled
+}
+
 /// Returns the errors in a shell command that runs kadscope. The program name is at `program_index`.
 fn invocation_errors(words: &[String], program_index: usize) -> Vec<String> {
     let mut errors = Vec::new();
     for pair in words.windows(2) {
         if pair[0] == "-c"
-            && let Err(error) = parse(&pair[1], &resolve_any_peer)
+            && let Err(error) = parse(&fill_variables(&pair[1], words), &resolve_any_peer)
         {
             errors.push(error.to_string());
         }

@@ -139,7 +139,7 @@ fn encode_csv<const N: usize>(rows: impl IntoIterator<Item = [String; N]>) -> St
 ///
 /// Peers choose their own agent strings, so fields are untrusted. The `csv` crate only quotes fields, which does not
 /// stop spreadsheets from evaluating them.
-fn escape_formulas(field: &str) -> String {
+pub fn escape_formulas(field: &str) -> String {
     let mut escaped = String::with_capacity(field.len());
     let mut may_start_cell = true;
     for c in field.chars() {

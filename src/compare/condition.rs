@@ -1,0 +1,119 @@
+//! One combination of settings, which is a row of the results.
+
+use std::{fmt::Write as _, time::Duration};
+
+use serde::{Serialize, Serializer};
+
+use super::{Variable, template, variable::Binding};
+use kadscope_tap::{ALPHA, field::millis};
+
+/// The network parameters and the values of the variables for one row of the table.
+#[derive(Clone, Serialize)]
+pub(super) struct Condition {
+    pub(super) nodes: usize,
+    pub(super) k: usize,
+    pub(super) alpha: usize,
+    #[serde(rename = "latency_ms", with = "millis")]
+    pub(super) latency: Duration,
+    pub(super) disjoint_paths: bool,
+    #[serde(flatten, serialize_with = "serialize_bindings")]
+    pub(super) bindings: Vec<Binding>,
+}
+
+fn serialize_bindings<S: Serializer>(bindings: &[Binding], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(bindings.iter().map(|binding| (&binding.name, &binding.json)))
+}
+
+/// Returns the value of alpha that `kadscope run` would choose.
+pub(super) fn default_alpha(k: usize) -> usize {
+    k.min(ALPHA)
+}
+
+impl Condition {
+    /// Returns the arguments of `kadscope run` that create this network from `seed`.
+    pub(super) fn to_args(&self, seed: u16) -> Vec<String> {
+        let Self { nodes, k, alpha, .. } = self;
+        let latency = Setting::Latency.value(self).replace(' ', "");
+        let mut args = format!("--demo {nodes} --k {k} --alpha {alpha} --latency {latency} --seed {seed}");
+        if self.disjoint_paths {
+            args.push_str(" --disjoint-paths");
+        }
+        args.split(' ').map(str::to_owned).collect()
+    }
+
+    /// Returns the command that the run with this seed executes for `template`.
+    pub(super) fn fill(&self, template: &str, seed: u16) -> String {
+        let word = format!("word{seed}");
+        template::fill(template, |name| if name == template::WORD { Some(word.as_str()) } else { self.variable(name) })
+    }
+
+    /// Describes a run with everything that is needed to repeat it.
+    pub(super) fn format_run(&self, seed: u16) -> String {
+        let mut text = self.to_args(seed).join(" ");
+        for binding in &self.bindings {
+            let _ = write!(text, ", {}={}", binding.name, binding.text);
+        }
+        text
+    }
+
+    fn variable(&self, name: &str) -> Option<&str> {
+        self.bindings.iter().find(|binding| binding.name == name).map(|binding| binding.text.as_str())
+    }
+}
+
+/// A property in which conditions can differ.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Setting<'a> {
+    Nodes,
+    K,
+    Alpha,
+    Latency,
+    DisjointPaths,
+    /// The variable with this name.
+    Variable(&'a str),
+}
+
+impl<'a> Setting<'a> {
+    /// Returns the network parameters, followed by the variables.
+    pub(super) fn all(variables: &'a [Variable]) -> Vec<Self> {
+        let mut settings = vec![Self::Nodes, Self::K, Self::Alpha, Self::Latency, Self::DisjointPaths];
+        settings.extend(variables.iter().map(|variable| Self::Variable(variable.name())));
+        settings
+    }
+
+    /// Returns the settings that have a column in the table. The minor ones only appear if they vary.
+    pub(super) fn for_table(variables: &'a [Variable], conditions: &[Condition]) -> Vec<Self> {
+        let mut settings = Self::all(variables);
+        settings.retain(|setting| {
+            matches!(setting, Self::Nodes | Self::K | Self::Variable(_)) || setting.varies(conditions)
+        });
+        settings
+    }
+
+    pub(super) fn name(self) -> &'a str {
+        match self {
+            Self::Nodes => "nodes",
+            Self::K => "k",
+            Self::Alpha => "alpha",
+            Self::Latency => "latency",
+            Self::DisjointPaths => "disjoint paths",
+            Self::Variable(name) => name,
+        }
+    }
+
+    pub(super) fn value(self, condition: &Condition) -> String {
+        match self {
+            Self::Nodes => condition.nodes.to_string(),
+            Self::K => condition.k.to_string(),
+            Self::Alpha => condition.alpha.to_string(),
+            Self::Latency => humantime::format_duration(condition.latency).to_string(),
+            Self::DisjointPaths => if condition.disjoint_paths { "on" } else { "off" }.to_owned(),
+            Self::Variable(name) => condition.variable(name).unwrap_or_default().to_owned(),
+        }
+    }
+
+    /// Returns `true` if the setting does not have the same value in all conditions.
+    pub(super) fn varies(self, conditions: &[Condition]) -> bool {
+        conditions.windows(2).any(|pair| self.value(&pair[0]) != self.value(&pair[1]))
+    }
+}
