@@ -86,7 +86,7 @@ impl Write for &Log {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let mut output = self.output.lock();
         let result = if output.is_own_terminal && files::is_terminal_in_use() {
-            Err(io::Error::other("the explorer uses this terminal"))
+            Err(io::Error::other("the explorer is using this terminal"))
         } else {
             output.file.write_all(bytes)
         };

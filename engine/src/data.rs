@@ -47,11 +47,11 @@ pub enum Error {
     Io { path: PathBuf, source: io::Error },
     #[error("{}", lock::in_use_message(dir, owner.as_ref()))]
     InUse { dir: PathBuf, owner: Option<LockOwner> },
-    #[error("{} was written by a later version of kadscope. Use that version, or another data folder", .0.display())]
+    #[error("{} was written by a newer version of kadscope; use that version or another data folder", .0.display())]
     NewerVersion(PathBuf),
     #[error(
-        "the data folder {} has {count} records of this node, more than --max-records {limit} allows. Start with a \
-         larger number", path.display()
+        "the data folder {} holds {count} of this node's records, which exceeds --max-records {limit}; raise \
+         the limit", path.display()
     )]
     TooManyRecords { path: PathBuf, count: usize, limit: usize },
 }

@@ -26,7 +26,7 @@ const PIPE_RETRY_INTERVAL: Duration = Duration::from_millis(5);
 const MAX_SYMLINK_DEPTH: usize = 40;
 
 const FILE_IN_USE: &str = "a recording is being written to this file";
-const PIPE_WITHOUT_READER: &str = "no program reads from this pipe";
+const PIPE_WITHOUT_READER: &str = "no process is reading from this pipe";
 
 /// Expands a leading `~` to the home directory, for paths that have not passed through a shell.
 pub fn expand_tilde(path: impl Into<PathBuf>) -> PathBuf {
@@ -73,7 +73,7 @@ pub fn replace(path: &Path, contents: &[u8]) -> io::Result<()> {
 pub fn open_append(path: &Path, mode: u32, timeout: Duration) -> io::Result<File> {
     let file = open_nonblocking(path, mode, timeout)?;
     if is_own_terminal(&file) && is_terminal_in_use() {
-        return Err(io::Error::other("the explorer uses this terminal"));
+        return Err(io::Error::other("the explorer is using this terminal"));
     }
     Ok(file)
 }

@@ -43,7 +43,7 @@ pub use relay::relay_stdio;
 /// The time between two attempts to connect, or to create a spool file.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Tells the user how to restart a child process that has exited.
-const RESTART_HINT: &str = "Space starts it again";
+const RESTART_HINT: &str = "Press Space to restart it";
 /// How often to check whether the user has requested a restart.
 const RESTART_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -116,7 +116,7 @@ impl RemoteNode {
             let others = other_instances(path);
             if !others.is_empty() {
                 let commands = instances::format_attach_commands(&others);
-                feed.info(&format!("other copies of the program run, too: {commands}"))?;
+                feed.info(&format!("other instances of this program are running: {commands}"))?;
             }
         }
 
@@ -167,12 +167,12 @@ impl RemoteNode {
     pub(crate) fn send(&self, command: &Command) -> Result<(), String> {
         if let Some(program) = &self.0.host_program {
             return Err(format!(
-                "{program} takes no commands from here. Use it where it runs; this window shows what it does"
+                "{program} takes no commands from this viewer, which only shows its activity; use the program directly"
             ));
         }
 
         let not_connected =
-            || format!("not sent: there is no connection to {}. Try again when the header says LIVE", self.name());
+            || format!("not sent: there is no connection to {}. Try again when the header shows LIVE", self.name());
         if !self.is_connected() {
             return Err(not_connected());
         }
@@ -236,7 +236,7 @@ impl Shared {
                 feed = new_feed;
             } else {
                 let warning = match &self.place {
-                    AttachTarget::Socket(path) => format!("lost the connection to {}; trying again", path.display()),
+                    AttachTarget::Socket(path) => format!("lost the connection to {}; reconnecting", path.display()),
                     AttachTarget::Command(_) => format!("{} ended: {reason}. {RESTART_HINT}", self.place.name()),
                 };
                 let _ = feed.warn(warning);

@@ -237,7 +237,7 @@ async fn attacks_are_refused_in_network_with_outside_connections() {
     for config in [listening, dialing, over_tcp] {
         let mut network = NodeHarness::start_demo_with_config(config).await;
         for line in ["sybils coffee", "liars 50"] {
-            network.assert_fails(line, "refused: nodes may lie only in a network that nobody outside can reach").await;
+            network.assert_fails(line, "refused: nodes may lie only in an isolated network").await;
         }
 
         assert_eq!(network.demo.borrow().nodes.len(), 5);
@@ -323,7 +323,7 @@ async fn clients_do_not_count_as_true_closest_nodes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn enabling_disjoint_paths_on_one_node_keeps_its_routing_table() {
     let mut network = start_network(NODE_COUNT).await;
-    network.assert_fails("be n0 --disjoint-paths", "`be` another node first").await;
+    network.assert_fails("be n0 --disjoint-paths", "switch to another node with `be` first").await;
     let table_size = network.demo.borrow().nodes[7].table_size;
 
     network.assert_succeeds("be n7 --disjoint-paths", "switched to n7, with disjoint paths").await;

@@ -400,7 +400,7 @@ fn locked_data_directory_error_shows_process_and_socket() {
     }
 
     let output = combined_output(&run_kadscope(dir.path(), &[], &["put a b"]));
-    assert_contains(&output, &format!("process {} (`kadscope serve`) uses the data folder", server.id()));
+    assert_contains(&output, &format!("process {} (`kadscope serve`) is already using the data folder", server.id()));
     assert_contains(&output, &format!("`kadscope attach {}`", socket.display()));
 
     server.kill().expect("failed to kill the server");
@@ -495,7 +495,7 @@ fn unusable_data_directory_is_rejected() {
 
     // The directory is in use.
     let data = open_data(dir.path());
-    assert_rejected(dir.path(), &[], "(`a test`) uses the data folder");
+    assert_rejected(dir.path(), &[], "(`a test`) is already using the data folder");
     drop(data);
 
     // The path is a regular file.
@@ -509,7 +509,7 @@ fn unusable_data_directory_is_rejected() {
     assert_rejected(
         dir.path(),
         &["--max-records", "1"],
-        "has 2 records of this node, more than --max-records 1 allows",
+        "holds 2 of this node's records, which exceeds --max-records 1",
     );
 }
 

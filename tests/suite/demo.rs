@@ -98,11 +98,11 @@ async fn invalid_demo_commands_fail_with_reason() {
     let mut network = NodeHarness::start_demo_with_config(demo_config(30)).await;
 
     for (line, error) in [
-        ("kill n999", "kill: n999 does not exist: this network has n0 to n29"),
-        ("kill n0", "kill: n0 is selected: switch to another node first, with `be`"),
-        ("restart n0-n3", "restart: n0 is selected: switch to another node first, with `be`"),
+        ("kill n999", "kill: n999 does not exist; this network has nodes n0 to n29"),
+        ("kill n0", "kill: n0 is selected; switch to another node with `be` first"),
+        ("restart n0-n3", "restart: n0 is selected; switch to another node with `be` first"),
         ("be n0", "be n0: n0 is already selected"),
-        ("partition n0-n29", "partition: this selects every node: leave at least one on the other side"),
+        ("partition n0-n29", "partition: this selects every node; leave at least one on the other side"),
         ("kill random:30", "kill: only 29 other nodes are running"),
         ("heal", "heal: the network is not partitioned"),
     ] {
@@ -112,11 +112,11 @@ async fn invalid_demo_commands_fail_with_reason() {
     let error = network.run_err("spawn 1000000").await;
     assert_starts_with(&error, "spawn: not enough memory: 1000000 more nodes would need about ");
     let error = network.run_err(&format!("kill {}", PeerId::random())).await;
-    assert_ends_with(&error, "is not a node of this demo network");
+    assert_ends_with(&error, "is not a node in this demo network");
 
     assert_eq!(network.run_ok("kill n3-n5").await, "stopped n3-n5");
     assert_eq!(network.run_err("kill n4").await, "kill: n4 is not running");
-    assert_eq!(network.run_err("be n4").await, "be n4: n4 is not running: run `restart n4` first");
+    assert_eq!(network.run_err("be n4").await, "be n4: n4 is not running; run `restart n4` first");
     assert_eq!(
         network.run_ok("kill --silent n4-n6").await,
         "n6 no longer responds, but keeps its connections open; n4-n5 were not running"
@@ -322,7 +322,10 @@ async fn idle_nodes_keep_request_counts_and_routing_tables() {
 async fn spawned_nodes_join_the_network() {
     let mut network = NodeHarness::start_demo_with_config(demo_config(60)).await;
 
-    assert_eq!(network.run_ok("spawn 5").await, "starting n60-n64, which join by bootstrapping, 50 per second");
+    assert_eq!(
+        network.run_ok("spawn 5").await,
+        "starting n60-n64, which join by bootstrapping at a rate of 50 per second"
+    );
     network.wait_for_demo(|demo| (60..65).all(|node_index| demo.nodes[node_index].table_size >= 20)).await;
 
     network.run_ok("be n64").await;
@@ -373,7 +376,7 @@ async fn partitioned_node_finds_nothing_until_healed() {
     config.node.alpha = 20;
     let mut network = NodeHarness::start_demo_with_config(config).await;
 
-    assert_eq!(network.run_ok("partition n0").await, "n0 is cut off from all other nodes: `heal` reconnects them");
+    assert_eq!(network.run_ok("partition n0").await, "n0 is cut off from all other nodes; run `heal` to reconnect");
     network.assert_fails("closest nowhere", "No response ").await;
 
     network.run_ok("heal").await;
@@ -398,7 +401,7 @@ async fn holders_selector_uses_key_of_last_query() {
     let mut network = NodeHarness::start_demo_with_config(demo_config(60)).await;
     assert_eq!(
         network.run_err("kill holders:10").await,
-        "kill: holders:10 selects nodes by the key of the last query: run a query first"
+        "kill: holders:10 selects nodes by the key of the last query; run a query first"
     );
     assert_starts_with(&network.run_err("be far:1").await, "be: far:1 selects nodes by the key");
 

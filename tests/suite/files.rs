@@ -285,7 +285,7 @@ fn second_process_cannot_record_to_same_file() {
 
 #[test]
 fn named_pipe_without_reader_is_rejected() {
-    const REASON: &str = "no program reads from this pipe";
+    const REASON: &str = "no process is reading from this pipe";
 
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let path = create_named_pipe(dir.path()).display().to_string();

@@ -335,7 +335,7 @@ fn invalid_script_or_arguments_run_nothing() {
         ),
         (
             &["--demo=9", "-c", "closest n7", "-c", "forget n1234567"],
-            "kadscope: -c number 2: forget: node n1234567 does not exist here\n",
+            "kadscope: -c number 2: forget: node n1234567 does not exist in this session\n",
         ),
         (&["--no-mdns", "-c", "kill n3"], "kadscope: -c: kill n3: needs a demo network: start one with --demo\n"),
         (&["--demo=9", &missing_script], &format!("kadscope: {missing_script}: cannot read the file: ")),
@@ -742,7 +742,7 @@ fn binary_or_overlong_script_is_rejected() {
 
     for (bytes, error) in [
         (&b"get a\nget \xff\n"[..], ": line 2 is not UTF-8 text; save the file as UTF-8"),
-        (b"\xff\xfeg\0e\0t\0", " line 1: get: the key is missing (get KEY)"),
+        (b"\xff\xfeg\0e\0t\0", " line 1: get: missing key (usage: get KEY)"),
         (overlong.as_bytes(), ": line 3 is longer than 1 MiB"),
     ] {
         let script = dir.write("script.kad", bytes);
@@ -795,8 +795,8 @@ fn value_that_looks_like_comment_or_command_is_stored_with_a_warning() {
     }
     assert_eq!(
         stderr_text(&output),
-        "kadscope: put: `# stores it` is a part of the text: write a comment on a line of its own\n\
-         kadscope: put: `get a` is a part of the text: write each command on a line of its own\n"
+        "kadscope: put: `# stores it` is treated as part of the text; put the comment on its own line\n\
+         kadscope: put: `get a` is treated as part of the text; put each command on its own line\n"
     );
 }
 

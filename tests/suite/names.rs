@@ -185,7 +185,7 @@ fn damaged_cid_is_rejected_by_commands_that_expect_cids() {
     ] {
         for command in ["provide", "providers", "closest"] {
             let error = parse(&format!("{command} {word}"), &find_no_peer).expect_err(word).to_string();
-            assert!(error.contains("is not a valid CID or peer ID: it was cut, or mistyped"), "{error}");
+            assert!(error.contains("is not a valid CID or peer ID; it may be truncated or mistyped"), "{error}");
             assert_eq!(parse_key(&format!("{command} \"{word}\"")), Key::new(word), "a quoted word is text");
         }
         assert_eq!(parse_key(&format!("get {word}")), Key::new(word), "values are stored under any text");
@@ -195,9 +195,9 @@ fn damaged_cid_is_rejected_by_commands_that_expect_cids() {
 #[test]
 fn dnslink_and_truncated_ipns_names_are_rejected() {
     for (word, reason) in [
-        ("/ipns/docs.ipfs.tech", "is at a name server"),
-        ("https://ipfs.io/ipns/docs.ipfs.tech/a", "is at a name server"),
-        ("/ipns/k51qzi5uqu5dlvj2baxnq", "it was cut, or mistyped"),
+        ("/ipns/docs.ipfs.tech", "is stored in DNS"),
+        ("https://ipfs.io/ipns/docs.ipfs.tech/a", "is stored in DNS"),
+        ("/ipns/k51qzi5uqu5dlvj2baxnq", "it may be truncated or mistyped"),
     ] {
         for command in ["get", "providers"] {
             let error = parse(&format!("{command} {word}"), &find_no_peer).expect_err(word).to_string();

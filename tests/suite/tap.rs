@@ -158,7 +158,7 @@ async fn viewer_shows_lookup_live_from_socket_and_from_file() {
     }
 
     socket_viewer.type_line("get answer");
-    socket_viewer.wait_for("takes no commands from here");
+    socket_viewer.wait_for("takes no commands from this viewer");
 
     drop(serving_program);
     socket_viewer.wait_for("NO CONNECTION");

@@ -36,8 +36,9 @@ const MAX_DURATION: Duration = Duration::from_secs(60 * 60);
 /// The separators accepted in a node range: a hyphen, and the dashes that slides and editors replace it with.
 const RANGE_SEPARATORS: [char; 6] = ['-', '–', '—', '−', '‐', '\u{2011}'];
 
-const INVALID_DURATION: &str = "is not a duration (examples: 150ms, 2s, 1m)";
-const INVALID_NODE: &str = "is not a node: use n7, n3-n9, random:10, holders:10, far:1, or the end of a peer ID";
+const INVALID_DURATION: &str = "is not a valid duration (examples: 150ms, 2s, 1m)";
+const INVALID_NODE: &str =
+    "is not a valid node selector; use n7, n3-n9, random:10, holders:10, far:1, or the end of a peer ID";
 
 /// Consumes the arguments of a command from left to right.
 pub(super) struct ArgumentReader<'a> {
@@ -74,7 +75,7 @@ impl<'a> ArgumentReader<'a> {
     pub(super) fn text(&mut self) -> Result<String, ParseError> {
         let word = self.rest_of_line("text")?;
         if word.unquoted().is_empty() {
-            return Err(self.error(&word, "the text is empty, so every result would match"));
+            return Err(self.error(&word, "the text cannot be empty, because it would match every result"));
         }
         Ok(word.text)
     }
@@ -133,10 +134,10 @@ impl<'a> ArgumentReader<'a> {
 
     /// Parses the name of a number that a quiz can ask for.
     pub(super) fn variable(&mut self) -> Result<ScriptVariable, ParseError> {
-        let word = self.next_word("name of a number")?;
+        let word = self.next_word("variable name")?;
         ScriptVariable::from_name(word.unquoted()).ok_or_else(|| {
             let names = ScriptVariable::ALL.map(ScriptVariable::word).join(", ");
-            self.invalid(&word, format!("is not a number that can be asked for: use {names}"))
+            self.invalid(&word, format!("is not a quiz variable; expected one of {names}"))
         })
     }
 
@@ -175,15 +176,15 @@ impl<'a> ArgumentReader<'a> {
 
     pub(super) fn mode(&mut self) -> Result<ModeChoice, ParseError> {
         let word = self.next_word("mode")?;
-        word.unquoted().parse().map_err(|_| self.invalid(&word, "is not a mode: use server, client or auto"))
+        word.unquoted().parse().map_err(|_| self.invalid(&word, "is not a valid mode; use server, client or auto"))
     }
 
     pub(super) fn on_or_off(&mut self) -> Result<bool, ParseError> {
-        let word = self.next_word("on or off")?;
+        let word = self.next_word("`on` or `off`")?;
         match word.unquoted().to_ascii_lowercase().as_str() {
             "on" => Ok(true),
             "off" => Ok(false),
-            _ => Err(self.invalid(&word, "is not valid: use on or off")),
+            _ => Err(self.invalid(&word, "is not a valid setting; use on or off")),
         }
     }
 
@@ -193,10 +194,12 @@ impl<'a> ArgumentReader<'a> {
             "one" => Ok(Quorum::One),
             "majority" => Ok(Quorum::Majority),
             "all" => Ok(Quorum::All),
-            "0" => Err(self.invalid(&word, "is too small for a quorum: use one, majority, all or a number from 1")),
+            "0" => Err(self.invalid(&word, "is too small for a quorum; use one, majority, all or a positive number")),
             other => match other.parse::<NonZeroUsize>() {
                 Ok(count) => Ok(Quorum::N(count)),
-                Err(_) => Err(self.invalid(&word, "is not a quorum: use one, majority, all or a number from 1")),
+                Err(_) => {
+                    Err(self.invalid(&word, "is not a valid quorum; use one, majority, all or a positive number"))
+                }
             },
         }
     }
@@ -206,7 +209,7 @@ impl<'a> ArgumentReader<'a> {
         let Some(word) = self.words.next() else { return Ok(None) };
         match word.unquoted().parse() {
             Ok(count @ 1..) => Ok(Some(count)),
-            _ => Err(self.invalid(&word, format!("is not a number of {unit}: use a number from 1"))),
+            _ => Err(self.invalid(&word, format!("is not a valid number of {unit}; it must be at least 1"))),
         }
     }
 
@@ -237,7 +240,7 @@ impl<'a> ArgumentReader<'a> {
         let word = self.next_word("node")?;
         let selector = self.parse_selector(&word)?;
         if selector.is_percentage() {
-            return Err(self.invalid(&word, "is a percentage, but exactly one node is needed: use a count of 1"));
+            return Err(self.invalid(&word, "is a percentage, but this command takes one node; use a count of 1"));
         }
         if !selector.is_single() {
             return Err(self.invalid(&word, "selects more than one node"));
@@ -266,7 +269,7 @@ impl<'a> ArgumentReader<'a> {
         let (first, last) = text.split_once(RANGE_SEPARATORS).unwrap_or((text, text));
         if let (Some(first), Some(last)) = (parse_node_index(first), parse_node_index(last)) {
             if first > last {
-                return Err(self.invalid(word, "is in reverse order: put the smaller number first"));
+                return Err(self.invalid(word, "is a reversed range; put the smaller number first"));
             }
             return Ok(NodeSelector::Range { first, last });
         }
@@ -308,9 +311,8 @@ impl<'a> ArgumentReader<'a> {
                     "random" => ", a percentage or half",
                     _ => " or a percentage",
                 };
-                let parameters = sanitize_input(parameters);
                 let selector = sanitize_input(word.unquoted());
-                let message = format!("{parameters} must be a number from 1{alternatives} (in {selector})");
+                let message = format!("invalid selector {selector}; `{kind}:` takes a positive number{alternatives}");
                 return Err(self.error(word, message));
             }
         };
@@ -329,7 +331,10 @@ impl<'a> ArgumentReader<'a> {
 
         match text.parse() {
             Ok(rate @ 1..=MAX_CHURN_RATE) => Ok(Some(rate)),
-            _ => Err(self.invalid(&word, format!("is not a rate: use 1 to {MAX_CHURN_RATE} nodes per minute, or off"))),
+            _ => {
+                Err(self
+                    .invalid(&word, format!("is not a valid rate; use 1 to {MAX_CHURN_RATE} nodes per minute, or off")))
+            }
         }
     }
 
@@ -338,7 +343,7 @@ impl<'a> ArgumentReader<'a> {
         let word = self.next_word("duration")?;
         match humantime::parse_duration(word.unquoted()) {
             Ok(duration) if duration <= MAX_DURATION => Ok(duration),
-            Ok(_) => Err(self.invalid(&word, "is too long: use an hour at most")),
+            Ok(_) => Err(self.invalid(&word, "is too long; the maximum is 1h")),
             Err(_) => Err(self.invalid(&word, INVALID_DURATION)),
         }
     }
@@ -368,14 +373,15 @@ impl<'a> ArgumentReader<'a> {
 
     fn time_of_day(&mut self) -> Result<Duration, ParseError> {
         let word = self.next_word("time of day")?;
-        parse_time_of_day(word.unquoted()).ok_or_else(|| self.invalid(&word, "is not a time of day (example: 14:05)"))
+        parse_time_of_day(word.unquoted())
+            .ok_or_else(|| self.invalid(&word, "is not a valid time of day (example: 14:05)"))
     }
 
     /// Parses a playback speed, and returns it as an exponent of two.
     pub(super) fn speed(&mut self) -> Result<i32, ParseError> {
         let word = self.next_word("speed")?;
         parse_speed(word.unquoted())
-            .ok_or_else(|| self.invalid(&word, "is not a speed: use 1/8, 1/4, 1/2, 1, 2, 4, 8, 16, 32 or 64"))
+            .ok_or_else(|| self.invalid(&word, "is not a valid speed; use 1/8, 1/4, 1/2, 1, 2, 4, 8, 16, 32 or 64"))
     }
 
     /// Parses a percentage. The percent sign is optional.
@@ -383,7 +389,7 @@ impl<'a> ArgumentReader<'a> {
         let word = self.next_word("percentage")?;
         match word.unquoted().trim_end_matches('%').parse() {
             Ok(percent @ 0..=100) => Ok(percent),
-            _ => Err(self.invalid(&word, "is not a percentage: use 0 to 100")),
+            _ => Err(self.invalid(&word, "is not a valid percentage; use 0 to 100")),
         }
     }
 
@@ -438,14 +444,15 @@ impl<'a> ArgumentReader<'a> {
     fn require_word(&self, word: Option<Word<'a>>, description: &str) -> Result<Word<'a>, ParseError> {
         let Some(word) = word else {
             let end = self.line.len();
-            return Err(self.error_at(end..end, format!("the {description} is missing ({})", self.spec.usage())));
+            return Err(self.error_at(end..end, format!("missing {description} (usage: {})", self.spec.usage())));
         };
 
         match word.quote_error {
             None => Ok(word),
-            Some(QuoteError::Unclosed(quote)) => Err(self.error(&word, format!("the closing {quote} is missing"))),
+            Some(QuoteError::Unclosed(quote)) => Err(self.error(&word, format!("missing closing quote ({quote})"))),
             Some(QuoteError::MissingSpace) => {
-                Err(self.error(&word, format!("a space must follow the closing quote in {}", sanitize_input(word.raw))))
+                Err(self
+                    .error(&word, format!("expected a space after the closing quote in {}", sanitize_input(word.raw))))
             }
         }
     }
@@ -461,7 +468,7 @@ impl<'a> ArgumentReader<'a> {
 
         HEXLOWER_PERMISSIVE
             .decode(digits.as_bytes())
-            .map_err(|_| self.invalid(word, "has an odd number of hex digits: each byte needs two"))
+            .map_err(|_| self.invalid(word, "has an odd number of hex digits; each byte needs two"))
     }
 
     /// Builds an error whose message starts with the word, followed by `predicate`, such as "is not a mode".
@@ -471,7 +478,7 @@ impl<'a> ArgumentReader<'a> {
 
     fn unexpected(&self, word: &Word<'_>) -> ParseError {
         let problem = if option_name(word.raw).is_some() { "unknown option" } else { "unexpected argument" };
-        self.error(word, format!("{problem} {} ({})", sanitize_input(word.raw), self.spec.usage()))
+        self.error(word, format!("{problem} {} (usage: {})", sanitize_input(word.raw), self.spec.usage()))
     }
 
     fn error(&self, word: &Word<'_>, message: impl Display) -> ParseError {
@@ -494,7 +501,7 @@ fn matches_flag(word: &Word<'_>, flag: &str) -> bool {
 /// Explains why `text` is not an address. `negation` is inserted between the text and "a valid multiaddr".
 fn invalid_address_message(text: &str, negation: &str) -> String {
     match name::suggest_dns_address(text) {
-        Some(corrected) => format!("/ip4/ and /ip6/ take an IP address, not a name: use {corrected}"),
+        Some(corrected) => format!("/ip4/ and /ip6/ take an IP address, not a hostname; use {corrected}"),
         None => format!("{} {negation} a valid multiaddr (example: /ip4/127.0.0.1/tcp/4001)", sanitize_input(text)),
     }
 }

@@ -285,7 +285,7 @@ mod tests {
             ("kill n3 && get b", "type one command per line"),
             ("$ gte a", "unknown command gte: did you mean get?"),
             ("$ kadscope demo", "this line is for your shell, not for this prompt: `quit` first, then type it there"),
-            ("get greeting #1", "get: unexpected argument #1 (get KEY)"),
+            ("get greeting #1", "get: unexpected argument #1 (usage: get KEY)"),
         ] {
             assert_eq!(parse(line, &find_peer).expect_err(line).to_string(), message);
         }

@@ -105,15 +105,17 @@ pub fn free_text_warning(line: &str) -> Option<String> {
         return None;
     }
     if spec.name == "put" && Words::new(text.raw).any(|word| word.raw == "--region") {
-        return Some("put: `--region` is a part of the value: the option stands before the key".to_owned());
+        return Some(
+            "put: `--region` is treated as part of the value; to use it as an option, put it before the key".to_owned(),
+        );
     }
 
     let (span, description) = match Words::new(text.raw).find(|word| word.raw == "#") {
-        Some(comment) => (comment.span, "a comment"),
+        Some(comment) => (comment.span, "the comment"),
         None => (find_second_command(text.raw)?, "each command"),
     };
     let suspect = sanitize_input(&text.raw[span.start..]);
-    Some(format!("{}: `{suspect}` is a part of the text: write {description} on a line of its own", spec.name))
+    Some(format!("{}: `{suspect}` is treated as part of the text; put {description} on its own line", spec.name))
 }
 
 #[cfg(test)]

@@ -54,15 +54,12 @@ impl fmt::Display for LockOwner {
 pub(super) fn in_use_message(dir: &Path, owner: Option<&LockOwner>) -> String {
     let advice = match owner.and_then(|owner| owner.socket.as_ref()) {
         Some(socket) => {
-            format!(
-                "Look into it with `kadscope attach {}`, or give this node another folder",
-                escape_unsafe_chars(socket)
-            )
+            format!("Attach to it with `kadscope attach {}`, or choose a different folder", escape_unsafe_chars(socket))
         }
-        None => "Give each node a folder of its own".to_owned(),
+        None => "Each node needs its own folder".to_owned(),
     };
-    let owner = owner.map_or_else(|| "another kadscope".to_owned(), ToString::to_string);
-    format!("{owner} uses the data folder {}. {advice}", dir.display())
+    let owner = owner.map_or_else(|| "another kadscope process".to_owned(), ToString::to_string);
+    format!("{owner} is already using the data folder {}. {advice}", dir.display())
 }
 
 /// An error from [`DirLock::acquire`].

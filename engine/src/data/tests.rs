@@ -125,7 +125,7 @@ fn newer_version_is_rejected_and_left_unchanged() {
     let text = "{\"event\":\"data\",\"version\":2,\"more\":{}}\n{\"event\":\"unknown\"}\n";
     fs::write(dir.path().join(JOURNAL_FILE), text).expect("the file is writable");
     let message = DataDir::open(dir.path(), &owner()).expect_err("is refused").to_string();
-    assert!(message.contains("later version"), "{message}");
+    assert!(message.contains("newer version"), "{message}");
     assert_eq!(fs::read_to_string(dir.path().join(JOURNAL_FILE)).expect("the file exists"), text);
 }
 
@@ -141,8 +141,8 @@ fn directory_is_locked_while_open() {
     assert_eq!(
         message,
         format!(
-            "process {pid} (`kadscope serve`) uses the data folder {dir_name}. Look into it with `kadscope \
-             attach {socket}`, or give this node another folder"
+            "process {pid} (`kadscope serve`) is already using the data folder {dir_name}. Attach to it with `kadscope \
+             attach {socket}`, or choose a different folder"
         )
     );
 

@@ -44,7 +44,7 @@ impl Network {
         if self.plan.node_config(0).is_isolated() {
             return Ok(());
         }
-        Err("refused: nodes may lie only in a network that nobody outside can reach. Start one without --tcp, --listen, \
+        Err("refused: nodes may lie only in an isolated network. Start one without --tcp, --listen, \
              --mdns, --peer and --external"
             .to_owned())
     }
@@ -69,12 +69,12 @@ impl Network {
             && closest_distance < farthest_sybil_distance
         {
             return Ok(format!(
-                "started {names} close to {key}, but n{closer} is closer by chance. It keeps a copy, so they cannot hide \
-                 the key: try another"
+                "started {names} close to {key}, but n{closer} happens to be closer and will store a copy, so the \
+                 sybils cannot hide this key. Try a different one"
             ));
         }
         Ok(format!(
-            "started {names}, closer to {key} than all other nodes. They keep nothing, and name only each other"
+            "started {names}, closer to {key} than all other nodes. They discard records and return only other sybils"
         ))
     }
 
@@ -124,12 +124,12 @@ impl Network {
         let peers = Arc::new(roles.sybils.iter().map(|sybil| self.plan.peer(*sybil)).collect());
         self.supervisor.update_routing_tables(&peers, |_| Arc::default()).await;
         if running_sybils.is_empty() {
-            return Ok("no sybil is running, and no routing table has one".to_owned());
+            return Ok("no sybil is running, and none remain in any routing table".to_owned());
         }
 
         self.set_roles(roles);
         self.emit_roles();
-        Ok(format!("stopped {}, and removed them from all routing tables", format_node_names(&running_sybils)))
+        Ok(format!("stopped {}, and removed all sybils from the routing tables", format_node_names(&running_sybils)))
     }
 
     /// Turns a random percentage of the nodes into liars, and makes all other liars honest.
@@ -143,7 +143,9 @@ impl Network {
         self.emit_roles();
         Ok(match count {
             0 => "no node lies, except sybils".to_owned(),
-            _ => format!("{count} of {total} nodes lie about all keys: they keep nothing, and name only each other"),
+            _ => {
+                format!("{count} of {total} nodes lie about all keys; they discard records and return only other liars")
+            }
         })
     }
 
@@ -151,18 +153,18 @@ impl Network {
     ///
     /// `libp2p-kad` cannot change this setting at run time, so the node restarts with its current routing table.
     pub(super) async fn enable_disjoint_paths(&mut self, node_index: usize) -> Result<(), String> {
-        let restart_note = format!("--disjoint-paths starts n{node_index} anew");
+        let restart_note = format!("--disjoint-paths restarts n{node_index}");
         if node_index == self.observed.node_index {
-            return Err(format!("{restart_note}: `be` another node first"));
+            return Err(format!("{restart_note}, which is selected; switch to another node with `be` first"));
         }
         if self.demo.borrow().nodes[node_index].record_count > 0 {
-            return Err(format!("{restart_note}, so it would lose its records: choose a node that holds nothing"));
+            return Err(format!("{restart_note}, which would erase its records; choose a node with an empty store"));
         }
 
         self.wake(node_index);
         let peers = match self.supervisor.routing_table(node_index).await {
             Some(peers) if !self.is_sybil(node_index) => peers,
-            _ => return Err(format!("{restart_note}: choose a running node that is no sybil")),
+            _ => return Err(format!("{restart_note}; choose a running node that is not a sybil")),
         };
         let table = peers
             .iter()
@@ -199,11 +201,12 @@ impl Network {
 /// Checks that starting `count` sybils among `node_count` nodes takes acceptable time and memory.
 fn check_sybil_limits(count: usize, node_count: usize) -> Result<(), String> {
     if count > MAX_SYBILS {
-        return Err(format!("start at most {MAX_SYBILS} at once: k of them hide a key"));
+        return Err(format!("start at most {MAX_SYBILS} at a time; k sybils are enough to hide a key"));
     }
     if count * node_count > MAX_SEARCH_EFFORT {
         return Err(format!(
-            "it would take too long to find {} this close to a key among {node_count} nodes: use a network of at most {}",
+            "it would take too long to find {} this close to a key among {node_count} nodes; use a network of at most \
+             {} nodes",
             pluralize(count, "position"),
             MAX_SEARCH_EFFORT / count
         ));

@@ -70,7 +70,7 @@ impl Network {
         let message = match self.life(node_index) {
             LifecycleState::Running => format!("n{node_index} is busy and did not run this command: {line}"),
             LifecycleState::Waiting | LifecycleState::Silent | LifecycleState::Stopped => {
-                format!("n{node_index} has stopped: run `restart n{node_index}`, or switch to another node with `be`")
+                format!("n{node_index} has stopped; run `restart n{node_index}` or switch to another node with `be`")
             }
         };
         self.finish_command(command_id, CommandReply::failed(message));
@@ -170,14 +170,14 @@ impl Network {
             return Err(format!("n{node_index} is already selected"));
         }
         if self.is_sybil(node_index) {
-            return Err(format!("n{node_index} is a sybil: it runs no commands"));
+            return Err(format!("n{node_index} is a sybil and cannot run commands"));
         }
         match self.life(node_index) {
             LifecycleState::Running => Ok(()),
             LifecycleState::Stopped | LifecycleState::Silent => {
-                Err(format!("n{node_index} is not running: run `restart n{node_index}` first"))
+                Err(format!("n{node_index} is not running; run `restart n{node_index}` first"))
             }
-            LifecycleState::Waiting => Err(format!("n{node_index} is still joining: wait a moment")),
+            LifecycleState::Waiting => Err(format!("n{node_index} is still joining; try again in a moment")),
         }
     }
 
@@ -197,7 +197,10 @@ impl Network {
 
         Ok(match node_indices[..] {
             [node_index] => format!("starting n{node_index}, which joins by bootstrapping"),
-            _ => format!("starting {}, which join by bootstrapping, 50 per second", format_node_names(&node_indices)),
+            _ => format!(
+                "starting {}, which join by bootstrapping at a rate of 50 per second",
+                format_node_names(&node_indices)
+            ),
         })
     }
 
@@ -250,7 +253,7 @@ impl Network {
 
     /// Returns the error message for a command that cannot be applied to the observed node.
     fn selected_node_error(&self, command: &str) -> String {
-        format!("{command}: n{} is selected: switch to another node first, with `be`", self.observed.node_index)
+        format!("{command}: n{} is selected; switch to another node with `be` first", self.observed.node_index)
     }
 
     /// Stops a node, or cleans up after one that has failed.
@@ -279,7 +282,7 @@ impl Network {
             return Err(format!("restart: n{waiting} has not joined the network"));
         }
         if let Some(sybil) = node_indices.iter().find(|node_index| self.is_sybil(**node_index)) {
-            return Err(format!("restart: n{sybil} was a sybil: `sybils KEY` starts new ones"));
+            return Err(format!("restart: n{sybil} was a sybil; run `sybils KEY` to start new ones"));
         }
         self.check_resources(node_indices.len(), Footprint::Joining, MAX_NODES).map_err(with_prefix("restart"))?;
 
@@ -336,18 +339,18 @@ impl Network {
         self.plan.paths.set_latency(one_way);
         self.demo.send_modify(|demo| demo.conditions.latency = one_way);
         if one_way.is_zero() {
-            return "latency is 0: messages between nodes arrive at once".to_owned();
+            return "latency is 0; messages between nodes are not delayed".to_owned();
         }
-        format!("latency is {} between nodes, one way", humantime::format_duration(one_way))
+        format!("latency is {} between nodes (one-way)", humantime::format_duration(one_way))
     }
 
     fn set_loss(&mut self, percent: u8) -> String {
         self.plan.paths.set_loss(percent);
         self.demo.send_modify(|demo| demo.conditions.loss_percent = percent);
         match percent {
-            0 => "loss is 0 %: nothing is lost".to_owned(),
-            100 => "loss is 100 %: nothing arrives until you lower it".to_owned(),
-            _ => format!("loss is {percent} % of the writes between nodes, which are sent again after 200 ms or more"),
+            0 => "loss is 0%; no writes are dropped".to_owned(),
+            100 => "loss is 100%; no messages will arrive until you lower it".to_owned(),
+            _ => format!("loss is {percent}% of writes between nodes; lost writes are resent after at least 200 ms"),
         }
     }
 
@@ -358,7 +361,7 @@ impl Network {
         }
         let selected: HashSet<usize> = node_indices.iter().copied().collect();
         if self.alive_nodes().iter().all(|node_index| selected.contains(node_index)) {
-            return Err("partition: this selects every node: leave at least one on the other side".to_owned());
+            return Err("partition: this selects every node; leave at least one on the other side".to_owned());
         }
 
         let addresses: Vec<_> = node_indices.iter().map(|node_index| self.plan.address(*node_index)).collect();
@@ -373,7 +376,7 @@ impl Network {
 
         let names = format_node_names(&node_indices);
         let verb = if node_indices.len() == 1 { "is" } else { "are" };
-        Ok(format!("{names} {verb} cut off from all other nodes: `heal` reconnects them"))
+        Ok(format!("{names} {verb} cut off from all other nodes; run `heal` to reconnect"))
     }
 
     fn heal(&mut self) -> CommandResult {
@@ -388,6 +391,6 @@ impl Network {
                 node.partition = 0;
             }
         });
-        Ok("the partition has ended: delayed messages are delivered now".to_owned())
+        Ok("the partition has ended; delayed messages are now being delivered".to_owned())
     }
 }

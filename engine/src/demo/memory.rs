@@ -18,7 +18,7 @@ const NODES_WOKEN_BY_LOOKUPS: u64 = 500;
 const JEMALLOC_HINT: &str = if USES_JEMALLOC || cfg!(target_env = "msvc") {
     ""
 } else {
-    ". Nodes take a quarter of that if kadscope is built with `--features jemalloc`"
+    ". Building kadscope with `--features jemalloc` cuts memory per node to a quarter"
 };
 
 /// How a node starts, which determines the resources that it needs.
@@ -129,10 +129,10 @@ fn format_memory_error(
     let nodes = pluralize(count, "more node");
     let needed = format_bytes(footprint.bytes().saturating_mul(count as u64));
     let when = if footprint == Footprint::Joining { " while their connections are open" } else { "" };
-    let free = available_bytes.map(|bytes| format!(", and {} is free", format_bytes(bytes))).unwrap_or_default();
+    let free = available_bytes.map(|bytes| format!(", but only {} is free", format_bytes(bytes))).unwrap_or_default();
     let advice = match allowed_count {
-        0 => "None can start now".to_owned(),
-        _ => format!("At most {allowed_count} can start now"),
+        0 => "No nodes can be started right now".to_owned(),
+        _ => format!("You can start at most {allowed_count} right now"),
     };
     format!("not enough memory: {nodes} would need about {needed}{when}{free}. {advice}{JEMALLOC_HINT}")
 }
@@ -201,8 +201,8 @@ mod tests {
             let needed = format_bytes(memory_for(count));
             let free = format_bytes(memory_for(fitting_count));
             Err(format!(
-                "not enough memory: {count} more nodes would need about {needed} while their connections are open, and \
-                 {free} is free. At most {fitting_count} can start now{JEMALLOC_HINT}"
+                "not enough memory: {count} more nodes would need about {needed} while their connections are open, but \
+                 only {free} is free. You can start at most {fitting_count} right now{JEMALLOC_HINT}"
             ))
         };
 

@@ -152,7 +152,7 @@ pub enum Error {
     #[error(transparent)]
     Node(#[from] node::Error),
     /// No port is free for a node.
-    #[error("no TCP port for a demo node: {}. --tcp needs an address of this machine", describe_io_error(.0))]
+    #[error("cannot open a TCP port for a demo node: {}; --tcp requires a local address", describe_io_error(.0))]
     Port(io::Error),
     /// The machine has too little memory or allows too few open files.
     #[error("{0}")]

@@ -112,7 +112,7 @@ impl Network {
         let max_index = self.plan.len() - 1;
         match selector {
             NodeSelector::Range { last, .. } if *last > max_index => {
-                Err(format!("n{last} does not exist: this network has n0 to n{max_index}"))
+                Err(format!("n{last} does not exist; this network has nodes n0 to n{max_index}"))
             }
             NodeSelector::Range { first, last } => Ok((*first..=*last).collect()),
             NodeSelector::Random(count) => self.choose_random(candidates, Amount::Count(*count)),
@@ -122,7 +122,7 @@ impl Network {
                 let Target { holding, key } = match key {
                     Some(key) => Target { holding: self.infer_holding(key), key: key.clone() },
                     None => self.last_target.lock().clone().ok_or_else(|| {
-                        format!("{selector} selects nodes by the key of the last query: run a query first")
+                        format!("{selector} selects nodes by the key of the last query; run a query first")
                     })?,
                 };
                 match *which {
@@ -140,7 +140,7 @@ impl Network {
             }
             NodeSelector::Peer(peer) => match self.demo.borrow().index_of(peer) {
                 Some(node_index) => Ok(vec![node_index]),
-                None => Err(format!("{} is not a node of this demo network", short_id(peer))),
+                None => Err(format!("{} is not a node in this demo network", short_id(peer))),
             },
         }
     }

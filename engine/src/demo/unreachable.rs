@@ -25,7 +25,8 @@ impl Network {
     pub(super) async fn set_unreachable(&mut self, percent: u8) -> CommandResult {
         if self.plan.config.tcp_ip.is_some() {
             return Err(
-                "these nodes listen on TCP, so others can dial them. Start the network without --tcp".to_owned()
+                "these nodes listen on TCP, so they cannot be made unreachable; start the network without --tcp"
+                    .to_owned(),
             );
         }
 
@@ -56,14 +57,11 @@ impl Network {
         if count == 0 {
             return Ok("every node can be dialed".to_owned());
         }
-        let liars_note = if silenced_count > 0 {
-            format!(". {silenced_count} of them lied, and no longer can")
-        } else {
-            String::new()
-        };
+        let liars_note =
+            if silenced_count > 0 { format!(". {silenced_count} of them can no longer lie") } else { String::new() };
         Ok(format!(
-            "{count} of {population} nodes cannot be dialed, as behind a router. They are clients: no table has \
-             them{liars_note}"
+            "{count} of {population} nodes cannot be dialed, as if behind NAT. They run in client mode and are not in \
+             any routing table{liars_note}"
         ))
     }
 

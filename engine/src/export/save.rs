@@ -13,7 +13,7 @@ const BINARY_EXTENSIONS: [&str; 21] = [
 /// The formats that `export` supports, as listed in its error message.
 const EXPORT_FORMATS_HINT: &str = ".json, .csv or .dot";
 /// The formats that `screen` supports, with advice for slide programs that cannot import SVG.
-const SCREEN_FORMATS_HINT: &str = ".svg or .txt. `rsvg-convert -o x.png x.svg` or a browser converts an SVG";
+const SCREEN_FORMATS_HINT: &str = ".svg or .txt. To convert an SVG, use `rsvg-convert -o x.png x.svg` or a browser";
 
 /// Produces the contents of the files, from whatever the caller is showing.
 #[derive(Clone, Copy)]

@@ -43,7 +43,7 @@ pub fn run_remote_commands(
 ) -> Result<bool, OpenError> {
     let mut connection = Connection::open(place, None)?;
     if let Some(program) = connection.host_program.take() {
-        print(&format!("{program} takes no commands from here. Use it where it runs"));
+        print(&format!("{program} takes no commands from attached sessions; use the program directly"));
         return Ok(false);
     }
     let mut writer = connection.writer.take().ok_or(OpenError::Closed)?;
@@ -54,7 +54,7 @@ pub fn run_remote_commands(
     for command in commands {
         let command = command.trim();
         if command.is_empty() || command.contains(['\n', '\r']) || command.len() >= MAX_LINE_BYTES {
-            print("a command is one line, and not empty");
+            print("a command must be a single, non-empty line");
             all_succeeded = false;
             continue;
         }

@@ -235,7 +235,7 @@ fn spawn_child(command_line: &[String]) -> Result<Connection, OpenError> {
         .spawn()
         .map_err(OpenError::NotConnected)?;
 
-    let missing_pipe = || io::Error::other("no pipes");
+    let missing_pipe = || io::Error::other("cannot open pipes to the process");
     let stdin = child.stdin.take().ok_or_else(missing_pipe)?;
     let stdout = child.stdout.take().ok_or_else(missing_pipe)?;
     let stderr = child.stderr.take().ok_or_else(missing_pipe)?;

@@ -75,7 +75,9 @@ impl SpoolCopier {
 
         let mention_damage = |message| match self.damaged_bytes {
             0 => message,
-            bytes => format!("{message}; {bytes} damaged bytes are in {}", damaged_tail_path(&self.path).display()),
+            bytes => {
+                format!("{message}; {bytes} damaged bytes were moved to {}", damaged_tail_path(&self.path).display())
+            }
         };
         result.map(mention_damage).map_err(mention_damage)
     }
@@ -147,7 +149,7 @@ mod tests {
         let copier = SpoolCopier::start(&output_path, move || Arc::clone(&spool)).expect("the copier starts");
 
         let output = output_path.display();
-        let expected = format!("recorded 1 line to {output}; 9 damaged bytes are in {output}.damaged");
+        let expected = format!("recorded 1 line to {output}; 9 damaged bytes were moved to {output}.damaged");
         assert_eq!(copier.stop(), Ok(expected));
     }
 }

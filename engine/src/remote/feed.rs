@@ -45,10 +45,10 @@ impl Feed {
         let continuation = self.seam.on_connect(first_line);
         match continuation {
             Continuation::First | Continuation::Restarted => {}
-            Continuation::Contiguous => self.info("connected again; nothing is missing")?,
+            Continuation::Contiguous => self.info("reconnected; no events were missed")?,
             Continuation::Gap(gap) => {
                 let gap = format_duration(Duration::from_secs(gap.as_secs().max(1)));
-                self.warn(format!("connected again; {gap} are missing"))?;
+                self.warn(format!("reconnected; missed {gap} of events"))?;
             }
         }
 
@@ -58,7 +58,7 @@ impl Feed {
 
         // This notice must follow the first line, because a node with a new peer ID gets its own log.
         if continuation == Continuation::Restarted {
-            self.info("connected again; the node was restarted")?;
+            self.info("reconnected; the node was restarted")?;
         }
         Ok(())
     }

@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The error message for a demo command in a session without a demo network.
-pub const NEEDS_DEMO_MESSAGE: &str = "this command needs a demo network: start one with `kadscope demo`";
+pub const NEEDS_DEMO_MESSAGE: &str = "this command needs a demo network; start one with `kadscope demo`";
 
 /// The handle through which the user interface and scripts submit commands.
 pub struct CommandSender {
@@ -127,7 +127,7 @@ impl CommandSender {
             .submit(command_id, &typed_line, &typed_command, scheduling, dispatch)
             .map_err(|InboxFull| format!("the node is busy and did not run this command: {typed_line}"))?;
         self.last_command_id = command_id;
-        Ok(blocked_by.map(|earlier_line| format!("`{typed_line}` starts when `{earlier_line}` has ended")))
+        Ok(blocked_by.map(|earlier_line| format!("`{typed_line}` will run after `{earlier_line}` finishes")))
     }
 }
 

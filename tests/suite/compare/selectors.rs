@@ -53,14 +53,14 @@ async fn percentage_of_no_candidates_is_an_error() {
 #[test]
 fn invalid_percentages_are_explained() {
     for (line, expected) in [
-        ("kill random:101%", "random:101% has an invalid percentage: use a whole number from 0% to 100%"),
+        ("kill random:101%", "random:101% has an invalid percentage; use a whole number from 0% to 100%"),
         ("kill holders:-5%", "invalid percentage"),
         ("kill closest:2.5%:a", "invalid percentage"),
         ("kill far:%", "invalid percentage"),
         ("kill far:5%%", "invalid percentage"),
-        ("kill random:5%:a", "does not take a key: use random:5%"),
+        ("kill random:5%:a", "does not take a key; use random:5%"),
         ("kill random:some", "a percentage or half"),
-        ("be random:1%", "exactly one node is needed"),
+        ("be random:1%", "this command takes one node"),
     ] {
         let error = parse(line, &|_| NameMatch::None).expect_err(line);
         assert_contains(&error.message, expected);

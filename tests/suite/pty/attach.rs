@@ -100,12 +100,12 @@ fn space_restarts_command_that_ended() {
     let pid = read_file(&window.home, "pid");
     send_signal(pid.trim().parse().expect("the shell should have written the PID"), "TERM");
     window.wait_for(" NO CONNECTION ");
-    window.wait_for("Space starts it again");
+    window.wait_for("Press Space to restart it");
     assert_eq!(read_file(&window.home, "pid"), pid, "the command should not restart by itself");
 
     window.type_keys(" ");
     window.wait_for(" LIVE ");
-    window.wait_for("nothing is missing");
+    window.wait_for("no events were missed");
     window.quit();
 }
 

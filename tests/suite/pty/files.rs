@@ -83,10 +83,10 @@ fn full_log_leaves_screen_intact() {
 fn explorer_does_not_write_files_to_own_terminal() {
     let mut session = PtySession::start_small_demo_with(&["--log", "/dev/stderr"], &[("KADSCOPE_LOG", "debug")]);
     // An idle network logs nothing.
-    session.run("get a", "the log is incomplete: /dev/stderr: the explorer uses this terminal");
+    session.run("get a", "the log is incomplete: /dev/stderr: the explorer is using this terminal");
     for (command, file) in [("record", "/dev/stdout"), ("export", "/dev/tty"), ("screen", "/dev/fd/2")] {
         session.type_line(&format!("{command} {file}"));
-        session.wait_for(&format!("{command}: cannot write {file}: the explorer uses this terminal"));
+        session.wait_for(&format!("{command}: cannot write {file}: the explorer is using this terminal"));
     }
     session.terminate();
 }
@@ -97,7 +97,7 @@ fn pipe_without_reader_does_not_freeze_explorer() {
     create_named_pipe(session.home.path());
     for command in ["record", "export", "screen"] {
         session.type_line(&format!("{command} pipe"));
-        session.wait_for(&format!("{command}: cannot write pipe: no program reads from this pipe"));
+        session.wait_for(&format!("{command}: cannot write pipe: no process is reading from this pipe"));
     }
     session.send_signal("TERM");
     let (status, _) = session.wait_for_end();

@@ -195,7 +195,7 @@ async fn second_instance_listens_on_its_own_socket() {
 
     let second_socket = dir.path().join(format!("socket.{}", process::id()));
     SocketClient::connect(&second_socket).read_snapshot();
-    attach(&socket).wait_for("other copies of the program run");
+    attach(&socket).wait_for("other instances of this program are running");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -18,9 +18,9 @@ use crate::{
     },
 };
 
-const MALFORMED_ID: &str = "is not a valid CID or peer ID: it was cut, or mistyped. Quote it to use it as text";
+const MALFORMED_ID: &str = "is not a valid CID or peer ID; it may be truncated or mistyped. Quote it to use it as text";
 const UNSUPPORTED_DNS_NAME: &str =
-    "is at a name server, not in a DHT: only names that begin with k51, 12D3 or Qm are. Quote it to use it as text";
+    "is stored in DNS; the DHT only holds names that start with k51, 12D3 or Qm. Quote it to use it as text";
 
 impl ArgumentReader<'_> {
     /// Parses the key of a record. Records are not stored under CIDs, so a CID is treated as text.
@@ -81,13 +81,13 @@ impl ArgumentReader<'_> {
     fn unknown_peer(&self, word: &Word<'_>) -> ParseError {
         let text = word.unquoted();
         if name::parse_typed_address(text).is_some() {
-            self.invalid(word, "contains no peer ID: add /p2p/ID at the end")
+            self.invalid(word, "has no peer ID; append /p2p/ID")
         } else if parse_node_index(text).is_some() {
-            self.error(word, format!("node {} does not exist here", sanitize_input(text)))
+            self.error(word, format!("node {} does not exist in this session", sanitize_input(text)))
         } else if text.chars().count() < MIN_PEER_SUFFIX_LEN {
             self.invalid(
                 word,
-                format!("is too short: type at least the last {MIN_PEER_SUFFIX_LEN} characters of a peer ID"),
+                format!("is too short; type at least the last {MIN_PEER_SUFFIX_LEN} characters of a peer ID"),
             )
         } else {
             self.error(word, format!("no known peer ID ends in {}", sanitize_input(text)))
@@ -153,7 +153,7 @@ impl ArgumentReader<'_> {
         if may_be_name(word) {
             if name::is_dns_name(word.raw) {
                 return Err(
-                    self.error(word, format!("the record of {} {UNSUPPORTED_DNS_NAME}", sanitize_input(word.raw)))
+                    self.error(word, format!("the record for {} {UNSUPPORTED_DNS_NAME}", sanitize_input(word.raw)))
                 );
             }
             if name::is_malformed_ipns_path(word.raw) {
@@ -175,7 +175,7 @@ impl ArgumentReader<'_> {
                 self.interpretation = Some(Interpretation::Hashed(key.clone()));
                 Ok(key)
             }
-            (WordForm::Bare, Some("")) => Err(self.error(word, "the key is empty: hex digits must follow 0x")),
+            (WordForm::Bare, Some("")) => Err(self.error(word, "the key is empty; expected hex digits after 0x")),
             (WordForm::Bare, Some(digits)) => self.decode_hex(word, digits).map(Key::new),
             (WordForm::Bare, None) => {
                 if name::resembles_name(&word.text) || parse_node_index(&word.text).is_some() {
@@ -210,5 +210,5 @@ fn parse_name(word: &Word<'_>) -> Option<Name> {
 }
 
 pub(super) fn ambiguous_suffix_message(suffix: &str, count: usize) -> String {
-    format!("{count} peer IDs end in {}: type more characters", sanitize_input(suffix))
+    format!("{count} peer IDs end in {}; type more characters", sanitize_input(suffix))
 }

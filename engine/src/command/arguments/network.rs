@@ -18,8 +18,9 @@ const MAX_CRAWL_PEERS: usize = 500_000;
 /// Lower bound for `copies --every`.
 const MIN_COPIES_INTERVAL: Duration = Duration::from_secs(1);
 
-const INVALID_SYBIL_KEY: &str = "is not plain text. Only a word like greeting can be hidden, since other keys may be \
-                                 in use in a real network: no CID, peer ID, 0x…, hash:…, /ipns/… or /pk/…";
+const INVALID_SYBIL_KEY: &str = "is not plain text. Sybils can only target plain keys such as `greeting`, because \
+                                 other keys (CIDs, peer IDs, 0x…, hash:…, /ipns/…, /pk/…) may be in use on a \
+                                 real network";
 
 impl ArgumentReader<'_> {
     /// Parses the arguments of `copies`: an unquoted `off`, or a key with options before or after it.
@@ -57,7 +58,7 @@ impl ArgumentReader<'_> {
         if interval < MIN_COPIES_INTERVAL
             && let Some(word) = word
         {
-            return Err(self.invalid(&word, "is too short: use a second at least"));
+            return Err(self.invalid(&word, "is too short; the minimum is 1s"));
         }
         Ok(interval)
     }
@@ -116,14 +117,14 @@ impl ArgumentReader<'_> {
         key: Option<&str>,
     ) -> Result<NodeSelector, ParseError> {
         let Ok(percent @ 0..=100) = number.parse::<u8>() else {
-            return Err(self.invalid(word, "has an invalid percentage: use a whole number from 0% to 100%"));
+            return Err(self.invalid(word, "has an invalid percentage; use a whole number from 0% to 100%"));
         };
 
         let selector = match kind {
             "holders" => KeySelector::HoldersPercent(percent),
             "closest" => KeySelector::ClosestPercent(percent),
             "far" => KeySelector::FarPercent(percent),
-            _ if key.is_some() => return Err(self.invalid(word, format!("does not take a key: use random:{percent}%"))),
+            _ if key.is_some() => return Err(self.invalid(word, format!("does not take a key; use random:{percent}%"))),
             _ => return Ok(NodeSelector::RandomPercent(percent)),
         };
         let key = key.map(|key| self.parse_embedded_key(key)).transpose()?;
