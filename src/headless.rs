@@ -83,10 +83,10 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
     let script = config.script.load(&config.session)?;
     if script.is_empty() {
         if !config.runs_without_commands {
-            stderr::print_message(&format!("{script_name} has no commands in it, so nothing was started"));
+            stderr::print_message(&format!("{script_name} contains no commands, so no node was started"));
             return Ok(ExitReason::Done);
         }
-        stderr::print_message(&format!("{script_name} has no commands in it"));
+        stderr::print_message(&format!("{script_name} contains no commands"));
     }
 
     let mut stop_signal = pin!(session::shutdown_signal()?);

@@ -83,7 +83,7 @@ impl History {
 }
 
 fn format_warning(path: &Path, error: &io::Error) -> String {
-    format!("the command history is not saved: {}: {}", path.display(), plain_error_message(error))
+    format!("cannot save the command history to {}: {}", path.display(), plain_error_message(error))
 }
 
 /// Returns the path in `KADSCOPE_HISTORY`, or else the platform's default path.

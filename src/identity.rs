@@ -24,7 +24,7 @@ const MAX_FILE_BYTES: u64 = 1024 * 1024;
 pub enum Error {
     #[error("cannot read the identity file {}: {}", path.display(), describe_io_error(source))]
     Read { path: PathBuf, source: io::Error },
-    #[error("the identity file {} is empty: delete it, and kadscope creates a new key", path.display())]
+    #[error("the identity file {} is empty; delete it to generate a new key", path.display())]
     Empty { path: PathBuf },
     #[error("{} does not contain a libp2p private key: {source}", path.display())]
     NotAKey { path: PathBuf, source: KeyError },

@@ -70,7 +70,7 @@ pub enum Error {
     Data(#[from] data::Error),
     #[error(transparent)]
     Metrics(#[from] BindError),
-    #[error("cannot listen at {}: {}", (.0).display(), plain_error_message(.1))]
+    #[error("cannot listen on {}: {}", (.0).display(), plain_error_message(.1))]
     BindSocket(PathBuf, io::Error),
     #[error("cannot write the log file {}: {}", (.0).display(), describe_io_error(.1))]
     OpenLog(PathBuf, io::Error),
@@ -98,7 +98,7 @@ pub enum Error {
     #[error("cannot write to standard output: {}", Failure::Other(.0.clone()))]
     Stdout(String),
     /// The node stopped, or a task panicked and has already printed its message.
-    #[error("this is a bug in kadscope: please report it with the lines above")]
+    #[error("this is a bug in kadscope; please report it and include the output above")]
     Panicked,
 }
 

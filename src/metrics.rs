@@ -90,8 +90,8 @@ fn encode_state(encoder: &mut DescriptorEncoder, state: &State) -> fmt::Result {
     for (name, help, count) in [
         ("records", "Values in the store", values),
         ("provider_records", "Provider records in the store", providers),
-        ("connected_peers", "Peers with a connection", state.peers.connected_count()),
-        ("lost_peers", "Servers that responded earlier and cannot be reached", lost_peers),
+        ("connected_peers", "Connected peers", state.peers.connected_count()),
+        ("lost_peers", "Servers that responded earlier but are now unreachable", lost_peers),
     ] {
         encoder.encode_descriptor(name, help, None, Gauge)?.encode_gauge(&count)?;
     }
@@ -106,14 +106,14 @@ fn encode_request_counts(encoder: &mut DescriptorEncoder, requests: &RequestLog)
     encode_family(encoder, Counter, "requests_total", "Requests received (in) and sent (out)", totals)?;
 
     let attempts = RpcKind::ALL.map(|kind| ([("kind", kind.word())], requests.attempts(kind)));
-    let help = "Requests sent, and those whose peer could not be dialed";
+    let help = "Requests attempted, including dial failures";
     encode_family(encoder, Counter, "request_attempts_total", help, attempts)?;
 
     // Every known code starts at 0, because Prometheus misses the first increase of a counter that starts above 0.
     let mut failures_by_code: BTreeMap<&str, u64> = Failure::samples().map(|failure| (failure.code(), 0)).into();
     failures_by_code.extend(requests.failures());
     let failures = failures_by_code.into_iter().map(|(code, count)| ([("code", code)], count));
-    let help = "Requests that failed, or whose peer could not be dialed";
+    let help = "Failed requests, including dial failures";
     encode_family(encoder, Counter, "request_failures_total", help, failures)
 }
 

@@ -24,9 +24,9 @@ pub enum ScriptError {
     Line(String, InvalidLine),
     #[error("{}: {}", .0.display(), .1)]
     Unreadable(PathBuf, LineError),
-    #[error("{}: this is a recording, not a script: `kadscope replay FILE` plays it", .0.display())]
+    #[error("{}: this is a recording, not a script; use `kadscope replay FILE` to play it", .0.display())]
     IsRecording(PathBuf),
-    #[error("{}: only a file of at most 1 MiB can be played on the screen", .0.display())]
+    #[error("{}: the explorer can only play scripts from regular files of up to 1 MiB", .0.display())]
     NotPlayable(PathBuf),
 }
 
@@ -43,7 +43,7 @@ pub enum InvalidLine {
     Parse(ParseError),
     #[error("{0}: needs a demo network: start one with --demo")]
     NeedsDemo(DemoCommand),
-    #[error("{{{}}} is not a number that can be shown: did you mean {{{suggestion}}}?", sanitize_input(.name))]
+    #[error("unknown variable {{{}}}: did you mean {{{suggestion}}}?", sanitize_input(.name))]
     UnknownVariable { name: String, suggestion: &'static str },
 }
 
@@ -153,7 +153,7 @@ mod tests {
         };
 
         let error = try_open("# {node} nodes\nget a").expect_err("the typo should be rejected");
-        assert!(error.ends_with("line 1: {node} is not a number that can be shown: did you mean {nodes}?"), "{error}");
+        assert!(error.ends_with("line 1: unknown variable {node}: did you mean {nodes}?"), "{error}");
         assert_eq!(try_open("# {nodes} and {anything}\nput a {node}"), Ok(()));
     }
 }

@@ -109,13 +109,17 @@ pub trait Screen {
 /// The reason why the full-screen explorer cannot run.
 #[derive(Debug, thiserror::Error)]
 pub enum NoTerminal {
-    #[error("standard input is not a terminal, which the full-screen explorer needs. In scripts, use `kadscope run`")]
+    #[error(
+        "standard input is not a terminal, so the full-screen explorer cannot start; use `kadscope run` in scripts"
+    )]
     Input,
-    #[error("standard output is not a terminal, which the full-screen explorer needs. In scripts, use `kadscope run`")]
+    #[error(
+        "standard output is not a terminal, so the full-screen explorer cannot start; use `kadscope run` in scripts"
+    )]
     Output,
     #[error(
-        "TERM=dumb: this terminal can only print lines, but the explorer draws a full screen. Set TERM to the type of \
-         your terminal (e.g. TERM=xterm-256color), or use `kadscope run`"
+        "TERM=dumb does not support the full-screen explorer. Set TERM to your terminal type (e.g. \
+         TERM=xterm-256color), or use `kadscope run`"
     )]
     Dumb,
 }

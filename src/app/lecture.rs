@@ -58,14 +58,14 @@ impl PageOptions {
         if extension.eq_ignore_ascii_case("html") || extension.eq_ignore_ascii_case("htm") {
             Ok(())
         } else {
-            Err(self.error("use a name that ends in .html"))
+            Err(self.error("the file name must end in .html"))
         }
     }
 
     fn save(&self, page: &Page) -> Result<ExitReason, Error> {
         if page.is_too_long() {
             return Err(
-                self.error(&format!("it would have more than {MAX_STEPS} steps. Use a shorter recording or script"))
+                self.error(&format!("the page would exceed {MAX_STEPS} steps; use a shorter recording or script"))
             );
         }
 
@@ -123,7 +123,7 @@ pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
     let Config { session, script, page: options, record, ready, timeout } = config;
     options.check_extension()?;
     if script.as_os_str() == "-" {
-        return Err(options.error("give the script as a file, not on standard input"));
+        return Err(options.error("the script must be a file, not standard input"));
     }
     let script = script::load(&script, &|name| session.peer_by_name(name))?;
 
@@ -155,7 +155,7 @@ pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("step {number} did not end in time: raise --timeout")]
+#[error("step {number} timed out; try a longer --timeout")]
 struct StepTimeout {
     number: usize,
 }

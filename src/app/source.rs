@@ -28,7 +28,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// A socket that stays silent for this long gets a hint. The tap's own warning about its swarm is printed earlier.
 const SILENT_SOCKET_TIMEOUT: Duration = Duration::from_secs(5);
 const SILENT_SOCKET_HINT: &str =
-    "connected, but nothing was sent. A program with the tap needs `Tap::new(kad).peer_id(me)`";
+    "connected, but received no events. Make sure that the program calls `Tap::new(kad).peer_id(me)`";
 
 /// A source of events other than a node in this process.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -93,7 +93,7 @@ pub(super) async fn open(mut source: EventSource, is_presentation: bool) -> Resu
             _ => return result,
         };
 
-        progress.show(&format!("start the program: nothing at {}", source.short_name()));
+        progress.show(&format!("waiting for a program at {}", source.short_name()));
         sleep(RETRY_INTERVAL).await;
         source = EventSource::from_path(path);
     }

@@ -9,7 +9,7 @@ use kadscope_engine::{
 ///
 /// `output` is the text of that result, followed by the values that the command found.
 pub(super) fn check(expected: &Expectation, outcome: Option<OutcomeCode>, output: &str) -> Result<String, String> {
-    let headline = output.lines().next().unwrap_or("no result so far");
+    let headline = output.lines().next().unwrap_or("no result yet");
     let actual = outcome.map_or("none", OutcomeCode::word);
 
     match expected {
@@ -17,7 +17,10 @@ pub(super) fn check(expected: &Expectation, outcome: Option<OutcomeCode>, output
         Expectation::Text(text) => {
             let hint = match confusable::find_confusable(text, output) {
                 Some(lookalike) => {
-                    format!(". It looks the same, but has {}", confusable::describe_difference(text, lookalike))
+                    format!(
+                        ". The result contains similar-looking text with {}",
+                        confusable::describe_difference(text, lookalike)
+                    )
                 }
                 None => String::new(),
             };
@@ -27,8 +30,11 @@ pub(super) fn check(expected: &Expectation, outcome: Option<OutcomeCode>, output
         Expectation::Outcome(code) => {
             // The user may have meant a value that happens to be the name of an outcome.
             let code = code.word();
-            let hint =
-                if output.contains(code) { format!(". `expect \"{code}\"` searches the value") } else { String::new() };
+            let hint = if output.contains(code) {
+                format!(". To match it as text, use `expect \"{code}\"`")
+            } else {
+                String::new()
+            };
             Err(format!("expect: expected {code}, got {actual}: {headline}{hint}"))
         }
         Expectation::NotOutcome(code) if outcome.is_some_and(|outcome| outcome != *code) => {

@@ -119,7 +119,8 @@ impl Runner {
             self.print(&self.with_state(format_node_addresses));
             if io::stdin().is_terminal() {
                 print_message(
-                    "type a command, e.g. put greeting hello. `help` lists all commands, Ctrl-D ends the session",
+                    "type a command, e.g. `put greeting hello`. Type `help` to list all commands, or press Ctrl-D to \
+                     quit",
                 );
             }
         }
@@ -138,8 +139,8 @@ impl Runner {
         }
         if script.is_stdin() && !has_read_line {
             print_message(
-                "standard input had no command. The node runs as long as its input is open; to keep it running: \
-                tail -f /dev/null | kadscope run -",
+                "no commands on standard input. The node exits when its input closes; to keep it running, use \
+                 `tail -f /dev/null | kadscope run -`",
             );
         }
 
@@ -280,7 +281,7 @@ impl Runner {
             SessionCommand::Guess { peers } => self.run_guess(&peers).await,
             SessionCommand::Quiz { variable: figure, text } => Ok(self.run_quiz(figure, &text).await),
             SessionCommand::Script(_) => {
-                Err("this command works only on the screen; to run a script here: kadscope run FILE".to_owned())
+                Err("this command works only in the explorer; use `kadscope run FILE` instead".to_owned())
             }
             SessionCommand::Mdns => Ok(self.with_view(summary::format_mdns)),
             SessionCommand::Records { node } => self.with_view(|view| summary::format_records(view, node)),
@@ -329,7 +330,7 @@ impl Runner {
 
     async fn read_quiz_answer(&mut self, question: &str) -> QuizAnswer {
         if self.quiz_answers.is_some() {
-            self.print(&format!("\n{question}\nType a number and press Enter; Enter alone shows it."));
+            self.print(&format!("\n{question}\nType a number, or just press Enter to see the answer."));
         }
 
         while let Some(answers) = &mut self.quiz_answers {
@@ -339,7 +340,7 @@ impl Runner {
             };
             match line.trim().parse() {
                 Ok(number) => return QuizAnswer::Number(number),
-                Err(_) => self.print("Type a number, such as 12. Enter alone shows the answer."),
+                Err(_) => self.print("Expected a number, such as 12. To see the answer, just press Enter."),
             }
         }
         QuizAnswer::NotAsked

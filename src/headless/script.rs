@@ -38,7 +38,7 @@ impl ScriptSource {
     pub(super) fn name(&self) -> String {
         match self {
             Self::File(path) | Self::Lecture(path) => path.display().to_string(),
-            Self::Inline(_) | Self::Stdin => "this line".to_owned(),
+            Self::Inline(_) | Self::Stdin => "the input".to_owned(),
         }
     }
 
@@ -56,7 +56,7 @@ impl ScriptSource {
             Self::Inline(commands) => {
                 for (number, command) in (1..).zip(&commands) {
                     warn_if_multiline(command);
-                    let location = if commands.len() == 1 { "-c".to_owned() } else { format!("-c number {number}") };
+                    let location = if commands.len() == 1 { "-c".to_owned() } else { format!("-c option {number}") };
                     script::check_line(command, &find_peer).map_err(|error| ScriptError::Line(location, error))?;
                 }
                 commands
@@ -103,7 +103,8 @@ fn warn_if_multiline(command: &str) {
     if line_count > 1 {
         let first_line = escape_unsafe_chars(command.trim_start().lines().next().unwrap_or_default());
         stderr::print_message(&format!(
-            "-c '{first_line} …' is one command with {line_count} lines: use one -c per command"
+            "-c '{first_line} …' spans {line_count} lines but is treated as one command; use a separate -c for each \
+             command"
         ));
     }
 }

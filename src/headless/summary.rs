@@ -77,9 +77,7 @@ pub(super) fn format_records(view: SessionView, node: Option<PeerId>) -> Result<
         && node != state.session.peer
     {
         let name = peer_name(demo, &node);
-        return Err(format!(
-            "records {name}: a script lists only the store of the selected node. Switch to {name} first: `be {name}`"
-        ));
+        return Err(format!("records {name}: a script lists only the selected node's records; run `be {name}` first"));
     }
 
     let [values, providers] = state.records.counts();

@@ -35,26 +35,28 @@ const OPENSSH_LABEL: &str = "OPENSSH";
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum KeyError {
     #[error(
-        "expected libp2p's protobuf, a key from `openssl genpkey` (PEM, DER), the 32 or 64 bytes of an Ed25519 key, \
-         any of these in hex or base64, or the configuration of Kubo or js-libp2p"
+        "expected a libp2p protobuf key, a PEM or DER key from `openssl genpkey`, a raw Ed25519 key (32 or 64 bytes), \
+         or a Kubo or js-libp2p configuration file. Keys may be encoded in hex or base64"
     )]
     UnknownFormat,
-    #[error("the key is encrypted; `openssl pkey -in FILE -out COPY` decrypts a copy")]
+    #[error("the key is encrypted; decrypt it with `openssl pkey -in FILE -out COPY`")]
     Encrypted,
-    #[error("it is an OpenSSH key; expected PEM, e.g. from `openssl genpkey -algorithm ed25519`")]
+    #[error("OpenSSH keys are not supported; use a PEM key, e.g. from `openssl genpkey -algorithm ed25519`")]
     OpenSsh,
-    #[error("it has a public key, a certificate or a peer ID; the private key is needed")]
+    #[error("found only a public key, certificate or peer ID")]
     NotPrivate,
-    #[error("the configuration has no private key (`Identity.PrivKey`, `privKey`); `ipfs config show` leaves it out")]
+    #[error(
+        "the configuration has no private key (`Identity.PrivKey` or `privKey`); note that `ipfs config show` omits it"
+    )]
     MissingKey,
-    #[error("the RSA key cannot be used; expected 2,048 to 4,096 bits")]
+    #[error("unsupported RSA key; expected 2,048 to 4,096 bits")]
     UnsupportedRsaKey,
-    #[error("the key's algorithm is unknown to libp2p; expected Ed25519, RSA, or EC with P-256 or secp256k1")]
+    #[error("unsupported key algorithm; expected Ed25519, RSA, or EC with P-256 or secp256k1")]
     UnsupportedAlgorithm,
     /// The JSON has a syntax error on this line.
-    #[error("the configuration is not valid JSON; see its line {0}")]
+    #[error("invalid JSON on line {0} of the configuration")]
     InvalidJson(usize),
-    #[error("the private key does not belong to the peer ID in the same file, {0}")]
+    #[error("the private key does not match the peer ID in the file ({0})")]
     PeerIdMismatch(PeerId),
 }
 

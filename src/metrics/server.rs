@@ -38,7 +38,7 @@ pub struct Listener {
 
 /// An error while binding the address of the metrics server.
 #[derive(Debug, thiserror::Error)]
-#[error("--metrics: cannot listen at {address}: {}. Choose another port or address", plain_error_message(.reason))]
+#[error("--metrics: cannot listen on {address}: {}. Choose another port or address", plain_error_message(.reason))]
 pub struct BindError {
     address: SocketAddr,
     reason: io::Error,

@@ -168,8 +168,8 @@ fn get_that_finds_its_own_copy_is_reported() {
 fn crawl_reports_routing_table_health() {
     let output = run_kadscope("run --demo 11 --seed 1", &["crawl --tables", "kill n1-n2", "crawl --tables"]);
 
-    assert_contains(&output.stdout, "100 % of the nodes know their 9 closest. 0 % of all entries are unreachable");
-    assert_contains(&output.stdout, "know their 7 closest. 20 % of all entries are unreachable");
+    assert_contains(&output.stdout, "100% of nodes know their 9 closest peers; 0% of table entries are unreachable");
+    assert_contains(&output.stdout, "know their 7 closest peers; 20% of table entries are unreachable");
 }
 
 /// The lookup queries other peers while it waits for the two silent ones, but those requests do not delay it.

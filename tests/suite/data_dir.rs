@@ -325,7 +325,10 @@ async fn outdated_value_from_restored_backup_is_not_republished() {
 
     let is_outdated = |event: &Event| matches!(event, Event::Notice { warning } if warning.code() == "outdated_value");
     let Event::Notice { warning } = node.wait_for_event(is_outdated).await else { unreachable!("only notices match") };
-    assert_contains(&warning.to_string(), "the data folder has 10, but 1 peer has a newer value of this node: 12");
+    assert_contains(
+        &warning.to_string(),
+        "the data directory has 10, but 1 peer has a newer value from this node (12)",
+    );
 
     // The other two records are still republished every second.
     let republish_count = |state: &State, name: &str| {
@@ -522,7 +525,7 @@ fn damaged_records_file_is_renamed_and_reported() {
 
     let renamed = dir.path().join("records.damaged-1.jsonl");
     assert!(output.status.success(), "{}", combined_output(&output));
-    assert_contains(&combined_output(&output), &format!("set aside as {}", renamed.display()));
+    assert_contains(&combined_output(&output), &format!("It was moved to {}", renamed.display()));
     assert_eq!(fs::read_to_string(renamed).expect("failed to read the renamed file"), "dear diary\n");
 }
 

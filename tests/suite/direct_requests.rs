@@ -234,7 +234,7 @@ async fn ask_reports_value_providers_and_closer_peers() {
         }
     }
 
-    network.assert_succeeds(&format!("ask n{closest} nothing"), "no value; no provider; 20 closer peers: ").await;
+    network.assert_succeeds(&format!("ask n{closest} nothing"), "no value; no providers; 20 closer peers: ").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -314,7 +314,7 @@ async fn peer_with_other_protocol_is_reported_as_unsupported() {
     let ScriptedPeer { peer, address } = ScriptedPeer::start(|_, _| closer_peers_response(&random_peers(3))).await;
 
     for line in [format!("ask {address}/p2p/{peer} film"), format!("table {address}/p2p/{peer}")] {
-        node.assert_fails(&line, "no response: protocol not supported: it is a client, or in another").await;
+        node.assert_fails(&line, "no response: protocol not supported; the peer is a client or uses").await;
     }
 }
 
@@ -342,7 +342,7 @@ async fn inconsistent_or_invalid_tables_are_reported() {
     // This peer returns different entries in each response.
     let mut inconsistent = TableFixture::new(|| closer_peers_response(&random_peers(20))).await;
     let result = inconsistent.read_table_ok().await;
-    assert_ends_with(&result, ": the table changed meanwhile, or the peer returns false entries");
+    assert_ends_with(&result, ". Either the table changed while it was being read, or the peer returned false entries");
     let table =
         &inconsistent.node.state.remote_tables.get(&inconsistent.peer).expect("the table should be stored").table;
     assert!(table.requests <= 200, "{} requests: {result}", table.requests);

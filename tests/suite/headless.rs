@@ -331,11 +331,11 @@ fn invalid_script_or_arguments_run_nothing() {
         (&["--demo=9", &script], &format!("kadscope: {script} line 3: unknown command frob: help lists them\n")),
         (
             &["--demo=9", "-c", "put a b", "-c", "gte a"],
-            "kadscope: -c number 2: unknown command gte: did you mean get?\n",
+            "kadscope: -c option 2: unknown command gte: did you mean get?\n",
         ),
         (
             &["--demo=9", "-c", "closest n7", "-c", "forget n1234567"],
-            "kadscope: -c number 2: forget: node n1234567 does not exist in this session\n",
+            "kadscope: -c option 2: forget: node n1234567 does not exist in this session\n",
         ),
         (&["--no-mdns", "-c", "kill n3"], "kadscope: -c: kill n3: needs a demo network: start one with --demo\n"),
         (&["--demo=9", &missing_script], &format!("kadscope: {missing_script}: cannot read the file: ")),
@@ -602,7 +602,7 @@ fn expect_checks_texts_and_outcomes() {
         let result = stdout.lines().last().expect("stdout should not be empty");
         assert_eq!(result.starts_with("ok: expect: "), should_pass, "{expect_command}: {stdout}");
 
-        let has_hint = result.ends_with(". `expect \"not_found\"` searches the value");
+        let has_hint = result.ends_with(". To match it as text, use `expect \"not_found\"`");
         let is_ambiguous = setup == SUCCESSFUL_GET && expectation == "not_found";
         assert_eq!(has_hint, is_ambiguous, "{expect_command}: {stdout}");
     }
@@ -696,8 +696,8 @@ fn empty_stdin_explains_how_to_keep_running() {
 
     assert_exit_code(&output, 0);
     let stderr = stderr_text(&output);
-    assert_starts_with(&stderr, "kadscope: standard input had no command.");
-    assert_ends_with(&stderr, "tail -f /dev/null | kadscope run -\n");
+    assert_starts_with(&stderr, "kadscope: no commands on standard input.");
+    assert_ends_with(&stderr, "`tail -f /dev/null | kadscope run -`\n");
 }
 
 /// Encodes a script as UTF-16 and UTF-8, with a byte order mark and with each kind of line ending.
@@ -762,7 +762,7 @@ fn script_without_commands_is_reported() {
     let output = run(&["--demo", "3", &script], &[]);
 
     assert_exit_code(&output, 0);
-    assert_eq!(stderr_text(&output), format!("kadscope: {script} has no commands in it\n"));
+    assert_eq!(stderr_text(&output), format!("kadscope: {script} contains no commands\n"));
 }
 
 #[test]
@@ -774,7 +774,7 @@ fn empty_script_starts_no_node_unless_network_options_are_given() {
         let output = run(args, &[]);
 
         assert_exit_code(&output, 0);
-        assert_eq!(stderr_text(&output), format!("kadscope: {script} has no commands in it, so nothing was started\n"));
+        assert_eq!(stderr_text(&output), format!("kadscope: {script} contains no commands, so no node was started\n"));
         assert_eq!(stdout_text(&output), "");
     }
 
@@ -811,7 +811,7 @@ fn recording_given_as_script_suggests_replay() {
     assert_exit_code(&output, 2);
     assert_eq!(
         stderr_text(&output),
-        format!("kadscope: {recording}: this is a recording, not a script: `kadscope replay FILE` plays it\n")
+        format!("kadscope: {recording}: this is a recording, not a script; use `kadscope replay FILE` to play it\n")
     );
 }
 
@@ -839,8 +839,9 @@ fn captions_are_printed_and_quiz_waits_for_answer() {
     let expected_parts = [
         "\n12 nodes run here. Enter stores a value.\nok: put a: ",
         "\n\nHow many nodes have it now?\nType a number",
-        "\nType a number, such as 12. Enter alone shows the answer.\nok: No, the answer is 5 (your own node, plus n",
-        "\nWhat is k?\nType a number and press Enter; Enter alone shows it.\nok: The answer is 4.\n\nThe end.\n",
+        "\nExpected a number, such as 12. To see the answer, just press Enter.\nok: No, the answer is 5 (your own \
+         node, plus n",
+        "\nWhat is k?\nType a number, or just press Enter to see the answer.\nok: The answer is 4.\n\nThe end.\n",
     ];
     assert_starts_with(&stdout, expected_parts[0]);
     let offsets = expected_parts.map(|part| stdout.find(part));
@@ -947,7 +948,7 @@ fn record_and_request_lists_describe_selected_node() {
         assert_eq!(count_lines("ok: No changes yet."), 1, "{stdout}");
         assert_contains(&stdout, "ok: FIND_NODE: 1 in, 0 out\n");
         assert_contains(&stdout, "PUT_VALUE: 1 in, 0 out");
-        assert_contains(&stdout, "not ok: records n3: a script lists only the store");
+        assert_contains(&stdout, "not ok: records n3: a script lists only the selected node's records");
         assert_exit_code(&output, 1);
     }
 }
@@ -1016,7 +1017,7 @@ fn failed_query_points_out_lookalike_key() {
         assert_starts_with(result, "not ok: ");
         assert_ends_with(result, hint);
     }
-    assert_ends_with(&results[6], "It looks the same, but has é (U+00E9) instead of e (U+0065)");
+    assert_ends_with(&results[6], "The result contains similar-looking text with é (U+00E9) instead of e (U+0065)");
 }
 
 #[test]
@@ -1054,6 +1055,9 @@ fn switching_to_a_new_node_waits_until_it_has_joined() {
 fn command_with_two_lines_causes_a_warning() {
     let output = run(&["--demo=30"], &["put a b\nget a"]);
 
-    assert_eq!(stderr_text(&output), "kadscope: -c 'put a b …' is one command with 2 lines: use one -c per command\n");
+    assert_eq!(
+        stderr_text(&output),
+        "kadscope: -c 'put a b …' spans 2 lines but is treated as one command; use a separate -c for each command\n"
+    );
     assert_exit_code(&output, 0);
 }

@@ -222,7 +222,7 @@ fn script_is_not_overwritten_by_its_page() {
     let lecture = Lecture::new("put a b\n");
     let result = lecture.run(&["run", "lecture.kad", "--html", "lecture.kad"]);
     assert_eq!(result.exit_code, Some(2));
-    assert_eq!(result.output, "kadscope: lecture.kad not saved: use a name that ends in .html\n");
+    assert_eq!(result.output, "kadscope: lecture.kad not saved: the file name must end in .html\n");
     assert_contains(&lecture.read("lecture.kad"), "put a b\n");
 }
 

@@ -64,7 +64,7 @@ async fn existing_connection_is_used_if_second_one_is_refused() {
     node.wait_for_table_size(1).await;
 
     node.assert_succeeds("put a b", "1 of 1").await;
-    node.assert_succeeds(&format!("ping {address}"), "Kubo accepts 8. On the existing one, round trips").await;
+    node.assert_succeeds(&format!("ping {address}"), "Kubo accepts 8. On the existing connection, round trips").await;
     node.assert_succeeds(&format!("ask {address} a"), "value b").await;
 
     let mut second_node = NodeHarness::start_isolated(|_| {}).await;

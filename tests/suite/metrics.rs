@@ -308,6 +308,6 @@ fn metrics_address_in_use_is_reported() {
             .expect("failed to wait for the process");
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(2), "{stderr}");
-        assert!(stderr.contains(&format!("--metrics: cannot listen at 127.0.0.1:{port}: ")), "{stderr}");
+        assert!(stderr.contains(&format!("--metrics: cannot listen on 127.0.0.1:{port}: ")), "{stderr}");
     }
 }

@@ -42,8 +42,8 @@ async fn value_and_announcement_are_sent_to_the_first_server() {
 
     let mut server = start_node().await;
     connect(&mut server, &node).await;
-    wait_for_notice(&mut node, "put foo: acknowledged by 1 of 1 peer. The value had been waiting").await;
-    wait_for_notice(&mut node, "The announcement had been waiting").await;
+    wait_for_notice(&mut node, "put foo: acknowledged by 1 of 1 peer. The value was queued until").await;
+    wait_for_notice(&mut node, "The announcement was queued until").await;
     assert_eq!(count_unsent_records(&node.state), 0);
 
     server.wait_for_state(|state| state.records.counts() == [1, 1]).await;
@@ -113,7 +113,7 @@ async fn ipns_record_is_sent_unless_a_peer_holds_a_newer_one() {
     assert_command_result(&mut newer, &put_newer, false, WILL_BE_SENT).await;
     let mut server = start_node().await;
     connect(&mut server, &newer).await;
-    wait_for_notice(&mut newer, "The value had been waiting").await;
+    wait_for_notice(&mut newer, "The value was queued until").await;
 
     let mut older = start_node().await;
     let put_older = format!("put {IPNS_NAME} {}", hex(include_bytes!("../ipns/sequence-7.ipns")));
@@ -134,7 +134,7 @@ async fn unsent_record_of_an_earlier_run_is_marked_and_sent() {
 
     let mut server = start_node().await;
     connect(&mut server, &node).await;
-    wait_for_notice(&mut node, "The value had been waiting").await;
+    wait_for_notice(&mut node, "The value was queued until").await;
     assert_eq!(count_unsent_records(&node.state), 0);
 }
 

@@ -348,9 +348,10 @@ impl Network {
         self.plan.paths.set_loss(percent);
         self.demo.send_modify(|demo| demo.conditions.loss_percent = percent);
         match percent {
-            0 => "loss is 0%; no writes are dropped".to_owned(),
-            100 => "loss is 100%; no messages will arrive until you lower it".to_owned(),
-            _ => format!("loss is {percent}% of writes between nodes; lost writes are resent after at least 200 ms"),
+            // Scripts match these opening clauses, including the space before the percent sign.
+            0 => "loss is 0 %; no writes are dropped".to_owned(),
+            100 => "loss is 100 %; no messages will arrive until you lower it".to_owned(),
+            _ => format!("loss is {percent} % of the writes between nodes; lost writes are resent after at least 200 ms"),
         }
     }
 

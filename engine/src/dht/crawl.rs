@@ -193,7 +193,7 @@ impl fmt::Display for CrawlSummary {
 
         match self.end {
             CrawlEnd::Done => Ok(()),
-            CrawlEnd::Limit => f.write_str(". Limit reached, more peers exist: `crawl --limit N` raises it"),
+            CrawlEnd::Limit => f.write_str(". Limit reached; use `crawl --limit N` to find more peers"),
             CrawlEnd::Stopped => write!(f, ". Stopped: {} not queried", self.counts.waiting()),
             CrawlEnd::OpenFiles => write!(f, ". Cut short, {} not queried", format_peer_count(self.counts.waiting())),
         }

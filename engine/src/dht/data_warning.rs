@@ -6,10 +6,7 @@ use super::{Key, name::display_key, preview_value};
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error, strum::IntoStaticStr)]
 pub enum DataWarning {
     /// The records file was damaged.
-    #[error(
-        "{file} is damaged at line {line}. It was set aside as {aside}, and the records that can still be read were \
-         restored"
-    )]
+    #[error("{file} is damaged at line {line}. It was moved to {aside}, and all readable records were restored")]
     #[strum(serialize = "data_damaged")]
     Damaged {
         file: String,
@@ -19,9 +16,9 @@ pub enum DataWarning {
     },
     /// Another program moved or changed the records file while the node was running.
     #[error(
-        "another program moved or changed {file}. The node has written it again, with all of its records. Leave it \
-         out of log rotation{}",
-        .aside.as_ref().map(|aside| format!(". The changed file is {aside} now")).unwrap_or_default()
+        "another program moved or changed {file}. The node has rewritten it with all its records. Exclude this file \
+         from log rotation{}",
+        .aside.as_ref().map(|aside| format!(". The changed file was moved to {aside}")).unwrap_or_default()
     )]
     #[strum(serialize = "data_replaced")]
     Replaced {
@@ -31,23 +28,22 @@ pub enum DataWarning {
     },
     /// The records file is missing, but the directory contains what seems to be a renamed copy.
     #[error(
-        "{file} is missing, so this node starts without its earlier records. {found} in the same folder may have \
-         them: stop the node, and rename that file"
+        "{file} is missing, so this node is starting without its saved records. They may be in {found} in the same \
+         directory; to restore them, stop the node and rename that file"
     )]
     #[strum(serialize = "data_missing")]
     Missing { file: String, found: String },
     /// The records file was moved or changed, and rewriting it failed.
     #[error(
-        "{file} was moved or changed, and cannot be written again: {reason}. If the node ended now, its records would \
-         be lost"
+        "{file} was moved or changed and cannot be rewritten: {reason}. Records will be lost if the node stops now"
     )]
     #[strum(serialize = "data_not_written")]
     NotWritten { file: String, reason: String },
     /// Peers hold a newer value from this node than the data directory does.
     #[error(
-        "{name} is not republished: the data folder has {}, but {peers} {} a newer value of this node: {}. Perhaps a \
-         backup was restored. `put {name}` with the right value publishes it; `remove {name}` drops the one in the \
-         data folder",
+        "{name} is not republished: the data directory has {}, but {peers} {} a newer value from this node ({}). This \
+         can happen after restoring a backup. Run `put {name}` with the correct value, or `remove {name}` to delete \
+         the local copy",
         preview_value(.ours), if *.peers == 1 { "peer has" } else { "peers have" }, preview_value(.theirs), name = display_key(.key)
     )]
     #[strum(serialize = "outdated_value")]

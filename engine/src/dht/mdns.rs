@@ -90,12 +90,12 @@ kadscope_tap::enum_with_words! {
         /// The response comes from another machine, but announces only loopback addresses.
         Loopback = "loopback" => "loopback addresses only",
         /// None of the announced addresses uses a transport that kadscope supports.
-        UnsupportedTransport = "not_spoken" => "no transport that kadscope supports",
+        UnsupportedTransport = "not_spoken" => "no supported transport",
         /// Another program has this node's identity.
         DuplicateIdentity = "twin" => "another program uses this node's identity",
         /// The peer is already announced at another port of the same host: it restarted, or two programs share its
         /// identity.
-        OtherPort = "other_port" => "also announced on another port: restarted, or two programs share its identity",
+        OtherPort = "other_port" => "also announced on another port (restarted, or duplicate identity)",
     }
 }
 

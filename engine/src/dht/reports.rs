@@ -194,15 +194,15 @@ impl RemoteTable {
         let summary =
             format!("{} returned, {requests}, {}", format_entry_count(self.len()), format_short_duration(self.elapsed));
         if let Some(failure) = &self.failure {
-            format!("{summary}, incomplete: a request failed: {failure}")
+            format!("{summary}, incomplete because a request failed: {failure}")
         } else if !self.is_exact {
-            format!("{summary}, incomplete: it kept returning new peers")
+            format!("{summary}, incomplete: the peer kept returning new entries")
         } else if self.contradictions == 0 {
             format!("{summary}, complete")
         } else {
             format!(
-                "{summary}, complete, but the responses disagree on {}: the table changed meanwhile, or the peer \
-                 returns false entries",
+                "{summary}, complete, but the responses disagree on {}. Either the table changed while it was being \
+                 read, or the peer returned false entries",
                 format_peer_count(self.contradictions as usize)
             )
         }
@@ -220,7 +220,7 @@ impl fmt::Display for PingReport {
             (Some(connect), Some(identify)) => write!(f, "connected in {connect}, identified after {identify}")?,
             (Some(connect), None) => write!(f, "connected in {connect}, not identified")?,
             (None, _) if !round_trips.is_empty() => {
-                write!(f, "refused a second connection{CONNECTION_LIMIT_HINT}. On the existing one")?;
+                write!(f, "refused a second connection{CONNECTION_LIMIT_HINT}. On the existing connection")?;
             }
             (None, _) => {
                 f.write_str("could not connect")?;
@@ -238,7 +238,9 @@ impl fmt::Display for PingReport {
         match (failure, round_trips.len()) {
             (None, _) => Ok(()),
             (Some(failure), 0) => write!(f, "; the first round trip failed: {failure}"),
-            (Some(failure), count) => write!(f, "; {count} of {PING_ROUND_TRIPS} answered, the next failed: {failure}"),
+            (Some(failure), count) => {
+                write!(f, "; {count} of {PING_ROUND_TRIPS} succeeded before one failed: {failure}")
+            }
         }
     }
 }
@@ -269,15 +271,15 @@ impl fmt::Display for RemoteTable {
 /// Explains why a connected peer did not respond.
 fn explain_no_response(failure: &Failure) -> String {
     match failure {
-        Failure::NoProtocol => format!("{failure}: it is a client, or in another network (--protocol)"),
+        Failure::NoProtocol => format!("{failure}; the peer is a client or uses a different --protocol"),
         _ => failure.to_string(),
     }
 }
 
-/// Counts the peers and lists the first few, e.g. `2 providers: …` or `no provider`.
+/// Counts the peers and lists the first few, e.g. `2 providers: …` or `no providers`.
 fn describe_peer_list(peer_ids: &[PeerId], noun: &str) -> String {
     if peer_ids.is_empty() {
-        return format!("no {noun}");
+        return format!("no {noun}s");
     }
     format!("{}: {}", pluralize(peer_ids.len(), noun), list_short_ids(peer_ids, MAX_LISTED_PEERS, 0))
 }

@@ -12,8 +12,8 @@ pub fn describe_routing_change(routing_change: &RoutingChange, peer: &str, incum
         Some(ChangeCause::ItConnected) => ": it connected to this node",
         Some(ChangeCause::WasDialed) => ": this node connected to it",
         Some(ChangeCause::Announced) => ": announced by mDNS",
-        Some(ChangeCause::Added) => ": added by a command or at the start",
-        Some(ChangeCause::Room) => ": was pending until a place became free",
+        Some(ChangeCause::Added) => ": added by a command or at startup",
+        Some(ChangeCause::Room) => ": was pending until a slot became free",
         _ => "",
     };
 
@@ -24,7 +24,7 @@ pub fn describe_routing_change(routing_change: &RoutingChange, peer: &str, incum
         }
         (Change::Pending, _) => format!("… {peer} pending for bucket {cpl}: full"),
         (Change::Full, Some(ChangeCause::Answered(_))) => {
-            format!("~ {peer} not added to bucket {cpl}: {incumbent} responded and stays")
+            format!("~ {peer} not added to bucket {cpl}: {incumbent} is still responding")
         }
         (Change::Full, Some(ChangeCause::AnotherWaits)) => {
             format!("· {peer} not added to bucket {cpl}: full, another is pending")

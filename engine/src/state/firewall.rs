@@ -89,10 +89,10 @@ impl fmt::Display for FirewallDiagnosis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "cannot connect to {} at {}", short_id(&self.peer), self.host)?;
         match self.other_peers {
-            0 => f.write_str(". It announces itself")?,
-            count => write!(f, " and {}. They announce themselves", pluralize(count, "other peer"))?,
+            0 => f.write_str(". It is visible")?,
+            count => write!(f, " and {}. They are visible", pluralize(count, "other peer"))?,
         }
-        f.write_str(" by mDNS, but connections time out: probably a firewall")?;
+        f.write_str(" via mDNS, but connections time out (probably a firewall)")?;
         // One open port is enough, because requests travel in both directions over a connection.
         let local = self.local_port.map(|port| format!("{port} on this machine"));
         let remote = self.remote_port.map(|port| format!("{port} on {}", self.host));

@@ -7,9 +7,10 @@ use std::{
 
 use crate::dht::{Announcement, IgnoredResponse, MdnsInterface, MdnsReport, PeerId, Timestamp, UnusableReason};
 
-pub const MDNS_OFF_MESSAGE: &str = "mDNS is off: start without --no-mdns, or run a demo network with --tcp --mdns.";
-pub const MDNS_INACTIVE_MESSAGE: &str = "mDNS is not active on any interface so far. It starts within seconds, unless this \
-    machine has no IPv4 address except loopback. The notices report problems.";
+pub const MDNS_OFF_MESSAGE: &str =
+    "mDNS is off: to enable it, start without --no-mdns or run a demo network with --tcp --mdns.";
+pub const MDNS_INACTIVE_MESSAGE: &str = "mDNS is not active on any interface yet. It normally starts within seconds, \
+    but needs a non-loopback IPv4 address. Check the notices for errors.";
 
 /// The number of ignored messages to retain. Only the latest one is kept for each sender and reason.
 const MAX_IGNORED: usize = 20;

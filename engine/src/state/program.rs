@@ -91,7 +91,7 @@ impl State {
         self.session.program.as_ref()?;
 
         if self.program.is_awaiting_first_poll() {
-            return Some("This program does not respond yet".to_owned());
+            return Some("This program has not responded yet".to_owned());
         }
         if !self.program.has_table {
             return Some("This program does not report its routing table".to_owned());
@@ -103,16 +103,16 @@ impl State {
     fn explain_missing_servers(&self) -> String {
         let peer_count = self.connected_or_recent_peers().count();
         if peer_count == 0 {
-            return "No peer is connected: `dial` one, or pass its address to `add_address`".to_owned();
+            return "No peer is connected; `dial` one or pass its address to `add_address`".to_owned();
         }
 
         let server_count =
             self.connected_or_recent_peers().filter(|peer| self.program.servers.contains_key(&peer.id)).count();
         if server_count > 0 {
-            return format!("{}, but none is in the table", format_server_count(server_count));
+            return format!("{}, but none is in the routing table", format_server_count(server_count));
         }
 
-        let verb = if self.peers.connected_count() == 0 { "had connected" } else { "connected" };
+        let verb = if self.peers.connected_count() == 0 { "previously connected" } else { "connected" };
         let connected = format!("{} {verb}", format_peer_count(peer_count));
         let protocol = sanitize_message(&self.session.protocol);
         let other_protocol =
@@ -125,13 +125,12 @@ impl State {
             )
         } else if self.connected_or_recent_peers().all(|peer| peer.identified_at.is_none()) {
             format!(
-                "{connected}, but none has reported a protocol. Add `identify::Behaviour` to all nodes: kad learns \
-                 from it who serves {protocol}"
+                "{connected}, but none has reported a protocol. Add `identify::Behaviour` to all nodes so that kad can \
+                 tell which peers serve {protocol}"
             )
         } else {
             format!(
-                "{connected}, but none serves {protocol}. A peer serves it in server mode, and with the same protocol \
-                 name"
+                "{connected}, but none serves {protocol}. Peers must be in server mode and use the same protocol name"
             )
         }
     }
@@ -155,7 +154,7 @@ impl State {
             let servers = format_server_count(without_address);
             let pronoun = if without_address == 1 { "it" } else { "them" };
             return Some(format!(
-                "{servers}, but kad has no address of {pronoun}: pass identify's `listen_addrs` to `add_address`"
+                "{servers}, but kad has no address for {pronoun}; pass identify's `listen_addrs` to `add_address`"
             ));
         }
 
@@ -163,7 +162,7 @@ impl State {
         if not_added > 0 {
             let servers = format_server_count(not_added);
             return Some(format!(
-                "{servers}, but the program adds peers itself (`BucketInserts::Manual`): call `add_address`"
+                "{servers}, but the program uses `BucketInserts::Manual`; call `add_address` to add peers"
             ));
         }
         None
@@ -184,7 +183,7 @@ impl State {
         let is_loopback = |address: &Multiaddr| AddressScope::from_address(address) == Some(AddressScope::Machine);
         let mut local_addresses = self.listen_addresses.iter().chain(self.program.external_addresses.iter().flatten());
         let needs_advice = peer_addresses.iter().all(is_loopback) && !local_addresses.all(is_loopback);
-        needs_advice.then_some("announces only 127.0.0.1: it must listen on 0.0.0.0, unless it runs on this machine")
+        needs_advice.then_some("announces only 127.0.0.1; if it runs on another machine, it must listen on 0.0.0.0")
     }
 }
 

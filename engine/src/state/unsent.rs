@@ -85,6 +85,6 @@ pub(super) fn describe_deferral(query: &Query, verdict: &Verdict) -> Option<Stri
         // A peer may turn out to hold the value although its acknowledgment was lost.
         Deferral::Queued if verdict.is_ok() => None,
         Deferral::Queued => Some(format!("The {record} will be sent as soon as a server is reachable")),
-        Deferral::Sent => Some(format!("The {record} had been waiting for a server")),
+        Deferral::Sent => Some(format!("The {record} was queued until a server became reachable")),
     }
 }

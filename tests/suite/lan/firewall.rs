@@ -33,7 +33,7 @@ fn two_firewalls_are_diagnosed_and_the_advice_works() {
     let _second = Laptop::start(&lan, 2, &["--listen", "/ip4/0.0.0.0/tcp/4002"]);
     first.wait_for("dial_failed");
 
-    let diagnosis = "It announces itself by mDNS, but connections time out: probably a firewall. Open TCP port 4001 on \
+    let diagnosis = "It is visible via mDNS, but connections time out (probably a firewall). Open TCP port 4001 on \
         this machine, or TCP port 4002 on 10.99.0.2. To choose a fixed port, start with --listen";
     first.expect("log", diagnosis);
     first.expect("put foo bar", diagnosis);

@@ -16,7 +16,7 @@ fn value_put_while_alone_outlives_its_publisher() {
     first.expect("GET foo", "get foo: bar (found here)");
 
     let mut second = Laptop::start(&lan, 2, &[]);
-    first.wait_for_line("put foo: acknowledged by 1 of 1 peer. The value had been waiting for a server");
+    first.wait_for_line("put foo: acknowledged by 1 of 1 peer. The value was queued until a server became reachable");
     second.wait_for_all(&[r#""event":"identified""#, r#""event":"record_stored""#]);
     first.expect("PUT_PROVIDER film", "provide film: told 1 peer");
     second.wait_for("provider_added");

@@ -59,7 +59,7 @@ fn peer_found_by_mdns_is_named_when_it_takes_part() {
     let stdout = String::from_utf8(output.stdout).expect("stdout is UTF-8");
     let stderr = String::from_utf8(output.stderr).expect("stderr is UTF-8");
     assert!(stdout.contains("hello (found here and at 1 peer)"), "{stdout}");
-    assert_eq!(stderr.matches("takes part in queries").count(), 1, "{stderr}");
+    assert_eq!(stderr.matches("is responding to queries").count(), 1, "{stderr}");
     let short_id = &id[id.len() - 6..];
     for expected in [short_id, "10.99.0.2", "--no-mdns"] {
         assert!(stderr.contains(expected), "{expected:?} is missing from: {stderr}");

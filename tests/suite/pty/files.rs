@@ -43,7 +43,7 @@ fn unreadable_history_is_reported_once_and_left_alone() {
     // Not even root can read a link to itself.
     symlink(&path, &path).expect("failed to create the link");
     let mut session = demo_with_history(&path);
-    session.wait_for("the command history is not saved: ");
+    session.wait_for("cannot save the command history to ");
     session.run("get a", "get a: not found");
     session.assert_hides("the command history");
     session.quit();

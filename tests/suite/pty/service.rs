@@ -79,7 +79,7 @@ fn rotated_records_are_written_again() {
     server.wait_for_text("data/records.jsonl", "greeting");
     server.rename("data/records.jsonl", "data/records.jsonl.1");
     write_file(&server.folder, "data/records.jsonl", "");
-    server.wait_for_notice("The node has written it again, with all of its records");
+    server.wait_for_notice("The node has rewritten it with all its records");
     server.stop();
 
     server.restart(&["--data", "data"]);

@@ -19,7 +19,7 @@ fn explorer_opens_real_node() {
 fn dumb_terminal_is_refused() {
     let (status, screen) = PtySession::start_with_env(&["demo", "12"], &[("TERM", "dumb")]).wait_for_end();
     assert_eq!(status.exit_code(), 2, "{screen}");
-    assert_contains(&screen, "kadscope: TERM=dumb: this terminal can only print");
+    assert_contains(&screen, "kadscope: TERM=dumb does not support the full-screen");
 }
 
 #[test]

@@ -144,7 +144,10 @@ async fn peer_that_announces_only_loopback_is_diagnosed() {
     let mut viewer = attach(&file);
     viewer.wait_for("`NotFound`");
     let verdict = recorded_verdict(&file);
-    assert!(verdict.text.contains("announces only 127.0.0.1: it must listen on 0.0.0.0"), "{verdict:?}");
+    assert!(
+        verdict.text.contains("announces only 127.0.0.1; if it runs on another machine, it must listen on 0.0.0.0"),
+        "{verdict:?}"
+    );
 
     viewer.press(OPEN_QUERY_DETAILS);
     viewer.wait_for(&format!("Connection refused, at {loopback_address}"));
@@ -284,7 +287,7 @@ async fn manual_inserts_are_not_mistaken_for_a_full_bucket() {
     swarm.dial(second_address).expect("failed to dial");
     spawn_swarm(swarm);
 
-    for event in snapshot_after_routing_change(&socket, "the program adds peers itself") {
+    for event in snapshot_after_routing_change(&socket, "the program uses `BucketInserts::Manual`") {
         if let NodeEvent::EarlierChanges { changes } = event {
             assert!(changes.iter().all(|earlier| earlier.change.change != Change::Full), "{changes:#?}");
         }
@@ -319,7 +322,7 @@ async fn missing_peer_id_call_is_diagnosed() {
     let socket = dir.path().join("socket");
     let _program = Program::tapped(&[], |tap| tap.serve(&socket).expect("failed to serve")).await;
 
-    attach(&socket).wait_for("connected, but nothing was sent");
+    attach(&socket).wait_for("connected, but received no events");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -493,7 +493,7 @@ async fn viewer_waits_for_the_program_to_start() {
     let dir = temp_dir();
     let socket = dir.path().join("socket");
     let viewer = attach(&socket);
-    viewer.wait_for("start the program");
+    viewer.wait_for("waiting for a program");
 
     let _program = Program::serving(&[], &socket).await;
     viewer.wait_for(" LIVE ");

@@ -47,7 +47,8 @@ impl Crawl {
         let complete_percent: usize = 100 * complete_tables / table_count;
         let dead_percent = (100 * dead_entries).div_ceil(total_entries);
         Some(format!(
-            "{complete_percent} % of the nodes know their {k} closest. {dead_percent} % of all entries are unreachable"
+            "{complete_percent}% of nodes know their {k} closest peers; {dead_percent}% of table entries are \
+             unreachable"
         ))
     }
 }

@@ -108,5 +108,5 @@ fn blocked_program_is_distinguished_from_one_without_table() {
     assert_eq!(explain(program()), "This program does not report its routing table");
 
     let blocked = program().apply(Event::Node(NodeEvent::NotPolled { silence }));
-    assert_eq!(explain(blocked), "This program does not respond yet");
+    assert_eq!(explain(blocked), "This program has not responded yet");
 }
