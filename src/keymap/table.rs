@@ -17,7 +17,7 @@ pub static BINDINGS: &[Binding] = &[
     // Editing the command line.
     Binding {
         keys: "Enter",
-        description: "run the line",
+        description: "run the command",
         scope: Scope::CommandLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("Enter", HintLabel::Run)),
@@ -33,7 +33,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "↑ ↓ Ctrl-P Ctrl-N",
-        description: "go back and forth through earlier lines",
+        description: "browse the command history",
         scope: Scope::CommandLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("↑↓", HintLabel::History)),
@@ -54,7 +54,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "← → Ctrl-B Ctrl-F",
-        description: "move by one character; at the end, take the dimmed suggestion",
+        description: "move by one character; at the end of the line, accept the suggestion",
         scope: Scope::CommandLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("→", HintLabel::UseSuggestion)),
@@ -82,7 +82,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Home End Ctrl-A Ctrl-E",
-        description: "move to the start, to the end; at the end, take the suggestion",
+        description: "move to the start or end of the line; at the end, accept the suggestion",
         scope: Scope::CommandLine,
         condition: Precondition::Always,
         hint: None,
@@ -130,7 +130,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Ctrl-U Ctrl-K Ctrl-Y",
-        description: "cut to the start, cut to the end, paste",
+        description: "cut to the start of the line, cut to the end, or paste",
         scope: Scope::CommandLine,
         condition: Precondition::Always,
         hint: None,
@@ -142,7 +142,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "any character",
-        description: "insert it",
+        description: "insert the character",
         scope: Scope::CommandLine,
         condition: Precondition::Always,
         hint: None,
@@ -151,7 +151,7 @@ pub static BINDINGS: &[Binding] = &[
     // Typing a filter.
     Binding {
         keys: "Enter",
-        description: "keep the filter",
+        description: "apply the filter",
         scope: Scope::Filter,
         condition: Precondition::Always,
         hint: Some(Hint::new("Enter", HintLabel::Keep)),
@@ -179,7 +179,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Ctrl-U",
-        description: "delete all",
+        description: "clear the filter",
         scope: Scope::Filter,
         condition: Precondition::Always,
         hint: None,
@@ -187,7 +187,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Ctrl-C Ctrl-D",
-        description: "delete all; if nothing is typed, quit",
+        description: "clear the filter, or quit if it is empty",
         scope: Scope::Filter,
         condition: Precondition::Always,
         hint: None,
@@ -195,7 +195,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "any character",
-        description: "insert it",
+        description: "insert the character",
         scope: Scope::Filter,
         condition: Precondition::Always,
         hint: None,
@@ -204,7 +204,7 @@ pub static BINDINGS: &[Binding] = &[
     // Searching the history.
     Binding {
         keys: "Enter",
-        description: "use the line that was found",
+        description: "accept the match",
         scope: Scope::Search,
         condition: Precondition::Always,
         hint: Some(Hint::new("Enter", HintLabel::UseMatch)),
@@ -224,7 +224,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Ctrl-C",
-        description: "leave the search",
+        description: "cancel the search",
         scope: Scope::Search,
         condition: Precondition::Always,
         hint: None,
@@ -232,7 +232,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "any character",
-        description: "insert it",
+        description: "insert the character",
         scope: Scope::Search,
         condition: Precondition::Always,
         hint: None,
@@ -241,7 +241,7 @@ pub static BINDINGS: &[Binding] = &[
     // Keys on an empty command line.
     Binding {
         keys: "Enter",
-        description: "in a script, such as the guided tour: run the suggested command, or make the next step of its query",
+        description: "in a script or the tour: run the suggested command, or advance its query by one step",
         scope: Scope::Prompt,
         condition: Precondition::Script,
         hint: Some(Hint::new("Enter", HintLabel::Next)),
@@ -249,7 +249,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Enter",
-        description: "in the recording of a lecture, with --present: go on by what one press did",
+        description: "in a recorded lecture, with --present: replay the presenter's next step",
         scope: Scope::Prompt,
         condition: Precondition::Lecture,
         hint: Some(Hint::new("Enter", HintLabel::Next)),
@@ -257,7 +257,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "→",
-        description: "in a script: put the suggested command into the prompt, to change it",
+        description: "in a script: copy the suggested command to the prompt for editing",
         scope: Scope::Prompt,
         condition: Precondition::Script,
         hint: None,
@@ -273,7 +273,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Space",
-        description: "in a recording: play, or stop",
+        description: "in a recording: play or pause",
         scope: Scope::EmptyLine,
         condition: Precondition::Replay,
         hint: Some(Hint::new("Space", HintLabel::Play)),
@@ -281,7 +281,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "← →",
-        description: "in a recording: one event back, one event forward",
+        description: "in a recording: go to the previous or next event",
         scope: Scope::EmptyLine,
         condition: Precondition::Replay,
         hint: Some(Hint::new("←→", HintLabel::Event)),
@@ -316,7 +316,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Home End",
-        description: "first row, last row",
+        description: "go to the first or last row",
         scope: Scope::Panes,
         condition: Precondition::Always,
         hint: None,
@@ -324,7 +324,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "↑ ↓ Ctrl-P Ctrl-N",
-        description: "go back and forth through earlier lines",
+        description: "browse the command history",
         scope: Scope::Prompt,
         condition: Precondition::Always,
         hint: Some(Hint::new("↑↓", HintLabel::History)),
@@ -337,7 +337,8 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Esc",
-        description: "close one thing at a time: page, bucket, filter, network or zoom; then return to the prompt",
+        description: "close the current page, bucket, filter, network view or zoom; if none is open, return to the \
+                      prompt",
         scope: Scope::Everywhere,
         condition: Precondition::Always,
         hint: Some(Hint::new("Esc", HintLabel::Back)),
@@ -345,7 +346,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Tab Shift-Tab",
-        description: "next pane, previous pane; the prompt comes after the last one",
+        description: "focus the next or previous pane, or the prompt",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("Tab", HintLabel::NextPane)),
@@ -353,7 +354,8 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "?",
-        description: "explain the focused pane or page; at the prompt, the diagram or map, and then all keys and commands",
+        description: "explain the focused pane or page; at the prompt, explain the diagram or map and list all keys \
+                      and commands",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("?", HintLabel::Explain)),
@@ -369,7 +371,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "{ }",
-        description: "in a recording: to the start, to the end; in a window, to the present",
+        description: "in a recording: jump to the start or end; in a viewer, the end is the present",
         scope: Scope::EmptyLine,
         condition: Precondition::Replay,
         hint: Some(Hint::new("{}", HintLabel::StartOrEnd)),
@@ -380,7 +382,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: ", .",
-        description: "in a recording: to the previous turning point of a query, to the next",
+        description: "in a recording: jump to the previous or next turning point of a query",
         scope: Scope::EmptyLine,
         condition: Precondition::Replay,
         hint: Some(Hint::new(",.", HintLabel::Round)),
@@ -391,7 +393,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "( )",
-        description: "in a recording: to the previous query, to the next",
+        description: "in a recording: jump to the previous or next query",
         scope: Scope::EmptyLine,
         condition: Precondition::Replay,
         hint: Some(Hint::new("()", HintLabel::Query)),
@@ -402,7 +404,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "[ ]",
-        description: "in a recording: half speed, double speed",
+        description: "in a recording: halve or double the speed",
         scope: Scope::EmptyLine,
         condition: Precondition::Replay,
         hint: Some(Hint::new("[]", HintLabel::Speed)),
@@ -421,7 +423,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "/",
-        description: "show only rows that contain a text",
+        description: "filter the rows",
         scope: Scope::EmptyLine,
         condition: Precondition::NoPage,
         hint: Some(Hint::new("/", HintLabel::Filter)),
@@ -429,7 +431,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "/",
-        description: "in help and the glossary: show only what contains a text",
+        description: "search the help or the glossary",
         scope: Scope::EmptyLine,
         condition: Precondition::HelpPage,
         hint: Some(Hint::new("/", HintLabel::Search)),
@@ -437,7 +439,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "< >",
-        description: "in the demo network or a crawl: reverse the sort order, sort by the next column",
+        description: "in the demo network or a crawl: reverse the sort order, or sort by the next column",
         scope: Scope::EmptyLine,
         condition: Precondition::NodesPane,
         hint: Some(Hint::new("< >", HintLabel::Sort)),
@@ -448,7 +450,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "< >",
-        description: "in the request timeline: reverse the order; sort by start, distance or duration",
+        description: "in the request timeline: reverse the sort order, or sort by start time, distance or duration",
         scope: Scope::Panes,
         condition: Precondition::TimelineShown,
         hint: Some(Hint::new("< >", HintLabel::Sort)),
@@ -459,7 +461,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "+",
-        description: "zoom the pane to full screen, and back",
+        description: "toggle full screen for the focused pane",
         scope: Scope::EmptyLine,
         condition: Precondition::SharedScreen,
         hint: Some(Hint::new("+", HintLabel::Zoom)),
@@ -467,7 +469,8 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: ";",
-        description: "switch between diagram and timeline, timeline, diagram, and the table of queries; on F6: map, list, last crawl",
+        description: "cycle through the views: diagram with timeline, timeline, diagram, query table (on F6: map, \
+                      list, last crawl)",
         scope: Scope::EmptyLine,
         condition: Precondition::NoPage,
         hint: Some(Hint::new(";", HintLabel::View)),
@@ -475,7 +478,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: ";",
-        description: "on a query's page: diagram and timeline, timeline, or diagram",
+        description: "on a query's page: show the diagram, the timeline, or both",
         scope: Scope::EmptyLine,
         condition: Precondition::QueryPage,
         hint: Some(Hint::new(";", HintLabel::View)),
@@ -483,7 +486,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "=",
-        description: "copy the peer id, key or value",
+        description: "copy the peer ID, key or value",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("=", HintLabel::Copy)),
@@ -491,7 +494,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "!",
-        description: "freeze the screen, or unfreeze it",
+        description: "freeze or unfreeze the screen",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("!", HintLabel::Freeze)),
@@ -499,7 +502,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Alt-P",
-        description: "pause this node's queries, or resume them",
+        description: "pause or resume this node's queries",
         scope: Scope::EmptyLine,
         condition: Precondition::Live,
         hint: Some(Hint::new("Alt-P", HintLabel::Pause)),
@@ -507,7 +510,8 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "PageUp PageDown",
-        description: "ten rows up or down; with --present at the prompt: back or on, in a script or recording",
+        description: "move up or down ten rows; at the prompt with --present, go back or forward in a script or \
+                      recording",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: None,
@@ -515,7 +519,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "any character",
-        description: "start a command, whatever has the focus",
+        description: "start typing a command from any pane or page",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: None,
@@ -531,7 +535,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Enter",
-        description: "go to the open page or last pane",
+        description: "focus the open page or the last active pane",
         scope: Scope::Prompt,
         condition: Precondition::NoScript,
         hint: None,
@@ -539,7 +543,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Ctrl-Y",
-        description: "paste what was cut",
+        description: "paste the most recently cut text",
         scope: Scope::Prompt,
         condition: Precondition::Always,
         hint: None,
@@ -548,7 +552,7 @@ pub static BINDINGS: &[Binding] = &[
     // Keys that also work while typing.
     Binding {
         keys: "Ctrl-R",
-        description: "search earlier lines for the typed text; press again for an older match",
+        description: "search the command history; press again for an older match",
         scope: Scope::Everywhere,
         condition: Precondition::Always,
         hint: None,
@@ -556,7 +560,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "F1 Alt-1",
-        description: "this help",
+        description: "show this help",
         scope: Scope::Everywhere,
         condition: Precondition::Always,
         hint: Some(Hint::new("F1", HintLabel::Help)),

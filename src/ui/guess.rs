@@ -45,13 +45,13 @@ pub struct Guess {
 pub enum GuessError {
     #[error("nothing to guess: run `pause`, then a query such as `closest greeting`")]
     NoQuery,
-    #[error("waiting for {}: guess when all have responded", pluralize(*.0, "peer"))]
+    #[error("waiting for {}; guess once all responses are in", pluralize(*.0, "peer"))]
     ResponsesPending(usize),
-    #[error("nothing to guess: the next step sends no request")]
+    #[error("nothing to guess: the next step sends no requests")]
     NoNextRequest,
-    #[error("the next step cannot ask this peer: it was asked already")]
+    #[error("the next step cannot ask this peer, because it has already been queried")]
     AlreadyQueried,
-    #[error("--disjoint-paths: kadscope cannot know which peers the next step asks")]
+    #[error("--disjoint-paths: kadscope cannot predict the next step")]
     DisjointPaths,
 }
 
@@ -156,10 +156,10 @@ impl Guess {
         match self.rule {
             StepReason::Finished(_) => "the closest peers that responded, which receive the record".to_owned(),
             StepReason::Stalled => {
-                format!("the {count} closest peers not yet asked. Without progress, a lookup asks up to k at once")
+                format!("the {count} closest peers not yet queried. A stalled lookup queries up to k at once")
             }
-            _ if count == 1 => "the closest peer not yet asked".to_owned(),
-            _ => format!("the {count} closest peers not yet asked"),
+            _ if count == 1 => "the closest peer not yet queried".to_owned(),
+            _ => format!("the {count} closest peers not yet queried"),
         }
     }
 }

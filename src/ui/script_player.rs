@@ -133,7 +133,7 @@ impl Ui {
                 // Ask for a second Enter, because the first may have been meant for the preceding lookup.
                 script.confirming_reveal = true;
                 self.status.message =
-                    Some(StatusMessage::success("type a number and press Enter, or press Enter again to see it"));
+                    Some(StatusMessage::success("type a number, or press Enter again to see the answer"));
             }
             return None;
         }
@@ -250,7 +250,7 @@ impl Ui {
             (ScriptCommand::Tour, _) => self.play_script(Script::tour(&state.position, state.session.k)),
             (ScriptCommand::Restart, Some(script)) => self.play_script(script.restarted()),
             (ScriptCommand::Restart | ScriptCommand::Stop, None) => {
-                return self.show_error("no script was played: type `script FILE` or `tour`");
+                return self.show_error("no script was played yet; start one with `script FILE` or `tour`");
             }
             (ScriptCommand::Stop, Some(_)) => self.close_script(),
         }

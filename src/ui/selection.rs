@@ -104,7 +104,7 @@ impl Ui {
             let is_bucket = self.navigation.pages.is_empty()
                 && matches!(self.navigation.selected.get(&self.navigation.pane), Some(Row::Bucket(_)));
             let reason = if is_bucket {
-                "this is a bucket: open it and select a peer first"
+                "a bucket is selected; open it and select a peer first"
             } else {
                 "nothing selected: press ↓ to select a row"
             };
@@ -176,7 +176,7 @@ impl ClipboardItem {
     }
 
     fn from_record_key(key: &Key) -> Self {
-        Self { description: "key of the record".to_owned(), text: format_key(key) }
+        Self { description: "record's key".to_owned(), text: format_key(key) }
     }
 
     /// Copies the peer or key that a query looks for.
@@ -191,6 +191,6 @@ impl ClipboardItem {
     fn from_query_result(query: &Query) -> Self {
         let Some((value, _)) = query.best_value() else { return Self::from_query_target(query) };
         let text = std::str::from_utf8(value).map_or_else(|_| hex(value), str::to_owned);
-        Self { description: format!("value that query {} found", query.id), text }
+        Self { description: format!("value found by query {}", query.id), text }
     }
 }

@@ -69,9 +69,9 @@ impl Ui {
         }
 
         let warning = if owns_demo_network {
-            "press again to quit: the demo network will be lost"
+            "press again to quit and discard the demo network"
         } else {
-            "press again to quit: the recording will end"
+            "press again to quit and stop recording"
         };
         self.status.pending_confirmation = Some(Confirmation::Quit);
         // An error in the prompt would hide the warning.

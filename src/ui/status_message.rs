@@ -3,7 +3,8 @@
 use kadscope_engine::dht::CommandReply;
 
 /// The error for `jump` and `speed` outside of a replay.
-pub const REPLAY_ONLY_MESSAGE: &str = "`jump` and `speed` work only in a recording: kadscope replay FILE";
+pub const REPLAY_ONLY_MESSAGE: &str =
+    "`jump` and `speed` work only in a recording; open one with `kadscope replay FILE`";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StatusMessage {
@@ -30,7 +31,7 @@ impl StatusMessage {
     }
 
     pub(super) fn waiting_for_network() -> Self {
-        Self { clears_when_network_ready: true, ..Self::error("this command waits until the demo network is ready") }
+        Self { clears_when_network_ready: true, ..Self::error("this command will run when the demo network is ready") }
     }
 }
 

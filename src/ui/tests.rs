@@ -155,7 +155,7 @@ fn app_actions_keep_message_and_pending_confirmation() {
 
     let frame = [AppAction::SetRecording { is_recording: true }, AppAction::ClampScroll { max_scroll: 0 }];
     perform(&mut ui, &state, frame.map(Action::App));
-    assert_eq!(ui.status_message(), Some(&StatusMessage::error("press again to quit: the recording will end")));
+    assert_eq!(ui.status_message(), Some(&StatusMessage::error("press again to quit and stop recording")));
     assert_eq!(perform(&mut ui, &state, [Action::Quit]), Some(Effect::Quit));
 }
 

@@ -77,7 +77,7 @@ impl Ui {
     }
 
     fn report_line_too_long(&mut self) {
-        self.show_error(format!("nothing was inserted: a line can have at most {} KiB", MAX_PROMPT_BYTES / 1024));
+        self.show_error(format!("nothing was inserted: the line would exceed {} KiB", MAX_PROMPT_BYTES / 1024));
     }
 
     fn edit_filter(&mut self, request: InputRequest) {
@@ -140,7 +140,7 @@ impl Ui {
                     && command_for_line(input).is_none() =>
             {
                 self.prompt.clear();
-                return self.show_error("type a number, such as 12; Enter alone shows the answer");
+                return self.show_error("type a number, such as 12, or just press Enter to see the answer");
             }
             Err(error) => {
                 self.prompt.reject(error);
@@ -287,7 +287,7 @@ impl Ui {
                 let (Some((_, first_clock)), Some((last_timestamp, last_clock))) =
                     (playback.wall_clock_anchors.first(), playback.wall_clock_anchors.last())
                 else {
-                    return Err("this recording does not say at which time of day it began: use a time since then");
+                    return Err("this recording does not contain the time of day; use an offset such as `jump 1m30s`");
                 };
 
                 let timestamp = last_clock
@@ -296,7 +296,7 @@ impl Ui {
                     .and_then(|clock| playback.timestamp_at(clock));
                 if timestamp.is_none() {
                     let start = time_of_day::format_time(*first_clock);
-                    self.show_error(format!("nothing is recorded before {start}: this is the start"));
+                    self.show_error(format!("nothing is recorded before {start}; jumped to the start"));
                 }
                 PlayerCommand::SeekTime(timestamp.unwrap_or_default().since(Timestamp::default()))
             }
@@ -311,7 +311,7 @@ impl Ui {
                 REPLAY_ONLY_MESSAGE
             }
             Command::Session(SessionCommand::Wait { .. } | SessionCommand::Expect(_) | SessionCommand::Quiz { .. }) => {
-                "this command works only in scripts: kadscope run"
+                "this command works only in scripts; see `kadscope run`"
             }
             Command::Node(_)
             | Command::Demo(_)
@@ -323,7 +323,7 @@ impl Ui {
             Command::Session(
                 SessionCommand::Export { last: Some(_), .. } | SessionCommand::Record { last: Some(_), .. },
             ) if !self.is_live() => {
-                "`--last` does not work in a window: `record FILE` saves everything the window has received"
+                "`--last` does not work in a viewer; use `record FILE` to save everything received so far"
             }
             Command::Demo(_) if !demo.exists() => NEEDS_DEMO_MESSAGE,
             _ => return None,

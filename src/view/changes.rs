@@ -43,8 +43,8 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, within: Option<Duratio
     }
     match state.routing_changes.evicted_count {
         0 => {}
-        1 => page.paragraph("1 older change is not kept"),
-        count => page.paragraph(&format!("{count} older changes are not kept")),
+        1 => page.paragraph("1 older change was discarded"),
+        count => page.paragraph(&format!("{count} older changes were discarded")),
     }
 }
 

@@ -25,9 +25,9 @@ const MAX_VALUE_CHARS: usize = 200;
 pub(super) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyKind) {
     let Some(rounds) = scene.state.copy_history.get(key, kind) else {
         page.paragraph(if scene.ui.is_replay() {
-            "No check of this key up to this point of the recording."
+            "This key has not been checked yet at this point in the recording."
         } else {
-            "Looking up the peers closest to the key, then asking each of them for it."
+            "Finding the peers closest to the key and requesting the record from each of them."
         });
         if let Some(since) = format_running_round(scene, key, kind) {
             page.paragraph(&since);
@@ -67,9 +67,9 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyK
     }
     if rounds.summaries.len() > 1 {
         page.paragraph(if kind == CopyKind::Provider {
-            "rounds, latest at the right: ■ known  · none known  × no answer  blank: not among the closest"
+            "rounds, oldest first: ■ has providers  · none  × no response  blank: not among the closest"
         } else {
-            "rounds, latest at the right: ■ has it  ≠ another value  · no value  × no answer  blank: not among the \
+            "rounds, oldest first: ■ has it  ≠ different value  · no value  × no response  blank: not among the \
              closest"
         });
     }
@@ -80,7 +80,9 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyK
     if rounds.summaries.len() == 1 && !scene.ui.is_replay() && !scene.ui.is_web_page() {
         let providers = if kind == CopyKind::Provider { "--providers " } else { "" };
         let key = text::truncate(&format_key(key), MAX_KEY_WIDTH).into_owned();
-        page.paragraph(&format!("`copies {providers}{key} --every 30s` repeats this check, `copies off` stops it."));
+        page.paragraph(&format!(
+            "Use `copies {providers}{key} --every 30s` to repeat this check, and `copies off` to stop."
+        ));
     }
 }
 
@@ -89,7 +91,7 @@ fn format_running_round(scene: &Scene, key: &Key, copy_kind: CopyKind) -> Option
     let is_open = |query: &&Query| query.finished.is_none() || query.has_pending_checks();
     let rounds = scene.state.queries.iter().filter(|query| query.kind == copy_kind.query_kind() && query.key == *key);
     let since = text::format_session_time(rounds.filter(is_open).map(|query| query.started).min()?);
-    Some(format!("running since {since}: waiting for peers that do not respond"))
+    Some(format!("started at {since}; waiting for the remaining peers to respond"))
 }
 
 /// Writes the number of rounds, and a chart of how many of the closest peers had the key in each.

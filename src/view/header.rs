@@ -112,7 +112,7 @@ fn facts(scene: &Scene) -> Vec<Part> {
         facts.push(quiet(4, format!("latency {}", text::format_short_duration(demo.conditions.latency))));
     }
     if session.record_ttl != RECORD_TTL && session.program.is_none() {
-        facts.push(quiet(4, format!("TTL {}", humantime::format_duration(session.record_ttl))));
+        facts.push(quiet(4, format!("TTL {}", text::format_interval(session.record_ttl))));
     }
     if session.mode == Mode::Server && !session.is_demo() {
         facts.push(quiet(4, "server".to_owned()));

@@ -63,7 +63,7 @@ const MOUSE_ACTIONS: &[(&str, &str)] = &[
     ("click", "select a row or a node; click it again to open it"),
     ("wheel", "move the selection, or scroll"),
     ("Shift-drag", "select text in the terminal (on macOS: Option-drag)"),
-    ("mouse off", "leave the mouse to the terminal"),
+    ("mouse off", "let the terminal handle the mouse"),
 ];
 
 /// Writes the help on a command or a term, or else on everything.
@@ -240,10 +240,7 @@ fn write_section<N: AsRef<str>, D: AsRef<str>>(
 
 fn explain_if_empty(page: &mut PageWriter, scene: &Scene) {
     if page.lines.is_empty() {
-        page.paragraph(&format!(
-            "Nothing here contains “{}”. Press Esc to clear the search.",
-            scene.ui.active_filter()
-        ));
+        page.paragraph(&format!("No matches for “{}”. Press Esc to clear the search.", scene.ui.active_filter()));
     }
 }
 

@@ -1,7 +1,5 @@
 //! The log page: the facts about this node that the header has no room for, and all notices.
 
-use humantime::format_duration;
-
 use super::{Scene, line, notices, text, writer::PageWriter};
 use crate::ui::Row;
 use crate::ui::key_names::describe_notice;
@@ -49,8 +47,8 @@ fn write_node_facts(page: &mut PageWriter, scene: &Scene) {
     // A tapped program does not report its parameters.
     if session.program.is_none() {
         let caveat = if session.k == MAX_K { String::new() } else { format!(" ({MAX_K} in responses and bootstraps)") };
-        let ttl = format_duration(session.record_ttl);
-        let republish = format_duration(session.republish);
+        let ttl = text::format_interval(session.record_ttl);
+        let republish = text::format_interval(session.republish);
         page.field(
             "parameters",
             &format!("k {}{caveat} · α {} · TTL {ttl} · republish {republish}", session.k, session.alpha),
@@ -64,7 +62,7 @@ fn write_node_facts(page: &mut PageWriter, scene: &Scene) {
 
 pub(super) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
     let Some(notice) = scene.state.notices.get(number) else {
-        return page.paragraph("This notice is too old, and is no longer kept.");
+        return page.paragraph("This notice is too old and has been discarded.");
     };
     let date = scene.state.wall_clock_at(notice.at).map(|time| format!(", at {}", time_of_day::format_date_time(time)));
     page.field(

@@ -37,7 +37,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, id: PeerId) {
             write_connection(page, scene, peer);
         }
         None if was_crawled || is_this_node => {}
-        None => page.paragraph("This node knows nothing else about the peer."),
+        None => page.paragraph("Nothing else is known about this peer."),
     }
 
     census::write_peer_section(page, scene, &id);
@@ -85,7 +85,7 @@ fn write_distance(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     let conclusion = if state.buckets.bucket_containing(&id).is_some() {
         format!("so it is in bucket #{cpl} (kad's index {})", kad_index(cpl))
     } else {
-        format!("so bucket #{cpl}, but it is not in the table")
+        format!("so it belongs in bucket #{cpl}, but is not in the table")
     };
 
     page.heading("XOR distance");
@@ -120,12 +120,12 @@ fn write_identification(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
 
     let role = match (peer.is_server, peer.kademlia_protocol()) {
         (_, Some(protocol)) if peer.is_foreign_server => {
-            &format!("serves another DHT, {protocol}: no requests in either direction")
+            &format!("serves another DHT ({protocol}), so no requests are exchanged")
         }
-        (Some(true), _) => "server: responds to requests in this protocol",
-        (Some(false), _) => "client, or no Kademlia: receives no requests",
+        (Some(true), _) => "server (responds to requests)",
+        (Some(false), _) => "client, or does not support Kademlia (receives no requests)",
         (None, _) if is_agent_hidden && peer.status == PeerStatus::Connected => {
-            "not known: kad learns it from identify, or from a request"
+            "unknown until the peer identifies itself or a request reveals it"
         }
         (None, _) => "not known yet",
     };
@@ -152,7 +152,7 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     page.list("addresses", &peer.addresses);
 
     let last_seen = peer.last_seen.map(|seen| text::format_ago(seen, now));
-    page.field("last seen", last_seen.as_deref().unwrap_or("never; other peers returned it"));
+    page.field("last seen", last_seen.as_deref().unwrap_or("never (only returned by other peers)"));
     if peer.rtt.is_some() || !peers::is_agent_hidden(scene, peer) {
         page.field("ping", peer.rtt.map(text::format_short_duration).as_deref().unwrap_or("not measured"));
     }
@@ -222,6 +222,9 @@ fn write_direct_queries(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
 fn write_received(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
     page.heading("Records and requests from this peer");
     let count = scene.state.records.iter().filter(|(_, record)| record.sender().as_ref() == Some(peer)).count();
-    page.field("Records", &format!("{count} in this node's store last came from this peer{}", scene.key_hint(" (F7)")));
+    page.field(
+        "Records",
+        &format!("{count} in this node's store, last received from this peer{}", scene.key_hint(" (F7)")),
+    );
     requests::write_peer_requests(page, scene, peer);
 }

@@ -148,12 +148,12 @@ fn visible_input<'a>(scene: &Scene, line: &'a str, cursor: usize, width: usize) 
 fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
     let message = match (scene.ui.focus(), line.is_empty()) {
         (Focus::Filter, true) if scene.ui.top_page().is_some() => "text to find".to_owned(),
-        (Focus::Filter, true) => "text that rows must contain".to_owned(),
+        (Focus::Filter, true) => "text to filter rows by".to_owned(),
         (Focus::Filter, false) => return None,
-        (Focus::Search, true) => "text in an earlier line".to_owned(),
+        (Focus::Search, true) => "search the history".to_owned(),
         (Focus::Search, false) => match scene.ui.prompt().search.current_match(&scene.ui.prompt().history) {
             Some(found) => format!("  {}", text::escape(text::visible_prefix(found, width, 1))),
-            None => "  no earlier line matches".to_owned(),
+            None => "  no match in the history".to_owned(),
         },
         (Focus::Prompt, true) if scene.ui.active_script().is_some_and(Script::is_waiting_for_user) => {
             card::prompt_hint(scene)?

@@ -214,9 +214,14 @@ pub(super) fn summary(scene: &Scene, query: &Query) -> String {
             parts.push(format!("{} waiting", counts.pending));
         }
     }
-    let failures = counts.failures + counts.timed_out + query.failed_stores;
-    if failures > 0 {
-        parts.push(format!("{failures} failed"));
+    if query.failed_stores > 0 {
+        parts.push(format!("{} failed", pluralize(query.failed_stores as usize, "store")));
+    }
+    let lookup_failures = counts.failures + counts.timed_out;
+    if lookup_failures > 0 {
+        // After a number of stores, a bare count would read as stores that failed.
+        let phase = if query.store_requests > 0 { " in lookup" } else { "" };
+        parts.push(format!("{lookup_failures} failed{phase}"));
     }
 
     // The diagram shows the next peers of only one query.

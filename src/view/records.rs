@@ -62,15 +62,15 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let list_area = draw_history(canvas, inside, scene);
     if state.records.is_empty() {
         let message = if state.program.is_store_unreadable {
-            "The program has a store of its own, which is not read. `Tap::read_store` allows it, if the store's `records` \
-             and `provided` work."
+            "The program uses a custom store, which is not read by default. Enable `Tap::read_store` if the store \
+             implements `records` and `provided`."
         } else if state.session.program.is_some() {
             "The store is empty."
         } else if ui.is_replay() {
-            "The store is empty at this point of the recording."
+            "The store is empty at this point in the recording."
         } else {
-            "The store is empty. `put KEY VALUE` and `provide KEY` store a record here. Other peers send records when \
-             this node is among the closest to their keys."
+            "The store is empty. Use `put KEY VALUE` or `provide KEY` to add a record. Other peers also store \
+             records here when this node is among the closest to the key."
         };
         pane::draw_message(canvas, list_area, Style::new(), message);
         return;
@@ -349,6 +349,6 @@ fn format_removal(subject: &str, reason: Option<RemovalReason>, replaced_by: Opt
         None => "disappeared",
     };
     let replaced_by = replaced_by.map(|replaced_by| format!(" by {replaced_by}")).unwrap_or_default();
-    let suffix = if reason == Some(RemovalReason::Expired) { ": expired" } else { "" };
+    let suffix = if reason == Some(RemovalReason::Expired) { " (expired)" } else { "" };
     format!("{subject} {verb}{replaced_by} {ago}{suffix}")
 }

@@ -35,15 +35,15 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
         let at = text::format_session_time(*at);
         page.paragraph(&match read.map(|read| text::format_session_time(read.read_at)) {
             Some(before) => {
-                format!("Could not read the table again at {at}: {reason}. Below is the table read at {before}.")
+                format!("Could not refresh the table at {at}: {reason}. Showing the table as of {before}.")
             }
-            None => format!("Could not read the table at {at}: {reason}. `table PEER` tries again."),
+            None => format!("Could not read the table at {at}: {reason}. Run `table PEER` to try again."),
         });
         page.blank_line();
     }
     let Some(read) = read else {
         if scene.state.remote_tables.failed_read(owner).is_none() {
-            page.paragraph("Reading the table. This takes seconds, or up to 20 s if the peer does not respond.");
+            page.paragraph("Reading the table. This takes a few seconds, or up to 20 s if the peer does not respond.");
         }
         return;
     };
@@ -78,8 +78,8 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     }
     page.blank_line();
     page.paragraph(
-        "As reported by the peer: entries may be stale. The peer does not report entries without an address, pending \
-         entries, or the order and age of entries.",
+        "These entries were reported by the peer and may be stale. Peers do not report pending entries, entries \
+         without an address, or the order and age of their entries.",
     );
 }
 
@@ -90,15 +90,15 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, read: &TableSnapshot, add
     let local_peer = scene.state.session.peer;
     let membership =
         read.table.buckets.iter().find(|bucket| bucket.entries.iter().any(|entry| entry.peer == local_peer));
-    let membership = membership.map(|bucket| format!("in its table, in bucket {}", bucket.cpl));
-    page.field("this node", &membership.unwrap_or_else(|| "not in its table".to_owned()));
+    let membership = membership.map(|bucket| format!("in bucket #{} of the peer's table", bucket.cpl));
+    page.field("this node", &membership.unwrap_or_else(|| "not in the peer's table".to_owned()));
 
     let known: Vec<_> = read.table.entries().filter_map(|entry| peers::known_status(scene, &entry.peer)).collect();
     let gone = known.iter().filter(|status| **status == PeerStatus::Unreachable).count();
     let total = read.table.len();
     let known = known.len() - gone;
     let gone = if gone == 0 { String::new() } else { format!(", {gone} unreachable") };
-    page.field("entries", &format!("{total}, {known} known to this node{gone}"));
+    page.field("entries", &format!("{total} ({known} known to this node{gone})"));
 
     if let Some((previous_time, _)) = &read.previous {
         let added = names::format_list(scene, added, MAX_NAMED_PEERS);
@@ -188,7 +188,7 @@ fn format_changes(previous_time: &str, added: &str, removed: &str) -> String {
 
 fn format_true_table_diff(missing: &str, extra: &str) -> String {
     match (missing, extra) {
-        ("", "") => "the same".to_owned(),
+        ("", "") => "matches the entries returned".to_owned(),
         (missing, "") => format!("also contains {missing}, which the peer did not return"),
         ("", extra) => format!("does not contain {extra}, which the peer returned"),
         (missing, extra) => format!(

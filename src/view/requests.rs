@@ -77,7 +77,7 @@ fn title(scene: &Scene) -> Vec<Part> {
     }
     let dropped = log.received_count().saturating_sub(log.newest_first().len() as u64);
     if dropped > 0 {
-        title.push(part(4, format!("{dropped} older, counted but not listed"), theme.quiet));
+        title.push(part(4, format!("{dropped} older ones not listed"), theme.quiet));
     }
     title
 }
@@ -109,12 +109,12 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let log = &state.requests;
     if log.newest_first().len() == 0 {
         let message = if ui.is_replay() {
-            "No incoming requests up to this point of the recording."
+            "No incoming requests yet at this point in the recording."
         } else if state.is_tapped() && state.session.mode == Mode::Client {
-            "No incoming requests: this node is a client. `set_mode(Some(Mode::Server))` makes it a server, and so does an \
-             external address."
+            "No incoming requests, because this node is a client. To make it a server, call \
+             `set_mode(Some(Mode::Server))` or add an external address."
         } else if state.session.program.is_some() {
-            "No incoming requests since this window opened."
+            "No incoming requests since kadscope attached."
         } else {
             "No incoming requests yet. Other peers send requests once this node is in their routing tables; clients \
              never receive any."
@@ -155,7 +155,7 @@ pub(super) fn write_peer_requests(page: &mut PageWriter, scene: &Scene, peer: &P
     let is_from_peer = |request: &&ReceivedRequest| request.peer == *peer;
     let log = &scene.state.requests;
     let count = log.newest_first().filter(is_from_peer).count();
-    page.field("Requests", &format!("{count} of the listed requests{}", scene.key_hint(" (F8)")));
+    page.field("Requests", &format!("{count} received recently{}", scene.key_hint(" (F8)")));
     for request in log.newest_first().filter(is_from_peer).take(MAX_LISTED_REQUESTS) {
         page.line(request_line(page, scene, request));
     }
@@ -194,6 +194,6 @@ fn format_reply(reply: Reply) -> String {
         Reply::Stored => "stored".to_owned(),
         Reply::Refused => "refused".to_owned(),
         Reply::Ignored => "ignored".to_owned(),
-        Reply::Passed => "left to the program".to_owned(),
+        Reply::Passed => "passed to program".to_owned(),
     }
 }

@@ -217,6 +217,16 @@ pub(super) fn format_age(then: Timestamp, now: Timestamp) -> Option<String> {
     }
 }
 
+/// Formats a configured interval without rounding it, such as `2 days` or `1 min 30 s`.
+pub(super) fn format_interval(interval: Duration) -> String {
+    let compact = humantime::format_duration(interval).to_string();
+    let parts = compact.split(' ').map(|part| {
+        let (number, unit) = part.split_at(part.find(char::is_alphabetic).unwrap_or(part.len()));
+        format!("{number} {}", if unit == "m" { "min" } else { unit })
+    });
+    parts.collect::<Vec<_>>().join(" ")
+}
+
 /// Formats an age as `40 s ago` or `just now`.
 pub(super) fn format_ago(then: Timestamp, now: Timestamp) -> String {
     format_age(then, now).map_or_else(|| "just now".to_owned(), |age| format!("{age} ago"))

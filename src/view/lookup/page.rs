@@ -61,7 +61,7 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scen
     let ui = scene.ui;
     let query = scene.state.queries.get(id);
     let (Some(query), Some(lookup)) = (query, query.and_then(Query::lookup)) else {
-        pane::draw_message(canvas, inside, Style::new(), "This query is too old: its details are no longer kept.");
+        pane::draw_message(canvas, inside, Style::new(), "This query is too old; its details have been discarded.");
         return;
     };
     queries::animate_if_running(canvas, scene, query);

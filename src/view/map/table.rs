@@ -165,7 +165,11 @@ fn bucket_labels(map: &Map, map_box: &MapBox, buckets: &Buckets, verb: &str) -> 
         let known = entries.filter(|entry| !has_stopped_nodes || !scene.is_stopped(&entry.peer)).count();
         // The owner of the table is in the innermost box, but not in its own table.
         let running = map.crowd.running(&map_box.cpls).saturating_sub(map_box.is_innermost().into());
-        vec![format!("{known} of {running} {verb}"), format!("{known} of {running}"), known.to_string()]
+        if known == 0 && running == 0 {
+            vec![if map_box.is_innermost() { "no other nodes" } else { "no nodes" }.to_owned(), "0".to_owned()]
+        } else {
+            vec![format!("{known} of {running} {verb}"), format!("{known} of {running}"), known.to_string()]
+        }
     } else {
         vec![pluralize(entries.count(), "peer")]
     };

@@ -131,7 +131,7 @@ fn title(scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Vec<Part> {
         title.push(part(4, format!("{} not reached", crawl.counts.unreachable), theme.bad));
     }
     if crawl.finished.is_some() && crawl.pending_count() > 0 {
-        title.push(part(4, format!("{} not asked", crawl.pending_count()), theme.active));
+        title.push(part(4, format!("{} skipped", crawl.pending_count()), theme.active));
     }
     title.push(center_part(scene, 5, ui.sort_target(state).as_ref()));
     title
@@ -167,7 +167,7 @@ pub(in crate::view) fn format_crawl_progress(crawl: &Crawl, now: Timestamp) -> S
         .time_left(now)
         .map_or_else(String::new, |time_left| format!(" · about {} left", format_short_duration(time_left)));
     format!(
-        "{} of {} asked · {} in progress · {} waiting · {} failed{time_left} ",
+        "{} of {} done · {} in progress · {} waiting · {} failed{time_left} ",
         counts.completed(),
         counts.discovered,
         counts.in_flight,

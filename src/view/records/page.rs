@@ -33,7 +33,7 @@ pub(in crate::view) fn write(page: &mut PageWriter, scene: &Scene, id: RecordId)
             &past.record
         }
         (None, None) => {
-            page.paragraph("This record has left the store, and its details were deleted.");
+            page.paragraph("This record is no longer in the store, and its details have been discarded.");
             return;
         }
     };
@@ -72,7 +72,7 @@ fn write_queries(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let key_queries: Vec<&Query> =
         scene.state.queries.iter().filter(|query| query.key == record.identity.key).collect();
     if key_queries.is_empty() {
-        page.paragraph("None in the list of queries.");
+        page.paragraph("No recent queries.");
     }
     for query in key_queries {
         let label = format!(" {} {} ", query.id, query.kind.word());
@@ -92,7 +92,7 @@ fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     } else {
         page.field("size", &record.size.to_string());
         let publisher = record.publisher.map(|publisher| names::full(scene, &publisher));
-        let no_publisher = "none: sent without a publisher, or by a program that removes the publisher";
+        let no_publisher = "none (not set, or removed by the sender's implementation)";
         page.field("publisher", publisher.as_deref().unwrap_or(no_publisher));
     }
 
@@ -101,7 +101,7 @@ fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     if record.arrival_count > 0 {
         page.field(
             "",
-            &format!("{} in total", pluralize(usize::try_from(record.arrival_count).unwrap_or(usize::MAX), "time")),
+            &format!("received {}", pluralize(usize::try_from(record.arrival_count).unwrap_or(usize::MAX), "time")),
         );
     }
 
@@ -120,7 +120,7 @@ fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let Scene { state, now, .. } = *scene;
     let rank = Neighbors::new(state).rank(&record.identity.key);
     let k = state.session.k;
-    let rank = if rank <= k { format!("#{rank} of {k}") } else { format!("beyond k: #{rank} of the peers known here") };
+    let rank = if rank <= k { format!("#{rank} of {k}") } else { format!("beyond k (#{rank} among known peers)") };
     page.field("rank", &rank);
 
     let expiry = match record.expires_at {
@@ -133,11 +133,9 @@ fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
 
     let resend = match state.records.schedule.next_resend(record, &state.session, now) {
         _ if state.is_unsent(record) => "as soon as a server is reachable; no peer has received it yet".to_owned(),
-        NextResend::At(_) if state.session.program.is_some() => {
-            "not known: kad does not reveal its interval".to_owned()
-        }
+        NextResend::At(_) if state.session.program.is_some() => "unknown (kad does not expose its interval)".to_owned(),
         NextResend::At(at) => {
-            format!("in about {} (estimated: kad's timers cannot be read)", format_remaining(at.since(now)))
+            format!("in about {} (estimated, because kad does not expose its timers)", format_remaining(at.since(now)))
         }
         NextResend::Never => "–".to_owned(),
     };
@@ -150,13 +148,13 @@ fn write_value(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
         return;
     }
     let Some(value) = record.value.as_deref() else {
-        page.paragraph("The value is too long to show here: more than 1,024 bytes. `get` fetches it.");
+        page.paragraph("Values over 1,024 bytes are not shown here. Use `get` to fetch this one.");
         return;
     };
 
     page.blank_line();
     if let Some(signed) = SignedValue::decode(&record.identity.key, value) {
-        page.field("says", &signed.describe(scene.state.wall_clock_at(scene.now)));
+        page.field("decoded", &signed.describe(scene.state.wall_clock_at(scene.now)));
     }
     let json: Option<serde_json::Value> = serde_json::from_slice(value).ok();
     match (value_as_text(value), json.filter(|json| json.is_object() || json.is_array())) {

@@ -74,7 +74,7 @@ impl<'a> RequestStatsTable<'a> {
 
     fn header(&self) -> Line<'static> {
         let chart_title = self.chart_cell("last 2 min");
-        let times = ["50 %", "90 %", "99 %"].map(|title| format!(" {title:>6}")).concat();
+        let times = ["50%", "90%", "99%"].map(|title| format!(" {title:>6}")).concat();
         let titles = format!(" {:<13} {:>8}{chart_title} {:>8}{chart_title}{times}  average time", "kind", "in", "out");
         Line::styled(titles, self.scene.theme.quiet)
     }

@@ -121,7 +121,7 @@ fn answer_quiz<'a>(
         Viewer::AlwaysWrong => session.type_line("1000"),
         Viewer::OnlyPressesEnter => {
             session.type_keys(key::ENTER);
-            session.wait_for("press Enter again to see it");
+            session.wait_for("press Enter again to see the answer");
             session.type_keys(key::ENTER);
         }
     }

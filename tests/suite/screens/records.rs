@@ -192,7 +192,7 @@ fn countdown_moves_every_five_seconds_until_last_minute() {
 fn removed_and_refused_records_show_reasons_for_a_minute() {
     let mut world = with_records().with_pane(Pane::Records);
     let screen = world.screen(160, 48);
-    assert_shows(&screen, "short was removed 5 s ago: expired");
+    assert_shows(&screen, "short was removed 5 s ago (expired)");
     assert_shows(&screen, "big from n6 was refused 5 s ago: the store is full");
 
     world.now = timestamp(150.0);

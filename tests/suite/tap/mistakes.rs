@@ -113,7 +113,7 @@ async fn server_of_another_dht_is_not_mistaken_for_a_client() {
     let mut viewer = attach(&socket);
     viewer.wait_for("other DHT");
     viewer.press(OPEN_PEER_DETAILS);
-    viewer.wait_for("serves another DHT, /chat/kad/2");
+    viewer.wait_for("serves another DHT (/chat/kad/2)");
 }
 
 #[tokio::test(flavor = "multi_thread")]
