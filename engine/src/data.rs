@@ -43,14 +43,14 @@ const COMPACTION_SLACK_BYTES: u64 = 1024 * 1024;
 /// An error that prevents a data directory from being used.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("cannot use the data folder {}: {}", path.display(), describe_io_error(source))]
+    #[error("cannot use the data directory {}: {}", path.display(), describe_io_error(source))]
     Io { path: PathBuf, source: io::Error },
     #[error("{}", lock::in_use_message(dir, owner.as_ref()))]
     InUse { dir: PathBuf, owner: Option<LockOwner> },
-    #[error("{} was written by a newer version of kadscope; use that version or another data folder", .0.display())]
+    #[error("{} was written by a newer version of kadscope; use that version or another data directory", .0.display())]
     NewerVersion(PathBuf),
     #[error(
-        "the data folder {} holds {count} of this node's records, which exceeds --max-records {limit}; raise \
+        "the data directory {} holds {count} of this node's records, which exceeds --max-records {limit}; raise \
          the limit", path.display()
     )]
     TooManyRecords { path: PathBuf, count: usize, limit: usize },

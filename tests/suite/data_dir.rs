@@ -403,7 +403,10 @@ fn locked_data_directory_error_shows_process_and_socket() {
     }
 
     let output = combined_output(&run_kadscope(dir.path(), &[], &["put a b"]));
-    assert_contains(&output, &format!("process {} (`kadscope serve`) is already using the data folder", server.id()));
+    assert_contains(
+        &output,
+        &format!("process {} (`kadscope serve`) is already using the data directory", server.id()),
+    );
     assert_contains(&output, &format!("`kadscope attach {}`", socket.display()));
 
     server.kill().expect("failed to kill the server");
@@ -498,13 +501,13 @@ fn unusable_data_directory_is_rejected() {
 
     // The directory is in use.
     let data = open_data(dir.path());
-    assert_rejected(dir.path(), &[], "(`a test`) is already using the data folder");
+    assert_rejected(dir.path(), &[], "(`a test`) is already using the data directory");
     drop(data);
 
     // The path is a regular file.
     let file = dir.path().join("file");
     fs::write(&file, "").expect("failed to create the file");
-    assert_rejected(&file, &[], "cannot use the data folder");
+    assert_rejected(&file, &[], "cannot use the data directory");
 
     // The directory has too many records.
     let output = run_kadscope(dir.path(), &["--ready", "0"], &["put a b", "put b b"]);
@@ -558,7 +561,7 @@ fn put_fails_if_disk_is_full() {
 
     assert_contains(&output, "not ok: put: cannot write data/records.jsonl: No space left on device");
     assert_contains(&output, "not ok: get large");
-    assert_contains(&output, "cannot use the data folder data: ");
+    assert_contains(&output, "cannot use the data directory data: ");
     // The failed put left nothing between the header and the next record.
     assert_contains(&output, &format!("\"version\":1}}\n{}\n", put_line("small", "1")));
 }

@@ -59,7 +59,7 @@ pub(super) fn in_use_message(dir: &Path, owner: Option<&LockOwner>) -> String {
         None => "Each node needs its own folder".to_owned(),
     };
     let owner = owner.map_or_else(|| "another kadscope process".to_owned(), ToString::to_string);
-    format!("{owner} is already using the data folder {}. {advice}", dir.display())
+    format!("{owner} is already using the data directory {}. {advice}", dir.display())
 }
 
 /// An error from [`DirLock::acquire`].

@@ -141,7 +141,7 @@ fn directory_is_locked_while_open() {
     assert_eq!(
         message,
         format!(
-            "process {pid} (`kadscope serve`) is already using the data folder {dir_name}. Attach to it with `kadscope \
+            "process {pid} (`kadscope serve`) is already using the data directory {dir_name}. Attach to it with `kadscope \
              attach {socket}`, or choose a different folder"
         )
     );

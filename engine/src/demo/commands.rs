@@ -351,7 +351,9 @@ impl Network {
             // Scripts match these opening clauses, including the space before the percent sign.
             0 => "loss is 0 %; no writes are dropped".to_owned(),
             100 => "loss is 100 %; no messages will arrive until you lower it".to_owned(),
-            _ => format!("loss is {percent} % of the writes between nodes; lost writes are resent after at least 200 ms"),
+            _ => {
+                format!("loss is {percent} % of the writes between nodes; lost writes are resent after at least 200 ms")
+            }
         }
     }
 
