@@ -511,7 +511,7 @@ impl Arguments {
         args
     }
 
-    /// Returns the file for libp2p's log, if any.
+    /// Returns the file for the log, if any.
     pub fn log_path(&self) -> Option<&Path> {
         self.options.log.as_deref()
     }

@@ -27,7 +27,7 @@
 //! | [`terminal`] | | sets up and restores the terminal, and reads input |
 //! | [`stderr`] | | messages on standard error |
 //! | [`history`] | | saves the command history between runs |
-//! | [`log`] | | writes libp2p's log to a file |
+//! | [`log`] | | writes the log to a file |
 //! | [`identity`] | | the private key that gives a node the same peer ID in every run |
 //! | [`script`] | ui | reads scripts, and validates all commands before running any |
 //! | [`metrics`] | | exports a node's statistics to Prometheus |

@@ -1,4 +1,4 @@
-//! The file that receives libp2p's log.
+//! The file that receives the log of kadscope and libp2p.
 //!
 //! If a write fails, the program continues and warns about it once.
 

@@ -24,7 +24,7 @@ use kadscope_engine::{
 };
 use tracing_subscriber::EnvFilter;
 
-/// The environment variable with the filter for libp2p's log, such as `debug` or `libp2p_kad=trace`.
+/// The environment variable with the filter for the log, such as `debug` or `libp2p_kad=trace`.
 const LOG_FILTER_ENV_VAR: &str = "KADSCOPE_LOG";
 
 fn main() -> ExitCode {
@@ -121,7 +121,7 @@ fn run_remote(place: &AttachTarget, commands: &[String]) -> Result<ExitReason, E
     Ok(if all_succeeded { ExitReason::Done } else { ExitReason::CommandFailed })
 }
 
-/// Sends libp2p's log to a file. Without this call, logging is off and costs nothing.
+/// Sends the log to a file. Without this call, logging is off and costs nothing.
 fn init_logging(path: &Path) -> Result<(), Error> {
     let directives = env::var(LOG_FILTER_ENV_VAR).unwrap_or_else(|_| "info".to_owned());
     let filter = EnvFilter::try_new(directives)?;

@@ -24,6 +24,7 @@ mod keep_alive;
 mod lan;
 mod language;
 mod links;
+mod logging;
 mod metrics;
 mod names;
 mod node;

@@ -1,5 +1,7 @@
 //! Checks of the source tree: module dependencies, file headers, and references between code and documentation.
 
+mod node_parts;
+
 use std::{
     collections::BTreeSet,
     fs, mem,

@@ -18,7 +18,7 @@ use tokio::{sync::watch, task::JoinSet, time::sleep};
 use super::Network;
 use crate::{
     dht::{Cause, Event, GroundTruth, Key, Kind, LyingPeers, NodeEvent, PeerId, Phase, QueryId, Rpc, RpcKind},
-    node::Observer,
+    node::{CommandSignal, Observer},
     state::{
         DemoNetwork,
         demo::{LifecycleState, NodeRole, RecordKind},
@@ -166,6 +166,10 @@ impl Observer for GroundTruthObserver {
             _ => {}
         }
         self.observed.emit(event);
+    }
+
+    fn on_signal(&mut self, signal: CommandSignal) {
+        self.observed.observer.lock().on_signal(signal);
     }
 }
 

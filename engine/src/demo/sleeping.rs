@@ -18,6 +18,7 @@ use tokio::{
     task::yield_now,
     time::{Instant, sleep_until},
 };
+use tracing::info;
 
 use super::{
     Error, Network, SettledTables,
@@ -27,7 +28,7 @@ use super::{
 };
 use crate::{
     dht::{Event, Multiaddr, PeerId, StartedNodes, Warning},
-    node::{self, NodeMessage, SavedState},
+    node::{self, NodeMessage, SavedState, log_target},
     state::demo::{DemoNode, LifecycleState, NodeRole},
 };
 
@@ -228,6 +229,7 @@ impl Network {
             Some(saved) => std::mem::take(&mut saved.slept),
             None => SavedState { started_at: self.sleep.network_start, ..SavedState::default() },
         };
+        info!(target: log_target::DEMO, node = %self.plan.peer(node_index), "waking n{node_index}");
         let table = self.restore_table(node_index);
         let config =
             node::Config { initial_table: Some(table), saved_state: Some(slept), ..self.plan.node_config(node_index) };
@@ -280,6 +282,7 @@ impl Network {
         // These tasks are already exiting. Killing them waits until their ports are free.
         self.supervisor.kill_all(asleep.iter().map(|(node_index, _)| *node_index)).await;
         for (node_index, slept) in asleep {
+            info!(target: log_target::DEMO, node = %self.plan.peer(node_index), "n{node_index} fell asleep");
             self.save_state(node_index, slept);
             self.plan.paths.mark_asleep(node_index);
         }

@@ -1,5 +1,8 @@
 //! The network behaviour of a node: Kademlia (wrapped by the tap), identify, ping, mDNS and connection limits.
 
+mod boxed_identify;
+mod keep_alive;
+
 use std::{io, num::NonZeroUsize, time::Duration};
 
 use libp2p::{
@@ -12,11 +15,12 @@ use libp2p::{
     swarm::{ConnectionId, NetworkBehaviour, behaviour::toggle::Toggle},
 };
 
-use super::{
-    Config, boxed_identify::BoxedIdentify, direct::wire, kademlia::Kademlia, keep_alive::KeepAlive,
-    kept_peers::keep_alive_behaviour, message_size::MAX_RESPONSE_SIZE, store::Store,
-};
+use super::{Config, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, open_files, store::Store, wire};
 use crate::command::ModeChoice;
+use boxed_identify::BoxedIdentify;
+use keep_alive::KeepAlive;
+
+pub(super) use keep_alive::KeepReason;
 
 /// How often mDNS queries for peers once it has found one. With the default of five minutes, a program that starts
 /// later could go unnoticed for that long, because its own query does not announce it.
@@ -27,6 +31,9 @@ const MAX_CONNECTIONS_PER_PEER: u32 = 4;
 const MAX_CONNECTIONS: u32 = 2_000;
 /// The limit on unfinished handshakes in each direction, which protects against connection floods.
 const MAX_PENDING_CONNECTIONS: u32 = 512;
+/// The number of kept peers is at most the open file limit divided by this value. Each peer can have up to four
+/// connections.
+const OPEN_FILES_DIVISOR: u64 = 8;
 /// Long enough to disable kad's query timeout in practice. [`Kademlia`] enforces its own timeout instead, which does
 /// not count the time during which the node is paused.
 const KAD_QUERY_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
@@ -41,7 +48,7 @@ pub(super) struct Behaviour {
     /// Sends requests for clients that borrow one of this node's connections. It is disabled on demo nodes, which
     /// never refuse a new connection.
     pub(super) lent: Toggle<request_response::Behaviour<wire::Codec>>,
-    /// Only used to send mDNS queries and responses. The `mdns` module reads incoming packets itself.
+    /// Only used to send mDNS queries and responses. The `peers::mdns` module reads incoming packets itself.
     mdns: Toggle<mdns::tokio::Behaviour>,
 }
 
@@ -55,7 +62,7 @@ impl Behaviour {
             kad: Kademlia::new(me, build_kad(config)?),
             identify: BoxedIdentify::new(&config.identity),
             ping: ping::Behaviour::new(ping::Config::new()),
-            keep_alive: keep_alive_behaviour(config).into(),
+            keep_alive: build_keep_alive(config).into(),
             lent: config
                 .policy
                 .limits_connections
@@ -87,6 +94,15 @@ fn build_connection_limits(config: &Config) -> Option<connection_limits::Behavio
         .with_max_pending_incoming(Some(MAX_PENDING_CONNECTIONS))
         .with_max_pending_outgoing(Some(MAX_PENDING_CONNECTIONS));
     config.policy.limits_connections.then(|| connection_limits::Behaviour::new(limits))
+}
+
+/// Returns the behaviour that keeps connections open, or `None` if this node closes all idle connections.
+fn build_keep_alive(config: &Config) -> Option<KeepAlive> {
+    let max_peers = config.policy.max_kept_peers;
+    if max_peers == 0 || config.is_demo() {
+        return None;
+    }
+    Some(KeepAlive::new(open_files::connection_budget(OPEN_FILES_DIVISOR, max_peers)))
 }
 
 fn build_kad(config: &Config) -> io::Result<kad::Behaviour<Store>> {

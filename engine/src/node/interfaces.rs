@@ -1,90 +1,12 @@
-//! Monitors the IP addresses of this machine.
-//!
-//! The interfaces are polled every second. if-watch is not sufficient, because it only reports address changes, and on
-//! Linux an interface keeps its IPv4 addresses when it goes down.
+//! Facts about this machine's network interfaces, which all nodes of the process share.
 
-use std::{
-    collections::{BTreeMap, HashSet},
-    net::IpAddr,
-    time::Duration,
-};
+use std::{collections::HashSet, net::IpAddr, time::Duration};
 
 use parking_lot::Mutex;
-use tokio::time::{Instant, Interval};
+use tokio::time::Instant;
 
-use super::timing::delaying_interval;
-
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a removed address is remembered. litep2p keeps reporting the first address that it observed, even after
-/// that address has changed.
-const FORMER_ADDRESS_TTL: Duration = Duration::from_secs(10 * 60);
-
-/// The addresses of all interfaces that are up, except loopback addresses and IPv6 link-local addresses (which libp2p
-/// cannot dial).
-pub(super) struct Interfaces {
-    /// Maps each usable address to the name of its interface.
-    up: BTreeMap<IpAddr, String>,
-    /// Former addresses, and when they were last usable.
-    former: BTreeMap<IpAddr, Instant>,
-    timer: Interval,
-}
-
-/// An address that became usable or unusable.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct InterfaceChange {
-    pub(super) address: IpAddr,
-    pub(super) interface: String,
-    pub(super) is_up: bool,
-}
-
-impl Interfaces {
-    /// Returns `None` if the operating system does not list its interfaces. That does not imply that they are down.
-    pub(super) fn new() -> Option<Self> {
-        Some(Self { up: read_usable_addresses()?, former: BTreeMap::new(), timer: delaying_interval(CHECK_INTERVAL) })
-    }
-
-    /// Waits until at least one address has been added or removed.
-    pub(super) async fn next_changes(&mut self) -> Vec<InterfaceChange> {
-        loop {
-            self.timer.tick().await;
-            let Some(current) = read_usable_addresses() else { continue };
-            let changes = self.update(current);
-            if !changes.is_empty() {
-                return changes;
-            }
-        }
-    }
-
-    /// Returns whether no interface is up.
-    pub(super) fn is_offline(&self) -> bool {
-        self.up.is_empty()
-    }
-
-    /// Returns whether this machine has an address, or had it a few minutes ago.
-    pub(super) fn has_or_had(&self, address: IpAddr) -> bool {
-        self.up.contains_key(&address) || self.former.get(&address).is_some_and(|at| at.elapsed() < FORMER_ADDRESS_TTL)
-    }
-
-    /// Replaces the set of usable addresses. Returns the removals, followed by the additions.
-    fn update(&mut self, current: BTreeMap<IpAddr, String>) -> Vec<InterfaceChange> {
-        let previous = std::mem::replace(&mut self.up, current);
-        self.former.retain(|_, removed_at| removed_at.elapsed() < FORMER_ADDRESS_TTL);
-
-        let mut changes = Vec::new();
-        for (&address, interface) in &previous {
-            if !self.up.contains_key(&address) {
-                self.former.insert(address, Instant::now());
-                changes.push(InterfaceChange { address, interface: interface.clone(), is_up: false });
-            }
-        }
-        for (&address, interface) in &self.up {
-            if !previous.contains_key(&address) {
-                changes.push(InterfaceChange { address, interface: interface.clone(), is_up: true });
-            }
-        }
-        changes
-    }
-}
+/// How long the list of addresses is reused. Reading it takes several system calls, and every dial needs it.
+const CACHE_TTL: Duration = Duration::from_secs(1);
 
 struct AddressCache {
     read_at: Instant,
@@ -101,7 +23,7 @@ pub(super) fn has_address(address: IpAddr) -> bool {
     }
 
     let mut cache = CACHE.lock();
-    if cache.as_ref().is_none_or(|cache| cache.read_at.elapsed() >= CHECK_INTERVAL) {
+    if cache.as_ref().is_none_or(|cache| cache.read_at.elapsed() >= CACHE_TTL) {
         let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
         let addresses = interfaces.iter().map(if_addrs::Interface::ip).collect();
         *cache = Some(AddressCache { read_at: Instant::now(), addresses });
@@ -113,42 +35,4 @@ pub(super) fn has_address(address: IpAddr) -> bool {
 /// is the only way to tell.
 pub(super) fn is_wsl() -> bool {
     std::fs::read_to_string("/proc/sys/kernel/osrelease").is_ok_and(|release| release.contains("microsoft-standard"))
-}
-
-/// Returns the usable addresses with their interface names, or `None` if the interfaces cannot be listed.
-fn read_usable_addresses() -> Option<BTreeMap<IpAddr, String>> {
-    let interfaces = if_addrs::get_if_addrs().ok()?;
-    Some(interfaces.into_iter().filter(is_usable).map(|interface| (interface.ip(), interface.name)).collect())
-}
-
-fn is_usable(interface: &if_addrs::Interface) -> bool {
-    let is_ipv6_link_local = interface.ip().is_ipv6() && interface.is_link_local();
-    interface.is_oper_up() && !interface.is_loopback() && !is_ipv6_link_local
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn changed_addresses_are_reported_once() {
-        let lan = |ips: &[[u8; 4]]| -> BTreeMap<_, _> {
-            ips.iter().map(|ip| (IpAddr::from(*ip), "lan".to_owned())).collect()
-        };
-        let change = |ip: [u8; 4], is_up| InterfaceChange { address: ip.into(), interface: "lan".to_owned(), is_up };
-        let mut interfaces = Interfaces {
-            up: lan(&[[10, 0, 0, 1], [10, 0, 0, 2]]),
-            former: BTreeMap::new(),
-            timer: delaying_interval(CHECK_INTERVAL),
-        };
-
-        let moved = lan(&[[10, 0, 0, 2], [10, 0, 0, 3]]);
-        assert_eq!(interfaces.update(moved.clone()), [change([10, 0, 0, 1], false), change([10, 0, 0, 3], true)]);
-        assert_eq!(interfaces.update(moved), []);
-
-        interfaces.update(lan(&[]));
-        assert!(interfaces.is_offline());
-        assert!(interfaces.has_or_had([10, 0, 0, 1].into()));
-        assert!(!interfaces.has_or_had([10, 0, 0, 4].into()));
-    }
 }

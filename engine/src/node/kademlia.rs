@@ -1,7 +1,7 @@
 //! Wraps kad and its tap in a behaviour that adds query timeouts, pausing and retries.
 //!
 //! This behaviour redials in two cases where kad would give up on a peer: to deliver what a query stores (`announce`),
-//! and to resend requests that were lost with their connection (`again`). The tap only sees what kad itself does, so
+//! and to resend requests that were lost with their connection (`retry`). The tap only sees what kad itself does, so
 //! its reports are corrected here.
 
 mod address_filter;
@@ -15,13 +15,16 @@ mod pause;
 mod retry;
 mod timeout;
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::{
+    collections::{HashMap, HashSet, VecDeque},
+    task::{Context, Poll},
+};
 
 use kadscope_tap::{FromHandler, QueryEnd, Report, Tap, ToHandler};
 use libp2p::{
     PeerId,
     kad::{self, QueryId, QueryResult},
-    swarm::{ExternalAddresses, ToSwarm},
+    swarm::{ExternalAddresses, NetworkBehaviour as _, ToSwarm},
 };
 use tokio::time::{Instant, Interval};
 
@@ -49,10 +52,28 @@ pub(super) enum Event {
     ValueReturned { id: QueryId, response_size: usize },
     /// A message was sent or received, or a request failed. `id` identifies the query; `rpc.query` is not set yet.
     Rpc { id: Option<QueryId>, rpc: Rpc },
-    /// The paused queries advanced by one step, which contacted the peers in `contacted`.
-    Stepped { step: u64, contacted: Vec<PeerId> },
+    /// The paused queries advanced by one step.
+    Stepped(Step),
     /// A query ended.
-    QueryFinished { end: QueryEnd, timed_out: bool },
+    QueryFinished(FinishedQuery),
+}
+
+/// One advance of the paused queries.
+#[derive(Debug)]
+pub(super) struct Step {
+    /// The number of the step within the current pause, counted from 1.
+    pub(super) number: u64,
+    /// The peers that were sent a request in this step.
+    pub(super) contacted: Vec<PeerId>,
+    /// Whether no query is left, in which case all further scheduled steps have been dropped.
+    pub(super) has_finished_all_queries: bool,
+}
+
+/// The result of a query.
+#[derive(Debug)]
+pub(super) struct FinishedQuery {
+    pub(super) end: QueryEnd,
+    pub(super) timed_out: bool,
 }
 
 /// A query in flight. Its start times are moved forward after a pause, so that the pause does not count.
@@ -92,7 +113,7 @@ pub(super) struct Kademlia {
     suppressed_bootstraps: HashSet<QueryId>,
     pause: PauseState,
     /// This is `None` for a node that can never lie.
-    pub(super) lies: Option<ResponseForger>,
+    forger: Option<ResponseForger>,
 }
 
 impl Kademlia {
@@ -114,13 +135,23 @@ impl Kademlia {
             timeout_interval: None,
             suppressed_bootstraps: HashSet::new(),
             pause: PauseState::default(),
-            lies: None,
+            forger: None,
         }
     }
 
-    /// Returns the inner behaviour. To start a query, use [`start`](Self::start_query) instead.
+    /// Returns the inner behaviour. To start a query, use [`Self::start_query`] instead.
     pub(super) fn kad_mut(&mut self) -> &mut kad::Behaviour<Store> {
         &mut self.tap
+    }
+
+    /// Sets the forger that responds in place of kad while this node is a liar.
+    pub(super) fn set_forger(&mut self, forger: Option<ResponseForger>) {
+        self.forger = forger;
+    }
+
+    /// Returns whether this node currently forges its responses.
+    pub(super) fn is_lying(&self) -> bool {
+        self.forger.as_ref().is_some_and(ResponseForger::is_lying)
     }
 
     /// Returns whether `peer` is connected from another machine.
@@ -168,6 +199,31 @@ impl Kademlia {
 
     fn emit(&mut self, event: Event) {
         self.pending_events.push_back(ToSwarm::GenerateEvent(event));
+    }
+
+    /// Polls kad once, and returns whether it may have more work to do.
+    fn poll_kad(&mut self, cx: &mut Context<'_>) -> bool {
+        let poll = self.tap.poll(cx);
+        // The tap's reports describe the event that kad returned, so they have to be handled first.
+        self.process_reports();
+
+        match poll {
+            Poll::Ready(event) => {
+                self.on_kad_output(event);
+                true
+            }
+            Poll::Pending => {
+                self.pause.on_kad_idle();
+                false
+            }
+        }
+    }
+
+    /// Polls kad until it has nothing left to do, and returns the peers that it contacted.
+    fn drain_kad(&mut self, cx: &mut Context<'_>) -> Vec<PeerId> {
+        let previous_len = self.pending_events.len();
+        while self.poll_kad(cx) {}
+        self.pending_events.iter().skip(previous_len).filter_map(contacted_peer).collect()
     }
 
     /// Handles an event that polling kad returned.
@@ -307,7 +363,7 @@ impl Kademlia {
                 self.finishing_queries.push(end);
             } else {
                 let timed_out = self.queries.remove(&end.id).is_some_and(|query| query.timed_out);
-                self.emit(Event::QueryFinished { end, timed_out });
+                self.emit(Event::QueryFinished(FinishedQuery { end, timed_out }));
             }
         }
     }
@@ -328,5 +384,20 @@ impl Kademlia {
             }
             _ => {}
         }
+    }
+}
+
+/// Returns the recipient if `event` reports a new outbound request.
+fn contacted_peer(event: &ToSwarm<Event, ToHandler>) -> Option<PeerId> {
+    let ToSwarm::GenerateEvent(Event::Rpc { rpc, .. }) = event else { return None };
+    match rpc {
+        Rpc {
+            direction: Direction::Out,
+            phase: Phase::Dialing | Phase::Asked { after_dial: false },
+            late: false,
+            peer,
+            ..
+        } => Some(*peer),
+        _ => None,
     }
 }

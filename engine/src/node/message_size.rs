@@ -15,6 +15,9 @@ pub(super) const MAX_RESPONSE_SIZE: usize = 4 * 1024 * 1024;
 /// connection, and the store does not accept values above 65 KiB anyway.
 pub(super) const MAX_REQUEST_SIZE: usize = 1024 * 1024;
 
+/// The limit on addresses accepted for a single peer. An honest node has fewer addresses that are worth dialing.
+pub(super) const MAX_REPORTED_ADDRESSES: usize = 16;
+
 /// The tags of fields 666 and 777 take two bytes.
 const LONG_TAG_SIZE: usize = 2;
 /// The tag, one length byte, and an Ed25519 peer ID.

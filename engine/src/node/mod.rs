@@ -1,120 +1,107 @@
-//! The event loop of a single node, which receives commands and emits events. No other module uses a `Swarm`.
+//! A single Kademlia node, which receives commands and emits events. No other module uses a `Swarm`.
 //!
 //! ```text
-//!   GivenCommand ──► run_command ──► Swarm ──► on_swarm_event ──► Event
+//!   SubmittedCommand ──► run_command ──► Swarm ──► on_swarm_event ──► Event
 //! ```
+//!
+//! A node consists of five parts with private state, which share a context. `Node` owns them, runs the event loop, and
+//! passes each command or event to the parts that it concerns. Parts emit events at once and never queue them, because
+//! their order is visible to users.
+//!
+//! A module may use only the modules listed above it, so calls go one way. Where a part has something to tell one that
+//! is listed below it, it returns a value instead. `tests/suite/tidy.rs` enforces the order of both tables.
+//!
+//! | supporting modules | responsibility |
+//! |---|---|
+//! | `timing` `open_files` `interfaces` `log_target` | timers, facts about this machine, and log targets |
+//! | `link` `transport` | connections, and the simulated links of a demo network |
+//! | `policy` `sleep` `statistics` `config` | what a node is started with |
+//! | `error` `observer` | how a node reports to its owner |
+//! | `message_size` `wire` `store` `lies` | Kademlia messages, the record store, and forged responses |
+//! | `kademlia` | the wrapper that polls kad, and adds timeouts, pausing and retries |
+//! | `behaviour` | all protocols of the swarm |
+//!
+//! | parts | responsibility |
+//! |---|---|
+//! | `context` | the configuration, the swarm and the observer, which all parts share |
+//! | `listeners` | listen addresses, external addresses and network interfaces |
+//! | `routing` | changes to the routing table, and reports of them |
+//! | `peers` | discovery by identify and mDNS, dials, redials, connections and evictions |
+//! | `probes` | `ping`, `ask`, `table` and `crawl`, which bypass kad |
+//! | `queries` | kad's queries and their follow-ups: `copies`, regions, IPNS and republishing |
+//! | `commands` `swarm_events` | the methods of `Node` that dispatch commands and swarm events to the parts |
 
 mod behaviour;
-mod bootstrap;
-mod boxed_identify;
 mod commands;
 pub mod config;
-mod connected_peer;
-mod connections;
-mod copies;
-mod crawl;
-mod dial;
-mod dial_candidates;
-mod direct;
-mod discovery;
+mod context;
+mod error;
 mod interfaces;
-mod ipns;
 mod kademlia;
-mod keep_alive;
-mod kept_peers;
-mod lan_address;
 mod lies;
 pub mod link;
-mod listening;
-mod liveness;
-mod mdns;
+mod listeners;
+pub(crate) mod log_target;
 mod message_size;
-mod observe;
+mod observer;
 pub mod open_files;
-mod pending_dials;
+mod peers;
 mod policy;
+mod probes;
 mod queries;
-mod redial;
-mod region;
-mod republish;
+mod routing;
 mod sleep;
 mod statistics;
 mod store;
 mod swarm_events;
-mod table;
+#[cfg(test)]
+mod tests;
 mod timing;
 mod transport;
-mod unsent;
-mod warnings;
+mod wire;
 
 pub use config::{Config, RecordRules};
+pub use error::{Error, ListenFailure};
 pub use kadscope_tap::Counter;
-pub use lan_address::lan_address;
 pub(crate) use lies::LiarSet;
+pub use listeners::lan_address;
 pub use message_size::MAX_MESSAGE_SIZE;
+pub use observer::{CommandSignal, Observer};
 pub use policy::Policy;
-pub use queries::LARGE_VALUE_THRESHOLD;
 pub use sleep::SavedState;
 pub use statistics::{Statistic, StatisticsSink};
 
-use std::{
-    collections::{HashMap, HashSet},
-    io,
-    ops::ControlFlow,
-    pin::pin,
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::HashSet, ops::ControlFlow, pin::pin, sync::Arc, time::Duration};
 
-use futures::StreamExt as _;
-use libp2p::{Swarm, identity::KeyType, kad};
+use futures::{FutureExt as _, StreamExt as _};
+use libp2p::{identity::KeyType, swarm::SwarmEvent};
 use tokio::{
     sync::{mpsc, oneshot},
-    time::{Instant, Interval, sleep_until},
+    time::{Instant, sleep_until, timeout},
 };
 
 use crate::{
     command::{ModeChoice, NodeCommand},
     dht::{
-        Event, LISTEN_TIMEOUT, Mode, Multiaddr, NodeEvent, PeerId, QueryId, Requests, SessionInfo, Warning,
-        describe_io_error,
+        CommandReply, Event, LISTEN_TIMEOUT, Mode, Multiaddr, NodeEvent, PeerId, Requests, SessionInfo, Via, Warning,
     },
 };
-use behaviour::Behaviour;
-use connected_peer::ConnectedPeer;
-use connections::Connections;
-use copies::CopyChecks;
-use crawl::Crawls;
-use direct::{DirectQueries, lending::Loans};
-use interfaces::Interfaces;
-use kept_peers::DialedPeers;
+use behaviour::BehaviourEvent;
+use context::Context;
 use lies::ResponseForger;
-use listening::MissingAddresses;
-use liveness::LivenessTracker;
-use mdns::Mdns;
-use observe::UnreportedQuery;
-use pending_dials::PendingDials;
-use redial::Redials;
-use republish::RepublishQueue;
-use table::TableTracker;
-use timing::{await_if_some, sleep_until_some};
-use unsent::UnsentQueue;
-use warnings::WarningState;
+use listeners::Listeners;
+use peers::Peers;
+use probes::Probes;
+use queries::Queries;
+use routing::{Routing, table};
+use timing::sleep_until_some;
 
-/// The shortest time between two reports of the routing table.
-const MIN_TABLE_REPORT_INTERVAL: Duration = Duration::from_millis(500);
-
-/// Receives a node's events.
-pub trait Observer: Send {
-    /// Handles an event. The node's event loop is blocked until this returns.
-    fn observe(&mut self, event: Event);
-}
-
-impl<F: FnMut(Event) + Send> Observer for F {
-    fn observe(&mut self, event: Event) {
-        self(event);
-    }
-}
+/// The timeout for opening a listener. A memory port opens at the first poll.
+const LISTENER_OPEN_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long to wait for further addresses of an IP listener, which has one per interface.
+const EXTRA_ADDRESS_WAIT: Duration = Duration::from_millis(200);
+/// kad's event queue is drained after this many insertions, because the queue never releases memory once it has grown.
+const INSERTIONS_PER_DRAIN: usize = 8;
 
 /// A control message for a running node.
 ///
@@ -155,204 +142,116 @@ pub struct SubmittedCommand {
     pub command: NodeCommand,
 }
 
-#[derive(Debug, thiserror::Error)]
-pub enum Error {
-    #[error("cannot listen on {address}: {reason}")]
-    Listen { address: Multiaddr, reason: ListenFailure },
-    #[error("the node cannot start: {}", describe_io_error(.0))]
-    Start(#[from] io::Error),
-}
-
-#[derive(Debug, thiserror::Error)]
-pub enum ListenFailure {
-    #[error("the port is in use by another program. Choose another, or 0 for any free port")]
-    PortInUse,
-    #[error(
-        "kadscope listens on IP addresses, over TCP, QUIC or WebSocket (examples: /ip4/0.0.0.0/tcp/4001, \
-         /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws). /wss needs --certificate, with a private key"
-    )]
-    UnsupportedAddress,
-    /// Any other error, with the message from the operating system.
-    #[error("{0}")]
-    Other(String),
-}
-
-/// Runs a node until `orders` is closed. Events are sent to `observer`, or discarded while no observer is attached.
+/// Runs a node until `inbox` is closed. Events are sent to `observer`, or discarded while no observer is attached.
 ///
 /// # Errors
 /// Returns an error if the node cannot be set up or cannot listen on its addresses.
 pub async fn run(
     config: Config,
-    orders: mpsc::Receiver<NodeMessage>,
+    inbox: mpsc::Receiver<NodeMessage>,
     observer: Option<Box<dyn Observer>>,
 ) -> Result<(), Error> {
-    Box::pin(Node::new(config, observer)?.run(orders)).await
+    // A future that owned the node by value would reserve space for several copies of it.
+    let mut node = Box::new(Node::new(config, observer)?);
+    Box::pin(node.run(inbox)).await
 }
 
-/// Runs a demo node that lies whenever it is a member of `plot`. A node that can communicate with other processes
+/// Runs a demo node that lies whenever it is a member of `liars`. A node that can communicate with other processes
 /// never lies.
 pub(crate) async fn run_with_liars(
     config: Config,
-    orders: mpsc::Receiver<NodeMessage>,
-    plot: LiarSet,
+    inbox: mpsc::Receiver<NodeMessage>,
+    liars: LiarSet,
 ) -> Result<(), Error> {
-    let lies = ResponseForger::new(&config, plot);
-    let mut node = Node::new(config, None)?;
-    node.swarm.behaviour_mut().kad.lies = lies;
-    Box::pin(node.run(orders)).await
+    let forger = ResponseForger::new(&config, liars);
+    let mut node = Box::new(Node::new(config, None)?);
+    node.ctx.kademlia_mut().set_forger(forger);
+    Box::pin(node.run(inbox)).await
 }
 
-/// A swarm, together with the state needed to run commands and translate the swarm's events.
+/// The parts of a node, and the context that they share.
 struct Node {
-    config: Config,
-    local_peer_id: PeerId,
-    swarm: Swarm<Behaviour>,
-    observer: Option<Box<dyn Observer>>,
-    /// Maps kad's query IDs to the IDs used in events.
-    query_ids: kadscope_tap::QueryIds,
-    follow_ups: HashMap<kad::QueryId, queries::FollowUp>,
-    /// The running `put --region` operations, keyed by their initial `put` query.
-    regions: HashMap<QueryId, region::RegionPut>,
-    /// The command that started each query, kept until the start of the query has been reported.
-    command_ids: HashMap<kad::QueryId, u64>,
-    unreported_queries: Vec<UnreportedQuery>,
-    dials: PendingDials,
-    dialed_peers: DialedPeers,
-    redials: Redials,
-    liveness: LivenessTracker,
-    connections: Connections,
-    /// The local network interfaces, or `None` if this node does not monitor them.
-    interfaces: Option<Interfaces>,
-    /// The connected peers. The way a peer is connected determines which of its addresses are usable.
-    connected_peers: HashMap<PeerId, ConnectedPeer>,
-    /// The listen addresses that peers have reported through identify.
-    address_cache: HashMap<PeerId, Vec<Multiaddr>>,
+    ctx: Context,
+    listeners: Listeners,
+    routing: Routing,
+    peers: Peers,
+    probes: Probes,
+    queries: Queries,
     /// Counters of sent and received requests, which are updated even without an observer.
     requests: Requests<Instant>,
-    /// The mDNS listener, or `None` if mDNS is disabled.
-    mdns: Option<Box<Mdns>>,
-    warnings: WarningState,
-    direct_queries: DirectQueries,
-    loans: Loans,
-    crawls: Crawls,
-    copy_checks: CopyChecks,
-    republish_queue: RepublishQueue,
-    unsent: UnsentQueue,
-    missing_addresses: MissingAddresses,
-    /// Whether the node has yet to check that its listeners have obtained an address.
-    is_listener_check_pending: bool,
-    table_report_due: Option<Instant>,
-    last_table_report: Option<Instant>,
-    table_tracker: TableTracker,
     started_at: Instant,
-    /// A checksum of the initial routing table, used to detect changes before the node sleeps.
-    initial_table_checksum: Option<u64>,
-    mode: Mode,
 }
 
 impl Node {
     fn new(mut config: Config, observer: Option<Box<dyn Observer>>) -> Result<Self, Error> {
         let saved = config.saved_state.take().unwrap_or_default();
-        let me = config.identity.public().to_peer_id();
-
-        let transport = transport::build(&config.identity, &config.listen, config.link.as_ref(), config.tls.as_ref())?;
-        let swarm_config =
-            libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle_timeout);
-        let mut swarm = Swarm::new(transport, Behaviour::new(&config)?, me, swarm_config);
-        let mode = kadscope_tap::convert_mode(swarm.behaviour_mut().kad.kad_mut().mode());
-
-        let listens_on_ip = config.listen.iter().any(|address| !transport::is_memory(address));
-        let uses_network = listens_on_ip || config.listen.is_empty();
-        let interfaces = if config.policy.recovers_connections && uses_network { Interfaces::new() } else { None };
-
+        let ctx = Context::new(config, observer)?;
         Ok(Self {
-            query_ids: kadscope_tap::QueryIds::new(config.query_counter.clone()),
-            republish_queue: RepublishQueue::new(&config),
-            config,
-            local_peer_id: me,
-            swarm,
-            observer,
-            follow_ups: HashMap::new(),
-            regions: HashMap::new(),
-            command_ids: HashMap::new(),
-            unreported_queries: Vec::new(),
-            dials: PendingDials::default(),
-            dialed_peers: DialedPeers::default(),
-            redials: Redials::default(),
-            liveness: LivenessTracker::default(),
-            connections: Connections::default(),
-            interfaces,
-            connected_peers: HashMap::new(),
-            address_cache: HashMap::new(),
+            listeners: Listeners::new(&ctx.config),
+            routing: Routing::default(),
+            peers: Peers::default(),
+            probes: Probes::new(),
+            queries: Queries::new(&ctx.config),
             requests: saved.requests,
-            mdns: None,
-            warnings: WarningState::default(),
-            direct_queries: DirectQueries::default(),
-            loans: Loans::new(),
-            crawls: Crawls::default(),
-            copy_checks: CopyChecks::default(),
-            unsent: UnsentQueue::default(),
-            missing_addresses: MissingAddresses::default(),
-            is_listener_check_pending: listens_on_ip,
-            table_report_due: None,
-            last_table_report: None,
-            table_tracker: TableTracker::default(),
             started_at: saved.started_at,
-            initial_table_checksum: None,
-            mode,
+            ctx,
         })
     }
 
-    async fn run(mut self, mut orders: mpsc::Receiver<NodeMessage>) -> Result<(), Error> {
+    async fn run(&mut self, mut inbox: mpsc::Receiver<NodeMessage>) -> Result<(), Error> {
         self.start().await?;
-        self.report_statistic(|| Statistic::Ready);
-        if self.mode == Mode::Client {
-            self.report_statistic(|| Statistic::Mode(Mode::Client));
+        self.ctx.report_statistic(|| Statistic::Ready);
+        if self.ctx.mode() == Mode::Client {
+            self.ctx.report_statistic(|| Statistic::Mode(Mode::Client));
         }
 
         let mut table_report_timer = pin!(sleep_until(Instant::now()));
         let mut listen_timeout = pin!(sleep_until(Instant::now() + LISTEN_TIMEOUT));
         loop {
-            if let Some(due) = self.table_report_due
+            let table_report_due = self.routing.report_due();
+            if let Some(due) = table_report_due
                 && due != table_report_timer.deadline()
             {
                 table_report_timer.as_mut().reset(due);
             }
 
             tokio::select! {
-                order = orders.recv() => {
-                    let Some(order) = order else { return Ok(()) };
-                    if self.on_order(order).is_break() {
+                message = inbox.recv() => {
+                    let Some(message) = message else { return Ok(()) };
+                    if self.on_message(message).is_break() {
                         return Ok(());
                     }
                 }
-                event = self.swarm.select_next_some() => self.on_swarm_event(event),
-                event = await_if_some(self.mdns.as_deref_mut().map(Mdns::next_event)) => self.on_mdns_event(event),
-                Some(event) = self.direct_queries.event_rx.recv() => self.on_direct_query_event(event),
-                Some((peer, loan)) = self.loans.request_rx.recv() => self.on_loan_request(peer, loan),
-                () = &mut table_report_timer, if self.table_report_due.is_some() => self.report_routing_table(),
-                target = self.copy_checks.next_due() => self.repeat_copy_check(target),
-                () = sleep_until_some(self.table_tracker.next_check) => self.check_pending_peers(),
-                changes = await_if_some(self.interfaces.as_mut().map(Interfaces::next_changes)) => {
-                    self.on_interface_changes(changes);
+                event = self.ctx.swarm.select_next_some() => self.on_swarm_event(event),
+                event = self.listeners.next_event() => {
+                    if let Some(changes) = self.listeners.on_event(&mut self.ctx, event) {
+                        self.peers.on_interface_changes(&mut self.ctx, &changes);
+                    }
                 }
-                () = self.redials.wait_until_due() => self.dial_due_peers(),
-                _ = await_if_some(self.republish_queue.timer.as_mut().map(Interval::tick)) => {
-                    self.republish_due_records();
+                () = &mut listen_timeout, if self.listeners.is_check_pending() => self.listeners.check(&mut self.ctx),
+                () = &mut table_report_timer, if table_report_due.is_some() => self.routing.report(&mut self.ctx),
+                () = sleep_until_some(self.routing.pending_check_due()) => {
+                    self.routing.check_pending_peers(&mut self.ctx);
                 }
-                () = sleep_until_some(self.unsent.backoff_until()) => self.unsent.end_backoff(),
-                () = sleep_until_some(self.missing_addresses.retry_at) => self.retry_missing_addresses(),
-                () = &mut listen_timeout, if self.is_listener_check_pending => self.check_listeners(),
+                event = self.peers.next_event() => {
+                    self.peers.on_event(&mut self.ctx, &self.listeners, &mut self.routing, event);
+                }
+                event = self.probes.next_event() => {
+                    if let Some(result) = self.probes.on_event(&mut self.ctx, &mut self.peers, event) {
+                        self.queries.on_probe_result(&mut self.ctx, result);
+                    }
+                }
+                event = self.queries.next_event() => self.queries.on_event(&mut self.ctx, event),
             }
 
             self.emit_store_events();
-            self.send_unsent();
+            self.queries.send_unsent(&mut self.ctx);
         }
     }
 
     /// Handles a control message. Returns `Break` if the node should stop.
-    fn on_order(&mut self, order: NodeMessage) -> ControlFlow<()> {
-        match order {
+    fn on_message(&mut self, message: NodeMessage) -> ControlFlow<()> {
+        match message {
             NodeMessage::RunCommand(command) => self.run_command(command),
             NodeMessage::AttachObserver(observer) => self.attach_observer(observer),
             NodeMessage::DetachObserver(reply) => {
@@ -360,18 +259,18 @@ impl Node {
                 let _ = reply.send(());
             }
             NodeMessage::ReadTable(reply) => {
-                let _ = reply.send(self.routing_table_peers());
+                let _ = reply.send(table::peers(&mut self.ctx));
             }
-            NodeMessage::EditTable { to_remove: without, to_add: with, table } => {
-                self.edit_routing_table(&without, &with);
-                let _ = table.send(self.routing_table_peers());
+            NodeMessage::EditTable { to_remove, to_add, table: reply } => {
+                self.routing.edit(&mut self.ctx, &to_remove, &to_add);
+                let _ = reply.send(table::peers(&mut self.ctx));
             }
             NodeMessage::SetMode(mode) => {
                 self.apply_mode(mode);
             }
             NodeMessage::Snapshot(reply) => {
                 let mut events = self.snapshot();
-                events.push(self.routing_table_event().into());
+                events.push(table::to_event(&mut self.ctx).into());
                 let _ = reply.send(events);
             }
             NodeMessage::Sleep(reply) => {
@@ -389,49 +288,182 @@ impl Node {
     /// Emits the initial events, starts listening, and joins the network through the initial routing table (if any)
     /// and the bootstrap peers.
     async fn start(&mut self) -> Result<(), Error> {
-        self.emit(NodeEvent::Session(self.session()));
+        self.ctx.emit(NodeEvent::Session(self.session()));
 
-        let mut warnings = std::mem::take(&mut self.config.warnings);
-        if let Some(data) = &self.config.data {
+        let mut warnings = std::mem::take(&mut self.ctx.config.warnings);
+        if let Some(data) = &self.ctx.config.data {
             warnings.extend(data.lock().take_warnings());
         }
         for warning in warnings {
-            self.warn(warning);
+            self.ctx.warn(warning);
         }
-        if self.config.identity.key_type() == KeyType::Ecdsa {
-            self.warn(Warning::EcdsaIdentity);
+        if self.ctx.config.identity.key_type() == KeyType::Ecdsa {
+            self.ctx.warn(Warning::EcdsaIdentity);
         }
-        if self.config.mdns {
-            self.start_mdns();
+        if self.ctx.config.mdns {
+            self.peers.start_mdns(&mut self.ctx);
             if interfaces::is_wsl() {
-                self.warn(Warning::InWsl);
+                self.ctx.warn(Warning::InWsl);
             }
         }
 
-        self.listen()?;
+        self.listeners.listen(&mut self.ctx)?;
         // Configured external addresses must be announced even if the node has no listener.
-        self.update_external_addresses();
+        self.update_announced_addresses();
 
-        if let Some(table) = self.config.initial_table.take() {
-            self.load_initial_table(table).await;
+        if let Some(entries) = self.ctx.config.initial_table.take() {
+            self.load_initial_table(entries).await;
         }
-        self.restore_unsent();
-        self.dial_bootstrap_peers();
+        self.queries.restore_unsent(&mut self.ctx);
+        self.peers.dial_bootstrap_peers(&mut self.ctx, &self.listeners, &mut self.routing);
         Ok(())
     }
 
+    /// Fills the routing table without triggering a bootstrap.
+    async fn load_initial_table(&mut self, entries: Vec<(PeerId, Multiaddr)>) {
+        // kad schedules a bootstrap for each new listen address while no peer is connected, so all addresses must have
+        // arrived before the bootstrap is suppressed.
+        self.wait_for_listeners().await;
+
+        self.routing.set_initial_peers(entries.iter().map(|(peer, _)| peer));
+        for (index, (peer, address)) in entries.into_iter().enumerate() {
+            self.ctx.kad().add_address(&peer, address);
+            if index == 0 {
+                // This cancels the bootstrap that the listen addresses have scheduled.
+                self.ctx.kademlia_mut().suppress_bootstrap();
+            }
+            if index % INSERTIONS_PER_DRAIN == 0 {
+                self.drain_swarm_events();
+            }
+        }
+
+        self.ctx.kademlia_mut().suppress_bootstrap();
+        self.drain_swarm_events();
+        self.routing.report(&mut self.ctx);
+    }
+
+    /// Waits until every listener has an address, and a little longer if a listener may have several.
+    async fn wait_for_listeners(&mut self) {
+        let is_memory_only = self.ctx.config.listen.iter().all(transport::is_memory);
+        loop {
+            let all_open = self.ctx.swarm.listeners().count() >= self.ctx.config.listen.len();
+            if all_open && is_memory_only {
+                return;
+            }
+
+            let wait = if all_open { EXTRA_ADDRESS_WAIT } else { LISTENER_OPEN_TIMEOUT };
+            match timeout(wait, self.ctx.swarm.select_next_some()).await {
+                Ok(event) => self.on_swarm_event(event),
+                // Either all addresses have arrived, or a listener has failed, which is reported later.
+                Err(_) => return,
+            }
+        }
+    }
+
+    /// Polls the swarm until it has no event ready. kad's own events, one per inserted peer, are discarded.
+    fn drain_swarm_events(&mut self) {
+        while let Some(Some(event)) = self.ctx.swarm.next().now_or_never() {
+            let is_kad_event = matches!(&event, SwarmEvent::Behaviour(BehaviourEvent::Kad(kademlia::Event::Kad(_))));
+            if !is_kad_event {
+                self.on_swarm_event(event);
+            }
+        }
+    }
+
+    /// Updates the addresses that mDNS and kad announce, after the listen addresses or the mode have changed.
+    fn update_announced_addresses(&mut self) {
+        self.peers.update_mdns_addresses(&self.ctx);
+        listeners::update_external_addresses(&mut self.ctx);
+    }
+
+    /// Emits an event for each record that the store has added, removed or rejected since the last call.
+    fn emit_store_events(&mut self) {
+        for event in self.ctx.kad().store_mut().take_events() {
+            self.ctx.report_statistic(|| Statistic::Store(event.clone()));
+            self.queries.cancel_unsent_if_removed(&mut self.ctx, &event);
+            self.ctx.emit(event);
+        }
+    }
+
+    /// Attaches an observer and brings it up to date.
+    fn attach_observer(&mut self, observer: Box<dyn Observer>) {
+        self.ctx.set_observer(Some(observer));
+        for event in self.snapshot() {
+            self.ctx.emit(event);
+        }
+        self.peers.emit_mdns_state(&mut self.ctx);
+        self.routing.report(&mut self.ctx);
+
+        let is_paused = self.ctx.kademlia().is_paused();
+        self.ctx.emit(if is_paused { Event::Paused } else { Event::Resumed });
+        self.queries.emit_unreported(&mut self.ctx);
+    }
+
+    /// Detaches the observer.
+    ///
+    /// Queries that finish later are reported to the next observer. Running commands that are not represented by a
+    /// reported query end immediately.
+    fn detach_observer(&mut self) {
+        let ctx = &mut self.ctx;
+        self.queries.abort_region_puts(ctx);
+        let mut unfinished = self.probes.abort_all(ctx, &mut self.peers);
+        self.queries.on_probes_aborted(ctx);
+
+        unfinished.extend(self.peers.abandon_dial_commands());
+        unfinished.extend(self.queries.abandon_commands(ctx));
+        for command_id in unfinished {
+            ctx.finish_command(command_id, CommandReply::failed("you switched to another node before this finished"));
+        }
+        ctx.set_observer(None);
+    }
+
+    /// Returns events that reproduce the node's session, peers, records and request counters. The routing table is not
+    /// included.
+    fn snapshot(&mut self) -> Vec<Event> {
+        let mut events = vec![NodeEvent::Session(self.session())];
+        events.extend(self.ctx.swarm.listeners().cloned().map(|address| NodeEvent::Listening { address }));
+
+        let via = if self.ctx.config.is_demo() { Via::SameProcess } else { Via::Kad };
+        let entries = kadscope_tap::table::entries(self.ctx.kad()).into_iter();
+        events.extend(entries.map(|(peer, addresses)| NodeEvent::PeerDiscovered { peer, via, addresses }));
+        for (&peer, connected) in self.peers.connected() {
+            events.push(NodeEvent::Connected {
+                peer,
+                direction: connected.direction,
+                address: connected.address.clone(),
+            });
+        }
+
+        events.extend(self.ctx.kad().store_mut().snapshot());
+
+        let now = Instant::now();
+        let requests = self.requests.map_time(|time| now.saturating_duration_since(*time));
+        events.push(NodeEvent::Requests(Box::new(requests)));
+        events.into_iter().map(Event::Node).collect()
+    }
+
     fn session(&self) -> SessionInfo {
-        SessionInfo { mode: self.mode, up: Some(self.started_at.elapsed()), ..self.config.session_info() }
+        SessionInfo { mode: self.ctx.mode(), up: Some(self.started_at.elapsed()), ..self.ctx.config.session_info() }
     }
 
-    fn kad(&mut self) -> &mut kad::Behaviour<store::Store> {
-        self.swarm.behaviour_mut().kad.kad_mut()
-    }
+    /// Returns the state to save if the node can sleep. A node with an observer, connections, queries or records
+    /// cannot.
+    fn try_sleep(&mut self) -> Option<SavedState> {
+        // Process pending events first, because a connection may have just arrived.
+        while let Some(Some(event)) = self.ctx.swarm.next().now_or_never() {
+            self.on_swarm_event(event);
+        }
+        self.emit_store_events();
 
-    /// Schedules a report of the routing table, unless one is already scheduled.
-    fn schedule_table_report(&mut self) {
-        let earliest =
-            self.last_table_report.map_or_else(Instant::now, |last_report| last_report + MIN_TABLE_REPORT_INTERVAL);
-        self.table_report_due.get_or_insert(earliest);
+        let is_needed = self.ctx.is_observed()
+            || self.ctx.swarm.network_info().connection_counters().num_connections() > 0
+            || self.ctx.kad().iter_queries().next().is_some()
+            || !self.ctx.kad().store_mut().is_empty();
+        if is_needed {
+            return None;
+        }
+
+        let table = self.routing.entries_if_changed(&mut self.ctx);
+        Some(SavedState { started_at: self.started_at, requests: std::mem::take(&mut self.requests), table })
     }
 }

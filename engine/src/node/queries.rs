@@ -1,20 +1,83 @@
 //! Tracks kad queries from start to finish, and runs the [`FollowUp`] that a query may have.
 
-use kadscope_tap::{QueryEnd, closest_peers, progress_events};
+mod commands;
+mod copies;
+mod ipns;
+mod region;
+mod republish;
+mod running_commands;
+mod steps;
+mod store_check;
+#[cfg(test)]
+mod tests;
+mod unsent;
+
+pub(super) use commands::{PutScope, key_too_long_answer, write_error_answer};
+pub(super) use steps::pause;
+
+use std::collections::{HashMap, HashSet};
+
+use kadscope_tap::{QueryEnd, QueryIds, closest_peers, progress_events};
 use libp2p::kad::{self, GetRecordOk, QueryResult};
+use tracing::info;
 
 use super::{
-    MAX_MESSAGE_SIZE, Node, commands::record_key, copies::CopyRound, ipns::IpnsCheck, observe::UnreportedQuery,
-    region::RegionPut, store::Store, transport,
+    CommandSignal, Config, MAX_MESSAGE_SIZE,
+    context::Context,
+    kademlia::FinishedQuery,
+    log_target,
+    peers::Peers,
+    probes::{FollowUpResult, Probes},
+    routing::{Routing, bootstrap},
+    store::{Store, record_key},
+    timing::sleep_until_some,
+    transport,
 };
-use crate::dht::{Cause, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind};
+use crate::dht::{Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind, name::display_key};
+use copies::{CopyChecks, CopyRound, CopyTarget};
+use ipns::IpnsCheck;
+use region::RegionPut;
+use republish::RepublishQueue;
+use running_commands::RunningCommands;
+use unsent::UnsentQueue;
 
 /// Values larger than this many bytes are read back after a `put`. A response that lists 20 closer peers with about
 /// six addresses each has room for a value of roughly 9 KB.
-pub const LARGE_VALUE_THRESHOLD: usize = 8 * 1024;
+const LARGE_VALUE_THRESHOLD: usize = 8 * 1024;
+
+/// The running queries of a node, and the work that starts new ones.
+pub(super) struct Queries {
+    /// Maps kad's query IDs to the IDs used in events.
+    ids: QueryIds,
+    commands: RunningCommands,
+    follow_ups: HashMap<kad::QueryId, FollowUp>,
+    unreported: Vec<UnreportedQuery>,
+    /// The running `put --region` operations, keyed by their initial `put` query.
+    regions: HashMap<QueryId, RegionPut>,
+    /// The queries whose stored values are being checked.
+    store_checks: HashSet<QueryId>,
+    copy_checks: CopyChecks,
+    republish_queue: RepublishQueue,
+    unsent: UnsentQueue,
+}
+
+/// A reason to call [`Queries::on_event`].
+pub(super) enum QueriesEvent {
+    CopyCheckDue(CopyTarget),
+    RepublishDue,
+    BackoffEnded,
+}
+
+/// A query whose start was reported, but which finished while no observer was attached. The counts are kad's.
+struct UnreportedQuery {
+    query: QueryId,
+    asked: u32,
+    answered: u32,
+    failed: u32,
+}
 
 /// State that is collected while a query runs and acted on when it finishes.
-pub(super) enum FollowUp {
+enum FollowUp {
     /// The query stores a value. Afterwards, peers with an inconclusive result are queried for the value.
     ///
     /// js-libp2p acknowledges values that its validator rejects, py-libp2p closes the stream if it keeps an earlier
@@ -39,37 +102,106 @@ pub(super) enum FollowUp {
 }
 
 /// The value that a `put` query is storing.
-pub(super) struct StoredValue {
-    pub(super) key: Key,
-    pub(super) value: Vec<u8>,
+struct StoredValue {
+    key: Key,
+    value: Vec<u8>,
     /// The peers for which it is unclear whether they have stored the value.
-    pub(super) unconfirmed: Vec<PeerId>,
-    pub(super) region: Option<Box<RegionPut>>,
+    unconfirmed: Vec<PeerId>,
+    region: Option<Box<RegionPut>>,
 }
 
-impl Node {
-    /// Starts a query that does not belong to a command. `start` may return `None` to start nothing.
-    pub(super) fn try_start_internal_query(
-        &mut self,
-        start: impl FnOnce(&mut kad::Behaviour<Store>) -> Option<kad::QueryId>,
-    ) -> Option<kad::QueryId> {
-        self.swarm.behaviour_mut().kad.start_query(|kad| start(kad).ok_or(())).ok()
+impl Queries {
+    pub(super) fn new(config: &Config) -> Self {
+        Self {
+            ids: QueryIds::new(config.query_counter.clone()),
+            commands: RunningCommands::default(),
+            follow_ups: HashMap::new(),
+            unreported: Vec::new(),
+            regions: HashMap::new(),
+            store_checks: HashSet::new(),
+            copy_checks: CopyChecks::default(),
+            republish_queue: RepublishQueue::new(config),
+            unsent: UnsentQueue::default(),
+        }
+    }
+
+    /// Waits until one of the timers expires. This method is cancel safe.
+    pub(super) async fn next_event(&mut self) -> QueriesEvent {
+        tokio::select! {
+            target = self.copy_checks.next_due() => QueriesEvent::CopyCheckDue(target),
+            () = self.republish_queue.tick() => QueriesEvent::RepublishDue,
+            () = sleep_until_some(self.unsent.backoff_until()) => QueriesEvent::BackoffEnded,
+        }
+    }
+
+    pub(super) fn on_event(&mut self, ctx: &mut Context, event: QueriesEvent) {
+        match event {
+            QueriesEvent::CopyCheckDue(target) => self.repeat_copy_check(ctx, target),
+            QueriesEvent::RepublishDue => self.republish_due_records(ctx),
+            QueriesEvent::BackoffEnded => self.unsent.end_backoff(),
+        }
+    }
+
+    /// Returns the ID under which a query is reported, or `None` if it started without an observer.
+    pub(super) fn reported_id(&self, id: kad::QueryId) -> Option<QueryId> {
+        self.ids.get(id)
+    }
+
+    /// Handles a new peer in the routing table, which may accept the records that are waiting for a server.
+    pub(super) fn on_new_server(&mut self) {
+        self.unsent.on_new_server();
+    }
+
+    /// Emits the result of a store check or of a `copies` round.
+    pub(super) fn on_probe_result(&mut self, ctx: &mut Context, FollowUpResult { query, event }: FollowUpResult) {
+        self.store_checks.remove(&query);
+        self.copy_checks.finish_round(query);
+        self.commands.emit_result(ctx, query, event);
+    }
+
+    /// Reports the follow-ups that were waiting for probes as canceled, after those probes have been aborted.
+    pub(super) fn on_probes_aborted(&mut self, ctx: &mut Context) {
+        self.cancel_copy_rounds(ctx);
+        self.cancel_store_checks(ctx);
+    }
+
+    /// Ends all `step` commands because the observer is leaving. Returns the IDs of the commands whose queries have not
+    /// been reported yet, and now never will be.
+    pub(super) fn abandon_commands(&mut self, ctx: &mut Context) -> Vec<u64> {
+        self.commands.cancel_steps(ctx);
+        self.commands.take_unstarted()
+    }
+
+    /// Reports the queries that have finished while no observer was attached.
+    pub(super) fn emit_unreported(&mut self, ctx: &mut Context) {
+        for UnreportedQuery { query, asked, answered, failed } in std::mem::take(&mut self.unreported) {
+            let outcome = Outcome { unseen: true, ..Outcome::default() };
+            self.commands.emit_result(ctx, query, NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
+        }
     }
 
     /// Starts a query that does not belong to a command, and registers its follow-up.
-    pub(super) fn start_internal_query(
+    fn start_internal_query(
         &mut self,
+        ctx: &mut Context,
         follow_up: FollowUp,
         start: impl FnOnce(&mut kad::Behaviour<Store>) -> kad::QueryId,
     ) {
-        if let Some(id) = self.try_start_internal_query(|kad| Some(start(kad))) {
+        if let Some(id) = ctx.try_start_query(|kad| Some(start(kad))) {
             self.follow_ups.insert(id, follow_up);
         }
     }
 
-    pub(super) fn on_query_started(&mut self, id: kad::QueryId, kind: Kind, key: Key, known: Vec<PeerId>) {
-        self.track_publication(id, kind, &key);
-        if self.observer.is_none() {
+    pub(super) fn on_query_started(
+        &mut self,
+        ctx: &mut Context,
+        id: kad::QueryId,
+        kind: Kind,
+        key: Key,
+        known: Vec<PeerId>,
+    ) {
+        self.track_publication(ctx, id, kind, &key);
+        if !ctx.is_observed() {
             // A query that starts without an observer is never reported, so it needs no ID.
             return;
         }
@@ -78,15 +210,22 @@ impl Node {
             Some(FollowUp::Copies(round)) => round.query_kind(),
             _ => self.republish_queue.query_kind(id).unwrap_or(kind),
         };
-        let query = self.query_ids.assign(id);
-        let cause = self.command_ids.remove(&id).map_or(Cause::Automatic, Cause::Command);
-        self.emit(NodeEvent::QueryStarted { query, kind, key, cause, known });
+        let query = self.ids.assign(id);
+        let cause = self.commands.on_query_started(id, query);
+        ctx.emit(NodeEvent::QueryStarted { query, kind, key, cause, known });
+
+        // This lookup is reported as automatic, so its event does not tell that a `put` has begun.
+        if let Some(FollowUp::IpnsCheck(check)) = self.follow_ups.get(&id)
+            && let Some(command_id) = check.command_id()
+        {
+            ctx.signal(CommandSignal::Started { command_id });
+        }
     }
 
     /// Updates a query's follow-up when one of its requests is sent, succeeds or fails.
-    pub(super) fn on_query_rpc(&mut self, id: kad::QueryId, rpc: &Rpc) {
+    pub(super) fn on_query_rpc(&mut self, ctx: &Context, peers: &Peers, id: kad::QueryId, rpc: &Rpc) {
         self.unsent.on_rpc(id, rpc);
-        let program = self.connected_peers.get(&rpc.peer).map(|reached| reached.program).unwrap_or_default();
+        let quirks = peers.connected().get(&rpc.peer).map(|connected| connected.quirks).unwrap_or_default();
 
         match (self.follow_ups.get_mut(&id), rpc.kind, &rpc.phase) {
             (Some(FollowUp::Copies(round)), ..) => round.on_rpc(rpc),
@@ -97,7 +236,7 @@ impl Node {
             }
             (Some(FollowUp::Store(stored)), kind, phase) => {
                 let is_unconfirmed = match phase {
-                    Phase::Answered { .. } => program.acknowledges_invalid_values,
+                    Phase::Answered { .. } => quirks.acknowledges_invalid_values,
                     Phase::Failed { failure } => failure.is_inconclusive(),
                     _ => false,
                 };
@@ -113,10 +252,10 @@ impl Node {
                 RpcKind::AddProvider,
                 Phase::Asked { .. },
             ) => {
-                let accepts_key = rpc.key.as_ref().is_some_and(|key| program.stores_providers_for(key.bytes()));
-                let is_remote = self.swarm.behaviour().kad.is_remote_peer(&rpc.peer);
+                let accepts_key = rpc.key.as_ref().is_some_and(|key| quirks.stores_providers_for(key.bytes()));
+                let is_remote = ctx.kademlia().is_remote_peer(&rpc.peer);
                 let has_address =
-                    self.swarm.external_addresses().any(|address| !is_remote || !transport::is_loopback(address));
+                    ctx.swarm.external_addresses().any(|address| !is_remote || !transport::is_loopback(address));
                 self.follow_ups.insert(id, FollowUp::Announcement { is_effective: accepts_key && has_address });
             }
             _ => {}
@@ -133,52 +272,63 @@ impl Node {
     }
 
     /// Handles an intermediate result of a query.
-    pub(super) fn on_query_progressed(&mut self, id: kad::QueryId, result: &QueryResult) {
-        self.skip_full_bucket_refreshes();
-        self.on_own_value_found(id, result);
+    pub(super) fn on_query_progressed(&mut self, ctx: &mut Context, id: kad::QueryId, result: &QueryResult) {
+        bootstrap::skip_full_bucket_refreshes(ctx);
+        self.on_own_value_found(ctx, id, result);
         if let QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) = result
             && let Some(FollowUp::IpnsCheck(check)) = self.follow_ups.get_mut(&id)
         {
             check.on_record_found(found.record.value.clone());
         }
 
-        if let Some(query) = self.query_ids.get(id) {
+        if let Some(query) = self.ids.get(id) {
             for event in progress_events(query, result) {
-                self.emit(event);
+                ctx.emit(event);
             }
         }
     }
 
     /// Runs a query's follow-up and reports that the query has finished. Any further queries that the follow-up starts
     /// report their results separately.
-    pub(super) fn on_query_finished(&mut self, end: QueryEnd, timed_out: bool) {
+    pub(super) fn on_query_finished(
+        &mut self,
+        ctx: &mut Context,
+        routing: &mut Routing,
+        peers: &Peers,
+        probes: &mut Probes,
+        finished: FinishedQuery,
+    ) {
+        let FinishedQuery { end, timed_out } = finished;
         let QueryEnd { id, counts: [asked, answered, failed], result } = end;
         let is_bootstrap = matches!(result, Some(QueryResult::Bootstrap(_)));
         if is_bootstrap && !timed_out {
-            self.on_bootstrapped();
+            bootstrap::skip_second_bootstrap(ctx);
         }
-        self.update_republish_queue(id, result.as_ref(), answered);
-        self.finish_publication(id);
+        self.update_republish_queue(ctx, id, result.as_ref(), answered);
+        self.finish_publication(ctx, id);
 
-        let query = self.query_ids.get(id);
-        let observed_query = if self.observer.is_some() { query } else { None };
+        let query = self.ids.get(id);
+        let observed_query = if ctx.is_observed() { query } else { None };
         let found = result.as_ref().map(closest_peers).unwrap_or_default();
         let closest = found.iter().map(|info| info.peer_id).collect();
         let mut outcome = Outcome { timed_out, closest, ..Outcome::default() };
-        let mut follow_up_event = None;
+        let mut follow_up_result = None;
 
         match (self.follow_ups.remove(&id), observed_query) {
-            (Some(FollowUp::IpnsCheck(check)), _) => self.finish_ipns_check(check),
+            (Some(FollowUp::IpnsCheck(check)), _) => self.finish_ipns_check(ctx, check),
             (Some(FollowUp::Announcement { is_effective }), _) => outcome.is_unused = !is_effective,
             (Some(FollowUp::ReadBack { query, holders }), _) => {
-                follow_up_event = Some(Event::ReadBack { query, holders });
+                follow_up_result = Some(FollowUpResult { query, event: Event::ReadBack { query, holders } });
             }
             (Some(FollowUp::Copies(round)), Some(query)) => {
-                outcome.unconfirmed = self.request_copies(query, round, found);
+                outcome.unconfirmed = self.request_copies(ctx, peers, probes, query, round, found);
             }
-            (Some(FollowUp::Region(put)), _) => follow_up_event = self.on_region_query_finished(put),
+            (Some(FollowUp::Region(put)), _) => {
+                follow_up_result =
+                    self.on_region_query_finished(ctx, put).map(|event| FollowUpResult { query: put, event });
+            }
             (Some(FollowUp::Store(stored)), Some(query)) => {
-                outcome.unconfirmed = self.follow_up_on_put(query, stored);
+                outcome.unconfirmed = self.follow_up_on_put(ctx, peers, probes, query, stored);
             }
             // There is no follow-up, or no observer would see its result.
             (None, _) | (_, None) => {}
@@ -187,62 +337,43 @@ impl Node {
         let Some(query) = query else { return };
         if asked == 0 || is_bootstrap {
             // The summary of these queries depends on the current size of the routing table.
-            self.report_routing_table();
+            routing.report(ctx);
         }
-        if self.observer.is_none() {
-            self.unreported_queries.push(UnreportedQuery { query, asked, answered, failed });
+        if ctx.is_observed() {
+            self.commands.emit_result(ctx, query, NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
+        } else {
+            self.unreported.push(UnreportedQuery { query, asked, answered, failed });
         }
-        self.emit(NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
-        if let Some(event) = follow_up_event {
-            self.emit(event);
+        if let Some(FollowUpResult { query, event }) = follow_up_result {
+            self.commands.emit_result(ctx, query, event);
         }
-        self.schedule_table_report();
+        routing.schedule_report();
     }
 
     /// Starts the queries that follow a `put`. Returns the peers that are being checked for the value.
-    fn follow_up_on_put(&mut self, query: QueryId, mut stored: StoredValue) -> Vec<PeerId> {
+    fn follow_up_on_put(
+        &mut self,
+        ctx: &mut Context,
+        peers: &Peers,
+        probes: &mut Probes,
+        query: QueryId,
+        mut stored: StoredValue,
+    ) -> Vec<PeerId> {
         if let Some(region) = stored.region.take() {
-            self.start_region_lookups(query, *region);
+            self.start_region_lookups(ctx, query, *region);
         }
         if stored.value.len() > LARGE_VALUE_THRESHOLD {
+            info!(
+                target: log_target::QUERY,
+                node = %ctx.local_peer_id,
+                key = display_key(&stored.key),
+                bytes = stored.value.len(),
+                "reading back a large value"
+            );
+            self.commands.expect_result(query);
             let key = record_key(&stored.key);
-            self.start_internal_query(FollowUp::ReadBack { query, holders: 0 }, |kad| kad.get_record(key));
+            self.start_internal_query(ctx, FollowUp::ReadBack { query, holders: 0 }, |kad| kad.get_record(key));
         }
-        self.start_store_check(query, stored)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use libp2p::{identity::Keypair, swarm::SwarmEvent};
-
-    use super::*;
-    use crate::{
-        dht::Direction,
-        node::{Config, behaviour::BehaviourEvent, kademlia},
-    };
-
-    #[tokio::test]
-    async fn unobserved_announcement_drops_its_follow_up_when_finished() {
-        let mut node = Node::new(Config::new(Keypair::generate_ed25519()), None).expect("a node");
-        let peer = PeerId::random();
-        let id = node.kad().get_closest_peers(peer);
-        let rpc = Rpc {
-            direction: Direction::Out,
-            kind: RpcKind::AddProvider,
-            phase: Phase::Asked { after_dial: false },
-            peer,
-            key: Some(Key::new("a")),
-            query: None,
-            late: false,
-            reply: None,
-        };
-        let end = QueryEnd { id, counts: [1, 0, 0], result: None };
-
-        let mut deliver = |event| node.on_swarm_event(SwarmEvent::Behaviour(BehaviourEvent::Kad(event)));
-        deliver(kademlia::Event::Rpc { id: Some(id), rpc });
-        deliver(kademlia::Event::QueryFinished { end, timed_out: false });
-
-        assert!(node.follow_ups.is_empty());
+        self.start_store_check(ctx, peers, probes, query, stored)
     }
 }

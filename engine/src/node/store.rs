@@ -22,7 +22,10 @@ use libp2p::{
 use super::RecordRules;
 use crate::{
     data::{DataDir, SharedDataDir},
-    dht::{CopyKind, Failure, Key, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord},
+    dht::{
+        CopyKind, Failure, Key, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, name::Namespace,
+        plain_error_message,
+    },
 };
 
 /// The reason why kad must not republish one of this node's values.
@@ -32,6 +35,21 @@ enum RepublishHold {
     Unchecked,
     /// Other peers are known to hold a newer value, so this one is not served to them either.
     Outdated,
+}
+
+impl RecordRules {
+    /// Returns whether a record for `key` may only be published after a check for newer versions.
+    pub(super) fn requires_ipns_check(self, key: &[u8]) -> bool {
+        self != Self::Any && key.starts_with(Namespace::Ipns.prefix().as_bytes())
+    }
+}
+
+/// A failed write to the data directory.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot write {file}: {}", plain_error_message(.cause))]
+pub(super) struct WriteError {
+    file: String,
+    cause: io::Error,
 }
 
 pub(super) struct Store {
@@ -123,10 +141,10 @@ impl Store {
         self.republish_holds.insert(key.clone(), RepublishHold::Outdated);
     }
 
-    /// Returns the file path and the error if the last write to the data directory failed.
-    pub(super) fn take_write_error(&mut self) -> Option<(String, io::Error)> {
+    /// Returns the error if the last write to the data directory failed.
+    pub(super) fn take_write_error(&mut self) -> Option<WriteError> {
         let file = self.data.as_ref()?.lock().journal_path().display().to_string();
-        self.write_error.take().map(|error| (file, error))
+        self.write_error.take().map(|cause| WriteError { file, cause })
     }
 
     /// Returns the value for `key` if this node is its publisher.
@@ -221,6 +239,11 @@ impl Store {
             || remote_count < self.max_remote_providers
             || providers.iter().any(|record| record.provider == *peer)
     }
+}
+
+/// Converts a key to kad's representation.
+pub(super) fn record_key(key: &Key) -> RecordKey {
+    RecordKey::new(&key.bytes())
 }
 
 fn to_key(key: &RecordKey) -> Key {

@@ -1,8 +1,10 @@
 //! Applies every event to the state of its node, then forwards it to recordings and to scripts that wait for commands.
 //!
 //! ```text
-//!   node ──► Event ──► State::apply ──► Derived ──► tapes: --json, --record
-//!   the program itself ──┘                     └──► Progress of commands
+//!   node ──► Event ──► State::apply ──► Derived ──► writers: --json, --record
+//!    │         ▲                           │
+//!    │         └── the program itself      ▼
+//!    └─────► CommandSignal ─────────────► Progress of commands
 //! ```
 //!
 //! Emitting an event never blocks on a file or a reader. Only starting a recording and ending the session do.
@@ -27,6 +29,7 @@ use super::{Clock, snapshot};
 use crate::{
     command::Command,
     dht::{CommandReply, Event, NodeEvent, PeerId, SessionInfo, StartedNodes, Timestamp, Warning},
+    node::CommandSignal,
     recording::{Preamble, RecordingEntry, RecordingOutput, RecordingWriter, WriteError, line::Derived},
     state::{
         DemoNetwork, State,
@@ -109,14 +112,14 @@ impl Subscribers {
         let derived = self.tracker.on_event(state, &event);
         let new_entry = || RecordingEntry::Event { peer, at: now, event: event.clone(), derived: derived.clone() };
 
-        // These two tapes count the entries that they drop, whereas a viewer that falls behind is disconnected.
-        if let Some(tape) = &self.json_output {
-            tape.write(new_entry());
+        // These two writers count the entries that they drop, whereas a viewer that falls behind is disconnected.
+        if let Some(writer) = &self.json_output {
+            writer.write(new_entry());
         }
         if let Some(recording) = &self.recording {
-            recording.tape.write(new_entry());
+            recording.writer.write(new_entry());
         }
-        self.viewers.retain(|tape| tape.write(new_entry()));
+        self.viewers.retain(|writer| writer.write(new_entry()));
 
         match &event {
             Event::Command { command_id, .. } => {
@@ -162,17 +165,17 @@ impl Hub {
         self.subscribers().tracker.subscribe_warnings()
     }
 
-    /// Writes all future events to `writer` as JSON Lines.
+    /// Writes all future events to `output` as JSON Lines.
     ///
     /// # Errors
     /// Returns an error if the writer thread cannot be spawned. Later errors are passed to `on_error`.
     pub fn start_json_output(
         &self,
-        writer: impl io::Write + Send + 'static,
+        output: impl io::Write + Send + 'static,
         on_error: impl Fn(WriteError) + Send + 'static,
     ) -> io::Result<()> {
-        let tape = RecordingWriter::new(RecordingOutput::Stream(Box::new(writer)), Preamble::default(), on_error)?;
-        self.subscribers().json_output = Some(tape);
+        let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(output)), Preamble::default(), on_error)?;
+        self.subscribers().json_output = Some(writer);
         Ok(())
     }
 
@@ -182,7 +185,7 @@ impl Hub {
     ///
     /// # Errors
     /// Returns an error if the writer thread cannot be spawned.
-    pub fn add_viewer(&self, writer: impl io::Write + Send + 'static) -> io::Result<()> {
+    pub fn add_viewer(&self, output: impl io::Write + Send + 'static) -> io::Result<()> {
         let mut subscribers = self.subscribers();
         let mut history = subscribers.recent.since(Timestamp::default());
 
@@ -194,8 +197,8 @@ impl Hub {
         }
 
         let beginning = self.build_beginning(history, &subscribers);
-        let tape = RecordingWriter::new(RecordingOutput::Stream(Box::new(writer)), beginning, |_| ())?;
-        subscribers.viewers.push(tape);
+        let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(output)), beginning, |_| ())?;
+        subscribers.viewers.push(writer);
         Ok(())
     }
 
@@ -218,15 +221,15 @@ impl Hub {
         }
 
         let mut stall_warning = None;
-        if let Some(Recording { path, tape }) = recording
-            && tape.close(STALL_TIMEOUT).is_none()
+        if let Some(Recording { path, writer }) = recording
+            && writer.close(STALL_TIMEOUT).is_none()
         {
             stall_warning = Some(Warning::Incomplete { file: path.display().to_string() });
         }
-        let missing = self.subscribers().recording_warning.take().or(stall_warning);
+        let recording_warning = self.subscribers().recording_warning.take().or(stall_warning);
 
-        let is_printed = json_output.is_none_or(|tape| tape.close(timeout).is_some());
-        ShutdownReport { is_output_complete: is_printed, recording_warning: missing }
+        let is_output_complete = json_output.is_none_or(|writer| writer.close(timeout).is_some());
+        ShutdownReport { is_output_complete, recording_warning }
     }
 
     /// Emits the partial result of a crawl that is still running when the program exits.
@@ -266,7 +269,7 @@ impl Hub {
         answer
     }
 
-    /// Dispatches or queues a command, and starts to track its completion.
+    /// Dispatches or queues a command.
     ///
     /// If the command is queued, returns the line of the command that it waits for.
     pub(super) fn submit(
@@ -277,13 +280,8 @@ impl Hub {
         scheduling: Scheduling,
         dispatch: Dispatch,
     ) -> Result<Option<String>, InboxFull> {
-        // The lock holds back the command's events until the command is tracked.
-        let tracker = &mut self.subscribers().tracker;
-        let blocked_by = tracker.queue.submit(command_id, line, command, scheduling, dispatch)?;
-        if let Command::Node(command) = command {
-            tracker.track(command_id, command);
-        }
-        Ok(blocked_by)
+        // The lock holds back the command's events until the command is in the queue.
+        self.subscribers().tracker.queue.submit(command_id, line, command, scheduling, dispatch)
     }
 
     /// Returns the highest ID among the commands whose start has been reported.
@@ -333,6 +331,11 @@ impl Hub {
         });
     }
 
+    /// Handles a signal from the observed node. It changes no state and is not recorded.
+    pub(super) fn on_signal(&self, signal: CommandSignal) {
+        self.subscribers().tracker.on_signal(signal);
+    }
+
     /// Returns the time since the start of the session.
     pub fn now(&self) -> Timestamp {
         (self.0.clock)()
@@ -350,7 +353,7 @@ impl Hub {
         self.0.subscribers.lock()
     }
 
-    /// Builds the beginning of a tape from `entries` and the demo nodes that were running before them.
+    /// Builds the beginning of a recording from `entries` and the demo nodes that were running before them.
     ///
     /// If a node starts or stops within `entries`, its first such event decides. Any other node counts if it is running
     /// now and its start has been reported.
@@ -381,19 +384,19 @@ impl Hub {
         };
 
         // Nodes with consecutive indices share one range.
-        let mut running: Vec<StartedNodes> = Vec::new();
+        let mut running_nodes: Vec<StartedNodes> = Vec::new();
         let demo = self.0.demo.borrow();
-        for (node_index, DemoNode { peer, state: life, .. }) in demo.nodes.iter().enumerate() {
-            let is_running = || *life == LifecycleState::Running && was_announced(node_index, peer);
+        for (node_index, DemoNode { peer, state, .. }) in demo.nodes.iter().enumerate() {
+            let is_running = || *state == LifecycleState::Running && was_announced(node_index, peer);
             if !was_running.get(peer).copied().unwrap_or_else(is_running) {
                 continue;
             }
-            match running.last_mut() {
+            match running_nodes.last_mut() {
                 Some(range) if range.first + range.peers.len() == node_index => range.peers.push(*peer),
-                _ => running.push(StartedNodes { first: node_index, peers: vec![*peer] }),
+                _ => running_nodes.push(StartedNodes { first: node_index, peers: vec![*peer] }),
             }
         }
-        Preamble { entries, running_nodes: running }
+        Preamble { entries, running_nodes }
     }
 }
 

@@ -8,7 +8,7 @@ use super::{Hub, ObservedState};
 use crate::{
     demo::ObserverFactory,
     dht::{Event, PeerId, SessionInfo, Timestamp, Warning},
-    node::Observer,
+    node::{CommandSignal, Observer},
     state::State,
 };
 
@@ -103,5 +103,9 @@ impl Observer for NodeObserver {
         if let Some(warning) = self.pending_warning.take() {
             self.hub.deliver(self.peer, &self.state, Event::Notice { warning });
         }
+    }
+
+    fn on_signal(&mut self, signal: CommandSignal) {
+        self.hub.on_signal(signal);
     }
 }

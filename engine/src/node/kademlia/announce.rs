@@ -19,7 +19,7 @@ use libp2p::{
 use super::{Handler, Kademlia, RequestId};
 use crate::{
     dht::{Key, Phase, RpcKind},
-    node::discovery::MAX_REPORTED_ADDRESSES,
+    node::message_size::MAX_REPORTED_ADDRESSES,
 };
 
 /// Addresses of the peers that a lookup returned.

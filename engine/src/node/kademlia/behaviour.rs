@@ -91,9 +91,9 @@ impl NetworkBehaviour for Kademlia {
             return;
         }
 
-        if let Some(lie) = self.lies.as_ref().and_then(|lies| lies.forge_response(&peer, &event)) {
-            self.emit(Event::Rpc { id: None, rpc: lie.to_rpc(peer) });
-            if let Some(event) = lie.message {
+        if let Some(forged) = self.forger.as_ref().and_then(|forger| forger.forge_response(&peer, &event)) {
+            self.emit(Event::Rpc { id: None, rpc: forged.to_rpc(peer) });
+            if let Some(event) = forged.message {
                 self.pending_events.push_back(ToSwarm::NotifyHandler {
                     peer_id: peer,
                     handler: NotifyHandler::One(connection_id),

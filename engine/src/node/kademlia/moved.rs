@@ -12,9 +12,10 @@ use libp2p::{
     kad::KadPeer,
     swarm::{DialError, ToSwarm, dial_opts::DialOpts},
 };
+use tracing::info;
 
 use super::Kademlia;
-use crate::dht::strip_peer_id;
+use crate::{dht::strip_peer_id, node::log_target};
 
 /// The maximum number of unreachable peers to track.
 const MAX_LOST_PEERS: usize = 200;
@@ -91,6 +92,12 @@ impl Kademlia {
         for peer in closer_peers {
             let addresses = self.moved_peers.add_candidates(peer);
             if !addresses.is_empty() {
+                info!(
+                    target: log_target::DIAL,
+                    node = %self.local_peer_id,
+                    peer = %peer.node_id,
+                    "dialing a lost peer at a new address"
+                );
                 let opts = DialOpts::peer_id(peer.node_id).addresses(addresses).build();
                 self.pending_events.push_back(ToSwarm::Dial { opts });
             }

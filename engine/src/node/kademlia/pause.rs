@@ -14,15 +14,11 @@ use std::{
 };
 
 use kadscope_tap::{FromHandler, ToHandler};
-use libp2p::{
-    PeerId,
-    kad::{QueryId, QueryInfo},
-    swarm::{NetworkBehaviour as _, ToSwarm},
-};
+use libp2p::kad::{QueryId, QueryInfo};
 use tokio::time::{Instant, Sleep, sleep};
 
-use super::{Event, Kademlia};
-use crate::dht::{Direction, Phase, Rpc, STEP_TIMEOUT};
+use super::{Event, Kademlia, Step};
+use crate::dht::STEP_TIMEOUT;
 
 #[derive(Default)]
 pub(super) struct PauseState {
@@ -72,6 +68,12 @@ impl PauseState {
         if let Some(index) = self.unreported_results.iter().position(|query| *query == id) {
             self.unreported_results.swap_remove(index);
         }
+    }
+
+    /// Resets the counts of urgent events, because kad's queue is empty.
+    pub(super) fn on_kad_idle(&mut self) {
+        self.pending_responses = 0;
+        self.unreported_results.clear();
     }
 
     /// Returns whether kad's queue contains events that must not wait for the next step.
@@ -151,25 +153,6 @@ impl Kademlia {
         !self.is_paused() || self.pause.has_urgent_events() || self.tap.has_unsent()
     }
 
-    /// Polls kad once, and returns whether it may have more work to do.
-    pub(super) fn poll_kad(&mut self, cx: &mut Context<'_>) -> bool {
-        let poll = self.tap.poll(cx);
-        // The tap's reports describe the event that kad returned, so they have to be handled first.
-        self.process_reports();
-
-        match poll {
-            Poll::Ready(event) => {
-                self.on_kad_output(event);
-                true
-            }
-            Poll::Pending => {
-                self.pause.pending_responses = 0;
-                self.pause.unreported_results.clear();
-                false
-            }
-        }
-    }
-
     /// Takes a step if one is scheduled and the previous one is complete. Returns whether a step was taken.
     pub(super) fn try_step(&mut self, cx: &mut Context<'_>) -> bool {
         if self.pause.steps_remaining == 0 {
@@ -185,36 +168,15 @@ impl Kademlia {
             contacted = self.drain_kad(cx);
         }
 
-        if self.queries.is_empty() {
+        let has_finished_all_queries = self.queries.is_empty();
+        if has_finished_all_queries {
             self.pause.steps_remaining = 0;
         } else {
             self.pause.steps_remaining -= 1;
         }
         self.pause.first_step_timeout = (self.pause.steps_remaining == 0).then(|| Box::pin(sleep(STEP_TIMEOUT)));
         self.pause.steps_taken += 1;
-        self.emit(Event::Stepped { step: self.pause.steps_taken, contacted });
+        self.emit(Event::Stepped(Step { number: self.pause.steps_taken, contacted, has_finished_all_queries }));
         true
-    }
-
-    /// Polls kad until it has nothing left to do, and returns the peers that it contacted.
-    fn drain_kad(&mut self, cx: &mut Context<'_>) -> Vec<PeerId> {
-        let previous_len = self.pending_events.len();
-        while self.poll_kad(cx) {}
-        self.pending_events.iter().skip(previous_len).filter_map(contacted_peer).collect()
-    }
-}
-
-/// Returns the recipient if `event` reports a new outbound request.
-fn contacted_peer(event: &ToSwarm<Event, ToHandler>) -> Option<PeerId> {
-    let ToSwarm::GenerateEvent(Event::Rpc { rpc, .. }) = event else { return None };
-    match rpc {
-        Rpc {
-            direction: Direction::Out,
-            phase: Phase::Dialing | Phase::Asked { after_dial: false },
-            late: false,
-            peer,
-            ..
-        } => Some(*peer),
-        _ => None,
     }
 }

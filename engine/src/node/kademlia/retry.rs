@@ -15,9 +15,10 @@ use libp2p::{
     kad::{QueryId, QueryInfo},
     swarm::{ConnectionClosed, ConnectionId, FromSwarm, NetworkBehaviour as _, ToSwarm, dial_opts::DialOpts},
 };
+use tracing::info;
 
 use super::{Kademlia, in_flight::Delivery};
-use crate::dht::RpcKind;
+use crate::{dht::RpcKind, node::log_target};
 
 /// A closed connection that kad still considers open.
 pub(super) struct DeferredClose {
@@ -47,6 +48,13 @@ impl Kademlia {
             return false;
         }
 
+        info!(
+            target: log_target::DIAL,
+            node = %self.local_peer_id,
+            %peer,
+            requests = lost.len(),
+            "redialing to resend lost requests"
+        );
         for request in lost {
             request.delivery = Delivery::Redialing;
         }

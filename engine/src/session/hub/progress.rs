@@ -1,17 +1,16 @@
-//! Tracks running commands, and reports their progress and results.
+//! Reports the progress and the results of commands. The node decides when a command ends.
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::HashMap;
 
 use tokio::sync::mpsc;
 
 use super::key_queue::KeyQueue;
 use crate::{
-    command::NodeCommand,
     dht::{
-        Cause, CommandReply, Event, Key, Kind, Multiaddr, NodeEvent, PeerId, QueryId, ReplyDetail, Warning,
+        Cause, CommandReply, Event, Kind, Multiaddr, NodeEvent, PeerId, QueryId, ReplyDetail, Warning,
         verdict::OutcomeCode,
     },
-    node::LARGE_VALUE_THRESHOLD,
+    node::CommandSignal,
     recording::line::{Derived, FinishedQuery},
     state::{Lookup, PeerStatus, Query, State, notices::NoticeKind},
 };
@@ -29,8 +28,8 @@ pub struct CommandOutcome {
 
 impl CommandOutcome {
     fn from_answer(command_id: u64, answer: &CommandReply) -> Self {
-        let what = NoticeKind::CommandResult(answer.clone());
-        Self { command_id, code: answer.code, notice: what, values: Vec::new(), peers: Vec::new() }
+        let notice = NoticeKind::CommandResult(answer.clone());
+        Self { command_id, code: answer.code, notice, values: Vec::new(), peers: Vec::new() }
     }
 }
 
@@ -42,42 +41,15 @@ pub enum Progress {
     Ended(Box<CommandOutcome>),
 }
 
-/// Work that a command still waits for after its query has finished.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum PendingWork {
-    /// Peers that did not confirm the query are asked what they hold.
-    StoreCheck,
-    /// A large value is fetched again.
-    ReadBack,
-    /// The value is stored on the peers in the region around its key.
-    RegionStore,
-}
-
-/// A `step` command that has not finished.
-pub(super) struct PendingSteps {
-    pub(super) command_id: u64,
-    remaining: u64,
-}
-
-/// A `put` command whose query has not started. The node may first look for a newer record.
-struct PendingPut {
-    command_id: u64,
-    key: Key,
-}
-
-/// Determines from events when commands finish, and notifies the subscribers to progress and warnings.
+/// Turns events and signals into the progress of commands, and notifies the subscribers to progress and warnings.
 #[derive(Default)]
 pub(super) struct CommandTracker {
     progress_tx: Option<mpsc::UnboundedSender<Progress>>,
     warnings_tx: Option<mpsc::UnboundedSender<Warning>>,
-    /// The ID of the command that started each running query.
-    command_ids: HashMap<QueryId, u64>,
-    /// Outstanding work, along with the ID of the command that waits for it.
-    pending_work: HashSet<(u64, PendingWork)>,
-    /// The unfinished `step` commands, oldest first.
-    pub(super) pending_steps: VecDeque<PendingSteps>,
-    /// The latest `put`, until its query starts.
-    pending_put: Option<PendingPut>,
+    /// The commands that end with the next result of their query. A demo network may hold that result back for a while.
+    ending_with_result: HashMap<QueryId, u64>,
+    /// The `step` commands that end with the next step, oldest first.
+    ending_with_step: Vec<u64>,
     pub(super) queue: KeyQueue,
 }
 
@@ -94,20 +66,18 @@ impl CommandTracker {
         receiver
     }
 
-    /// Registers what a command has to wait for, apart from its query.
-    pub(super) fn track(&mut self, command_id: u64, command: &NodeCommand) {
-        match command {
-            NodeCommand::Put { key, value, in_region } => {
-                self.pending_put = Some(PendingPut { command_id, key: key.clone() });
-                if value.len() > LARGE_VALUE_THRESHOLD {
-                    self.pending_work.insert((command_id, PendingWork::ReadBack));
-                }
-                if *in_region {
-                    self.pending_work.insert((command_id, PendingWork::RegionStore));
-                }
+    /// Handles what the node says about the progress of a command.
+    pub(super) fn on_signal(&mut self, signal: CommandSignal) {
+        match signal {
+            CommandSignal::Started { command_id } => self.emit(Progress::Started(command_id)),
+            CommandSignal::EndsWithResult { command_id, query } => {
+                self.ending_with_result.insert(query, command_id);
             }
-            NodeCommand::Step { steps } => self.pending_steps.push_back(PendingSteps { command_id, remaining: *steps }),
-            _ => {}
+            CommandSignal::EndsWithStep { command_id } => self.ending_with_step.push(command_id),
+            CommandSignal::StepsCanceled { command_id } => {
+                let answer = CommandReply::ok("resumed before all steps were made");
+                self.emit_outcome(CommandOutcome::from_answer(command_id, &answer));
+            }
         }
     }
 
@@ -127,30 +97,24 @@ impl CommandTracker {
                 }
             }
             Event::CommandFinished { command_id, answer } => self.on_command_finished(*command_id, answer, state),
-            Event::Node(NodeEvent::QueryStarted { query, cause: Cause::Command(command_id), .. }) => {
-                self.command_ids.insert(*query, *command_id);
-                self.pending_put.take_if(|put| put.command_id == *command_id);
+            Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(command_id), .. }) => {
                 self.emit(Progress::Started(*command_id));
-            }
-            Event::Node(NodeEvent::QueryStarted { key, kind: Kind::Get, .. }) => {
-                if let Some(put) = self.pending_put.take_if(|put| put.key == *key) {
-                    self.emit(Progress::Started(put.command_id));
-                }
             }
             Event::Node(NodeEvent::QueryFinished { query, .. })
             | Event::ReadBack { query, .. }
             | Event::RegionStored { query, .. }
             | Event::StoreChecked { query, .. }
             | Event::Copies { query, .. } => {
+                let finished_command = self.ending_with_result.remove(query);
                 if let Some(query) = state.queries.get(*query) {
-                    return self.on_query_result(query, event, state);
+                    return self.on_query_result(query, finished_command, state);
                 }
             }
-            Event::Stepped { step, queried_peers: asks } => {
-                return self.on_step(*step, &state.user_query_recipients(*step, asks), state);
+            Event::Stepped { step, queried_peers } => {
+                return self.on_step(*step, &state.user_query_recipients(*step, queried_peers));
             }
             Event::Paused => self.queue.on_paused(),
-            Event::Resumed => self.on_resumed(),
+            Event::Resumed => self.queue.on_resumed(),
             Event::Looking { .. } => self.queue.flush(),
             Event::NodeStopped { peer, .. } if *peer == state.session.peer => self.queue.flush(),
             _ => {}
@@ -159,11 +123,6 @@ impl CommandTracker {
     }
 
     fn on_command_finished(&mut self, command_id: u64, answer: &CommandReply, state: &State) {
-        // A command that ends this way has made no steps and stored nothing.
-        self.pending_steps.retain(|steps| steps.command_id != command_id);
-        self.cancel_pending_work(command_id);
-        self.pending_put.take_if(|put| put.command_id == command_id);
-
         let mut outcome = CommandOutcome::from_answer(command_id, answer);
         if let Some(ReplyDetail::TableRead(peer)) = &answer.detail {
             outcome.peers = remote_table_entries(peer, state);
@@ -171,57 +130,34 @@ impl CommandTracker {
         self.emit_outcome(outcome);
     }
 
-    fn on_resumed(&mut self) {
-        self.queue.on_resumed();
-        for steps in std::mem::take(&mut self.pending_steps) {
-            let answer = CommandReply::ok("resumed before all steps were made");
-            self.emit_outcome(CommandOutcome::from_answer(steps.command_id, &answer));
+    /// Finishes the `step` commands that end with this step. A recording names the oldest of them.
+    fn on_step(&mut self, step: u64, queried_peers: &[PeerId]) -> Derived {
+        let Some(&oldest) = self.ending_with_step.first() else { return Derived::Nothing };
+
+        let notice = NoticeKind::Stepped { step, request_count: queried_peers.len() };
+        for command_id in std::mem::take(&mut self.ending_with_step) {
+            self.emit_outcome(CommandOutcome {
+                command_id,
+                code: OutcomeCode::Ok,
+                notice: notice.clone(),
+                values: Vec::new(),
+                peers: queried_peers.iter().map(|peer| (*peer, Vec::new())).collect(),
+            });
         }
+        Derived::Step { command_id: oldest, verdict: notice.text() }
     }
 
-    /// Finishes the oldest `step` command after its last step, or as soon as no query is left.
-    fn on_step(&mut self, step: u64, asked: &[PeerId], state: &State) -> Derived {
-        let Some(steps) = self.pending_steps.front_mut() else { return Derived::Nothing };
-        steps.remaining = steps.remaining.saturating_sub(1);
-        if steps.remaining > 0 && state.queries.running_count() > 0 {
-            return Derived::Nothing;
-        }
-        let command_id = steps.command_id;
-        self.pending_steps.pop_front();
-
-        let what = NoticeKind::Stepped { step, request_count: asked.len() };
-        let verdict = what.text();
-        let peers = asked.iter().map(|peer| (*peer, Vec::new())).collect();
-        self.emit_outcome(CommandOutcome {
-            command_id,
-            code: OutcomeCode::Ok,
-            notice: what,
-            values: Vec::new(),
-            peers,
-        });
-        Derived::Step { command_id, verdict }
-    }
-
-    /// Handles the end of a query, or of work that follows it.
-    fn on_query_result(&mut self, query: &Query, event: &Event, state: &State) -> Derived {
-        let mut finished_command = None;
-        if let Some(&command_id) = self.command_ids.get(&query.id) {
-            self.update_pending_work(command_id, event);
-            if !self.has_pending_work(command_id) {
-                self.command_ids.remove(&query.id);
-                finished_command = Some(command_id);
-            }
-        }
-
+    /// Handles the end of a query, or of one of its follow-ups. `finished_command` is the command that ends with it.
+    fn on_query_result(&mut self, query: &Query, finished_command: Option<u64>, state: &State) -> Derived {
         let code = query.verdict.as_ref().map_or(OutcomeCode::Failed, |verdict| verdict.code);
-        let what = query.result_notice();
-        let verdict = what.as_ref().map(NoticeKind::text).unwrap_or_default();
+        let notice = query.result_notice();
+        let verdict = notice.as_ref().map(NoticeKind::text).unwrap_or_default();
         let values: Vec<_> = query.values.iter().map(|(value, _)| value.clone()).collect();
         if let Some(command_id) = finished_command
-            && let Some(what) = what
+            && let Some(notice) = notice
         {
             let peers = found_peers(query, state);
-            self.emit_outcome(CommandOutcome { command_id, code, notice: what, values: values.clone(), peers });
+            self.emit_outcome(CommandOutcome { command_id, code, notice, values: values.clone(), peers });
         }
 
         Derived::Query(Box::new(FinishedQuery {
@@ -238,35 +174,6 @@ impl CommandTracker {
             more_providers: query.dropped_providers,
             without_address: query.providers_without_address,
         }))
-    }
-
-    fn update_pending_work(&mut self, command_id: u64, event: &Event) {
-        match event {
-            Event::Node(NodeEvent::QueryFinished { outcome, .. }) if !outcome.unseen => {
-                if !outcome.unconfirmed.is_empty() {
-                    self.pending_work.insert((command_id, PendingWork::StoreCheck));
-                }
-            }
-            Event::StoreChecked { .. } | Event::Copies { .. } => {
-                self.pending_work.remove(&(command_id, PendingWork::StoreCheck));
-            }
-            Event::ReadBack { .. } => {
-                self.pending_work.remove(&(command_id, PendingWork::ReadBack));
-            }
-            Event::RegionStored { .. } => {
-                self.pending_work.remove(&(command_id, PendingWork::RegionStore));
-            }
-            // The query finished while its node was not observed, so no further events will arrive.
-            _ => self.cancel_pending_work(command_id),
-        }
-    }
-
-    fn has_pending_work(&self, command_id: u64) -> bool {
-        self.pending_work.iter().any(|(id, _)| *id == command_id)
-    }
-
-    fn cancel_pending_work(&mut self, command_id: u64) {
-        self.pending_work.retain(|(id, _)| *id != command_id);
     }
 
     /// Releases the next command on the same key, then reports the outcome.

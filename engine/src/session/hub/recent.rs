@@ -109,7 +109,7 @@ impl RecentEvents {
     }
 }
 
-/// Converts the events of a snapshot to tape entries.
+/// Converts the events of a snapshot to writer entries.
 pub(super) fn snapshot_entries(
     peer: PeerId,
     at: Timestamp,

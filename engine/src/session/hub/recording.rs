@@ -34,7 +34,7 @@ pub struct RecordingOptions {
 /// A recording in progress.
 pub(super) struct Recording {
     pub(super) path: PathBuf,
-    pub(super) tape: RecordingWriter,
+    pub(super) writer: RecordingWriter,
 }
 
 impl Hub {
@@ -75,8 +75,8 @@ impl Hub {
 
         let since = period.map(|period| self.now().before(period));
         let (mut subscribers, beginning) = self.lock_with_beginning(since);
-        let tape = RecordingWriter::new(RecordingOutput::File(file), beginning, on_error).map_err(describe_error)?;
-        subscribers.recording = Some(Recording { path: path.to_owned(), tape });
+        let writer = RecordingWriter::new(RecordingOutput::File(file), beginning, on_error).map_err(describe_error)?;
+        subscribers.recording = Some(Recording { path: path.to_owned(), writer });
         Ok(())
     }
 
@@ -124,7 +124,7 @@ impl Hub {
             && let Some(recording) = &subscribers.recording
         {
             // If the writer is too busy to accept the snapshot, it requests another one.
-            recording.tape.write(RecordingEntry::Snapshot(beginning));
+            recording.writer.write(RecordingEntry::Snapshot(beginning));
         }
     }
 
@@ -176,7 +176,7 @@ impl Hub {
         on_closed: impl FnOnce(Result<String, String>) + Send + 'static,
     ) -> Result<(), String> {
         let mut subscribers = self.subscribers();
-        let Some(Recording { path, tape }) = subscribers.recording.take() else {
+        let Some(Recording { path, writer }) = subscribers.recording.take() else {
             return Err(NOT_RECORDING_MESSAGE.to_owned());
         };
         // The result passed to `on_closed` reports any missing events.
@@ -184,7 +184,7 @@ impl Hub {
 
         let close = {
             let path = path.clone();
-            move || on_closed(recording_result(&path, tape.close(STALL_TIMEOUT)))
+            move || on_closed(recording_result(&path, writer.close(STALL_TIMEOUT)))
         };
         let thread = thread::Builder::new()
             .name("record off".to_owned())

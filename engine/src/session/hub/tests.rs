@@ -6,7 +6,6 @@ use super::*;
 use crate::{
     command::{Command, NodeCommand},
     dht::{Cause, Key, Kind, Outcome, QueryId, SessionInfo},
-    node::LARGE_VALUE_THRESHOLD,
     session::{CommandSender, CommandTarget},
 };
 
@@ -78,69 +77,49 @@ fn json_output_and_recording_end_with_same_event() {
 #[test]
 fn refused_command_gets_no_id() {
     let (orders_tx, mut orders_rx) = mpsc::channel(1);
-    let hub = new_hub();
-    let mut commands = CommandSender::new(CommandTarget::Node(orders_tx), hub.clone());
-    // Subscribe as a script would.
-    let _progress = hub.subscribe_progress();
-    let pending_ids =
-        || -> Vec<_> { hub.subscribers().tracker.pending_steps.iter().map(|steps| steps.command_id).collect() };
+    let mut commands = CommandSender::new(CommandTarget::Node(orders_tx), new_hub());
     let mut submit_step = || commands.submit("step".to_owned(), Command::Node(NodeCommand::Step { steps: 1 }));
 
     assert_eq!(submit_step(), Ok(1));
     assert_eq!(submit_step(), Err("the node is busy and did not run this command: step".to_owned()));
-    assert_eq!(pending_ids(), [1], "a refused step is not awaited");
 
     assert!(orders_rx.try_recv().is_ok(), "the first step is in the inbox");
     assert_eq!(submit_step(), Ok(2));
-    assert_eq!(pending_ids(), [1, 2]);
 }
 
-/// A `put` finishes once its query has ended, its value was read back, and unconfirmed peers were checked. The last two
-/// may happen in either order.
 #[test]
-fn put_finishes_after_its_last_event() {
+fn command_ends_with_the_result_that_follows_its_signal() {
     const COMMAND_ID: u64 = 7;
 
-    let large_put =
-        NodeCommand::Put { key: Key::new("k"), value: vec![0; LARGE_VALUE_THRESHOLD + 1], in_region: false };
-    let small_put = NodeCommand::Put { key: Key::new("k"), value: vec![0], in_region: false };
-    let query = QueryId(1);
-    let finished = |outcome| Event::Node(NodeEvent::QueryFinished { query, asked: 1, answered: 1, failed: 0, outcome });
-    let confirmed = || finished(Outcome::default());
-    let unconfirmed = || finished(Outcome { unconfirmed: vec![PeerId::random()], ..Outcome::default() });
-    let unseen = || finished(Outcome { unseen: true, ..Outcome::default() });
-    let read_back = || Event::ReadBack { query, holders: 1 };
-    let checked = || Event::StoreChecked { query, checks: Vec::new() };
-
-    for (command, events) in [
-        (&small_put, vec![confirmed()]),
-        (&small_put, vec![unconfirmed(), checked()]),
-        (&large_put, vec![confirmed(), read_back()]),
-        (&large_put, vec![unconfirmed(), read_back(), checked()]),
-        (&large_put, vec![unconfirmed(), checked(), read_back()]),
-        // No events follow a query that finished while another node was selected.
-        (&large_put, vec![unseen()]),
-    ] {
-        let hub = new_hub();
-        let peer = PeerId::random();
-        let state = new_state(peer);
-        let mut progress = hub.subscribe_progress();
-        hub.subscribers().tracker.track(COMMAND_ID, command);
-
-        let cause = Cause::Command(COMMAND_ID);
+    let hub = new_hub();
+    let peer = PeerId::random();
+    let state = new_state(peer);
+    let mut progress = hub.subscribe_progress();
+    let start = |query, cause| {
         let started = NodeEvent::QueryStarted { query, kind: Kind::Put, key: Key::new("k"), cause, known: Vec::new() };
-        hub.deliver(peer, &state, Event::Node(started));
-        assert_eq!(progress.try_recv(), Ok(Progress::Started(COMMAND_ID)));
+        hub.deliver(peer, &state, started.into());
+    };
+    let finish = |query| {
+        let finished =
+            NodeEvent::QueryFinished { query, asked: 1, answered: 1, failed: 0, outcome: Outcome::default() };
+        hub.deliver(peer, &state, finished.into());
+    };
+    let query = QueryId(1);
+    let unrelated = QueryId(2);
 
-        let last_index = events.len() - 1;
-        for (index, event) in events.into_iter().enumerate() {
-            assert!(progress.try_recv().is_err(), "unexpected progress before event {index}");
-            hub.deliver(peer, &state, event);
-            let is_finished =
-                matches!(progress.try_recv(), Ok(Progress::Ended(outcome)) if outcome.command_id == COMMAND_ID);
-            assert_eq!(is_finished, index == last_index, "after event {index}");
-        }
-    }
+    start(query, Cause::Command(COMMAND_ID));
+    assert_eq!(progress.try_recv().ok(), Some(Progress::Started(COMMAND_ID)));
+    finish(query);
+    assert_eq!(progress.try_recv().ok(), None, "the node has not signaled the end");
+
+    hub.on_signal(CommandSignal::EndsWithResult { command_id: COMMAND_ID, query });
+    start(unrelated, Cause::Automatic);
+    finish(unrelated);
+    assert_eq!(progress.try_recv().ok(), None, "the last result has not arrived");
+
+    hub.deliver(peer, &state, Event::ReadBack { query, holders: 1 });
+    let Ok(Progress::Ended(outcome)) = progress.try_recv() else { panic!("the command did not end") };
+    assert_eq!(outcome.command_id, COMMAND_ID);
 }
 
 #[test]

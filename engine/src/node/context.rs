@@ -1,0 +1,112 @@
+//! What all parts of a node share: its configuration, its swarm, and the ways to report something.
+
+use std::num::NonZeroUsize;
+
+use libp2p::{Swarm, kad};
+
+use super::{
+    CommandSignal, Config, Error, Observer, behaviour::Behaviour, kademlia::Kademlia, statistics::Statistic,
+    store::Store, transport,
+};
+use crate::dht::{CommandReply, Event, Mode, NodeEvent, PeerId, Warning};
+
+/// The state that every part of a node may use.
+pub(super) struct Context {
+    pub(super) config: Config,
+    pub(super) local_peer_id: PeerId,
+    pub(super) swarm: Swarm<Behaviour>,
+    observer: Option<Box<dyn Observer>>,
+    /// The mode that was last reported.
+    mode: Mode,
+}
+
+impl Context {
+    /// Builds the swarm. It does not listen yet.
+    pub(super) fn new(config: Config, observer: Option<Box<dyn Observer>>) -> Result<Self, Error> {
+        let local_peer_id = config.identity.public().to_peer_id();
+        let transport = transport::build(&config.identity, &config.listen, config.link.as_ref(), config.tls.as_ref())?;
+        let swarm_config =
+            libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle_timeout);
+        let mut swarm = Swarm::new(transport, Behaviour::new(&config)?, local_peer_id, swarm_config);
+        let mode = kadscope_tap::convert_mode(swarm.behaviour_mut().kad.kad_mut().mode());
+        Ok(Self { config, local_peer_id, swarm, observer, mode })
+    }
+
+    /// Returns libp2p's Kademlia behaviour. Queries must be started through the wrapper instead.
+    pub(super) fn kad(&mut self) -> &mut kad::Behaviour<Store> {
+        self.kademlia_mut().kad_mut()
+    }
+
+    /// Returns the wrapper around [`Self::kad`].
+    pub(super) fn kademlia(&self) -> &Kademlia {
+        &self.swarm.behaviour().kad
+    }
+
+    pub(super) fn kademlia_mut(&mut self) -> &mut Kademlia {
+        &mut self.swarm.behaviour_mut().kad
+    }
+
+    /// Starts a query that does not belong to a command. `start` may return `None` to start nothing.
+    pub(super) fn try_start_query(
+        &mut self,
+        start: impl FnOnce(&mut kad::Behaviour<Store>) -> Option<kad::QueryId>,
+    ) -> Option<kad::QueryId> {
+        self.kademlia_mut().start_query(|kad| start(kad).ok_or(())).ok()
+    }
+
+    /// Returns the bucket size and replication factor.
+    pub(super) fn k(&self) -> NonZeroUsize {
+        NonZeroUsize::new(self.config.k).unwrap_or(kad::K_VALUE)
+    }
+
+    pub(super) fn mode(&self) -> Mode {
+        self.mode
+    }
+
+    /// Stores the current mode, and reports it if it has changed.
+    pub(super) fn update_mode(&mut self, mode: Mode) {
+        if self.mode != mode {
+            self.mode = mode;
+            self.report_statistic(|| Statistic::Mode(mode));
+            self.emit(NodeEvent::ModeChanged { mode });
+        }
+    }
+
+    pub(super) fn is_observed(&self) -> bool {
+        self.observer.is_some()
+    }
+
+    pub(super) fn set_observer(&mut self, observer: Option<Box<dyn Observer>>) {
+        self.observer = observer;
+    }
+
+    /// Sends an event to the observer at once, or discards it if there is none.
+    pub(super) fn emit(&mut self, event: impl Into<Event>) {
+        if let Some(observer) = &mut self.observer {
+            observer.observe(event.into());
+        }
+    }
+
+    /// Sends a signal to the observer at once, or discards it if there is none.
+    pub(super) fn signal(&mut self, signal: CommandSignal) {
+        if let Some(observer) = &mut self.observer {
+            observer.on_signal(signal);
+        }
+    }
+
+    pub(super) fn warn(&mut self, warning: Warning) {
+        self.emit(Event::Notice { warning });
+    }
+
+    /// Reports the result of a command that has not started a query.
+    pub(super) fn finish_command(&mut self, command_id: u64, answer: CommandReply) {
+        self.emit(Event::CommandFinished { command_id, answer });
+    }
+
+    /// Reports a statistic. `build` is only called if the node has a statistics sink.
+    pub(super) fn report_statistic(&self, build: impl FnOnce() -> Statistic) {
+        if let Some(sink) = &self.config.statistics {
+            sink.send(build());
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! The errors that keep a node from starting.
+
+use std::io;
+
+use crate::dht::{Multiaddr, describe_io_error};
+
+/// The reason why a node could not start.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("cannot listen on {address}: {reason}")]
+    Listen { address: Multiaddr, reason: ListenFailure },
+    #[error("the node cannot start: {}", describe_io_error(.0))]
+    Start(#[from] io::Error),
+}
+
+/// The reason why a node cannot listen on an address.
+#[derive(Debug, thiserror::Error)]
+pub enum ListenFailure {
+    #[error("the port is in use by another program. Choose another, or 0 for any free port")]
+    PortInUse,
+    #[error(
+        "kadscope listens on IP addresses, over TCP, QUIC or WebSocket (examples: /ip4/0.0.0.0/tcp/4001, \
+         /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws). /wss needs --certificate, with a private key"
+    )]
+    UnsupportedAddress,
+    /// Any other error, with the message from the operating system.
+    #[error("{0}")]
+    Other(String),
+}

@@ -1,0 +1,77 @@
+//! This node's own addresses: which of them are announced to peers, and which addresses lead back to this node.
+
+use std::net::IpAddr;
+
+use crate::{
+    command::ModeChoice,
+    dht::{Multiaddr, NodeEvent, Way, strip_peer_id},
+    node::{context::Context, transport},
+};
+
+/// Reports a new listen address, unless it is link-local and therefore cannot be dialed.
+pub(in crate::node) fn report_new_address(ctx: &mut Context, address: Multiaddr) {
+    if !transport::is_link_local(&address) {
+        ctx.emit(NodeEvent::Listening { address });
+    }
+}
+
+/// Reports the listen addresses that are gone, except for link-local ones.
+pub(in crate::node) fn report_expired_addresses(ctx: &mut Context, addresses: Vec<Multiaddr>) {
+    for address in addresses.into_iter().filter(|address| !transport::is_link_local(address)) {
+        ctx.emit(NodeEvent::NotListening { address });
+    }
+}
+
+/// Updates the swarm's external addresses, which are the only ones that `ADD_PROVIDER` requests carry.
+///
+/// Link-local listen addresses are never included, and loopback addresses only if no other address can be dialed
+/// from another machine. In auto mode, only the addresses specified by the user are included, because the node
+/// becomes a server as soon as an external address is confirmed.
+pub(in crate::node) fn update_external_addresses(ctx: &mut Context) {
+    let mut wanted: Vec<Multiaddr> = ctx.swarm.listeners().cloned().collect();
+
+    wanted.retain(|address| !transport::is_link_local(address));
+    let has_routable_address =
+        wanted.iter().any(|address| !transport::is_loopback(address) && !transport::is_memory(address));
+    if has_routable_address {
+        wanted.retain(|address| !transport::is_loopback(address));
+    }
+    if !ctx.config.is_reachable || ctx.config.mode == ModeChoice::Auto {
+        wanted.clear();
+    }
+    wanted.extend(ctx.config.external.iter().cloned());
+
+    let current: Vec<Multiaddr> = ctx.swarm.external_addresses().cloned().collect();
+    for address in current.iter().filter(|address| !wanted.contains(address)) {
+        ctx.swarm.remove_external_address(address);
+    }
+    for address in wanted.into_iter().filter(|address| !current.contains(address)) {
+        ctx.swarm.add_external_address(address);
+    }
+}
+
+/// Returns whether `address` is known to lead to one of this node's listeners.
+pub(in crate::node) fn is_own_address(ctx: &Context, address: &Multiaddr) -> bool {
+    let address = strip_peer_id(address.clone());
+    if Way::from_address(&address) != Way::Spoken {
+        return false;
+    }
+
+    ctx.swarm
+        .listeners()
+        .chain(ctx.swarm.external_addresses())
+        .chain(&ctx.config.listen)
+        .any(|own| reaches_listener(&address, &strip_peer_id(own.clone())))
+}
+
+/// Returns whether one of the listeners is bound to `ip`.
+pub(in crate::node) fn listens_on_ip(ctx: &Context, ip: IpAddr) -> bool {
+    ctx.swarm.listeners().any(|listener| transport::ip_address(listener) == Some(ip))
+}
+
+/// Returns whether `address` equals `listener`, or is a loopback address with the port of a wildcard listener.
+fn reaches_listener(address: &Multiaddr, listener: &Multiaddr) -> bool {
+    let is_wildcard = transport::ip_address(listener).is_some_and(|ip| ip.is_unspecified());
+    let has_same_port = address.iter().skip(1).eq(listener.iter().skip(1));
+    address == listener || (is_wildcard && transport::is_loopback(address) && has_same_port)
+}

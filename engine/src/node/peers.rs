@@ -1,0 +1,235 @@
+//! The peers of a node: how they are discovered and dialed, and what happens when they connect or disconnect.
+
+mod addresses;
+mod connected_peer;
+mod connections;
+mod dial;
+mod identify;
+mod kept_peers;
+mod liveness;
+mod mdns;
+mod pending_dials;
+mod redial;
+mod warnings;
+
+pub(super) use connected_peer::{ConnectedPeer, ConnectionStatus, IdentifyInfo};
+
+use std::collections::HashMap;
+
+use kadscope_tap::reason;
+use libp2p::{
+    core::ConnectedPoint,
+    ping,
+    swarm::{ConnectionError, ConnectionId},
+};
+use tokio::time::Instant;
+
+use super::{
+    context::Context,
+    listeners::Listeners,
+    routing::{Routing, table},
+    statistics::Statistic,
+    timing::await_if_some,
+    transport,
+};
+use crate::dht::{ChangeCause, CommandReply, Direction, Failure, NodeEvent, PeerId, short_id};
+use addresses::AddressBook;
+use connections::{Connections, close_excess_idle_connections};
+use kept_peers::{DialedPeers, release_peer};
+use liveness::LivenessTracker;
+use mdns::{Mdns, MdnsEvent};
+use pending_dials::PendingDials;
+use redial::Redials;
+use warnings::WarningState;
+
+/// What a node knows about other peers, apart from its routing table.
+#[derive(Default)]
+pub(super) struct Peers {
+    /// The connected peers. The way a peer is connected determines which of its addresses are usable.
+    connected: HashMap<PeerId, ConnectedPeer>,
+    connections: Connections,
+    address_book: AddressBook,
+    pending_dials: PendingDials,
+    dialed_peers: DialedPeers,
+    redials: Redials,
+    liveness: LivenessTracker,
+    /// The mDNS listener, or `None` if mDNS is disabled.
+    mdns: Option<Box<Mdns>>,
+    warnings: WarningState,
+}
+
+/// A reason to call [`Peers::on_event`].
+pub(super) enum PeersEvent {
+    Mdns(MdnsEvent),
+    RedialDue,
+}
+
+/// A connection that the swarm has established.
+pub(super) struct OpenedConnection<'a> {
+    pub(super) peer: PeerId,
+    pub(super) id: ConnectionId,
+    pub(super) endpoint: &'a ConnectedPoint,
+    /// Whether the peer had no other connection.
+    pub(super) is_first: bool,
+}
+
+/// A connection that the swarm has closed.
+pub(super) struct ClosedConnection<'a> {
+    pub(super) peer: PeerId,
+    pub(super) id: ConnectionId,
+    pub(super) cause: Option<&'a ConnectionError>,
+    /// Whether the peer has no other connection.
+    pub(super) was_last: bool,
+}
+
+impl Peers {
+    /// Waits for a message from mDNS, or until a redial is due. This method is cancel safe.
+    pub(super) async fn next_event(&mut self) -> PeersEvent {
+        tokio::select! {
+            event = await_if_some(self.mdns.as_deref_mut().map(Mdns::next_event)) => PeersEvent::Mdns(event),
+            () = self.redials.wait_until_due() => PeersEvent::RedialDue,
+        }
+    }
+
+    pub(super) fn on_event(
+        &mut self,
+        ctx: &mut Context,
+        listeners: &Listeners,
+        routing: &mut Routing,
+        event: PeersEvent,
+    ) {
+        match event {
+            PeersEvent::Mdns(event) => self.on_mdns_event(ctx, routing, event),
+            PeersEvent::RedialDue => self.dial_due_peers(ctx, listeners),
+        }
+    }
+
+    /// Returns the peers that have at least one connection.
+    pub(super) fn connected(&self) -> &HashMap<PeerId, ConnectedPeer> {
+        &self.connected
+    }
+
+    pub(super) fn on_connection_established(
+        &mut self,
+        ctx: &mut Context,
+        routing: &mut Routing,
+        connection: &OpenedConnection<'_>,
+    ) {
+        let OpenedConnection { peer, id, endpoint, is_first } = *connection;
+        let address = endpoint.get_remote_address().clone();
+        let replaces_older = self.connections.on_opened(peer, id, endpoint);
+        if replaces_older {
+            ctx.kademlia_mut().resend_on_newest_connection(peer);
+        }
+        self.redials.on_connected(id, peer);
+        self.keep_if_wanted(ctx, peer);
+        self.on_peer_responded(ctx, routing, peer);
+        close_excess_idle_connections(ctx);
+
+        if is_first {
+            let direction = if endpoint.is_dialer() { Direction::Out } else { Direction::In };
+            self.connected.insert(peer, ConnectedPeer::new(direction, address.clone()));
+            ctx.report_statistic(|| Statistic::Connections(self.connected.len()));
+            if !transport::is_memory(&address) {
+                ctx.report_statistic(|| Statistic::PeerConnected { peer, address: address.clone() });
+            }
+            ctx.emit(NodeEvent::Connected { peer, direction, address: address.clone() });
+            routing.schedule_report();
+        }
+
+        // `dial` commands must finish after the `Connected` event, because a script may use the peer right away.
+        for command_id in self.pending_dials.resolve(id, Some(peer)) {
+            self.keep_dialed_peer(ctx, peer);
+            let text = format!("connected to {} at {address}", short_id(&peer));
+            ctx.finish_command(command_id, CommandReply::ok(text));
+        }
+    }
+
+    pub(super) fn on_connection_closed(
+        &mut self,
+        ctx: &mut Context,
+        routing: &mut Routing,
+        connection: &ClosedConnection<'_>,
+    ) {
+        let local_reason = self.connections.on_closed(connection.id);
+        if connection.was_last {
+            let idle_timeout = ctx.config.policy.idle_timeout;
+            let failure =
+                local_reason.unwrap_or_else(|| reason::from_close_cause(connection.cause, Some(idle_timeout)));
+            self.on_peer_disconnected(ctx, routing, connection.peer, failure);
+        }
+    }
+
+    fn on_peer_disconnected(&mut self, ctx: &mut Context, routing: &mut Routing, peer: PeerId, failure: Failure) {
+        let connected = self.connected.remove(&peer);
+        ctx.report_statistic(|| Statistic::Connections(self.connected.len()));
+        if connected.as_ref().is_some_and(|connected| !transport::is_memory(&connected.address)) {
+            ctx.report_statistic(|| Statistic::PeerDisconnected(peer));
+        }
+
+        let was_kept = release_peer(ctx, peer);
+        if let Some(connected) = connected {
+            if was_kept {
+                self.redial_kept_peer(ctx, peer, &connected, &failure);
+            } else {
+                self.schedule_redial_after_disconnect(ctx, peer, &connected, &failure);
+            }
+        }
+
+        ctx.emit(NodeEvent::Disconnected { peer, failure });
+        routing.schedule_report();
+    }
+
+    pub(super) fn on_ping_event(
+        &mut self,
+        ctx: &mut Context,
+        routing: &mut Routing,
+        ping::Event { peer, connection, result }: ping::Event,
+    ) {
+        match result {
+            Ok(rtt) => {
+                if let Some(connected) = self.connected.get_mut(&peer) {
+                    connected.last_pong = Some(Instant::now());
+                }
+                self.on_peer_responded(ctx, routing, peer);
+                ctx.emit(NodeEvent::Rtt { peer, rtt });
+            }
+            Err(error) if is_ping_timeout(&error) => self.on_ping_timeout(ctx, peer, connection),
+            // The peer does not support ping, or the connection broke, which is reported separately.
+            Err(_) => {}
+        }
+    }
+
+    /// Undoes everything that would bring a peer back into the routing table, for the `forget` command.
+    pub(super) fn forget(&mut self, ctx: &mut Context, peer: PeerId) {
+        self.redials.forget(peer);
+        self.forget_kept_peer(ctx, peer);
+    }
+
+    /// Immediately fills the slot that `removed` has left, with the pending peer or a connected server.
+    ///
+    /// kad does not remember the servers that it has rejected.
+    fn fill_free_slot(&self, ctx: &mut Context, routing: &mut Routing, removed: &PeerId) {
+        let cpl = table::cpl(ctx, removed);
+        routing.promote_pending(ctx, cpl);
+
+        for (peer, connected) in &self.connected {
+            let is_server = !connected.server_addresses.is_empty();
+            if is_server && table::cpl(ctx, peer) == cpl && !table::contains(ctx, peer) {
+                routing.add_peer(ctx, peer, &connected.server_addresses, ChangeCause::Room);
+            }
+        }
+    }
+}
+
+/// Returns whether a ping failed because there was no response.
+///
+/// libp2p does not report the first of several consecutive failures. For later pings it opens a new stream, so the
+/// timeout shows up as an error from opening that stream.
+fn is_ping_timeout(failure: &ping::Failure) -> bool {
+    match failure {
+        ping::Failure::Timeout => true,
+        ping::Failure::Unsupported => false,
+        ping::Failure::Other { error } => reason::from_error_chain(error.as_ref()) == Failure::TimedOut,
+    }
+}

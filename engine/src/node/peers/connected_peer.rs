@@ -1,0 +1,104 @@
+//! Information about a connected peer: how it is connected, and whether it still responds.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::dht::{AgentQuirks, Direction, Failure, Multiaddr};
+
+/// A peer counts as unresponsive if it has not responded to a ping for this long. libp2p sends the next ping 15 seconds
+/// after each response, and the remainder allows for a slow link.
+const PING_SILENCE_LIMIT: Duration = Duration::from_secs(20);
+
+/// The state of the existing connection to a peer after an attempt to open a second one has failed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::node) enum ConnectionStatus {
+    /// The peer dialed this node and still responds.
+    Incoming,
+    /// The peer does not respond. Its machine may be asleep or switched off.
+    Silent,
+    /// This node dialed the peer, which still responds.
+    Outgoing,
+}
+
+/// The information that a peer sent through the identify protocol.
+#[derive(Clone, Debug)]
+pub(in crate::node) struct IdentifyInfo {
+    pub(in crate::node) agent: String,
+    pub(in crate::node) protocols: Vec<String>,
+}
+
+/// A connected peer. The direction, address and time refer to its first connection.
+#[derive(Clone)]
+pub(in crate::node) struct ConnectedPeer {
+    pub(in crate::node) direction: Direction,
+    pub(in crate::node) address: Multiaddr,
+    /// The known quirks of the peer's libp2p implementation.
+    pub(in crate::node) quirks: AgentQuirks,
+    /// When the connection was established.
+    pub(super) connected_at: Instant,
+    /// When the peer last responded to a ping.
+    pub(super) last_pong: Option<Instant>,
+    /// Whether the peer has turned out not to support identify.
+    pub(super) has_no_identify: bool,
+    /// What the peer has reported through identify, stored for clients that borrow the connection.
+    pub(in crate::node) identified: Option<IdentifyInfo>,
+    /// The peer's listen addresses if it serves this node's protocol, and empty otherwise.
+    pub(super) server_addresses: Vec<Multiaddr>,
+}
+
+impl ConnectedPeer {
+    /// Creates the entry for a peer that has just connected.
+    pub(super) fn new(direction: Direction, address: Multiaddr) -> Self {
+        Self {
+            direction,
+            address,
+            quirks: AgentQuirks::default(),
+            connected_at: Instant::now(),
+            last_pong: None,
+            has_no_identify: false,
+            identified: None,
+            server_addresses: Vec::new(),
+        }
+    }
+
+    /// Classifies the existing connection, given the failure of an attempt to open another one.
+    pub(in crate::node) fn connection_status(&self, failure: &Failure) -> ConnectionStatus {
+        if self.last_pong.is_some_and(|time| time.elapsed() > PING_SILENCE_LIMIT) {
+            return ConnectionStatus::Silent;
+        }
+
+        match self.direction {
+            // An earlier dial succeeded, so a firewall does not explain the missing response.
+            Direction::Out if matches!(failure, Failure::TimedOut | Failure::Unreachable) => ConnectionStatus::Silent,
+            Direction::Out => ConnectionStatus::Outgoing,
+            Direction::In => ConnectionStatus::Incoming,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn unresponsive_peer_is_classified_as_silent() {
+        let connect = |direction| ConnectedPeer {
+            last_pong: Some(Instant::now()),
+            ..ConnectedPeer::new(direction, Multiaddr::empty())
+        };
+        let inbound = connect(Direction::In);
+        let outbound = connect(Direction::Out);
+
+        assert_eq!(inbound.connection_status(&Failure::TimedOut), ConnectionStatus::Incoming);
+        assert_eq!(outbound.connection_status(&Failure::Refused), ConnectionStatus::Outgoing);
+        assert_eq!(
+            outbound.connection_status(&Failure::TimedOut),
+            ConnectionStatus::Silent,
+            "the peer was dialed before, so it should respond"
+        );
+
+        tokio::time::advance(PING_SILENCE_LIMIT + Duration::from_secs(1)).await;
+        assert_eq!(inbound.connection_status(&Failure::TimedOut), ConnectionStatus::Silent, "no ping came back");
+    }
+}

@@ -1,0 +1,199 @@
+//! Closes connections that no longer work, because their local address has disappeared or their pings time out.
+//!
+//! TCP would keep such connections open for many minutes, and kad sends its requests over any open connection.
+
+use std::{
+    collections::{HashMap, HashSet},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket},
+    time::Duration,
+};
+
+use libp2p::{core::ConnectedPoint, multiaddr::Protocol, swarm::ConnectionId};
+use tokio::time::Instant;
+use tracing::info;
+
+use super::Peers;
+use crate::{
+    dht::{Failure, NodeEvent, PeerId},
+    node::{context::Context, listeners::InterfaceChange, log_target, open_files, transport},
+};
+
+/// Two connections to a peer that open at least this far apart do not belong to the same dial. The second one then
+/// means that the peer has lost the first, which this side may not notice for a while.
+const RECONNECT_THRESHOLD: Duration = Duration::from_secs(1);
+/// The destination port for route lookups. Its value does not matter, because nothing is sent.
+const DISCARD_PORT: u16 = 9;
+
+/// The open connections to other machines.
+#[derive(Default)]
+pub(super) struct Connections(HashMap<ConnectionId, Connection>);
+
+struct Connection {
+    peer: PeerId,
+    opened_at: Instant,
+    /// The local address, which is unknown if the peer was dialed by a DNS name.
+    local_ip: Option<IpAddr>,
+    is_tcp: bool,
+    /// Set once this node has decided to close the connection.
+    close_reason: Option<Failure>,
+}
+
+impl Connections {
+    /// Starts tracking a connection. Returns whether it replaces an older connection to the same peer.
+    pub(super) fn on_opened(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint) -> bool {
+        let remote = endpoint.get_remote_address();
+        if transport::is_memory(remote) || transport::is_loopback(remote) {
+            return false;
+        }
+
+        let listener_ip = match endpoint {
+            // QUIC reports the listen address, which may be unspecified.
+            ConnectedPoint::Listener { local_addr, .. } => {
+                transport::ip_address(local_addr).filter(|ip| !ip.is_unspecified())
+            }
+            ConnectedPoint::Dialer { .. } => None,
+        };
+        let local_ip = listener_ip.or_else(|| transport::ip_address(remote).and_then(source_address_for));
+        let is_tcp = remote.iter().any(|part| matches!(part, Protocol::Tcp(_)));
+
+        let replaces =
+            self.0.values().any(|other| other.peer == peer && other.opened_at.elapsed() >= RECONNECT_THRESHOLD);
+        self.0.insert(id, Connection { peer, opened_at: Instant::now(), local_ip, is_tcp, close_reason: None });
+        replaces
+    }
+
+    /// Stops tracking a connection. Returns the reason if this node closed it.
+    pub(super) fn on_closed(&mut self, id: ConnectionId) -> Option<Failure> {
+        self.0.remove(&id).and_then(|connection| connection.close_reason)
+    }
+
+    /// Returns the connections whose local address is unknown or one of `addresses`.
+    fn bound_to(&self, addresses: &HashSet<IpAddr>) -> Vec<ConnectionId> {
+        self.0
+            .iter()
+            .filter(|(_, connection)| connection.local_ip.is_none_or(|ip| addresses.contains(&ip)))
+            .map(|(id, _)| *id)
+            .collect()
+    }
+}
+
+/// Asks the operating system which local address it would use to reach `remote`. No packet is sent.
+fn source_address_for(remote: IpAddr) -> Option<IpAddr> {
+    let unspecified = if remote.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { IpAddr::from(Ipv6Addr::UNSPECIFIED) };
+    let socket = UdpSocket::bind((unspecified, 0)).ok()?;
+    socket.connect((remote, DISCARD_PORT)).ok()?;
+    socket.local_addr().ok().map(|address| address.ip())
+}
+
+impl Peers {
+    /// Closes the connections of addresses that this machine has lost, and redials at once if it has gained one.
+    pub(in crate::node) fn on_interface_changes(&mut self, ctx: &mut Context, changes: &[InterfaceChange]) {
+        self.liveness.clear_suspects();
+        if changes.iter().any(|change| change.is_up) {
+            self.redials.make_all_due();
+        }
+
+        let removed: HashSet<_> = changes.iter().filter(|change| !change.is_up).map(|change| change.address).collect();
+        if !removed.is_empty() {
+            for id in self.connections.bound_to(&removed) {
+                self.force_close(ctx, id, Failure::Unreachable);
+            }
+        }
+    }
+
+    /// Handles two consecutive ping timeouts by closing the connection if it uses TCP.
+    ///
+    /// QUIC connections stay open, because rust-libp2p responds late to some pings over QUIC, and QUIC has its own
+    /// timeout for connections that receive nothing.
+    pub(super) fn on_ping_timeout(&mut self, ctx: &mut Context, peer: PeerId, id: ConnectionId) {
+        ctx.emit(NodeEvent::PingFailed { peer });
+        if ctx.config.policy.recovers_connections
+            && self.connections.0.get(&id).is_some_and(|connection| connection.is_tcp)
+        {
+            self.force_close(ctx, id, Failure::TimedOut);
+        }
+    }
+
+    fn force_close(&mut self, ctx: &mut Context, id: ConnectionId, reason: Failure) {
+        if let Some(connection) = self.connections.0.get_mut(&id) {
+            info!(
+                target: log_target::DIAL,
+                node = %ctx.local_peer_id,
+                peer = %connection.peer,
+                reason = reason.to_string(),
+                "closing a broken connection"
+            );
+            connection.close_reason = Some(reason);
+            ctx.swarm.close_connection(id);
+        }
+    }
+}
+
+/// Closes the oldest idle connections while connections use more than half of the open file limit.
+pub(super) fn close_excess_idle_connections(ctx: &mut Context) {
+    if !ctx.config.policy.limits_connections {
+        return;
+    }
+    let established = ctx.swarm.network_info().connection_counters().num_established() as usize;
+    let excess = established.saturating_sub(open_files::connection_budget(2, usize::MAX));
+    if excess == 0 {
+        return;
+    }
+
+    let behaviour = ctx.swarm.behaviour();
+    let mut idle = behaviour.kad.idle_connections(usize::MAX);
+    if let Some(keep_alive) = behaviour.keep_alive.as_ref() {
+        idle.retain(|id| !keep_alive.keeps_connection(*id));
+    }
+    for id in idle.into_iter().take(excess) {
+        info!(
+            target: log_target::DIAL,
+            node = %ctx.local_peer_id,
+            connection = %id,
+            "closing an idle connection near the open file limit"
+        );
+        ctx.swarm.close_connection(id);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use libp2p::Multiaddr;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn later_connection_replaces_older_one() {
+        let endpoint = ConnectedPoint::Listener {
+            local_addr: "/ip4/10.0.0.1/tcp/1".parse().expect("a multiaddr"),
+            send_back_addr: "/ip4/10.0.0.9/tcp/5".parse().expect("a multiaddr"),
+        };
+        let peer = PeerId::random();
+        let mut connections = Connections::default();
+        let mut replaces_older = |peer, id| connections.on_opened(peer, ConnectionId::new_unchecked(id), &endpoint);
+        assert!(!replaces_older(peer, 1));
+        assert!(!replaces_older(peer, 2), "one dial may open two connections");
+
+        tokio::time::advance(RECONNECT_THRESHOLD).await;
+        assert!(replaces_older(peer, 3));
+        assert!(!replaces_older(PeerId::random(), 4), "connections to other peers do not count");
+    }
+
+    #[test]
+    fn connections_are_found_by_their_local_address() {
+        let mut connections = Connections::default();
+        let address = |text: &str| text.parse::<Multiaddr>().expect("a multiaddr");
+        let accepted = |local_ip: &str, remote: &str| ConnectedPoint::Listener {
+            local_addr: address(local_ip),
+            send_back_addr: address(remote),
+        };
+        let peer = PeerId::random();
+        let [old, new, loopback] = [1, 2, 3].map(ConnectionId::new_unchecked);
+        connections.on_opened(peer, old, &accepted("/ip4/10.0.0.1/tcp/1", "/ip4/10.0.0.9/tcp/5"));
+        connections.on_opened(peer, new, &accepted("/ip4/10.0.0.2/tcp/1", "/ip4/10.0.0.9/tcp/6"));
+        connections.on_opened(peer, loopback, &accepted("/ip4/127.0.0.1/tcp/1", "/ip4/127.0.0.1/tcp/7"));
+        assert_eq!(connections.bound_to(&[IpAddr::from([10, 0, 0, 1])].into()), [old]);
+        assert_eq!(connections.on_closed(old), None, "the remote peer closed the connection");
+        assert_eq!(source_address_for([127, 0, 0, 1].into()), Some([127, 0, 0, 1].into()));
+    }
+}

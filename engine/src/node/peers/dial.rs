@@ -1,0 +1,160 @@
+//! The `dial` command and the handling of failed dials, including dials that lead back to this node.
+
+use kadscope_tap::reason;
+use libp2p::{
+    multiaddr::Protocol,
+    swarm::{ConnectionId, DialError, dial_opts::DialOpts},
+};
+use tracing::{debug, field, info};
+
+use super::{Peers, pending_dials::AwaitedDial};
+use crate::{
+    command::DialTarget,
+    dht::{
+        CommandReply, Failure, Multiaddr, NodeEvent, PeerId, Via, describe_dial_failure, peer_id_from_address, short_id,
+    },
+    node::{context::Context, listeners::is_own_address, log_target, routing::Routing, statistics::Statistic},
+};
+
+impl Peers {
+    /// Dials an address, or a peer at all its known addresses.
+    pub(in crate::node) fn dial(&mut self, ctx: &mut Context, command_id: u64, target: DialTarget) {
+        let refusal = match &target {
+            DialTarget::Address(address) => self_dial_failure(ctx, address),
+            DialTarget::Peer(peer) => (*peer == ctx.local_peer_id).then_some(Failure::Ourselves),
+        };
+        if let Some(failure) = refusal {
+            ctx.finish_command(command_id, dial_failure_answer(&failure));
+            return;
+        }
+
+        if let Some(peer) = target.peer()
+            && ctx.swarm.is_connected(&peer)
+        {
+            self.keep_dialed_peer(ctx, peer);
+            ctx.finish_command(command_id, CommandReply::ok(format!("already connected to {}", short_id(&peer))));
+            return;
+        }
+
+        let opts = match target {
+            DialTarget::Address(address) => {
+                info!(
+                    target: log_target::DIAL,
+                    node = %ctx.local_peer_id,
+                    address = address.to_string(),
+                    "dialing for a command"
+                );
+                if let Some(peer) = peer_id_from_address(&address) {
+                    ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
+                }
+                dial_options(address)
+            }
+            DialTarget::Peer(peer) => {
+                info!(target: log_target::DIAL, node = %ctx.local_peer_id, %peer, "dialing for a command");
+                DialOpts::peer_id(peer).addresses(self.addresses(ctx, peer)).build()
+            }
+        };
+        let id = opts.connection_id();
+        let peer = opts.get_peer_id();
+        match (ctx.swarm.dial(opts), peer) {
+            (Ok(()), _) => self.pending_dials.insert(command_id, AwaitedDial::Own(id)),
+            (Err(DialError::DialPeerConditionFalse(_)), Some(peer)) => {
+                self.pending_dials.insert(command_id, AwaitedDial::InProgress(peer));
+            }
+            (Err(error), _) => ctx.finish_command(command_id, dial_failure_answer(&classify_dial_error(ctx, &error))),
+        }
+    }
+
+    pub(in crate::node) fn on_dial_failed(
+        &mut self,
+        ctx: &mut Context,
+        routing: &mut Routing,
+        id: ConnectionId,
+        peer: Option<PeerId>,
+        error: &DialError,
+    ) {
+        let failure = classify_dial_error(ctx, error);
+        debug!(
+            target: log_target::DIAL,
+            node = %ctx.local_peer_id,
+            peer = peer.map(field::display),
+            reason = failure.to_string(),
+            "dial failed"
+        );
+        if matches!(failure, Failure::Ourselves | Failure::Twin) {
+            // An apparent twin may be this node at an address that it does not know.
+            self.warnings.on_dialed_itself();
+        }
+
+        for command_id in self.pending_dials.resolve(id, peer) {
+            let mut answer = dial_failure_answer(&failure);
+            if let DialError::Transport(attempts) = error
+                && let [(address, _)] = &**attempts
+            {
+                answer.text = format!("could not connect: {}", describe_dial_failure(address, &failure));
+            }
+            ctx.finish_command(command_id, answer);
+        }
+
+        self.schedule_redial_after_failure(ctx, id, peer, &failure);
+
+        if let Some(peer) = peer
+            && !matches!(error, DialError::DialPeerConditionFalse(_))
+            && !ctx.swarm.is_connected(&peer)
+        {
+            if failure.was_tried() {
+                ctx.report_statistic(|| Statistic::DialFailed { peer, failure: failure.clone() });
+            }
+            ctx.emit(NodeEvent::DialFailed { peer, failure: failure.clone() });
+            self.evict_if_dead(ctx, routing, peer, error, &failure);
+        }
+    }
+
+    /// Stops waiting for the dials of all `dial` commands, and returns the IDs of those commands.
+    pub(in crate::node) fn abandon_dial_commands(&mut self) -> Vec<u64> {
+        self.pending_dials.drain().collect()
+    }
+}
+
+/// Converts a dial error to a [`Failure`].
+///
+/// If the remote side has this node's identity at an address that is not known to be this node's, it is reported
+/// as a twin. It could also be this node itself, reached through an address that it does not know.
+pub(super) fn classify_dial_error(ctx: &Context, error: &DialError) -> Failure {
+    match error {
+        DialError::LocalPeerId { address } if !is_own_address(ctx, address) => Failure::Twin,
+        error => reason::from_dial_error(error),
+    }
+}
+
+/// Returns the failure that a dial would end in if `address` is this node's own or contains its peer ID.
+pub(super) fn self_dial_failure(ctx: &Context, address: &Multiaddr) -> Option<Failure> {
+    if is_own_address(ctx, address) {
+        return Some(Failure::Ourselves);
+    }
+    (peer_id_from_address(address) == Some(ctx.local_peer_id)).then_some(Failure::Twin)
+}
+
+fn dial_failure_answer(failure: &Failure) -> CommandReply {
+    CommandReply { failure: Some(failure.clone()), ..CommandReply::failed(format!("could not connect: {failure}")) }
+}
+
+/// Builds the options for dialing an address.
+///
+/// A DNS name without a peer ID is dialed from a new port. The name might resolve to this node, and a TCP connection
+/// from the listening port to itself would only receive its own bytes.
+pub(super) fn dial_options(address: Multiaddr) -> DialOpts {
+    let is_dns_name = matches!(
+        address.iter().next(),
+        Some(Protocol::Dns(_) | Protocol::Dns4(_) | Protocol::Dns6(_) | Protocol::Dnsaddr(_))
+    );
+    match peer_id_from_address(&address) {
+        None if is_dns_name => DialOpts::unknown_peer_id().address(address).allocate_new_port().build(),
+        _ => DialOpts::from(address),
+    }
+}
+
+/// Returns whether retrying the same address is pointless after this failure.
+pub(super) fn is_permanent_failure(failure: &Failure) -> bool {
+    matches!(failure, Failure::Ourselves | Failure::Twin | Failure::NoTransport(_) | Failure::LinkLocal)
+}

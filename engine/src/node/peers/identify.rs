@@ -1,0 +1,97 @@
+//! Handles what peers report through identify.
+
+use libp2p::{identify, swarm::StreamUpgradeError};
+use tracing::info;
+
+use super::{IdentifyInfo, Peers};
+use crate::{
+    dht::{AgentQuirks, Change, ChangeCause, Direction, Multiaddr, NodeEvent, PeerId},
+    node::{
+        context::Context, listeners::Listeners, log_target, message_size::MAX_REPORTED_ADDRESSES, routing::Routing,
+        statistics::Statistic, transport,
+    },
+};
+
+impl Peers {
+    /// Handles an identify event. A peer is added to the routing table if it serves this node's protocol, and removed
+    /// otherwise.
+    pub(in crate::node) fn on_identify_event(
+        &mut self,
+        ctx: &mut Context,
+        listeners: &Listeners,
+        routing: &mut Routing,
+        event: identify::Event,
+    ) {
+        let (peer, info) = match event {
+            identify::Event::Received { peer_id, info, .. } => (peer_id, info),
+            identify::Event::Error { peer_id, error: StreamUpgradeError::NegotiationFailed, .. } => {
+                self.on_identify_unsupported(ctx, routing, peer_id);
+                return;
+            }
+            _ => return,
+        };
+
+        if let Some(connection) = self.connected.get_mut(&peer) {
+            connection.quirks = AgentQuirks::from_agent(&info.agent_version);
+        }
+        self.warn_if_rejected(ctx);
+        self.on_observed_address(ctx, listeners, peer, &info.observed_addr);
+
+        let protocols: Vec<String> = info.protocols.iter().map(ToString::to_string).collect();
+        let is_server = protocols.contains(&ctx.config.protocol);
+        let addresses = self.filter_addresses(ctx, &peer, info.listen_addrs);
+        self.cache_listen_addresses(ctx, peer, &addresses);
+
+        if is_server {
+            let is_inbound = self.connected.get(&peer).is_some_and(|connection| connection.direction == Direction::In);
+            let cause = if self.is_announced(&peer) {
+                ChangeCause::Announced
+            } else if is_inbound {
+                ChangeCause::ItConnected
+            } else {
+                ChangeCause::WasDialed
+            };
+            if ctx.config.policy.recovers_connections
+                && let Some(connection) = self.connected.get_mut(&peer)
+            {
+                connection.identified =
+                    Some(IdentifyInfo { agent: info.agent_version.clone(), protocols: protocols.clone() });
+                connection.server_addresses = addresses.iter().take(MAX_REPORTED_ADDRESSES).cloned().collect();
+            }
+            routing.add_peer(ctx, &peer, &addresses, cause);
+        } else if ctx.kad().remove_peer(&peer).is_some() {
+            info!(target: log_target::ROUTING, node = %ctx.local_peer_id, %peer, "evicted a peer that is not a server");
+            routing.clear_pending(ctx, peer);
+            self.redials.forget(peer);
+            routing.emit_change(ctx, peer, Change::Removed, Some(ChangeCause::NoServer));
+            self.fill_free_slot(ctx, routing, &peer);
+        }
+
+        if self.connected.get(&peer).is_some_and(|connection| !transport::is_memory(&connection.address)) {
+            let agent = info.agent_version.clone();
+            let address = addresses.first().cloned();
+            ctx.report_statistic(|| Statistic::Identified { peer, agent, address, is_server });
+        }
+        ctx.emit(NodeEvent::Identified { peer, agent: info.agent_version, protocols, addresses });
+    }
+
+    /// Cleans up the listen addresses that a peer reports:
+    ///
+    /// - An unspecified IP address is replaced with the IP address of the connection.
+    /// - Loopback addresses of a remote peer are dropped, because they would lead to this machine.
+    /// - Link-local addresses are dropped if there are others. They cannot be dialed, and kad would pass them on.
+    fn filter_addresses(&self, ctx: &Context, peer: &PeerId, mut addresses: Vec<Multiaddr>) -> Vec<Multiaddr> {
+        if let Some(connection) = self.connected.get(peer)
+            && let Some(ip) = transport::ip_address(&connection.address)
+        {
+            addresses = transport::resolve_unspecified(&addresses, ip);
+        }
+        if ctx.kademlia().is_remote_peer(peer) {
+            addresses.retain(|address| !transport::is_loopback(address));
+        }
+        if !addresses.iter().all(transport::is_link_local) {
+            addresses.retain(|address| !transport::is_link_local(address));
+        }
+        addresses
+    }
+}

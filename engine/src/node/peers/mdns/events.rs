@@ -1,0 +1,91 @@
+//! Applies mDNS events to the node. Anyone can announce anything, so a peer is dialed first, and only enters the
+//! routing table once identify shows that it is a server. A peer that does not support identify enters as soon as a
+//! connection has proved its ID.
+
+use super::{AnnouncedPeer, Mdns, MdnsEvent};
+use crate::{
+    dht::{ChangeCause, Event, Multiaddr, NodeEvent, PeerId, Via, Warning, plain_error_message},
+    node::{context::Context, peers::Peers, routing::Routing},
+};
+
+impl Peers {
+    pub(in crate::node::peers) fn on_mdns_event(&mut self, ctx: &mut Context, routing: &mut Routing, event: MdnsEvent) {
+        match event {
+            MdnsEvent::Discovered(peer, addresses) => {
+                if self.connected.get(&peer).is_some_and(|connected| connected.has_no_identify) {
+                    routing.add_peer(ctx, &peer, &addresses, ChangeCause::Announced);
+                }
+                if !ctx.swarm.is_connected(&peer) {
+                    self.redials.on_announced(peer, addresses.clone());
+                }
+                self.keep_if_wanted(ctx, peer);
+                ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses });
+            }
+            MdnsEvent::Expired(peer) => {
+                self.redials.on_announcement_expired(peer);
+                ctx.emit(Event::PeerExpired { peer });
+            }
+            MdnsEvent::Forgotten(peer) => ctx.emit(Event::PeerForgotten { peer }),
+            MdnsEvent::Report(report) => ctx.emit(Event::Mdns(report)),
+            MdnsEvent::DuplicateIdentity(address) => ctx.warn(Warning::Twin { at: address.to_string() }),
+            MdnsEvent::ListenFailed { network, reason } => {
+                let at = network.map(|network| network.to_string());
+                ctx.warn(Warning::MdnsDeaf { at, reason });
+            }
+        }
+    }
+
+    /// Handles a connected peer that does not support identify, such as libp2p's classic examples, by using the
+    /// addresses that it announced by mDNS instead.
+    pub(in crate::node::peers) fn on_identify_unsupported(
+        &mut self,
+        ctx: &mut Context,
+        routing: &mut Routing,
+        peer: PeerId,
+    ) {
+        let Some(connected) = self.connected.get_mut(&peer) else { return };
+        connected.has_no_identify = true;
+
+        let addresses = self.announced_addresses(&peer);
+        if !addresses.is_empty() {
+            routing.add_peer(ctx, &peer, &addresses, ChangeCause::Announced);
+        }
+    }
+
+    /// Returns the usable addresses that `peer` announced by mDNS.
+    pub(in crate::node::peers) fn announced_addresses(&self, peer: &PeerId) -> Vec<Multiaddr> {
+        let announced = self.mdns.as_ref().and_then(|mdns| mdns.peers.get(peer));
+        announced.map(AnnouncedPeer::multiaddrs).unwrap_or_default()
+    }
+
+    /// Returns whether `peer` has announced a usable address by mDNS.
+    pub(in crate::node) fn is_announced(&self, peer: &PeerId) -> bool {
+        !self.announced_addresses(peer).is_empty()
+    }
+
+    /// Passes the current listen addresses to mDNS, which includes them in its responses.
+    pub(in crate::node) fn update_mdns_addresses(&mut self, ctx: &Context) {
+        if let Some(mdns) = &mut self.mdns {
+            mdns.set_listen_addresses(ctx.swarm.listeners().cloned().collect());
+        }
+    }
+
+    /// Emits the current mDNS state for a new observer.
+    pub(in crate::node) fn emit_mdns_state(&self, ctx: &mut Context) {
+        let Some(mdns) = &self.mdns else { return };
+        for (&peer, announced) in mdns.live_peers() {
+            ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: announced.multiaddrs() });
+        }
+        ctx.emit(Event::Mdns(mdns.full_report()));
+    }
+
+    /// Starts listening for mDNS messages, or emits a warning if that fails.
+    pub(in crate::node) fn start_mdns(&mut self, ctx: &mut Context) {
+        match Mdns::new(ctx.local_peer_id) {
+            Ok(mdns) => self.mdns = Some(Box::new(mdns)),
+            Err(error) => {
+                ctx.warn(Warning::MdnsDeaf { at: None, reason: plain_error_message(&error) });
+            }
+        }
+    }
+}

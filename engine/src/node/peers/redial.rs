@@ -1,0 +1,560 @@
+//! Schedules repeated dials.
+//!
+//! Bootstrap peers and peers announced by mDNS are dialed until they are reached. Peers in the routing table are
+//! redialed when their connection breaks. The delay depends on what happened:
+//!
+//! | Event                                            | Next dial                                           |
+//! |--------------------------------------------------|-----------------------------------------------------|
+//! | A dial fails                                     | After a quarter of the time since the peer was lost |
+//! | A connection breaks                              | After one second, to see if the peer is still up    |
+//! | The peer is up, but soon closes again (as idle)  | After four times the previous delay                 |
+//! | A kept peer closes an idle connection            | Immediately                                         |
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    time::Duration,
+};
+
+use libp2p::swarm::{ConnectionId, DialError, dial_opts::DialOpts};
+use tokio::time::Instant;
+use tracing::info;
+
+use super::{
+    ConnectedPeer, Peers,
+    dial::{classify_dial_error, dial_options, is_permanent_failure, self_dial_failure},
+};
+use crate::{
+    dht::{ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, Warning, peer_id_from_address},
+    node::{
+        context::Context,
+        listeners::Listeners,
+        log_target,
+        routing::{Routing, table},
+        timing::sleep_until_some,
+    },
+};
+
+const MIN_REDIAL_DELAY: Duration = Duration::from_secs(1);
+const MAX_REDIAL_DELAY: Duration = Duration::from_secs(5 * 60);
+/// A connection that lasted this long was not closed for being idle.
+const STABLE_CONNECTION_AGE: Duration = Duration::from_secs(5 * 60);
+/// A peer that closes a connection sooner than this is rejecting it. rust-libp2p closes idle ones after 10 seconds.
+const MIN_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
+const MAX_CONCURRENT_DIALS: usize = 64;
+/// The limit on routing table peers that are redialed. The others are only dialed when a query needs them.
+const MAX_PEERS: usize = 64;
+/// How long a routing table peer is redialed without success. Bootstrap peers are never given up.
+const GIVE_UP_AFTER: Duration = Duration::from_secs(60 * 60);
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Target {
+    Bootstrap(Multiaddr),
+    /// A peer that was announced by mDNS and has not been reached since.
+    Announced(PeerId),
+    /// A peer in the routing table.
+    Peer(PeerId),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Stage {
+    Due(Instant),
+    Dialing,
+    /// The last known state is that the peer was connected, so no dial is scheduled.
+    Connected,
+}
+
+/// The redial state of a single target.
+struct Redial {
+    stage: Stage,
+    /// When the target was lost or first dialed.
+    since: Instant,
+    /// The peer that was last reached through this target.
+    last_peer: Option<PeerId>,
+    /// The number of consecutive connections that broke early although the peer was still up.
+    quick_disconnects: u32,
+    /// The most recently reported failure, used to avoid repeating a warning.
+    reported_failure: Option<Failure>,
+    /// The peer's addresses at the time its connection broke. They are saved here because kad drops most addresses
+    /// that fail.
+    addresses: Vec<Multiaddr>,
+}
+
+/// The schedule of all redials.
+#[derive(Default)]
+pub(super) struct Redials {
+    entries: BTreeMap<Target, Redial>,
+    dialing: HashMap<ConnectionId, Target>,
+}
+
+impl Redials {
+    /// Returns the targets that have a dial scheduled, with their due times.
+    fn waiting(&self) -> impl Iterator<Item = (Instant, &Target)> {
+        self.entries.iter().filter_map(|(target, redial)| match redial.stage {
+            Stage::Due(due) => Some((due, target)),
+            Stage::Dialing | Stage::Connected => None,
+        })
+    }
+
+    /// Waits until the next dial is due. Never completes while the limit on concurrent dials is reached.
+    pub(super) async fn wait_until_due(&self) {
+        let next_due =
+            if self.dialing.len() < MAX_CONCURRENT_DIALS { self.waiting().map(|(due, _)| due).min() } else { None };
+        sleep_until_some(next_due).await;
+    }
+
+    /// Makes all scheduled dials due immediately. Called when this machine gains an address.
+    pub(super) fn make_all_due(&mut self) {
+        let now = Instant::now();
+        for redial in self.entries.values_mut() {
+            if let Stage::Due(due) = &mut redial.stage {
+                *due = now.min(*due);
+            }
+        }
+    }
+
+    /// Returns the targets to dial now, and marks them as being dialed.
+    fn take_due(&mut self) -> Vec<Target> {
+        let now = Instant::now();
+        let capacity = MAX_CONCURRENT_DIALS.saturating_sub(self.dialing.len());
+
+        let mut due: Vec<_> = self.waiting().filter(|(due, _)| *due <= now).collect();
+        // Sorting by due time puts peers that were never dialed before those that have already failed.
+        due.sort();
+        let due: Vec<Target> = due.into_iter().take(capacity).map(|(_, target)| target.clone()).collect();
+
+        for target in &due {
+            if let Some(redial) = self.entries.get_mut(target) {
+                redial.stage = Stage::Dialing;
+            }
+        }
+        due
+    }
+
+    /// Schedules the first of a series of dials to `target`.
+    fn schedule(&mut self, target: Target, delay: Duration, addresses: Vec<Multiaddr>) {
+        let now = Instant::now();
+        let last_peer = match target {
+            Target::Peer(peer) => Some(peer),
+            Target::Bootstrap(_) | Target::Announced(_) => None,
+        };
+        let redial = self.entries.entry(target).or_insert(Redial {
+            stage: Stage::Connected,
+            since: now,
+            last_peer,
+            quick_disconnects: 0,
+            reported_failure: None,
+            addresses: Vec::new(),
+        });
+
+        redial.stage = Stage::Due(now + delay);
+        redial.since = now;
+        redial.addresses = addresses;
+    }
+
+    /// Schedules dials to a peer that announced these addresses.
+    pub(super) fn on_announced(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
+        if !addresses.is_empty() {
+            self.schedule(Target::Announced(peer), Duration::ZERO, addresses);
+        }
+    }
+
+    /// Stops dialing a peer whose announcement has expired.
+    pub(super) fn on_announcement_expired(&mut self, peer: PeerId) {
+        self.entries.remove(&Target::Announced(peer));
+    }
+
+    /// Schedules a dial after a connection has broken. The delay grows with each short-lived connection in a row.
+    fn on_disconnected(&mut self, target: &Target, connection_age: Duration, addresses: Vec<Multiaddr>) {
+        let quick_disconnects = match self.entries.get(target) {
+            Some(redial) if connection_age < STABLE_CONNECTION_AGE => redial.quick_disconnects,
+            _ => 0,
+        };
+        let delay = MIN_REDIAL_DELAY.saturating_mul(4_u32.saturating_pow(quick_disconnects)).min(MAX_REDIAL_DELAY);
+        self.schedule(target.clone(), delay, addresses);
+        if let Some(redial) = self.entries.get_mut(target) {
+            redial.quick_disconnects = quick_disconnects + 1;
+        }
+    }
+
+    /// Schedules the next dial after a failed one.
+    fn on_dial_failed(&mut self, target: &Target) {
+        let Some(redial) = self.entries.get_mut(target) else { return };
+        if redial.stage != Stage::Dialing {
+            return;
+        }
+
+        let downtime = redial.since.elapsed();
+        redial.stage = Stage::Due(Instant::now() + (downtime / 4).clamp(MIN_REDIAL_DELAY, MAX_REDIAL_DELAY));
+        // The peer is down, so the last disconnect was not an idle timeout.
+        redial.quick_disconnects = 0;
+        if matches!(target, Target::Peer(_)) && downtime > GIVE_UP_AFTER {
+            self.entries.remove(target);
+        }
+    }
+
+    /// Marks all targets that lead to `peer` as connected.
+    pub(super) fn on_connected(&mut self, id: ConnectionId, peer: PeerId) {
+        let dialed = self.dialing.remove(&id);
+        self.entries.remove(&Target::Announced(peer));
+        for (target, redial) in &mut self.entries {
+            let leads_to_peer = match target {
+                Target::Bootstrap(address) => {
+                    peer_id_from_address(address) == Some(peer) || redial.last_peer == Some(peer)
+                }
+                Target::Peer(other) | Target::Announced(other) => *other == peer,
+            };
+            if leads_to_peer || dialed.as_ref() == Some(target) {
+                redial.stage = Stage::Connected;
+                redial.last_peer = Some(peer);
+                redial.reported_failure = None;
+            }
+        }
+    }
+
+    /// Returns the targets that are marked as connected to `peer`.
+    fn connected_targets(&self, peer: PeerId) -> Vec<Target> {
+        self.entries
+            .iter()
+            .filter(|(_, redial)| redial.stage == Stage::Connected && redial.last_peer == Some(peer))
+            .map(|(target, _)| target.clone())
+            .collect()
+    }
+
+    /// Returns whether `peer` was last reached through any bootstrap address.
+    pub(super) fn is_bootstrap(&self, peer: PeerId) -> bool {
+        self.entries
+            .iter()
+            .any(|(target, redial)| matches!(target, Target::Bootstrap(_)) && redial.last_peer == Some(peer))
+    }
+
+    /// Returns whether `peer` was last reached through the given bootstrap address.
+    pub(super) fn was_met_at(&self, peer: PeerId, address: &Multiaddr) -> bool {
+        self.entries.get(&Target::Bootstrap(address.clone())).is_some_and(|redial| redial.last_peer == Some(peer))
+    }
+
+    /// Makes room for one more routing table peer. A connected peer is evicted first. Otherwise it is the peer that
+    /// has been lost the longest, which is the least likely to return.
+    fn make_room(&mut self) {
+        let peers = || self.entries.iter().filter(|(target, _)| matches!(target, Target::Peer(_)));
+        if peers().count() >= MAX_PEERS
+            && let Some((target, _)) =
+                peers().min_by_key(|(_, redial)| (redial.stage != Stage::Connected, redial.since))
+        {
+            let target = target.clone();
+            self.entries.remove(&target);
+        }
+    }
+
+    /// Stops dialing a peer that must not return to the routing table.
+    pub(super) fn forget(&mut self, peer: PeerId) {
+        self.entries.remove(&Target::Peer(peer));
+    }
+}
+
+impl Peers {
+    /// Starts dialing the bootstrap peers. Each of them is retried until it is reached.
+    pub(in crate::node) fn dial_bootstrap_peers(
+        &mut self,
+        ctx: &mut Context,
+        listeners: &Listeners,
+        routing: &mut Routing,
+    ) {
+        for address in ctx.config.peers.clone() {
+            if let Some(peer) = peer_id_from_address(&address)
+                && peer != ctx.local_peer_id
+            {
+                ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
+                routing.add_address(ctx, &peer, address.clone(), ChangeCause::Added);
+                routing.schedule_report();
+            }
+            self.redials.schedule(Target::Bootstrap(address), Duration::ZERO, Vec::new());
+        }
+        self.dial_due_peers(ctx, listeners);
+    }
+
+    pub(super) fn dial_due_peers(&mut self, ctx: &mut Context, listeners: &Listeners) {
+        for target in self.redials.take_due() {
+            match &target {
+                Target::Bootstrap(address) => self.dial_bootstrap_peer(ctx, listeners, &target, address),
+                Target::Peer(peer) | Target::Announced(peer) => self.dial_lost_peer(ctx, listeners, &target, *peer),
+            }
+        }
+    }
+
+    fn dial_bootstrap_peer(&mut self, ctx: &mut Context, listeners: &Listeners, target: &Target, address: &Multiaddr) {
+        if let Some(failure) = self_dial_failure(ctx, address) {
+            self.on_bootstrap_failed(ctx, target, address, &failure);
+            return;
+        }
+        let is_first_attempt = self.redials.entries.get(target).is_some_and(|redial| redial.reported_failure.is_none());
+        if !is_first_attempt && listeners.is_unreachable_offline(address) {
+            self.redials.on_dial_failed(target);
+            return;
+        }
+
+        info!(
+            target: log_target::DIAL,
+            node = %ctx.local_peer_id,
+            address = address.to_string(),
+            is_first_attempt,
+            "dialing a bootstrap peer"
+        );
+        let opts = dial_options(address.clone());
+        let id = opts.connection_id();
+        match ctx.swarm.dial(opts) {
+            Ok(()) => {
+                self.redials.dialing.insert(id, target.clone());
+            }
+            // The peer is already connected, or another dial to it is in progress.
+            Err(DialError::DialPeerConditionFalse(_)) => {
+                if let Some(redial) = self.redials.entries.get_mut(target) {
+                    redial.stage = Stage::Connected;
+                    redial.last_peer = peer_id_from_address(address);
+                }
+            }
+            Err(error) => self.on_bootstrap_failed(ctx, target, address, &classify_dial_error(ctx, &error)),
+        }
+    }
+
+    /// Reports that a bootstrap peer was not reached, unless the last dial failed for the same reason.
+    fn on_bootstrap_failed(&mut self, ctx: &mut Context, target: &Target, address: &Multiaddr, failure: &Failure) {
+        let mut last_peer = None;
+        let mut reported_failure = None;
+        if let Some(redial) = self.redials.entries.get_mut(target) {
+            last_peer = redial.last_peer;
+            reported_failure = redial.reported_failure.replace(failure.clone());
+        }
+
+        self.redials.on_dial_failed(target);
+        if is_permanent_failure(failure) {
+            info!(
+                target: log_target::DIAL,
+                node = %ctx.local_peer_id,
+                address = address.to_string(),
+                reason = failure.to_string(),
+                "giving up on a bootstrap peer"
+            );
+            self.redials.entries.remove(target);
+        }
+
+        match last_peer {
+            Some(peer) if peer_id_from_address(address).is_none() && !ctx.swarm.is_connected(&peer) => {
+                ctx.emit(NodeEvent::DialFailed { peer, failure: failure.clone() });
+            }
+            None if reported_failure.as_ref() != Some(failure) => {
+                ctx.warn(Warning::PeerNotReached { address: address.clone(), failure: failure.clone() });
+            }
+            // The failure is a repeat, or it is already reported under the ID of the peer that was reached before.
+            _ => {}
+        }
+    }
+
+    /// Dials a routing table peer whose connection broke, or a peer announced by mDNS.
+    fn dial_lost_peer(&mut self, ctx: &mut Context, listeners: &Listeners, target: &Target, peer: PeerId) {
+        let addresses = self.redials.entries.get(target).map(|redial| redial.addresses.clone()).unwrap_or_default();
+        if addresses.iter().all(|address| listeners.is_unreachable_offline(address)) {
+            self.redials.on_dial_failed(target);
+            return;
+        }
+
+        if matches!(target, Target::Announced(_)) {
+            info!(target: log_target::DIAL, node = %ctx.local_peer_id, %peer, "dialing a peer announced by mDNS");
+        } else {
+            info!(target: log_target::DIAL, node = %ctx.local_peer_id, %peer, "redialing a lost peer");
+        }
+
+        // Use a new port. If two nodes dialed each other from their listening ports at the same time, they would end up
+        // with a single TCP connection that both consider outbound.
+        let opts = DialOpts::peer_id(peer)
+            .addresses(addresses)
+            .extend_addresses_through_behaviour()
+            .allocate_new_port()
+            .build();
+        let id = opts.connection_id();
+        match ctx.swarm.dial(opts) {
+            Ok(()) => {
+                self.redials.dialing.insert(id, target.clone());
+            }
+            // The peer is already being dialed.
+            Err(_) => self.redials.on_dial_failed(target),
+        }
+    }
+
+    /// Updates the schedule after any failed dial, including dials started by queries and commands.
+    pub(super) fn schedule_redial_after_failure(
+        &mut self,
+        ctx: &mut Context,
+        id: ConnectionId,
+        peer: Option<PeerId>,
+        failure: &Failure,
+    ) {
+        if let Some(target) = self.redials.dialing.remove(&id) {
+            match &target {
+                Target::Bootstrap(address) => self.on_bootstrap_failed(ctx, &target, address, failure),
+                Target::Peer(_) | Target::Announced(_) => self.redials.on_dial_failed(&target),
+            }
+            return;
+        }
+
+        let Some(peer) = peer else { return };
+        if ctx.swarm.is_connected(&peer) {
+            return;
+        }
+        for target in self.redials.connected_targets(peer) {
+            let addresses = self.addresses(ctx, peer);
+            self.redials.schedule(target, MIN_REDIAL_DELAY, addresses);
+        }
+    }
+
+    /// Schedules a redial after the last connection to a kept peer has closed. If the peer closed it as idle, the
+    /// dial is due immediately, because the peer may be unable to dial this node.
+    pub(super) fn redial_kept_peer(
+        &mut self,
+        ctx: &mut Context,
+        peer: PeerId,
+        connected: &ConnectedPeer,
+        failure: &Failure,
+    ) {
+        if *failure != Failure::ClosedThere || connected.connected_at.elapsed() < MIN_IDLE_TIMEOUT {
+            self.schedule_redial_after_disconnect(ctx, peer, connected, failure);
+            return;
+        }
+
+        let mut addresses = self.addresses(ctx, peer);
+        if connected.direction == Direction::Out {
+            addresses.insert(0, connected.address.clone());
+        }
+
+        let mut targets = self.redials.connected_targets(peer);
+        if targets.is_empty() {
+            self.redials.make_room();
+            targets.push(Target::Peer(peer));
+        }
+        for target in targets {
+            self.redials.schedule(target, Duration::ZERO, addresses.clone());
+        }
+    }
+
+    /// Schedules a dial to see whether a peer is still up after its last connection has closed. Nothing is scheduled
+    /// if this node closed the connection as idle.
+    pub(super) fn schedule_redial_after_disconnect(
+        &mut self,
+        ctx: &mut Context,
+        peer: PeerId,
+        connected: &ConnectedPeer,
+        failure: &Failure,
+    ) {
+        if !matches!(failure, Failure::ClosedThere | Failure::TimedOut | Failure::Unreachable) {
+            return;
+        }
+
+        let mut targets = self.redials.connected_targets(peer);
+        if targets.is_empty() && ctx.config.policy.recovers_connections && table::contains(ctx, &peer) {
+            self.redials.make_room();
+            targets.push(Target::Peer(peer));
+        }
+        for target in targets {
+            let addresses = self.addresses(ctx, peer);
+            self.redials.on_disconnected(&target, connected.connected_at.elapsed(), addresses);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn redials_with(target: &Target) -> Redials {
+        let mut redials = Redials::default();
+        redials.schedule(target.clone(), Duration::ZERO, Vec::new());
+        redials
+    }
+
+    fn current_delay(redials: &Redials, target: &Target) -> Duration {
+        match redials.entries[target].stage {
+            Stage::Due(due) => due.saturating_duration_since(Instant::now()),
+            other => panic!("expected a scheduled dial, found {other:?}"),
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn delay_grows_with_downtime() {
+        let target = Target::Bootstrap(Multiaddr::empty());
+        let mut redials = redials_with(&target);
+        let mut dials = 0;
+        while redials.entries[&target].since.elapsed() < Duration::from_secs(60) {
+            redials.wait_until_due().await;
+            assert_eq!(redials.take_due(), std::slice::from_ref(&target));
+            redials.on_dial_failed(&target);
+            dials += 1;
+            let downtime = redials.entries[&target].since.elapsed();
+            assert!(
+                current_delay(&redials, &target) <= (downtime / 4).max(MIN_REDIAL_DELAY),
+                "a long pause would find the peer too late"
+            );
+        }
+        assert!((10..30).contains(&dials), "{dials} dials in a minute");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn lost_peer_is_given_up_after_an_hour() {
+        let target = Target::Peer(PeerId::random());
+        let mut redials = redials_with(&target);
+        while let Some(since) = redials.entries.get(&target).map(|redial| redial.since) {
+            assert!(since.elapsed() <= GIVE_UP_AFTER + MAX_REDIAL_DELAY);
+            redials.wait_until_due().await;
+            redials.take_due();
+            redials.on_dial_failed(&target);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn announced_peer_is_dialed_until_connected_or_expired() {
+        let reached = PeerId::random();
+        let expired = PeerId::random();
+        let mut redials = Redials::default();
+        for peer in [reached, expired] {
+            redials.on_announced(peer, vec![Multiaddr::empty()]);
+        }
+        for _ in 0..3 {
+            redials.wait_until_due().await;
+            let due = redials.take_due();
+            assert_eq!(due.len(), 2);
+            for target in &due {
+                redials.on_dial_failed(target);
+            }
+        }
+        redials.on_connected(ConnectionId::new_unchecked(1), reached);
+        assert_eq!(redials.entries.keys().collect::<Vec<_>>(), [&Target::Announced(expired)]);
+        redials.on_announcement_expired(expired);
+        assert!(redials.entries.is_empty());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn delay_grows_while_peer_keeps_closing_connections() {
+        let peer = PeerId::random();
+        let target = Target::Peer(peer);
+        let mut redials = Redials::default();
+        let mut delays = Vec::new();
+        for _ in 0..6 {
+            redials.on_disconnected(&target, Duration::ZERO, Vec::new());
+            delays.push(current_delay(&redials, &target).as_secs());
+            redials.wait_until_due().await;
+            redials.take_due();
+            redials.on_connected(ConnectionId::new_unchecked(1), peer);
+        }
+        assert_eq!(delays, [1, 4, 16, 64, 256, 300]);
+        redials.on_disconnected(&target, STABLE_CONNECTION_AGE, Vec::new());
+        assert_eq!(current_delay(&redials, &target), MIN_REDIAL_DELAY, "a lasting connection resets the pause");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn new_address_makes_all_due() {
+        let target = Target::Peer(PeerId::random());
+        let mut redials = Redials::default();
+        redials.schedule(target.clone(), MAX_REDIAL_DELAY, Vec::new());
+        assert!(redials.take_due().is_empty());
+        redials.make_all_due();
+        assert_eq!(redials.take_due(), [target]);
+    }
+}

@@ -1,0 +1,283 @@
+//! Probes bypass kad to ping one peer, ask it about a key, read its routing table, or crawl the whole network.
+//!
+//! Each probe runs in a task of its own with a separate client. Results are emitted as events of the node.
+
+mod client;
+mod crawl;
+mod dial_candidates;
+mod lending;
+mod requester;
+mod table_reader;
+
+pub(super) use client::{Client, ClientConfig, PingSupport, QueryTarget};
+pub(super) use dial_candidates::DialCandidates;
+pub(super) use requester::Requester;
+
+use std::{collections::HashMap, sync::Arc, time::Duration};
+
+use libp2p::{identity::Keypair, request_response};
+use tokio::{sync::mpsc, task::JoinSet};
+
+use super::{
+    context::Context,
+    peers::{ConnectionStatus, Peers},
+    statistics::Statistic,
+    wire,
+};
+use crate::{
+    command::{DialTarget, DirectQuery},
+    dht::{
+        CONNECTION_LIMIT_HINT, CommandReply, Event, Failure, Multiaddr, PeerId, QueryId, ReplyDetail, short_id,
+        verdict::OutcomeCode,
+    },
+};
+use crawl::RunningCrawl;
+use lending::{LoanRequest, Loans};
+use requester::failure_report;
+
+/// The maximum number of concurrent direct queries.
+const MAX_DIRECT_QUERIES: usize = 32;
+
+/// The probes in flight.
+pub(super) struct Probes {
+    tasks: Tasks,
+    /// The addresses that each running direct query dials, by command ID.
+    commands: HashMap<u64, Vec<Multiaddr>>,
+    crawl: Option<RunningCrawl>,
+    loans: Loans,
+}
+
+/// The tasks of all probes, and the channel through which they report. Dropping this aborts the tasks.
+struct Tasks {
+    running: JoinSet<()>,
+    event_tx: mpsc::UnboundedSender<Event>,
+    event_rx: mpsc::UnboundedReceiver<Event>,
+}
+
+impl Tasks {
+    fn new() -> Self {
+        let (event_tx, event_rx) = mpsc::unbounded_channel();
+        Self { running: JoinSet::new(), event_tx, event_rx }
+    }
+}
+
+/// A reason to call [`Probes::on_event`].
+pub(super) enum ProbesEvent {
+    /// A task has something to report.
+    Reported(Event),
+    /// A client wants to use one of the node's connections.
+    LoanRequested(LoanRequest),
+}
+
+/// The result of a follow-up to a query. The `queries` part emits it, because it may end a command.
+pub(super) struct FollowUpResult {
+    pub(super) query: QueryId,
+    pub(super) event: Event,
+}
+
+impl Probes {
+    pub(super) fn new() -> Self {
+        Self { tasks: Tasks::new(), commands: HashMap::new(), crawl: None, loans: Loans::new() }
+    }
+
+    /// Waits for a message from a task. This method is cancel safe.
+    pub(super) async fn next_event(&mut self) -> ProbesEvent {
+        // Neither channel can close, because this struct holds a sender for each.
+        tokio::select! {
+            Some(event) = self.tasks.event_rx.recv() => ProbesEvent::Reported(event),
+            Some(request) = self.loans.next_request() => ProbesEvent::LoanRequested(request),
+        }
+    }
+
+    /// Handles an event. A result that belongs to a query is returned instead of emitted.
+    pub(super) fn on_event(
+        &mut self,
+        ctx: &mut Context,
+        peers: &mut Peers,
+        event: ProbesEvent,
+    ) -> Option<FollowUpResult> {
+        match event {
+            ProbesEvent::Reported(event) => self.on_task_event(ctx, peers, event),
+            ProbesEvent::LoanRequested(request) => {
+                self.loans.on_request(ctx, peers, request);
+                None
+            }
+        }
+    }
+
+    fn on_task_event(&mut self, ctx: &mut Context, peers: &mut Peers, event: Event) -> Option<FollowUpResult> {
+        // Reap the tasks that have finished.
+        while self.tasks.running.try_join_next().is_some() {}
+
+        match event {
+            Event::Copies { query, .. } | Event::StoreChecked { query, .. } => {
+                return Some(FollowUpResult { query, event });
+            }
+            Event::Crawling(_) | Event::Crawled(_) | Event::CrawlFinished(_) => self.on_crawl_event(ctx, peers, event),
+            Event::CommandFinished { command_id, mut answer } => {
+                self.on_direct_query_finished(peers, command_id, &mut answer);
+                ctx.finish_command(command_id, answer);
+            }
+            _ => ctx.emit(event),
+        }
+        None
+    }
+
+    /// Handles the outcome of a request that was sent over a connection that a client has borrowed.
+    pub(super) fn on_lent_connection_event(&mut self, event: request_response::Event<wire::Request, wire::Response>) {
+        self.loans.on_event(event);
+    }
+
+    /// Spawns a task, and sends the event that it returns to the node.
+    pub(super) fn spawn(&mut self, task: impl Future<Output = Event> + Send + 'static) {
+        let event_tx = self.tasks.event_tx.clone();
+        self.tasks.running.spawn(async move {
+            // Sending fails only if the node has shut down.
+            let _ = event_tx.send(task.await);
+        });
+    }
+
+    /// Aborts all probes because the observer is leaving, and returns the IDs of their commands.
+    pub(super) fn abort_all(&mut self, ctx: &mut Context, peers: &mut Peers) -> Vec<u64> {
+        let crawl_command = self.abort_crawl(ctx);
+        // Replacing the channel also discards the events that the tasks have already sent.
+        self.tasks = Tasks::new();
+        peers.clear_probed_addresses();
+        std::mem::take(&mut self.commands).into_keys().chain(crawl_command).collect()
+    }
+
+    /// Starts a direct query to one peer.
+    pub(super) fn start_direct_query(
+        &mut self,
+        ctx: &mut Context,
+        peers: &Peers,
+        command_id: u64,
+        query: DirectQuery,
+        target: DialTarget,
+    ) {
+        let peer = target.peer();
+        let addresses = match target {
+            DialTarget::Address(address) => vec![address],
+            DialTarget::Peer(peer) => peers.addresses(ctx, peer),
+        };
+        let target = QueryTarget { peer, addresses };
+
+        if let Some(answer) = self.direct_query_refusal(ctx, &target) {
+            if let Some(failure) = answer.failure.clone()
+                && let Some(event) = failure_report(&query, peer, Duration::ZERO, failure)
+            {
+                ctx.emit(event);
+            }
+            ctx.finish_command(command_id, answer);
+            return;
+        }
+
+        self.commands.insert(command_id, target.addresses.clone());
+        let requester = self.new_requester(ctx, target);
+        self.spawn(async move {
+            let answer = requester.run(query).await;
+            Event::CommandFinished { command_id, answer }
+        });
+    }
+
+    fn new_requester(&self, ctx: &Context, target: QueryTarget) -> Requester {
+        Requester { config: self.new_client_config(ctx), target, event_tx: self.tasks.event_tx.clone() }
+    }
+
+    /// Returns a requester that dials the known addresses of `peer`, or `fallback_addresses` if there are none.
+    pub(super) fn requester_for(
+        &self,
+        ctx: &mut Context,
+        peers: &Peers,
+        peer: PeerId,
+        fallback_addresses: &[Multiaddr],
+    ) -> Requester {
+        let mut addresses = peers.addresses(ctx, peer);
+        if addresses.is_empty() {
+            addresses.extend_from_slice(fallback_addresses);
+        }
+        self.new_requester(ctx, QueryTarget { peer: Some(peer), addresses })
+    }
+
+    /// Returns client settings with a newly generated identity.
+    pub(super) fn new_client_config(&self, ctx: &Context) -> ClientConfig {
+        let identity = Keypair::generate_ed25519();
+        ctx.report_statistic(|| Statistic::DirectClientId(identity.public().to_peer_id()));
+        ClientConfig {
+            identity,
+            listen_addresses: ctx.config.listen.clone(),
+            link: ctx.config.link.clone(),
+            tls: ctx.config.tls.clone(),
+            protocol: ctx.config.protocol.clone(),
+            lender: self.loans.lender(),
+            transport: Arc::default(),
+        }
+    }
+
+    /// Returns the error for the user if `target` cannot be queried right now.
+    fn direct_query_refusal(&self, ctx: &Context, target: &QueryTarget) -> Option<CommandReply> {
+        if target.peer == Some(ctx.local_peer_id) {
+            let text = "the target is this node itself. For its state, run `export FILE`";
+            return Some(CommandReply { failure: Some(Failure::Ourselves), ..CommandReply::failed(text) });
+        }
+
+        if target.addresses.is_empty()
+            && let Some(peer) = target.peer
+        {
+            let short_id = short_id(&peer);
+            let text = if ctx.swarm.is_connected(&peer) {
+                format!("cannot query {short_id} directly: it dialed this node, and none of its addresses is known")
+            } else {
+                format!("{short_id} has no known address: give one, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID")
+            };
+            return Some(CommandReply { failure: Some(Failure::NoAddress), ..CommandReply::failed(text) });
+        }
+
+        if self.commands.len() >= MAX_DIRECT_QUERIES {
+            let text = format!("{MAX_DIRECT_QUERIES} direct queries are already running: wait until some finish");
+            return Some(CommandReply::failed(text));
+        }
+        None
+    }
+
+    /// Caches the addresses of a peer that responded. If the peer was unreachable, adds to `answer` what the node
+    /// knows about its own connection to that peer.
+    fn on_direct_query_finished(&mut self, peers: &mut Peers, command_id: u64, answer: &mut CommandReply) {
+        let addresses = self.commands.remove(&command_id);
+        match (addresses, &answer.detail, &answer.failure) {
+            (Some(addresses), Some(ReplyDetail::Responded(peer) | ReplyDetail::TableRead(peer)), _) => {
+                peers.cache_probed_addresses(*peer, addresses);
+            }
+            (_, Some(ReplyDetail::Unreachable(Some(peer))), Some(failure)) => {
+                let status = peers.connected().get(peer).map(|connected| connected.connection_status(failure));
+                *answer = unreachable_answer(Some(*peer), failure.clone(), status);
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Returns the result of a direct query that could not connect. `status` describes the node's own connection.
+fn unreachable_answer(peer: Option<PeerId>, failure: Failure, status: Option<ConnectionStatus>) -> CommandReply {
+    let text = if let (Some(peer), Some(ConnectionStatus::Silent)) = (peer, status) {
+        format!("{} is connected, but does not respond, and a new connection failed: {failure}", short_id(&peer))
+    } else {
+        let destination = peer.map(|peer| format!(" to {}", short_id(&peer))).unwrap_or_default();
+        let hint = match status {
+            Some(ConnectionStatus::Incoming) => {
+                ". The peer dialed this node and is still connected, but this node cannot dial it"
+            }
+            Some(ConnectionStatus::Outgoing) => ". The existing connection still works",
+            None if failure == Failure::ClosedThere => CONNECTION_LIMIT_HINT,
+            Some(ConnectionStatus::Silent) | None => "",
+        };
+        format!("could not connect{destination}: {failure}{hint}")
+    };
+
+    let code = if matches!(failure, Failure::OpenFiles(_)) { OutcomeCode::OpenFiles } else { OutcomeCode::NoResponse };
+    CommandReply {
+        failure: Some(failure),
+        detail: Some(ReplyDetail::Unreachable(peer)),
+        ..CommandReply::new(code, text)
+    }
+}

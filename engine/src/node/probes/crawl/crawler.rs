@@ -1,0 +1,169 @@
+//! Visits the peers of a crawl concurrently. Each visit connects a client, sends its requests, and disconnects.
+
+use std::time::Duration;
+
+use futures::{StreamExt as _, stream::FuturesUnordered};
+use parking_lot::Mutex;
+use tokio::{
+    sync::{Notify, oneshot},
+    time::Instant,
+};
+
+use super::frontier::{Frontier, PendingVisit};
+use crate::{
+    dht::{AddressScope, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, Failure, RpcKind, VisitedPeer},
+    node::{
+        open_files,
+        peers::IdentifyInfo,
+        probes::{Client, ClientConfig, PingSupport, QueryTarget, table_reader::TableReader},
+        timing::{delaying_interval, lenient_timeout},
+    },
+};
+
+/// The timeout for dialing a peer, across all of its addresses.
+const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
+/// The timeout for all requests to one peer together.
+const REQUESTS_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long to wait for identify after the last response.
+const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
+/// The maximum number of requests per peer when the crawl only discovers peers and does not read whole tables.
+const MAX_DISCOVERY_REQUESTS: u32 = 4;
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Runs a crawl, and holds the state that its visits share.
+pub(super) struct Crawler {
+    client_config: ClientConfig,
+    plan: CrawlPlan,
+    frontier: Mutex<Frontier>,
+    /// Notified after each response, so that the peers in it can be visited right away.
+    peers_added: Notify,
+}
+
+impl Crawler {
+    pub(super) fn new(client_config: ClientConfig, plan: CrawlPlan, frontier: Frontier) -> Self {
+        Self { client_config, plan, frontier: Mutex::new(frontier), peers_added: Notify::new() }
+    }
+
+    /// Visits peers until none are left or `stop_rx` resolves. The last event emitted is the summary.
+    pub(super) async fn run(self, mut stop_rx: oneshot::Receiver<()>, emit: impl Fn(Event)) {
+        let started_at = Instant::now();
+        let mut answered = 0;
+        let mut in_flight = FuturesUnordered::new();
+        let mut postponed = Vec::new();
+        let mut max_in_flight = open_files::connection_budget(4, self.plan.parallel);
+        let mut progress_interval = delaying_interval(PROGRESS_INTERVAL);
+
+        let end = loop {
+            while in_flight.len() < max_in_flight {
+                let Some(visit) = postponed.pop().or_else(|| self.frontier.lock().next_visit()) else { break };
+                in_flight.push(self.visit(visit));
+            }
+
+            let outcome = tokio::select! {
+                biased;
+                _ = &mut stop_rx => break CrawlEnd::Stopped,
+                _ = progress_interval.tick() => {
+                    let counts = self.frontier.lock().counts;
+                    emit(Event::Crawling(CrawlCounts { in_flight: in_flight.len(), ..counts }));
+                    continue;
+                }
+                () = self.peers_added.notified() => continue,
+                outcome = in_flight.next() => outcome,
+            };
+
+            let mut frontier = self.frontier.lock();
+            match outcome {
+                Some(Ok(crawled)) => {
+                    frontier.counts.record(&crawled);
+                    if !crawled.is_reachable {
+                        frontier.mark_failed(crawled.peer);
+                    }
+                    if crawled.has_responded() {
+                        answered += 1;
+                    }
+                    emit(Event::Crawled(Box::new(crawled)));
+                }
+                Some(Err(visit)) => {
+                    // The process is out of file descriptors, so retry the visit with less concurrency.
+                    postponed.push(visit);
+                    max_in_flight = in_flight.len();
+                }
+                None if max_in_flight == 0 => break CrawlEnd::OpenFiles,
+                None if frontier.is_truncated() => break CrawlEnd::Limit,
+                None => break CrawlEnd::Done,
+            }
+        };
+
+        let counts = self.frontier.lock().counts;
+        emit(Event::CrawlFinished(CrawlSummary { counts, answered, elapsed: started_at.elapsed(), end }));
+    }
+
+    /// Visits one peer. Returns the visit as the error if no file descriptor is available for the connection.
+    async fn visit(&self, visit: PendingVisit) -> Result<VisitedPeer, PendingVisit> {
+        let peer = visit.peer;
+        let mut crawled = VisitedPeer {
+            peer,
+            address: visit.addresses.iter().flatten().next().cloned(),
+            is_reachable: false,
+            agent: None,
+            protocols: Vec::new(),
+            table: None,
+            failure: None,
+        };
+
+        let mut client = match self.connect(&visit).await {
+            Ok(client) => client,
+            Err(Failure::OpenFiles(_)) => return Err(visit),
+            Err(failure) => return Ok(VisitedPeer { failure: Some(failure), ..crawled }),
+        };
+        self.frontier.lock().mark_reached(peer);
+        crawled.is_reachable = true;
+        crawled.address = Some(client.address.clone());
+
+        let mut reader = TableReader::starting_near_peer(peer);
+        let result = lenient_timeout(REQUESTS_TIMEOUT, self.read_table(&mut client, &mut reader)).await;
+        crawled.failure = result.unwrap_or(Err(Failure::TimedOut)).err();
+        if self.plan.read_tables && reader.request_count() > 0 {
+            crawled.table = Some(reader.entries().keys().copied().collect());
+        }
+
+        if let Some(IdentifyInfo { agent, protocols }) =
+            lenient_timeout(IDENTIFY_TIMEOUT, client.wait_for_identify()).await.flatten()
+        {
+            crawled.agent = Some(agent);
+            crawled.protocols = protocols;
+        }
+
+        client.close().await;
+        Ok(crawled)
+    }
+
+    async fn connect(&self, visit: &PendingVisit) -> Result<Client, Failure> {
+        let target = QueryTarget { peer: Some(visit.peer), addresses: visit.addresses.clone()? };
+        Client::connect(&self.client_config, &target, PingSupport::Disabled, DIAL_TIMEOUT).await
+    }
+
+    /// Reads a peer's routing table. Unless the plan asks for whole tables, stops once a response has no new peers.
+    async fn read_table(&self, client: &mut Client, reader: &mut TableReader) -> Result<(), Failure> {
+        // A DNS name has no scope, and could resolve to anything.
+        let scope = AddressScope::from_address(&client.address).unwrap_or(AddressScope::Public);
+
+        while let Some(key) = reader.next_key() {
+            let closer = client.send_request(RpcKind::FindNode, key).await?.closer;
+
+            let mut frontier = self.frontier.lock();
+            let new_peers = frontier.add_peers(scope, &closer);
+            frontier.counts.requests += 1;
+            self.peers_added.notify_one();
+            reader.add_response(closer);
+
+            if !self.plan.read_tables && (new_peers == 0 || reader.request_count() >= MAX_DISCOVERY_REQUESTS) {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;

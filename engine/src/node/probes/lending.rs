@@ -1,0 +1,107 @@
+//! Lets a client borrow the node's connection to a peer that refuses a second one. Kubo accepts 8 connections per IPv4
+//! address, which a class behind a single router quickly uses up.
+
+use std::collections::HashMap;
+
+use libp2p::request_response::{self, OutboundRequestId};
+use tokio::sync::{mpsc, oneshot};
+
+use crate::{
+    dht::{Failure, Multiaddr, PeerId, strip_peer_id},
+    node::{
+        context::Context,
+        peers::{IdentifyInfo, Peers},
+        wire::{self, Request, Response},
+    },
+};
+
+/// What the node knows about a peer that it is connected to.
+pub(super) struct ConnectionInfo {
+    pub(super) address: Multiaddr,
+    pub(super) identified: Option<IdentifyInfo>,
+}
+
+type ResponseSender = oneshot::Sender<Result<Response, Failure>>;
+
+/// A message from a client to the node. If the peer is not connected, the node drops the reply channel.
+pub(in crate::node) struct LoanRequest {
+    peer: PeerId,
+    kind: LoanKind,
+}
+
+enum LoanKind {
+    /// Asks whether there is a connection to borrow.
+    Connection(oneshot::Sender<ConnectionInfo>),
+    /// Sends a request over the node's connection.
+    Send(Request, ResponseSender),
+}
+
+/// The node's end of the channel, and the requests that it has sent on behalf of clients.
+pub(super) struct Loans {
+    lender: Lender,
+    request_rx: mpsc::UnboundedReceiver<LoanRequest>,
+    in_flight: HashMap<OutboundRequestId, ResponseSender>,
+}
+
+impl Loans {
+    pub(super) fn new() -> Self {
+        let (tx, rx) = mpsc::unbounded_channel();
+        Self { lender: Lender(tx), request_rx: rx, in_flight: HashMap::new() }
+    }
+
+    /// Returns a handle for a new client.
+    pub(super) fn lender(&self) -> Lender {
+        self.lender.clone()
+    }
+
+    /// Waits for the next request from a client. This method is cancel safe.
+    pub(super) async fn next_request(&mut self) -> Option<LoanRequest> {
+        self.request_rx.recv().await
+    }
+
+    pub(super) fn on_request(&mut self, ctx: &mut Context, peers: &Peers, LoanRequest { peer, kind }: LoanRequest) {
+        let Some(connected) = peers.connected().get(&peer) else { return };
+        let Some(behaviour) = ctx.swarm.behaviour_mut().lent.as_mut() else { return };
+
+        match kind {
+            LoanKind::Connection(reply_tx) => {
+                let address = strip_peer_id(connected.address.clone());
+                let _ = reply_tx.send(ConnectionInfo { address, identified: connected.identified.clone() });
+            }
+            LoanKind::Send(request, reply_tx) => {
+                let request_id = behaviour.send_request(&peer, request);
+                self.in_flight.insert(request_id, reply_tx);
+            }
+        }
+    }
+
+    /// Forwards a response or failure to the client that is waiting for it.
+    pub(super) fn on_event(&mut self, event: request_response::Event<Request, Response>) {
+        if let Some((request_id, outcome)) = wire::request_outcome(event)
+            && let Some(reply_tx) = self.in_flight.remove(&request_id)
+        {
+            // The client may have timed out.
+            let _ = reply_tx.send(outcome);
+        }
+    }
+}
+
+/// A handle through which clients use the node's connections.
+#[derive(Clone)]
+pub(in crate::node) struct Lender(mpsc::UnboundedSender<LoanRequest>);
+
+impl Lender {
+    /// Returns `None` if the node has no connection to `peer` that it can lend.
+    pub(super) async fn connection_info(&self, peer: PeerId) -> Option<ConnectionInfo> {
+        let (reply_tx, reply_rx) = oneshot::channel();
+        self.0.send(LoanRequest { peer, kind: LoanKind::Connection(reply_tx) }).ok()?;
+        reply_rx.await.ok()
+    }
+
+    pub(super) async fn send_request(&self, peer: PeerId, request: Request) -> Result<Response, Failure> {
+        let (reply_tx, reply_rx) = oneshot::channel();
+        // If the node has shut down, this drops `reply_tx`, which is reported as a closed connection below.
+        let _ = self.0.send(LoanRequest { peer, kind: LoanKind::Send(request, reply_tx) });
+        reply_rx.await.unwrap_or(Err(Failure::ClosedThere))
+    }
+}

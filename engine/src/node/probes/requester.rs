@@ -1,0 +1,288 @@
+//! Queries one peer directly, and reports the results.
+
+use std::{sync::Arc, time::Duration};
+
+use tokio::{
+    sync::mpsc,
+    time::{Instant, timeout_at},
+};
+
+use super::{
+    client::{Client, ClientConfig, LatencySamples, PingSupport, QueryTarget},
+    table_reader::TableReader,
+};
+use crate::{
+    command::DirectQuery,
+    dht::{
+        AddressScope, AgentQuirks, CommandReply, Direction, Event, Failure, KEY_REPORT_REQUESTS, Key, KeyReport,
+        NodeEvent, PING_ROUND_TRIPS, PeerId, Phase, PingReport, RemoteEntry, RemoteTable, ReplyDetail, Rpc, RpcKind,
+        StoreCheck, group_into_buckets, verdict::OutcomeCode,
+    },
+    node::{timing::lenient_timeout, wire},
+};
+
+/// The timeout for connecting, across all addresses. The transport dials several at once, each with its own timeout.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long to wait for the peer's agent version after a response. It nearly always arrives before the response.
+const AGENT_TIMEOUT: Duration = Duration::from_secs(1);
+/// The timeout for reading a whole table. Without it, a peer that delays each response could take half an hour.
+const TABLE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The timeout for checking a peer that did not confirm a stored value. It is short because the user is waiting.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Sends requests to one peer, and emits an event for each message and result.
+pub(in crate::node) struct Requester {
+    pub(super) config: ClientConfig,
+    pub(super) target: QueryTarget,
+    pub(super) event_tx: mpsc::UnboundedSender<Event>,
+}
+
+impl Requester {
+    /// Connects and runs `query`. If the peer is unreachable, emits a report that contains only the failure.
+    pub(super) async fn run(&self, query: DirectQuery) -> CommandReply {
+        let started_at = Instant::now();
+        let ping_support = if query == DirectQuery::Ping { PingSupport::Enabled } else { PingSupport::Disabled };
+        let client = match Client::connect(&self.config, &self.target, ping_support, CONNECT_TIMEOUT).await {
+            Ok(client) => client,
+            Err(failure) => {
+                let peer = self.target.peer;
+                if let Some(event) = failure_report(&query, peer, started_at.elapsed(), failure.clone()) {
+                    self.emit(event);
+                }
+                return super::unreachable_answer(peer, failure, None);
+            }
+        };
+
+        match query {
+            DirectQuery::Ping => self.ping(client).await,
+            DirectQuery::Key(key) => self.query_key(client, key).await,
+            DirectQuery::Table => self.read_table(client).await,
+        }
+    }
+
+    /// Connects and sends a single request.
+    pub(in crate::node) async fn connect_and_request(
+        &self,
+        kind: RpcKind,
+        key: &Key,
+    ) -> Result<wire::Response, Failure> {
+        let mut client = self.connect().await?;
+        self.request(&mut client, kind, key.clone()).await
+    }
+
+    /// Returns the widest scope of the peer's addresses. A DNS name could resolve to anything, so it counts as public.
+    pub(in crate::node) fn address_scope(&self) -> AddressScope {
+        let scopes = self
+            .target
+            .addresses
+            .iter()
+            .map(|address| AddressScope::from_address(address).unwrap_or(AddressScope::Public));
+        scopes.max().unwrap_or(AddressScope::Public)
+    }
+
+    /// Checks whether the peer holds `expected` under `key`.
+    pub(in crate::node) async fn check_value(&self, key: &Key, expected: &[u8]) -> StoreCheck {
+        let Some(Ok(response)) = lenient_timeout(CHECK_TIMEOUT, self.connect_and_request(RpcKind::GetValue, key)).await
+        else {
+            return StoreCheck::Unknown;
+        };
+        if response.key != key.bytes() {
+            return StoreCheck::Missing;
+        }
+        match response.value {
+            Some(value) if value.bytes == expected => StoreCheck::Same,
+            Some(_) => StoreCheck::Different,
+            None => StoreCheck::Missing,
+        }
+    }
+
+    async fn connect(&self) -> Result<Client, Failure> {
+        Client::connect(&self.config, &self.target, PingSupport::Disabled, CONNECT_TIMEOUT).await
+    }
+
+    async fn ping(&self, mut client: Client) -> CommandReply {
+        let LatencySamples { identify_time, round_trips, failure } = client.measure_latency(PING_ROUND_TRIPS).await;
+        let has_responded = failure.is_none() || !round_trips.is_empty();
+        let report = Box::new(PingReport {
+            peer: Some(client.peer),
+            connect: client.connect_time,
+            identify: identify_time,
+            round_trips,
+            failure,
+        });
+
+        let answer = report_answer(&report, has_responded, report.failure.clone(), ReplyDetail::Responded(client.peer));
+        self.emit(Event::Pinged(report));
+        answer
+    }
+
+    /// Requests the value of `key`, and then its providers.
+    async fn query_key(&self, mut client: Client, key: Key) -> CommandReply {
+        let started_at = Instant::now();
+        let mut report = Box::new(KeyReport::new(client.peer, key.clone()));
+        for kind in KEY_REPORT_REQUESTS {
+            match self.request(&mut client, kind, key.clone()).await {
+                Ok(response) => merge_response(&mut report, response),
+                Err(failure) => {
+                    report.failure.get_or_insert(failure);
+                    report.unanswered.push(kind);
+                }
+            }
+        }
+        report.elapsed = started_at.elapsed();
+
+        let answer =
+            report_answer(&report, report.has_response(), report.failure.clone(), ReplyDetail::Responded(report.peer));
+        self.emit(Event::KeyReport(report));
+        answer
+    }
+
+    /// Reads the peer's routing table, reconnecting at most once if the peer closes the connection.
+    async fn read_table(&self, mut client: Client) -> CommandReply {
+        let started_at = Instant::now();
+        let deadline = started_at + TABLE_TIMEOUT;
+        let peer = client.peer;
+        let mut reader = TableReader::new(peer);
+        let mut failure = None;
+        let mut can_reconnect = true;
+
+        while let Some(key) = reader.next_key() {
+            let mut result = self.find_node(&mut client, key.clone(), deadline).await;
+            if can_reconnect && result == Err(Failure::ClosedThere) {
+                can_reconnect = false;
+                if let Ok(new_client) = self.connect().await {
+                    client = new_client;
+                    result = self.find_node(&mut client, key, deadline).await;
+                }
+            }
+
+            match result {
+                Ok(response) => reader.add_response(response.closer),
+                Err(error) => {
+                    failure = Some(error);
+                    break;
+                }
+            }
+        }
+
+        let entries =
+            reader.entries().iter().map(|(peer, addresses)| RemoteEntry { peer: *peer, addresses: addresses.clone() });
+        let table = RemoteTable {
+            peer,
+            buckets: group_into_buckets(&peer, entries),
+            requests: reader.request_count(),
+            elapsed: started_at.elapsed(),
+            is_exact: reader.is_exact(),
+            contradictions: u32::try_from(reader.contradictions()).unwrap_or(u32::MAX),
+            failure,
+        };
+
+        let answer =
+            report_answer(&table, table.failure.is_none(), table.failure.clone(), ReplyDetail::TableRead(peer));
+        self.emit(Event::RemoteTable(Arc::new(table)));
+        answer
+    }
+
+    async fn find_node(&self, client: &mut Client, key: Key, deadline: Instant) -> Result<wire::Response, Failure> {
+        timeout_at(deadline, self.request(client, RpcKind::FindNode, key)).await.unwrap_or(Err(Failure::TimedOut))
+    }
+
+    /// Sends a request, and emits one event for the request and another for its outcome.
+    async fn request(&self, client: &mut Client, kind: RpcKind, key: Key) -> Result<wire::Response, Failure> {
+        self.emit_rpc(client.peer, kind, &key, Phase::Asked { after_dial: false });
+        let mut result = client.send_request(kind, key.clone()).await;
+        self.emit_rpc(client.peer, kind, &key, outcome_phase(&result));
+
+        // py-libp2p echoes the TTL that it originally received, but does not enforce it.
+        if let Ok(wire::Response {
+            value: Some(wire::ReturnedValue { expires_in: expires_in @ Some(_), .. }), ..
+        }) = &mut result
+        {
+            let identified = lenient_timeout(AGENT_TIMEOUT, client.wait_for_identify()).await.flatten();
+            if identified.is_some_and(|info| AgentQuirks::from_agent(&info.agent).ignores_ttl) {
+                *expires_in = None;
+            }
+        }
+        result
+    }
+
+    fn emit_rpc(&self, peer: PeerId, kind: RpcKind, key: &Key, phase: Phase) {
+        let rpc = Rpc {
+            direction: Direction::Out,
+            kind,
+            phase,
+            peer,
+            key: Some(key.clone()),
+            query: None,
+            late: false,
+            reply: None,
+        };
+        self.emit(Event::Node(NodeEvent::Rpc(rpc)));
+    }
+
+    fn emit(&self, event: Event) {
+        // Sending fails only if the node has shut down.
+        let _ = self.event_tx.send(event);
+    }
+}
+
+fn outcome_phase(result: &Result<wire::Response, Failure>) -> Phase {
+    match result {
+        Ok(response) => {
+            let peers = response.closer.iter().chain(&response.providers);
+            let unroutable = peers.clone().filter(|(_, addresses)| addresses.is_empty()).count();
+            Phase::Answered { closer: peers.map(|(peer, _)| *peer).collect(), unroutable }
+        }
+        Err(failure) => Phase::Failed { failure: failure.clone() },
+    }
+}
+
+/// Converts the report of a direct query into the result of its command.
+fn report_answer(
+    report: &impl ToString,
+    has_responded: bool,
+    failure: Option<Failure>,
+    detail: ReplyDetail,
+) -> CommandReply {
+    let code = if has_responded { OutcomeCode::Ok } else { OutcomeCode::NoResponse };
+    CommandReply { code, text: report.to_string(), failure, detail: Some(detail) }
+}
+
+/// Merges a response into `report`, ignoring a value that belongs to a different key.
+fn merge_response(report: &mut KeyReport, response: wire::Response) {
+    if response.key == report.key.bytes()
+        && let Some(wire::ReturnedValue { bytes, expires_in }) = response.value
+    {
+        report.value = Some(bytes);
+        report.expires_in = expires_in;
+    }
+
+    report.providers.extend(response.providers.into_iter().map(|(peer, _)| peer));
+    if report.closer.is_empty() {
+        report.closer = response.closer.into_iter().map(|(peer, _)| peer).collect();
+    }
+}
+
+/// Returns the report for a query that received no response, or `None` if the report needs a peer ID and there is none.
+pub(super) fn failure_report(
+    query: &DirectQuery,
+    peer: Option<PeerId>,
+    took: Duration,
+    failure: Failure,
+) -> Option<Event> {
+    let event = match query {
+        DirectQuery::Ping => {
+            let report =
+                PingReport { peer, connect: None, identify: None, round_trips: Vec::new(), failure: Some(failure) };
+            Event::Pinged(Box::new(report))
+        }
+        DirectQuery::Key(key) => Event::KeyReport(Box::new(KeyReport {
+            elapsed: took,
+            unanswered: KEY_REPORT_REQUESTS.to_vec(),
+            failure: Some(failure),
+            ..KeyReport::new(peer?, key.clone())
+        })),
+        DirectQuery::Table => Event::RemoteTable(Arc::new(RemoteTable::failed(peer?, took, failure))),
+    };
+    Some(event)
+}

@@ -1,0 +1,195 @@
+//! The commands that start a query.
+
+use libp2p::kad::{self, QueryId, Quorum, Record};
+
+use super::{
+    FollowUp, Queries, StoredValue,
+    ipns::{CheckTrigger, rejection_reason},
+    region::RegionPut,
+};
+use crate::{
+    dht::{CommandReply, Key, SignedValue, Warning, name::display_key, verdict::OutcomeCode},
+    node::{
+        context::Context,
+        message_size::{self, MAX_MESSAGE_SIZE},
+        store::{Store, record_key},
+    },
+    time_of_day,
+};
+
+/// The limit on concurrent queries, which protects against runaway scripts.
+const MAX_QUERIES: usize = 1_000;
+
+/// The peers on which a `put` stores its value.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::node) enum PutScope {
+    /// The k closest peers.
+    Closest,
+    /// The k closest peers, and all other peers in the region of the key.
+    Region,
+}
+
+impl Queries {
+    /// Starts the query for a command. If that fails, the command is finished with an error and `None` is returned.
+    pub(super) fn start_command_query(
+        &mut self,
+        ctx: &mut Context,
+        command_id: u64,
+        start: impl FnOnce(&mut kad::Behaviour<Store>) -> Result<QueryId, Box<CommandReply>>,
+    ) -> Option<QueryId> {
+        let kademlia = ctx.kademlia_mut();
+        if kademlia.running_query_count() >= MAX_QUERIES {
+            let text = format!("{MAX_QUERIES} queries are already running: wait until some finish");
+            ctx.finish_command(command_id, CommandReply::failed(text));
+            return None;
+        }
+
+        match kademlia.start_query(start) {
+            Ok(id) => {
+                self.commands.on_query_created(id, command_id);
+                Some(id)
+            }
+            Err(answer) => {
+                ctx.finish_command(command_id, *answer);
+                None
+            }
+        }
+    }
+
+    pub(in crate::node) fn get(&mut self, ctx: &mut Context, command_id: u64, key: &Key) {
+        self.start_command_query(ctx, command_id, |kad| Ok(kad.get_record(record_key(key))));
+    }
+
+    pub(in crate::node) fn put(
+        &mut self,
+        ctx: &mut Context,
+        command_id: u64,
+        key: &Key,
+        value: Vec<u8>,
+        scope: PutScope,
+    ) {
+        if let Some(rejection) = check_put(ctx, key, &value) {
+            ctx.finish_command(command_id, rejection);
+            return;
+        }
+
+        // At the query limit, the check is skipped so that `put_record` reports the error.
+        let can_start_query = ctx.kademlia().running_query_count() < MAX_QUERIES;
+        if can_start_query && ctx.config.record_rules.requires_ipns_check(key.bytes()) {
+            self.start_ipns_check(ctx, key.clone(), value, CheckTrigger::Put { command_id, scope });
+            return;
+        }
+
+        if ctx.config.is_demo()
+            && let Some(signed) = SignedValue::decode(key, &value)
+        {
+            ctx.warn(Warning::UncheckedRecord(signed.describe(Some(time_of_day::now()))));
+        }
+        self.put_record(ctx, command_id, key, value, scope);
+    }
+
+    /// Stores a value locally and on the closest peers.
+    pub(super) fn put_record(
+        &mut self,
+        ctx: &mut Context,
+        command_id: u64,
+        key: &Key,
+        value: Vec<u8>,
+        scope: PutScope,
+    ) {
+        let record = Record::new(record_key(key), value.clone());
+        // The store also limits the size of values, but any value that fits into a message is below that limit.
+        let max_records = ctx.config.max_records;
+        let limit = format!("at most {max_records} values. `remove` one, or start with a larger --max-records");
+        // With a quorum smaller than `All`, kad would finish after the first acknowledgments and ignore the rest.
+        let started = self.start_command_query(ctx, command_id, |kad| {
+            kad.put_record(record, Quorum::All).map_err(|_| store_error_answer(kad, "put", key, &limit))
+        });
+        let Some(id) = started else { return };
+
+        if ctx.config.record_rules.requires_ipns_check(key.bytes()) {
+            ctx.kad().store_mut().suspend_republish(&record_key(key));
+            // This is scheduled now because the query may not reach any peer.
+            self.republish_queue.republish_after(ctx.config.republish_interval, key.clone());
+        }
+
+        let region = match scope {
+            PutScope::Closest => None,
+            PutScope::Region => Some(Box::new(RegionPut::new(ctx, key, value.clone()))),
+        };
+        let stored = StoredValue { key: key.clone(), value, unconfirmed: Vec::new(), region };
+        self.follow_ups.insert(id, FollowUp::Store(stored));
+    }
+
+    pub(in crate::node) fn provide(&mut self, ctx: &mut Context, command_id: u64, key: &Key) {
+        if ctx.swarm.external_addresses().next().is_none() {
+            ctx.warn(Warning::NoAddress);
+        }
+
+        let max_records = ctx.config.max_records;
+        let limit =
+            format!("providers of at most {max_records} keys, this node's included. Start with a larger --max-records");
+        self.start_command_query(ctx, command_id, |kad| {
+            kad.start_providing(record_key(key)).map_err(|_| store_error_answer(kad, "provide", key, &limit))
+        });
+    }
+
+    pub(in crate::node) fn find_providers(&mut self, ctx: &mut Context, command_id: u64, key: &Key) {
+        self.start_command_query(ctx, command_id, |kad| Ok(kad.get_providers(record_key(key))));
+    }
+
+    pub(in crate::node) fn find_closest(&mut self, ctx: &mut Context, command_id: u64, key: &Key) {
+        let key = key.bytes().to_vec();
+        let k = ctx.k();
+        self.start_command_query(ctx, command_id, |kad| Ok(kad.get_n_closest_peers(key, k)));
+    }
+
+    pub(in crate::node) fn bootstrap(&mut self, ctx: &mut Context, command_id: u64) {
+        self.start_command_query(ctx, command_id, |kad| {
+            kad.bootstrap().map_err(|_| CommandReply::no_peers("bootstrap", None).into())
+        });
+    }
+}
+
+/// Returns the error to report if every peer would reject this record.
+fn check_put(ctx: &Context, key: &Key, value: &[u8]) -> Option<CommandReply> {
+    let ttl = ctx.config.record_ttl.as_secs();
+    let message_len = message_size::put_value_size(key, value, ttl);
+    if message_size::put_value_size(key, &[], ttl) > MAX_MESSAGE_SIZE {
+        return Some(key_too_long_answer(key));
+    }
+    if message_len > MAX_MESSAGE_SIZE {
+        let text = format!(
+            "put {}: nothing stored or sent: the value is too large. Its {} bytes make a PUT_VALUE message of \
+                 {message_len} bytes, and peers accept at most {MAX_MESSAGE_SIZE}",
+            display_key(key),
+            value.len()
+        );
+        return Some(CommandReply::new(OutcomeCode::Refused, text));
+    }
+    let reason = rejection_reason(ctx, key, value)?;
+    Some(CommandReply::new(OutcomeCode::Refused, format!("put {}: nothing sent: {reason}", display_key(key))))
+}
+
+/// Builds the error for a key that is too long to fit into a message.
+pub(in crate::node) fn key_too_long_answer(key: &Key) -> CommandReply {
+    let text = format!(
+        "nothing sent: the key is too long. It has {} bytes, and peers accept messages of at most {MAX_MESSAGE_SIZE} bytes. \
+         Use a shorter key, or its hash (hash:TEXT)",
+        key.bytes().len()
+    );
+    CommandReply::new(OutcomeCode::Refused, text)
+}
+
+/// Builds the error for a record that the local store has rejected. `limit` describes the store's capacity.
+fn store_error_answer(kad: &mut kad::Behaviour<Store>, command: &str, key: &Key, limit: &str) -> Box<CommandReply> {
+    let full =
+        format!("{command} {}: nothing sent, since this node's store is full: it keeps {limit}", display_key(key));
+    Box::new(write_error_answer(kad, command).unwrap_or_else(|| CommandReply::new(OutcomeCode::Refused, full)))
+}
+
+/// Builds the error for a command if its change could not be written to the data directory.
+pub(in crate::node) fn write_error_answer(kad: &mut kad::Behaviour<Store>, command: &str) -> Option<CommandReply> {
+    let error = kad.store_mut().take_write_error()?;
+    Some(CommandReply::failed(format!("{command}: {error}")))
+}

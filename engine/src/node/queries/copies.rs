@@ -1,0 +1,391 @@
+//! The `copies` command, which finds out which peers hold a key.
+//!
+//! Each round looks up the closest peers and then sends a request to each of them. A check runs either once or at an
+//! interval. The results of a round are reported under the ID of its lookup.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    time::Duration,
+};
+
+use libp2p::kad::{self, store::RecordStore as _};
+use tokio::time::{Instant, sleep_until};
+use tracing::info;
+
+use super::{FollowUp, Queries};
+use crate::{
+    dht::{
+        AddressScope, CommandReply, CopyKind, CopyReport, Event, Failure, Key, Kind, Multiaddr, PeerCopy, PeerId,
+        Phase, Position, QueryId, Rpc, RpcKind, name::display_key, pluralize,
+    },
+    node::{
+        context::Context,
+        log_target,
+        peers::Peers,
+        probes::{Client, ClientConfig, DialCandidates, PingSupport, Probes, QueryTarget, Requester},
+        routing::table,
+        store::record_key,
+        timing::lenient_timeout,
+        wire,
+    },
+};
+
+/// The maximum number of keys that can be checked repeatedly.
+const MAX_REPEATED_CHECKS: usize = 16;
+/// The timeout for the request to each of the closest peers.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The timeout for testing whether a provider is reachable.
+const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
+/// Providers beyond this number in a single response are only counted.
+const MAX_PROVIDERS_PER_RESPONSE: usize = 200;
+/// The maximum number of providers whose reachability is tested in a round.
+const MAX_DIALED_PROVIDERS: usize = 20;
+
+/// The state of all running and scheduled `copies` checks.
+#[derive(Default)]
+pub(super) struct CopyChecks {
+    /// The rounds that have finished their lookup and are waiting for responses from the closest peers.
+    pending_rounds: HashMap<QueryId, CopyRound>,
+    repeated: Vec<RepeatedCheck>,
+}
+
+/// The record whose copies are counted.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(in crate::node) struct CopyTarget {
+    key: Key,
+    kind: CopyKind,
+}
+
+/// A single lookup and the requests that follow it.
+#[derive(Clone)]
+pub(super) struct CopyRound {
+    target: CopyTarget,
+    /// The closest peers found by the lookup, excluding this node. Their addresses are stored too, because their
+    /// connections may have closed by the time they are queried.
+    closest: Vec<kad::PeerInfo>,
+    /// The peers that did not respond during the lookup. They are not queried again.
+    unresponsive: BTreeMap<PeerId, Failure>,
+}
+
+impl CopyRound {
+    fn new(target: CopyTarget) -> Self {
+        Self { target, closest: Vec::new(), unresponsive: BTreeMap::new() }
+    }
+
+    pub(super) fn query_kind(&self) -> Kind {
+        self.target.kind.query_kind()
+    }
+
+    /// Tracks which peers have responded during the lookup.
+    pub(super) fn on_rpc(&mut self, rpc: &Rpc) {
+        match &rpc.phase {
+            // A peer counts as timed out until it responds.
+            Phase::Dialing | Phase::Asked { .. } => {
+                self.unresponsive.insert(rpc.peer, Failure::TimedOut);
+            }
+            Phase::Failed { failure } => {
+                self.unresponsive.insert(rpc.peer, failure.clone());
+            }
+            Phase::Answered { .. } | Phase::NotSent => {
+                self.unresponsive.remove(&rpc.peer);
+            }
+        }
+    }
+
+    /// Stores the result of the lookup. Unresponsive peers are only kept if they are closer to the key than the
+    /// farthest peer in the result.
+    fn set_closest(&mut self, closest: Vec<kad::PeerInfo>) {
+        let key_position = self.target.key.position();
+        let distance = |peer: &PeerId| Position::from_peer(peer).distance(&key_position);
+        let farthest = closest.iter().map(|info| distance(&info.peer_id)).max();
+
+        self.unresponsive
+            .retain(|peer, _| Some(distance(peer)) < farthest && !closest.iter().any(|info| info.peer_id == *peer));
+        self.closest = closest;
+    }
+
+    /// Adds the unresponsive peers to `copies`, and sorts the result by distance to the key.
+    fn merge_unresponsive(self, mut copies: Vec<PeerCopy>) -> Vec<PeerCopy> {
+        let key_position = self.target.key.position();
+        copies.extend(self.unresponsive.into_iter().map(|(peer, failure)| PeerCopy::failed(peer, failure)));
+        copies.sort_by_cached_key(|copy| Position::from_peer(&copy.peer).distance(&key_position));
+        copies
+    }
+}
+
+struct RepeatedCheck {
+    target: CopyTarget,
+    interval: Duration,
+    due: Instant,
+}
+
+impl CopyChecks {
+    /// Ends the round of a query, if it has one, because all peers have responded.
+    pub(super) fn finish_round(&mut self, query: QueryId) {
+        self.pending_rounds.remove(&query);
+    }
+
+    /// Waits until the next repeated check is due. Never completes if there are no repeated checks.
+    pub(super) async fn next_due(&self) -> CopyTarget {
+        let Some(check) = self.repeated.iter().min_by_key(|check| check.due) else {
+            return std::future::pending().await;
+        };
+        sleep_until(check.due).await;
+        check.target.clone()
+    }
+}
+
+impl Queries {
+    /// Starts the first round of a check, and schedules further rounds if `interval` is set.
+    pub(in crate::node) fn start_copy_check(
+        &mut self,
+        ctx: &mut Context,
+        command_id: u64,
+        key: Key,
+        kind: CopyKind,
+        interval: Option<Duration>,
+    ) {
+        let target = CopyTarget { key, kind };
+        if interval.is_some() {
+            self.copy_checks.repeated.retain(|check| check.target != target);
+            if self.copy_checks.repeated.len() >= MAX_REPEATED_CHECKS {
+                let text = format!("{MAX_REPEATED_CHECKS} keys are already checked repeatedly: run `copies off` first");
+                ctx.finish_command(command_id, CommandReply::failed(text));
+                return;
+            }
+        }
+
+        let key = target.key.bytes().to_vec();
+        let k = ctx.k();
+        let Some(id) = self.start_command_query(ctx, command_id, |kad| Ok(kad.get_n_closest_peers(key, k))) else {
+            return;
+        };
+        if let Some(interval) = interval {
+            self.copy_checks.repeated.push(RepeatedCheck {
+                target: target.clone(),
+                interval,
+                due: Instant::now() + interval,
+            });
+        }
+        self.follow_ups.insert(id, FollowUp::Copies(CopyRound::new(target)));
+    }
+
+    /// Starts the next round, unless no observer is set, queries are paused, or the last round is still running.
+    pub(super) fn repeat_copy_check(&mut self, ctx: &mut Context, target: CopyTarget) {
+        let now = Instant::now();
+        for check in self.copy_checks.repeated.iter_mut().filter(|check| check.target == target) {
+            check.due = now + check.interval;
+        }
+
+        let is_suspended = !ctx.is_observed() || ctx.kademlia().is_paused();
+        let is_lookup_running = self
+            .follow_ups
+            .values()
+            .any(|follow_up| matches!(follow_up, FollowUp::Copies(round) if round.target == target));
+        let has_pending_requests = self.copy_checks.pending_rounds.values().any(|round| round.target == target);
+        if is_suspended || is_lookup_running || has_pending_requests {
+            return;
+        }
+
+        let key = target.key.bytes().to_vec();
+        let k = ctx.k();
+        self.start_internal_query(ctx, FollowUp::Copies(CopyRound::new(target)), |kad| kad.get_n_closest_peers(key, k));
+    }
+
+    pub(in crate::node) fn stop_copy_checks(&mut self, ctx: &mut Context, command_id: u64) {
+        let stopped = std::mem::take(&mut self.copy_checks.repeated);
+        let answer = match stopped.len() {
+            0 => CommandReply::failed("no key is checked repeatedly: `copies KEY --every 30s` does that"),
+            count => CommandReply::ok(format!("stopped the repeated checks of {}", pluralize(count, "key"))),
+        };
+        ctx.finish_command(command_id, answer);
+    }
+
+    /// Sends a request to each peer that the lookup found. Returns those peers.
+    pub(super) fn request_copies(
+        &mut self,
+        ctx: &mut Context,
+        peers: &Peers,
+        probes: &mut Probes,
+        query: QueryId,
+        mut round: CopyRound,
+        found: &[kad::PeerInfo],
+    ) -> Vec<PeerId> {
+        let me = ctx.local_peer_id;
+        round.set_closest(found.iter().filter(|info| info.peer_id != me).cloned().collect());
+        let recipients: Vec<PeerId> = round.closest.iter().map(|info| info.peer_id).collect();
+        if recipients.is_empty() {
+            return recipients;
+        }
+        info!(
+            target: log_target::QUERY,
+            node = %me,
+            key = display_key(&round.target.key),
+            peers = recipients.len(),
+            "asking the closest peers for their copies"
+        );
+
+        let mut requesters = Vec::new();
+        for info in &round.closest {
+            requesters.push((info.peer_id, probes.requester_for(ctx, peers, info.peer_id, &info.addrs)));
+        }
+        self.copy_checks.pending_rounds.insert(query, round.clone());
+        self.commands.expect_result(query);
+
+        let CopyTarget { key, kind } = round.target.clone();
+        let is_stored_locally = holds_locally(ctx, &key, kind);
+        let client_config = probes.new_client_config(ctx);
+        let fallback_addresses = match kind {
+            CopyKind::Provider => provider_fallback_addresses(ctx, peers, &round),
+            CopyKind::Value => HashMap::new(),
+        };
+
+        probes.spawn(async move {
+            let (held, providers) = request_from_all(requesters, &key, kind).await;
+            let closest = round.merge_unresponsive(held);
+
+            let dials = providers.into_iter().map(|Provider { peer, candidates }| {
+                let addresses = if peer == me {
+                    Ok(Vec::new())
+                } else {
+                    // Many provider records contain no address.
+                    candidates.into_addresses().or_else(|failure| fallback_addresses.get(&peer).cloned().ok_or(failure))
+                };
+                check_reachable(&client_config, peer, addresses)
+            });
+            let providers = futures::future::join_all(dials).await;
+
+            let copies = CopyReport { kind, closest, is_stored_locally, providers };
+            Event::Copies { query, key, copies: Box::new(copies) }
+        });
+        recipients
+    }
+
+    /// Reports all running rounds as canceled. Their tasks must have been aborted.
+    pub(super) fn cancel_copy_rounds(&mut self, ctx: &mut Context) {
+        for (query, round) in std::mem::take(&mut self.copy_checks.pending_rounds) {
+            let CopyTarget { key, kind } = round.target.clone();
+            let canceled = round.closest.iter().map(|info| PeerCopy::failed(info.peer_id, Failure::GivenUp)).collect();
+            let closest = round.merge_unresponsive(canceled);
+            let copies =
+                CopyReport { kind, closest, is_stored_locally: holds_locally(ctx, &key, kind), providers: Vec::new() };
+            self.commands.emit_result(ctx, query, Event::Copies { query, key, copies: Box::new(copies) });
+        }
+    }
+}
+
+/// Returns the addresses of all peers that are among the closest, in the routing table, or connected. A connected
+/// peer that cannot be dialed maps to an empty list.
+fn provider_fallback_addresses(ctx: &mut Context, peers: &Peers, round: &CopyRound) -> HashMap<PeerId, Vec<Multiaddr>> {
+    let mut known: HashMap<_, _> = round
+        .closest
+        .iter()
+        .filter(|info| !info.addrs.is_empty())
+        .map(|info| (info.peer_id, info.addrs.clone()))
+        .collect();
+
+    let mut candidates = table::peers(ctx);
+    candidates.extend(peers.connected().keys());
+    for peer in candidates {
+        let addresses = peers.addresses(ctx, peer);
+        known.entry(peer).or_insert(addresses);
+    }
+    known
+}
+
+fn holds_locally(ctx: &mut Context, key: &Key, kind: CopyKind) -> bool {
+    let key = record_key(key);
+    let store = ctx.kad().store_mut();
+    match kind {
+        CopyKind::Value => store.get(&key).is_some(),
+        CopyKind::Provider => !store.providers(&key).is_empty(),
+    }
+}
+
+/// A provider that appeared in at least one response, with the addresses reported for it.
+struct Provider {
+    peer: PeerId,
+    candidates: DialCandidates,
+}
+
+/// Dials a provider, and returns its ID together with the failure if it is unreachable.
+///
+/// An empty address list stands for this node or a connected peer, which counts as reachable without a dial.
+async fn check_reachable(
+    client_config: &ClientConfig,
+    peer: PeerId,
+    addresses: Result<Vec<Multiaddr>, Failure>,
+) -> (PeerId, Option<Failure>) {
+    let failure = match addresses {
+        Ok(addresses) if addresses.is_empty() => None,
+        Ok(addresses) => {
+            let target = QueryTarget { peer: Some(peer), addresses };
+            Client::connect(client_config, &target, PingSupport::Disabled, DIAL_TIMEOUT).await.err()
+        }
+        Err(failure) => Some(failure),
+    };
+    (peer, failure)
+}
+
+/// Queries all peers concurrently. Returns what each peer holds, and the distinct providers in their responses.
+async fn request_from_all(
+    requesters: Vec<(PeerId, Requester)>,
+    key: &Key,
+    kind: CopyKind,
+) -> (Vec<PeerCopy>, Vec<Provider>) {
+    let rpc_kind = match kind {
+        CopyKind::Value => RpcKind::GetValue,
+        CopyKind::Provider => RpcKind::GetProviders,
+    };
+    let requests = requesters
+        .iter()
+        .map(|(_, requester)| lenient_timeout(REQUEST_TIMEOUT, requester.connect_and_request(rpc_kind, key)));
+    let responses = futures::future::join_all(requests).await;
+
+    let mut copies = Vec::new();
+    let mut providers = Vec::new();
+    for ((peer, requester), response) in requesters.iter().zip(responses) {
+        match response.unwrap_or(Err(Failure::TimedOut)) {
+            Ok(response) => {
+                merge_providers(&mut providers, &response, requester.address_scope());
+                copies.push(parse_response(*peer, key, kind, response));
+            }
+            Err(failure) => copies.push(PeerCopy::failed(*peer, failure)),
+        }
+    }
+    (copies, providers)
+}
+
+/// Extracts what a peer holds from its response. A value for a different key is ignored.
+fn parse_response(peer: PeerId, key: &Key, kind: CopyKind, response: wire::Response) -> PeerCopy {
+    let no_copy = PeerCopy::empty(peer);
+    match kind {
+        CopyKind::Value => match response.value {
+            Some(wire::ReturnedValue { bytes, expires_in }) if response.key == key.bytes() => {
+                PeerCopy { has_record: true, value: Some(bytes), expires_in, ..no_copy }
+            }
+            _ => PeerCopy { has_record: false, value: None, expires_in: None, ..no_copy },
+        },
+        CopyKind::Provider => {
+            let mut providers: Vec<_> = response.providers.into_iter().map(|(provider, _)| provider).collect();
+            let more_providers = providers.len().saturating_sub(MAX_PROVIDERS_PER_RESPONSE);
+            providers.truncate(MAX_PROVIDERS_PER_RESPONSE);
+            PeerCopy { has_record: !providers.is_empty(), providers, more_providers, ..no_copy }
+        }
+    }
+}
+
+/// Merges the providers in a response into `providers`. `source_scope` is the address scope of the responding peer.
+fn merge_providers(providers: &mut Vec<Provider>, response: &wire::Response, source_scope: AddressScope) {
+    for (peer, addresses) in &response.providers {
+        let is_new = !providers.iter().any(|provider| provider.peer == *peer);
+        if is_new && providers.len() < MAX_DIALED_PROVIDERS {
+            providers.push(Provider { peer: *peer, candidates: DialCandidates::default() });
+        }
+        if let Some(provider) = providers.iter_mut().find(|provider| provider.peer == *peer) {
+            for address in addresses {
+                provider.candidates.add_reported(address, source_scope);
+            }
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! Cuts kad's automatic bootstraps short where they cannot improve the routing table of a demo node.
+//!
+//! They are canceled, if possible before they send a request.
+
+use libp2p::kad::{QueryId, QueryInfo, QueryRef};
+
+use super::table;
+use crate::{
+    dht::{MAX_K, PeerId},
+    node::context::Context,
+};
+
+/// Cancels the redundant second bootstrap of a joining node. kad scheduled it when the first peers were inserted,
+/// because the node knew fewer than 20 peers at that time.
+pub(in crate::node) fn skip_second_bootstrap(ctx: &mut Context) {
+    if ctx.config.policy.skips_second_bootstrap && table::len(ctx) >= MAX_K {
+        ctx.kademlia_mut().suppress_bootstrap();
+    }
+}
+
+/// Ends the lookups of automatic bootstraps that refresh full buckets. Bootstraps started by a command are exempt.
+///
+/// These lookups cannot add peers. At most, kad would replace disconnected entries with the peers that it dials.
+pub(in crate::node) fn skip_full_bucket_refreshes(ctx: &mut Context) {
+    if ctx.config.policy.refreshes_full_buckets {
+        return;
+    }
+
+    let refreshes: Vec<_> = ctx.kad().iter_queries().filter_map(|query| bootstrap_target(&query)).collect();
+    for (query, target) in refreshes {
+        if table::is_bucket_full(ctx, target) && !ctx.kademlia().is_commanded(query) {
+            ctx.kademlia_mut().finish_lookup(query);
+        }
+    }
+}
+
+/// If `query` is a bootstrap, returns its ID and the target of its current lookup.
+fn bootstrap_target(query: &QueryRef<'_>) -> Option<(QueryId, PeerId)> {
+    match query.info() {
+        QueryInfo::Bootstrap { peer, .. } => Some((query.id(), *peer)),
+        _ => None,
+    }
+}

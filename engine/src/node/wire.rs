@@ -1,0 +1,262 @@
+//! The Kademlia wire format, for direct queries, which bypass kad. It follows the libp2p kad-dht specification, to
+//! which rust-libp2p adds a publisher and a TTL in each record.
+
+use std::{io, time::Duration};
+
+use futures::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use kadscope_tap::reason;
+use libp2p::{
+    StreamProtocol,
+    request_response::{self, Event, OutboundFailure, OutboundRequestId, ProtocolSupport},
+};
+use prost::Message as _;
+
+use super::message_size::{MAX_REPORTED_ADDRESSES, MAX_RESPONSE_SIZE};
+use crate::dht::{Failure, Key, Multiaddr, PeerId, RpcKind, strip_peer_id};
+
+#[derive(Clone, Debug)]
+pub(super) struct Request {
+    pub(super) kind: RpcKind,
+    pub(super) key: Key,
+}
+
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(super) struct Response {
+    pub(super) value: Option<ReturnedValue>,
+    /// The key of that value.
+    pub(super) key: Vec<u8>,
+    pub(super) closer: Vec<ReturnedPeer>,
+    pub(super) providers: Vec<ReturnedPeer>,
+}
+
+/// The value in a response.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct ReturnedValue {
+    pub(super) bytes: Vec<u8>,
+    /// The remaining TTL, if the peer reports one.
+    pub(super) expires_in: Option<Duration>,
+}
+
+/// A returned peer, with its addresses.
+pub(super) type ReturnedPeer = (PeerId, Vec<Multiaddr>);
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct Message {
+    #[prost(int32, tag = "1")]
+    kind: i32,
+    #[prost(bytes = "vec", tag = "2")]
+    key: Vec<u8>,
+    #[prost(message, optional, tag = "3")]
+    record: Option<Record>,
+    #[prost(message, repeated, tag = "8")]
+    closer: Vec<Peer>,
+    #[prost(message, repeated, tag = "9")]
+    providers: Vec<Peer>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct Record {
+    #[prost(bytes = "vec", tag = "1")]
+    key: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    value: Vec<u8>,
+    #[prost(uint32, tag = "777")]
+    ttl: u32,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct Peer {
+    #[prost(bytes = "vec", tag = "1")]
+    id: Vec<u8>,
+    #[prost(bytes = "vec", repeated, tag = "2")]
+    addresses: Vec<Vec<u8>>,
+}
+
+/// Returns the value of the protobuf `MessageType` enum for `kind`.
+fn message_type(kind: RpcKind) -> i32 {
+    match kind {
+        RpcKind::PutValue => 0,
+        RpcKind::GetValue => 1,
+        RpcKind::AddProvider => 2,
+        RpcKind::GetProviders => 3,
+        RpcKind::FindNode => 4,
+    }
+}
+
+/// The maximum number of closer peers read from one response. Honest peers return 20.
+const MAX_CLOSER_PEERS: usize = 100;
+/// The maximum number of providers read from one response. No more than this fit, with one address each.
+const MAX_PROVIDERS: usize = 20_000;
+
+/// Decodes a response, skipping invalid peer IDs and addresses.
+fn decode_response(bytes: &[u8]) -> io::Result<Response> {
+    let message = Message::decode(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+    let mut response = Response {
+        closer: decode_peers(message.closer, MAX_CLOSER_PEERS),
+        providers: decode_peers(message.providers, MAX_PROVIDERS),
+        ..Response::default()
+    };
+
+    if let Some(Record { key, value, ttl }) = message.record {
+        // A TTL of 0 means that the record never expires, or that the peer does not report TTLs.
+        let expires_in = (ttl > 0).then(|| Duration::from_secs(ttl.into()));
+        response.key = key;
+        response.value = Some(ReturnedValue { bytes: value, expires_in });
+    }
+    Ok(response)
+}
+
+fn decode_peers(peers: Vec<Peer>, limit: usize) -> Vec<ReturnedPeer> {
+    peers.into_iter().filter_map(decode_peer).take(limit).collect()
+}
+
+fn decode_peer(peer: Peer) -> Option<ReturnedPeer> {
+    let id = PeerId::from_bytes(&peer.id).ok()?;
+    let addresses = peer
+        .addresses
+        .into_iter()
+        .filter_map(|bytes| Multiaddr::try_from(bytes).ok())
+        .map(strip_peer_id)
+        .filter(|address| !address.is_empty())
+        .take(MAX_REPORTED_ADDRESSES)
+        .collect();
+    Some((id, addresses))
+}
+
+/// The timeout after which libp2p abandons a request. Clients time out earlier.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Returns a behaviour that sends Kademlia requests, but does not accept any.
+pub(super) fn outbound_behaviour(protocol: &str) -> io::Result<request_response::Behaviour<Codec>> {
+    let protocol = StreamProtocol::try_from_owned(protocol.to_owned()).map_err(io::Error::other)?;
+    let config = request_response::Config::default().with_request_timeout(REQUEST_TIMEOUT);
+    Ok(request_response::Behaviour::with_codec(Codec, [(protocol, ProtocolSupport::Outbound)], config))
+}
+
+/// Returns the ID and the result of the request that `event` completes, if any.
+pub(super) fn request_outcome(
+    event: Event<Request, Response>,
+) -> Option<(OutboundRequestId, Result<Response, Failure>)> {
+    let to_failure = |error| match error {
+        OutboundFailure::DialFailure => Failure::GivenUp,
+        OutboundFailure::Timeout => Failure::TimedOut,
+        OutboundFailure::ConnectionClosed => Failure::ClosedThere,
+        OutboundFailure::UnsupportedProtocols => Failure::NoProtocol,
+        OutboundFailure::Io(error) => reason::from_error_chain(&error),
+    };
+    match event {
+        Event::Message { message: request_response::Message::Response { request_id, response }, .. } => {
+            Some((request_id, Ok(response)))
+        }
+        Event::OutboundFailure { request_id, error, .. } => Some((request_id, Err(to_failure(error)))),
+        _ => None,
+    }
+}
+
+/// An outbound-only codec. Clients never respond, so the two inbound methods always fail.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Codec;
+
+impl request_response::Codec for Codec {
+    type Protocol = StreamProtocol;
+    type Request = Request;
+    type Response = Response;
+
+    async fn read_request<T>(&mut self, _: &StreamProtocol, _: &mut T) -> io::Result<Request>
+    where
+        T: AsyncRead + Unpin + Send,
+    {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    async fn read_response<T>(&mut self, _: &StreamProtocol, io: &mut T) -> io::Result<Response>
+    where
+        T: AsyncRead + Unpin + Send,
+    {
+        let mut bytes = vec![0; read_length_prefix(io).await?];
+        io.read_exact(&mut bytes).await?;
+        decode_response(&bytes)
+    }
+
+    async fn write_request<T>(&mut self, _: &StreamProtocol, io: &mut T, request: Request) -> io::Result<()>
+    where
+        T: AsyncWrite + Unpin + Send,
+    {
+        let message =
+            Message { kind: message_type(request.kind), key: request.key.bytes().to_vec(), ..Message::default() };
+        io.write_all(&message.encode_length_delimited_to_vec()).await?;
+        io.close().await
+    }
+
+    async fn write_response<T>(&mut self, _: &StreamProtocol, _: &mut T, _: Response) -> io::Result<()>
+    where
+        T: AsyncWrite + Unpin + Send,
+    {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+}
+
+/// Reads the varint that precedes a message. Fails if it is longer than four bytes or exceeds [`MAX_RESPONSE_SIZE`].
+async fn read_length_prefix(io: &mut (impl AsyncRead + Unpin)) -> io::Result<usize> {
+    let mut length = 0_usize;
+    let mut byte = [0_u8];
+    for index in 0..4 {
+        io.read_exact(&mut byte).await?;
+        length |= usize::from(byte[0] & 0x7f) << (7 * index);
+        let is_last = byte[0] < 0x80;
+        if is_last && length <= MAX_RESPONSE_SIZE {
+            return Ok(length);
+        }
+    }
+    Err(io::Error::new(io::ErrorKind::InvalidData, Failure::WrongMessage.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::{executor::block_on, io::Cursor};
+    use libp2p::request_response::Codec as _;
+
+    use super::*;
+
+    fn protocol() -> StreamProtocol {
+        StreamProtocol::new(crate::dht::PROTOCOL)
+    }
+
+    fn read_response(bytes: &[u8]) -> io::Result<Response> {
+        block_on(Codec.read_response(&protocol(), &mut Cursor::new(bytes)))
+    }
+
+    #[test]
+    fn request_is_written_per_specification() {
+        let request = Request { kind: RpcKind::FindNode, key: Key::new("key") };
+        let mut bytes = Vec::new();
+        block_on(Codec.write_request(&protocol(), &mut bytes, request)).expect("writing to a Vec cannot fail");
+        assert_eq!(bytes, b"\x07\x08\x04\x12\x03key");
+    }
+
+    #[test]
+    fn response_is_read_without_invalid_peers() {
+        let peer = PeerId::random();
+        let address: Multiaddr = "/ip4/10.0.0.1/tcp/4001".parse().expect("valid multiaddr");
+        let closer = vec![
+            Peer { id: peer.to_bytes(), addresses: vec![address.to_vec(), vec![0xff; 9]] },
+            Peer { id: vec![7; 9], addresses: Vec::new() },
+        ];
+        let record = Record { key: b"a".to_vec(), value: b"b".to_vec(), ttl: 90 };
+        let message = Message { kind: 1, record: Some(record), closer, ..Message::default() };
+
+        let response = read_response(&message.encode_length_delimited_to_vec()).expect("valid response");
+        assert_eq!(response.closer, [(peer, vec![address])]);
+        assert_eq!(
+            response.value,
+            Some(ReturnedValue { bytes: b"b".to_vec(), expires_in: Some(Duration::from_secs(90)) })
+        );
+    }
+
+    #[test]
+    fn invalid_response_fails() {
+        for bytes in [&b""[..], b"\x05\x08", b"\x02\xff\xff", b"\xff\xff\xff\xff\x7f", b"\x81\x80\x80\x02"] {
+            assert!(read_response(bytes).is_err(), "{bytes:?}");
+        }
+    }
+}
