@@ -14,7 +14,7 @@
 //! | supporting modules | responsibility |
 //! |---|---|
 //! | `timing` `open_files` `interfaces` `log_target` | timers, facts about this machine, and log targets |
-//! | `link` `transport` | connections, and the simulated links of a demo network |
+//! | `transport` | connections, and the simulated links of a demo network |
 //! | `policy` `sleep` `statistics` `config` | what a node is started with |
 //! | `error` `observer` | how a node reports to its owner |
 //! | `message_size` `wire` `store` `lies` | Kademlia messages, the record store, and forged responses |
@@ -39,7 +39,6 @@ mod error;
 mod interfaces;
 mod kademlia;
 mod lies;
-pub mod link;
 mod listeners;
 pub(crate) mod log_target;
 mod message_size;
@@ -70,6 +69,7 @@ pub use observer::{CommandSignal, Observer};
 pub use policy::Policy;
 pub use sleep::SavedState;
 pub use statistics::{Statistic, StatisticsSink};
+pub use transport::link;
 
 use std::{collections::HashSet, ops::ControlFlow, pin::pin, sync::Arc, time::Duration};
 

@@ -1,6 +1,7 @@
 //! The transports: TCP and WebSocket with Noise and Yamux, QUIC, and the memory transport of demo networks.
 
 mod dialing;
+pub mod link;
 mod reloading_dns;
 mod shared;
 
@@ -27,8 +28,8 @@ use libp2p::{
 };
 use socket2::{Domain, Socket, Type};
 
-use super::link::{LinkTransport, PathEnd};
 use dialing::DialPolicy;
+use link::{LinkTransport, PathEnd};
 use reloading_dns::ReloadingDns;
 pub(super) use shared::SharedTransport;
 
