@@ -50,7 +50,7 @@ pub(super) struct Peers {
     connections: Connections,
     address_book: AddressBook,
     pending_dials: PendingDials,
-    dialed_peers: DialedPeers,
+    dialed: DialedPeers,
     redials: Redials,
     liveness: LivenessTracker,
     /// The mDNS listener, or `None` if mDNS is disabled.

@@ -18,7 +18,7 @@ pub(super) struct DialedPeers(VecDeque<PeerId>);
 impl Peers {
     /// Keeps a connected peer that the user has named with `dial`, now and whenever it reconnects.
     pub(super) fn keep_dialed_peer(&mut self, ctx: &mut Context, peer: PeerId) {
-        let dialed = &mut self.dialed_peers.0;
+        let dialed = &mut self.dialed.0;
         dialed.retain(|other| *other != peer);
         dialed.push_back(peer);
         if dialed.len() > ctx.config.policy.max_kept_peers {
@@ -39,7 +39,7 @@ impl Peers {
 
     /// Undoes the effect of `dial` on a peer, for the `forget` command.
     pub(super) fn forget_kept_peer(&mut self, ctx: &mut Context, peer: PeerId) {
-        self.dialed_peers.0.retain(|other| *other != peer);
+        self.dialed.0.retain(|other| *other != peer);
         release_peer(ctx, peer);
     }
 
@@ -51,7 +51,7 @@ impl Peers {
             .filter(|address| !ctx.config.network_peers.contains(address))
             .any(|address| self.redials.was_met_at(peer, address));
 
-        if is_configured || self.dialed_peers.0.contains(&peer) {
+        if is_configured || self.dialed.0.contains(&peer) {
             Some(KeepReason::Named)
         } else if self.is_announced(&peer) {
             Some(KeepReason::Announced)
