@@ -1,6 +1,5 @@
 //! Parses the command line into a [`Task`], and reports invalid arguments before anything starts.
 
-mod certificate;
 mod check;
 mod compare;
 mod complete;
@@ -12,6 +11,7 @@ mod options;
 mod peers;
 mod rerun;
 mod shebang;
+mod swarm_key;
 mod values;
 
 use std::{
@@ -320,8 +320,10 @@ where
 
     arguments.check_theme()?;
     arguments.options.resolve_network(&arguments.config_file.networks)?;
-    arguments.options.load_certificate()?;
+    arguments.options.inherit_swarm_key(&arguments.config_file);
+    arguments.options.load_certificates()?;
     arguments.check_conflicts()?;
+    arguments.options.load_swarm_key()?;
     Ok(arguments)
 }
 
@@ -560,12 +562,13 @@ impl Arguments {
                 Task::Explore(app::Config { settings, session, script: None, record, rerun_command: None, metrics })
             }
             Some(Subcommands::Serve(Serve { socket, read_only, .. })) => {
+                let certificates = options.certificate_files.clone();
                 let mut session =
                     options.into_session(&LockOwner::current_process("kadscope serve", socket.as_deref()), None)?;
                 if let session::Config::Node(node) = &mut session {
                     node.policy.awaits_addresses = true;
                 }
-                Task::Serve(serve::Config { session, record, socket, read_only, metrics })
+                Task::Serve(serve::Config { session, record, socket, read_only, metrics, certificates })
             }
             Some(Subcommands::Replay { file, html: Some(path), title }) => {
                 Task::ExportRecording { recording: file, page: app::lecture::PageOptions { path, title } }

@@ -29,15 +29,16 @@
 //! | [`history`] | | saves the command history between runs |
 //! | [`log`] | | writes the log to a file |
 //! | [`identity`] | | the private key that gives a node the same peer ID in every run |
+//! | [`certificate`] | | loads the certificates for secure WebSocket |
 //! | [`script`] | ui | reads scripts, and validates all commands before running any |
 //! | [`metrics`] | | exports a node's statistics to Prometheus |
 //! | [`check`] | stderr | checks recorded lookups against the Kademlia rules |
 //! | [`lifecycle`] | terminal stderr identity script metrics check | session startup and shutdown, errors and exit statuses |
 //! | [`app`] | ui keymap view terminal stderr history log script metrics lifecycle | the interactive event loop: wait, update, draw |
 //! | [`headless`] | ui stderr script metrics lifecycle | runs commands without the interface, and prints results as text or JSON Lines |
-//! | [`serve`] | stderr log metrics lifecycle | runs a long-lived node that logs notices and accepts viewers |
+//! | [`serve`] | stderr log certificate metrics lifecycle | runs a long-lived node that logs notices and accepts viewers |
 //! | [`compare`] | view stderr script lifecycle | runs the same commands in several demo networks, and tabulates and plots the results |
-//! | [`cli`] | identity ui view lessons terminal stderr metrics check lifecycle app headless serve compare | turns command-line arguments into a configuration |
+//! | [`cli`] | identity certificate ui view lessons terminal stderr metrics check lifecycle app headless serve compare | turns command-line arguments into a configuration |
 //! | `main` | terminal stderr log check lifecycle app headless serve compare cli | the entry point |
 //!
 //! See `docs/architecture.md` for where to make common changes.
@@ -45,6 +46,7 @@
 #[cfg(all(feature = "jemalloc", not(target_env = "msvc")))]
 mod allocator;
 pub mod app;
+pub mod certificate;
 pub mod check;
 pub mod cli;
 pub mod compare;

@@ -2,6 +2,7 @@
 //!
 //! Notices are logged to standard error. Viewers, which are `kadscope attach` processes, connect through a socket.
 
+mod certificate;
 mod pause;
 mod socket;
 
@@ -15,9 +16,11 @@ use std::{
 use tokio::{select, spawn, sync::mpsc, time::interval};
 
 use crate::{
+    certificate::CertificateFiles,
     lifecycle::{self, Error},
     log, metrics, stderr,
 };
+use certificate::CertificateMonitor;
 use kadscope_engine::{
     command::{Command, NodeCommand, parse},
     dht::{CommandReply, Event, Warning, escape_unsafe_chars, plain_error_message},
@@ -47,6 +50,8 @@ pub struct Config {
     /// Whether commands from viewers are rejected.
     pub read_only: bool,
     pub metrics: Option<metrics::Listener>,
+    /// The files from which the node's certificates were loaded. They are read again on SIGHUP.
+    pub certificates: CertificateFiles,
 }
 
 /// Runs a node until a signal arrives, and returns that signal.
@@ -54,7 +59,7 @@ pub struct Config {
 /// # Errors
 /// Returns an error if the service cannot start, or if the node stops on its own.
 pub async fn run(config: Config) -> Result<Signal, Error> {
-    let Config { session, record, socket: socket_path, read_only, metrics } = config;
+    let Config { session, record, socket: socket_path, read_only, metrics, certificates } = config;
     let (stop_signal, mut hangups) = session::service_shutdown_signal()?;
     let mut stop_signal = pin!(stop_signal);
 
@@ -81,6 +86,7 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
     let mut controller =
         Controller { commands, observed: observed.clone(), read_only, pause_owner: PauseOwner::default() };
     let mut notices = NoticeLogger::default();
+    let mut certificates = CertificateMonitor::new(certificates);
     let mut ticks = interval(NOTICE_INTERVAL);
     let signal = loop {
         select! {
@@ -91,10 +97,16 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
                 // A node only stops when it is told to, so this is a bug even without a panic.
                 return Err(Error::Panicked);
             }
-            () = hangups.recv() => reopen_files(&hub, record.as_ref()),
+            () = hangups.recv() => {
+                reopen_files(&hub, record.as_ref());
+                certificates.reload();
+            }
             _ = ticks.tick() => {
                 hub.check_wall_clock();
                 controller.resume_if_abandoned();
+                if let Some(warning) = certificates.due_warning() {
+                    controller.emit_warning(warning);
+                }
                 notices.log_new(&observed);
             }
             Some(event) = viewer_events.recv() => match event {

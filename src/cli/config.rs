@@ -47,10 +47,10 @@ const TOP_LEVEL_SETTINGS: [&str; 4] = ["theme", "mouse", "ascii", "present"];
 const EXCLUDED_OPTIONS: [&str; 8] = ["help", "version", "lang", "config", "theme", "ascii", "present", "script"];
 
 /// The options that describe a network. `--network` on the command line overrides all of them.
-const NETWORK_OPTIONS: [&str; 5] = ["network", "protocol", "bootstrap", "mode", "peer"];
+const NETWORK_OPTIONS: [&str; 6] = ["network", "protocol", "bootstrap", "mode", "peer", "swarm-key"];
 
 /// The options whose values are paths. In other options, a path follows an `@`.
-const PATH_OPTIONS: [&str; 5] = ["certificate", "data", "identity", "log", "record"];
+const PATH_OPTIONS: [&str; 6] = ["certificate", "data", "identity", "log", "record", "swarm-key"];
 
 /// The setting for the size of a demo network. On the command line, the size is a positional argument.
 const NODES_SETTING: &str = "nodes";
@@ -81,12 +81,13 @@ type ColorTable = BTreeMap<String, Spanned<String>>;
 
 /// A `[networks.NAME]` table.
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
 struct Network {
     protocol: Spanned<String>,
     #[serde(default)]
     bootstrap: Vec<Spanned<String>>,
     mode: Option<Spanned<String>>,
+    swarm_key: Option<String>,
 }
 
 /// A section of the file that holds the options for some commands.
@@ -251,6 +252,12 @@ impl ConfigFile {
             resolve_paths(section, base_dir);
         }
 
+        for network in content.networks.values_mut() {
+            if let Some(path) = &mut network.get_mut().swarm_key {
+                *path = resolve_path(path, base_dir);
+            }
+        }
+
         let mut config = Self::default();
         for (name, table) in &content.networks {
             let network = table.get_ref().to_named_network(name)?;
@@ -284,6 +291,11 @@ impl ConfigFile {
     /// Returns whether clicks and the mouse wheel are left to the terminal.
     pub(super) fn is_mouse_disabled(&self) -> bool {
         self.content.mouse == Some(false)
+    }
+
+    /// Returns the path of the swarm key of a network that the file defines, if it has one.
+    pub(super) fn swarm_key_path(&self, network: &str) -> Option<PathBuf> {
+        self.content.networks.get(network)?.get_ref().swarm_key.as_ref().map(PathBuf::from)
     }
 
     pub(super) fn demo_node_count(&self) -> Option<usize> {

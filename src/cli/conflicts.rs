@@ -9,12 +9,12 @@ use libp2p::multiaddr::Protocol;
 
 use super::{
     Arguments, DEFAULT_NODE_COUNT, Demo, Inspect, Run, Subcommands,
-    options::{DemoOptions, Options},
+    options::{DemoOptions, Options, is_quic},
 };
 use kadscope_engine::{
     command::ModeChoice,
     demo::{MAX_PLAIN_NODES, MAX_RUNNING_NODES},
-    dht::Multiaddr,
+    dht::{Multiaddr, escape_unsafe_chars},
     node::lan_address,
 };
 
@@ -46,6 +46,8 @@ impl Arguments {
         self.find_out_of_range_value()
             .or_else(|| self.find_incompatible_options().map(str::to_owned))
             .or_else(|| self.find_unreachable_peer())
+            .or_else(|| self.find_quic_with_swarm_key())
+            .or_else(|| find_shared_port(&self.options.listen))
     }
 
     /// Finds a value that is out of range, given the other options.
@@ -115,6 +117,9 @@ impl Arguments {
         if is_demo && options.network.is_some() {
             return Some("--network cannot be used with demo: a demo network is separate from all others");
         }
+        if is_demo && options.swarm_key.is_some() {
+            return Some("--swarm-key cannot be used with demo: demo nodes do not join private networks");
+        }
         if options.network.is_none() && !options.bootstrap.is_empty() {
             return Some("--bootstrap replaces the bootstrap peers of a named network: add --network, or use --peer");
         }
@@ -144,6 +149,26 @@ impl Arguments {
         ))
     }
 
+    /// Finds a QUIC address that the node cannot use because it has a swarm key. A list of peers counts only if it has
+    /// no other addresses.
+    fn find_quic_with_swarm_key(&self) -> Option<String> {
+        let options = &self.options;
+        options.swarm_key.as_ref()?;
+
+        let inspected = match &self.subcommand {
+            Some(Subcommands::Inspect(inspect)) => inspect.address.as_slice(),
+            _ => &[],
+        };
+        let peer_lists = options.peer.iter().chain(&options.bootstrap).chain(inspected);
+        let peers = peer_lists.filter(|list| list.addresses.iter().all(is_quic)).flat_map(|list| &list.addresses);
+
+        let address = options.listen.iter().chain(&options.external).chain(peers).find(|address| is_quic(address))?;
+        Some(format!(
+            "{} cannot be used with a swarm key, which QUIC does not support: use a TCP or WebSocket address",
+            escape_unsafe_chars(&address.to_string())
+        ))
+    }
+
     fn demo_options(&self) -> Option<&DemoOptions> {
         match &self.subcommand {
             Some(Subcommands::Demo(Demo { setup, .. }) | Subcommands::Run(Run { setup, .. })) => Some(setup),
@@ -158,6 +183,54 @@ impl Arguments {
             Some(Subcommands::Run(run)) => run.demo,
             _ => None,
         }
+    }
+}
+
+/// Finds two listen addresses that use the same TCP port for different protocols. Kubo allows that, but libp2p would
+/// open two sockets, and the operating system would hand each connection to either one.
+fn find_shared_port(addresses: &[Multiaddr]) -> Option<String> {
+    let listeners: Vec<_> = addresses.iter().filter_map(TcpListenAddress::from_address).collect();
+    for (index, first) in listeners.iter().enumerate() {
+        if let Some(second) = listeners[index + 1..].iter().find(|second| first.conflicts_with(second)) {
+            let message = format!(
+                "--listen {} and --listen {} use the same port: TCP, /ws and /wss each need a port of their own",
+                first.address, second.address
+            );
+            return Some(escape_unsafe_chars(&message));
+        }
+    }
+    None
+}
+
+/// A listen address with a fixed TCP port.
+struct TcpListenAddress<'a> {
+    address: &'a Multiaddr,
+    ip: IpAddr,
+    port: u16,
+    is_websocket: bool,
+    uses_tls: bool,
+}
+
+impl<'a> TcpListenAddress<'a> {
+    fn from_address(address: &'a Multiaddr) -> Option<Self> {
+        let mut parts = address.iter();
+        let ip = match parts.next()? {
+            Protocol::Ip4(ip) => ip.into(),
+            Protocol::Ip6(ip) => ip.into(),
+            _ => return None,
+        };
+        let Protocol::Tcp(port @ 1..) = parts.next()? else { return None };
+
+        let is_websocket = address.iter().any(|part| matches!(part, Protocol::Ws(_) | Protocol::Wss(_)));
+        let uses_tls = address.iter().any(|part| matches!(part, Protocol::Tls | Protocol::Wss(_)));
+        Some(Self { address, ip, port, is_websocket, uses_tls })
+    }
+
+    fn conflicts_with(&self, other: &Self) -> bool {
+        let has_wildcard = self.ip.is_unspecified() || other.ip.is_unspecified();
+        let shares_ip = self.ip == other.ip || (has_wildcard && self.ip.is_ipv4() == other.ip.is_ipv4());
+        let has_same_protocol = self.is_websocket == other.is_websocket && self.uses_tls == other.uses_tls;
+        shares_ip && self.port == other.port && !has_same_protocol
     }
 }
 

@@ -12,20 +12,22 @@ use clap::{
     builder::{PossibleValuesParser, TypedValueParser},
     error::ErrorKind,
 };
-use libp2p::{identity::Keypair, websocket::tls};
+use libp2p::{identity::Keypair, multiaddr::Protocol};
 use parking_lot::Mutex;
 
 use super::{
-    Arguments, certificate,
+    Arguments,
+    config::ConfigFile,
     conflicts::local_ip,
     networks::NamedNetwork,
     peers::{PeerList, parse_peers},
+    swarm_key,
     values::{
         MODES, parse_bucket_size, parse_dialable_address, parse_duration, parse_duration_or_zero,
         parse_metrics_address, parse_multiaddr, parse_protocol, parse_size, path_parser,
     },
 };
-use crate::{identity, lifecycle::Error, stderr::print_message};
+use crate::{certificate::CertificateFiles, identity, lifecycle::Error, stderr::print_message};
 use kadscope_engine::{
     command::ModeChoice,
     data::{DataDir, LockOwner},
@@ -60,12 +62,19 @@ pub(super) struct Options {
     /// Announce this address to other peers, e.g. one that a router forwards here; may be repeated
     #[arg(long, value_name = "MULTIADDR", value_parser = parse_dialable_address)]
     pub(super) external: Vec<Multiaddr>,
-    /// Trust the certificate in this PEM file for secure WebSocket; if its private key is there too, --listen takes /wss
+    /// Trust the certificates in this PEM file for secure WebSocket; may be repeated. With a private key in one of the
+    /// files, --listen accepts /wss
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
-    certificate: Option<PathBuf>,
-    /// The TLS configuration that was loaded from `certificate`.
+    certificate: Vec<PathBuf>,
+    /// The files in `certificate`, once they have been loaded.
     #[arg(skip)]
-    tls: Option<tls::Config>,
+    pub(super) certificate_files: CertificateFiles,
+    /// Join a private network with the pre-shared key in FILE, such as Kubo's swarm.key; turns off QUIC
+    #[arg(long, value_name = "FILE", value_parser = path_parser())]
+    pub(super) swarm_key: Option<PathBuf>,
+    /// The key in the file `swarm_key`, once it has been loaded.
+    #[arg(skip)]
+    loaded_swarm_key: Option<node::SwarmKey>,
     /// Join a named network: ipfs, filecoin, or one of the configuration file; without NAME, list them
     #[arg(long, value_name = "NAME", num_args = 0..=1)]
     #[expect(clippy::option_option, reason = "the option may be passed without a value")]
@@ -183,9 +192,10 @@ impl Options {
         self.peer.extend(overrides.peer);
         self.bootstrap.extend(overrides.bootstrap);
         self.external.extend(overrides.external);
+        self.certificate.extend(overrides.certificate);
 
         Self {
-            certificate: overrides.certificate.or(self.certificate),
+            swarm_key: overrides.swarm_key.or(self.swarm_key),
             network: overrides.network.or(self.network),
             protocol: overrides.protocol.or(self.protocol),
             mode: overrides.mode.or(self.mode),
@@ -209,20 +219,36 @@ impl Options {
     /// Returns whether any option selects a real network, or this node's address or identity in one.
     pub(super) fn has_network_options(&self) -> bool {
         let has_addresses = !self.listen.is_empty() || !self.peer.is_empty() || !self.bootstrap.is_empty();
-        let has_network = self.network.is_some() || self.protocol.is_some();
+        let has_network = self.network.is_some() || self.protocol.is_some() || self.swarm_key.is_some();
         let has_identity = self.identity.is_some() || self.data.is_some();
         has_addresses || has_network || has_identity || self.no_mdns
     }
 
-    /// Loads the file that `--certificate` names, if any.
-    pub(super) fn load_certificate(&mut self) -> Result<(), clap::Error> {
-        let Some(path) = &self.certificate else { return Ok(()) };
+    /// Loads the files that `--certificate` names, if any.
+    pub(super) fn load_certificates(&mut self) -> Result<(), clap::Error> {
+        self.certificate_files = CertificateFiles::load(self.certificate.clone())
+            .map_err(|message| Arguments::command().error(ErrorKind::Io, format!("--certificate {message}")))?;
+        Ok(())
+    }
 
-        let tls = certificate::load(path).map_err(|reason| {
+    /// Uses the swarm key that the configuration file has for the selected network, unless an option names another.
+    pub(super) fn inherit_swarm_key(&mut self, config: &ConfigFile) {
+        if self.swarm_key.is_none()
+            && let Some(network) = &self.resolved_network
+        {
+            self.swarm_key = config.swarm_key_path(&network.name);
+        }
+    }
+
+    /// Loads the file that `--swarm-key` names, if any.
+    pub(super) fn load_swarm_key(&mut self) -> Result<(), clap::Error> {
+        let Some(path) = &self.swarm_key else { return Ok(()) };
+
+        let key = swarm_key::load(path).map_err(|reason| {
             let name = escape_unsafe_chars(&path.display().to_string());
-            Arguments::command().error(ErrorKind::Io, format!("--certificate {name}: {reason}"))
+            Arguments::command().error(ErrorKind::Io, format!("--swarm-key {name}: {reason}"))
         })?;
-        self.tls = Some(tls);
+        self.loaded_swarm_key = Some(key);
         Ok(())
     }
 
@@ -328,19 +354,30 @@ impl Options {
         let is_public = network.as_ref().is_some_and(|network| network.is_public);
 
         let mut peers = collect_addresses(self.peer);
-        let bootstrap = match &network {
+        let mut bootstrap = match &network {
             Some(network) if self.bootstrap.is_empty() => network.bootstrap.clone(),
             _ => collect_addresses(self.bootstrap),
         };
+        let mut listen = if self.listen.is_empty() { default_listen_addresses() } else { self.listen };
+        if self.swarm_key.is_some() {
+            // The defaults and lists of peers include QUIC addresses. Those given on their own were rejected earlier.
+            for addresses in [&mut listen, &mut peers, &mut bootstrap] {
+                addresses.retain(|address| !is_quic(address));
+            }
+        }
         let network_peers = bootstrap.iter().filter(|address| !peers.contains(address)).cloned().collect();
         peers.extend(bootstrap);
 
         node::Config {
-            listen: if self.listen.is_empty() { default_listen_addresses() } else { self.listen },
+            listen,
             peers,
             network_peers,
             external: self.external,
-            tls: self.tls,
+            security: node::Security {
+                certificates: self.certificate_files.certificates(),
+                swarm_key: self.loaded_swarm_key,
+            },
+            warnings: self.certificate_files.expiry_warning().into_iter().collect(),
             record_rules: network.as_ref().map_or(defaults.record_rules, |network| network.records),
             mode: self.mode.or(network.as_ref().map(|network| network.mode)).unwrap_or(defaults.mode),
             protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(defaults.protocol),
@@ -384,6 +421,10 @@ fn collect_addresses(lists: Vec<PeerList>) -> Vec<Multiaddr> {
         addresses.extend(list.addresses);
     }
     addresses
+}
+
+pub(super) fn is_quic(address: &Multiaddr) -> bool {
+    address.iter().any(|protocol| matches!(protocol, Protocol::QuicV1))
 }
 
 fn default_listen_addresses() -> Vec<Multiaddr> {

@@ -432,3 +432,56 @@ fn inspect_needs_an_address_for_a_network_without_bootstrap_peers() {
     assert!(error.to_string().contains("ipfs-lan has no bootstrap peers, so it needs the address"), "{error}");
     parse_line("kadscope inspect --network ipfs-lan /ip4/127.0.0.1/tcp/4001");
 }
+
+const SWARM_KEY_PATH: &str = "tests/keys/swarm.key";
+
+#[test]
+fn swarm_key_removes_quic_from_defaults_and_lists() {
+    let list = tempfile::NamedTempFile::new().expect("create a temporary file");
+    fs::write(&list, "/ip4/127.0.0.1/udp/1/quic-v1\n/ip4/127.0.0.1/tcp/1\n").expect("write the file");
+
+    for command in ["kadscope", "kadscope run -c help"] {
+        let node = node_config(&format!("{command} --swarm-key {SWARM_KEY_PATH} --peer @{}", list.path().display()));
+        assert!(node.security.swarm_key.is_some(), "{command}");
+        assert_eq!(node.peers, parse_static_addresses(&["/ip4/127.0.0.1/tcp/1"]));
+        assert!(!node.listen.is_empty(), "{command}");
+        assert!(!node.listen.iter().any(options::is_quic), "{:?}", node.listen);
+    }
+
+    let inspector = node_config(&format!("kadscope inspect /ip4/127.0.0.1/tcp/1 --swarm-key {SWARM_KEY_PATH}"));
+    assert!(inspector.security.swarm_key.is_some());
+}
+
+#[test]
+fn swarm_key_conflicts_with_quic_addresses_and_demo() {
+    for option in ["--listen", "--external", "--peer", "--network ipfs-lan --bootstrap", "inspect"] {
+        let error =
+            usage_error(&format!("kadscope --swarm-key {SWARM_KEY_PATH} {option} /ip4/127.0.0.1/udp/1/quic-v1"));
+        assert!(error.contains("quic-v1 cannot be used with a swarm key"), "{error}");
+    }
+
+    let error = usage_error(&format!("kadscope demo --swarm-key {SWARM_KEY_PATH}"));
+    assert!(error.contains("--swarm-key cannot be used with demo"), "{error}");
+}
+
+#[test]
+fn tcp_and_websocket_cannot_share_a_port() {
+    for (first, second) in [
+        ("/ip4/0.0.0.0/tcp/4001", "/ip4/0.0.0.0/tcp/4001/ws"),
+        ("/ip4/0.0.0.0/tcp/4001/ws", "/ip4/127.0.0.1/tcp/4001"),
+        ("/ip6/::1/tcp/4001/ws", "/ip6/::1/tcp/4001/tls/ws"),
+    ] {
+        let error = usage_error(&format!("kadscope --listen {first} --listen {second}"));
+        assert!(error.contains(&format!("--listen {first} and --listen {second} use the same port")), "{error}");
+    }
+
+    for (first, second) in [
+        ("/ip4/0.0.0.0/tcp/0", "/ip4/0.0.0.0/tcp/0/ws"),
+        ("/ip4/0.0.0.0/tcp/4001", "/ip4/0.0.0.0/tcp/4002/ws"),
+        ("/ip4/0.0.0.0/tcp/4001", "/ip4/0.0.0.0/udp/4001/quic-v1"),
+        ("/ip4/0.0.0.0/tcp/4001", "/ip6/::/tcp/4001/ws"),
+        ("/ip4/127.0.0.1/tcp/4001", "/ip4/127.0.0.2/tcp/4001/ws"),
+    ] {
+        assert_eq!(node_config(&format!("kadscope --listen {first} --listen {second}")).listen.len(), 2);
+    }
+}

@@ -27,6 +27,8 @@ const LOGO: &str = " kadscope ";
 const MIN_WIDTH_FOR_PAGE_KEYS: u16 = 110;
 /// Badges share the first line only if they leave this many columns for the logo, the name and the first fact.
 const MIN_IDENTITY_WIDTH: usize = 36;
+/// The number of digits shown of a swarm key's fingerprint, which is enough to tell keys apart by eye.
+const FINGERPRINT_DIGITS: usize = 8;
 
 pub(super) fn has_page_keys(width: u16) -> bool {
     width >= MIN_WIDTH_FOR_PAGE_KEYS
@@ -95,6 +97,10 @@ fn facts(scene: &Scene) -> Vec<Part> {
     let mut facts = vec![part(0, names::short(scene, &session.peer), theme.strong)];
     if let Some(place) = ui.playback().and_then(|replay| replay.source_name.as_ref()) {
         facts.push(quiet(2, text::escape(place).into_owned()));
+    }
+    if let Some(fingerprint) = &state.swarm_key_fingerprint {
+        let digits: String = fingerprint.chars().take(FINGERPRINT_DIGITS).collect();
+        facts.push(quiet(1, format!("swarm key {}", text::escape(&digits))));
     }
     // A tapped program does not report its network or its parameters.
     if session.program.is_none() {

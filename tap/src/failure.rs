@@ -4,7 +4,7 @@
 
 mod fields;
 
-use std::{fmt, time::Duration};
+use std::{error::Error, fmt, time::Duration};
 
 use libp2p::PeerId;
 
@@ -44,7 +44,7 @@ pub enum Failure {
     /// This node has no transport for any of the peer's addresses. The list names each way to reach the peer once.
     ///
     /// [`Way::Spoken`] means that kadscope supports the transport, but this node does not have it. Demo nodes dial over
-    /// TCP and QUIC only if they also listen on them.
+    /// TCP and QUIC only if they also listen on them, and nodes with a swarm key do not use QUIC.
     NoTransport(Vec<Way>),
     /// The peer's only address is link-local. It is valid on just one network interface, which libp2p cannot select.
     LinkLocal,
@@ -52,9 +52,9 @@ pub enum Failure {
     NoSuchName,
     /// No DNS server responded, or none could resolve the name.
     NameServers,
-    /// The remote end is not a libp2p node, accepts only WebSocket, or belongs to a private network.
+    /// The remote end is not a libp2p node, accepts only WebSocket, or does not have the same swarm key.
     NotLibp2p,
-    /// The remote end is a libp2p node, but supports none of this node's handshake protocols.
+    /// The remote end is a libp2p node, but has no multiplexer or no security protocol in common with this node.
     NoNoise,
     /// This machine blocked the dial, because of a firewall rule or because the address is a broadcast address.
     NotAllowed,
@@ -223,8 +223,14 @@ impl fmt::Display for Failure {
             }
             Self::NoSuchName => "the DNS name does not exist, or has no address",
             Self::NameServers => "no DNS server responded, or none could resolve the name",
-            Self::NotLibp2p => "not a libp2p node, or one that accepts only WebSocket or belongs to a private network",
-            Self::NoNoise => "a libp2p node without Noise or Yamux: it may accept only TLS",
+            Self::NotLibp2p => {
+                "handshake not recognized: the swarm key may be missing or wrong (--swarm-key), the address may need \
+                 /ws, or this is not a libp2p node"
+            }
+            Self::NoNoise => {
+                "the peer does not support Yamux (it may have only mplex), or has no security protocol in common with \
+                 this node"
+            }
             Self::NotAllowed => "not allowed by this machine: a firewall rule, or a broadcast address",
             Self::AlreadyDialed => "already connected, or being dialed",
             Self::Ourselves => "the target is this node itself",
@@ -247,6 +253,9 @@ impl fmt::Display for Failure {
     }
 }
 
+/// A transport that knows why a dial failed can return the failure as the cause of its error.
+impl Error for Failure {}
+
 /// Explains why a peer that is reachable only in these `ways` cannot be dialed.
 fn describe_missing_transport(ways: &[Way]) -> String {
     match ways {
@@ -256,7 +265,8 @@ fn describe_missing_transport(ways: &[Way]) -> String {
         }
         [Way::NoPort] => "the address has no port (example: /ip4/127.0.0.1/tcp/4001)".to_owned(),
         ways if ways.contains(&Way::Spoken) => {
-            "this node has no transport for the address (demo nodes have them only with --tcp or --listen)".to_owned()
+            "this node has no transport for the address (--swarm-key turns off QUIC; demo nodes need --tcp or --listen)"
+                .to_owned()
         }
         [] => "unsupported type of address: kadscope uses TCP, QUIC and WebSocket".to_owned(),
         ways => {

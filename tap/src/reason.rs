@@ -201,6 +201,9 @@ fn io_error_kinds(error: &(dyn Error + 'static)) -> impl Iterator<Item = io::Err
 
 /// Classifies one link of an error chain. Returns `None` if the decision should be left to its source.
 fn classify(error: &(dyn Error + 'static)) -> Option<Failure> {
+    if let Some(failure) = error.downcast_ref::<Failure>() {
+        return Some(failure.clone());
+    }
     if let Some(other) = error.downcast_ref::<OtherPeer>() {
         return Some(Failure::WrongIdentity(other.found));
     }
@@ -364,6 +367,7 @@ mod tests {
                 Failure::ClosedThere,
             ),
             (inside_timeout(io::ErrorKind::UnexpectedEof.into()), Failure::ClosedThere),
+            (inside_timeout(io::Error::other(Failure::NotLibp2p)), Failure::NotLibp2p),
             (inside_timeout(io::Error::other("ate by a cat")), Failure::Other("ate by a cat".to_owned())),
         ] {
             assert_eq!(dial_failure(error), expected);

@@ -1,4 +1,4 @@
-// Starts a js-libp2p server on WebSocket, with further options of its DHT.
+// Starts a js-libp2p server on WebSocket, with further options of its DHT. `stack` replaces options of the node.
 import { noise } from '@chainsafe/libp2p-noise'
 import { yamux } from '@chainsafe/libp2p-yamux'
 import { identify } from '@libp2p/identify'
@@ -15,7 +15,7 @@ Promise.withResolvers ??= () => {
   return parts
 }
 
-export const start = options => createLibp2p({
+export const start = (options, stack) => createLibp2p({
   addresses: { listen: ['/ip4/127.0.0.1/tcp/0/ws'] },
   transports: [webSockets()],
   connectionEncrypters: [noise()],
@@ -24,5 +24,6 @@ export const start = options => createLibp2p({
     identify: identify(),
     ping: ping(),
     dht: kadDHT({ clientMode: false, protocol: '/ipfs/kad/1.0.0', peerInfoMapper: passthroughMapper, ...options })
-  }
+  },
+  ...stack
 })

@@ -8,6 +8,7 @@
 mod address_changes;
 mod announcer;
 mod diagnostics;
+mod dnsaddr;
 mod firewall;
 mod ipfs;
 mod kv_store_peer;

@@ -15,6 +15,7 @@ mod event_loop;
 mod event_reporting;
 mod files;
 mod guidance;
+mod handshakes;
 mod headless;
 mod hostile_peers;
 mod html;

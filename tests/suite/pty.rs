@@ -5,6 +5,7 @@
 
 mod appearance;
 mod attach;
+mod certificates;
 mod completion;
 mod files;
 mod input;

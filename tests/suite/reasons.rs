@@ -30,7 +30,7 @@ const OFFLINE_PEER: &str = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp
 ///
 /// The server handles any number of connections, because a node of another test may still dial a port that it has used
 /// before.
-fn spawn_tcp_server(handler: impl Fn(TcpStream) + Send + Sync + 'static) -> u16 {
+pub(crate) fn spawn_tcp_server(handler: impl Fn(TcpStream) + Send + Sync + 'static) -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
     let port = listener.local_addr().expect("the socket is bound").port();
     thread::spawn(move || {
@@ -52,7 +52,7 @@ async fn run_without_query(node: &mut NodeHarness, line: &str) -> dht::CommandRe
 }
 
 /// Dials an address that must be unreachable. Returns the failure and the message shown for it.
-async fn failing_dial(node: &mut NodeHarness, address: &str) -> (Failure, String) {
+pub(crate) async fn failing_dial(node: &mut NodeHarness, address: &str) -> (Failure, String) {
     let result = run_without_query(node, &format!("dial {address}")).await;
     (result.failure.expect("the dial should fail"), result.text)
 }
@@ -73,7 +73,7 @@ fn is_readable(message: &str) -> bool {
 }
 
 /// Discards input until the other side closes the connection.
-fn drain(mut stream: TcpStream) {
+pub(crate) fn drain(mut stream: TcpStream) {
     while matches!(stream.read(&mut [0; 64]), Ok(1..)) {}
 }
 
@@ -92,11 +92,11 @@ async fn failed_dial_reports_true_reason() {
         let _ = stream.read(&mut [0; 64]);
         let _ = stream.write_all(format!("HTTP/1.0 400 Bad Request\r\n\r\n{}", "x".repeat(400)).as_bytes());
     });
-    let tls_only = spawn_tcp_server(|mut stream| {
+    let no_security = spawn_tcp_server(|mut stream| {
         let _ = stream.write_all(b"\x13/multistream/1.0.0\n");
         let _ = stream.read(&mut [0; 64]);
-        // In multistream-select, "na" rejects the proposed protocol.
-        let _ = stream.write_all(b"\x03na\n");
+        // In multistream-select, "na" rejects the proposed protocol. The node proposes Noise, then TLS.
+        let _ = stream.write_all(b"\x03na\n\x03na\n");
         drain(stream);
     });
 
@@ -109,9 +109,9 @@ async fn failed_dial_reports_true_reason() {
         (format!("/ip4/127.0.0.1/tcp/{refused}"), Failure::Refused),
         (format!("/dns4/localhost/tcp/{refused}"), Failure::Refused),
         (format!("/ip4/127.0.0.1/tcp/{closing}"), Failure::ClosedThere),
-        (format!("/ip4/127.0.0.1/tcp/{garbage}"), Failure::NoNoise),
+        (format!("/ip4/127.0.0.1/tcp/{garbage}"), Failure::NotLibp2p),
         (format!("/ip4/127.0.0.1/tcp/{http}"), Failure::NotLibp2p),
-        (format!("/ip4/127.0.0.1/tcp/{tls_only}"), Failure::NoNoise),
+        (format!("/ip4/127.0.0.1/tcp/{no_security}"), Failure::NoNoise),
         ("/memory/7".to_owned(), Failure::NoListener),
         ("/ip4/127.0.0.1".to_owned(), no_transport(Way::NoPort)),
         ("/ip4/127.0.0.1/tcp/0".to_owned(), no_transport(Way::NoPort)),
@@ -183,8 +183,8 @@ async fn demo_node_does_not_dial_ip_addresses() {
     assert_eq!(failure, Failure::NoTransport(vec![Way::Spoken]));
     assert_eq!(
         output,
-        "could not connect: this node has no transport for the address (demo nodes have them only with --tcp or \
-         --listen)"
+        "could not connect: this node has no transport for the address (--swarm-key turns off QUIC; demo nodes \
+         need --tcp or --listen)"
     );
 }
 

@@ -2,12 +2,19 @@
 //! listen on no other transport.
 
 use std::{
-    io::{BufRead as _, BufReader},
+    io::{BufRead as _, BufReader, Read as _, Write as _},
+    net::TcpStream,
     path::Path,
     process::{Child, Command, Stdio},
 };
 
-use crate::common::{NodeHarness, key, report_missing_tool};
+use kadscope_engine::dht::Failure;
+use libp2p::multiaddr::Protocol;
+
+use crate::{
+    common::{NodeHarness, assertions::assert_contains, key, report_missing_tool},
+    reasons::{drain, failing_dial, spawn_tcp_server},
+};
 
 /// Starts a node that listens only on WebSocket.
 async fn start_websocket_node() -> NodeHarness {
@@ -103,8 +110,93 @@ fn secure_websocket_needs_a_trusted_certificate() {
     }
 }
 
+fn key_path(name: &str) -> String {
+    format!("{}/tests/keys/{name}", env!("CARGO_MANIFEST_DIR"))
+}
+
+/// Dials a server by name from a node that trusts `trusted`, and returns the node's output.
+fn dial_localhost(address: &str, trusted: &str) -> String {
+    let dial = format!("dial {}", address.replace("/ip4/127.0.0.1", "/dns4/localhost"));
+    let (_, output) = run_to_completion(&["--listen", "/ip4/127.0.0.1/tcp/0", "--certificate", trusted], &[&dial]);
+    output
+}
+
+#[test]
+fn chain_and_key_may_be_in_separate_files() {
+    let chain = key_path("fullchain.pem");
+    let private_key = key_path("privkey.pem");
+    let (_server, address) =
+        spawn_server(&["--listen", "/ip4/127.0.0.1/tcp/0/wss", "--certificate", &private_key, "--certificate", &chain]);
+
+    assert_contains(&dial_localhost(&address, &chain), "ok: connected to");
+}
+
+#[test]
+fn certificate_from_the_future_points_to_the_clock() {
+    let certificate = key_path("not-yet-valid.pem");
+    let (_server, address) = spawn_server(&["--listen", "/ip4/127.0.0.1/tcp/0/wss", "--certificate", &certificate]);
+
+    assert_contains(&dial_localhost(&address, &certificate), "the certificate is not valid yet; check the clock");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn failed_upgrade_names_its_cause() {
+    /// The fatal alert `protocol_version`, which OpenSSL sends if it is limited to TLS 1.2.
+    const TLS_VERSION_ALERT: &[u8] = b"\x15\x03\x03\x00\x02\x02\x46";
+    let endless_header = format!("HTTP/1.1 101 Switching Protocols\r\nCookie: {}", "x".repeat(100_000));
+
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    for (protocol, response, expected) in [
+        ("wss", TLS_VERSION_ALERT, "TLS 1.3 is required; the server may have only TLS 1.2"),
+        ("ws", b"HTTP/1.1 400 Bad Request\r\n\r\n", "(HTTP 400); a proxy must forward the Upgrade header"),
+        ("ws", b"HTTP/1.0 200 OK\r\n\r\n", "(HTTP/1.0); a proxy must forward the Upgrade header"),
+        ("ws", b"HTTP/1.1 301 Moved\r\nLocation: /new\r\n\r\n", "(HTTP 301); redirects are not followed"),
+        ("ws", endless_header.as_bytes(), "handshake not recognized"),
+    ] {
+        let response = response.to_vec();
+        let port = spawn_tcp_server(move |mut stream| {
+            let _ = stream.read(&mut [0; 64]);
+            let _ = stream.write_all(&response);
+            drain(stream);
+        });
+        node.assert_fails(&format!("dial /ip4/127.0.0.1/tcp/{port}/{protocol}"), expected).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn huge_frame_from_dialed_peer_is_refused() {
+    const ANNOUNCED_SIZE: u64 = 200 << 20;
+
+    // The mock leaves the HTTP upgrade to a real node, and then announces a binary frame that it never sends.
+    let server = start_websocket_node().await;
+    let server_port = server.address().iter().find_map(|part| match part {
+        Protocol::Tcp(port) => Some(port),
+        _ => None,
+    });
+    let server_address = ("127.0.0.1", server_port.expect("the node should listen on TCP"));
+    let port = spawn_tcp_server(move |mut client| {
+        let mut upstream = TcpStream::connect(server_address).expect("failed to connect to the node");
+        let _ = upstream.write_all(&read_http_head(&client));
+        let _ = client.write_all(&read_http_head(&upstream));
+        let _ = client.write_all(&[&[0x82, 127][..], &ANNOUNCED_SIZE.to_be_bytes()].concat());
+        drain(client);
+    });
+
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let (failure, _) = failing_dial(&mut node, &format!("/ip4/127.0.0.1/tcp/{port}/ws")).await;
+    assert_eq!(failure, Failure::Other("the peer sent a WebSocket message of more than 1 MiB".to_owned()));
+}
+
+/// Reads an HTTP request or response that has no body.
+fn read_http_head(stream: &TcpStream) -> Vec<u8> {
+    let mut reader = BufReader::new(stream);
+    let mut head = Vec::new();
+    while !head.ends_with(b"\r\n\r\n") && matches!(reader.read_until(b'\n', &mut head), Ok(1..)) {}
+    head
+}
+
 /// Stops a child process on drop, by closing its stdin and waiting for it to exit.
-struct ChildGuard(Child);
+pub(crate) struct ChildGuard(pub(crate) Child);
 
 impl Drop for ChildGuard {
     fn drop(&mut self) {

@@ -39,6 +39,11 @@ pub enum Event {
         #[serde(with = "field")]
         time: SystemTime,
     },
+    /// The node belongs to a private network. The key itself is never part of an event.
+    SwarmKey {
+        /// The hex digits that identify the key.
+        fingerprint: String,
+    },
     QuorumChanged {
         quorum: Quorum,
     },

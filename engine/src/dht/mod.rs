@@ -62,7 +62,7 @@ pub use text::{
 };
 pub use units::{count_to_f64, format_long_duration, format_session_time, format_short_duration};
 pub use verdict::Verdict;
-pub use warning::{CONNECTION_LIMIT_HINT, Warning, describe_dial_failure};
+pub use warning::{CLOSED_HANDSHAKE_HINT, CONNECTION_LIMIT_HINT, Warning, describe_dial_failure};
 
 pub(crate) use kadscope_tap::{field, sanitize_message};
 pub(crate) use text::{format_entry_count, list_short_ids, lowercase_first, to_clause};

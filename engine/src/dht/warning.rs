@@ -162,6 +162,20 @@ pub enum Warning {
         process: Option<i32>,
         is_gone: bool,
     },
+    /// An incoming connection failed because the peer is incompatible with this node.
+    #[error("handshake with incoming connection from {from} failed: {reason}")]
+    HandshakeFailed { from: String, reason: String },
+    /// The system's DNS configuration cannot be read, so names do not resolve.
+    #[error("cannot read this machine's DNS configuration: {0}. Fix it, or use IP addresses instead of names")]
+    DnsConfigUnreadable(String),
+    /// This node's certificate for secure WebSocket expires soon.
+    #[error("the certificate in {file} expires at {time}. Renew it to keep accepting secure WebSocket connections")]
+    CertificateExpiring { file: String, time: String },
+    /// This node's certificate for secure WebSocket has expired.
+    #[error(
+        "the certificate in {file} expired at {time}. Peers cannot connect over secure WebSocket until it is renewed"
+    )]
+    CertificateExpired { file: String, time: String },
     /// A warning of which only the message is known, because it comes from a recording or its reader.
     #[error("{0}")]
     #[strum(serialize = "other")]
@@ -169,6 +183,10 @@ pub enum Warning {
 }
 
 /// A hint that is appended when a peer closed the connection before the handshake completed.
+pub const CLOSED_HANDSHAKE_HINT: &str = ". It may accept no more connections from this IP address: Kubo accepts 8. \
+     In a private network, check that both nodes have the same swarm key";
+
+/// A hint that is appended when a connected peer closed a second connection.
 pub const CONNECTION_LIMIT_HINT: &str = ". It may accept no more connections from this IP address: Kubo accepts 8";
 
 /// Explains why dialing an address failed.
@@ -178,7 +196,7 @@ pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {
             "the name server returned no TXT record with addresses for _dnsaddr.{name}. Some routers never return any: \
              then use the IP address of a peer, with --network as --bootstrap"
         ),
-        (_, Failure::ClosedThere) => format!("{failure}{CONNECTION_LIMIT_HINT}"),
+        (_, Failure::ClosedThere) => format!("{failure}{CLOSED_HANDSHAKE_HINT}"),
         _ => failure.to_string(),
     }
 }
@@ -213,7 +231,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 33] {
+    pub fn samples() -> [Self; 37] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -262,6 +280,10 @@ impl Warning {
             Self::UncheckedRecord("sequence 7".to_owned()),
             Self::NotRepublished { key: Key::new("NAME"), why: reason() },
             Self::SeenAtOtherInterface { by: peer(), at: "192.168.1.7".to_owned() },
+            Self::HandshakeFailed { from: "10.0.0.9".to_owned(), reason: reason() },
+            Self::DnsConfigUnreadable(reason()),
+            Self::CertificateExpiring { file: file(), time: "TIME".to_owned() },
+            Self::CertificateExpired { file: file(), time: "TIME".to_owned() },
         ]
     }
 }

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use libp2p::{Multiaddr, identity::Keypair, websocket::tls};
+use libp2p::{Multiaddr, identity::Keypair};
 
-use super::{Counter, Policy, SavedState, StatisticsSink, link::PathEnd, transport};
+use super::{Counter, Policy, SavedState, Security, StatisticsSink, link::PathEnd, transport};
 use crate::{
     command::ModeChoice,
     data::SharedDataDir,
     dht::{
-        ALPHA, MAX_K, Mode, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, REPUBLISH,
+        ALPHA, Event, MAX_K, Mode, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, REPUBLISH,
         SessionInfo, Warning,
     },
 };
@@ -39,8 +39,7 @@ pub struct Config {
     pub network_peers: Vec<Multiaddr>,
     /// Additional addresses to announce as external, regardless of the listen addresses.
     pub external: Vec<Multiaddr>,
-    /// The certificate for secure WebSocket, and any certificates to trust in addition to the public roots.
-    pub tls: Option<tls::Config>,
+    pub security: Security,
     /// The name of the Kademlia protocol.
     pub protocol: String,
     pub mode: ModeChoice,
@@ -100,7 +99,7 @@ impl Config {
             peers: Vec::new(),
             network_peers: Vec::new(),
             external: Vec::new(),
-            tls: None,
+            security: Security::default(),
             protocol: PROTOCOL.to_owned(),
             mode: ModeChoice::Server,
             mdns: false,
@@ -142,6 +141,12 @@ impl Config {
     /// Returns how often this node's provider records are sent again.
     pub(super) fn reprovide_interval(&self) -> Duration {
         self.republish_interval.min(REPROVIDE_INTERVAL)
+    }
+
+    /// Returns the event that follows the session information if the node belongs to a private network.
+    pub(super) fn swarm_key_event(&self) -> Option<Event> {
+        let key = self.security.swarm_key.as_ref()?;
+        Some(Event::SwarmKey { fingerprint: key.fingerprint() })
     }
 
     /// Returns the session information that the node emits at startup.

@@ -24,7 +24,7 @@ impl Context {
     /// Builds the swarm. It does not listen yet.
     pub(super) fn new(config: Config, observer: Option<Box<dyn Observer>>) -> Result<Self, Error> {
         let local_peer_id = config.identity.public().to_peer_id();
-        let transport = transport::build(&config.identity, &config.listen, config.link.as_ref(), config.tls.as_ref())?;
+        let transport = transport::build(&config.identity, &config.listen, config.link.as_ref(), &config.security)?;
         let swarm_config =
             libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle_timeout);
         let mut swarm = Swarm::new(transport, Behaviour::new(&config)?, local_peer_id, swarm_config);

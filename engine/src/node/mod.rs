@@ -69,7 +69,7 @@ pub use observer::{CommandSignal, Observer};
 pub use policy::Policy;
 pub use sleep::SavedState;
 pub use statistics::{Statistic, StatisticsSink};
-pub use transport::link;
+pub use transport::{CertificateError, Certificates, Security, ServerCertificate, SwarmKey, SwarmKeyError, link};
 
 use std::{collections::HashSet, ops::ControlFlow, pin::pin, sync::Arc, time::Duration};
 
@@ -289,6 +289,9 @@ impl Node {
     /// and the bootstrap peers.
     async fn start(&mut self) -> Result<(), Error> {
         self.ctx.emit(NodeEvent::Session(self.session()));
+        if let Some(event) = self.ctx.config.swarm_key_event() {
+            self.ctx.emit(event);
+        }
 
         let mut warnings = std::mem::take(&mut self.ctx.config.warnings);
         if let Some(data) = &self.ctx.config.data {
@@ -439,7 +442,7 @@ impl Node {
         let now = Instant::now();
         let requests = self.requests.map_time(|time| now.saturating_duration_since(*time));
         events.push(NodeEvent::Requests(Box::new(requests)));
-        events.into_iter().map(Event::Node).collect()
+        events.into_iter().map(Event::Node).chain(self.ctx.config.swarm_key_event()).collect()
     }
 
     fn session(&self) -> SessionInfo {

@@ -56,6 +56,7 @@ pub(super) struct Peers {
     /// The mDNS listener, or `None` if mDNS is disabled.
     mdns: Option<Box<Mdns>>,
     warnings: WarningState,
+    diagnostics: super::transport::Diagnostics,
 }
 
 /// A reason to call [`Peers::on_event`].

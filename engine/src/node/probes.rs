@@ -27,7 +27,7 @@ use super::{
 use crate::{
     command::{DialTarget, DirectQuery},
     dht::{
-        CONNECTION_LIMIT_HINT, CommandReply, Event, Failure, Multiaddr, PeerId, QueryId, ReplyDetail, short_id,
+        CLOSED_HANDSHAKE_HINT, CommandReply, Event, Failure, Multiaddr, PeerId, QueryId, ReplyDetail, short_id,
         verdict::OutcomeCode,
     },
 };
@@ -207,7 +207,7 @@ impl Probes {
             identity,
             listen_addresses: ctx.config.listen.clone(),
             link: ctx.config.link.clone(),
-            tls: ctx.config.tls.clone(),
+            security: ctx.config.security.clone(),
             protocol: ctx.config.protocol.clone(),
             lender: self.loans.lender(),
             transport: Arc::default(),
@@ -268,7 +268,7 @@ fn unreachable_answer(peer: Option<PeerId>, failure: Failure, status: Option<Con
                 ". The peer dialed this node and is still connected, but this node cannot dial it"
             }
             Some(ConnectionStatus::Outgoing) => ". The existing connection still works",
-            None if failure == Failure::ClosedThere => CONNECTION_LIMIT_HINT,
+            None if failure == Failure::ClosedThere => CLOSED_HANDSHAKE_HINT,
             Some(ConnectionStatus::Silent) | None => "",
         };
         format!("could not connect{destination}: {failure}{hint}")

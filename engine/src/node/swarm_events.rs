@@ -50,10 +50,13 @@ impl Node {
             SwarmEvent::IncomingConnectionError { send_back_addr, error: ListenError::LocalPeerId { .. }, .. } => {
                 self.peers.on_incoming_refused(ctx, &send_back_addr);
             }
+            SwarmEvent::IncomingConnectionError { send_back_addr, error, .. } => {
+                self.peers.on_incoming_failed(ctx, &send_back_addr, &error);
+            }
             SwarmEvent::OutgoingConnectionError { connection_id, peer_id, error } => {
                 self.peers.on_dial_failed(ctx, &mut self.routing, connection_id, peer_id, &error);
             }
-            // Pending connections, other inbound failures and external address candidates are not reported.
+            // Pending connections and external address candidates are not reported.
             _ => {}
         }
     }

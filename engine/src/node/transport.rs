@@ -1,20 +1,30 @@
-//! The transports: TCP and WebSocket with Noise and Yamux, QUIC, and the memory transport of demo networks.
+//! The transports: TCP and WebSocket with Noise or TLS and Yamux, QUIC, and the memory transport of demo networks.
 
+mod certificates;
+mod checked_stream;
+mod diagnostics;
 mod dialing;
+mod dnsaddr;
+mod handshake;
+mod handshake_error;
 pub mod link;
 mod reloading_dns;
 mod shared;
+mod swarm_key;
+mod websocket;
 
 use std::{
     io,
     net::{IpAddr, SocketAddr},
+    sync::Arc,
     time::Duration,
 };
 
+use futures::{AsyncRead, AsyncWrite};
 use libp2p::{
     Multiaddr, PeerId, Transport as _,
     core::{
-        ConnectedPoint,
+        ConnectedPoint, Endpoint,
         muxing::StreamMuxerBox,
         transport::{Boxed, MemoryTransport, OrTransport, timeout::TransportTimeout, upgrade},
     },
@@ -22,16 +32,21 @@ use libp2p::{
     multiaddr::Protocol,
     noise, quic,
     swarm::derive_prelude::Either,
-    tcp,
-    websocket::{self, tls},
-    yamux,
+    tcp, yamux,
 };
 use socket2::{Domain, Socket, Type};
 
+pub use certificates::{CertificateError, Certificates, ServerCertificate};
+pub(super) use diagnostics::Diagnostics;
 use dialing::DialPolicy;
+use dnsaddr::DnsaddrTransport;
+use handshake::Handshaker;
+use handshake_error::HandshakeError;
 use link::{LinkTransport, PathEnd};
 use reloading_dns::ReloadingDns;
 pub(super) use shared::SharedTransport;
+pub use swarm_key::{SwarmKey, SwarmKeyError};
+use websocket::WebSocketTransport;
 
 /// The timeout for inbound and outbound handshakes. Without it, silent strangers could use up all connections, and a
 /// dial to an address that drops packets would take as long as the OS allows.
@@ -40,11 +55,23 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
 #[cfg(any(target_os = "linux", target_os = "android"))]
 const TCP_USER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The maximum size of an inbound WebSocket frame in bytes. libp2p implementations send up to 64 KiB.
-const MAX_WEB_SOCKET_FRAME_SIZE: usize = 1 << 20;
-
 pub(super) type Connection = (PeerId, StreamMuxerBox);
 pub(super) type Transport = Boxed<Connection>;
+type BoxedStream = Box<dyn Duplex>;
+
+/// A two-way stream of bytes. Boxing it lets TCP and WebSocket share one compiled copy of the handshake.
+trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> Duplex for S {}
+
+/// What a node needs to secure its connections, apart from its identity.
+#[derive(Clone, Debug, Default)]
+pub struct Security {
+    /// The certificates for secure WebSocket.
+    pub certificates: Certificates,
+    /// The key of the private network that the node belongs to. A node with a key does not use QUIC.
+    pub swarm_key: Option<SwarmKey>,
+}
 
 /// Builds the transport for a node with the given listen addresses: only the memory transport if those are all memory
 /// addresses, and every transport otherwise. In a demo network, all but QUIC go through its simulated links.
@@ -52,19 +79,29 @@ pub(super) fn build(
     identity: &Keypair,
     listen: &[Multiaddr],
     link: Option<&PathEnd>,
-    tls: Option<&tls::Config>,
+    security: &Security,
 ) -> io::Result<Transport> {
     let end = link.cloned().unwrap_or_else(PathEnd::standalone);
-    let memory = secure_and_multiplex(LinkTransport::new(MemoryTransport::new(), end.clone()), identity)?;
+    let memory = memory_transport(identity, &end)?;
     if is_memory_only(listen) {
         return Ok(TransportTimeout::new(memory, HANDSHAKE_TIMEOUT).boxed());
     }
 
-    let tcp_and_quic = ReloadingDns::new(tcp_and_quic_transport(identity, &end)?).map_err(io::Error::other).boxed();
-    let web_socket = web_socket_transport(identity, &end, tls)?;
-    let combined = or_transport(memory, or_transport(web_socket, tcp_and_quic));
+    let handshaker = Arc::new(Handshaker::new(identity, security.swarm_key.clone())?);
+    let tcp = tcp_transport().map(|stream, _| Box::new(stream) as BoxedStream).boxed();
+    let mut direct = secure_and_multiplex(tcp, &end, Arc::clone(&handshaker));
+    // QUIC has its own encryption, to which libp2p cannot add a swarm key.
+    if security.swarm_key.is_none() {
+        direct = or_transport(quic_transport(identity), direct);
+    }
+    let direct = ReloadingDns::new(direct).map_err(io::Error::other).boxed();
 
-    let transport = DialPolicy::new(combined, identity.public().to_peer_id());
+    // WebSocket resolves host names below itself, because it needs the name to verify the certificate.
+    let web_socket = WebSocketTransport::new(ReloadingDns::new(tcp_transport()).boxed(), security.certificates.clone());
+    let web_socket = secure_and_multiplex(web_socket.boxed(), &end, handshaker);
+
+    let network = DnsaddrTransport::new(or_transport(web_socket, direct)).boxed();
+    let transport = DialPolicy::new(or_transport(memory, network), identity.public().to_peer_id());
     Ok(TransportTimeout::new(transport, HANDSHAKE_TIMEOUT).boxed())
 }
 
@@ -78,56 +115,25 @@ pub(super) fn is_memory_only(listen: &[Multiaddr]) -> bool {
     !listen.is_empty() && listen.iter().all(is_memory)
 }
 
-fn tcp_and_quic_transport(identity: &Keypair, end: &PathEnd) -> io::Result<Transport> {
-    let quic = quic::tokio::Transport::new(quic::Config::new(identity))
+/// Builds the transport between demo nodes. They all support Noise and Yamux, so a dialer does not wait for the other
+/// side to confirm them.
+fn memory_transport(identity: &Keypair, end: &PathEnd) -> io::Result<Transport> {
+    Ok(LinkTransport::new(MemoryTransport::new(), end.clone())
         .map_err(SourceError)
-        .map(|(peer, connection), _| (peer, StreamMuxerBox::new(connection)));
-    let tcp = secure_and_multiplex(LinkTransport::new(tcp_transport(), end.clone()), identity)?;
-    Ok(OrTransport::new(quic, tcp).map(|either, _| either.into_inner()).boxed())
+        .upgrade(upgrade::Version::V1Lazy)
+        .authenticate(noise::Config::new(identity).map_err(io::Error::other)?)
+        .multiplex(yamux::Config::default())
+        .boxed())
+}
+
+fn quic_transport(identity: &Keypair) -> Transport {
+    quic::tokio::Transport::new(quic::Config::new(identity))
+        .map(|(peer, connection), _| (peer, StreamMuxerBox::new(connection)))
+        .boxed()
 }
 
 fn tcp_transport() -> Boxed<tcp::tokio::TcpStream> {
     tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)).map(set_user_timeout).boxed()
-}
-
-/// Builds the transport for plain and secure WebSocket. It resolves DNS names itself, because it needs the name to
-/// verify the certificate.
-fn web_socket_transport(identity: &Keypair, end: &PathEnd, tls: Option<&tls::Config>) -> io::Result<Transport> {
-    let mut web_socket = websocket::Config::new(ReloadingDns::new(tcp_transport()));
-    web_socket.set_max_data_size(MAX_WEB_SOCKET_FRAME_SIZE);
-    if let Some(tls) = tls {
-        web_socket.set_tls_config(tls.clone());
-    }
-
-    let web_socket = web_socket.map_err(|error| match error {
-        websocket::error::Error::Tls(tls::Error::Io(error)) => {
-            io::Error::other(format!("the TLS handshake failed: {}", describe_tls_error(&error)))
-        }
-        websocket::error::Error::Handshake(error) => io::Error::new(io::ErrorKind::InvalidData, error),
-        other => io::Error::other(other),
-    });
-    secure_and_multiplex(LinkTransport::new(web_socket, end.clone()), identity)
-}
-
-/// Describes why a TLS handshake failed. The messages of rustls are so long that the cause would be truncated.
-fn describe_tls_error(error: &io::Error) -> String {
-    use rustls::{CertificateError, Error::InvalidCertificate};
-
-    let Some(InvalidCertificate(certificate_error)) = error.get_ref().and_then(|inner| inner.downcast_ref()) else {
-        return error.to_string();
-    };
-
-    let description = match certificate_error {
-        CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-            "unknown certificate; trust it with --certificate"
-        }
-        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
-            "the certificate is not for this name or IP address"
-        }
-        CertificateError::Expired | CertificateError::ExpiredContext { .. } => "the certificate has expired",
-        _ => "not a valid server certificate, e.g. it has CA:TRUE",
-    };
-    description.to_owned()
 }
 
 /// Makes the connection close when sent data remains unacknowledged for [`TCP_USER_TIMEOUT`]. This is best effort and
@@ -144,20 +150,17 @@ fn set_user_timeout(stream: tcp::tokio::TcpStream, _: ConnectedPoint) -> tcp::to
 #[error("{0}")]
 struct SourceError<E: std::error::Error + 'static>(#[source] E);
 
-fn secure_and_multiplex<T>(transport: T, identity: &Keypair) -> io::Result<Transport>
-where
-    T: libp2p::Transport + Send + Unpin + 'static,
-    T::Output: futures::AsyncRead + futures::AsyncWrite + Send + Unpin + 'static,
-    T::Error: Send + Sync + 'static,
-    T::Dial: Send + 'static,
-    T::ListenerUpgrade: Send + 'static,
-{
-    Ok(transport
-        .map_err(SourceError)
-        .upgrade(upgrade::Version::V1Lazy)
-        .authenticate(noise::Config::new(identity).map_err(io::Error::other)?)
-        .multiplex(yamux::Config::default())
-        .boxed())
+/// Sends the streams of `transport` through the links of a demo network, if any, and performs the handshake on them.
+fn secure_and_multiplex(transport: Boxed<BoxedStream>, end: &PathEnd, handshaker: Arc<Handshaker>) -> Transport {
+    let upgrade = move |stream, endpoint: ConnectedPoint| {
+        let role = match endpoint {
+            ConnectedPoint::Dialer { role_override, .. } => role_override,
+            ConnectedPoint::Listener { .. } => Endpoint::Listener,
+        };
+        let stream: BoxedStream = Box::new(stream);
+        async move { handshaker.upgrade(stream, role).await }
+    };
+    LinkTransport::new(transport, end.clone()).and_then(upgrade).map_err(Either::into_inner).boxed()
 }
 
 /// Returns whether another program is using the port of `address`. libp2p would silently share a TCP port with other

@@ -23,6 +23,9 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
     {
         events.push(Event::Clock { time });
     }
+    if let Some(fingerprint) = &state.swarm_key_fingerprint {
+        events.push(Event::SwarmKey { fingerprint: fingerprint.clone() });
+    }
     for address in &state.listen_addresses {
         events.push(Event::Node(NodeEvent::Listening { address: address.clone() }));
     }

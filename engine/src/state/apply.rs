@@ -50,6 +50,9 @@ impl State {
                 self.notices.add(NoticeKind::Problem(text), now)
             }
             Event::Clock { time } => set_if_changed(&mut self.wall_clock_anchor, Some((now, *time))),
+            Event::SwarmKey { fingerprint } => {
+                set_if_changed(&mut self.swarm_key_fingerprint, Some(fingerprint.clone()))
+            }
             Event::QuorumChanged { quorum } => set_if_changed(&mut self.quorum, *quorum),
             Event::PeerExpired { peer } => self.peers.on_mdns_expired(*peer),
             Event::PeerForgotten { peer } => self.on_peer_forgotten(peer),
@@ -373,6 +376,7 @@ impl State {
         }
 
         self.listen_addresses.clear();
+        self.swarm_key_fingerprint = None;
         self.quorum = Quorum::One;
         self.paused = None;
         self.has_snapshot = false;

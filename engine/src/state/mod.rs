@@ -74,6 +74,8 @@ pub struct State {
     /// This node's position in the keyspace.
     pub position: Position,
     pub listen_addresses: Vec<Multiaddr>,
+    /// The fingerprint of the swarm key, if the node belongs to a private network.
+    pub swarm_key_fingerprint: Option<String>,
     /// How many matching values or acknowledgments a query needs to succeed.
     pub quorum: Quorum,
     pub peers: Peers,
@@ -127,6 +129,7 @@ impl State {
             position,
             wall_clock_anchor: None,
             listen_addresses: Vec::new(),
+            swarm_key_fingerprint: None,
             quorum: Quorum::One,
             peers: Peers::new(session.peer),
             buckets: Buckets::default(),

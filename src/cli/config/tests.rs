@@ -289,3 +289,32 @@ fn empty_file_is_reported_only_if_required() {
     fs::write(file.path(), "# all defaults\n").expect("write the file");
     assert_eq!(empty_file(required(file.path())), None);
 }
+
+#[test]
+fn network_has_its_own_swarm_key() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    fs::copy("tests/keys/swarm.key", dir.path().join("mine.key")).expect("copy the key");
+    let path = dir.path().join("config.toml");
+    let config = "[node]\nswarm-key = 'mine.key'\n[networks.mine]\nprotocol = '/a/kad'\nswarm-key = 'mine.key'";
+    fs::write(&path, config).expect("write the file");
+
+    for (line, has_key) in [("kadscope", true), ("kadscope --network mine", true), ("kadscope --network ipfs", false)] {
+        let arguments = parse(line.split(' '), Some(&required(&path))).unwrap_or_else(|error| panic!("{error}"));
+        let Ok(Task::Explore(app::Config { session: session::Config::Node(node), .. })) = arguments.into_task() else {
+            panic!("{line} should start a node")
+        };
+        assert_eq!(node.security.swarm_key.is_some(), has_key, "{line}");
+    }
+}
+
+#[test]
+fn certificate_is_one_file_or_a_list() {
+    for (value, is_expired) in
+        [("'tests/keys/expired.pem'", true), ("['tests/keys/fullchain.pem', 'tests/keys/privkey.pem']", false)]
+    {
+        let arguments = parse_line("kadscope", &format!("[node]\ncertificate = {value}")).expect(value);
+        let files = arguments.options.certificate_files;
+        assert!(!files.is_empty(), "{value}");
+        assert_eq!(files.expiry_warning().is_some(), is_expired, "{value}");
+    }
+}

@@ -42,7 +42,11 @@ fn encode_response(service: &str, address: &str) -> Vec<u8> {
     let mut message = Message::new(0, MessageType::Response, OpCode::Query);
     message.answers = vec![
         Record::from_rdata(service_name, 120, RData::PTR(PTR(instance_name.clone()))),
-        Record::from_rdata(instance_name, 120, RData::TXT(TXT::new(vec![format!("dnsaddr={address}")]))),
+        Record::from_rdata(
+            instance_name,
+            120,
+            RData::TXT(TXT::try_from(format!("dnsaddr={address}")).expect("the address fits")),
+        ),
     ];
     message.to_vec().expect("failed to encode the DNS message")
 }

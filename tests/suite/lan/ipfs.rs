@@ -21,7 +21,7 @@ fn ipfs_network_is_joined_through_nested_dnsaddr() {
             .send_line(&format!("_dnsaddr.bootstrap.libp2p.io dnsaddr=/dnsaddr/{name}.bootstrap.libp2p.io/p2p/{peer}"));
         let record_name = format!("_dnsaddr.{name}.bootstrap.libp2p.io");
         name_server.send_line(&format!("{record_name} dnsaddr=/ip4/5.{host}.0.1/tcp/4001/p2p/{peer}"));
-        // kadscope tries this address first, although it cannot use it.
+        // The host name in this address does not resolve, which must not keep kadscope from using the other one.
         name_server
             .send_line(&format!("{record_name} dnsaddr=/dns4/{name}.bootstrap.libp2p.io/tcp/443/wss/p2p/{peer}"));
     }

@@ -37,7 +37,7 @@ fn build_response(request: &Message, txt_records: &HashMap<Name, Vec<String>>) -
     response.queries.clone_from(&request.queries);
     for query in request.queries.iter().filter(|query| query.query_type() == RecordType::TXT) {
         for text in txt_records.get(query.name()).into_iter().flatten() {
-            let data = RData::TXT(TXT::new(vec![text.clone()]));
+            let data = RData::TXT(TXT::try_from(text.clone()).expect("the text fits into a TXT string"));
             response.answers.push(Record::from_rdata(query.name().clone(), 60, data));
         }
     }

@@ -177,3 +177,10 @@ fn sybils_are_marked_in_list_and_map_also_in_ascii() {
         assert_eq!(map.matches(glyph).count(), 3, "the map should have two sybils and their legend\n{map}");
     }
 }
+
+#[test]
+fn header_shows_start_of_swarm_key_fingerprint() {
+    let mut world = World::real(false);
+    world.apply(0.0, Event::SwarmKey { fingerprint: "45fc986bbc9388a11d939df26f730f0c".to_owned() });
+    assert_shows(&world.screen(80, 24), "swarm key 45fc986b ");
+}

@@ -81,6 +81,9 @@ impl Peers {
             reason = failure.to_string(),
             "dial failed"
         );
+        if let Some(warning) = self.diagnostics.on_dial_failure(&failure) {
+            ctx.warn(warning);
+        }
         if matches!(failure, Failure::Ourselves | Failure::Twin) {
             // An apparent twin may be this node at an address that it does not know.
             self.warnings.on_dialed_itself();

@@ -1,5 +1,7 @@
 //! Warns once about each problem with this node's setup that the behavior of peers reveals.
 
+use libp2p::swarm::ListenError;
+
 use super::Peers;
 use crate::{
     dht::{Direction, Mode, Multiaddr, PeerId, Rpc, Warning},
@@ -94,6 +96,13 @@ impl Peers {
         if checks_newcomers && !self.warnings.has_warned_of_rejection {
             self.warnings.has_warned_of_rejection = true;
             ctx.warn(Warning::ReturnsNoPeers(peer));
+        }
+    }
+
+    /// Warns about a failed incoming handshake, unless its cause was reported recently.
+    pub(in crate::node) fn on_incoming_failed(&mut self, ctx: &mut Context, remote: &Multiaddr, error: &ListenError) {
+        if let Some(warning) = self.diagnostics.on_incoming_error(remote, error) {
+            ctx.warn(warning);
         }
     }
 

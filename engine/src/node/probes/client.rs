@@ -52,7 +52,7 @@ pub(in crate::node) struct ClientConfig {
     pub(in crate::node) listen_addresses: Vec<Multiaddr>,
     /// The main node's link in a demo network.
     pub(in crate::node) link: Option<PathEnd>,
-    pub(in crate::node) tls: Option<libp2p::websocket::tls::Config>,
+    pub(in crate::node) security: transport::Security,
     /// The name of the Kademlia protocol.
     pub(in crate::node) protocol: String,
     pub(in crate::node) lender: Lender,
@@ -305,7 +305,7 @@ impl ClientConfig {
     /// Returns the shared transport, building it on first use.
     fn shared_transport(&self) -> Result<SharedTransport<Connection>, Failure> {
         let transport = self.transport.get_or_init(|| {
-            transport::build(&self.identity, &self.listen_addresses, self.link.as_ref(), self.tls.as_ref())
+            transport::build(&self.identity, &self.listen_addresses, self.link.as_ref(), &self.security)
                 .map(SharedTransport::from)
                 .map_err(|error| reason::from_error_chain(&error))
         });

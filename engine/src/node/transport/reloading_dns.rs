@@ -1,4 +1,4 @@
-//! Resolves DNS names in addresses.
+//! Resolves the host names in addresses.
 //!
 //! libp2p reads the system's name servers and hosts file only once. This transport reloads them before a dial if they
 //! have changed, for example after switching Wi-Fi networks, or if a dial to a name has failed, for example because the
@@ -73,7 +73,8 @@ impl<C: Send + 'static> ReloadingDns<C> {
 
 /// Builds a transport from the system's current DNS settings.
 ///
-/// If the system has no name server, dials to names fail. There is deliberately no fallback to a public server.
+/// If the system has no name server, only the names in its hosts file resolve. There is deliberately no fallback to a
+/// public server.
 fn system_dns_transport<C: Send + 'static>(inner: &SharedTransport<C>) -> DnsTransport<C> {
     dns::tokio::Transport::system(inner.clone())
         .unwrap_or_else(|_| DnsTransport::custom(inner.clone(), ResolverConfig::default(), ResolverOpts::default()))

@@ -25,8 +25,10 @@ pub(super) fn encode_response<'a>(peer: &PeerId, addresses: impl Iterator<Item =
     let label = BASE32_DNSCURVE.encode(&peer.to_bytes());
     let peer_name = Name::from_ascii(format!("{label}.{SERVICE_NAME}")).ok()?;
 
-    let txt_records: Vec<_> =
-        addresses.filter(|address| is_tcp(address)).map(|address| txt_record(&peer_name, peer, address)).collect();
+    let txt_records: Vec<_> = addresses
+        .filter(|address| is_tcp(address))
+        .filter_map(|address| txt_record(&peer_name, peer, address))
+        .collect();
     if txt_records.is_empty() {
         return None;
     }
@@ -41,9 +43,11 @@ fn is_tcp(address: &Multiaddr) -> bool {
     address.iter().any(|protocol| matches!(protocol, Protocol::Tcp(_)))
 }
 
-fn txt_record(name: &Name, peer: &PeerId, address: &Multiaddr) -> Record {
+/// Returns `None` if the address is too long for a TXT string.
+fn txt_record(name: &Name, peer: &PeerId, address: &Multiaddr) -> Option<Record> {
     let text = [ADDRESS_PREFIX, format!("{address}/p2p/{peer}").as_bytes()].concat();
-    Record::from_rdata(name.clone(), TTL_SECS, RData::TXT(TXT::from_bytes(vec![&text])))
+    let txt = TXT::try_new([text].into_iter()).ok()?;
+    Some(Record::from_rdata(name.clone(), TTL_SECS, RData::TXT(txt)))
 }
 
 #[cfg(test)]

@@ -138,8 +138,13 @@ mod tests {
         Record::from_rdata(name(SERVICE_NAME), 120, RData::PTR(PTR(name("label._p2p._udp.local."))))
     }
 
+    fn txt_data(entries: &[String]) -> RData {
+        let strings = entries.iter().map(String::as_bytes);
+        RData::TXT(TXT::try_new(strings).expect("the entries fit into a TXT record"))
+    }
+
     fn txt_record(entries: &[String], ttl: u32) -> Record {
-        Record::from_rdata(name("label._p2p._udp.local."), ttl, RData::TXT(TXT::new(entries.to_vec())))
+        Record::from_rdata(name("label._p2p._udp.local."), ttl, txt_data(entries))
     }
 
     fn parse_response(answers: &[Record], additionals: &[Record]) -> Option<Packet> {
@@ -194,7 +199,7 @@ mod tests {
     #[test]
     fn outside_names_count_only_if_service_points_there() {
         let entry = dnsaddr("/ip4/10.0.0.2/tcp/4001");
-        let txt_record = |owner: &str| Record::from_rdata(name(owner), 360, RData::TXT(TXT::new(vec![entry.clone()])));
+        let txt_record = |owner: &str| Record::from_rdata(name(owner), 360, txt_data(std::slice::from_ref(&entry)));
         let ptr_record = |from: &str, to: &str| Record::from_rdata(name(from), 360, RData::PTR(PTR(name(to))));
         let has_peers = |answers: &[Record], additionals: &[Record]| {
             matches!(parse_response(answers, additionals), Some(Packet::Response(_)))

@@ -26,10 +26,11 @@ const QUERY_ID: QueryId = QueryId(7);
 const BINARY_DATA: [u8; 4] = [0xff, 0, 1, 0xab];
 const LOCAL_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
 
-// The sample warnings appear in the golden file in four groups. These are the indices at which the later groups start.
+// The sample warnings appear in the golden file in five groups. These are the indices at which the later groups start.
 const SECOND_WARNING_GROUP: usize = 18;
 const THIRD_WARNING_GROUP: usize = 28;
 const FOURTH_WARNING_GROUP: usize = 32;
+const FIFTH_WARNING_GROUP: usize = 33;
 
 const SHORT_DURATION: Duration = Duration::from_nanos(1_250_001);
 const LONG_DURATION: Duration = Duration::from_secs(48 * 60 * 60);
@@ -105,8 +106,10 @@ fn appended_events() -> Vec<Event> {
         events.push(Event::RecordSent { key: key(), kind, query });
         events.push(Event::SendCanceled { key: key(), kind });
     }
-    events.extend(notices().skip(FOURTH_WARNING_GROUP));
+    events.extend(notices().take(FIFTH_WARNING_GROUP).skip(FOURTH_WARNING_GROUP));
     events.extend(lecture_captions().map(|caption| Event::Caption(caption.into())));
+    events.push(Event::SwarmKey { fingerprint: "45fc986bbc9388a11d939df26f730f0c".to_owned() });
+    events.extend(notices().skip(FIFTH_WARNING_GROUP));
     events
 }
 

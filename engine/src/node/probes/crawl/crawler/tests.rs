@@ -95,7 +95,8 @@ fn counting_client_config(token: &Arc<()>, max_open: Arc<AtomicUsize>) -> Client
     let listen = vec!["/memory/0".parse().expect("valid multiaddr")];
     let token = Arc::downgrade(token);
 
-    let inner = transport::build(&identity, &listen, None, None).expect("failed to build the transport");
+    let inner = transport::build(&identity, &listen, None, &transport::Security::default())
+        .expect("failed to build the transport");
     let counting = Transport::map(inner, move |(peer, connection), _| {
         // The test's own reference stands in for the new connection, which has no token yet.
         max_open.fetch_max(token.strong_count(), Relaxed);
@@ -107,7 +108,7 @@ fn counting_client_config(token: &Arc<()>, max_open: Arc<AtomicUsize>) -> Client
         identity,
         listen_addresses: listen,
         link: None,
-        tls: None,
+        security: transport::Security::default(),
         protocol: crate::dht::PROTOCOL.to_owned(),
         lender: Loans::new().lender(),
         transport: Arc::new(Ok(counting.boxed().into()).into()),

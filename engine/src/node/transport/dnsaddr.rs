@@ -1,0 +1,146 @@
+//! Resolves `/dnsaddr` names to the addresses in their TXT records.
+//!
+//! libp2p's DNS transport can do this too, but it goes on to replace the host names in those addresses with IP
+//! addresses. Secure WebSocket needs the name to verify the certificate.
+
+use std::{
+    io,
+    pin::Pin,
+    task::{Context, Poll},
+};
+
+use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
+use hickory_resolver::{TokioResolver, proto::rr::RData};
+use libp2p::{
+    Multiaddr, Transport as _,
+    core::transport::{DialOpts, ListenerId, TransportError, TransportEvent},
+    dns,
+    multiaddr::Protocol,
+};
+
+use super::{Connection, SharedTransport, Transport};
+use crate::dht::{Failure, Way};
+
+/// The limit on TXT lookups per dial, which ends cycles of names. It is the same as libp2p's.
+const MAX_LOOKUPS: usize = 32;
+/// The limit on addresses that are tried per dial. It is the same as libp2p's.
+const MAX_ATTEMPTS: usize = 16;
+
+type DnsError = dns::Error<io::Error>;
+
+/// Adds support for `/dnsaddr` to a transport.
+pub(super) struct DnsaddrTransport(SharedTransport<Connection>);
+
+impl DnsaddrTransport {
+    pub(super) fn new(inner: Transport) -> Self {
+        Self(inner.into())
+    }
+}
+
+impl libp2p::Transport for DnsaddrTransport {
+    type Output = Connection;
+    type Error = io::Error;
+    type ListenerUpgrade = <Transport as libp2p::Transport>::ListenerUpgrade;
+    type Dial = BoxFuture<'static, io::Result<Connection>>;
+
+    fn listen_on(&mut self, id: ListenerId, address: Multiaddr) -> Result<(), TransportError<io::Error>> {
+        self.0.listen_on(id, address)
+    }
+
+    fn remove_listener(&mut self, id: ListenerId) -> bool {
+        self.0.remove_listener(id)
+    }
+
+    fn dial(&mut self, address: Multiaddr, opts: DialOpts) -> Result<Self::Dial, TransportError<io::Error>> {
+        if dnsaddr_name(&address).is_some() {
+            Ok(resolve_and_dial(self.0.clone(), address, opts).boxed())
+        } else {
+            self.0.dial(address, opts)
+        }
+    }
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<TransportEvent<Self::ListenerUpgrade, io::Error>> {
+        Pin::new(&mut self.get_mut().0).poll(cx)
+    }
+}
+
+fn dnsaddr_name(address: &Multiaddr) -> Option<String> {
+    match address.iter().next()? {
+        Protocol::Dnsaddr(name) => Some(name.into_owned()),
+        _ => None,
+    }
+}
+
+/// The result of a successful lookup or dial.
+enum Progress {
+    Resolved(Vec<Multiaddr>),
+    Connected(Connection),
+}
+
+/// Follows a name and the names that it refers to, and returns the first connection to any of their addresses.
+///
+/// The addresses are dialed concurrently, so that one that drops packets does not use up the time for the others.
+async fn resolve_and_dial(
+    mut transport: SharedTransport<Connection>,
+    address: Multiaddr,
+    opts: DialOpts,
+) -> io::Result<Connection> {
+    // A new resolver always has the system's current settings. These dials are too rare to benefit from a cache.
+    let Ok(Ok(resolver)) = TokioResolver::builder_tokio().map(hickory_resolver::ResolverBuilder::build) else {
+        return Err(io::Error::other(Failure::NameServers));
+    };
+
+    let mut tasks = FuturesUnordered::new();
+    let mut new_addresses = vec![address];
+    let mut errors = Vec::new();
+    let mut lookups = 0;
+    let mut attempts = 0;
+    loop {
+        while let Some(address) = new_addresses.pop() {
+            if let Some(name) = dnsaddr_name(&address) {
+                if lookups < MAX_LOOKUPS {
+                    lookups += 1;
+                    tasks.push(resolve(resolver.clone(), name, address).boxed());
+                }
+            } else if Way::from_address(&address) != Way::Spoken {
+                errors.push(DnsError::MultiaddrNotSupported(address));
+            } else if attempts < MAX_ATTEMPTS {
+                attempts += 1;
+                tasks.push(dial(transport.dial(address, opts)).boxed());
+            }
+        }
+
+        match tasks.next().await {
+            Some(Ok(Progress::Resolved(addresses))) => new_addresses = addresses,
+            Some(Ok(Progress::Connected(connection))) => return Ok(connection),
+            Some(Err(error)) => errors.push(error),
+            None if errors.is_empty() => return Err(io::Error::other(Failure::NoSuchName)),
+            None => return Err(io::Error::other(DnsError::Dial(errors))),
+        }
+    }
+}
+
+/// Looks up the addresses of `name` that end like `address`, which is usually with a peer ID.
+async fn resolve(resolver: TokioResolver, name: String, address: Multiaddr) -> Result<Progress, DnsError> {
+    let lookup = resolver.txt_lookup(format!("_dnsaddr.{name}")).await.map_err(DnsError::ResolveError)?;
+    let suffix: Multiaddr = address.iter().skip(1).collect();
+    let addresses = lookup.answers().iter().filter_map(|record| parse_record(&record.data));
+    Ok(Progress::Resolved(addresses.filter(|address| address.ends_with(&suffix)).collect()))
+}
+
+fn parse_record(data: &RData) -> Option<Multiaddr> {
+    let RData::TXT(txt) = data else { return None };
+    // DNS splits a text of more than 255 bytes into several strings.
+    let text = String::from_utf8(txt.txt_data.concat()).ok()?;
+    text.strip_prefix("dnsaddr=")?.parse().ok()
+}
+
+async fn dial(
+    attempt: Result<BoxFuture<'static, io::Result<Connection>>, TransportError<io::Error>>,
+) -> Result<Progress, DnsError> {
+    match attempt {
+        Ok(attempt) => attempt.await.map(Progress::Connected).map_err(DnsError::Transport),
+        Err(TransportError::MultiaddrNotSupported(address)) => Err(DnsError::MultiaddrNotSupported(address)),
+        Err(TransportError::Other(error)) => Err(DnsError::Transport(error)),
+    }
+}

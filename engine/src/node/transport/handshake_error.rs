@@ -1,0 +1,61 @@
+//! The ways in which the two ends of a connection can turn out to be incompatible.
+
+use std::{error::Error, io};
+
+use crate::dht::Failure;
+
+/// The cause of a failed handshake. Timeouts and closed connections are ordinary I/O errors instead.
+///
+/// A dial reports the coarser [`Failure`] that is this error's source. The message is for incoming connections.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, strum::Display)]
+pub(super) enum HandshakeError {
+    #[strum(to_string = "not a libp2p handshake. The peer may use a swarm key, while this node has none (--swarm-key)")]
+    Unrecognized,
+    #[strum(to_string = "the peer does not use a swarm key")]
+    PeerHasNoSwarmKey,
+    #[strum(to_string = "the peer uses a different swarm key, or is not a libp2p node")]
+    SwarmKeyMismatch,
+    #[strum(to_string = "the peer supports neither Noise nor TLS")]
+    NoCommonSecurity,
+    #[strum(to_string = "the peer does not support Yamux, and may have only mplex")]
+    NoYamux,
+    #[strum(to_string = "the peer rejected this node's certificate")]
+    CertificateRejected,
+    #[strum(to_string = "the peer does not support TLS 1.3")]
+    OldTlsVersion,
+    #[strum(to_string = "not a WebSocket request. A proxy must forward the Upgrade and Connection headers")]
+    NotWebSocket,
+}
+
+impl HandshakeError {
+    /// Searches an error and its causes for a handshake error.
+    pub(super) fn find_in(mut error: &(dyn Error + 'static)) -> Option<Self> {
+        loop {
+            if let Some(found) = error.downcast_ref::<Self>() {
+                return Some(*found);
+            }
+            // `io::Error::source` would skip the wrapped error.
+            error = match error.downcast_ref::<io::Error>() {
+                Some(wrapper) => wrapper.get_ref()?,
+                None => error.source()?,
+            };
+        }
+    }
+}
+
+impl Error for HandshakeError {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        match self {
+            Self::Unrecognized | Self::PeerHasNoSwarmKey | Self::SwarmKeyMismatch => Some(&Failure::NotLibp2p),
+            Self::NoCommonSecurity | Self::NoYamux => Some(&Failure::NoNoise),
+            // These occur only in incoming connections.
+            Self::CertificateRejected | Self::OldTlsVersion | Self::NotWebSocket => None,
+        }
+    }
+}
+
+impl From<HandshakeError> for io::Error {
+    fn from(error: HandshakeError) -> Self {
+        Self::other(error)
+    }
+}
