@@ -21,7 +21,7 @@ use std::{
 use kadscope_engine::{
     command::NodeCommand,
     demo,
-    dht::{Event, Key, NodeEvent, SessionInfo, Timestamp},
+    dht::{CommandId, Event, Key, NodeEvent, SessionInfo, Timestamp},
     node::{self, Observer, SubmittedCommand},
     state::DemoNetwork,
 };
@@ -169,7 +169,7 @@ impl Network {
     }
 
     async fn send(&self, command: NodeCommand) {
-        let order = demo::DemoOrder::Node(SubmittedCommand { command_id: 1, line: String::new(), command });
+        let order = demo::DemoOrder::Node(SubmittedCommand { command_id: CommandId(1), line: String::new(), command });
         self.orders.send(order).await.expect("the network should be running");
     }
 

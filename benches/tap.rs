@@ -42,7 +42,7 @@ use kadscope::metrics::Listener;
 use kadscope_engine::{
     command::{Command, DialTarget, DirectQuery, ModeChoice, NodeCommand},
     demo::SettledTables,
-    dht::{Event, Key, Multiaddr, NodeEvent, PROTOCOL, PeerId, Position, Timestamp},
+    dht::{CommandId, Event, Key, Multiaddr, NodeEvent, NodeIndex, PROTOCOL, PeerId, Position, Timestamp},
     node::{self, NodeMessage, Policy, SubmittedCommand},
     session::{self, CommandSender, ObservedState, Progress, Session},
     state::State,
@@ -228,7 +228,7 @@ struct Identity {
 }
 
 impl Identity {
-    fn generate(node_index: usize) -> Self {
+    fn generate(node_index: NodeIndex) -> Self {
         let keypair = Keypair::generate_ed25519();
         let peer = keypair.public().to_peer_id();
         let address = format!("/memory/{}", node_index + 1).parse().expect("valid multiaddr");
@@ -236,7 +236,7 @@ impl Identity {
     }
 
     /// Generates an identity so close to `other` that the same routing table fits both.
-    fn generate_near(other: &Self, node_index: usize) -> Self {
+    fn generate_near(other: &Self, node_index: NodeIndex) -> Self {
         let position = other.position();
         std::iter::repeat_with(|| Self::generate(node_index))
             .find(|candidate| position.common_prefix(&candidate.position()) >= MEASURED_NODES_CPL)
@@ -275,7 +275,7 @@ impl Network {
 
         let mut positions: Vec<_> = members.iter().map(Identity::position).collect();
         let tables = SettledTables::new(positions.clone(), 7);
-        let routing_table = |tables: &SettledTables, node_index: usize| -> Vec<(PeerId, Multiaddr)> {
+        let routing_table = |tables: &SettledTables, node_index: NodeIndex| -> Vec<(PeerId, Multiaddr)> {
             tables.entries(node_index, 20).map(|index| (members[index].peer, members[index].address.clone())).collect()
         };
 
@@ -374,7 +374,7 @@ impl EngineNode {
         Self { orders: orders_tx, finished: finished_rx }
     }
 
-    async fn send(&self, command_id: u64, command: NodeCommand) {
+    async fn send(&self, command_id: CommandId, command: NodeCommand) {
         let order = NodeMessage::RunCommand(SubmittedCommand { command_id, line: String::new(), command });
         assert!(self.orders.send(order).await.is_ok(), "the node has stopped");
     }

@@ -19,7 +19,7 @@ use serde::Serialize;
 use crate::stderr;
 use kadscope_engine::{
     dht::{
-        Cause, Direction, Event, NodeEvent, QueryId, Rpc, SessionInfo, Timestamp, escape_unsafe_chars,
+        Cause, CommandId, Direction, Event, NodeEvent, QueryId, Rpc, SessionInfo, Timestamp, escape_unsafe_chars,
         verdict::OutcomeCode,
     },
     recording::{OpenError, Replayable as _, StreamEntry, stream},
@@ -139,7 +139,7 @@ struct FileChecker<'a, W> {
     /// The lookups that have not been printed yet.
     pending_lookups: HashMap<QueryId, LookupLines>,
     /// The text of each unfinished command, by command ID.
-    pending_commands: BTreeMap<u64, String>,
+    pending_commands: BTreeMap<CommandId, String>,
     totals: Totals,
     has_unfinished_lookup: bool,
 }
@@ -309,7 +309,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
         let Some(query) = state.queries.get(id).filter(|query| !query.outcome.unseen) else { return Ok(()) };
 
         let command = match query.cause {
-            Cause::Command(command_id) => self.pending_commands.remove(&command_id),
+            Cause::Command(command_id) => self.pending_commands.remove(&CommandId(command_id)),
             Cause::Automatic => None,
         };
         let judgment = Judgment::new(query, state.effective_rules());

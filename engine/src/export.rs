@@ -127,8 +127,8 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
         "crawl": crawl::crawl_json(state, demo),
         "queries": state.queries.iter().map(query_json).collect::<Vec<_>>(),
         "keys": state.known_keys.iter().collect::<Vec<_>>(),
-        "network": demo.nodes.iter().zip(0..).map(|(node, node_index)| json!({
-            "name": format!("n{node_index}"),
+        "network": demo.nodes.enumerate().map(|(node_index, node)| json!({
+            "name": node_index.to_string(),
             "peer": peer_id_string(&node.peer),
             "life": node.state.word(),
             "connections": node.connection_count,
@@ -140,7 +140,7 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
             "peer": peer_id_string(peer),
             "address": guest.address,
             "agent": guest.agent,
-            "connected_to": guest.nodes.iter().map(|node_index| format!("n{node_index}")).collect::<Vec<_>>(),
+            "connected_to": guest.nodes.iter().map(ToString::to_string).collect::<Vec<_>>(),
             "gone": guest.is_unreachable,
         })).collect::<Vec<Value>>(),
     })

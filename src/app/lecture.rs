@@ -33,7 +33,7 @@ use crate::{
 };
 use kadscope_engine::{
     command::Command,
-    dht::{CommandReply, Event, PeerId, ReplyDetail, pluralize},
+    dht::{CommandId, CommandReply, Event, PeerId, ReplyDetail, pluralize},
     files,
     replay::{self, LectureStop, PlaybackState},
     session::{self, CommandSender, ObservedState, Progress, RecordingOptions, Session},
@@ -175,7 +175,7 @@ struct Presenter {
     commands: CommandSender,
     progress: UnboundedReceiver<Progress>,
     /// The commands that have not ended, by number.
-    pending: HashMap<u64, CommandStage>,
+    pending: HashMap<CommandId, CommandStage>,
     /// The node that `be` last selected.
     selected_node: Option<PeerId>,
 }

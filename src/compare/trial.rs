@@ -13,7 +13,7 @@ use tokio::{
 
 use super::{Config, condition::Condition};
 use crate::lifecycle::Error;
-use kadscope_engine::dht::Kind;
+use kadscope_engine::dht::{CommandId, Kind};
 
 const NO_QUERY: &str = "nothing to measure: add a query, such as -c \"closest {word}\"";
 const QUERY_TIMED_OUT: &str = "the query did not finish in time; increase --timeout";
@@ -67,7 +67,7 @@ enum RunEvent {
     QueryStarted {
         query: u64,
         #[serde(rename = "n")]
-        command_id: u64,
+        command_id: CommandId,
     },
     RecordFound {
         query: u64,
@@ -77,7 +77,7 @@ enum RunEvent {
     QueryFinished(Measurement),
     CommandFinished {
         #[serde(rename = "n")]
-        command_id: u64,
+        command_id: CommandId,
         ok: bool,
         verdict: String,
     },
@@ -89,7 +89,7 @@ struct QueryTracker {
     /// The ID of the query that was started last.
     query_id: Option<u64>,
     /// The ID of the command that started that query.
-    command_id: Option<u64>,
+    command_id: Option<CommandId>,
     /// Whether that query found a value in the node's own store.
     found_own_copy: bool,
     measurement: Option<Measurement>,

@@ -38,8 +38,8 @@ use kadscope_engine::{
         free_text_warning, parse,
     },
     dht::{
-        CommandReply, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Multiaddr, PeerId, QueryId, ReplyDetail, STEP_TIMEOUT,
-        Timestamp, escape_unsafe_chars, short_id, verdict::OutcomeCode,
+        CommandId, CommandReply, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Multiaddr, NodeIndex, PeerId, QueryId, ReplyDetail,
+        STEP_TIMEOUT, Timestamp, escape_unsafe_chars, short_id, verdict::OutcomeCode,
     },
     export::{self, Renderers},
     glossary,
@@ -74,7 +74,7 @@ pub(super) struct Runner {
 #[derive(Default)]
 pub(super) struct RunState {
     /// The unfinished commands by their IDs.
-    pending: BTreeMap<u64, PendingCommand>,
+    pending: BTreeMap<CommandId, PendingCommand>,
     /// The text of the last result, followed by the values that it found. `expect` searches this text.
     last_output: String,
     last_outcome: Option<OutcomeCode>,
@@ -83,7 +83,7 @@ pub(super) struct RunState {
     /// The record that the last query stored or looked for.
     last_record: Option<RecordTarget>,
     /// The index of the demo node that `be` has switched to, until its state has arrived.
-    pending_node_index: Option<usize>,
+    pending_node_index: Option<NodeIndex>,
 }
 
 struct PendingCommand {
@@ -268,7 +268,7 @@ impl Runner {
     }
 
     /// Runs a command that does not involve the node, and returns its command ID.
-    async fn run_session_command(&mut self, command: SessionCommand, line: String) -> u64 {
+    async fn run_session_command(&mut self, command: SessionCommand, line: String) -> CommandId {
         let result = match command {
             SessionCommand::Wait { duration } => {
                 sleep_with_progress(duration, &line).await;
@@ -303,7 +303,7 @@ impl Runner {
     }
 
     /// Runs a session command that works the same way as in the explorer, and returns its command ID.
-    fn delegate_to_session(&mut self, command: SessionCommand, line: String) -> u64 {
+    fn delegate_to_session(&mut self, command: SessionCommand, line: String) -> CommandId {
         let Self { observed, demo, commands, render_screen, .. } = self;
         let hub = commands.hub.clone();
         let state = observed.borrow().clone();
@@ -412,7 +412,7 @@ impl Runner {
     }
 
     /// Waits until a command finishes, times out, or starts while queries are paused.
-    async fn wait_for_command(&mut self, command_id: u64) {
+    async fn wait_for_command(&mut self, command_id: CommandId) {
         let mut deadline = Instant::now() + self.command_timeout;
         let mut is_stopping_crawl = false;
         let mut progress_line = ProgressLine::new();
@@ -449,7 +449,7 @@ impl Runner {
         is_crawl && self.with_state(|state| state.crawls.is_running())
     }
 
-    fn on_timeout(&mut self, command_id: u64) {
+    fn on_timeout(&mut self, command_id: CommandId) {
         let Some(command) = self.run_state.pending.remove(&command_id) else { return };
 
         let message = format!("{}: not finished within {}", command.line, format_duration(self.command_timeout));

@@ -155,11 +155,11 @@ pub(super) fn format_network(view: SessionView) -> String {
     }
 
     let mut lines = vec![pluralize(demo.nodes.len(), "node")];
-    for (node_index, node) in demo.nodes.iter().enumerate() {
+    for (node_index, node) in demo.nodes.enumerate() {
         let status = node.state.text();
         let peers = pluralize(node.table_size, "peer");
         let keys = pluralize(node.record_count, "key");
-        lines.push(format!("n{node_index}: {status}, {peers} in its routing table, {keys} stored"));
+        lines.push(format!("{node_index}: {status}, {peers} in its routing table, {keys} stored"));
     }
     lines.join("\n")
 }

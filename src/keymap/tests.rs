@@ -13,7 +13,7 @@ use crate::{
 use kadscope_engine::{
     command::COMMANDS,
     dht::Timestamp,
-    dht::{Bucket, Entry, NodeEvent, PeerId, QueryId, SessionInfo},
+    dht::{Bucket, Entry, NodeEvent, NodeIndex, PeerId, QueryId, SessionInfo},
     replay::{PlaybackState, PlayerCommand},
     state::{DemoNetwork, State, demo::LifecycleState},
 };
@@ -262,7 +262,7 @@ fn enter_has_hint_only_if_page_has_something_to_open() {
 
     let mut demo = DemoNetwork::new(1);
     demo.push(peer);
-    demo.set_state(0, LifecycleState::Running);
+    demo.set_state(NodeIndex::FIRST, LifecycleState::Running);
     peer_page.update(Action::SelectFirst, &state, &demo, Timestamp(0));
     assert_eq!(enter_hint(&peer_page).as_deref(), Some("Enter switch to"));
 }

@@ -10,7 +10,7 @@ use super::{
     sort::{SortChange, SortColumn, descending_rank, distance_rank},
 };
 use kadscope_engine::{
-    dht::{Key, Kind, Position, QueryId, Timestamp},
+    dht::{Key, Kind, NodeIndex, Position, QueryId, Timestamp},
     state::{DemoNetwork, Queries, Query, State, crawl::Crawl, demo::RecordKind, filter::matches_filter},
 };
 
@@ -35,14 +35,14 @@ struct OrderParams {
 struct NodeOrder {
     params: OrderParams,
     /// The index of the node in each row.
-    node_by_row: Vec<usize>,
+    node_by_row: Vec<NodeIndex>,
     /// The row of each node, or `None` if the filter hides the node.
     row_by_node: Vec<Option<usize>>,
 }
 
 impl NodeOrder {
-    fn contains(&self, node_index: usize) -> bool {
-        self.row_by_node.get(node_index).is_some_and(Option::is_some)
+    fn contains(&self, node_index: NodeIndex) -> bool {
+        self.row_by_node.get(node_index.0).is_some_and(Option::is_some)
     }
 }
 
@@ -213,7 +213,7 @@ pub struct NodeList<'a> {
     /// The position from which distances are measured: the target key's, or this node's if there is no key.
     pub origin: Position,
     /// The indices of the nodes that hold the target key.
-    pub holders: HashSet<usize>,
+    pub holders: HashSet<NodeIndex>,
     /// This is `None` if the list is unfiltered and the demo network can already iterate in the requested order. In
     /// that case, only the rows that are read are visited.
     order: Option<Arc<NodeOrder>>,
@@ -248,18 +248,19 @@ impl<'a> NodeList<'a> {
 
     fn compute_order(&self, params: OrderParams) -> NodeOrder {
         let node_count = self.demo.nodes.len();
-        let mut node_by_row: Vec<_> = (0..node_count).filter(|index| self.matches(*index, &params.filter)).collect();
+        let mut node_by_row: Vec<_> =
+            self.demo.nodes.indices().filter(|index| self.matches(*index, &params.filter)).collect();
         node_by_row.sort_by_cached_key(|index| self.rank(*index));
 
         let mut row_by_node = vec![None; node_count];
         for (row, node_index) in node_by_row.iter().enumerate() {
-            row_by_node[*node_index] = Some(row);
+            row_by_node[node_index.0] = Some(row);
         }
         NodeOrder { params, node_by_row, row_by_node }
     }
 
     /// Returns whether the filter occurs in the node's name, ID or status, or asks for holders and the node is one.
-    fn matches(&self, node_index: usize, filter: &str) -> bool {
+    fn matches(&self, node_index: NodeIndex, filter: &str) -> bool {
         filter.is_empty()
             || self.demo.nodes[node_index].matches_filter(node_index, filter)
             || (matches_filter(filter, HOLDER_KEYWORD) && self.is_holder(node_index))
@@ -274,14 +275,14 @@ impl<'a> NodeList<'a> {
     }
 
     /// Returns whether a node holds the key.
-    pub fn is_holder(&self, node_index: usize) -> bool {
+    pub fn is_holder(&self, node_index: NodeIndex) -> bool {
         self.holders.contains(&node_index)
     }
 
     /// Returns the rows around `anchor`, each with the index of its node.
-    pub fn rows(&self, anchor: RowAnchor) -> Rows<'a, usize> {
+    pub fn rows(&self, anchor: RowAnchor) -> Rows<'a, NodeIndex> {
         let demo = self.demo;
-        let to_row = |node_index: usize| (Row::Peer(demo.nodes[node_index].peer), node_index);
+        let to_row = |node_index: NodeIndex| (Row::Peer(demo.nodes[node_index].peer), node_index);
         let current = anchor
             .peer()
             .and_then(|peer| demo.index_of(&peer))
@@ -298,10 +299,10 @@ impl<'a> NodeList<'a> {
     }
 
     /// Iterates over the nodes beyond `start` in the given direction, or over all nodes if `start` is `None`.
-    fn iter_from(&self, start: Option<usize>, direction: RowDirection) -> Box<dyn Iterator<Item = usize> + 'a> {
+    fn iter_from(&self, start: Option<NodeIndex>, direction: RowDirection) -> Box<dyn Iterator<Item = NodeIndex> + 'a> {
         let is_downward = direction == RowDirection::Down;
         if let Some(order) = self.order.clone() {
-            let start_row = start.and_then(|node_index| order.row_by_node[node_index]);
+            let start_row = start.and_then(|node_index| order.row_by_node[node_index.0]);
             return Box::new(self.indices_from(start_row, is_downward).map(move |row| order.node_by_row[row]));
         }
 
@@ -309,7 +310,7 @@ impl<'a> NodeList<'a> {
         if self.sort.column == NodeColumn::Distance {
             Box::new(self.demo.by_distance(self.origin, is_ascending, start))
         } else {
-            self.indices_from(start, is_ascending)
+            Box::new(self.indices_from(start.map(|start| start.0), is_ascending).map(NodeIndex))
         }
     }
 
@@ -325,10 +326,10 @@ impl<'a> NodeList<'a> {
     }
 
     /// Returns a node's rank in the current sort order. Lower ranks come first, and ties are ordered by node index.
-    fn rank(&self, node_index: usize) -> u128 {
+    fn rank(&self, node_index: NodeIndex) -> u128 {
         let node = &self.demo.nodes[node_index];
         let rank = match self.sort.column {
-            NodeColumn::Node => node_index as u128,
+            NodeColumn::Node => node_index.0 as u128,
             NodeColumn::Status => node.state as u128,
             NodeColumn::Distance => distance_rank(&node.position.distance(&self.origin)),
             NodeColumn::Holder => {

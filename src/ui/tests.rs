@@ -18,8 +18,8 @@ use super::{
 use kadscope_engine::{
     command::{NameMatch, NodeCommand},
     dht::{
-        Bucket, Cause, Direction, Entry, Event, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo,
-        Via,
+        Bucket, Cause, Direction, Entry, Event, Failure, Key, Kind, NodeEvent, NodeIndex, Outcome, PeerId, QueryId,
+        SessionInfo, Via,
     },
     replay::PlaybackState,
     state::{Query, demo::LifecycleState, resolve_peer_name},
@@ -404,7 +404,7 @@ fn demo_network(count: u8) -> DemoNetwork {
     for number in 0..count {
         demo.push(peer(number));
         demo.set_state(
-            number.into(),
+            NodeIndex(number.into()),
             if number + 1 < count { LifecycleState::Running } else { LifecycleState::Stopped },
         );
     }

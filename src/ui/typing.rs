@@ -360,7 +360,7 @@ impl Ui {
     /// Completes the word under the cursor.
     pub(super) fn complete(&mut self, state: &State, demo: &DemoNetwork) {
         self.navigation.focus = Focus::Prompt;
-        let node_names = (0..demo.nodes.len()).map(|node_index| format!("n{node_index}"));
+        let node_names = demo.nodes.indices().map(|node_index| node_index.to_string());
         let short_ids = state.peers.iter().take(MAX_COMPLETION_PEERS).map(|peer| short_id(&peer.id));
         self.prompt.complete(CompletionSources {
             keys: &mut state.known_keys.iter(),

@@ -137,7 +137,7 @@ fn list_holders(record: &RecordTarget, state: &State, demo: &DemoNetwork) -> Opt
     let own_index = demo.index_of(&state.session.peer);
     let (own, others): (Vec<_>, Vec<_>) =
         demo.holders(record.kind, &record.key).partition(|index| Some(*index) == own_index);
-    let names = list_names(others.iter().map(|index| format!("n{index}")), MAX_LISTED_NODES, 0);
+    let names = list_names(others.iter().map(ToString::to_string), MAX_LISTED_NODES, 0);
     match (own.is_empty(), others.is_empty()) {
         (true, true) => None,
         (true, false) => Some(names),
@@ -148,7 +148,7 @@ fn list_holders(record: &RecordTarget, state: &State, demo: &DemoNetwork) -> Opt
 
 /// Formats the terms as `1 + 2 + 3`, or returns `None` if there are fewer than two.
 fn format_sum(terms: impl Iterator<Item = usize>) -> Option<String> {
-    let terms: Vec<String> = terms.map(|term| term.to_string()).collect();
+    let terms: Vec<String> = terms.map(ToString::to_string).collect();
     (terms.len() > 1).then(|| terms.join(" + "))
 }
 

@@ -20,7 +20,7 @@ use crate::ui::{
     node_list::{NodeColumn, NodeList, NodesView, SortTarget},
 };
 use kadscope_engine::{
-    dht::{TAIL, name, pluralize, short_id},
+    dht::{NodeIndex, TAIL, name, pluralize, short_id},
     state::demo::{DemoNode, LifecycleState, NodeRole, RecordKind},
 };
 
@@ -174,7 +174,7 @@ fn format_expired(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> O
     }
 }
 
-fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeList, rows: Vec<(Row, usize)>) {
+fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeList, rows: Vec<(Row, NodeIndex)>) {
     let Scene { state, demo, theme, .. } = *scene;
     let NodeList { sort, target, origin: center, .. } = node_list;
     // Without a key, distances are measured from this node, which would always be the closest itself.
@@ -186,19 +186,19 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
         target.as_ref().is_some_and(|target| are_holders_known(scene, target)) && !scene.hides_holders();
     let shows_stats = are_stats_known(scene) && scene.quiz().is_none();
 
-    let node = |index: &usize| &demo.nodes[*index];
-    let is_this_node = |index: &usize| node(index).peer == state.session.peer;
-    let row_style = |index: &usize| match node(index).state {
+    let node = |index: &NodeIndex| &demo.nodes[*index];
+    let is_this_node = |index: &NodeIndex| node(index).peer == state.session.peer;
+    let row_style = |index: &NodeIndex| match node(index).state {
         _ if is_this_node(index) => theme.strong_accent,
         LifecycleState::Running => Style::new(),
         LifecycleState::Silent | LifecycleState::Stopped | LifecycleState::Waiting => theme.quiet,
     };
-    let if_running = |index: &usize, count: usize| {
+    let if_running = |index: &NodeIndex, count: usize| {
         if node(index).state == LifecycleState::Running { count.to_string() } else { "–".to_owned() }
     };
 
-    Columns::<usize>::styled(row_style)
-        .text(title!(sort, NodeColumn::Node, "node"), [name_width; 2], 0, |index, _| format!("n{index}"))
+    Columns::<NodeIndex>::styled(row_style)
+        .text(title!(sort, NodeColumn::Node, "node"), [name_width; 2], 0, |index, _| index.to_string())
         .text("", [3, 3], 3, |index, _| if is_this_node(index) { "you" } else { "" })
         .text("ID", [TAIL; 2], 8, |index, _| Line::styled(short_id(&node(index).peer), theme.quiet))
         .text(title!(sort, NodeColumn::Status, "state"), [9, 9], 2, |index, _| status(scene, node(index)))

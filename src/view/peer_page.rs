@@ -96,7 +96,7 @@ fn write_distance(page: &mut PageWriter, scene: &Scene, id: PeerId) {
 fn write_demo_node(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     let Some(index) = scene.demo.index_of(&id) else { return };
     let node = &scene.demo.nodes[index];
-    let mut facts = vec![format!("n{index}"), node.state.text().to_owned()];
+    let mut facts = vec![index.to_string(), node.state.text().to_owned()];
     // Recordings do not have the statistics.
     if scene.ui.is_live() {
         facts.push(format!("{} in its table", pluralize(node.table_size, "peer")));

@@ -7,7 +7,7 @@ use kadscope::ui::Script;
 use kadscope_engine::{
     command::{NameMatch, parse},
     demo,
-    dht::{Event, GroundTruth, Kind, NodeEvent, PeerId, Phase, Position, Rpc, RpcKind, strip_peer_id},
+    dht::{Event, GroundTruth, Kind, NodeEvent, NodeIndex, PeerId, Phase, Position, Rpc, RpcKind, strip_peer_id},
     node::Policy,
     session::{self, Session},
     state::{
@@ -38,7 +38,7 @@ fn demo_config_without_idle_timeout(node_count: usize) -> demo::Config {
 }
 
 /// Selects a node, and waits for the last event of its snapshot.
-async fn select_node(network: &mut NodeHarness, node_index: usize) {
+async fn select_node(network: &mut NodeHarness, node_index: NodeIndex) {
     network.run_ok(&format!("be n{node_index}")).await;
     network.wait_for_event(|event| matches!(event, Event::Resumed)).await;
 }
@@ -497,7 +497,7 @@ async fn churn_is_reproducible_and_keeps_node_count() {
 
 /// Asserts that each bucket of the selected node is as full as possible, and contains only peers with its prefix
 /// length.
-fn assert_buckets_are_valid(network: &NodeHarness, node_index: usize) {
+fn assert_buckets_are_valid(network: &NodeHarness, node_index: NodeIndex) {
     let demo = network.demo.borrow();
     let buckets = &network.state.buckets;
     let local_position = network.state.position;

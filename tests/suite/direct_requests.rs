@@ -6,7 +6,7 @@ use std::{fs, process::Command, time::Duration};
 use kadscope::ui::{Row, Source, Ui, UiOptions};
 use kadscope_engine::{
     demo,
-    dht::{Event, Failure, PeerId, Timestamp},
+    dht::{Event, Failure, NodeIndex, PeerId, Timestamp},
     node,
     recording::Player,
     replay::{PlaybackState, ReplayModel},
@@ -34,7 +34,7 @@ fn tcp_demo_config(node_count: usize, k: usize) -> demo::Config {
 }
 
 /// Selects a node, unless it is already selected.
-async fn select_node(network: &mut NodeHarness, node_index: usize) {
+async fn select_node(network: &mut NodeHarness, node_index: NodeIndex) {
     let (switched, result) = network.run(&format!("be n{node_index}")).await;
     if switched {
         network.wait_for_routing_table().await;

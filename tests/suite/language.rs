@@ -9,7 +9,7 @@ use kadscope_engine::{
         ModeChoice, NameMatch, NodeCommand, NodeSelector, PlainKey, SPEED_EXPONENTS, ScreenFormat, ScriptCommand,
         ScriptVariable, SessionCommand, complete, parse,
     },
-    dht::{Key, Multiaddr, PeerId, Quorum, verdict::OutcomeCode},
+    dht::{Key, Multiaddr, NodeIndex, PeerId, Quorum, verdict::OutcomeCode},
 };
 use proptest::{
     collection::vec,
@@ -153,7 +153,10 @@ fn key_selectors() -> impl Strategy<Value = KeySelector> {
 
 fn node_selections() -> impl Strategy<Value = NodeSelector> {
     prop_oneof![
-        (0..10_000_usize, 0..100_usize).prop_map(|(first, offset)| NodeSelector::Range { first, last: first + offset }),
+        (0..10_000_usize, 0..100_usize).prop_map(|(first, offset)| NodeSelector::Range {
+            first: NodeIndex(first),
+            last: NodeIndex(first + offset)
+        }),
         (1..10_000_usize).prop_map(NodeSelector::Random),
         Just(NodeSelector::RandomHalf),
         (0..=100_u8).prop_map(NodeSelector::RandomPercent),

@@ -8,13 +8,14 @@ use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     key,
 };
+use kadscope_engine::dht::NodeIndex;
 
 async fn start_network() -> NodeHarness {
     NodeHarness::demo(60, |config| config.k = 4).await
 }
 
 /// Selects a node, and waits until it has reported its routing table.
-async fn select_node(network: &mut NodeHarness, node_index: usize) {
+async fn select_node(network: &mut NodeHarness, node_index: NodeIndex) {
     network.run_ok(&format!("be n{node_index}")).await;
     network.wait_for_routing_table().await;
 }

@@ -15,7 +15,9 @@ use fastrand::Rng;
 use kadscope_engine::{
     command::{Command, parse, parse_node_index},
     demo,
-    dht::{Direction, Event, Failure, Multiaddr, NodeEvent, PeerId, RpcKind, SessionInfo, Timestamp, Warning},
+    dht::{
+        CommandId, Direction, Event, Failure, Multiaddr, NodeEvent, PeerId, RpcKind, SessionInfo, Timestamp, Warning,
+    },
     export::{self, Renderers},
     node,
     recording::{
@@ -1179,7 +1181,7 @@ async fn lecture_with_late_caption_waits_for_first_key_press() {
         Event::Node(NodeEvent::Requests(Box::default())), // This event ends the snapshot.
         Event::Node(NodeEvent::RoutingTable { buckets: Vec::new() }),
         Event::Caption(kadscope_engine::dht::Caption::plain("1 of 1  Where is it stored?").into()),
-        Event::Command { command_id: 1, line: "put greeting hello".to_owned() },
+        Event::Command { command_id: CommandId(1), line: "put greeting hello".to_owned() },
     ];
     write_events(&path, (0..).map(Timestamp).zip(&events));
 

@@ -8,7 +8,7 @@ use std::{collections::BTreeSet, iter, sync::Arc, time::Duration};
 use kadscope_engine::{
     command::NodeCommand,
     demo,
-    dht::{Cause, Direction, Event, NodeEvent, PeerId, Position, QueryId, RpcKind},
+    dht::{Cause, Direction, Event, NodeEvent, NodeIndex, PeerId, Position, QueryId, RpcKind},
     node,
     state::{
         Lookup,
@@ -30,11 +30,11 @@ use crate::common::{
 /// An idle timeout that leaves enough time for a response, but closes connections soon afterwards.
 const SHORT_IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 
-fn one_tenth_dead(node_index: usize) -> NodeCondition {
+fn one_tenth_dead(node_index: NodeIndex) -> NodeCondition {
     if node_index % 10 == 3 { NodeCondition::Dead } else { NodeCondition::Alive }
 }
 
-fn two_fifths_silent(node_index: usize) -> NodeCondition {
+fn two_fifths_silent(node_index: NodeIndex) -> NodeCondition {
     if node_index % 5 < 2 { NodeCondition::Silent } else { NodeCondition::Alive }
 }
 

@@ -19,7 +19,9 @@ use super::{
     words::{QuoteError, Word, Words, option_name},
 };
 use crate::{
-    dht::{Key, Multiaddr, PeerId, Quorum, name, peer_id_from_address, sanitize_input, verdict::OutcomeCode},
+    dht::{
+        Key, Multiaddr, NodeIndex, PeerId, Quorum, name, peer_id_from_address, sanitize_input, verdict::OutcomeCode,
+    },
     files, glossary,
 };
 use names::ambiguous_suffix_message;
@@ -544,13 +546,13 @@ fn parse_clock_duration(text: &str) -> Option<Duration> {
 }
 
 /// Parses the index in the name of a demo node, such as `n7`. Leading zeros are accepted (`n007`).
-pub fn parse_node_index(name: &str) -> Option<usize> {
+pub fn parse_node_index(name: &str) -> Option<NodeIndex> {
     let digits = name.strip_prefix('n')?;
     // `str::parse` alone would also accept a leading `+`.
     if !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
-    digits.parse().ok()
+    digits.parse().ok().map(NodeIndex)
 }
 
 /// Returns whether a help topic has the form of a key's name. The user interface explains those.

@@ -4,7 +4,7 @@ use std::{fmt, time::Duration};
 
 use super::format::{format_duration, format_key, format_key_avoiding_off, quote_if_needed};
 use crate::dht::{
-    Key, PeerId, is_plain,
+    Key, NodeIndex, PeerId, is_plain,
     name::{self, Name},
 };
 
@@ -94,9 +94,9 @@ impl PlainKey {
 pub enum NodeSelector {
     /// `n7` or `n3-n9`: an inclusive range of node indices.
     Range {
-        first: usize,
+        first: NodeIndex,
         /// The last index, which is never less than `first`.
-        last: usize,
+        last: NodeIndex,
     },
     /// `random:10`: a random sample of the running nodes.
     Random(usize),
@@ -172,8 +172,8 @@ impl NodeSelector {
 impl fmt::Display for NodeSelector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Range { first, last } if first == last => write!(f, "n{first}"),
-            Self::Range { first, last } => write!(f, "n{first}-n{last}"),
+            Self::Range { first, last } if first == last => write!(f, "{first}"),
+            Self::Range { first, last } => write!(f, "{first}-{last}"),
             Self::Random(count) => write!(f, "random:{count}"),
             Self::RandomHalf => f.write_str("random:half"),
             Self::RandomPercent(percent) => write!(f, "random:{percent}%"),

@@ -168,7 +168,7 @@ mod tests {
             DemoCommand, DialTarget, Expectation, KeySelector, ModeChoice, NodeCommand, NodeSelector, PlainKey,
             SessionCommand, parse_node_index,
         },
-        dht::{Key, Quorum, verdict::OutcomeCode},
+        dht::{Key, NodeIndex, Quorum, verdict::OutcomeCode},
     };
 
     const PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
@@ -351,12 +351,12 @@ mod tests {
     #[test]
     fn node_selectors_round_trip() {
         for (line, nodes) in [
-            ("kill n7", NodeSelector::Range { first: 7, last: 7 }),
-            ("kill n03-n9", NodeSelector::Range { first: 3, last: 9 }),
-            ("kill n3–n4", NodeSelector::Range { first: 3, last: 4 }),
-            ("kill n3—n4", NodeSelector::Range { first: 3, last: 4 }),
-            ("kill n3−n4", NodeSelector::Range { first: 3, last: 4 }),
-            ("kill n3\u{2011}n4", NodeSelector::Range { first: 3, last: 4 }),
+            ("kill n7", NodeSelector::Range { first: NodeIndex(7), last: NodeIndex(7) }),
+            ("kill n03-n9", NodeSelector::Range { first: NodeIndex(3), last: NodeIndex(9) }),
+            ("kill n3–n4", NodeSelector::Range { first: NodeIndex(3), last: NodeIndex(4) }),
+            ("kill n3—n4", NodeSelector::Range { first: NodeIndex(3), last: NodeIndex(4) }),
+            ("kill n3−n4", NodeSelector::Range { first: NodeIndex(3), last: NodeIndex(4) }),
+            ("kill n3\u{2011}n4", NodeSelector::Range { first: NodeIndex(3), last: NodeIndex(4) }),
             ("kill random:10", NodeSelector::Random(10)),
             ("kill holders:10", NodeSelector::ByKey { selector: KeySelector::Holders(10), key: None }),
             (
@@ -527,7 +527,7 @@ mod tests {
     #[test]
     fn parses_index_from_node_name() {
         for (name, number) in [("n0", 0), ("n7", 7), ("n007", 7), ("n12", 12)] {
-            assert_eq!(parse_node_index(name), Some(number), "{name}");
+            assert_eq!(parse_node_index(name), Some(NodeIndex(number)), "{name}");
         }
 
         for name in ["", "n", "7", "N7", "n+7", "n-7", "n7a", "nXTN", "n99999999999999999999999"] {

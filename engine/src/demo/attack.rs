@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     command::{PlainKey, format_key},
-    dht::{Distance, Event, NodeRoles, Position, pluralize},
+    dht::{Distance, Event, NodeIndex, NodeRoles, Position, pluralize},
     node,
     state::{
         DemoNetwork,
@@ -41,7 +41,7 @@ const EXTRA_PREFIX_BITS: u32 = 3;
 impl Network {
     /// Checks that no node can reach another process or be reached from one. Nodes may only lie in such a network.
     fn check_isolation(&self) -> Result<(), String> {
-        if self.plan.node_config(0).is_isolated() {
+        if self.plan.node_config(NodeIndex::FIRST).is_isolated() {
             return Ok(());
         }
         Err("refused: nodes may lie only in an isolated network. Start one without --tcp, --listen, \
@@ -69,7 +69,7 @@ impl Network {
             && closest_distance < farthest_sybil_distance
         {
             return Ok(format!(
-                "started {names} close to {key}, but n{closer} happens to be closer and will store a copy, so the \
+                "started {names} close to {key}, but {closer} happens to be closer and will store a copy, so the \
                  sybils cannot hide this key. Try a different one"
             ));
         }
@@ -78,12 +78,12 @@ impl Network {
         ))
     }
 
-    fn distance_to(&self, node_index: usize, target: &Position) -> Distance {
+    fn distance_to(&self, node_index: NodeIndex, target: &Position) -> Distance {
         self.demo.borrow().nodes[node_index].position.distance(target)
     }
 
     /// Starts a sybil for each identity, adds the sybils to the routing tables, and returns their indices.
-    async fn launch_sybils(&mut self, identities: Vec<Keypair>) -> Vec<usize> {
+    async fn launch_sybils(&mut self, identities: Vec<Keypair>) -> Vec<NodeIndex> {
         let first_index = self.plan.len();
         let peers: Vec<_> = identities.iter().map(|identity| identity.public().to_peer_id()).collect();
         self.plan.add_peers(peers.iter().copied());
@@ -93,7 +93,7 @@ impl Network {
             }
         });
 
-        let sybils: Vec<usize> = (first_index..self.plan.len()).collect();
+        let sybils: Vec<NodeIndex> = NodeIndex::range(first_index..self.plan.len()).collect();
         let mut roles = self.clone_roles();
         roles.sybils.extend(&sybils);
         self.set_roles(roles);
@@ -114,7 +114,7 @@ impl Network {
 
     /// Stops all sybils, and removes them from the routing tables.
     pub(super) async fn stop_sybils(&mut self) -> CommandResult {
-        let running_sybils: Vec<usize> = self.demo.borrow().sybils().collect();
+        let running_sybils: Vec<NodeIndex> = self.demo.borrow().sybils().collect();
         for &sybil in &running_sybils {
             self.stop_node(sybil, LifecycleState::Stopped).await;
         }
@@ -152,8 +152,8 @@ impl Network {
     /// Makes a node use disjoint paths for its lookups.
     ///
     /// `libp2p-kad` cannot change this setting at run time, so the node restarts with its current routing table.
-    pub(super) async fn enable_disjoint_paths(&mut self, node_index: usize) -> Result<(), String> {
-        let restart_note = format!("--disjoint-paths restarts n{node_index}");
+    pub(super) async fn enable_disjoint_paths(&mut self, node_index: NodeIndex) -> Result<(), String> {
+        let restart_note = format!("--disjoint-paths restarts {node_index}");
         if node_index == self.observed.node_index {
             return Err(format!("{restart_note}, which is selected; switch to another node with `be` first"));
         }
@@ -244,13 +244,13 @@ async fn find_close_identities(
 /// Brings the computed or saved routing table of a waking node up to date with the current roles.
 ///
 /// This removes unreachable nodes and stopped sybils, and adds running sybils to buckets with fewer than `k` entries.
-pub(super) fn apply_roles_to_table(demo: &DemoNetwork, node_index: usize, k: usize, table: &mut Vec<usize>) {
+pub(super) fn apply_roles_to_table(demo: &DemoNetwork, node_index: NodeIndex, k: usize, table: &mut Vec<NodeIndex>) {
     if **demo.roles() == NodeRoles::default() {
         return;
     }
     table.retain(|other| !matches!(demo.nodes[*other].role, NodeRole::Sybil | NodeRole::Unreachable));
 
-    let bucket_of = |other: usize| demo.nodes[other].position.common_prefix(&demo.nodes[node_index].position);
+    let bucket_of = |other: NodeIndex| demo.nodes[other].position.common_prefix(&demo.nodes[node_index].position);
     for sybil in demo.sybils() {
         let bucket = bucket_of(sybil);
         let bucket_size = table.iter().filter(|other| bucket_of(**other) == bucket).count();

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::dht::NodeIndex;
 use tokio::time::Instant;
 
 /// The number of departed nodes from which a returning node is chosen. Until that many have left, new nodes join
@@ -13,7 +14,7 @@ pub(super) struct Churn {
     rng: fastrand::Rng,
     next_departure: Instant,
     /// The indices of the nodes that have left and may return.
-    offline: Vec<usize>,
+    offline: Vec<NodeIndex>,
 }
 
 impl Churn {
@@ -46,12 +47,12 @@ impl Churn {
         }
     }
 
-    pub(super) fn choose_departing(&mut self, candidates: &[usize]) -> Option<usize> {
+    pub(super) fn choose_departing(&mut self, candidates: &[NodeIndex]) -> Option<NodeIndex> {
         self.rng.choice(candidates).copied()
     }
 
     /// Marks a node as offline. Returns the node that comes back in its place, or `None` if a new node should join.
-    pub(super) fn on_departed(&mut self, node_index: usize) -> Option<usize> {
+    pub(super) fn on_departed(&mut self, node_index: NodeIndex) -> Option<NodeIndex> {
         let returning = if self.offline.len() >= OFFLINE_POOL_SIZE {
             let position = self.rng.usize(..self.offline.len());
             Some(self.offline.swap_remove(position))
@@ -63,7 +64,7 @@ impl Churn {
     }
 
     /// Removes a node that the user has restarted from the offline nodes.
-    pub(super) fn on_restarted(&mut self, node_index: usize) {
+    pub(super) fn on_restarted(&mut self, node_index: NodeIndex) {
         self.offline.retain(|offline| *offline != node_index);
     }
 }
@@ -94,17 +95,17 @@ mod tests {
     #[test]
     fn new_nodes_join_until_enough_can_return() {
         let mut churn = Churn::new(7);
-        for node_index in 0..OFFLINE_POOL_SIZE {
+        for node_index in NodeIndex::range(0..OFFLINE_POOL_SIZE) {
             assert_eq!(churn.on_departed(node_index), None);
         }
-        for node_index in OFFLINE_POOL_SIZE..100 {
+        for node_index in NodeIndex::range(OFFLINE_POOL_SIZE..100) {
             let returning = churn.on_departed(node_index).expect("enough nodes are offline");
-            assert!(returning < node_index, "n{returning} returned in place of n{node_index}");
+            assert!(returning < node_index, "{returning} returned in place of {node_index}");
         }
         assert_eq!(churn.offline.len(), OFFLINE_POOL_SIZE);
 
         let restarted = churn.offline[3];
         churn.on_restarted(restarted);
-        assert!(!churn.offline.contains(&restarted), "n{restarted} is still offline");
+        assert!(!churn.offline.contains(&restarted), "{restarted} is still offline");
     }
 }

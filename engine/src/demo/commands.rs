@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     command::{DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector},
-    dht::{CommandReply, Event, ReplyDetail, plain_error_message},
+    dht::{CommandId, CommandReply, Event, NodeIndex, ReplyDetail, plain_error_message},
     node,
     state::demo::LifecycleState,
 };
@@ -68,15 +68,15 @@ impl Network {
         }
 
         let message = match self.life(node_index) {
-            LifecycleState::Running => format!("n{node_index} is busy and did not run this command: {line}"),
+            LifecycleState::Running => format!("{node_index} is busy and did not run this command: {line}"),
             LifecycleState::Waiting | LifecycleState::Silent | LifecycleState::Stopped => {
-                format!("n{node_index} has stopped; run `restart n{node_index}` or switch to another node with `be`")
+                format!("{node_index} has stopped; run `restart {node_index}` or switch to another node with `be`")
             }
         };
         self.finish_command(command_id, CommandReply::failed(message));
     }
 
-    async fn run_command(&mut self, command_id: u64, command: DemoCommand) {
+    async fn run_command(&mut self, command_id: CommandId, command: DemoCommand) {
         let result = match command {
             DemoCommand::Be { node, disjoint_paths: has_paths } => {
                 match self.request_switch(command_id, &node, has_paths).await {
@@ -105,14 +105,14 @@ impl Network {
         self.finish_command(command_id, result.into());
     }
 
-    fn finish_command(&mut self, command_id: u64, answer: CommandReply) {
+    fn finish_command(&mut self, command_id: CommandId, answer: CommandReply) {
         self.emit(Event::CommandFinished { command_id, answer });
     }
 
     /// Runs `be`. If the node is still joining, the switch is deferred until it has joined.
     async fn request_switch(
         &mut self,
-        command_id: u64,
+        command_id: CommandId,
         selector: &NodeSelector,
         use_disjoint_paths: bool,
     ) -> Result<(), String> {
@@ -142,13 +142,13 @@ impl Network {
     }
 
     /// Makes a node the observed one. On success, this also emits the result of the command.
-    async fn switch_to(&mut self, node_index: usize, command_id: u64) -> Result<(), String> {
+    async fn switch_to(&mut self, node_index: NodeIndex, command_id: CommandId) -> Result<(), String> {
         self.check_selectable(node_index)?;
         self.wake(node_index);
         self.sleep.keep_awake(node_index);
 
         let suffix = if self.plan.disjoint_path_nodes.contains(&node_index) { ", with disjoint paths" } else { "" };
-        let message = format!("switched to n{node_index}{suffix}");
+        let message = format!("switched to {node_index}{suffix}");
         self.finish_command(
             command_id,
             CommandReply { detail: Some(ReplyDetail::NodeSelected(node_index)), ..CommandReply::ok(message) },
@@ -160,24 +160,24 @@ impl Network {
         // Any task that still holds the previous observer keeps reporting to the previous node's state.
         let observer = self.observers.observer_of(&self.plan.node_config(node_index).session_info());
         self.observed = ObservedNode::new(node_index, observer);
-        self.emit(Event::Looking { name: format!("n{node_index}"), peer: self.plan.peer(node_index) });
+        self.emit(Event::Looking { name: node_index.to_string(), peer: self.plan.peer(node_index) });
         self.attach_observer().await;
         Ok(())
     }
 
-    fn check_selectable(&self, node_index: usize) -> Result<(), String> {
+    fn check_selectable(&self, node_index: NodeIndex) -> Result<(), String> {
         if node_index == self.observed.node_index {
-            return Err(format!("n{node_index} is already selected"));
+            return Err(format!("{node_index} is already selected"));
         }
         if self.is_sybil(node_index) {
-            return Err(format!("n{node_index} is a sybil and cannot run commands"));
+            return Err(format!("{node_index} is a sybil and cannot run commands"));
         }
         match self.life(node_index) {
             LifecycleState::Running => Ok(()),
             LifecycleState::Stopped | LifecycleState::Silent => {
-                Err(format!("n{node_index} is not running; run `restart n{node_index}` first"))
+                Err(format!("{node_index} is not running; run `restart {node_index}` first"))
             }
-            LifecycleState::Waiting => Err(format!("n{node_index} is still joining; try again in a moment")),
+            LifecycleState::Waiting => Err(format!("{node_index} is still joining; try again in a moment")),
         }
     }
 
@@ -196,7 +196,7 @@ impl Network {
         }
 
         Ok(match node_indices[..] {
-            [node_index] => format!("starting n{node_index}, which joins by bootstrapping"),
+            [node_index] => format!("starting {node_index}, which joins by bootstrapping"),
             _ => format!(
                 "starting {}, which join by bootstrapping at a rate of 50 per second",
                 format_node_names(&node_indices)
@@ -221,7 +221,7 @@ impl Network {
             }
         });
 
-        let (alive, not_alive): (Vec<usize>, Vec<usize>) =
+        let (alive, not_alive): (Vec<NodeIndex>, Vec<NodeIndex>) =
             node_indices.iter().partition(|node_index| self.life(**node_index) == LifecycleState::Running);
         let skipped = format_node_names(&not_alive);
         if alive.is_empty() {
@@ -253,11 +253,11 @@ impl Network {
 
     /// Returns the error message for a command that cannot be applied to the observed node.
     fn selected_node_error(&self, command: &str) -> String {
-        format!("{command}: n{} is selected; switch to another node with `be` first", self.observed.node_index)
+        format!("{command}: {} is selected; switch to another node with `be` first", self.observed.node_index)
     }
 
     /// Stops a node, or cleans up after one that has failed.
-    pub(super) async fn stop_node(&mut self, node_index: usize, new_life: LifecycleState) {
+    pub(super) async fn stop_node(&mut self, node_index: NodeIndex, new_life: LifecycleState) {
         if new_life == LifecycleState::Silent {
             self.plan.paths.mute(&self.plan.address(node_index));
         }
@@ -265,7 +265,7 @@ impl Network {
         self.statistics.expiry.lock().remove_node(node_index);
         self.supervisor.kill(node_index).await;
         self.discard_saved_state(node_index);
-        self.emit(Event::NodeStopped { name: format!("n{node_index}"), peer: self.plan.peer(node_index) });
+        self.emit(Event::NodeStopped { name: node_index.to_string(), peer: self.plan.peer(node_index) });
     }
 
     async fn restart(&mut self, selectors: &[NodeSelector]) -> CommandResult {
@@ -279,10 +279,10 @@ impl Network {
         }
         if let Some(waiting) = node_indices.iter().find(|node_index| self.life(**node_index) == LifecycleState::Waiting)
         {
-            return Err(format!("restart: n{waiting} has not joined the network"));
+            return Err(format!("restart: {waiting} has not joined the network"));
         }
         if let Some(sybil) = node_indices.iter().find(|node_index| self.is_sybil(**node_index)) {
-            return Err(format!("restart: n{sybil} was a sybil; run `sybils KEY` to start new ones"));
+            return Err(format!("restart: {sybil} was a sybil; run `sybils KEY` to start new ones"));
         }
         self.check_resources(node_indices.len(), Footprint::Joining, MAX_NODES).map_err(with_prefix("restart"))?;
 
@@ -296,7 +296,7 @@ impl Network {
         self.join_queue.extend(&node_indices);
 
         Ok(match node_indices[..] {
-            [node_index] => format!("restarting n{node_index} with an empty store; it joins by bootstrapping"),
+            [node_index] => format!("restarting {node_index} with an empty store; it joins by bootstrapping"),
             _ => {
                 format!("restarting {} with empty stores; they join by bootstrapping", format_node_names(&node_indices))
             }
@@ -362,7 +362,7 @@ impl Network {
         if node_indices.is_empty() {
             return Ok(NOTHING_SELECTED.to_owned());
         }
-        let selected: HashSet<usize> = node_indices.iter().copied().collect();
+        let selected: HashSet<NodeIndex> = node_indices.iter().copied().collect();
         if self.alive_nodes().iter().all(|node_index| selected.contains(node_index)) {
             return Err("partition: this selects every node; leave at least one on the other side".to_owned());
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use tokio::time::Instant;
 
-use crate::dht::{Key, PeerId};
+use crate::dht::{Key, NodeIndex, PeerId};
 
 /// A position in the queue.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,7 +17,7 @@ struct Deadline {
 /// A record in the store of one node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct HeldRecord {
-    pub(super) node_index: usize,
+    pub(super) node_index: NodeIndex,
     /// The provider of a provider record, or `None` for a value.
     pub(super) provider: Option<PeerId>,
     pub(super) key: Key,
@@ -27,7 +27,7 @@ pub(super) struct HeldRecord {
 #[derive(Default)]
 pub(super) struct ExpiryQueue {
     by_deadline: BTreeMap<Deadline, HeldRecord>,
-    by_node: HashMap<usize, HashMap<HeldRecord, Deadline>>,
+    by_node: HashMap<NodeIndex, HashMap<HeldRecord, Deadline>>,
     last_sequence: u64,
 }
 
@@ -52,7 +52,7 @@ impl ExpiryQueue {
     }
 
     /// Removes all records of a node.
-    pub(super) fn remove_node(&mut self, node_index: usize) {
+    pub(super) fn remove_node(&mut self, node_index: NodeIndex) {
         let Some(records) = self.by_node.remove(&node_index) else { return };
         for deadline in records.values() {
             self.by_deadline.remove(deadline);
@@ -85,20 +85,20 @@ mod tests {
         let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
         let value = |node_index| HeldRecord { node_index, provider: None, key: Key::new("a") };
-        let provider_record = HeldRecord { provider: Some(PeerId::random()), ..value(1) };
+        let provider_record = HeldRecord { provider: Some(PeerId::random()), ..value(NodeIndex(1)) };
 
         let mut queue = ExpiryQueue::default();
-        queue.insert(value(1), after(5));
-        queue.insert(value(1), after(9));
+        queue.insert(value(NodeIndex(1)), after(5));
+        queue.insert(value(NodeIndex(1)), after(9));
         queue.insert(provider_record.clone(), after(2));
-        queue.insert(value(2), after(3));
-        queue.insert(value(3), after(4));
-        queue.remove(&value(2));
-        queue.remove_node(3);
+        queue.insert(value(NodeIndex(2)), after(3));
+        queue.insert(value(NodeIndex(3)), after(4));
+        queue.remove(&value(NodeIndex(2)));
+        queue.remove_node(NodeIndex(3));
 
         assert_eq!(queue.next_expiry(), Some(after(2)));
         assert_eq!(queue.take_expired(after(8)), [provider_record]);
-        assert_eq!(queue.take_expired(after(9)), [value(1)]);
+        assert_eq!(queue.take_expired(after(9)), [value(NodeIndex(1))]);
         assert_eq!(queue.next_expiry(), None);
     }
 }

@@ -10,7 +10,7 @@ use tokio::{
 
 use super::Network;
 use crate::{
-    dht::{Event, PeerId},
+    dht::{Event, NodeIndex, PeerId},
     node::NodeMessage,
     state::State,
 };
@@ -19,7 +19,7 @@ const SNAPSHOT_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct InspectedNode {
     /// The index of the node, or `None` if no node is being inspected.
-    pub(super) node_index: Option<usize>,
+    pub(super) node_index: Option<NodeIndex>,
     next_request_at: Instant,
     pending_snapshot: Option<oneshot::Receiver<Vec<Event>>>,
     /// The state that all snapshots so far were applied to. A difference between two snapshots shows up as a change.
@@ -34,7 +34,7 @@ pub(super) enum InspectionEvent {
 }
 
 impl InspectedNode {
-    pub(super) fn new(node_index: Option<usize>) -> Self {
+    pub(super) fn new(node_index: Option<NodeIndex>) -> Self {
         Self { node_index, next_request_at: Instant::now(), pending_snapshot: None, state: None }
     }
 
@@ -72,7 +72,7 @@ impl Network {
         }
     }
 
-    fn request_snapshot(&mut self, node_index: usize) {
+    fn request_snapshot(&mut self, node_index: NodeIndex) {
         self.inspected.next_request_at = Instant::now() + SNAPSHOT_INTERVAL;
         self.inspected.pending_snapshot = self.supervisor.request(node_index, NodeMessage::Snapshot);
         if self.inspected.pending_snapshot.is_none() {
@@ -80,7 +80,7 @@ impl Network {
         }
     }
 
-    fn on_snapshot(&mut self, node_index: usize, snapshot: Option<Vec<Event>>) {
+    fn on_snapshot(&mut self, node_index: NodeIndex, snapshot: Option<Vec<Event>>) {
         self.inspected.pending_snapshot = None;
         let now = self.observers.now();
         let session = self.plan.node_config(node_index).session_info();

@@ -6,7 +6,7 @@ use curve25519_dalek::{EdwardsPoint, constants::ED25519_BASEPOINT_POINT, scalar:
 use libp2p::identity::Keypair;
 use sha2::{Digest as _, Sha512};
 
-use crate::dht::{PeerId, Position};
+use crate::dht::{NodeIndex, PeerId, Position};
 
 /// The bytes that precede an Ed25519 public key in a peer ID: the headers of an identity multihash and a protobuf key.
 const PEER_ID_PREFIX: [u8; 6] = [0, 36, 8, 1, 18, 32];
@@ -22,11 +22,11 @@ static BASE_POINT_MULTIPLES: LazyLock<[Vec<EdwardsPoint>; 32]> = LazyLock::new(|
     })
 });
 
-fn secret_key(seed: u64, node_index: usize) -> [u8; 32] {
-    *Position::from_preimage(format!("kadscope practice node {seed} {node_index}").as_bytes()).bytes()
+fn secret_key(seed: u64, node_index: NodeIndex) -> [u8; 32] {
+    *Position::from_preimage(format!("kadscope practice node {seed} {}", node_index.0).as_bytes()).bytes()
 }
 
-pub(super) fn identity(seed: u64, node_index: usize) -> Keypair {
+pub(super) fn identity(seed: u64, node_index: NodeIndex) -> Keypair {
     Keypair::ed25519_from_bytes(secret_key(seed, node_index)).expect("32 bytes are an ed25519 secret key")
 }
 
@@ -34,7 +34,8 @@ pub(super) fn identity(seed: u64, node_index: usize) -> Keypair {
 ///
 /// The running time depends on the secret keys, so this must only be used for keys that need not stay secret.
 pub(super) fn peer_ids(seed: u64, node_indices: Range<usize>) -> impl Iterator<Item = PeerId> {
-    let points: Vec<_> = node_indices.map(|node_index| public_point(secret_key(seed, node_index))).collect();
+    let points: Vec<_> =
+        NodeIndex::range(node_indices).map(|node_index| public_point(secret_key(seed, node_index))).collect();
     EdwardsPoint::compress_batch_alloc(&points).into_iter().map(|public_key| {
         let bytes = [&PEER_ID_PREFIX, &public_key.0[..]].concat();
         PeerId::from_bytes(&bytes).expect("the prefix and a key form a valid multihash")
@@ -56,7 +57,7 @@ mod tests {
     fn batch_derivation_matches_identities() {
         for (seed, node_indices) in [(7, 0..500), (u64::MAX, 999_990..1_000_000), (0, 3..3)] {
             let expected: Vec<_> =
-                node_indices.clone().map(|index| identity(seed, index).public().to_peer_id()).collect();
+                node_indices.clone().map(|index| identity(seed, NodeIndex(index)).public().to_peer_id()).collect();
             let actual: Vec<_> = peer_ids(seed, node_indices).collect();
             assert_eq!(actual, expected, "seed {seed}");
         }

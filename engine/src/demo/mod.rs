@@ -37,7 +37,7 @@ use tokio::{
 
 use crate::{
     command::{DemoCommand, ModeChoice},
-    dht::{Event, PeerId, Position, SessionInfo, Timestamp, Warning, describe_io_error},
+    dht::{CommandId, Event, NodeIndex, PeerId, Position, SessionInfo, Timestamp, Warning, describe_io_error},
     node::{self, LiarSet, Observer, Policy, SubmittedCommand},
     state::{
         DemoNetwork,
@@ -119,12 +119,12 @@ impl Config {
 
     /// Returns the session that n0 will report at its start.
     pub fn session_info(&self) -> SessionInfo {
-        let identity = keys::identity(self.seed, 0);
+        let identity = keys::identity(self.seed, NodeIndex::FIRST);
         node::Config { identity, demo_node_count: self.node_count, ..self.node.clone() }.session_info()
     }
 
     /// Returns the peer ID of a node, which need not exist yet.
-    pub fn peer_id(&self, node_index: usize) -> PeerId {
+    pub fn peer_id(&self, node_index: NodeIndex) -> PeerId {
         keys::identity(self.seed, node_index).public().to_peer_id()
     }
 }
@@ -137,7 +137,7 @@ pub enum DemoOrder {
     /// A command for the network as a whole.
     Network {
         /// The ID of the command.
-        command_id: u64,
+        command_id: CommandId,
         /// The line as typed.
         line: String,
         command: DemoCommand,
@@ -208,8 +208,8 @@ pub async fn run(
 
 /// A `be` command that waits for its node to join. Later orders are held back, because they are meant for that node.
 struct PendingSwitch {
-    node_index: usize,
-    command_id: u64,
+    node_index: NodeIndex,
+    command_id: CommandId,
     line: String,
     deadline: Instant,
     demo: watch::Receiver<DemoNetwork>,
@@ -243,7 +243,7 @@ struct Network {
     plot: LiarSet,
     rng: fastrand::Rng,
     /// The indices of the nodes that are waiting to join.
-    join_queue: VecDeque<usize>,
+    join_queue: VecDeque<NodeIndex>,
     next_join_at: Instant,
     sleep: SleepState,
 }
@@ -251,7 +251,7 @@ struct Network {
 impl Network {
     fn new(config: &Config, demo: watch::Sender<DemoNetwork>, mut observers: Box<dyn ObserverFactory>) -> Self {
         let plan = Plan::new(config);
-        let observed = ObservedNode::new(0, observers.observer_of(&config.session_info()));
+        let observed = ObservedNode::new(NodeIndex::FIRST, observers.observer_of(&config.session_info()));
         let (events_tx, pending_events) = mpsc::unbounded_channel();
         let statistics = StatisticsCollector::new(demo.clone(), events_tx, plan.paths.clone());
         let plot = LiarSet::default();
@@ -296,10 +296,10 @@ impl Network {
     async fn build_by_bootstrap(&mut self, node_count: usize) -> Result<(), Error> {
         self.add_initial_nodes(node_count, Footprint::Joining)?;
 
-        self.start_node(0, self.plan.node_config(0));
+        self.start_node(NodeIndex::FIRST, self.plan.node_config(NodeIndex::FIRST));
         self.supervisor.wait_until_ready(1).await?;
         self.demo.send_modify(|demo| demo.started_count = 1);
-        self.join_queue.extend(1..node_count);
+        self.join_queue.extend(NodeIndex::range(1..node_count));
         Ok(())
     }
 
@@ -307,13 +307,15 @@ impl Network {
     async fn build_settled(&mut self, node_count: usize) -> Result<(), Error> {
         self.add_initial_nodes(node_count, Footprint::Settled)?;
 
-        let positions = (0..node_count).map(|node_index| Position::from_peer(&self.plan.peer(node_index))).collect();
+        let positions = NodeIndex::range(0..node_count)
+            .map(|node_index| Position::from_peer(&self.plan.peer(node_index)))
+            .collect();
         let tables = SettledTables::new(positions, self.plan.config.seed);
         let k = self.plan.config.node.k;
 
         for batch_start in (0..node_count).step_by(START_BATCH_SIZE) {
             let batch_end = (batch_start + START_BATCH_SIZE).min(node_count);
-            for node_index in batch_start..batch_end {
+            for node_index in NodeIndex::range(batch_start..batch_end) {
                 let table = tables.entries(node_index, k).map(|other| self.plan.table_entry(other)).collect();
                 self.start_node(
                     node_index,
@@ -346,7 +348,7 @@ impl Network {
     }
 
     /// Adds a node without starting it, and returns its index.
-    fn add_node(&mut self) -> io::Result<usize> {
+    fn add_node(&mut self) -> io::Result<NodeIndex> {
         let node_index = self.plan.add_node()?;
         self.demo.send_if_modified(|demo| {
             demo.push(self.plan.peer(node_index));
@@ -356,7 +358,7 @@ impl Network {
         Ok(node_index)
     }
 
-    fn start_node(&mut self, node_index: usize, config: node::Config) {
+    fn start_node(&mut self, node_index: NodeIndex, config: node::Config) {
         let link = Some(self.plan.paths.register_node(&self.plan.address(node_index)));
         let is_unreachable = self.demo.borrow().nodes[node_index].role == NodeRole::Unreachable;
         let mode = if is_unreachable { ModeChoice::Client } else { config.mode };
@@ -373,7 +375,7 @@ impl Network {
         self.start_node(node_index, node::Config { peers, ..self.plan.node_config(node_index) });
 
         self.demo.send_modify(|demo| {
-            let started = (node_index + 1).min(demo.initial_size);
+            let started = (node_index.0 + 1).min(demo.initial_size);
             demo.started_count = demo.started_count.max(started);
         });
     }
@@ -392,7 +394,7 @@ impl Network {
 
     async fn on_node_failure(&mut self, failure: NodeFailure) {
         let NodeFailure { node_index, reason } = failure;
-        self.emit(Event::Notice { warning: Warning::NodeFailed { number: node_index, reason } });
+        self.emit(Event::Notice { warning: Warning::NodeFailed { number: node_index.0, reason } });
         self.stop_node(node_index, LifecycleState::Stopped).await;
     }
 }

@@ -17,7 +17,9 @@ use tokio::{sync::watch, task::JoinSet, time::sleep};
 
 use super::Network;
 use crate::{
-    dht::{Cause, Event, GroundTruth, Key, Kind, LyingPeers, NodeEvent, PeerId, Phase, QueryId, Rpc, RpcKind},
+    dht::{
+        Cause, Event, GroundTruth, Key, Kind, LyingPeers, NodeEvent, NodeIndex, PeerId, Phase, QueryId, Rpc, RpcKind,
+    },
     node::{CommandSignal, Observer},
     state::{
         DemoNetwork,
@@ -44,7 +46,7 @@ pub(super) type LastTarget = Arc<Mutex<Option<Target>>>;
 /// A handle to the observed node's observer, which the node and the network share.
 #[derive(Clone)]
 pub(super) struct ObservedNode {
-    pub(super) node_index: usize,
+    pub(super) node_index: NodeIndex,
     observer: Arc<Mutex<Box<dyn Observer>>>,
     /// The tasks that each hold back the result of a query until its `ADD_PROVIDER` messages have arrived.
     delayed_results: Arc<Mutex<JoinSet<()>>>,
@@ -53,7 +55,7 @@ pub(super) struct ObservedNode {
 }
 
 impl ObservedNode {
-    pub(super) fn new(node_index: usize, observer: Box<dyn Observer>) -> Self {
+    pub(super) fn new(node_index: NodeIndex, observer: Box<dyn Observer>) -> Self {
         Self {
             node_index,
             observer: Arc::new(Mutex::new(observer)),
@@ -202,7 +204,7 @@ impl TrackedQuery {
             return true;
         }
 
-        let holders: HashSet<usize> = demo.provider_holders(&self.key, provider).collect();
+        let holders: HashSet<NodeIndex> = demo.provider_holders(&self.key, provider).collect();
         self.announced_to
             .iter()
             .filter_map(|peer| demo.index_of(peer))
@@ -214,7 +216,7 @@ impl TrackedQuery {
     fn ground_truth(&self, demo: &DemoNetwork, local_peer: PeerId, k: usize) -> GroundTruth {
         let key = &self.key;
         let holding = RecordKind::for_query(self.kind);
-        let peer_of = |node_index: usize| demo.nodes[node_index].peer;
+        let peer_of = |node_index: NodeIndex| demo.nodes[node_index].peer;
 
         let mut truth = GroundTruth {
             closest: demo.closest(&key.position(), k, Some(&local_peer)).into_iter().map(peer_of).collect(),
@@ -240,11 +242,11 @@ impl TrackedQuery {
                 // Publishers are only worth listing if they compete for the key.
                 let publishers = demo.publishers(key);
                 if publishers.len() > 1 {
-                    truth.publishers = publishers.iter().map(|publisher| format!("n{publisher}")).collect();
+                    truth.publishers = publishers.iter().map(ToString::to_string).collect();
                 }
                 truth.replaced = demo
                     .displaced_publisher(key)
-                    .map(|(current, previous)| (format!("n{current}"), format!("n{previous}")));
+                    .map(|(current, previous)| (current.to_string(), previous.to_string()));
             }
         }
 

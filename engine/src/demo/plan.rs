@@ -13,7 +13,7 @@ use libp2p::multiaddr::Protocol;
 use super::{Config, keys::identity};
 use crate::{
     command::ModeChoice,
-    dht::{Multiaddr, PeerId},
+    dht::{Multiaddr, NodeIndex, PeerId},
     node::{self, link::Paths},
 };
 
@@ -34,7 +34,7 @@ pub(super) struct Plan {
     pub(super) config: Config,
     pub(super) paths: Paths,
     /// The nodes that use disjoint paths regardless of the network's configuration.
-    pub(super) disjoint_path_nodes: HashSet<usize>,
+    pub(super) disjoint_path_nodes: HashSet<NodeIndex>,
     peers: Vec<PeerId>,
     /// The memory port of n0. The ports of the other nodes follow consecutively.
     first_memory_port: u64,
@@ -63,8 +63,8 @@ impl Plan {
     }
 
     /// Adds a node and returns its index. Fails if the node needs a TCP port and none is available.
-    pub(super) fn add_node(&mut self) -> io::Result<usize> {
-        let node_index = self.peers.len();
+    pub(super) fn add_node(&mut self) -> io::Result<NodeIndex> {
+        let node_index = NodeIndex(self.peers.len());
         if let Some(ip) = self.config.tcp_ip {
             let port = self.allocate_tcp_port(ip)?;
             self.tcp_ports.push(port);
@@ -112,31 +112,31 @@ impl Plan {
         self.peers.len()
     }
 
-    pub(super) fn peer(&self, node_index: usize) -> PeerId {
-        self.peers[node_index]
+    pub(super) fn peer(&self, node_index: NodeIndex) -> PeerId {
+        self.peers[node_index.0]
     }
 
-    pub(super) fn address(&self, node_index: usize) -> Multiaddr {
+    pub(super) fn address(&self, node_index: NodeIndex) -> Multiaddr {
         match self.config.tcp_ip {
-            Some(ip) => Multiaddr::from(ip).with(Protocol::Tcp(self.tcp_ports[node_index])),
-            None => Multiaddr::empty().with(Protocol::Memory(self.first_memory_port + node_index as u64)),
+            Some(ip) => Multiaddr::from(ip).with(Protocol::Tcp(self.tcp_ports[node_index.0])),
+            None => Multiaddr::empty().with(Protocol::Memory(self.first_memory_port + node_index.0 as u64)),
         }
     }
 
     /// Returns a node as an entry of a routing table.
-    pub(super) fn table_entry(&self, node_index: usize) -> (PeerId, Multiaddr) {
+    pub(super) fn table_entry(&self, node_index: NodeIndex) -> (PeerId, Multiaddr) {
         (self.peer(node_index), self.address(node_index))
     }
 
     /// Returns a node's address with its peer ID appended, so that a dial can only reach this node.
-    pub(super) fn dial_address(&self, node_index: usize) -> Multiaddr {
+    pub(super) fn dial_address(&self, node_index: NodeIndex) -> Multiaddr {
         self.address(node_index).with(Protocol::P2p(self.peer(node_index)))
     }
 
     /// Returns the configuration of a node, without a routing table or bootstrap peers from the demo network.
-    pub(super) fn node_config(&self, node_index: usize) -> node::Config {
+    pub(super) fn node_config(&self, node_index: NodeIndex) -> node::Config {
         let template = &self.config.node;
-        let is_first = node_index == 0;
+        let is_first = node_index == NodeIndex::FIRST;
         let is_exposed = self.config.tcp_ip.is_some() || (is_first && !template.listen.is_empty());
 
         let mut config = node::Config {
@@ -168,7 +168,7 @@ mod tests {
 
     #[test]
     fn concurrent_networks_assign_distinct_ports() {
-        let node = node::Config::new(identity(0, 0));
+        let node = node::Config::new(identity(0, NodeIndex::FIRST));
         let config = Config { tcp_ip: Some([127, 0, 0, 1].into()), ..Config::new(500, 7, node) };
         let new_plan = || Plan { next_tcp_port: TCP_PORTS.start, ..Plan::new(&config) };
         let mut plans = [new_plan(), new_plan()];

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::{Network, oracle::Target};
 use crate::{
     command::{KeySelector, NodeSelector, format_key},
-    dht::{Key, short_id, truncate_chars},
+    dht::{Key, NodeIndex, short_id, truncate_chars},
     state::demo::{LifecycleState, NodeRole, RecordKind},
 };
 
@@ -78,24 +78,24 @@ impl GroupDescription {
 
 /// The nodes from which `random:` selects.
 struct Candidates {
-    node_indices: Vec<usize>,
+    node_indices: Vec<NodeIndex>,
     description: GroupDescription,
 }
 
 impl Network {
     /// Returns the indices of the selected nodes in the order of the selectors, without duplicates.
-    pub(super) fn resolve_nodes(&mut self, selectors: &[NodeSelector]) -> Result<Vec<usize>, String> {
+    pub(super) fn resolve_nodes(&mut self, selectors: &[NodeSelector]) -> Result<Vec<NodeIndex>, String> {
         let candidates = Candidates { node_indices: self.other_alive_nodes(), description: GroupDescription::RUNNING };
         self.resolve_all(selectors, &candidates)
     }
 
     /// Like [`Self::resolve_nodes`], but makes random choices among the stopped nodes.
-    pub(super) fn resolve_stopped_nodes(&mut self, selectors: &[NodeSelector]) -> Result<Vec<usize>, String> {
+    pub(super) fn resolve_stopped_nodes(&mut self, selectors: &[NodeSelector]) -> Result<Vec<NodeIndex>, String> {
         let node_indices = self.nodes_where(|life| matches!(life, LifecycleState::Stopped | LifecycleState::Silent));
         self.resolve_all(selectors, &Candidates { node_indices, description: GroupDescription::STOPPED })
     }
 
-    fn resolve_all(&mut self, selectors: &[NodeSelector], candidates: &Candidates) -> Result<Vec<usize>, String> {
+    fn resolve_all(&mut self, selectors: &[NodeSelector], candidates: &Candidates) -> Result<Vec<NodeIndex>, String> {
         let mut selected = Vec::new();
         let mut seen = HashSet::new();
         for selector in selectors {
@@ -108,13 +108,13 @@ impl Network {
         Ok(selected)
     }
 
-    fn resolve_selector(&mut self, selector: &NodeSelector, candidates: &Candidates) -> Result<Vec<usize>, String> {
-        let max_index = self.plan.len() - 1;
+    fn resolve_selector(&mut self, selector: &NodeSelector, candidates: &Candidates) -> Result<Vec<NodeIndex>, String> {
+        let max_index = NodeIndex(self.plan.len() - 1);
         match selector {
             NodeSelector::Range { last, .. } if *last > max_index => {
-                Err(format!("n{last} does not exist; this network has nodes n0 to n{max_index}"))
+                Err(format!("{last} does not exist; this network has nodes n0 to {max_index}"))
             }
-            NodeSelector::Range { first, last } => Ok((*first..=*last).collect()),
+            NodeSelector::Range { first, last } => Ok((first.0..=last.0).map(NodeIndex).collect()),
             NodeSelector::Random(count) => self.choose_random(candidates, Amount::Count(*count)),
             NodeSelector::RandomHalf => self.choose_random(candidates, Amount::Percent(50)),
             NodeSelector::RandomPercent(percent) => self.choose_random(candidates, Amount::Percent(*percent)),
@@ -145,7 +145,7 @@ impl Network {
         }
     }
 
-    fn choose_random(&mut self, candidates: &Candidates, amount: Amount) -> Result<Vec<usize>, String> {
+    fn choose_random(&mut self, candidates: &Candidates, amount: Amount) -> Result<Vec<NodeIndex>, String> {
         let count = amount.resolve(candidates.node_indices.len());
         let chosen = self.rng.choose_multiple(candidates.node_indices.iter().copied(), count);
         if chosen.len() < count {
@@ -166,8 +166,8 @@ impl Network {
     }
 
     /// Chooses random holders of a key, excluding the observed node.
-    fn choose_holders(&mut self, holding: RecordKind, key: &Key, amount: Amount) -> Result<Vec<usize>, String> {
-        let mut holders: Vec<usize> = self.demo.borrow().holders(holding, key).collect();
+    fn choose_holders(&mut self, holding: RecordKind, key: &Key, amount: Amount) -> Result<Vec<NodeIndex>, String> {
+        let mut holders: Vec<NodeIndex> = self.demo.borrow().holders(holding, key).collect();
         holders.retain(|node_index| *node_index != self.observed.node_index);
 
         let count = amount.resolve(holders.len());
@@ -183,7 +183,7 @@ impl Network {
     }
 
     /// Returns the running nodes closest to a key, excluding the observed node.
-    fn closest_nodes(&self, key: &Key, amount: Amount) -> Result<Vec<usize>, String> {
+    fn closest_nodes(&self, key: &Key, amount: Amount) -> Result<Vec<NodeIndex>, String> {
         let demo = self.demo.borrow();
         let observed_peer = &demo.nodes[self.observed.node_index].peer;
         let mut closest = demo.closest(&key.position(), amount.candidate_limit(), Some(observed_peer));
@@ -196,10 +196,10 @@ impl Network {
     }
 
     /// Returns the running nodes farthest from a key, excluding its holders, sybils and the observed node.
-    fn farthest_nodes(&self, holding: RecordKind, key: &Key, amount: Amount) -> Result<Vec<usize>, String> {
+    fn farthest_nodes(&self, holding: RecordKind, key: &Key, amount: Amount) -> Result<Vec<NodeIndex>, String> {
         let demo = self.demo.borrow();
-        let holders: HashSet<usize> = demo.holders(holding, key).collect();
-        let is_eligible = |node_index: &usize| {
+        let holders: HashSet<NodeIndex> = demo.holders(holding, key).collect();
+        let is_eligible = |node_index: &NodeIndex| {
             let node = &demo.nodes[*node_index];
             node.state == LifecycleState::Running
                 && node.role != NodeRole::Sybil
@@ -207,7 +207,7 @@ impl Network {
                 && !holders.contains(node_index)
         };
 
-        let mut farthest: Vec<usize> =
+        let mut farthest: Vec<NodeIndex> =
             demo.by_distance(key.position(), false, None).filter(is_eligible).take(amount.candidate_limit()).collect();
         let count = amount.resolve(farthest.len());
         if farthest.len() < count {
@@ -218,47 +218,46 @@ impl Network {
     }
 
     /// Returns the nodes that are running or asleep, excluding sybils.
-    pub(super) fn alive_nodes(&self) -> Vec<usize> {
+    pub(super) fn alive_nodes(&self) -> Vec<NodeIndex> {
         self.nodes_where(|life| life == LifecycleState::Running)
     }
 
     /// Returns the nodes that are running or asleep, excluding sybils and the observed node.
-    pub(super) fn other_alive_nodes(&self) -> Vec<usize> {
+    pub(super) fn other_alive_nodes(&self) -> Vec<NodeIndex> {
         self.other_nodes_where(|life| life == LifecycleState::Running)
     }
 
     /// Returns the nodes whose state matches `predicate`, excluding sybils and the observed node.
-    pub(super) fn other_nodes_where(&self, predicate: impl Fn(LifecycleState) -> bool) -> Vec<usize> {
+    pub(super) fn other_nodes_where(&self, predicate: impl Fn(LifecycleState) -> bool) -> Vec<NodeIndex> {
         let mut node_indices = self.nodes_where(predicate);
         node_indices.retain(|node_index| *node_index != self.observed.node_index);
         node_indices
     }
 
     /// Returns the nodes whose state matches `predicate`, excluding sybils.
-    fn nodes_where(&self, predicate: impl Fn(LifecycleState) -> bool) -> Vec<usize> {
+    fn nodes_where(&self, predicate: impl Fn(LifecycleState) -> bool) -> Vec<NodeIndex> {
         let demo = self.demo.borrow();
         demo.nodes
-            .iter()
             .enumerate()
             .filter(|(_, node)| predicate(node.state) && node.role != NodeRole::Sybil)
             .map(|(node_index, _)| node_index)
             .collect()
     }
 
-    pub(super) fn is_sybil(&self, node_index: usize) -> bool {
+    pub(super) fn is_sybil(&self, node_index: NodeIndex) -> bool {
         self.demo.borrow().nodes[node_index].role == NodeRole::Sybil
     }
 
-    pub(super) fn life(&self, node_index: usize) -> LifecycleState {
+    pub(super) fn life(&self, node_index: NodeIndex) -> LifecycleState {
         self.demo.borrow().nodes[node_index].state
     }
 }
 
 /// Lists nodes by name, and merges consecutive ones into ranges, as in `n3-n9, n12`. A long list is truncated.
-pub(super) fn format_node_names(node_indices: &[usize]) -> String {
+pub(super) fn format_node_names(node_indices: &[NodeIndex]) -> String {
     let mut sorted = node_indices.to_vec();
     sorted.sort_unstable();
-    let ranges: Vec<_> = sorted.chunk_by(|previous, next| previous + 1 == *next).collect();
+    let ranges: Vec<_> = sorted.chunk_by(|previous, next| previous.0 + 1 == next.0).collect();
     let (listed, omitted) = ranges.split_at(ranges.len().min(MAX_LISTED_RANGES));
 
     let names: Vec<_> = listed

@@ -27,7 +27,7 @@ use super::{
     memory::{self, Footprint},
 };
 use crate::{
-    dht::{Event, Multiaddr, PeerId, StartedNodes, Warning},
+    dht::{Event, Multiaddr, NodeIndex, PeerId, StartedNodes, Warning},
     node::{self, NodeMessage, SavedState, log_target},
     state::demo::{DemoNode, LifecycleState, NodeRole},
 };
@@ -45,17 +45,17 @@ pub(super) struct SleepState {
     initial_tables: SettledTables,
     network_start: Instant,
     /// The saved state of each node that has run before.
-    saved: HashMap<usize, SavedNode>,
+    saved: HashMap<NodeIndex, SavedNode>,
     /// Receives the indices of sleeping nodes that are dialed.
-    dialed_rx: mpsc::UnboundedReceiver<usize>,
+    dialed_rx: mpsc::UnboundedReceiver<NodeIndex>,
     /// The dialed nodes that are waiting for free memory.
-    pending_wakeups: Vec<usize>,
+    pending_wakeups: Vec<NodeIndex>,
     /// How many nodes may wake before free memory is checked again.
     wakeup_budget: usize,
     /// The nodes that the user has selected. They never sleep, because their queries are still shown.
-    pinned: HashSet<usize>,
+    pinned: HashSet<NodeIndex>,
     /// The nodes that were idle at the last check.
-    idle: HashSet<usize>,
+    idle: HashSet<NodeIndex>,
     next_idle_check: Instant,
 }
 
@@ -77,7 +77,7 @@ struct SavedTable {
 
 pub(super) enum SleepEvent {
     /// The sleeping node with this index was dialed.
-    Dialed(usize),
+    Dialed(NodeIndex),
     IdleCheckDue,
 }
 
@@ -88,7 +88,7 @@ impl SleepState {
         Self::new(SettledTables::new(Vec::new(), 0), dialed_rx)
     }
 
-    fn new(initial_tables: SettledTables, dialed_rx: mpsc::UnboundedReceiver<usize>) -> Self {
+    fn new(initial_tables: SettledTables, dialed_rx: mpsc::UnboundedReceiver<NodeIndex>) -> Self {
         let now = Instant::now();
         Self {
             initial_tables,
@@ -108,7 +108,7 @@ impl SleepState {
     }
 
     /// Prevents a node from falling asleep from now on.
-    pub(super) fn keep_awake(&mut self, node_index: usize) {
+    pub(super) fn keep_awake(&mut self, node_index: NodeIndex) {
         self.pinned.insert(node_index);
     }
 
@@ -175,15 +175,15 @@ impl Network {
         let table_sizes = self.sleep.initial_tables.sizes(self.plan.config.node.k);
         self.set_latency(self.plan.config.latency);
         self.demo.send_modify(|demo| {
-            for (node_index, size) in table_sizes.into_iter().enumerate() {
+            for (node_index, size) in NodeIndex::range(0..node_count).zip(table_sizes) {
                 demo.nodes[node_index].table_size = size;
                 demo.set_state(node_index, LifecycleState::Running);
             }
         });
-        let peers = (0..node_count).map(|node_index| self.plan.peer(node_index)).collect();
-        self.observed.emit(Event::NetworkStarted(Arc::new(StartedNodes { first: 0, peers })));
+        let peers = NodeIndex::range(0..node_count).map(|node_index| self.plan.peer(node_index)).collect();
+        self.observed.emit(Event::NetworkStarted(Arc::new(StartedNodes { first: NodeIndex::FIRST, peers })));
 
-        self.wake(0);
+        self.wake(NodeIndex::FIRST);
         self.supervisor.wait_until_ready(1).await?;
         self.demo.send_modify(|demo| demo.started_count = node_count);
         Ok(())
@@ -210,7 +210,7 @@ impl Network {
     }
 
     /// Starts a node's task if the node is asleep.
-    pub(super) fn wake(&mut self, node_index: usize) {
+    pub(super) fn wake(&mut self, node_index: NodeIndex) {
         if self.supervisor.is_running(node_index) {
             return;
         }
@@ -218,7 +218,7 @@ impl Network {
         let is_alive =
             self.demo.borrow().nodes.get(node_index).is_some_and(|node| node.state == LifecycleState::Running);
         let has_table =
-            self.sleep.saved.contains_key(&node_index) || node_index < self.sleep.initial_tables.node_count();
+            self.sleep.saved.contains_key(&node_index) || node_index.0 < self.sleep.initial_tables.node_count();
         if !is_alive || !has_table {
             // Nothing listens on the node's port, so waiting dials are refused.
             self.plan.paths.admit_dials(node_index);
@@ -229,7 +229,7 @@ impl Network {
             Some(saved) => std::mem::take(&mut saved.slept),
             None => SavedState { started_at: self.sleep.network_start, ..SavedState::default() },
         };
-        info!(target: log_target::DEMO, node = %self.plan.peer(node_index), "waking n{node_index}");
+        info!(target: log_target::DEMO, node = %self.plan.peer(node_index), "waking {node_index}");
         let table = self.restore_table(node_index);
         let config =
             node::Config { initial_table: Some(table), saved_state: Some(slept), ..self.plan.node_config(node_index) };
@@ -237,12 +237,12 @@ impl Network {
     }
 
     /// Returns the routing table that a node wakes up with.
-    fn restore_table(&self, node_index: usize) -> Vec<(PeerId, Multiaddr)> {
+    fn restore_table(&self, node_index: NodeIndex) -> Vec<(PeerId, Multiaddr)> {
         let k = self.plan.config.node.k;
         let saved_table = self.sleep.saved.get(&node_index).and_then(|saved| saved.table.as_ref());
 
-        let mut nodes: Vec<usize> = match saved_table {
-            Some(table) => table.nodes.iter().map(|other| *other as usize).collect(),
+        let mut nodes: Vec<NodeIndex> = match saved_table {
+            Some(table) => table.nodes.iter().map(|other| NodeIndex(*other as usize)).collect(),
             None => self.sleep.initial_tables.entries(node_index, k).collect(),
         };
         apply_roles_to_table(&self.demo.borrow(), node_index, k, &mut nodes);
@@ -282,18 +282,18 @@ impl Network {
         // These tasks are already exiting. Killing them waits until their ports are free.
         self.supervisor.kill_all(asleep.iter().map(|(node_index, _)| *node_index)).await;
         for (node_index, slept) in asleep {
-            info!(target: log_target::DEMO, node = %self.plan.peer(node_index), "n{node_index} fell asleep");
+            info!(target: log_target::DEMO, node = %self.plan.peer(node_index), "{node_index} fell asleep");
             self.save_state(node_index, slept);
             self.plan.paths.mark_asleep(node_index);
         }
     }
 
     /// Returns the running nodes that have no connections or records, and that the user is not looking at.
-    fn idle_nodes(&self) -> HashSet<usize> {
+    fn idle_nodes(&self) -> HashSet<NodeIndex> {
         let demo = self.demo.borrow();
-        let is_idle = |node_index: &usize| {
+        let is_idle = |node_index: &NodeIndex| {
             let node = &demo.nodes[*node_index];
-            let must_stay_awake = *node_index == 0
+            let must_stay_awake = *node_index == NodeIndex::FIRST
                 || self.inspected.node_index == Some(*node_index)
                 || self.sleep.pinned.contains(node_index)
                 || node.role == NodeRole::Sybil;
@@ -306,13 +306,13 @@ impl Network {
     }
 
     /// Discards the saved state of a stopped node. Dials to the node are refused from now on.
-    pub(super) fn discard_saved_state(&mut self, node_index: usize) {
+    pub(super) fn discard_saved_state(&mut self, node_index: NodeIndex) {
         self.sleep.saved.remove(&node_index);
         self.plan.paths.admit_dials(node_index);
     }
 
     /// Saves what a node needs when it wakes up.
-    fn save_state(&mut self, node_index: usize, mut slept: SavedState) {
+    fn save_state(&mut self, node_index: NodeIndex, mut slept: SavedState) {
         let changed_table = slept.table.take();
         let saved = self.sleep.saved.entry(node_index).or_default();
         saved.slept = slept;
@@ -322,7 +322,7 @@ impl Network {
         let mut nodes = Vec::new();
         let mut guests = Vec::new();
         for (peer, address) in entries {
-            match demo.index_of(&peer).map(u32::try_from) {
+            match demo.index_of(&peer).map(|other| u32::try_from(other.0)) {
                 Some(Ok(other)) => nodes.push(other),
                 _ => guests.push((peer, address)),
             }

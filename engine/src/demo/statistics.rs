@@ -19,7 +19,7 @@ use tokio::{
 
 use super::expiry::{ExpiryQueue, HeldRecord};
 use crate::{
-    dht::{Event, Key, Mode, NodeEvent, RemovalReason, strip_peer_id},
+    dht::{Event, Key, Mode, NodeEvent, NodeIndex, RemovalReason, strip_peer_id},
     node::{Statistic, StatisticsSink, link::Paths},
     state::{
         DemoNetwork,
@@ -63,7 +63,7 @@ impl StatisticsCollector {
     /// Creates the sink for a node's statistics. The sink sends a message on `ready_tx` when the node is ready.
     pub(super) fn new_sink(
         &self,
-        node_index: usize,
+        node_index: NodeIndex,
         token: RunToken,
         ready_tx: mpsc::UnboundedSender<()>,
     ) -> StatisticsSink {
@@ -78,7 +78,7 @@ impl StatisticsCollector {
         })
     }
 
-    fn on_statistic(&self, node_index: usize, token: &RunToken, statistic: Statistic) {
+    fn on_statistic(&self, node_index: NodeIndex, token: &RunToken, statistic: Statistic) {
         self.demo.send_if_modified(|demo| {
             if !token.is_revoked()
                 && let Some(event) = apply_statistic(demo, &self.expiry, node_index, statistic)
@@ -140,7 +140,7 @@ impl RefreshTimer {
 fn apply_statistic(
     demo: &mut DemoNetwork,
     expiry: &Mutex<ExpiryQueue>,
-    node_index: usize,
+    node_index: NodeIndex,
     statistic: Statistic,
 ) -> Option<Event> {
     match statistic {
@@ -148,7 +148,7 @@ fn apply_statistic(
         Statistic::Ready if demo.nodes[node_index].state == LifecycleState::Running => {}
         Statistic::Ready => {
             demo.set_state(node_index, LifecycleState::Running);
-            return Some(Event::NodeStarted { name: format!("n{node_index}"), peer: demo.nodes[node_index].peer });
+            return Some(Event::NodeStarted { name: node_index.to_string(), peer: demo.nodes[node_index].peer });
         }
         Statistic::Mode(mode) => demo.nodes[node_index].is_client = mode == Mode::Client,
         Statistic::Connections(count) => demo.nodes[node_index].connection_count = count,
@@ -177,7 +177,7 @@ fn apply_statistic(
 }
 
 /// Updates which records a node holds, and when they expire, after a change in its store.
-fn apply_store_event(demo: &mut DemoNetwork, expiry: &mut ExpiryQueue, node_index: usize, event: &NodeEvent) {
+fn apply_store_event(demo: &mut DemoNetwork, expiry: &mut ExpiryQueue, node_index: NodeIndex, event: &NodeEvent) {
     let mut update_expiry = |key: &Key, provider, expires_in: Option<Duration>| {
         let record = HeldRecord { node_index, provider, key: key.clone() };
         match expires_in {

@@ -16,7 +16,7 @@ use super::{
     statistics::{RunToken, StatisticsCollector},
 };
 use crate::{
-    dht::{Multiaddr, PeerId},
+    dht::{Multiaddr, NodeIndex, PeerId},
     node::{self, LiarSet, NodeMessage, Observer},
 };
 
@@ -28,8 +28,8 @@ const ORDER_QUEUE_CAPACITY: usize = 4_096;
 pub(super) struct Supervisor {
     tasks: JoinSet<Result<(), node::Error>>,
     /// The index of the node that each unfinished task runs.
-    node_by_task: HashMap<Id, usize>,
-    running: HashMap<usize, RunningNode>,
+    node_by_task: HashMap<Id, NodeIndex>,
+    running: HashMap<NodeIndex, RunningNode>,
     /// The failures that have not been reported yet.
     failures: VecDeque<NodeFailure>,
     statistics: StatisticsCollector,
@@ -47,7 +47,7 @@ struct RunningNode {
 
 /// A node whose task ended although it was not killed.
 pub(super) struct NodeFailure {
-    pub(super) node_index: usize,
+    pub(super) node_index: NodeIndex,
     /// The error or panic message, if there was one.
     pub(super) reason: Option<String>,
 }
@@ -67,7 +67,7 @@ impl Supervisor {
         }
     }
 
-    pub(super) fn start(&mut self, node_index: usize, config: node::Config) {
+    pub(super) fn start(&mut self, node_index: NodeIndex, config: node::Config) {
         let (orders, inbox) = mpsc::channel(ORDER_QUEUE_CAPACITY);
         let token = RunToken::default();
         let sink = self.statistics.new_sink(node_index, token.clone(), self.ready_tx.clone());
@@ -78,12 +78,12 @@ impl Supervisor {
         self.running.insert(node_index, RunningNode { orders, task, token });
     }
 
-    pub(super) fn is_running(&self, node_index: usize) -> bool {
+    pub(super) fn is_running(&self, node_index: NodeIndex) -> bool {
         self.running.contains_key(&node_index)
     }
 
     /// Returns the indices of the nodes that have a task, which excludes sleeping nodes.
-    pub(super) fn running_nodes(&self) -> impl Iterator<Item = usize> {
+    pub(super) fn running_nodes(&self) -> impl Iterator<Item = NodeIndex> {
         self.running.keys().copied()
     }
 
@@ -104,14 +104,14 @@ impl Supervisor {
     }
 
     /// Sends an order to a node. Returns `false` if the node is not running or its inbox is full.
-    pub(super) fn try_send(&self, node_index: usize, order: NodeMessage) -> bool {
+    pub(super) fn try_send(&self, node_index: NodeIndex, order: NodeMessage) -> bool {
         self.running.get(&node_index).is_some_and(|node| node.orders.try_send(order).is_ok())
     }
 
     /// Sends an order that expects a response. Returns `None` if the node is not running or its inbox is full.
     pub(super) fn request<T>(
         &self,
-        node_index: usize,
+        node_index: NodeIndex,
         make_order: impl FnOnce(oneshot::Sender<T>) -> NodeMessage,
     ) -> Option<oneshot::Receiver<T>> {
         let (response_tx, response_rx) = oneshot::channel();
@@ -120,7 +120,7 @@ impl Supervisor {
     }
 
     /// Sets a node's observer. This waits for room in the inbox, because nothing would be shown without an observer.
-    pub(super) async fn set_observer(&self, node_index: usize, observer: Box<dyn Observer>) {
+    pub(super) async fn set_observer(&self, node_index: NodeIndex, observer: Box<dyn Observer>) {
         if let Some(node) = self.running.get(&node_index) {
             // If the node has just exited, `next_failure` reports that.
             let _ = node.orders.send(NodeMessage::AttachObserver(observer)).await;
@@ -128,7 +128,7 @@ impl Supervisor {
     }
 
     /// Removes a node's observer and waits for confirmation, so that its events cannot mix with the next node's.
-    pub(super) async fn remove_observer(&self, node_index: usize) {
+    pub(super) async fn remove_observer(&self, node_index: NodeIndex) {
         let Some(node) = self.running.get(&node_index) else { return };
         let (done_tx, done_rx) = oneshot::channel();
         if node.orders.send(NodeMessage::DetachObserver(done_tx)).await.is_ok() {
@@ -138,7 +138,7 @@ impl Supervisor {
     }
 
     /// Returns the peers in a node's routing table, or `None` if the node is not running or is too busy.
-    pub(super) async fn routing_table(&self, node_index: usize) -> Option<Vec<PeerId>> {
+    pub(super) async fn routing_table(&self, node_index: NodeIndex) -> Option<Vec<PeerId>> {
         self.request(node_index, NodeMessage::ReadTable)?.await.ok()
     }
 
@@ -148,7 +148,7 @@ impl Supervisor {
     pub(super) fn update_routing_tables(
         &self,
         removed: &Arc<HashSet<PeerId>>,
-        added_for: impl Fn(usize) -> Arc<[(PeerId, Multiaddr)]>,
+        added_for: impl Fn(NodeIndex) -> Arc<[(PeerId, Multiaddr)]>,
     ) -> JoinAll<oneshot::Receiver<Vec<PeerId>>> {
         let mut responses = Vec::new();
         for node_index in self.running_nodes() {
@@ -162,12 +162,12 @@ impl Supervisor {
     }
 
     /// Aborts a node's task, which closes its connections. Any statistics that it still reports are ignored.
-    pub(super) async fn kill(&mut self, node_index: usize) {
+    pub(super) async fn kill(&mut self, node_index: NodeIndex) {
         self.kill_all([node_index]).await;
     }
 
     /// Kills several nodes. None of them is reported as a failure, even if its task has already ended.
-    pub(super) async fn kill_all(&mut self, node_indices: impl IntoIterator<Item = usize>) {
+    pub(super) async fn kill_all(&mut self, node_indices: impl IntoIterator<Item = NodeIndex>) {
         let mut killed = Vec::new();
         for node_index in node_indices {
             if let Some(node) = self.running.remove(&node_index) {
@@ -235,11 +235,11 @@ mod tests {
         let mut supervisor = Supervisor::new(statistics, LiarSet::default());
         let (orders, mut inbox) = mpsc::channel(1);
         let task = tokio::spawn(std::future::pending::<()>()).abort_handle();
-        supervisor.running.insert(0, RunningNode { orders, task, token: RunToken::default() });
+        supervisor.running.insert(NodeIndex::FIRST, RunningNode { orders, task, token: RunToken::default() });
 
         // The first order fills the inbox.
-        supervisor.set_observer(0, Box::new(|_| {})).await;
-        let (first, ()) = tokio::join!(inbox.recv(), supervisor.set_observer(0, Box::new(|_| {})));
+        supervisor.set_observer(NodeIndex::FIRST, Box::new(|_| {})).await;
+        let (first, ()) = tokio::join!(inbox.recv(), supervisor.set_observer(NodeIndex::FIRST, Box::new(|_| {})));
 
         assert!(matches!(first, Some(NodeMessage::AttachObserver(_))), "the first order was lost");
         assert!(matches!(inbox.try_recv(), Ok(NodeMessage::AttachObserver(_))), "the second order was lost");

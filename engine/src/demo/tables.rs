@@ -11,7 +11,7 @@
 use std::{collections::HashSet, ops::Range};
 
 use crate::{
-    dht::{KEY_BITS, Position},
+    dht::{KEY_BITS, NodeIndex, Position},
     state::demo::PositionIndex,
 };
 
@@ -43,13 +43,18 @@ impl SettledTables {
     /// Creates the tables from the positions of all nodes, in the order of their indices.
     pub fn new(positions: Vec<Position>, seed: u64) -> Self {
         let mut all_nodes = PositionIndex::default();
-        all_nodes.extend(positions.iter().copied().zip(0..));
+        all_nodes.extend(positions.iter().copied().zip((0..).map(NodeIndex)));
         Self { positions, routable: all_nodes.clone(), all_nodes, seed }
     }
 
     /// Sets the nodes that appear in no routing table. They still have tables of their own.
-    pub(super) fn set_excluded(&mut self, excluded: &HashSet<usize>) {
-        let included = self.positions.iter().copied().zip(0..).filter(|(_, node_index)| !excluded.contains(node_index));
+    pub(super) fn set_excluded(&mut self, excluded: &HashSet<NodeIndex>) {
+        let included = self
+            .positions
+            .iter()
+            .copied()
+            .zip((0..).map(NodeIndex))
+            .filter(|(_, node_index)| !excluded.contains(node_index));
         self.routable = PositionIndex::default();
         self.routable.extend(included);
     }
@@ -72,7 +77,7 @@ impl SettledTables {
         while let Some(Subtree { nodes, routable, prefix_len, outside_entries }) = stack.pop() {
             if nodes.len() <= 1 || routable.is_empty() || prefix_len == KEY_BITS {
                 for rank in nodes {
-                    sizes[self.all_nodes.node_index(rank)] = outside_entries;
+                    sizes[self.all_nodes.node_index(rank).0] = outside_entries;
                 }
                 continue;
             }
@@ -102,9 +107,9 @@ impl SettledTables {
     /// Returns the indices of the nodes in a node's routing table, farthest bucket first.
     ///
     /// If more than `k` nodes belong in a bucket, the seed determines which of them are chosen.
-    pub fn entries(&self, node_index: usize, k: usize) -> impl Iterator<Item = usize> {
-        let position = self.positions[node_index];
-        let mut rng = fastrand::Rng::with_seed(self.seed ^ (node_index as u64).wrapping_mul(SEED_MULTIPLIER));
+    pub fn entries(&self, node_index: NodeIndex, k: usize) -> impl Iterator<Item = NodeIndex> {
+        let position = self.positions[node_index.0];
+        let mut rng = fastrand::Rng::with_seed(self.seed ^ (node_index.0 as u64).wrapping_mul(SEED_MULTIPLIER));
         let mut entries = Vec::new();
 
         // These are the nodes that share all bits before `bit` with this node.
@@ -151,7 +156,7 @@ mod tests {
 
     /// Returns the size of each routing table by computing its entries.
     fn count_entries(tables: &SettledTables, k: usize) -> Vec<usize> {
-        (0..tables.node_count()).map(|node_index| tables.entries(node_index, k).count()).collect()
+        NodeIndex::range(0..tables.node_count()).map(|node_index| tables.entries(node_index, k).count()).collect()
     }
 
     #[test]
@@ -160,17 +165,17 @@ mod tests {
         let tables = SettledTables::new(positions.clone(), 7);
         assert_eq!(tables.sizes(20), count_entries(&tables, 20));
 
-        for node_index in [0, 1, 250, 499] {
-            let table: Vec<usize> = tables.entries(node_index, 20).collect();
-            assert!(!table.contains(&node_index), "n{node_index} is in its own table");
+        for node_index in [0, 1, 250, 499].map(NodeIndex) {
+            let table: Vec<NodeIndex> = tables.entries(node_index, 20).collect();
+            assert!(!table.contains(&node_index), "{node_index} is in its own table");
 
             for cpl in 0..KEY_BITS {
-                let is_in_bucket = |other: &usize| {
-                    *other != node_index && positions[node_index].common_prefix(&positions[*other]) == cpl
+                let is_in_bucket = |other: &NodeIndex| {
+                    *other != node_index && positions[node_index.0].common_prefix(&positions[other.0]) == cpl
                 };
-                let candidate_count = (0..500).filter(is_in_bucket).count();
+                let candidate_count = NodeIndex::range(0..500).filter(is_in_bucket).count();
                 let entry_count = table.iter().copied().filter(is_in_bucket).count();
-                assert_eq!(entry_count, candidate_count.min(20), "n{node_index}, cpl {cpl}");
+                assert_eq!(entry_count, candidate_count.min(20), "{node_index}, cpl {cpl}");
             }
         }
     }
@@ -178,19 +183,20 @@ mod tests {
     #[test]
     fn sizes_omit_excluded_nodes() {
         let mut tables = SettledTables::new(test_positions(300), 7);
-        tables.set_excluded(&(0..270).collect());
+        tables.set_excluded(&NodeIndex::range(0..270).collect());
         assert_eq!(tables.sizes(4), count_entries(&tables, 4));
     }
 
     #[test]
     fn same_seed_gives_same_tables() {
-        let table_for_seed = |seed| SettledTables::new(test_positions(300), seed).entries(17, 4).collect::<Vec<_>>();
+        let table_for_seed =
+            |seed| SettledTables::new(test_positions(300), seed).entries(NodeIndex(17), 4).collect::<Vec<_>>();
         assert_eq!(table_for_seed(1), table_for_seed(1));
         assert_ne!(table_for_seed(1), table_for_seed(2));
     }
 
     #[test]
     fn single_node_has_empty_table() {
-        assert_eq!(SettledTables::new(test_positions(1), 1).entries(0, 20).count(), 0);
+        assert_eq!(SettledTables::new(test_positions(1), 1).entries(NodeIndex::FIRST, 20).count(), 0);
     }
 }

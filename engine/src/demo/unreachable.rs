@@ -7,7 +7,7 @@ use std::{collections::HashSet, sync::Arc};
 use super::{Network, SettledTables, commands::CommandResult};
 use crate::{
     command::ModeChoice,
-    dht::{NodeRoles, PeerId},
+    dht::{NodeIndex, NodeRoles, PeerId},
     node::NodeMessage,
     state::demo::{LifecycleState, NodeRole},
 };
@@ -15,7 +15,7 @@ use crate::{
 /// A random selection of nodes.
 pub(super) struct NodeSample {
     /// The indices of the chosen nodes, in ascending order.
-    pub(super) chosen: Vec<usize>,
+    pub(super) chosen: Vec<NodeIndex>,
     /// The number of nodes that the percentage refers to, including the observed one.
     pub(super) population: usize,
 }
@@ -31,7 +31,7 @@ impl Network {
         }
 
         let NodeSample { chosen, population } = self.sample_nodes(percent, |_| true);
-        let unreachable: HashSet<usize> = chosen.iter().copied().collect();
+        let unreachable: HashSet<NodeIndex> = chosen.iter().copied().collect();
         let count = chosen.len();
         self.plan.paths.set_hidden_addresses(chosen.iter().map(|node_index| self.plan.address(*node_index)).collect());
 
@@ -66,7 +66,7 @@ impl Network {
     }
 
     /// Removes the unreachable nodes from the routing tables of running and sleeping nodes, and refills the buckets.
-    async fn rebuild_routing_tables(&mut self, unreachable: HashSet<usize>) {
+    async fn rebuild_routing_tables(&mut self, unreachable: HashSet<NodeIndex>) {
         let plan = &self.plan;
         let k = plan.config.node.k;
         let removed: Arc<HashSet<PeerId>> =
@@ -78,7 +78,7 @@ impl Network {
 
         // Running nodes report the sizes of their tables themselves.
         self.demo.send_modify(|demo| {
-            for (node_index, size) in tables.sizes(k).into_iter().enumerate() {
+            for (node_index, size) in demo.nodes.indices().zip(tables.sizes(k)) {
                 let is_asleep =
                     demo.nodes[node_index].state == LifecycleState::Running && !self.supervisor.is_running(node_index);
                 if is_asleep {
@@ -92,10 +92,10 @@ impl Network {
     /// Computes routing tables without the `excluded` nodes and without sybils.
     ///
     /// Stopped nodes remain in the tables only if they belong to the initial network.
-    fn compute_tables_without(&self, mut excluded: HashSet<usize>) -> SettledTables {
+    fn compute_tables_without(&self, mut excluded: HashSet<NodeIndex>) -> SettledTables {
         let demo = self.demo.borrow();
         let initial_count = self.plan.config.node_count;
-        for (node_index, node) in demo.nodes.iter().enumerate().skip(initial_count) {
+        for (node_index, node) in demo.nodes.enumerate().skip(initial_count) {
             if node.state != LifecycleState::Running || node.role == NodeRole::Sybil {
                 excluded.insert(node_index);
             }
@@ -122,10 +122,9 @@ impl Network {
     }
 
     /// Returns the running nodes that a newcomer can bootstrap from.
-    pub(super) fn honest_servers(&self) -> Vec<usize> {
+    pub(super) fn honest_servers(&self) -> Vec<NodeIndex> {
         let demo = self.demo.borrow();
         demo.nodes
-            .iter()
             .enumerate()
             .filter(|(_, node)| node.state == LifecycleState::Running && node.is_honest_server())
             .map(|(node_index, _)| node_index)

@@ -9,9 +9,9 @@ use libp2p::{Multiaddr, PeerId};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Caption, CommandReply, CopyKind, CopyReport, CrawlCounts, CrawlPlan, CrawlSummary, Failure, GroundTruth, Key,
-    KeyReport, MdnsReport, NodeEvent, PingReport, QueryId, Quorum, RegionPutSummary, RemoteTable, StoreCheck,
-    VisitedPeer, Warning, field, query::store_checks,
+    Caption, CommandId, CommandReply, CopyKind, CopyReport, CrawlCounts, CrawlPlan, CrawlSummary, Failure, GroundTruth,
+    Key, KeyReport, MdnsReport, NodeEvent, NodeIndex, PingReport, QueryId, Quorum, RegionPutSummary, RemoteTable,
+    StoreCheck, VisitedPeer, Warning, field, query::store_checks,
 };
 
 /// Something that happened at a node or in the explorer.
@@ -62,14 +62,14 @@ pub enum Event {
     Command {
         /// The number of the command within the session.
         #[serde(rename = "n")]
-        command_id: u64,
+        command_id: CommandId,
         /// The command line as it was typed.
         line: String,
     },
     /// A command finished without starting a query.
     CommandFinished {
         #[serde(rename = "n")]
-        command_id: u64,
+        command_id: CommandId,
         #[serde(flatten)]
         answer: CommandReply,
     },
@@ -215,7 +215,7 @@ pub enum Event {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct StartedNodes {
     /// The index of the first node.
-    pub first: usize,
+    pub first: NodeIndex,
     #[serde(with = "field")]
     pub peers: Vec<PeerId>,
 }
@@ -226,13 +226,13 @@ pub struct StartedNodes {
 pub struct NodeRoles {
     /// Nodes that hide a particular key. Stopped nodes remain in the list.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub sybils: Vec<usize>,
+    pub sybils: Vec<NodeIndex>,
     /// Nodes that lie about every key.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub liars: Vec<usize>,
+    pub liars: Vec<NodeIndex>,
     /// Nodes that run in client mode and cannot be dialed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub unreachable: Vec<usize>,
+    pub unreachable: Vec<NodeIndex>,
 }
 
 impl From<NodeEvent> for Event {

@@ -11,6 +11,7 @@ mod crawl;
 mod data_warning;
 mod defaults;
 mod event;
+mod ids;
 mod mdns;
 pub mod name;
 mod own_record;
@@ -35,6 +36,7 @@ pub use crawl::{
 pub use data_warning::DataWarning;
 pub use defaults::{LAN_PROTOCOL, LISTEN_TIMEOUT, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, STEP_TIMEOUT};
 pub use event::{Event, NodeRoles, StartedNodes};
+pub use ids::{CommandId, NodeIndex};
 pub use kadscope_tap::{
     ALPHA, Bucket, Cause, Change, ChangeCause, Direction, Distance, EarlierChange, Entry, Failure, KEY_BITS, Key, Kind,
     MAX_K, MAX_LAST, MAX_SHOWN, Mode, Multiaddr, NodeEvent, Obstacle, Outcome, PROTOCOL, PeerId, Phase, Position,

@@ -4,7 +4,7 @@
 use libp2p::PeerId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Failure, Key, field::deserialize_if_known, lowercase_first, verdict::OutcomeCode};
+use super::{Failure, Key, NodeIndex, field::deserialize_if_known, lowercase_first, verdict::OutcomeCode};
 
 /// The result of a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -34,7 +34,7 @@ pub enum ReplyDetail {
     /// A crawl has ended. The state adds a summary of its results.
     CrawlFinished,
     /// The demo node with this index is now selected.
-    NodeSelected(usize),
+    NodeSelected(NodeIndex),
     /// The result is of no interest to an audience, e.g. because it only confirms a pause or a saved file.
     Incidental,
 }

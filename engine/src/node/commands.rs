@@ -11,7 +11,7 @@ use super::{
 use crate::{
     command::{ModeChoice, NodeCommand},
     dht::{
-        Change, ChangeCause, CommandReply, Event, Key, Mode, Multiaddr, NodeEvent, PeerId, Quorum, Via,
+        Change, ChangeCause, CommandId, CommandReply, Event, Key, Mode, Multiaddr, NodeEvent, PeerId, Quorum, Via,
         name::display_key, short_id,
     },
 };
@@ -64,7 +64,7 @@ impl Node {
         }
     }
 
-    fn add_peer(&mut self, command_id: u64, peer: PeerId, address: Multiaddr) {
+    fn add_peer(&mut self, command_id: CommandId, peer: PeerId, address: Multiaddr) {
         if peer == self.ctx.local_peer_id {
             self.ctx.finish_command(command_id, CommandReply::failed("a node is never in its own routing table"));
             return;
@@ -87,7 +87,7 @@ impl Node {
         self.ctx.finish_command(command_id, answer);
     }
 
-    fn forget(&mut self, command_id: u64, peer: PeerId) {
+    fn forget(&mut self, command_id: CommandId, peer: PeerId) {
         if self.ctx.kad().remove_peer(&peer).is_none() {
             self.ctx.finish_command(
                 command_id,
@@ -105,7 +105,7 @@ impl Node {
         );
     }
 
-    fn remove(&mut self, command_id: u64, key: &Key) {
+    fn remove(&mut self, command_id: CommandId, key: &Key) {
         let store = self.ctx.kad().store_mut();
         let kad_key = record_key(key);
         if store.get(&kad_key).is_none() {
@@ -125,7 +125,7 @@ impl Node {
         self.ctx.finish_command(command_id, write_error.unwrap_or_else(|| CommandReply::ok(text)));
     }
 
-    fn unprovide(&mut self, command_id: u64, key: &Key) {
+    fn unprovide(&mut self, command_id: CommandId, key: &Key) {
         let kad_key = record_key(key);
         if !self.ctx.kad().store_mut().is_provided(&kad_key) {
             let text = format!("unprovide {}: this node does not provide it", display_key(key));
@@ -142,7 +142,7 @@ impl Node {
         self.ctx.finish_command(command_id, write_error.unwrap_or_else(|| CommandReply::ok(text)));
     }
 
-    fn set_quorum(&mut self, command_id: u64, quorum: Quorum) {
+    fn set_quorum(&mut self, command_id: CommandId, quorum: Quorum) {
         let k = self.ctx.config.k;
         if let Quorum::N(required) = quorum
             && required.get() > k
@@ -165,7 +165,7 @@ impl Node {
         mode
     }
 
-    fn set_mode(&mut self, command_id: u64, choice: ModeChoice) {
+    fn set_mode(&mut self, command_id: CommandId, choice: ModeChoice) {
         let mode = self.apply_mode(choice);
         let text = match choice {
             ModeChoice::Auto => format!(

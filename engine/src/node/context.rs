@@ -8,7 +8,7 @@ use super::{
     CommandSignal, Config, Error, Observer, behaviour::Behaviour, kademlia::Kademlia, statistics::Statistic,
     store::Store, transport,
 };
-use crate::dht::{CommandReply, Event, Mode, NodeEvent, PeerId, Warning};
+use crate::dht::{CommandId, CommandReply, Event, Mode, NodeEvent, PeerId, Warning};
 
 /// The state that every part of a node may use.
 pub(super) struct Context {
@@ -99,7 +99,7 @@ impl Context {
     }
 
     /// Reports the result of a command that has not started a query.
-    pub(super) fn finish_command(&mut self, command_id: u64, answer: CommandReply) {
+    pub(super) fn finish_command(&mut self, command_id: CommandId, answer: CommandReply) {
         self.emit(Event::CommandFinished { command_id, answer });
     }
 

@@ -83,7 +83,8 @@ use tokio::{
 use crate::{
     command::{ModeChoice, NodeCommand},
     dht::{
-        CommandReply, Event, LISTEN_TIMEOUT, Mode, Multiaddr, NodeEvent, PeerId, Requests, SessionInfo, Via, Warning,
+        CommandId, CommandReply, Event, LISTEN_TIMEOUT, Mode, Multiaddr, NodeEvent, PeerId, Requests, SessionInfo, Via,
+        Warning,
     },
 };
 use behaviour::BehaviourEvent;
@@ -136,7 +137,7 @@ pub enum NodeMessage {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SubmittedCommand {
     /// The ID of the command, which is unique within the session.
-    pub command_id: u64,
+    pub command_id: CommandId,
     /// The command line as the user typed it.
     pub line: String,
     pub command: NodeCommand,

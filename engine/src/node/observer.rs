@@ -1,6 +1,6 @@
 //! The interface through which a node reports what it does.
 
-use crate::dht::{Event, QueryId};
+use crate::dht::{CommandId, Event, QueryId};
 
 /// Receives a node's events. A closure can serve as an observer that ignores signals.
 pub trait Observer: Send {
@@ -26,11 +26,11 @@ impl<F: FnMut(Event) + Send> Observer for F {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CommandSignal {
     /// The command has started a preliminary query, which is reported as automatic.
-    Started { command_id: u64 },
+    Started { command_id: CommandId },
     /// The command ends with the next result of `query`, which is either its own end or that of a follow-up.
-    EndsWithResult { command_id: u64, query: QueryId },
+    EndsWithResult { command_id: CommandId, query: QueryId },
     /// The `step` command ends with the next [`Event::Stepped`].
-    EndsWithStep { command_id: u64 },
+    EndsWithStep { command_id: CommandId },
     /// The `step` command has ended before all of its steps were taken.
-    StepsCanceled { command_id: u64 },
+    StepsCanceled { command_id: CommandId },
 }

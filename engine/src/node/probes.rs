@@ -27,8 +27,8 @@ use super::{
 use crate::{
     command::{DialTarget, DirectQuery},
     dht::{
-        CLOSED_HANDSHAKE_HINT, CommandReply, Event, Failure, Multiaddr, PeerId, QueryId, ReplyDetail, short_id,
-        verdict::OutcomeCode,
+        CLOSED_HANDSHAKE_HINT, CommandId, CommandReply, Event, Failure, Multiaddr, PeerId, QueryId, ReplyDetail,
+        short_id, verdict::OutcomeCode,
     },
 };
 use crawl::RunningCrawl;
@@ -42,7 +42,7 @@ const MAX_DIRECT_QUERIES: usize = 32;
 pub(super) struct Probes {
     tasks: Tasks,
     /// The addresses that each running direct query dials, by command ID.
-    commands: HashMap<u64, Vec<Multiaddr>>,
+    commands: HashMap<CommandId, Vec<Multiaddr>>,
     crawl: Option<RunningCrawl>,
     loans: Loans,
 }
@@ -138,7 +138,7 @@ impl Probes {
     }
 
     /// Aborts all probes because the observer is leaving, and returns the IDs of their commands.
-    pub(super) fn abort_all(&mut self, ctx: &mut Context, peers: &mut Peers) -> Vec<u64> {
+    pub(super) fn abort_all(&mut self, ctx: &mut Context, peers: &mut Peers) -> Vec<CommandId> {
         let crawl_command = self.abort_crawl(ctx);
         // Replacing the channel also discards the events that the tasks have already sent.
         self.tasks = Tasks::new();
@@ -151,7 +151,7 @@ impl Probes {
         &mut self,
         ctx: &mut Context,
         peers: &Peers,
-        command_id: u64,
+        command_id: CommandId,
         query: DirectQuery,
         target: DialTarget,
     ) {
@@ -242,7 +242,7 @@ impl Probes {
 
     /// Caches the addresses of a peer that responded. If the peer was unreachable, adds to `answer` what the node
     /// knows about its own connection to that peer.
-    fn on_direct_query_finished(&mut self, peers: &mut Peers, command_id: u64, answer: &mut CommandReply) {
+    fn on_direct_query_finished(&mut self, peers: &mut Peers, command_id: CommandId, answer: &mut CommandReply) {
         let addresses = self.commands.remove(&command_id);
         match (addresses, &answer.detail, &answer.failure) {
             (Some(addresses), Some(ReplyDetail::Responded(peer) | ReplyDetail::TableRead(peer)), _) => {

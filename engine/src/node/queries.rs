@@ -33,7 +33,9 @@ use super::{
     timing::sleep_until_some,
     transport,
 };
-use crate::dht::{Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind, name::display_key};
+use crate::dht::{
+    CommandId, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind, name::display_key,
+};
 use copies::{CopyChecks, CopyRound, CopyTarget};
 use ipns::IpnsCheck;
 use region::RegionPut;
@@ -167,7 +169,7 @@ impl Queries {
 
     /// Ends all `step` commands because the observer is leaving. Returns the IDs of the commands whose queries have not
     /// been reported yet, and now never will be.
-    pub(super) fn abandon_commands(&mut self, ctx: &mut Context) -> Vec<u64> {
+    pub(super) fn abandon_commands(&mut self, ctx: &mut Context) -> Vec<CommandId> {
         self.commands.cancel_steps(ctx);
         self.commands.take_unstarted()
     }

@@ -22,7 +22,7 @@ use super::{
     line::{Derived, Encoder},
     recorded_file::{FileStatus, RecordingFile},
 };
-use crate::dht::{Event, PeerId, StartedNodes, Timestamp, plain_error_message};
+use crate::dht::{Event, NodeIndex, PeerId, StartedNodes, Timestamp, plain_error_message};
 
 /// The capacity of the queue, which is enough for a few seconds of a busy network.
 const MAX_QUEUED_ENTRIES: usize = 32 * 1024;
@@ -290,10 +290,10 @@ fn start_events(groups: &[StartedNodes]) -> impl Iterator<Item = Event> {
     let batch_size = if is_small_network { 1 } else { MAX_INDIVIDUAL_STARTS };
 
     let batches =
-        groups.iter().flat_map(move |group| (group.first..).step_by(batch_size).zip(group.peers.chunks(batch_size)));
+        groups.iter().flat_map(move |group| (group.first.0..).step_by(batch_size).zip(group.peers.chunks(batch_size)));
     batches.map(move |(first, peers)| match *peers {
         [peer] if is_small_network => Event::NodeStarted { name: format!("n{first}"), peer },
-        _ => Event::NetworkStarted(Arc::new(StartedNodes { first, peers: peers.to_vec() })),
+        _ => Event::NetworkStarted(Arc::new(StartedNodes { first: NodeIndex(first), peers: peers.to_vec() })),
     })
 }
 

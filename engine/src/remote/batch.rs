@@ -10,7 +10,7 @@ use std::{
 use serde::Deserialize;
 
 use super::{AttachTarget, connection::Connection, write_line};
-use crate::{recording::OpenError, text::MAX_LINE_BYTES};
+use crate::{dht::CommandId, recording::OpenError, text::MAX_LINE_BYTES};
 
 /// How long the node must be silent before its history counts as complete.
 ///
@@ -23,7 +23,7 @@ struct PartialEvent {
     #[serde(rename = "event")]
     kind: String,
     #[serde(default, rename = "n")]
-    command_id: u64,
+    command_id: CommandId,
     #[serde(default)]
     line: String,
     #[serde(default)]

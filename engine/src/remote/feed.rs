@@ -11,7 +11,7 @@ use humantime::format_duration;
 
 use super::connection::EventReader;
 use crate::{
-    dht::{CommandReply, Event, Warning},
+    dht::{CommandId, CommandReply, Event, Warning},
     recording::{
         Continuation, LineStitcher, OpenError, Spool,
         line::{Derived, Encoder},
@@ -96,7 +96,7 @@ impl Feed {
 
     /// Adds an informational notice to the timeline.
     pub(super) fn info(&mut self, message: &str) -> io::Result<()> {
-        self.write_local_event(&Event::CommandFinished { command_id: 0, answer: CommandReply::ok(message) })
+        self.write_local_event(&Event::CommandFinished { command_id: CommandId(0), answer: CommandReply::ok(message) })
     }
 
     /// Writes an event of this process, with the timestamp of the node's latest event.

@@ -6,7 +6,9 @@ use std::{collections::HashMap, sync::Arc};
 use crate::{
     command::parse_node_index,
     demo::MAX_NODES,
-    dht::{Direction, Event, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, StartedNodes, Timestamp, Warning},
+    dht::{
+        Direction, Event, NodeEvent, NodeIndex, PeerId, QueryId, Rpc, SessionInfo, StartedNodes, Timestamp, Warning,
+    },
     recording::{Milestone, Replayable},
     session::MAX_OBSERVED,
     state::{
@@ -161,12 +163,12 @@ impl ReplayModel {
     }
 
     fn set_life(&mut self, name: &str, peer: PeerId, life: LifecycleState) {
-        let Some(node_index) = parse_node_index(name).filter(|index| *index < MAX_NODES) else { return };
+        let Some(node_index) = parse_node_index(name).filter(|index| index.0 < MAX_NODES) else { return };
         let demo = self.demo_mut();
 
-        if demo.nodes.len() <= node_index {
+        if demo.nodes.len() <= node_index.0 {
             // The nodes in between are not running, or the recording would have reported them.
-            let unreported = demo.nodes.len()..node_index;
+            let unreported = NodeIndex::range(demo.nodes.len()..node_index.0);
             demo.extend(unreported.clone().map(|index| DemoNode::new(placeholder_peer_id(index))));
             for index in unreported {
                 demo.set_state(index, LifecycleState::Stopped);
@@ -180,11 +182,11 @@ impl ReplayModel {
 
     fn on_network_started(&mut self, started: &StartedNodes) {
         let demo = self.demo_mut();
-        if demo.nodes.len() == started.first {
+        if demo.nodes.len() == started.first.0 {
             demo.extend(started.peers.iter().copied().map(DemoNode::new));
         }
-        for (node_index, peer) in (started.first..).zip(&started.peers) {
-            self.set_life(&format!("n{node_index}"), *peer, LifecycleState::Running);
+        for (node_index, peer) in (started.first.0..).map(NodeIndex).zip(&started.peers) {
+            self.set_life(&node_index.to_string(), *peer, LifecycleState::Running);
         }
     }
 
@@ -274,11 +276,11 @@ impl Replayable for ReplayModel {
             Event::NetworkStarted(started) => self.on_network_started(started),
             Event::NodeRoles(roles) => self.demo_mut().set_roles(roles),
             Event::GuestJoined { peer, address } => {
-                self.demo_mut().guests.on_connected(0, *peer, address.clone());
+                self.demo_mut().guests.on_connected(NodeIndex::FIRST, *peer, address.clone());
             }
             Event::GuestLeft { peer, .. } => {
                 let guests = &mut self.demo_mut().guests;
-                guests.on_disconnected(0, peer);
+                guests.on_disconnected(NodeIndex::FIRST, peer);
                 guests.on_dial_failed(peer);
             }
             _ => {}
@@ -331,9 +333,9 @@ fn caption_number(caption: &str) -> Option<&str> {
 }
 
 /// Returns a peer ID that no real node has.
-fn placeholder_peer_id(node_index: usize) -> PeerId {
+fn placeholder_peer_id(node_index: NodeIndex) -> PeerId {
     let mut digest = [0; 32];
-    digest[..8].copy_from_slice(&(node_index as u64).to_be_bytes());
+    digest[..8].copy_from_slice(&(node_index.0 as u64).to_be_bytes());
     let hash = libp2p::multihash::Multihash::wrap(SHA2_256, &digest);
     hash.ok().and_then(|hash| PeerId::from_multihash(hash).ok()).unwrap_or_else(PeerId::random)
 }
@@ -341,7 +343,7 @@ fn placeholder_peer_id(node_index: usize) -> PeerId {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dht::{Caption, Cause, Key, Kind, Outcome, Phase, RpcKind, Via};
+    use crate::dht::{Caption, Cause, CommandId, Key, Kind, Outcome, Phase, RpcKind, Via};
 
     fn started_session() -> ReplayModel {
         let mut past = ReplayModel::default();
@@ -426,7 +428,7 @@ mod tests {
     #[test]
     fn key_presses_of_presenter_are_detected() {
         let mut past = started_session();
-        let command = |line: &str| Event::Command { command_id: 1, line: line.to_owned() };
+        let command = |line: &str| Event::Command { command_id: CommandId(1), line: line.to_owned() };
         let caption = |text: &str| Event::Caption(Caption::plain(text).into());
         let query_started = Event::Node(NodeEvent::QueryStarted {
             query: QueryId(1),

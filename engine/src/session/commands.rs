@@ -10,7 +10,7 @@ use super::{
 use crate::{
     command::Command,
     demo,
-    dht::{CommandReply, Event, PeerId},
+    dht::{CommandId, CommandReply, Event, PeerId},
     node::{self, SubmittedCommand},
 };
 
@@ -21,7 +21,7 @@ pub const NEEDS_DEMO_MESSAGE: &str = "this command needs a demo network; start o
 pub struct CommandSender {
     inbox: CommandTarget,
     /// The ID of the last accepted command. IDs start at 1.
-    last_command_id: u64,
+    last_command_id: CommandId,
     /// The demo node whose state is being inspected.
     inspected: Option<PeerId>,
     pub hub: Hub,
@@ -36,7 +36,7 @@ pub enum CommandTarget {
 
 impl CommandSender {
     pub fn new(inbox: CommandTarget, hub: Hub) -> Self {
-        Self { inbox, last_command_id: 0, inspected: None, hub }
+        Self { inbox, last_command_id: CommandId(0), inspected: None, hub }
     }
 
     /// Completes when the node or the demo network has stopped.
@@ -78,8 +78,8 @@ impl CommandSender {
     }
 
     /// Emits the start of a command that involves no node, and returns its ID.
-    pub(super) fn start_local(&mut self, line: String) -> u64 {
-        self.last_command_id += 1;
+    pub(super) fn start_local(&mut self, line: String) -> CommandId {
+        self.last_command_id = self.last_command_id.next();
         self.hub.emit(Event::Command { command_id: self.last_command_id, line });
         self.last_command_id
     }
@@ -88,7 +88,7 @@ impl CommandSender {
     ///
     /// # Errors
     /// Returns a message that explains why the command was refused.
-    pub fn submit(&mut self, line: String, command: Command) -> Result<u64, String> {
+    pub fn submit(&mut self, line: String, command: Command) -> Result<CommandId, String> {
         self.send(line, command, Scheduling::Immediate)?;
         Ok(self.last_command_id)
     }
@@ -104,7 +104,7 @@ impl CommandSender {
     }
 
     fn send(&mut self, line: String, command: Command, scheduling: Scheduling) -> Result<Option<String>, String> {
-        let command_id = self.last_command_id + 1;
+        let command_id = self.last_command_id.next();
         let typed_line = line.clone();
         let typed_command = command.clone();
 

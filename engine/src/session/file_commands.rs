@@ -1,11 +1,15 @@
 //! Runs the commands that write files. They involve no node.
 
 use super::CommandSender;
-use crate::{command::SessionCommand, dht::CommandReply, export::Renderers};
+use crate::{
+    command::SessionCommand,
+    dht::{CommandId, CommandReply},
+    export::Renderers,
+};
 
 /// The ID and result of a command that involves no node.
 pub struct CommandReceipt {
-    pub command_id: u64,
+    pub command_id: CommandId,
     /// The result, or `None` if it arrives later as an event.
     pub answer: Option<CommandReply>,
 }

@@ -28,7 +28,9 @@ use tokio::sync::{mpsc, watch};
 use super::{Clock, snapshot};
 use crate::{
     command::Command,
-    dht::{CommandReply, Event, NodeEvent, PeerId, SessionInfo, StartedNodes, Timestamp, Warning},
+    dht::{
+        CommandId, CommandReply, Event, NodeEvent, NodeIndex, PeerId, SessionInfo, StartedNodes, Timestamp, Warning,
+    },
     node::CommandSignal,
     recording::{Preamble, RecordingEntry, RecordingOutput, RecordingWriter, WriteError, line::Derived},
     state::{
@@ -103,7 +105,7 @@ struct Subscribers {
     /// The number of demo nodes that started together with the network.
     initial_node_count: usize,
     /// The highest ID among the commands whose start has been reported.
-    last_started_command_id: u64,
+    last_started_command_id: CommandId,
 }
 
 impl Subscribers {
@@ -264,7 +266,7 @@ impl Hub {
     }
 
     /// Emits the result of a command that involved no node, and returns that result.
-    pub(super) fn finish_command(&self, command_id: u64, answer: CommandReply) -> CommandReply {
+    pub(super) fn finish_command(&self, command_id: CommandId, answer: CommandReply) -> CommandReply {
         self.emit(Event::CommandFinished { command_id, answer: answer.clone() });
         answer
     }
@@ -274,7 +276,7 @@ impl Hub {
     /// If the command is queued, returns the line of the command that it waits for.
     pub(super) fn submit(
         &self,
-        command_id: u64,
+        command_id: CommandId,
         line: &str,
         command: &Command,
         scheduling: Scheduling,
@@ -285,7 +287,7 @@ impl Hub {
     }
 
     /// Returns the highest ID among the commands whose start has been reported.
-    pub(super) fn last_started_command_id(&self) -> u64 {
+    pub(super) fn last_started_command_id(&self) -> CommandId {
         self.subscribers().last_started_command_id
     }
 
@@ -375,8 +377,8 @@ impl Hub {
             }
         }
 
-        let was_announced = |node_index: usize, peer: &PeerId| {
-            if node_index < subscribers.initial_node_count {
+        let was_announced = |node_index: NodeIndex, peer: &PeerId| {
+            if node_index.0 < subscribers.initial_node_count {
                 !has_network_start
             } else {
                 subscribers.announced_nodes.contains(peer)
@@ -386,13 +388,13 @@ impl Hub {
         // Nodes with consecutive indices share one range.
         let mut running_nodes: Vec<StartedNodes> = Vec::new();
         let demo = self.0.demo.borrow();
-        for (node_index, DemoNode { peer, state, .. }) in demo.nodes.iter().enumerate() {
+        for (node_index, DemoNode { peer, state, .. }) in demo.nodes.enumerate() {
             let is_running = || *state == LifecycleState::Running && was_announced(node_index, peer);
             if !was_running.get(peer).copied().unwrap_or_else(is_running) {
                 continue;
             }
             match running_nodes.last_mut() {
-                Some(range) if range.first + range.peers.len() == node_index => range.peers.push(*peer),
+                Some(range) if range.first.0 + range.peers.len() == node_index.0 => range.peers.push(*peer),
                 _ => running_nodes.push(StartedNodes { first: node_index, peers: vec![*peer] }),
             }
         }

@@ -65,7 +65,7 @@ impl Config {
 
     /// Returns the peer ID of the demo node with this name, even before it starts.
     pub fn peer_by_name(&self, name: &str) -> Option<PeerId> {
-        let node_index = parse_node_index(name).filter(|node_index| *node_index < demo::MAX_NODES)?;
+        let node_index = parse_node_index(name).filter(|node_index| node_index.0 < demo::MAX_NODES)?;
         match self {
             Self::Node(_) => None,
             Self::Demo(config) => Some(config.peer_id(node_index)),

@@ -19,7 +19,7 @@ use std::{
 use super::{State, filter::matches_filter, guests::Guests};
 use crate::{
     command::parse_node_index,
-    dht::{Caption, Key, Kind, NodeRoles, PeerId, Position},
+    dht::{Caption, Key, Kind, NodeIndex, NodeRoles, PeerId, Position},
 };
 
 /// The limit on keys whose holders are retained from a recording.
@@ -52,11 +52,11 @@ pub struct DemoNetwork {
     running_by_prefix: Vec<u32>,
     holders: HashMap<(RecordKind, Key), Holders>,
     /// For each key and provider, the nodes that store the provider record.
-    provider_holders: HashMap<(Key, PeerId), BTreeSet<usize>>,
+    provider_holders: HashMap<(Key, PeerId), BTreeSet<NodeIndex>>,
     /// For each key, the nodes that publish a value, in the order in which they began.
-    publishers: HashMap<Key, Vec<usize>>,
+    publishers: HashMap<Key, Vec<NodeIndex>>,
     /// For each key, the last node whose own value was overwritten by another publisher.
-    displaced_publishers: HashMap<Key, usize>,
+    displaced_publishers: HashMap<Key, NodeIndex>,
     /// The records that disappeared because all their holders stopped.
     lost_records: HashSet<(RecordKind, Key)>,
     /// The records whose holders a recording has reported.
@@ -68,7 +68,7 @@ pub struct DemoNetwork {
 /// The nodes that hold a value or a provider record for one key.
 #[derive(Clone, Debug)]
 struct Holders {
-    nodes: BTreeSet<usize>,
+    nodes: BTreeSet<NodeIndex>,
     /// The logical time at which the first of the nodes received the record.
     first_stored_at: u64,
 }
@@ -134,8 +134,8 @@ impl DemoNode {
     }
 
     /// Returns whether `filter` matches the node's name, peer ID, state or role.
-    pub fn matches_filter(&self, node_index: usize, filter: &str) -> bool {
-        let name = format!("n{node_index}");
+    pub fn matches_filter(&self, node_index: NodeIndex, filter: &str) -> bool {
+        let name = node_index.to_string();
         let role = self.role_label().unwrap_or_default();
         [&self.base58_id, &name, self.state.text(), self.state.word(), role]
             .into_iter()
@@ -211,7 +211,7 @@ impl Extend<DemoNode> for DemoNetwork {
             self.state_counts[node.state as usize] += 1;
             self.nodes.push(node);
         }
-        let new_indices = first_new..self.nodes.len();
+        let new_indices = NodeIndex::range(first_new..self.nodes.len());
         self.position_index.extend(new_indices.map(|index| (self.nodes[index].position, index)));
     }
 }
@@ -234,7 +234,7 @@ impl DemoNetwork {
         self.assign_role(&roles.unreachable, NodeRole::Unreachable);
     }
 
-    fn assign_role(&mut self, node_indices: &[usize], role: NodeRole) {
+    fn assign_role(&mut self, node_indices: &[NodeIndex], role: NodeRole) {
         for &index in node_indices {
             let Some(node) = self.nodes.get_mut(index) else { continue };
             if node.role == NodeRole::Unreachable {
@@ -246,7 +246,7 @@ impl DemoNetwork {
     }
 
     /// Returns the indices of the sybils that are running or waiting to start.
-    pub fn sybils(&self) -> impl Iterator<Item = usize> {
+    pub fn sybils(&self) -> impl Iterator<Item = NodeIndex> {
         self.roles.sybils.iter().copied().filter(|&index| {
             self.nodes
                 .get(index)
@@ -266,7 +266,7 @@ impl DemoNetwork {
     /// Replaces a node with a new one that has the given peer ID.
     ///
     /// This is needed when a node was added before its ID was known, and when a recording starts another session.
-    pub fn replace_node(&mut self, node_index: usize, peer: PeerId) {
+    pub fn replace_node(&mut self, node_index: NodeIndex, peer: PeerId) {
         if self.nodes.get(node_index).is_none_or(|node| node.peer == peer) {
             return;
         }
@@ -281,7 +281,7 @@ impl DemoNetwork {
     }
 
     /// Sets a node's lifecycle state. A node that is not running loses its connections, routing table and records.
-    pub fn set_state(&mut self, node_index: usize, state: LifecycleState) {
+    pub fn set_state(&mut self, node_index: NodeIndex, state: LifecycleState) {
         let Some(node) = self.nodes.get_mut(node_index) else { return };
         let previous_state = mem::replace(&mut node.state, state);
         if state != previous_state {
@@ -316,7 +316,7 @@ impl DemoNetwork {
     }
 
     /// Removes a stopped node from all sets of holders and publishers.
-    fn discard_records(&mut self, node_index: usize) {
+    fn discard_records(&mut self, node_index: NodeIndex) {
         self.holders.retain(|record, holders| {
             let was_holder = holders.nodes.remove(&node_index);
             if was_holder && holders.nodes.is_empty() {
@@ -335,7 +335,7 @@ impl DemoNetwork {
     }
 
     /// Marks a node as stopped if it is still waiting to be started.
-    pub fn cancel_start(&mut self, node_index: usize) {
+    pub fn cancel_start(&mut self, node_index: NodeIndex) {
         if self.nodes.get(node_index).is_some_and(|node| node.state == LifecycleState::Waiting) {
             self.set_state(node_index, LifecycleState::Stopped);
         }
@@ -350,7 +350,7 @@ impl DemoNetwork {
     /// Sets whether a node holds a record.
     ///
     /// Nodes that are not running are ignored, because their reports can still arrive while they shut down.
-    pub fn set_holder(&mut self, node_index: usize, kind: RecordKind, key: &Key, is_held: bool) {
+    pub fn set_holder(&mut self, node_index: NodeIndex, kind: RecordKind, key: &Key, is_held: bool) {
         let Some(node) = self.nodes.get_mut(node_index) else { return };
         if node.state != LifecycleState::Running {
             return;
@@ -377,7 +377,7 @@ impl DemoNetwork {
     }
 
     /// Sets whether a node holds the record of one particular provider of a key.
-    pub fn set_provider_holder(&mut self, node_index: usize, key: &Key, provider: PeerId, is_held: bool) {
+    pub fn set_provider_holder(&mut self, node_index: NodeIndex, key: &Key, provider: PeerId, is_held: bool) {
         if !self.is_running(node_index) {
             return;
         }
@@ -396,19 +396,19 @@ impl DemoNetwork {
         self.set_holder(node_index, RecordKind::Provider, key, holds_any);
     }
 
-    fn holds_any_provider(&self, node_index: usize, key: &Key) -> bool {
+    fn holds_any_provider(&self, node_index: NodeIndex, key: &Key) -> bool {
         self.provider_holders
             .iter()
             .any(|((record_key, _), holders)| record_key == key && holders.contains(&node_index))
     }
 
     /// Returns the indices of the running nodes that hold the record of this provider.
-    pub fn provider_holders(&self, key: &Key, provider: &PeerId) -> impl Iterator<Item = usize> {
+    pub fn provider_holders(&self, key: &Key, provider: &PeerId) -> impl Iterator<Item = NodeIndex> {
         self.provider_holders.get(&(key.clone(), *provider)).into_iter().flatten().copied()
     }
 
     /// Sets whether a node publishes a value for a key.
-    pub fn set_publisher(&mut self, node_index: usize, key: &Key, is_publisher: bool) {
+    pub fn set_publisher(&mut self, node_index: NodeIndex, key: &Key, is_publisher: bool) {
         if is_publisher {
             if self.is_running(node_index) && !self.publishers(key).contains(&node_index) {
                 self.publishers.entry(key.clone()).or_default().push(node_index);
@@ -422,17 +422,17 @@ impl DemoNetwork {
     }
 
     /// Returns the indices of the running nodes that publish a value for a key, earliest publisher first.
-    pub fn publishers(&self, key: &Key) -> &[usize] {
+    pub fn publishers(&self, key: &Key) -> &[NodeIndex] {
         self.publishers.get(key).map_or(&[], Vec::as_slice)
     }
 
     /// Records that another publisher has overwritten a node's own value.
-    pub fn on_value_overwritten(&mut self, node_index: usize, key: &Key) {
+    pub fn on_value_overwritten(&mut self, node_index: NodeIndex, key: &Key) {
         self.displaced_publishers.insert(key.clone(), node_index);
     }
 
     /// Returns the sole publisher of a key and the running node whose value it overwrote, if both exist.
-    pub fn displaced_publisher(&self, key: &Key) -> Option<(usize, usize)> {
+    pub fn displaced_publisher(&self, key: &Key) -> Option<(NodeIndex, NodeIndex)> {
         let &[publisher] = self.publishers(key) else { return None };
         let displaced = *self.displaced_publishers.get(key)?;
         (self.is_running(displaced) && publisher != displaced).then_some((publisher, displaced))
@@ -482,7 +482,7 @@ impl DemoNetwork {
     }
 
     /// Returns the indices of the running nodes that hold a record, excluding liars and sybils.
-    pub fn holders(&self, kind: RecordKind, key: &Key) -> impl Iterator<Item = usize> {
+    pub fn holders(&self, kind: RecordKind, key: &Key) -> impl Iterator<Item = NodeIndex> {
         self.holders
             .get(&(kind, key.clone()))
             .into_iter()
@@ -492,14 +492,14 @@ impl DemoNetwork {
     }
 
     /// Returns whether a node started after the record was first stored.
-    pub fn started_after_record(&self, node_index: usize, kind: RecordKind, key: &Key) -> bool {
+    pub fn started_after_record(&self, node_index: NodeIndex, kind: RecordKind, key: &Key) -> bool {
         let Some(holders) = self.holders.get(&(kind, key.clone())) else { return false };
         self.nodes.get(node_index).is_some_and(|node| node.started_at > holders.first_stored_at)
     }
 
     /// Returns the indices of up to `limit` running honest servers, closest to `target` first.
-    pub fn closest(&self, target: &Position, limit: usize, exclude: Option<&PeerId>) -> Vec<usize> {
-        let is_candidate = |&index: &usize| {
+    pub fn closest(&self, target: &Position, limit: usize, exclude: Option<&PeerId>) -> Vec<NodeIndex> {
+        let is_candidate = |&index: &NodeIndex| {
             let node = &self.nodes[index];
             node.state == LifecycleState::Running && node.is_honest_server() && Some(&node.peer) != exclude
         };
@@ -513,8 +513,8 @@ impl DemoNetwork {
         &self,
         target: Position,
         closest_first: bool,
-        after: Option<usize>,
-    ) -> impl Iterator<Item = usize> {
+        after: Option<NodeIndex>,
+    ) -> impl Iterator<Item = NodeIndex> {
         let after = after.map(|index| self.nodes[index].position);
         self.position_index.by_distance(target, closest_first, after)
     }
@@ -550,7 +550,7 @@ impl DemoNetwork {
     }
 
     /// Returns the indices of all nodes, running or not, whose common prefix length with `center` is in `cpls`.
-    pub fn nodes_in_subtrees(&self, center: &Position, cpls: &RangeInclusive<u16>) -> impl Iterator<Item = usize> {
+    pub fn nodes_in_subtrees(&self, center: &Position, cpls: &RangeInclusive<u16>) -> impl Iterator<Item = NodeIndex> {
         self.position_index
             .in_subtrees(center, cpls)
             .into_iter()
@@ -579,17 +579,17 @@ impl DemoNetwork {
         &self.nodes[self.position_index.node_index(slot)]
     }
 
-    fn is_running(&self, node_index: usize) -> bool {
+    fn is_running(&self, node_index: NodeIndex) -> bool {
         self.nodes.get(node_index).is_some_and(|node| node.state == LifecycleState::Running)
     }
 
     /// Returns the running nodes with their indices.
-    pub fn running_nodes(&self) -> impl DoubleEndedIterator<Item = (usize, &DemoNode)> {
-        self.nodes.iter().enumerate().filter(|(_, node)| node.state == LifecycleState::Running)
+    pub fn running_nodes(&self) -> impl DoubleEndedIterator<Item = (NodeIndex, &DemoNode)> {
+        self.nodes.enumerate().filter(|(_, node)| node.state == LifecycleState::Running)
     }
 
     /// Returns a peer's node index, if the peer is a demo node.
-    pub fn index_of(&self, peer: &PeerId) -> Option<usize> {
+    pub fn index_of(&self, peer: &PeerId) -> Option<NodeIndex> {
         // Avoid hashing the ID if there is no demo network, because a filter calls this for every peer of a crawl.
         if self.nodes.is_empty() {
             return None;
@@ -600,7 +600,7 @@ impl DemoNetwork {
 
     /// Returns a peer's node name, such as `n17`, if the peer is a demo node.
     pub fn name(&self, peer: &PeerId) -> Option<String> {
-        self.index_of(peer).map(|index| format!("n{index}"))
+        self.index_of(peer).map(|index| index.to_string())
     }
 
     /// Returns the peer ID of the node with this name. Leading zeros are accepted, as in `n007`.
@@ -638,7 +638,7 @@ mod tests {
         let mut demo = DemoNetwork::new(size.into());
         for index in 0..size {
             demo.push(peer(index));
-            demo.set_state(index.into(), LifecycleState::Running);
+            demo.set_state(NodeIndex(index.into()), LifecycleState::Running);
         }
         demo
     }
@@ -656,28 +656,33 @@ mod tests {
         demo.set_state(all[0], LifecycleState::Stopped);
         demo.set_state(all[3], LifecycleState::Silent);
         assert_eq!(demo.closest(&key, 3, Some(&requester)), [all[2], all[4], all[5]]);
-        assert_eq!(demo.closest(&key, 0, Some(&requester)), Vec::<usize>::new());
+        assert_eq!(demo.closest(&key, 0, Some(&requester)), Vec::<NodeIndex>::new());
     }
 
     #[test]
     fn stopped_node_holds_nothing() {
         let mut demo = running_network(3);
         let key = Key::new("a");
-        for index in 0..3 {
+        for index in NodeIndex::range(0..3) {
             demo.set_holder(index, RecordKind::Value, &key, true);
             demo.set_holder(index, RecordKind::Value, &key, true);
             assert_eq!(demo.nodes[index].record_count, 1, "storing a key twice counts once");
         }
 
-        demo.set_state(1, LifecycleState::Stopped);
-        assert_eq!(demo.holders(RecordKind::Value, &key).collect::<Vec<_>>(), [0, 2]);
+        demo.set_state(NodeIndex(1), LifecycleState::Stopped);
+        assert_eq!(demo.holders(RecordKind::Value, &key).collect::<Vec<_>>(), [0, 2].map(NodeIndex));
 
-        demo.set_holder(0, RecordKind::Value, &key, false);
-        demo.set_holder(0, RecordKind::Value, &key, false);
-        demo.set_state(2, LifecycleState::Silent);
-        demo.set_holder(2, RecordKind::Value, &key, true);
+        demo.set_holder(NodeIndex::FIRST, RecordKind::Value, &key, false);
+        demo.set_holder(NodeIndex::FIRST, RecordKind::Value, &key, false);
+        demo.set_state(NodeIndex(2), LifecycleState::Silent);
+        demo.set_holder(NodeIndex(2), RecordKind::Value, &key, true);
         assert_eq!(demo.holders(RecordKind::Value, &key).count(), 0);
-        assert_eq!(demo.nodes[0].record_count + demo.nodes[1].record_count + demo.nodes[2].record_count, 0);
+        assert_eq!(
+            demo.nodes[NodeIndex::FIRST].record_count
+                + demo.nodes[NodeIndex(1)].record_count
+                + demo.nodes[NodeIndex(2)].record_count,
+            0
+        );
         assert!(demo.holders.is_empty(), "keys without holders are dropped");
     }
 
@@ -685,30 +690,30 @@ mod tests {
     fn tracks_providers_and_publishers() {
         let mut demo = running_network(3);
         let key = Key::new("a");
-        for index in 0..3 {
+        for index in NodeIndex::range(0..3) {
             demo.set_state(index, LifecycleState::Running);
         }
         for provider in [peer(7), peer(8)] {
-            demo.set_provider_holder(1, &key, provider, true);
+            demo.set_provider_holder(NodeIndex(1), &key, provider, true);
         }
-        demo.set_provider_holder(1, &key, peer(7), false);
-        assert_eq!(demo.holders(RecordKind::Provider, &key).collect::<Vec<_>>(), [1]);
+        demo.set_provider_holder(NodeIndex(1), &key, peer(7), false);
+        assert_eq!(demo.holders(RecordKind::Provider, &key).collect::<Vec<_>>(), [1].map(NodeIndex));
         assert_eq!(demo.provider_holders(&key, &peer(7)).count(), 0);
         assert_eq!(demo.provider_holders(&key, &peer(8)).count(), 1);
 
-        demo.set_provider_holder(1, &key, peer(8), false);
+        demo.set_provider_holder(NodeIndex(1), &key, peer(8), false);
         assert_eq!(demo.holders(RecordKind::Provider, &key).count(), 0);
 
-        for index in [2, 0] {
+        for index in [2, 0].map(NodeIndex) {
             demo.set_holder(index, RecordKind::Value, &key, true);
             demo.set_publisher(index, &key, true);
         }
-        assert_eq!(demo.publishers(&key), [2, 0]);
-        demo.set_state(2, LifecycleState::Stopped);
-        assert_eq!(demo.publishers(&key), [0]);
+        assert_eq!(demo.publishers(&key), [2, 0].map(NodeIndex));
+        demo.set_state(NodeIndex(2), LifecycleState::Stopped);
+        assert_eq!(demo.publishers(&key), [0].map(NodeIndex));
         assert!(!demo.is_lost(RecordKind::Value, &key));
 
-        demo.set_state(0, LifecycleState::Stopped);
+        demo.set_state(NodeIndex::FIRST, LifecycleState::Stopped);
         assert!(demo.publishers(&key).is_empty());
         assert!(demo.is_lost(RecordKind::Value, &key));
     }
@@ -717,11 +722,15 @@ mod tests {
     fn replaced_node_holds_nothing() {
         let mut demo = running_network(2);
         let key = Key::new("a");
-        demo.set_reported_holders(RecordKind::Value, &key, &[demo.nodes[0].peer, demo.nodes[1].peer]);
-        demo.replace_node(0, peer(9));
-        demo.set_state(0, LifecycleState::Running);
-        assert_eq!(demo.holders(RecordKind::Value, &key).collect::<Vec<_>>(), [1]);
+        demo.set_reported_holders(
+            RecordKind::Value,
+            &key,
+            &[demo.nodes[NodeIndex::FIRST].peer, demo.nodes[NodeIndex(1)].peer],
+        );
+        demo.replace_node(NodeIndex::FIRST, peer(9));
+        demo.set_state(NodeIndex::FIRST, LifecycleState::Running);
+        assert_eq!(demo.holders(RecordKind::Value, &key).collect::<Vec<_>>(), [1].map(NodeIndex));
         demo.set_reported_holders(RecordKind::Value, &key, &[peer(9)]);
-        assert_eq!(demo.holders(RecordKind::Value, &key).collect::<Vec<_>>(), [0]);
+        assert_eq!(demo.holders(RecordKind::Value, &key).collect::<Vec<_>>(), [0].map(NodeIndex));
     }
 }

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::push_bounded;
-use crate::dht::{Multiaddr, PeerId};
+use crate::dht::{Multiaddr, NodeIndex, PeerId};
 
 /// The limit on guests. It allows for a class of students, some of whom restart their nodes.
 const MAX_GUESTS: usize = 100;
@@ -32,7 +32,7 @@ pub struct Guest {
     /// Whether the guest serves this DHT, or `None` until it is identified. Routing tables contain only servers.
     pub is_server: Option<bool>,
     /// The indices of the demo nodes to which the guest is connected.
-    pub nodes: BTreeSet<usize>,
+    pub nodes: BTreeSet<NodeIndex>,
     /// Whether the last attempt to dial the guest failed.
     pub is_unreachable: bool,
     /// The guest's rank in the order of arrival, starting at 1.
@@ -46,7 +46,7 @@ impl Guests {
     }
 
     /// Records a connection between a demo node and an external peer. Returns whether a guest has joined or returned.
-    pub fn on_connected(&mut self, node_index: usize, peer: PeerId, address: Multiaddr) -> bool {
+    pub fn on_connected(&mut self, node_index: NodeIndex, peer: PeerId, address: Multiaddr) -> bool {
         if self.probe_clients.contains(&peer) {
             return false;
         }
@@ -93,14 +93,14 @@ impl Guests {
     }
 
     /// Records that a demo node is no longer connected to a guest.
-    pub fn on_disconnected(&mut self, node_index: usize, peer: &PeerId) {
+    pub fn on_disconnected(&mut self, node_index: NodeIndex, peer: &PeerId) {
         if let Some(guest) = self.by_id.get_mut(peer) {
             guest.nodes.remove(&node_index);
         }
     }
 
     /// Records that a demo node has lost all its connections.
-    pub fn on_node_disconnected(&mut self, node_index: usize) {
+    pub fn on_node_disconnected(&mut self, node_index: NodeIndex) {
         for guest in self.by_id.values_mut() {
             guest.nodes.remove(&node_index);
         }
@@ -147,12 +147,12 @@ mod tests {
     fn guest_joins_once_and_leaves_when_unreachable() {
         let mut guests = Guests::default();
         let peer = PeerId::random();
-        assert!(guests.on_connected(0, peer, Multiaddr::empty()));
-        assert!(!guests.on_connected(7, peer, Multiaddr::empty()), "the guest has already joined");
+        assert!(guests.on_connected(NodeIndex::FIRST, peer, Multiaddr::empty()));
+        assert!(!guests.on_connected(NodeIndex(7), peer, Multiaddr::empty()), "the guest has already joined");
         assert!(!guests.on_dial_failed(&peer), "n0 and n7 are still connected to the guest");
 
-        guests.on_disconnected(0, &peer);
-        guests.on_node_disconnected(7);
+        guests.on_disconnected(NodeIndex::FIRST, &peer);
+        guests.on_node_disconnected(NodeIndex(7));
         assert_eq!(guests.present().count(), 1, "a guest remains after its connections close");
 
         assert!(guests.on_dial_failed(&peer));
@@ -160,7 +160,7 @@ mod tests {
         assert_eq!(guests.present().count(), 0);
         assert_eq!(guests.iter().len(), 1);
 
-        assert!(guests.on_connected(0, peer, Multiaddr::empty()), "the guest has returned");
+        assert!(guests.on_connected(NodeIndex::FIRST, peer, Multiaddr::empty()), "the guest has returned");
         assert!(!guests.on_dial_failed(&PeerId::random()), "an unknown peer is not a guest");
     }
 
@@ -169,15 +169,18 @@ mod tests {
         let mut guests = Guests::default();
         let peers: Vec<PeerId> = (0..MAX_GUESTS).map(|_| PeerId::random()).collect();
         for peer in &peers {
-            assert!(guests.on_connected(0, *peer, Multiaddr::empty()));
+            assert!(guests.on_connected(NodeIndex::FIRST, *peer, Multiaddr::empty()));
         }
-        assert!(!guests.on_connected(0, PeerId::random(), Multiaddr::empty()), "connected guests are never evicted");
+        assert!(
+            !guests.on_connected(NodeIndex::FIRST, PeerId::random(), Multiaddr::empty()),
+            "connected guests are never evicted"
+        );
 
-        guests.on_disconnected(0, &peers[7]);
-        guests.on_disconnected(0, &peers[9]);
+        guests.on_disconnected(NodeIndex::FIRST, &peers[7]);
+        guests.on_disconnected(NodeIndex::FIRST, &peers[9]);
         assert!(guests.on_dial_failed(&peers[9]));
         for evicted in [9, 7] {
-            assert!(guests.on_connected(0, PeerId::random(), Multiaddr::empty()));
+            assert!(guests.on_connected(NodeIndex::FIRST, PeerId::random(), Multiaddr::empty()));
             assert!(
                 !guests.contains(&peers[evicted]),
                 "guests that left are dropped first, then those without a connection"

@@ -6,8 +6,8 @@ use super::push_bounded;
 use crate::{
     command::{Command, NameMatch, NodeCommand, SessionCommand, parse},
     dht::{
-        CommandReply, Failure, Kind, Multiaddr, PeerId, QueryId, ReplyDetail, Timestamp, Verdict, Warning, pluralize,
-        short_id, truncate_chars,
+        CommandId, CommandReply, Failure, Kind, Multiaddr, PeerId, QueryId, ReplyDetail, Timestamp, Verdict, Warning,
+        pluralize, short_id, truncate_chars,
     },
 };
 
@@ -203,12 +203,12 @@ pub struct Notices {
     /// The notices, oldest first.
     entries: VecDeque<Notice>,
     /// The IDs of presenter commands that have not returned a result yet.
-    presenter_commands: VecDeque<u64>,
+    presenter_commands: VecDeque<CommandId>,
 }
 
 impl Notices {
     /// Adds a notice that echoes a command line.
-    pub(super) fn on_command_started(&mut self, command_id: u64, line: &str, at: Timestamp) -> bool {
+    pub(super) fn on_command_started(&mut self, command_id: CommandId, line: &str, at: Timestamp) -> bool {
         if is_presenter_command(line) {
             push_bounded(&mut self.presenter_commands, command_id, MAX_PRESENTER_COMMANDS);
         }
@@ -216,7 +216,12 @@ impl Notices {
     }
 
     /// Adds the result of a command. The result of a presenter command is hidden from the audience unless it failed.
-    pub(super) fn on_command_finished(&mut self, command_id: u64, mut answer: CommandReply, at: Timestamp) -> bool {
+    pub(super) fn on_command_finished(
+        &mut self,
+        command_id: CommandId,
+        mut answer: CommandReply,
+        at: Timestamp,
+    ) -> bool {
         if let Some(index) = self.presenter_commands.iter().position(|id| *id == command_id) {
             self.presenter_commands.remove(index);
             if answer.is_ok() {
@@ -346,11 +351,11 @@ mod tests {
             ("ping n5", true, true),
         ];
         let mut notices = Notices::default();
-        for (command_id, (line, ..)) in (1..).zip(commands) {
+        for (command_id, (line, ..)) in (1..).map(CommandId).zip(commands) {
             notices.on_command_started(command_id, line, Timestamp(0));
         }
 
-        for (command_id, (line, is_ok, is_shown)) in (1..).zip(commands) {
+        for (command_id, (line, is_ok, is_shown)) in (1..).map(CommandId).zip(commands) {
             let answer = if is_ok { CommandReply::ok(line) } else { CommandReply::failed(line) };
             notices.on_command_finished(command_id, answer, Timestamp(0));
             assert_eq!(notices.last().map(|notice| notice.kind.is_result()), Some(is_shown), "{line}");

@@ -5,7 +5,7 @@ use libp2p::identity::Keypair;
 use super::*;
 use crate::ui::{ClickTarget, action::Action};
 use kadscope_engine::{
-    dht::{Cause, Event, NodeEvent, Outcome, PeerId, SessionInfo, Timestamp},
+    dht::{Cause, Event, NodeEvent, NodeIndex, Outcome, PeerId, SessionInfo, Timestamp},
     state::demo::LifecycleState,
 };
 
@@ -21,9 +21,12 @@ fn demo() -> DemoNetwork {
     let mut demo = DemoNetwork::new(60);
     for number in 0..60_u8 {
         demo.push(peer(number));
-        demo.set_state(number.into(), if number % 7 == 6 { LifecycleState::Stopped } else { LifecycleState::Running });
-        demo.nodes[usize::from(number)].table_size = usize::from(number) * 31 % 20;
-        demo.nodes[usize::from(number)].requests_served = u64::from(number) % 3;
+        demo.set_state(
+            NodeIndex(number.into()),
+            if number % 7 == 6 { LifecycleState::Stopped } else { LifecycleState::Running },
+        );
+        demo.nodes[NodeIndex(number.into())].table_size = usize::from(number) * 31 % 20;
+        demo.nodes[NodeIndex(number.into())].requests_served = u64::from(number) % 3;
     }
     demo
 }
@@ -46,7 +49,7 @@ fn finish_query(state: &mut State, id: u64) {
 
 /// Returns the numbers of the listed nodes.
 fn listed(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<usize> {
-    NodeList::new(ui, state, demo).rows(RowAnchor::Top).below.map(|(_, number)| number).collect()
+    NodeList::new(ui, state, demo).rows(RowAnchor::Top).below.map(|(_, node)| node.0).collect()
 }
 
 /// Returns a UI whose Nodes pane has this sort order and filter.
@@ -73,7 +76,7 @@ fn rows_around_each_node_match_whole_sorted_list() {
     let mut demo = demo();
     start_query(&mut state, 1, Kind::Put, "a");
     for number in [3, 9, 28, 51] {
-        demo.set_holder(number, RecordKind::Value, &Key::new("a"), true);
+        demo.set_holder(NodeIndex(number), RecordKind::Value, &Key::new("a"), true);
     }
     let mut sort = Sort::default();
     for reversed in [false, true].repeat(8) {
@@ -82,14 +85,14 @@ fn rows_around_each_node_match_whole_sorted_list() {
         assert_eq!(whole.len(), 60);
         for (index, number) in whole.iter().enumerate() {
             let list = NodeList::new(&ui, &state, &demo);
-            let rows = list.rows(RowAnchor::Row(Row::Peer(demo.nodes[*number].peer)));
-            let above: Vec<usize> = rows.above.map(|(_, number)| number).collect();
+            let rows = list.rows(RowAnchor::Row(Row::Peer(demo.nodes[NodeIndex(*number)].peer)));
+            let above: Vec<usize> = rows.above.map(|(_, node)| node.0).collect();
             assert!(above.iter().eq(whole[..index].iter().rev()), "{sort:?} {index}");
-            assert_eq!(rows.current.map(|(_, number)| number), Some(*number), "{sort:?} {index}");
-            assert!(rows.below.map(|(_, number)| number).eq(whole[index + 1..].iter().copied()), "{sort:?} {index}");
+            assert_eq!(rows.current.map(|(_, node)| node.0), Some(*number), "{sort:?} {index}");
+            assert!(rows.below.map(|(_, node)| node.0).eq(whole[index + 1..].iter().copied()), "{sort:?} {index}");
         }
         let last = NodeList::new(&ui, &state, &demo).rows(RowAnchor::Bottom).above.next();
-        assert_eq!(last.map(|(_, number)| number).as_ref(), whole.last());
+        assert_eq!(last.map(|(_, node)| node.0).as_ref(), whole.last());
         if reversed {
             sort = sort.changed(SortChange::NextColumn);
         }
@@ -103,7 +106,7 @@ fn each_column_has_its_default_order() {
     let mut demo = demo();
     start_query(&mut state, 1, Kind::Put, "a");
     for number in [3, 9, 28] {
-        demo.set_holder(number, RecordKind::Value, &Key::new("a"), true);
+        demo.set_holder(NodeIndex(number), RecordKind::Value, &Key::new("a"), true);
     }
     let first = |column, is_reversed, rows| {
         let mut all = listed(&nodes_pane(Sort { column, is_reversed }, "", &state, &demo), &state, &demo);
@@ -114,14 +117,16 @@ fn each_column_has_its_default_order() {
     assert_eq!(first(NodeColumn::Node, true, 3), [59, 58, 57]);
     assert_eq!(first(NodeColumn::Status, true, 2).len(), 2);
     assert!(
-        first(NodeColumn::Status, true, 8).iter().all(|number| demo.nodes[*number].state == LifecycleState::Stopped)
+        first(NodeColumn::Status, true, 8)
+            .iter()
+            .all(|number| demo.nodes[NodeIndex(*number)].state == LifecycleState::Stopped)
     );
     assert_eq!(first(NodeColumn::Distance, false, 20), closest_nodes(&demo, 20));
     let mut holders = first(NodeColumn::Holder, false, 3);
     holders.sort_unstable();
     assert_eq!(holders, [3, 9, 28]);
-    assert_eq!(demo.nodes[first(NodeColumn::TableSize, false, 1)[0]].table_size, 19);
-    assert_eq!(demo.nodes[first(NodeColumn::TableSize, true, 1)[0]].table_size, 0);
+    assert_eq!(demo.nodes[NodeIndex(first(NodeColumn::TableSize, false, 1)[0])].table_size, 19);
+    assert_eq!(demo.nodes[NodeIndex(first(NodeColumn::TableSize, true, 1)[0])].table_size, 0);
     assert_eq!(first(NodeColumn::RequestsServed, false, 2), [2, 5], "equal nodes are sorted by number");
 }
 
@@ -129,7 +134,7 @@ fn each_column_has_its_default_order() {
 fn closest_nodes(demo: &DemoNetwork, most: usize) -> Vec<usize> {
     let key = Key::new("a").position();
     let mut all: Vec<usize> = (0..demo.nodes.len()).collect();
-    all.sort_by_key(|number| demo.nodes[*number].position.distance(&key));
+    all.sort_by_key(|number| demo.nodes[NodeIndex(*number)].position.distance(&key));
     all.truncate(most);
     all
 }
@@ -141,11 +146,11 @@ fn filter_matches_name_id_status_and_holders() {
     let filtered = |state: &State, demo: &DemoNetwork, filter: &str| {
         listed(&nodes_pane(Sort::default(), filter, state, demo), state, demo)
     };
-    demo.set_holder(3, RecordKind::Value, &Key::new("a"), true);
+    demo.set_holder(NodeIndex(3), RecordKind::Value, &Key::new("a"), true);
     assert_eq!(filtered(&state, &demo, "holds"), Vec::<usize>::new(), "there is no key yet");
     start_query(&mut state, 1, Kind::Put, "a");
-    demo.set_holder(9, RecordKind::Value, &Key::new("a"), true);
-    demo.set_holder(10, RecordKind::Value, &Key::new("b"), true);
+    demo.set_holder(NodeIndex(9), RecordKind::Value, &Key::new("a"), true);
+    demo.set_holder(NodeIndex(10), RecordKind::Value, &Key::new("b"), true);
     assert_eq!(filtered(&state, &demo, "holds"), [3, 9]);
     let listed = |filter: &str| filtered(&state, &demo, filter);
     assert_eq!(listed("dead"), [6, 13, 20, 27, 34, 41, 48, 55]);
@@ -191,7 +196,7 @@ fn large_network_is_sorted_by_keys_and_ticks_and_not_by_frames() {
     demo.extend((0..MAX_UNCACHED_NODES).map(|_| DemoNode::new(PeerId::random())));
     let mut ui = nodes_pane(Sort { column: NodeColumn::RequestsServed, is_reversed: false }, "", &state, &demo);
     ui.update(Action::Tick, &state, &demo, Timestamp(0));
-    demo.nodes[7_000].requests_served = 9;
+    demo.nodes[NodeIndex(7_000)].requests_served = 9;
     assert_eq!(listed(&ui, &state, &demo)[0], 2);
     assert!(ui.needs_ticks());
     ui.update(Action::Tick, &state, &demo, Duration::from_secs(1).into());

@@ -2,7 +2,7 @@
 
 use super::*;
 use kadscope_engine::{
-    dht::{CommandReply, ReplyDetail, Warning},
+    dht::{CommandId, CommandReply, ReplyDetail, Warning},
     replay::PlayerCommand,
 };
 
@@ -202,10 +202,10 @@ fn table_of_unreachable_address_is_not_awaited() {
     let mut state = sample_state();
     let now = Timestamp::from(Duration::from_secs(3));
     submit(&mut ui, &state, "table /ip4/10.0.0.1/tcp/4001");
-    state.apply(&Event::Command { command_id: 8, line: "table /ip4/10.0.0.1/tcp/4001".to_owned() }, now);
+    state.apply(&Event::Command { command_id: CommandId(8), line: "table /ip4/10.0.0.1/tcp/4001".to_owned() }, now);
     let answer =
         CommandReply { detail: Some(ReplyDetail::Unreachable(None)), ..CommandReply::failed("could not connect") };
-    state.apply(&Event::CommandFinished { command_id: 8, answer }, now);
+    state.apply(&Event::CommandFinished { command_id: CommandId(8), answer }, now);
     assert!(perform(&mut ui, &state, [Action::Tick]).is_none());
     assert!(ui.top_page().is_none());
     assert!(!ui.needs_ticks());
@@ -218,14 +218,14 @@ fn table_of_address_is_shown_once_read() {
     let now = Timestamp::from(Duration::from_secs(3));
     let answer =
         CommandReply { detail: Some(ReplyDetail::TableRead(peer(5))), ..CommandReply::ok("2 entries returned") };
-    let read = Event::CommandFinished { command_id: 7, answer };
+    let read = Event::CommandFinished { command_id: CommandId(7), answer };
     // The result of an earlier command must not open the page.
     state.apply(&read, now);
     assert!(submit(&mut ui, &state, "table /ip4/10.0.0.1/tcp/4001").is_some());
     assert!(ui.needs_ticks());
     assert!(perform(&mut ui, &state, [Action::Tick]).is_none());
     assert!(ui.top_page().is_none());
-    state.apply(&Event::Command { command_id: 8, line: "table /ip4/10.0.0.1/tcp/4001".to_owned() }, now);
+    state.apply(&Event::Command { command_id: CommandId(8), line: "table /ip4/10.0.0.1/tcp/4001".to_owned() }, now);
     state.apply(&read, now);
     assert_eq!(perform(&mut ui, &state, [Action::Tick]), Some(Effect::Redraw));
     assert_eq!(ui.top_page().cloned(), Some(Page::RoutingTable(peer(5))));

@@ -12,7 +12,7 @@ use crate::view::{
     pane::Legend,
     text,
 };
-use kadscope_engine::dht::{KEY_BITS, Key, Position, name};
+use kadscope_engine::dht::{KEY_BITS, Key, NodeIndex, Position, name};
 
 const COUNT_WIDTH: usize = 8;
 
@@ -82,7 +82,7 @@ fn marks(
     scene: &Scene,
     target: &Position,
     row: &GridRow,
-    closest: &[usize],
+    closest: &[NodeIndex],
     width: usize,
 ) -> (Vec<Span<'static>>, usize) {
     let Scene { state, demo, theme, .. } = *scene;
@@ -93,7 +93,7 @@ fn marks(
     }
 
     let in_row = closest.iter().filter(|index| is_in_row(&demo.nodes[**index].position));
-    let names: Vec<String> = in_row.map(|index| format!("■n{index} ")).collect();
+    let names: Vec<String> = in_row.map(|index| format!("■{index} ")).collect();
     let marked = spans.len() + names.len();
     let has_names = text::width(&names.concat()) + row.node_count.saturating_sub(marked).min(COUNT_WIDTH) <= width;
     let text = if has_names { names.concat() } else { "■".repeat(names.len()) };

@@ -24,7 +24,7 @@ use std::{
 use kadscope_engine::{
     command::{Command, NameMatch, NodeCommand, parse},
     demo,
-    dht::{Cause, Event, Key, Multiaddr, NodeEvent, PeerId, QueryId, SessionInfo, Timestamp},
+    dht::{Cause, CommandId, Event, Key, Multiaddr, NodeEvent, PeerId, QueryId, SessionInfo, Timestamp},
     node::{self, Observer, SubmittedCommand},
     session::{self, CommandTarget, Session},
     state::{DemoNetwork, State, notices::Tone, resolve_peer_name},
@@ -125,7 +125,7 @@ pub(crate) struct NodeHarness {
     /// The state of the demo network, or the default value for a single node.
     pub(crate) demo: watch::Receiver<DemoNetwork>,
     inbox: CommandTarget,
-    last_command_id: u64,
+    last_command_id: CommandId,
     event_rx: mpsc::UnboundedReceiver<Event>,
     started_at: Instant,
     /// The states of previously selected demo nodes.
@@ -233,7 +233,7 @@ impl NodeHarness {
             events: Vec::new(),
             demo,
             inbox,
-            last_command_id: 0,
+            last_command_id: CommandId(0),
             event_rx,
             started_at: Instant::now(),
             deselected_states: HashMap::new(),
@@ -323,7 +323,7 @@ impl NodeHarness {
     }
 
     async fn dispatch(&mut self, line: String, command: Command) {
-        self.last_command_id += 1;
+        self.last_command_id = self.last_command_id.next();
         let command_id = self.last_command_id;
 
         match (&self.inbox, command) {

@@ -14,7 +14,7 @@ use std::{
 use futures::StreamExt as _;
 use kadscope_engine::{
     demo::SettledTables,
-    dht::{Direction, Event, Key, Multiaddr, NodeEvent, PeerId, Phase, Position, RpcKind},
+    dht::{Direction, Event, Key, Multiaddr, NodeEvent, NodeIndex, PeerId, Phase, Position, RpcKind},
     node::{self, NodeMessage},
 };
 use libp2p::{
@@ -62,7 +62,7 @@ impl StaticNetwork {
     ) -> Self {
         let peers: Vec<PeerIdentity> = (0..node_count).map(PeerIdentity::from_index).collect();
         let tables = SettledTables::new(peers.iter().map(|peer| Position::from_peer(&peer.id)).collect(), 7);
-        let node_config = |node_index: usize| {
+        let node_config = |node_index: NodeIndex| {
             let mut config = node::Config::new(peers[node_index].keypair.clone());
             config.policy = node::Policy::DEMO;
             configure(&mut config);
@@ -153,7 +153,7 @@ impl PeerIdentity {
 
     /// Derives the key pair from the index, so that the distances between keys and silent nodes are the same in every
     /// run.
-    fn from_index(node_index: usize) -> Self {
+    fn from_index(node_index: NodeIndex) -> Self {
         let mut secret = [0; 32];
         secret[..size_of::<usize>()].copy_from_slice(&node_index.to_le_bytes());
         Self::new(Keypair::ed25519_from_bytes(secret).expect("any 32 bytes are a valid secret key"))

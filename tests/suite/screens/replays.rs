@@ -4,6 +4,7 @@ use std::{fs, path::Path, thread};
 
 use kadscope::ui::Source;
 use kadscope_engine::{
+    dht::CommandId,
     recording::{
         Overview, Player,
         line::{Derived, Encoder},
@@ -30,7 +31,7 @@ fn session() -> World {
         exchange(&mut world, 80.0, 2, peer);
     }
     world.finish_query(80.5, 2, 3, 0);
-    world.apply(84.0, Event::Command { command_id: 3, line: "pause".to_owned() });
+    world.apply(84.0, Event::Command { command_id: CommandId(3), line: "pause".to_owned() });
     world.apply(84.0, Event::Paused);
     world.start_query(85.0, 4, Kind::Closest, "greeting");
     for peer in 1..=3 {
@@ -52,7 +53,7 @@ fn write_recording(world: &World, to: &Path) {
     };
     let ((start, session), others) = world.events.split_first().expect("the first event should describe the session");
     write(*start, session);
-    for (number, node) in world.demo.nodes.iter().enumerate() {
+    for (number, node) in world.demo.nodes.enumerate() {
         write(*start, &Event::NodeStarted { name: format!("n{number}"), peer: node.peer });
     }
     let mut others: Vec<_> = others.iter().filter(|(at, _)| *at <= timestamp(END_SECONDS)).collect();

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use kadscope_engine::state::{Lookup, Query};
 
 use super::*;
+use kadscope_engine::dht::CommandId;
 
 pub(super) const NODE_COUNT: u16 = 200;
 /// The ID of the simulated query.
@@ -51,7 +52,8 @@ impl Simulation {
     pub(super) fn start_query(&mut self, kind: Kind, key: Key, initial_peers: u16) {
         let known = (1..=initial_peers).map(id).collect();
         let started = NodeEvent::QueryStarted { query: QUERY, kind, key: key.clone(), cause: Cause::Command(1), known };
-        self.world.apply(self.seconds, Event::Command { command_id: 1, line: format!("{} {key}", kind.word()) });
+        self.world
+            .apply(self.seconds, Event::Command { command_id: CommandId(1), line: format!("{} {key}", kind.word()) });
         self.world.apply(self.seconds, started);
         self.key = key;
     }

@@ -7,7 +7,7 @@ use super::*;
 use crate::{
     command::{Command, NameMatch, parse},
     demo::{Config, DemoOrder, ObserverFactory},
-    dht::{Failure, NodeEvent, SessionInfo, Timestamp},
+    dht::{CommandId, Failure, NodeEvent, NodeIndex, SessionInfo, Timestamp},
     node::{Observer, SubmittedCommand},
     state::DemoNetwork,
 };
@@ -56,9 +56,11 @@ impl Fixture {
             |name: &str| self.network.demo.borrow().peer_by_name(name).map_or(NameMatch::None, NameMatch::One);
         let order = match parse(line, &resolve_name) {
             Ok(Command::Node(command)) => {
-                DemoOrder::Node(SubmittedCommand { command_id: 1, line: line.to_owned(), command })
+                DemoOrder::Node(SubmittedCommand { command_id: CommandId(1), line: line.to_owned(), command })
             }
-            Ok(Command::Demo(command)) => DemoOrder::Network { command_id: 1, line: line.to_owned(), command },
+            Ok(Command::Demo(command)) => {
+                DemoOrder::Network { command_id: CommandId(1), line: line.to_owned(), command }
+            }
             other => panic!("{other:?}"),
         };
         self.seen.clear();
@@ -92,7 +94,7 @@ impl Fixture {
     }
 
     /// Wakes a node, and returns its actual routing table.
-    async fn routing_table(&mut self, node_index: usize) -> HashSet<PeerId> {
+    async fn routing_table(&mut self, node_index: NodeIndex) -> HashSet<PeerId> {
         self.network.wake(node_index);
         self.network.supervisor.routing_table(node_index).await.expect("the node is running").into_iter().collect()
     }
@@ -141,10 +143,10 @@ async fn routing_tables_with_newcomer_survive_sleep() {
     fixture.run_until(|fixture| fixture.network.demo.borrow().nodes.iter().all(|node| node.table_size == 4)).await;
     fixture.run_until(|fixture| fixture.running_count() == 1).await;
 
-    let newcomer = fixture.network.plan.peer(4);
-    let table = fixture.routing_table(2).await;
+    let newcomer = fixture.network.plan.peer(NodeIndex(4));
+    let table = fixture.routing_table(NodeIndex(2)).await;
     assert!(table.contains(&newcomer), "{newcomer} is missing from {table:?}");
-    assert_eq!(fixture.routing_table(4).await.len(), 4);
+    assert_eq!(fixture.routing_table(NodeIndex(4)).await.len(), 4);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -154,8 +156,8 @@ async fn dial_that_cannot_arrive_wakes_no_node() {
     fixture.submit("kill --silent n2").await;
     fixture.run_query("closest a").await;
 
-    assert!(!fixture.network.supervisor.is_running(1), "the partitioned node woke up");
-    assert!(!fixture.network.supervisor.is_running(2), "the silent node woke up");
+    assert!(!fixture.network.supervisor.is_running(NodeIndex(1)), "the partitioned node woke up");
+    assert!(!fixture.network.supervisor.is_running(NodeIndex(2)), "the silent node woke up");
     let served: Vec<_> = fixture.network.demo.borrow().nodes.iter().map(|node| node.requests_served).collect();
     assert_eq!(served, [0, 0, 0, 1]);
 }
@@ -165,7 +167,7 @@ async fn waiting_dial_is_refused_when_its_node_is_killed() {
     let mut fixture = Fixture::new(4).await;
     fixture.submit("dial n1").await;
     let dialed = timeout(TEST_TIMEOUT, fixture.network.sleep.dialed_rx.recv()).await;
-    assert_eq!(dialed, Ok(Some(1)));
+    assert_eq!(dialed, Ok(Some(NodeIndex(1))));
 
     fixture.submit("kill n1").await;
     fixture.run_until(|fixture| fixture.reported_failure().is_some()).await;
@@ -178,7 +180,9 @@ async fn sleeping_nodes_become_unreachable_and_reachable_again() {
     fixture.run_query("closest a").await;
 
     fixture.submit("unreachable 90").await;
-    let sleeper = (1..100).find(|index| !fixture.network.supervisor.is_running(*index)).expect("most nodes are asleep");
+    let sleeper = NodeIndex::range(1..100)
+        .find(|index| !fixture.network.supervisor.is_running(*index))
+        .expect("most nodes are asleep");
     let displayed_size = fixture.network.demo.borrow().nodes[sleeper].table_size;
     assert_eq!(displayed_size, fixture.routing_table(sleeper).await.len());
     fixture.run_until(|fixture| fixture.running_count() == 1).await;

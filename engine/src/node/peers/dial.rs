@@ -11,14 +11,15 @@ use super::{Peers, pending_dials::AwaitedDial};
 use crate::{
     command::DialTarget,
     dht::{
-        CommandReply, Failure, Multiaddr, NodeEvent, PeerId, Via, describe_dial_failure, peer_id_from_address, short_id,
+        CommandId, CommandReply, Failure, Multiaddr, NodeEvent, PeerId, Via, describe_dial_failure,
+        peer_id_from_address, short_id,
     },
     node::{context::Context, listeners::is_own_address, log_target, routing::Routing, statistics::Statistic},
 };
 
 impl Peers {
     /// Dials an address, or a peer at all its known addresses.
-    pub(in crate::node) fn dial(&mut self, ctx: &mut Context, command_id: u64, target: DialTarget) {
+    pub(in crate::node) fn dial(&mut self, ctx: &mut Context, command_id: CommandId, target: DialTarget) {
         let refusal = match &target {
             DialTarget::Address(address) => self_dial_failure(ctx, address),
             DialTarget::Peer(peer) => (*peer == ctx.local_peer_id).then_some(Failure::Ourselves),
@@ -114,7 +115,7 @@ impl Peers {
     }
 
     /// Stops waiting for the dials of all `dial` commands, and returns the IDs of those commands.
-    pub(in crate::node) fn abandon_dial_commands(&mut self) -> Vec<u64> {
+    pub(in crate::node) fn abandon_dial_commands(&mut self) -> Vec<CommandId> {
         self.pending_dials.drain().collect()
     }
 }

@@ -1,5 +1,6 @@
 //! The `dial` commands that are waiting for their result.
 
+use crate::dht::CommandId;
 use libp2p::{PeerId, swarm::ConnectionId};
 
 /// The dial whose result a command reports.
@@ -13,15 +14,15 @@ pub(super) enum AwaitedDial {
 
 /// The ID of each waiting command with its dial, oldest first.
 #[derive(Default)]
-pub(super) struct PendingDials(Vec<(u64, AwaitedDial)>);
+pub(super) struct PendingDials(Vec<(CommandId, AwaitedDial)>);
 
 impl PendingDials {
-    pub(super) fn insert(&mut self, command_id: u64, dial: AwaitedDial) {
+    pub(super) fn insert(&mut self, command_id: CommandId, dial: AwaitedDial) {
         self.0.push((command_id, dial));
     }
 
     /// Removes and returns the commands that were waiting for this connection, or for any connection to its peer.
-    pub(super) fn resolve(&mut self, id: ConnectionId, peer: Option<PeerId>) -> Vec<u64> {
+    pub(super) fn resolve(&mut self, id: ConnectionId, peer: Option<PeerId>) -> Vec<CommandId> {
         let is_resolved = |dial: AwaitedDial| match dial {
             AwaitedDial::Own(own) => own == id,
             AwaitedDial::InProgress(awaited) => Some(awaited) == peer,
@@ -30,7 +31,7 @@ impl PendingDials {
     }
 
     /// Removes and returns all waiting commands.
-    pub(super) fn drain(&mut self) -> impl Iterator<Item = u64> {
+    pub(super) fn drain(&mut self) -> impl Iterator<Item = CommandId> {
         self.0.drain(..).map(|(command_id, _)| command_id)
     }
 }

@@ -10,8 +10,8 @@ use tokio::{sync::oneshot, time::Instant};
 use super::Probes;
 use crate::{
     dht::{
-        AddressScope, CommandReply, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, Failure, Multiaddr, PeerId,
-        ReplyDetail, peer_id_from_address, verdict::OutcomeCode,
+        AddressScope, CommandId, CommandReply, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, Failure,
+        Multiaddr, PeerId, ReplyDetail, peer_id_from_address, verdict::OutcomeCode,
     },
     node::{context::Context, open_files, peers::Peers},
 };
@@ -20,7 +20,7 @@ use frontier::Frontier;
 
 /// The progress of the crawl that is running.
 pub(super) struct RunningCrawl {
-    command_id: u64,
+    command_id: CommandId,
     started_at: Instant,
     counts: CrawlCounts,
     /// The number of peers that have responded.
@@ -35,7 +35,7 @@ impl Probes {
         &mut self,
         ctx: &mut Context,
         peers: &mut Peers,
-        command_id: u64,
+        command_id: CommandId,
         plan: CrawlPlan,
     ) {
         if self.crawl.is_some() {
@@ -70,7 +70,7 @@ impl Probes {
     }
 
     /// Stops the running crawl, which then finishes immediately with the results that it has so far.
-    pub(in crate::node) fn stop_crawl(&mut self, ctx: &mut Context, command_id: u64) {
+    pub(in crate::node) fn stop_crawl(&mut self, ctx: &mut Context, command_id: CommandId) {
         let stop_tx = self.crawl.as_mut().and_then(|crawl| crawl.stop_tx.take());
         let Some(stop_tx) = stop_tx else {
             ctx.finish_command(command_id, CommandReply::failed("no crawl is running: `crawl` starts one"));
@@ -83,7 +83,7 @@ impl Probes {
     }
 
     /// Aborts the running crawl after the last observer has left, and returns the ID of its command.
-    pub(super) fn abort_crawl(&mut self, ctx: &mut Context) -> Option<u64> {
+    pub(super) fn abort_crawl(&mut self, ctx: &mut Context) -> Option<CommandId> {
         let crawl = self.crawl.take()?;
         let summary = CrawlSummary::stopped(crawl.counts, crawl.answered, crawl.started_at.elapsed());
         ctx.emit(Event::CrawlFinished(summary));

@@ -8,7 +8,7 @@ use super::{
     region::RegionPut,
 };
 use crate::{
-    dht::{CommandReply, Key, SignedValue, Warning, name::display_key, verdict::OutcomeCode},
+    dht::{CommandId, CommandReply, Key, SignedValue, Warning, name::display_key, verdict::OutcomeCode},
     node::{
         context::Context,
         message_size::{self, MAX_MESSAGE_SIZE},
@@ -34,7 +34,7 @@ impl Queries {
     pub(super) fn start_command_query(
         &mut self,
         ctx: &mut Context,
-        command_id: u64,
+        command_id: CommandId,
         start: impl FnOnce(&mut kad::Behaviour<Store>) -> Result<QueryId, Box<CommandReply>>,
     ) -> Option<QueryId> {
         let kademlia = ctx.kademlia_mut();
@@ -56,14 +56,14 @@ impl Queries {
         }
     }
 
-    pub(in crate::node) fn get(&mut self, ctx: &mut Context, command_id: u64, key: &Key) {
+    pub(in crate::node) fn get(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) {
         self.start_command_query(ctx, command_id, |kad| Ok(kad.get_record(record_key(key))));
     }
 
     pub(in crate::node) fn put(
         &mut self,
         ctx: &mut Context,
-        command_id: u64,
+        command_id: CommandId,
         key: &Key,
         value: Vec<u8>,
         scope: PutScope,
@@ -92,7 +92,7 @@ impl Queries {
     pub(super) fn put_record(
         &mut self,
         ctx: &mut Context,
-        command_id: u64,
+        command_id: CommandId,
         key: &Key,
         value: Vec<u8>,
         scope: PutScope,
@@ -121,7 +121,7 @@ impl Queries {
         self.follow_ups.insert(id, FollowUp::Store(stored));
     }
 
-    pub(in crate::node) fn provide(&mut self, ctx: &mut Context, command_id: u64, key: &Key) {
+    pub(in crate::node) fn provide(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) {
         if ctx.swarm.external_addresses().next().is_none() {
             ctx.warn(Warning::NoAddress);
         }
@@ -134,17 +134,17 @@ impl Queries {
         });
     }
 
-    pub(in crate::node) fn find_providers(&mut self, ctx: &mut Context, command_id: u64, key: &Key) {
+    pub(in crate::node) fn find_providers(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) {
         self.start_command_query(ctx, command_id, |kad| Ok(kad.get_providers(record_key(key))));
     }
 
-    pub(in crate::node) fn find_closest(&mut self, ctx: &mut Context, command_id: u64, key: &Key) {
+    pub(in crate::node) fn find_closest(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) {
         let key = key.bytes().to_vec();
         let k = ctx.k();
         self.start_command_query(ctx, command_id, |kad| Ok(kad.get_n_closest_peers(key, k)));
     }
 
-    pub(in crate::node) fn bootstrap(&mut self, ctx: &mut Context, command_id: u64) {
+    pub(in crate::node) fn bootstrap(&mut self, ctx: &mut Context, command_id: CommandId) {
         self.start_command_query(ctx, command_id, |kad| {
             kad.bootstrap().map_err(|_| CommandReply::no_peers("bootstrap", None).into())
         });

@@ -15,8 +15,8 @@ use tracing::info;
 use super::{FollowUp, Queries};
 use crate::{
     dht::{
-        AddressScope, CommandReply, CopyKind, CopyReport, Event, Failure, Key, Kind, Multiaddr, PeerCopy, PeerId,
-        Phase, Position, QueryId, Rpc, RpcKind, name::display_key, pluralize,
+        AddressScope, CommandId, CommandReply, CopyKind, CopyReport, Event, Failure, Key, Kind, Multiaddr, PeerCopy,
+        PeerId, Phase, Position, QueryId, Rpc, RpcKind, name::display_key, pluralize,
     },
     node::{
         context::Context,
@@ -140,7 +140,7 @@ impl Queries {
     pub(in crate::node) fn start_copy_check(
         &mut self,
         ctx: &mut Context,
-        command_id: u64,
+        command_id: CommandId,
         key: Key,
         kind: CopyKind,
         interval: Option<Duration>,
@@ -192,7 +192,7 @@ impl Queries {
         self.start_internal_query(ctx, FollowUp::Copies(CopyRound::new(target)), |kad| kad.get_n_closest_peers(key, k));
     }
 
-    pub(in crate::node) fn stop_copy_checks(&mut self, ctx: &mut Context, command_id: u64) {
+    pub(in crate::node) fn stop_copy_checks(&mut self, ctx: &mut Context, command_id: CommandId) {
         let stopped = std::mem::take(&mut self.copy_checks.repeated);
         let answer = match stopped.len() {
             0 => CommandReply::failed("no key is checked repeatedly: `copies KEY --every 30s` does that"),

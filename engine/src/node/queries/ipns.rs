@@ -9,7 +9,7 @@ use tracing::info;
 use super::{FollowUp, PutScope, Queries};
 use crate::{
     dht::{
-        CommandReply, CopyKind, Key, SignedValue, Warning, describe_record_value, name::display_key,
+        CommandId, CommandReply, CopyKind, Key, SignedValue, Warning, describe_record_value, name::display_key,
         verdict::OutcomeCode,
     },
     node::{RecordRules, context::Context, log_target, store::record_key},
@@ -28,13 +28,13 @@ pub(super) struct IpnsCheck {
 /// The reason why an IPNS record is about to be published.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum CheckTrigger {
-    Put { command_id: u64, scope: PutScope },
+    Put { command_id: CommandId, scope: PutScope },
     Republish,
 }
 
 impl IpnsCheck {
     /// Returns the ID of the `put` command that waits for this check, if there is one.
-    pub(super) fn command_id(&self) -> Option<u64> {
+    pub(super) fn command_id(&self) -> Option<CommandId> {
         match self.trigger {
             CheckTrigger::Put { command_id, .. } => Some(command_id),
             CheckTrigger::Republish => None,

@@ -5,7 +5,7 @@ use std::collections::{HashMap, VecDeque};
 use libp2p::kad;
 
 use crate::{
-    dht::{Cause, Event, QueryId},
+    dht::{Cause, CommandId, Event, QueryId},
     node::{CommandSignal, context::Context, kademlia::Step},
 };
 
@@ -13,26 +13,26 @@ use crate::{
 #[derive(Default)]
 pub(super) struct RunningCommands {
     /// The command that created each query, kept until the start of the query has been reported.
-    unstarted: HashMap<kad::QueryId, u64>,
+    unstarted: HashMap<kad::QueryId, CommandId>,
     started: HashMap<QueryId, QueryCommand>,
     /// The `step` commands, oldest first. Only the oldest one advances.
     stepping: VecDeque<StepCommand>,
 }
 
 struct QueryCommand {
-    command_id: u64,
+    command_id: CommandId,
     /// The number of results that have yet to be emitted: one for the query, and one for each of its follow-ups.
     pending_results: u32,
 }
 
 struct StepCommand {
-    command_id: u64,
+    command_id: CommandId,
     remaining_steps: u64,
 }
 
 impl RunningCommands {
     /// Records that a command has created a query, whose start kad reports later.
-    pub(super) fn on_query_created(&mut self, id: kad::QueryId, command_id: u64) {
+    pub(super) fn on_query_created(&mut self, id: kad::QueryId, command_id: CommandId) {
         self.unstarted.insert(id, command_id);
     }
 
@@ -45,11 +45,11 @@ impl RunningCommands {
     pub(super) fn on_query_started(&mut self, id: kad::QueryId, query: QueryId) -> Cause {
         let Some(command_id) = self.unstarted.remove(&id) else { return Cause::Automatic };
         self.started.insert(query, QueryCommand { command_id, pending_results: 1 });
-        Cause::Command(command_id)
+        Cause::Command(command_id.0)
     }
 
     /// Removes the commands whose queries have not been reported yet, and returns their IDs.
-    pub(super) fn take_unstarted(&mut self) -> Vec<u64> {
+    pub(super) fn take_unstarted(&mut self) -> Vec<CommandId> {
         self.unstarted.drain().map(|(_, command_id)| command_id).collect()
     }
 
@@ -72,7 +72,7 @@ impl RunningCommands {
         ctx.emit(result);
     }
 
-    pub(super) fn on_steps_scheduled(&mut self, command_id: u64, steps: u64) {
+    pub(super) fn on_steps_scheduled(&mut self, command_id: CommandId, steps: u64) {
         self.stepping.push_back(StepCommand { command_id, remaining_steps: steps });
     }
 

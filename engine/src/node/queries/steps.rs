@@ -2,12 +2,12 @@
 
 use super::Queries;
 use crate::{
-    dht::{CommandReply, Event},
+    dht::{CommandId, CommandReply, Event},
     node::{context::Context, kademlia::Step},
 };
 
 impl Queries {
-    pub(in crate::node) fn step(&mut self, ctx: &mut Context, command_id: u64, steps: u64) {
+    pub(in crate::node) fn step(&mut self, ctx: &mut Context, command_id: CommandId, steps: u64) {
         if !ctx.kademlia().is_paused() {
             ctx.finish_command(
                 command_id,
@@ -30,7 +30,7 @@ impl Queries {
         ctx.emit(Event::Stepped { step: step.number, queried_peers: step.contacted });
     }
 
-    pub(in crate::node) fn resume(&mut self, ctx: &mut Context, command_id: u64) {
+    pub(in crate::node) fn resume(&mut self, ctx: &mut Context, command_id: CommandId) {
         if !ctx.kademlia().is_paused() {
             ctx.finish_command(command_id, CommandReply::failed("not paused"));
             return;
@@ -43,7 +43,7 @@ impl Queries {
     }
 }
 
-pub(in crate::node) fn pause(ctx: &mut Context, command_id: u64) {
+pub(in crate::node) fn pause(ctx: &mut Context, command_id: CommandId) {
     if ctx.kademlia().is_paused() {
         ctx.finish_command(
             command_id,

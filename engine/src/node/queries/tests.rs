@@ -6,11 +6,11 @@ use libp2p::identity::Keypair;
 
 use super::*;
 use crate::{
-    dht::{Direction, Failure},
+    dht::{CommandId, Direction, Failure},
     node::{Observer, kademlia::Step},
 };
 
-const COMMAND_ID: u64 = 7;
+const COMMAND_ID: CommandId = CommandId(7);
 
 /// An observer that passes signals on to the test.
 struct SignalForwarder(mpsc::Sender<CommandSignal>);
@@ -170,7 +170,7 @@ async fn put_that_finished_unobserved_ends_for_the_next_observer() {
 #[tokio::test]
 async fn step_commands_end_in_order_or_when_no_query_is_left() {
     let mut fixture = Fixture::new();
-    for command_id in 1..=3 {
+    for command_id in [1, 2, 3].map(CommandId) {
         fixture.queries.commands.on_steps_scheduled(command_id, 2);
     }
     let mut take_step = |has_finished_all_queries| {
@@ -181,6 +181,6 @@ async fn step_commands_end_in_order_or_when_no_query_is_left() {
     let end = |command_id| CommandSignal::EndsWithStep { command_id };
 
     assert_eq!(take_step(false), []);
-    assert_eq!(take_step(false), [end(1)]);
-    assert_eq!(take_step(true), [end(2), end(3)]);
+    assert_eq!(take_step(false), [end(CommandId(1))]);
+    assert_eq!(take_step(true), [end(CommandId(2)), end(CommandId(3))]);
 }

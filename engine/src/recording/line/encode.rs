@@ -5,7 +5,8 @@ use serde::Serialize;
 
 use super::{Derived, FinishedQuery};
 use crate::dht::{
-    Change, ChangeCause, Event, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, Timestamp, field, verdict::OutcomeCode,
+    Change, ChangeCause, CommandId, Event, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, Timestamp, field,
+    verdict::OutcomeCode,
 };
 
 /// Encodes events as lines, reusing a single buffer.
@@ -18,7 +19,7 @@ pub struct Encoder {
 #[derive(Serialize)]
 struct CommandFinished<'a> {
     #[serde(rename = "n")]
-    command_id: u64,
+    command_id: CommandId,
     ok: bool,
     outcome: OutcomeCode,
     verdict: &'a str,

@@ -31,7 +31,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::dht::{
-    Key, Kind, PeerId,
+    CommandId, Key, Kind, PeerId,
     field::{self, is_default, millis},
     verdict::OutcomeCode,
 };
@@ -48,7 +48,7 @@ pub enum Derived {
     /// The event is the last step of a `step` command.
     Step {
         /// The ID of the command.
-        command_id: u64,
+        command_id: CommandId,
         /// The result of the command, as a sentence.
         verdict: String,
     },
@@ -63,7 +63,7 @@ pub struct FinishedQuery {
     pub key: Key,
     /// The ID of the command that started the query.
     #[serde(skip)]
-    pub command_id: Option<u64>,
+    pub command_id: Option<CommandId>,
     #[serde(skip)]
     pub outcome: OutcomeCode,
     #[serde(rename = "ms", with = "millis")]

@@ -15,7 +15,7 @@ mod samples;
 
 use super::*;
 use crate::dht::{
-    CommandReply, Direction, Event, Failure, NodeEvent, Phase, QueryId, Rpc, RpcKind, Timestamp, Warning,
+    CommandId, CommandReply, Direction, Event, Failure, NodeEvent, Phase, QueryId, Rpc, RpcKind, Timestamp, Warning,
     verdict::OutcomeCode,
 };
 use random::RandomEventGenerator;
@@ -217,7 +217,7 @@ fn warnings_and_failed_dials_have_unique_codes() {
     let failures: BTreeSet<_> = Failure::samples().iter().map(Failure::code).collect();
     assert_eq!(failures.len(), Failure::samples().len());
 
-    let line = to_json(&Event::CommandFinished { command_id: 1, answer: samples::refused_result() });
+    let line = to_json(&Event::CommandFinished { command_id: CommandId(1), answer: samples::refused_result() });
     assert_eq!(line["outcome"], "failed", "{line}");
     assert_eq!(line["failure"], "refused", "{line}");
 }
@@ -234,7 +234,7 @@ fn contradictory_outcome_is_ignored() {
         let answer = CommandReply::new(code, "said");
         assert_eq!(
             read_str(&line),
-            Ok(DecodedLine::Event(Timestamp(0), Event::CommandFinished { command_id: 1, answer }))
+            Ok(DecodedLine::Event(Timestamp(0), Event::CommandFinished { command_id: CommandId(1), answer }))
         );
     }
 }

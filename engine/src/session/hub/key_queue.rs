@@ -5,7 +5,7 @@
 
 use crate::{
     command::{Command, DemoCommand, DirectQuery, NodeCommand, NodeSelector},
-    dht::Key,
+    dht::{CommandId, Key},
 };
 
 /// Sends a command to the node or demo network that runs it.
@@ -26,7 +26,7 @@ pub(in crate::session) enum Scheduling {
 
 /// An unfinished command on a key.
 struct QueuedCommand {
-    id: u64,
+    id: CommandId,
     line: String,
     key: Key,
     /// `None` once the command has been dispatched.
@@ -45,7 +45,7 @@ impl KeyQueue {
     /// Dispatches a command, or queues it and returns the line of the command that it waits for.
     pub(super) fn submit(
         &mut self,
-        id: u64,
+        id: CommandId,
         line: &str,
         command: &Command,
         scheduling: Scheduling,
@@ -76,7 +76,7 @@ impl KeyQueue {
     }
 
     /// Removes a finished command, and dispatches the next one on its key.
-    pub(super) fn on_finished(&mut self, command_id: u64) {
+    pub(super) fn on_finished(&mut self, command_id: CommandId) {
         let Some(index) = self.commands.iter().position(|queued| queued.id == command_id) else { return };
         let finished = self.commands.remove(index);
 
@@ -175,7 +175,7 @@ mod tests {
         /// Submits lines with IDs from 1, and returns the line that each one waits for.
         fn submit_all(&mut self, lines: &[&str]) -> Vec<Option<String>> {
             let mut blocked_by = Vec::new();
-            for (command_id, &line) in (1..).zip(lines) {
+            for (command_id, &line) in (1..).map(CommandId).zip(lines) {
                 let command = parse(line, &|_| NameMatch::None).expect(line);
                 let scheduling = if line == "resume" { Scheduling::Immediate } else { Scheduling::InKeyOrder };
 
@@ -209,7 +209,7 @@ mod tests {
         assert_eq!(*fixture.dispatched.lock(), [put, "get b", "kill n3", provide]);
 
         for (finished_id, released_line) in [(1, kill), (2, get), (5, be), (7, "kill holders:1")] {
-            fixture.queue.on_finished(finished_id);
+            fixture.queue.on_finished(CommandId(finished_id));
             assert_eq!(fixture.dispatched.lock().last().map(String::as_str), Some(released_line));
         }
     }

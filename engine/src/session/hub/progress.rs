@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 use super::key_queue::KeyQueue;
 use crate::{
     dht::{
-        Cause, CommandReply, Event, Kind, Multiaddr, NodeEvent, PeerId, QueryId, ReplyDetail, Warning,
+        Cause, CommandId, CommandReply, Event, Kind, Multiaddr, NodeEvent, PeerId, QueryId, ReplyDetail, Warning,
         verdict::OutcomeCode,
     },
     node::CommandSignal,
@@ -18,7 +18,7 @@ use crate::{
 /// The result of a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CommandOutcome {
-    pub command_id: u64,
+    pub command_id: CommandId,
     pub code: OutcomeCode,
     pub notice: NoticeKind,
     pub values: Vec<Vec<u8>>,
@@ -27,7 +27,7 @@ pub struct CommandOutcome {
 }
 
 impl CommandOutcome {
-    fn from_answer(command_id: u64, answer: &CommandReply) -> Self {
+    fn from_answer(command_id: CommandId, answer: &CommandReply) -> Self {
         let notice = NoticeKind::CommandResult(answer.clone());
         Self { command_id, code: answer.code, notice, values: Vec::new(), peers: Vec::new() }
     }
@@ -37,7 +37,7 @@ impl CommandOutcome {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Progress {
     /// The command with this ID has started its query.
-    Started(u64),
+    Started(CommandId),
     Ended(Box<CommandOutcome>),
 }
 
@@ -47,9 +47,9 @@ pub(super) struct CommandTracker {
     progress_tx: Option<mpsc::UnboundedSender<Progress>>,
     warnings_tx: Option<mpsc::UnboundedSender<Warning>>,
     /// The commands that end with the next result of their query. A demo network may hold that result back for a while.
-    ending_with_result: HashMap<QueryId, u64>,
+    ending_with_result: HashMap<QueryId, CommandId>,
     /// The `step` commands that end with the next step, oldest first.
-    ending_with_step: Vec<u64>,
+    ending_with_step: Vec<CommandId>,
     pub(super) queue: KeyQueue,
 }
 
@@ -98,7 +98,7 @@ impl CommandTracker {
             }
             Event::CommandFinished { command_id, answer } => self.on_command_finished(*command_id, answer, state),
             Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(command_id), .. }) => {
-                self.emit(Progress::Started(*command_id));
+                self.emit(Progress::Started(CommandId(*command_id)));
             }
             Event::Node(NodeEvent::QueryFinished { query, .. })
             | Event::ReadBack { query, .. }
@@ -122,7 +122,7 @@ impl CommandTracker {
         Derived::Nothing
     }
 
-    fn on_command_finished(&mut self, command_id: u64, answer: &CommandReply, state: &State) {
+    fn on_command_finished(&mut self, command_id: CommandId, answer: &CommandReply, state: &State) {
         let mut outcome = CommandOutcome::from_answer(command_id, answer);
         if let Some(ReplyDetail::TableRead(peer)) = &answer.detail {
             outcome.peers = remote_table_entries(peer, state);
@@ -148,7 +148,7 @@ impl CommandTracker {
     }
 
     /// Handles the end of a query, or of one of its follow-ups. `finished_command` is the command that ends with it.
-    fn on_query_result(&mut self, query: &Query, finished_command: Option<u64>, state: &State) -> Derived {
+    fn on_query_result(&mut self, query: &Query, finished_command: Option<CommandId>, state: &State) -> Derived {
         let code = query.verdict.as_ref().map_or(OutcomeCode::Failed, |verdict| verdict.code);
         let notice = query.result_notice();
         let verdict = notice.as_ref().map(NoticeKind::text).unwrap_or_default();

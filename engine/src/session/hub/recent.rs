@@ -161,6 +161,7 @@ fn estimate_size(event: &Event) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::dht::CommandId;
 
     fn test_peer() -> PeerId {
         PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash")
@@ -174,7 +175,12 @@ mod tests {
             if recent.needs_new_segment(at) {
                 recent.start_segment(peer, at, vec![Event::Paused]);
             }
-            recent.push(peer, at, Event::Command { command_id: second, line: line.to_owned() }, Derived::Nothing);
+            recent.push(
+                peer,
+                at,
+                Event::Command { command_id: CommandId(second), line: line.to_owned() },
+                Derived::Nothing,
+            );
         }
     }
 
@@ -182,7 +188,7 @@ mod tests {
         entries
             .iter()
             .filter_map(|entry| match entry {
-                RecordingEntry::Event { event: Event::Command { command_id, .. }, .. } => Some(*command_id),
+                RecordingEntry::Event { event: Event::Command { command_id, .. }, .. } => Some(command_id.0),
                 _ => None,
             })
             .collect()
@@ -211,7 +217,7 @@ mod tests {
     #[test]
     fn large_snapshot_does_not_start_more_segments() {
         let peer = test_peer();
-        let large_snapshot = || vec![Event::Command { command_id: 0, line: "x".repeat(MAX_BYTES) }];
+        let large_snapshot = || vec![Event::Command { command_id: CommandId(0), line: "x".repeat(MAX_BYTES) }];
         let mut recent = RecentEvents::default();
         let mut segments_started = 0;
 

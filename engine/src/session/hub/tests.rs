@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use super::*;
 use crate::{
     command::{Command, NodeCommand},
-    dht::{Cause, Key, Kind, Outcome, QueryId, SessionInfo},
+    dht::{Cause, CommandId, Key, Kind, Outcome, QueryId, SessionInfo},
     session::{CommandSender, CommandTarget},
 };
 
@@ -80,16 +80,16 @@ fn refused_command_gets_no_id() {
     let mut commands = CommandSender::new(CommandTarget::Node(orders_tx), new_hub());
     let mut submit_step = || commands.submit("step".to_owned(), Command::Node(NodeCommand::Step { steps: 1 }));
 
-    assert_eq!(submit_step(), Ok(1));
+    assert_eq!(submit_step(), Ok(CommandId(1)));
     assert_eq!(submit_step(), Err("the node is busy and did not run this command: step".to_owned()));
 
     assert!(orders_rx.try_recv().is_ok(), "the first step is in the inbox");
-    assert_eq!(submit_step(), Ok(2));
+    assert_eq!(submit_step(), Ok(CommandId(2)));
 }
 
 #[test]
 fn command_ends_with_the_result_that_follows_its_signal() {
-    const COMMAND_ID: u64 = 7;
+    const COMMAND_ID: CommandId = CommandId(7);
 
     let hub = new_hub();
     let peer = PeerId::random();
@@ -107,7 +107,7 @@ fn command_ends_with_the_result_that_follows_its_signal() {
     let query = QueryId(1);
     let unrelated = QueryId(2);
 
-    start(query, Cause::Command(COMMAND_ID));
+    start(query, Cause::Command(COMMAND_ID.0));
     assert_eq!(progress.try_recv().ok(), Some(Progress::Started(COMMAND_ID)));
     finish(query);
     assert_eq!(progress.try_recv().ok(), None, "the node has not signaled the end");

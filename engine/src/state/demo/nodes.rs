@@ -9,8 +9,9 @@ use std::{
 };
 
 use super::DemoNode;
+use crate::dht::NodeIndex;
 
-/// The index of nodes that are cloned together when one of them changes.
+/// The number of nodes that are cloned together when one of them changes.
 const CHUNK_LEN: usize = 256;
 
 /// The demo nodes, addressed by node index.
@@ -37,16 +38,25 @@ impl DemoNodes {
         self.chunks.is_empty()
     }
 
-    pub fn get(&self, index: usize) -> Option<&DemoNode> {
-        self.chunks.get(index / CHUNK_LEN)?.get(index % CHUNK_LEN)
+    pub fn get(&self, index: NodeIndex) -> Option<&DemoNode> {
+        self.chunks.get(index.0 / CHUNK_LEN)?.get(index.0 % CHUNK_LEN)
     }
 
-    pub fn get_mut(&mut self, index: usize) -> Option<&mut DemoNode> {
-        self.chunks.get_mut(index / CHUNK_LEN).and_then(|chunk| Arc::make_mut(chunk).get_mut(index % CHUNK_LEN))
+    pub fn get_mut(&mut self, index: NodeIndex) -> Option<&mut DemoNode> {
+        self.chunks.get_mut(index.0 / CHUNK_LEN).and_then(|chunk| Arc::make_mut(chunk).get_mut(index.0 % CHUNK_LEN))
     }
 
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &DemoNode> + ExactSizeIterator {
-        (0..self.len()).map(|index| &self[index])
+        self.indices().map(|index| &self[index])
+    }
+
+    pub fn indices(&self) -> impl DoubleEndedIterator<Item = NodeIndex> + ExactSizeIterator + use<> {
+        NodeIndex::range(0..self.len())
+    }
+
+    /// Returns all nodes, each with its index.
+    pub fn enumerate(&self) -> impl DoubleEndedIterator<Item = (NodeIndex, &DemoNode)> {
+        self.indices().zip(self.iter())
     }
 
     pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut DemoNode> {
@@ -54,16 +64,16 @@ impl DemoNodes {
     }
 }
 
-impl Index<usize> for DemoNodes {
+impl Index<NodeIndex> for DemoNodes {
     type Output = DemoNode;
 
-    fn index(&self, index: usize) -> &DemoNode {
-        &self.chunks[index / CHUNK_LEN][index % CHUNK_LEN]
+    fn index(&self, index: NodeIndex) -> &DemoNode {
+        &self.chunks[index.0 / CHUNK_LEN][index.0 % CHUNK_LEN]
     }
 }
 
-impl IndexMut<usize> for DemoNodes {
-    fn index_mut(&mut self, index: usize) -> &mut DemoNode {
-        &mut Arc::make_mut(&mut self.chunks[index / CHUNK_LEN])[index % CHUNK_LEN]
+impl IndexMut<NodeIndex> for DemoNodes {
+    fn index_mut(&mut self, index: NodeIndex) -> &mut DemoNode {
+        &mut Arc::make_mut(&mut self.chunks[index.0 / CHUNK_LEN])[index.0 % CHUNK_LEN]
     }
 }

@@ -13,7 +13,7 @@ use std::{
     sync::Arc,
 };
 
-use crate::dht::{KEY_BITS, Position};
+use crate::dht::{KEY_BITS, NodeIndex, Position};
 
 /// Node indices sorted by position. Clones share their data until one of them is modified.
 #[derive(Clone, Debug, Default)]
@@ -35,12 +35,12 @@ struct Subtree {
 
 impl PositionIndex {
     /// Adds nodes, given as pairs of position and node index.
-    pub fn extend(&mut self, nodes: impl IntoIterator<Item = (Position, usize)>) {
+    pub fn extend(&mut self, nodes: impl IntoIterator<Item = (Position, NodeIndex)>) {
         let entries = Arc::make_mut(&mut self.entries);
         let old_len = entries.len();
         entries.extend(nodes.into_iter().map(|(position, node_index)| IndexEntry {
             position,
-            node_index: u32::try_from(node_index).unwrap_or(u32::MAX),
+            node_index: u32::try_from(node_index.0).unwrap_or(u32::MAX),
         }));
 
         match entries[old_len..] {
@@ -65,7 +65,7 @@ impl PositionIndex {
     }
 
     /// Returns the index of the node at exactly this position.
-    pub fn node_at(&self, position: &Position) -> Option<usize> {
+    pub fn node_at(&self, position: &Position) -> Option<NodeIndex> {
         self.find_slot(position).map(|slot| self.node_index(slot))
     }
 
@@ -75,8 +75,8 @@ impl PositionIndex {
     }
 
     /// Returns the index of the node in a slot.
-    pub fn node_index(&self, slot: usize) -> usize {
-        self.entries[slot].node_index as usize
+    pub fn node_index(&self, slot: usize) -> NodeIndex {
+        NodeIndex(self.entries[slot].node_index as usize)
     }
 
     /// Splits a subtree into the nodes in which `bit` is 0 and those in which it is 1.
@@ -140,7 +140,7 @@ impl PositionIndex {
         target: Position,
         closest_first: bool,
         after: Option<Position>,
-    ) -> impl Iterator<Item = usize> {
+    ) -> impl Iterator<Item = NodeIndex> {
         // This is a depth-first traversal. The subtree to visit next is on top of the stack.
         let mut stack = match after {
             Some(start) => self.subtrees_after(&start, &target, closest_first),
@@ -196,34 +196,34 @@ mod tests {
     fn index_agrees_with_exhaustive_search() {
         let positions: Vec<Position> = (0..300_u32).map(|seed| Position::from_preimage(&seed.to_be_bytes())).collect();
         let mut index = PositionIndex::default();
-        index.extend(positions[..200].iter().copied().zip(0..));
+        index.extend(positions[..200].iter().copied().zip(NodeIndex::range(0..200)));
         for (node, position) in positions.iter().enumerate().skip(200) {
-            index.extend([(*position, node)]);
+            index.extend([(*position, NodeIndex(node))]);
         }
 
         let target = Position::from_preimage(b"key");
         let traverse = |closest_first, after| index.by_distance(target, closest_first, after).collect::<Vec<_>>();
-        let reversed = |nodes: &[usize]| nodes.iter().rev().copied().collect::<Vec<_>>();
-        let mut expected: Vec<usize> = (0..300).collect();
-        expected.sort_by_key(|&node| positions[node].distance(&target));
+        let reversed = |nodes: &[NodeIndex]| nodes.iter().rev().copied().collect::<Vec<_>>();
+        let mut expected: Vec<NodeIndex> = NodeIndex::range(0..300).collect();
+        expected.sort_by_key(|&node| positions[node.0].distance(&target));
         assert_eq!(traverse(true, None), expected);
         assert_eq!(traverse(false, None), reversed(&expected));
         for (rank, &node) in expected.iter().enumerate() {
-            let after = Some(positions[node]);
+            let after = Some(positions[node.0]);
             assert_eq!(traverse(true, after), expected[rank + 1..], "outward from rank {rank}");
             assert_eq!(traverse(false, after), reversed(&expected[..rank]), "inward from rank {rank}");
         }
 
         let exact_matches: Vec<_> =
             index.with_cpl(&positions[3], KEY_BITS).map(|slot| index.node_index(slot)).collect();
-        assert_eq!(exact_matches, [3]);
+        assert_eq!(exact_matches, [NodeIndex(3)]);
         for cpl in 0..12 {
             let count = positions.iter().filter(|position| position.common_prefix(&target) == cpl).count();
             assert_eq!(index.with_cpl(&target, cpl).len(), count, "CPL {cpl}");
         }
 
         index.remove(&positions[7]);
-        assert_eq!(index.node_at(&positions[6]), Some(6));
+        assert_eq!(index.node_at(&positions[6]), Some(NodeIndex(6)));
         assert_eq!(index.node_at(&positions[7]), None);
     }
 }

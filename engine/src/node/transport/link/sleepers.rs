@@ -7,15 +7,16 @@ use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
 use super::{Multiaddr, PathEnd, Paths};
+use crate::dht::NodeIndex;
 
 /// The nodes of a network that may sleep.
 pub(super) struct Sleepers {
     /// The memory ports of the nodes, in order of their index.
     ports: Range<u64>,
     /// Tells the network which nodes to start.
-    wake_tx: mpsc::UnboundedSender<usize>,
+    wake_tx: mpsc::UnboundedSender<NodeIndex>,
     /// The state of each node that is not asleep, by index.
-    states: Mutex<HashMap<usize, WakeState>>,
+    states: Mutex<HashMap<NodeIndex, WakeState>>,
 }
 
 enum WakeState {
@@ -29,7 +30,7 @@ enum WakeState {
 /// Keeps a node from falling asleep while a dial to its port is in progress.
 pub(super) struct DialGuard<'a> {
     sleepers: &'a Sleepers,
-    node_index: usize,
+    node_index: NodeIndex,
 }
 
 impl Drop for DialGuard<'_> {
@@ -42,16 +43,16 @@ impl Drop for DialGuard<'_> {
 
 impl Sleepers {
     /// Returns the index of the node at `address`, or `None` if the address is not one of `ports`.
-    fn node_index_at(&self, address: &Multiaddr) -> Option<usize> {
+    fn node_index_at(&self, address: &Multiaddr) -> Option<NodeIndex> {
         let Some(Protocol::Memory(port)) = address.iter().next() else { return None };
         if !self.ports.contains(&port) {
             return None;
         }
-        usize::try_from(port - self.ports.start).ok()
+        usize::try_from(port - self.ports.start).ok().map(NodeIndex)
     }
 
     /// Registers a dial, or returns a receiver to wait on before trying again. Starts the node if it is asleep.
-    fn try_begin_dial(&self, node_index: usize) -> Result<DialGuard<'_>, oneshot::Receiver<()>> {
+    fn try_begin_dial(&self, node_index: NodeIndex) -> Result<DialGuard<'_>, oneshot::Receiver<()>> {
         let mut states = self.states.lock();
         let state = states.entry(node_index).or_insert_with(|| {
             // The receiver is gone once the network shuts down.
@@ -75,14 +76,14 @@ impl Sleepers {
 
 impl Paths {
     /// Allows the nodes on the given memory ports to sleep. When one is dialed, its index is sent to `wake_tx`.
-    pub fn enable_sleep(&self, ports: Range<u64>, wake_tx: mpsc::UnboundedSender<usize>) {
+    pub fn enable_sleep(&self, ports: Range<u64>, wake_tx: mpsc::UnboundedSender<NodeIndex>) {
         // A network only settles once, so this is never called twice.
         let _ = self.shared.sleepers.set(Sleepers { ports, wake_tx, states: Mutex::default() });
     }
 
     /// Lets dials through to a node's port, either because the node is ready or because it has stopped and the port
     /// should refuse them.
-    pub fn admit_dials(&self, node_index: usize) {
+    pub fn admit_dials(&self, node_index: NodeIndex) {
         let Some(sleepers) = self.shared.sleepers.get() else { return };
         let mut states = sleepers.states.lock();
         if matches!(states.get(&node_index), Some(WakeState::Dialable { .. })) {
@@ -97,7 +98,7 @@ impl Paths {
 
     /// Holds back new dials to a node that may be about to sleep. Returns `false` and does nothing if a dial is in
     /// progress.
-    pub fn try_hold_dials(&self, node_index: usize) -> bool {
+    pub fn try_hold_dials(&self, node_index: NodeIndex) -> bool {
         let Some(sleepers) = self.shared.sleepers.get() else { return false };
         let mut states = sleepers.states.lock();
         let is_idle = matches!(states.get(&node_index), Some(WakeState::Dialable { active_dials: 0 }));
@@ -108,7 +109,7 @@ impl Paths {
     }
 
     /// Records that a node has fallen asleep. If any dials were held back in the meantime, the node is woken again.
-    pub fn mark_asleep(&self, node_index: usize) {
+    pub fn mark_asleep(&self, node_index: NodeIndex) {
         let Some(sleepers) = self.shared.sleepers.get() else { return };
         let mut states = sleepers.states.lock();
         if matches!(states.get(&node_index), Some(WakeState::InTransition(waiters)) if !waiters.is_empty()) {

@@ -10,13 +10,13 @@ use std::{
 
 use crate::{
     dht::{
-        Announcement, Bucket, Caption, CaptionSpan, Cause, Change, ChangeCause, CommandReply, CopyKind, CopyReport,
-        CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, DataWarning, Direction, EarlierChange, Entry, Event, Failure,
-        GroundTruth, IgnoredResponse, Key, KeyReport, Kind, LyingPeers, MdnsInterface, MdnsReport, Mode, Multiaddr,
-        NodeEvent, NodeRoles, Obstacle, Outcome, PeerCopy, PeerId, Phase, PingReport, QueryCall, QueryId, QueryReturn,
-        Quorum, RecordOrigin, RegionPutSummary, RemoteBucket, RemoteEntry, RemoteTable, RemovalReason, Reply, Request,
-        Requests, RoutingChange, Rpc, RpcKind, SessionInfo, StartedNodes, StoreCheck, StoredProvider, StoredRecord,
-        UnusableReason, Via, VisitedPeer, Warning, verdict::OutcomeCode,
+        Announcement, Bucket, Caption, CaptionSpan, Cause, Change, ChangeCause, CommandId, CommandReply, CopyKind,
+        CopyReport, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, DataWarning, Direction, EarlierChange, Entry,
+        Event, Failure, GroundTruth, IgnoredResponse, Key, KeyReport, Kind, LyingPeers, MdnsInterface, MdnsReport,
+        Mode, Multiaddr, NodeEvent, NodeIndex, NodeRoles, Obstacle, Outcome, PeerCopy, PeerId, Phase, PingReport,
+        QueryCall, QueryId, QueryReturn, Quorum, RecordOrigin, RegionPutSummary, RemoteBucket, RemoteEntry,
+        RemoteTable, RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind, SessionInfo, StartedNodes,
+        StoreCheck, StoredProvider, StoredRecord, UnusableReason, Via, VisitedPeer, Warning, verdict::OutcomeCode,
     },
     recording::line::{Derived, FinishedQuery},
 };
@@ -184,7 +184,14 @@ fn events_with_rare_fields() -> Vec<Event> {
     let lying = LyingPeers { sybils: vec![peer(4)], liars: vec![peer(5)] };
     events.extend([
         Event::NodeRoles(NodeRoles::default().into()),
-        Event::NodeRoles(NodeRoles { sybils: vec![200, 201], liars: vec![3], unreachable: vec![4, 7] }.into()),
+        Event::NodeRoles(
+            NodeRoles {
+                sybils: vec![NodeIndex(200), NodeIndex(201)],
+                liars: vec![NodeIndex(3)],
+                unreachable: vec![NodeIndex(4), NodeIndex(7)],
+            }
+            .into(),
+        ),
         Event::Truth { query: QUERY_ID, truth: GroundTruth { lying: Some(lying.into()), ..GroundTruth::default() } },
     ]);
     events
@@ -514,7 +521,7 @@ fn demo_events() -> Vec<Event> {
     vec![
         Event::Looking { name: name(), peer: peer(2) },
         Event::NodeStarted { name: name(), peer: peer(2) },
-        Event::NetworkStarted(StartedNodes { first: 10_000, peers: vec![peer(2), peer(3)] }.into()),
+        Event::NetworkStarted(StartedNodes { first: NodeIndex(10_000), peers: vec![peer(2), peer(3)] }.into()),
         Event::NodeStopped { name: name(), peer: peer(2) },
         Event::GuestJoined { peer: peer(2), address: tcp_address() },
         Event::GuestLeft { peer: peer(2), failure: Failure::Closed },
@@ -597,7 +604,7 @@ fn query_events() -> Vec<(Event, Derived)> {
         providers: vec![(peer(5), None), (peer(6), Some(Failure::Refused))],
     };
     let minimal_derived = derived_query(None, OutcomeCode::Ok);
-    let full_derived = derived_query(Some(1), OutcomeCode::QuorumMissed);
+    let full_derived = derived_query(Some(CommandId(1)), OutcomeCode::QuorumMissed);
     events.extend([
         (started(Kind::Bootstrap, Cause::Automatic, Vec::new()), Derived::Nothing),
         (found(None, b"hello"), Derived::Nothing),
@@ -619,7 +626,7 @@ fn query_events() -> Vec<(Event, Derived)> {
 }
 
 /// Returns the derived data of a finished query. The optional fields are set only if `command_id` is given.
-fn derived_query(command_id: Option<u64>, outcome: OutcomeCode) -> Derived {
+fn derived_query(command_id: Option<CommandId>, outcome: OutcomeCode) -> Derived {
     let optional_peers = |peer| if command_id.is_some() { vec![peer] } else { Vec::new() };
     Derived::Query(Box::new(FinishedQuery {
         kind: Kind::Get,
@@ -639,13 +646,13 @@ fn derived_query(command_id: Option<u64>, outcome: OutcomeCode) -> Derived {
 
 /// Returns the events for commands, and for pausing and stepping queries.
 fn command_events() -> Vec<(Event, Derived)> {
-    let finished = |answer| Event::CommandFinished { command_id: 1, answer };
+    let finished = |answer| Event::CommandFinished { command_id: CommandId(1), answer };
     let finished_with_code = |code| finished(CommandReply::new(code, "done"));
     let stepped = || Event::Stepped { step: 2, queried_peers: vec![peer(2)] };
-    let mut events = vec![Event::Command { command_id: 1, line: "get greeting".to_owned() }];
+    let mut events = vec![Event::Command { command_id: CommandId(1), line: "get greeting".to_owned() }];
     events.extend(OutcomeCode::ALL.map(finished_with_code));
     events.extend([finished(refused_result()), Event::Paused, Event::Resumed, stepped()]);
     let mut events: Vec<_> = without_derived(events).collect();
-    events.push((stepped(), Derived::Step { command_id: 3, verdict: "step 2".to_owned() }));
+    events.push((stepped(), Derived::Step { command_id: CommandId(3), verdict: "step 2".to_owned() }));
     events
 }

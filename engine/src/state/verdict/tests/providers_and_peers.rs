@@ -1,7 +1,7 @@
 //! Tests for the verdicts on providers and peers, for the truncation of long texts, and for the remembered keys.
 
 use super::*;
-use crate::dht::StoredRecord;
+use crate::dht::{CommandId, StoredRecord};
 
 #[test]
 fn provide_counts_peers_that_were_told() {
@@ -113,7 +113,7 @@ fn long_texts_are_truncated_and_bytes_are_hex() {
         .finish()
         .assert_success("get 0xffffffffffffffffffffffffffffffffffffffffffffffffffffffffff…: v (found here)");
 
-    let scenario = Scenario::new().apply(Event::Command { command_id: 1, line: "x".repeat(60_000) });
+    let scenario = Scenario::new().apply(Event::Command { command_id: CommandId(1), line: "x".repeat(60_000) });
     let text = scenario.state.notices.last().expect("there should be a notice").kind.text();
     assert_eq!(text.chars().count(), 201, "{text}");
 
