@@ -12,6 +12,7 @@ use super::{
     Bucket, Cause, EarlierChange, Failure, Key, Kind, Mode, Obstacle, Outcome, QueryCall, QueryId, QueryReturn,
     RemovalReason, Requests, RoutingChange, Rpc, SessionInfo, StoredProvider, StoredRecord,
     field::{self, deserialize_if_known, is_default, millis, seconds},
+    paper_names::deserialize_query_kind,
 };
 
 /// A point in time, in microseconds since the start of the session.
@@ -164,6 +165,7 @@ pub enum NodeEvent {
     /// A query started.
     QueryStarted {
         query: QueryId,
+        #[serde(deserialize_with = "deserialize_query_kind")]
         kind: Kind,
         /// The bytes of the key or peer ID that is looked up.
         key: Key,

@@ -18,7 +18,10 @@ use std::{
 use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use serde::{
     Deserialize, Deserializer, Serialize, Serializer,
-    de::{self, Error as _, Visitor, value::StrDeserializer},
+    de::{
+        self, MapAccess, Visitor,
+        value::{MapAccessDeserializer, StrDeserializer},
+    },
     ser::SerializeStruct as _,
 };
 
@@ -188,11 +191,30 @@ impl Field for Vec<u8> {
     }
 
     fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let Bytes { text, hex } = Bytes::deserialize(deserializer)?;
+        deserializer.deserialize_any(BytesVisitor)
+    }
+}
+
+/// Reads either [`Bytes`] or a plain string, which is how most other programs would write a key.
+struct BytesVisitor;
+
+impl<'de> Visitor<'de> for BytesVisitor {
+    type Value = Vec<u8>;
+
+    fn expecting(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        f.write_str("a string, or an object with `text` or `hex`")
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<Vec<u8>, E> {
+        Ok(text.as_bytes().to_vec())
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, fields: A) -> Result<Vec<u8>, A::Error> {
+        let Bytes { text, hex } = Bytes::deserialize(MapAccessDeserializer::new(fields))?;
         if let Some(text) = text {
             return Ok(text.into_owned().into_bytes());
         }
-        let hex = hex.ok_or_else(|| D::Error::missing_field("hex"))?;
+        let hex = hex.ok_or_else(|| <A::Error as de::Error>::missing_field("hex"))?;
         HEXLOWER_PERMISSIVE.decode(hex.as_bytes()).map_err(|_| invalid_value(&hex, "pairs of hex digits"))
     }
 }

@@ -25,6 +25,7 @@ mod key;
 mod line;
 mod macros;
 pub mod name;
+mod paper_names;
 mod poll_monitor;
 mod program;
 mod query;

@@ -168,6 +168,12 @@ pub fn own_name(peer: &PeerId) -> Option<&str> {
     SyntheticId::decode(peer).map(|id| id.name)
 }
 
+/// Returns whether a program has reported the peer's position. Otherwise, the position is a hash.
+#[must_use]
+pub fn has_reported_position(peer: &PeerId) -> bool {
+    SyntheticId::decode(peer).is_some_and(|id| id.tag == TAG_CUSTOM_POSITION)
+}
+
 /// Returns the peer's custom name if parsing that name alone yields the same ID again.
 pub(crate) fn full_name(peer: &PeerId) -> Option<&str> {
     let id = SyntheticId::decode(peer)?;

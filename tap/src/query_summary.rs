@@ -1,10 +1,14 @@
-//! Adds a summary of each query to its `query_finished` line, so that the line matches those that kadscope writes.
+//! Adds the fields to a query's lines that its events do not have: the number of peers that it looks for, and a summary
+//! like the one in kadscope's own `query_finished` lines.
 
-use std::{collections::HashMap, time::Duration};
+use std::{collections::HashMap, num::NonZeroUsize, time::Duration};
 
 use serde::Serialize;
 
-use crate::{Key, Kind, LineBuffer, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, Timestamp, field::millis};
+use crate::{
+    Cause, Key, Kind, LineBuffer, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, Timestamp,
+    field::{self, millis},
+};
 
 /// Encodes events, and collects a summary of each running query from the events that pass through.
 #[derive(Default)]
@@ -41,6 +45,19 @@ impl QuerySummary {
     }
 }
 
+/// The fields of [`NodeEvent::QueryStarted`], followed by the number of closest peers that the query looks for.
+#[derive(Serialize)]
+struct QueryStartedLine<'a> {
+    query: QueryId,
+    kind: Kind,
+    key: &'a Key,
+    #[serde(flatten)]
+    cause: Cause,
+    #[serde(with = "field")]
+    known: Vec<PeerId>,
+    wanted: NonZeroUsize,
+}
+
 /// The fields of [`NodeEvent::QueryFinished`], followed by the summary.
 #[derive(Serialize)]
 struct QueryFinishedLine<'a> {
@@ -64,6 +81,23 @@ impl QuerySummarizer {
         } else {
             self.update(at, event);
             buffer.push_node_event(at, event);
+        }
+    }
+
+    /// Like [`Self::encode`], but adds `wanted` to the line if `event` starts a query.
+    pub(crate) fn encode_with_wanted(
+        &mut self,
+        buffer: &mut LineBuffer,
+        at: Timestamp,
+        event: &NodeEvent,
+        wanted: NonZeroUsize,
+    ) {
+        if let NodeEvent::QueryStarted { query, kind, ref key, cause, ref known } = *event {
+            self.update(at, event);
+            let line = QueryStartedLine { query, kind, key, cause, known: known.clone(), wanted };
+            buffer.push_fields(at, "query_started", &line);
+        } else {
+            self.encode(buffer, at, event);
         }
     }
 

@@ -46,6 +46,8 @@ const TABLE_REPORT_DELAY: Duration = Duration::from_millis(200);
 /// Emits the events of a node, and keeps enough of its state to give a new sink a snapshot.
 pub(crate) struct Reporter {
     pub(crate) sinks: Sinks,
+    /// Whether the program has declared that its lookups use disjoint paths.
+    pub(crate) uses_disjoint_paths: bool,
     start: Instant,
     /// The wall-clock time at `start`.
     start_time: SystemTime,
@@ -112,6 +114,7 @@ impl Reporter {
         let start = Instant::now();
         Ok(Self {
             sinks: Sinks::new(start)?,
+            uses_disjoint_paths: false,
             start,
             start_time,
             local_peer: None,
@@ -485,7 +488,11 @@ impl Reporter {
     ) {
         let query = self.query_ids.get_or_assign(id);
         let record_key = RecordKey::new(&key.bytes());
-        self.emit(query_started_event(query, kind, key, initial_peers));
+        let event = query_started_event(query, kind, key, initial_peers);
+        match kad.query(&id).and_then(|kad_query| translate::wanted_peers(kad_query.info())) {
+            Some(wanted) => self.sinks.send_query_started(self.now(), event, wanted),
+            None => self.emit(event),
+        }
         if let Some(call) = self.query_call(kad, id) {
             self.emit(NodeEvent::QueryCalled(Box::new(call)));
         }

@@ -9,6 +9,7 @@ use super::{
     Direction, Failure, Key, QueryId,
     failure::deserialize_optional_failure,
     field::{self, invalid_value, is_default, write_word},
+    paper_names::deserialize_rpc_kind,
 };
 
 crate::enum_with_words! {
@@ -170,6 +171,7 @@ pub(super) fn deserialize_optional_reply<'de, D: Deserializer<'de>>(
 #[derive(Serialize, Deserialize)]
 struct Line<'a> {
     direction: Direction,
+    #[serde(deserialize_with = "deserialize_rpc_kind")]
     kind: RpcKind,
     #[serde(borrow)]
     phase: Cow<'a, str>,

@@ -6,6 +6,7 @@
 
 use std::{
     io, iter, mem,
+    num::NonZeroUsize,
     path::Path,
     sync::{
         Arc, Mutex,
@@ -40,10 +41,19 @@ const BATCH_INTERVAL: Duration = Duration::from_millis(10);
 const SNAPSHOT_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A message to the encoder thread.
-#[expect(clippy::large_enum_variant, reason = "nearly all messages are events")]
 enum Message {
     Event(Timestamp, NodeEvent),
-    Snapshot { at: Timestamp, events: Vec<NodeEvent>, audience: Audience },
+    /// The start of a query that looks for `wanted` peers.
+    QueryStarted {
+        at: Timestamp,
+        event: NodeEvent,
+        wanted: NonZeroUsize,
+    },
+    Snapshot {
+        at: Timestamp,
+        events: Vec<NodeEvent>,
+        audience: Audience,
+    },
 }
 
 /// The sinks that a snapshot is sent to.
@@ -224,11 +234,20 @@ impl Sinks {
 
     /// Queues an event for all sinks. The event is dropped if there are none, or if the queue has overflowed.
     pub(crate) fn send_event(&mut self, at: Timestamp, event: NodeEvent) {
+        self.send(Message::Event(at, event));
+    }
+
+    /// Like [`Self::send_event`], for the start of a query that looks for `wanted` peers.
+    pub(crate) fn send_query_started(&mut self, at: Timestamp, event: NodeEvent, wanted: NonZeroUsize) {
+        self.send(Message::QueryStarted { at, event, wanted });
+    }
+
+    fn send(&mut self, message: Message) {
         if self.is_empty() || self.overflowed_at.is_some() {
             return;
         }
         let Some(sender) = &self.sender else { return };
-        if sender.try_send(Message::Event(at, event)).is_err() {
+        if sender.try_send(message).is_err() {
             self.overflowed_at = Some(Instant::now());
         }
     }
@@ -270,6 +289,9 @@ impl Encoder {
             for message in iter::once(first).chain(messages.try_iter()) {
                 match message {
                     Message::Event(at, event) => self.summarizer.encode(&mut self.buffer, at, &event),
+                    Message::QueryStarted { at, event, wanted } => {
+                        self.summarizer.encode_with_wanted(&mut self.buffer, at, &event, wanted);
+                    }
                     Message::Snapshot { at, events, audience } => self.send_snapshot(at, &events, audience),
                 }
                 if self.buffer.bytes().len() >= CHUNK_SIZE {

@@ -42,6 +42,7 @@ pub struct Tap<S> {
     /// Whether the tap may read the store. There are store methods that kad itself may never call, so a custom store
     /// might leave them unimplemented.
     can_read_store: bool,
+    uses_disjoint_paths: bool,
     /// This is `None` while nothing consumes the reports, which keeps an unobserved tap cheap.
     reader: Option<Reader>,
     /// This is `None` unless the tap records to a file or serves a socket.
@@ -53,7 +54,7 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
     #[must_use]
     pub fn new(kad: kad::Behaviour<S>) -> Self {
         let can_read_store = TypeId::of::<S>() == TypeId::of::<MemoryStore>();
-        Self { kad, local_peer: None, can_read_store, reader: None, reporter: None }
+        Self { kad, local_peer: None, can_read_store, uses_disjoint_paths: false, reader: None, reporter: None }
     }
 
     /// Sets the local peer ID, so that the output can start immediately.
@@ -72,6 +73,19 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
     #[must_use]
     pub fn read_store(mut self) -> Self {
         self.can_read_store = true;
+        self
+    }
+
+    /// Declares that kad was configured with `disjoint_query_paths(true)`, which the tap cannot detect.
+    ///
+    /// This does not change kad's behavior. It lets `kadscope check` apply the rules for disjoint paths.
+    #[must_use]
+    pub fn disjoint_paths(mut self) -> Self {
+        self.uses_disjoint_paths = true;
+        if let Some(reporter) = &mut self.reporter {
+            reporter.uses_disjoint_paths = true;
+        }
+        self.publish_session();
         self
     }
 
@@ -135,10 +149,11 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
     }
 
     fn get_or_init_reporter(&mut self) -> io::Result<&mut Reporter> {
-        let reporter = match self.reporter.take() {
+        let mut reporter = match self.reporter.take() {
             Some(reporter) => reporter,
             None => Box::new(Reporter::new()?),
         };
+        reporter.uses_disjoint_paths = self.uses_disjoint_paths;
         Ok(self.reporter.insert(reporter))
     }
 

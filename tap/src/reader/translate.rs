@@ -1,5 +1,7 @@
 //! Stateless conversions from kad's queries, messages and results to the types of this crate.
 
+use std::num::NonZeroUsize;
+
 use libp2p::{
     Multiaddr, PeerId,
     kad::{
@@ -94,6 +96,16 @@ pub(crate) fn kind_and_key(info: &QueryInfo) -> (Kind, Key) {
         },
     };
     (kind, Key::new(key))
+}
+
+/// Returns how many closest peers a query looks for, or `None` if that is the replication factor, which kad keeps
+/// private.
+pub(crate) fn wanted_peers(info: &QueryInfo) -> Option<NonZeroUsize> {
+    match info {
+        // In libp2p-kad 0.47, the field is already an `Option`.
+        QueryInfo::GetClosestPeers { num_results, .. } => (*num_results).into(),
+        _ => None,
+    }
 }
 
 /// Returns the kind of request that a query sends in its current phase.

@@ -131,6 +131,7 @@ impl Reporter {
         SessionInfo {
             protocol: kad.protocol_names().first().map(ToString::to_string).unwrap_or_default(),
             mode: convert_mode(kad.mode()),
+            disjoint_paths: self.uses_disjoint_paths,
             program: executable_name(),
             up: Some(self.start.elapsed()),
             started: Some(self.start_time),
