@@ -150,7 +150,7 @@ enum Subcommands {
         #[arg(long, value_name = "TEXT", requires = "html")]
         title: Option<String>,
     },
-    /// Tell whether the lookups in a recording follow the rules of Kademlia
+    /// Check whether the lookups in a recording follow the rules of Kademlia
     #[command(after_help = check::EXAMPLES)]
     Check(check::Check),
     /// Look into a node that runs elsewhere

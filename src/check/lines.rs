@@ -15,7 +15,9 @@ pub(super) struct LookupLines {
     pub(super) start: u64,
     /// The line of the most recent request to each peer.
     requests: HashMap<PeerId, u64>,
-    pub(super) violations: Vec<Violation>,
+    violations: Vec<Violation>,
+    /// Whether a line that may belong to the lookup cannot be read.
+    pub(super) has_unreadable: bool,
 }
 
 /// A broken rule, and the line of the recording that breaks it.
@@ -26,7 +28,7 @@ pub(super) struct Violation {
 
 impl LookupLines {
     pub(super) fn new(start: u64) -> Self {
-        Self { start, requests: HashMap::new(), violations: Vec::new() }
+        Self { start, requests: HashMap::new(), violations: Vec::new(), has_unreadable: false }
     }
 
     /// Remembers the line of `event` if it starts a request.
@@ -45,13 +47,20 @@ impl LookupLines {
     /// revealed it.
     pub(super) fn record_violations(&mut self, broken_rules: &[RuleViolation], current_line: u64) {
         // The end of a lookup can show that an apparent violation was legitimate.
-        if broken_rules.len() < self.violations.len() {
+        let recorded = self.violations.iter().map(|violation| &violation.rule);
+        if !recorded.eq(broken_rules.iter().take(self.violations.len())) {
             self.violations.retain(|violation| broken_rules.contains(&violation.rule));
         }
 
-        for rule in &broken_rules[self.violations.len()..] {
+        for rule in broken_rules.iter().skip(self.violations.len()) {
             let request_line = rule.peer().and_then(|peer| self.requests.get(&peer)).copied();
             self.violations.push(Violation { rule: rule.clone(), line_number: request_line.unwrap_or(current_line) });
         }
+    }
+
+    /// Returns the violations in the order of their lines, which can differ from the order of their discovery.
+    pub(super) fn into_violations(mut self) -> Vec<Violation> {
+        self.violations.sort_by_key(|violation| violation.line_number);
+        self.violations
     }
 }

@@ -5,9 +5,16 @@ use std::io::{self, Write};
 use kadscope_tap::{LineBuffer, name::own_name};
 use serde::Serialize;
 
-use super::{CheckedLookup, Config, Judgment, Totals, lines::Violation};
+use super::{
+    Config,
+    judgment::{AppliedRules, CheckedLookup, Judgment, Totals},
+    lines::Violation,
+};
 use kadscope_engine::{
-    dht::{Key, Kind, PeerId, QueryId, SessionInfo, Timestamp, escape_unsafe_chars, short_id, verdict::OutcomeCode},
+    dht::{
+        Key, Kind, PeerId, QueryId, SessionInfo, Timestamp, escape_unsafe_chars, format_peer_count, pluralize,
+        short_id, verdict::OutcomeCode,
+    },
     state::lookup::{PeerStage, RuleViolation},
 };
 
@@ -67,6 +74,8 @@ struct LookupJson<'a> {
     /// The number of broken rules. The field is omitted if the lookup was not judged.
     #[serde(skip_serializing_if = "Option::is_none")]
     broken: Option<usize>,
+    #[serde(flatten)]
+    rules: Option<AppliedRules>,
 }
 
 /// The fields of a `broken_rule` line in the JSON output.
@@ -101,6 +110,9 @@ struct TotalsJson<'a> {
     seed: Option<u64>,
     #[serde(flatten)]
     totals: &'a Totals,
+    /// The rules for the first lookup that was judged.
+    #[serde(flatten)]
+    rules: Option<AppliedRules>,
 }
 
 impl<W: Write> Printer<W> {
@@ -167,11 +179,11 @@ impl<W: Write> Printer<W> {
     fn print_lookup_json(&mut self, file: &str, lookup: &CheckedLookup, at: Timestamp) -> io::Result<()> {
         let query = lookup.query;
         let count_hops = |stage| query.lookup_peers().filter(|hop| hop.stage == stage).count();
-        let is_judged = matches!(lookup.judgment, Judgment::Passed | Judgment::Failed);
+        let is_judged = lookup.judgment.is_judged();
 
         let fields = LookupJson {
             file,
-            line: lookup.lines.start,
+            line: lookup.start_line,
             query: query.id,
             kind: query.kind,
             key: &query.key,
@@ -180,11 +192,12 @@ impl<W: Write> Printer<W> {
             answered: count_hops(PeerStage::Responded),
             failed: count_hops(PeerStage::Failed),
             stored: query.stored_at.len(),
-            broken: is_judged.then_some(query.violations.len()),
+            broken: is_judged.then_some(lookup.violations.len()),
+            rules: lookup.rules.filter(|_| is_judged),
         };
         self.write_json(at, "lookup", &fields)?;
 
-        for Violation { rule, line_number } in &lookup.lines.violations {
+        for Violation { rule, line_number } in &lookup.violations {
             let fields = BrokenRuleJson {
                 file,
                 line: *line_number,
@@ -212,7 +225,7 @@ impl<W: Write> Printer<W> {
         };
         writeln!(self.out, "{title}   {failure}{}", lookup.describe_judgment())?;
 
-        for Violation { rule, line_number } in &lookup.lines.violations {
+        for Violation { rule, line_number } in &lookup.violations {
             writeln!(self.out, "  line {line_number}   {}", lookup.describe_rule(rule))?;
         }
         Ok(())
@@ -224,24 +237,16 @@ impl<W: Write> Printer<W> {
         if self.config.json {
             let peer = node.map(|node| full_name(&node.peer));
             let seed = node.and_then(|node| node.seed);
-            return self.write_json(at, "sum", &TotalsJson { file, peer, seed, totals });
+            let rules = totals.rules.first().copied();
+            return self.write_json(at, "sum", &TotalsJson { file, peer, seed, totals, rules });
         }
         if totals.is_empty() {
             // The caller reports this as an error.
             return Ok(());
         }
 
-        let Totals { judged, broken, not_judged } = *totals;
-        let summary = match (judged, broken) {
-            (0, _) => "no lookup was judged".to_owned(),
-            (1, 0) => "the lookup follows the rules".to_owned(),
-            (_, 0) => format!("all {judged} lookups follow the rules"),
-            (_, 1) => format!("1 of {judged} lookups breaks a rule"),
-            _ => format!("{broken} of {judged} lookups break a rule"),
-        };
         let prefix = if self.has_multiple_files() { format!("{}: ", escape_unsafe_chars(file)) } else { String::new() };
-        let suffix = if not_judged > 0 && judged > 0 { format!(" · {not_judged} not judged") } else { String::new() };
-        writeln!(self.out, "{prefix}{summary}{suffix}")
+        writeln!(self.out, "{prefix}{}", format_summary(totals))
     }
 
     fn has_multiple_files(&self) -> bool {
@@ -265,22 +270,28 @@ impl CheckedLookup<'_> {
     }
 
     fn describe_judgment(&self) -> String {
-        let query = self.query;
-        let unfinished = if query.finished.is_none() { ", not finished" } else { "" };
-
-        match self.judgment {
-            Judgment::Passed => format!("follows the rules{unfinished}"),
+        let unfinished = if self.query.finished.is_none() { " (unfinished)" } else { "" };
+        let reason = match self.judgment {
+            Judgment::Passed => return format!("follows the rules{unfinished}"),
             Judgment::Failed => {
-                let stored =
-                    if query.kind.stores() { format!(", stored at {}", query.stored_at.len()) } else { String::new() };
-                format!("{} asked{stored}{unfinished} · broken: {}", self.request_count(), query.violations.len())
+                return format!(
+                    "{}{unfinished} · {}",
+                    pluralize(self.violations.len(), "violation"),
+                    self.describe_work()
+                );
             }
-            Judgment::UnknownRules => {
-                "not judged: this program has other rules than libp2p-kad (see --rules)".to_owned()
-            }
-            Judgment::Unfinished => "not judged: it did not end".to_owned(),
-            Judgment::HasGaps => "not judged: some of its messages are missing".to_owned(),
-        }
+            Judgment::UnknownRules => "this implementation has its own rules (use --rules to judge it anyway)",
+            Judgment::Unfinished => "it never finished",
+            Judgment::HasGaps => "some of its messages were not recorded",
+            Judgment::HasUnreadableLines => "it has unreadable lines",
+            Judgment::UnclearPositions => "the positions are unclear",
+        };
+        format!("not judged: {reason}")
+    }
+
+    fn describe_work(&self) -> String {
+        let queried = format!("queried {}", format_peer_count(self.request_count()));
+        if self.query.kind.stores() { format!("{queried}, stored on {}", self.query.stored_at.len()) } else { queried }
     }
 
     fn describe_rule(&self, rule: &RuleViolation) -> String {
@@ -291,6 +302,32 @@ impl CheckedLookup<'_> {
     fn short_name(&self, peer: &PeerId) -> String {
         self.demo.name(peer).or_else(|| own_name(peer).map(escape_unsafe_chars)).unwrap_or_else(|| short_id(peer))
     }
+}
+
+fn format_summary(totals: &Totals) -> String {
+    let Totals { judged, broken, not_judged, unreadable_lines, .. } = *totals;
+    let is_complete = not_judged == 0 && unreadable_lines == 0;
+    let mut parts = vec![match (judged, broken) {
+        (0, _) => "no lookup was judged".to_owned(),
+        (1, 0) if is_complete => "the lookup follows the rules".to_owned(),
+        (_, 0) if is_complete => format!("all {judged} lookups follow the rules"),
+        (1, 0) => "1 lookup follows the rules".to_owned(),
+        (_, 0) => format!("{judged} lookups follow the rules"),
+        (_, 1) => format!("1 of {} breaks a rule", pluralize(judged, "lookup")),
+        _ => format!("{broken} of {judged} lookups break a rule"),
+    }];
+
+    if not_judged > 0 && judged > 0 {
+        parts.push(format!("{not_judged} not judged"));
+    }
+    if unreadable_lines > 0 {
+        parts.push(pluralize(unreadable_lines, "unreadable line"));
+    }
+    if !totals.rules.is_empty() {
+        let rules: Vec<String> = totals.rules.iter().map(ToString::to_string).collect();
+        parts.push(format!("rules: {}", rules.join(", ")));
+    }
+    parts.join(" · ")
 }
 
 /// Returns the name that the recorded program gave to a peer, or else its full ID.

@@ -9,37 +9,46 @@ use crate::check;
 use kadscope_engine::state::lookup::RuleSet;
 
 pub(super) const EXAMPLES: &str = "\
-Check a hand-in:            kadscope check student.jsonl
-Check a running program:    my-node | kadscope check -
+Examples:
+  kadscope check student.jsonl    Check an event log
+  my-node | kadscope check -      Check a running program
 
-The exit status is 0 if no rule is broken, 1 if one is, and 2 if a file cannot be read or contains no lookup.";
+Exit status:
+  0  No rule is broken
+  1  A lookup breaks a rule
+  2  A file has no finished lookups, or has unreadable lines or unclear positions";
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Rules {
-    /// Always the closest peer that was not asked, and alpha requests at a time: what most courses teach
+    /// Any lookup that the Kademlia paper allows, including a final round to all of the k closest peers
+    Paper,
+    /// Always query the closest peers, with at most alpha requests pending
     Simple,
-    /// Those of libp2p-kad: k at a time once a lookup has stalled, and other peers after ten seconds
+    /// Match libp2p-kad, which sends up to k requests at once when stalled and skips a peer after 10 seconds
     Libp2p,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct Check {
-    /// File written by --record, `run --json` or your own program, or - for standard input; may be gzipped
+    /// Event logs from --record, `run --json` or your own program, optionally gzipped; use - for standard input
     #[arg(value_name = "FILE", required = true, value_parser = path_parser())]
     files: Vec<PathBuf>,
-    /// Judge by these rules [default: libp2p, or simple if peers have names of their own]
+    /// Rules to apply [default: paper for nodes with custom names, otherwise libp2p]
     #[arg(long, value_name = "RULES")]
     rules: Option<Rules>,
-    /// Number of closest peers to find, instead of that in the first line
+    /// Number of closest peers that a lookup must find [default: as recorded]
     #[arg(long, value_name = "N", value_parser = parse_positive_count)]
     k: Option<usize>,
-    /// Requests at a time, instead of that in the first line
+    /// Number of parallel requests allowed [default: as recorded]
     #[arg(long, value_name = "N", value_parser = parse_positive_count)]
     alpha: Option<usize>,
-    /// Print JSON, one object per lookup, broken rule and command, and a sum per file
+    /// Assume that lookups use disjoint paths (libp2p rules only)
+    #[arg(long)]
+    disjoint_paths: bool,
+    /// Print the results as JSON Lines
     #[arg(long)]
     json: bool,
-    /// Print only the sum of each file
+    /// Print only the summary of each file
     #[arg(short, long)]
     quiet: bool,
 }
@@ -47,6 +56,7 @@ pub(super) struct Check {
 impl From<Rules> for RuleSet {
     fn from(rules: Rules) -> Self {
         match rules {
+            Rules::Paper => Self::Paper,
             Rules::Simple => Self::Simple,
             Rules::Libp2p => Self::Libp2p,
         }
@@ -61,6 +71,7 @@ impl Check {
             rules: self.rules.map(RuleSet::from),
             k: self.k.or(global.k),
             alpha: self.alpha.or(global.alpha),
+            disjoint_paths: self.disjoint_paths || global.disjoint_paths,
             json: self.json,
             quiet: self.quiet,
         }
@@ -70,6 +81,6 @@ impl Check {
 fn parse_positive_count(text: &str) -> Result<usize, String> {
     match text.parse() {
         Ok(count) if count > 0 => Ok(count),
-        _ => Err("expected a number from 1 on".to_owned()),
+        _ => Err("must be a whole number of at least 1".to_owned()),
     }
 }

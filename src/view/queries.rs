@@ -183,6 +183,7 @@ pub(super) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
             Span::styled(SPINNER[usize::try_from(frame).unwrap_or(0)], theme.active)
         }
         (Some(_), Some(verdict)) if !verdict.is_ok() => Span::styled("✗", theme.bad),
+        (Some(_), _) if !scene.state.visible_violations(query).is_empty() => Span::styled("✗", theme.bad),
         (Some(_), _) => Span::styled("✓", theme.good),
     }
 }

@@ -1,5 +1,10 @@
 //! Tests of `kadscope check`, using event logs that follow the lookup rules and logs that violate them.
 
+mod input;
+mod manual;
+mod paper;
+mod replay;
+mod simulation;
 mod slow;
 
 use std::{
@@ -28,22 +33,26 @@ const LOOKUP_KEY: &str = "moby-dick";
 /// Builds the event log that a student's node would write during one lookup.
 ///
 /// Peers are identified by rank: 0 is the closest to the key.
+#[derive(Clone)]
 struct LookupLog {
     events: Vec<Value>,
     /// The other peers, sorted by distance to the key.
     peers: Vec<PeerId>,
+    /// The node that runs the lookup. It is farther from the key than all of its peers.
+    local_peer: PeerId,
 }
 
 impl LookupLog {
     /// Starts a query of the given kind, with k = 4 and alpha = 3, that initially knows `known_peers`.
     fn new(kind: &str, known_peers: &[usize]) -> Self {
         let target = Key::new(LOOKUP_KEY).position();
-        let mut peers: Vec<PeerId> = (1..13).map(fixed_peer_id).collect();
+        let mut peers: Vec<PeerId> = (0..13).map(fixed_peer_id).collect();
         peers.sort_by_key(|peer| Position::from_peer(peer).distance(&target));
+        let local_peer = peers.pop().expect("there are peers");
 
-        let mut log = Self { events: Vec::new(), peers };
+        let mut log = Self { events: Vec::new(), peers, local_peer };
         log.push(json!({
-            "event": "session", "version": 1, "peer": fixed_peer_id(0).to_base58(), "protocol": "/course/1.0.0", "k": 4, "alpha": 3,
+            "event": "session", "version": 1, "peer": local_peer.to_base58(), "protocol": "/course/1.0.0", "k": 4, "alpha": 3,
             "mode": "server",
         }));
         log.push(json!({
@@ -161,7 +170,7 @@ struct CheckResult {
 }
 
 fn default_config(files: Vec<PathBuf>) -> Config {
-    Config { files, rules: None, k: None, alpha: None, json: false, quiet: false }
+    Config { files, rules: None, k: None, alpha: None, disjoint_paths: false, json: false, quiet: false }
 }
 
 fn check_logs(logs: &[&str]) -> CheckResult {
@@ -215,12 +224,14 @@ fn farthest_first_lookup() -> LookupLog {
 
 #[test]
 fn correct_lookup_violates_no_rule() {
-    for rules in [RuleSet::Simple, RuleSet::Libp2p] {
+    for rules in [RuleSet::Paper, RuleSet::Simple, RuleSet::Libp2p] {
         assert_eq!(correct_put().violations(rules), []);
     }
 
     let result = check_logs(&[&correct_put().finish()]);
-    assert_eq!(result.output, "put moby-dick   follows the rules\nthe lookup follows the rules\n");
+    let expected =
+        "put moby-dick   follows the rules\nthe lookup follows the rules · rules: libp2p (k = 4, alpha = 3)\n";
+    assert_eq!(result.output, expected);
     assert_eq!(result.outcome, Outcome::Passed);
 }
 
@@ -286,7 +297,7 @@ fn each_violation_is_reported_with_its_line_number() {
 
     // Replace peer 0 with the local peer, so that the second request goes to the node itself.
     let mut lookup = closest_lookup(&[0]).requests(&[0]);
-    lookup.peers[0] = fixed_peer_id(0);
+    lookup.peers[0] = lookup.local_peer;
     assert_eq!(lookup.requests(&[0]).violations(RuleSet::Simple)[0], Violation::new("asked_itself", 4));
 }
 
@@ -310,18 +321,19 @@ fn get_may_finish_at_first_value() {
 
 #[test]
 fn listing_initially_known_peers_is_optional() {
-    let lookup_with = |extra_requests: &[usize]| {
-        closest_lookup(&[])
-            .requests(&[4, 3])
-            .response(4, &[2])
-            .empty_responses(&[3])
-            .requests(&[2])
-            .requests(extra_requests)
-            .empty_responses(&[2])
-    };
+    // No response returns the peers 5 and 1, so they must come from the routing table.
+    let lookup = closest_lookup(&[])
+        .requests(&[4, 3])
+        .response(4, &[2])
+        .empty_responses(&[3])
+        .requests(&[2, 5])
+        .empty_responses(&[2, 5])
+        .requests(&[1])
+        .empty_responses(&[1]);
 
-    assert_eq!(lookup_with(&[]).violations(RuleSet::Simple), []);
-    assert_eq!(lookup_with(&[5]).violations(RuleSet::Simple)[0], Violation::new("not_named", 8));
+    for rules in [RuleSet::Paper, RuleSet::Simple, RuleSet::Libp2p] {
+        assert_eq!(lookup.clone().violations(rules), [], "{rules:?}");
+    }
 }
 
 #[test]
@@ -333,15 +345,14 @@ fn violation_lists_the_peers_involved() {
         .empty_responses(&[0, 1, 2])
         .store_at(&[0, 1, 2, 3]);
 
-    let local_peer = fixed_peer_id(0);
+    let local_peer = incorrect_put.local_peer;
     let [first, second, third, queried] = [0, 1, 2, 3].map(|rank| short_id(&incorrect_put.peers[rank]));
-    let cpl = Position::from_peer(&incorrect_put.peers[3]).common_prefix(&Key::new(LOOKUP_KEY).position());
-    let bits = if cpl == 1 { "1 equal bit".to_owned() } else { format!("{cpl} equal bits") };
+    let rules = "rules: libp2p (k = 4, alpha = 3)";
     let expected = format!(
         "0.jsonl   peer {local_peer}\n\
-         put moby-dick   4 asked, stored at 4 · broken: 1\n  \
-         line 3   asks {queried} ({bits}), but 3 closer peers were known and not asked: {first} {second} {third}\n\
-         0.jsonl: 1 of 1 lookups breaks a rule\n\
+         put moby-dick   1 violation · queried 4 peers, stored on 4\n  \
+         line 3   queried {queried} but skipped 3 closer peers: {first}, {second}, {third}\n\
+         0.jsonl: 1 of 1 lookup breaks a rule · {rules}\n\
          1.jsonl   peer {local_peer}\n"
     );
 
@@ -352,7 +363,9 @@ fn violation_lists_the_peers_involved() {
     assert_eq!(result.outcome, Outcome::Failed);
 
     let quiet = check_logs_with(&[&incorrect_log, &correct_log], |config| config.quiet = true);
-    assert_eq!(quiet.output, "0.jsonl: 1 of 1 lookups breaks a rule\n1.jsonl: the lookup follows the rules\n");
+    let expected =
+        format!("0.jsonl: 1 of 1 lookup breaks a rule · {rules}\n1.jsonl: the lookup follows the rules · {rules}\n");
+    assert_eq!(quiet.output, expected);
 }
 
 #[test]
@@ -366,7 +379,7 @@ fn lookups_that_reuse_a_query_id_are_counted_separately() {
     let result = check_logs(&[&[&log, late_response, "\n", same_session, &log].concat()]);
 
     assert_eq!(result.outcome, Outcome::Passed, "{}", result.output);
-    assert_eq!(result.output.lines().last(), Some("all 3 lookups follow the rules"), "{}", result.output);
+    assert_contains(&result.output, "\nall 3 lookups follow the rules · ");
 }
 
 #[test]
@@ -430,20 +443,23 @@ fn peers_may_have_custom_names_and_positions() {
     ]);
     let result = check_logs(&[&correct_log]);
     assert_eq!(result.outcome, Outcome::Passed);
-    assert_eq!(result.output, "closest whale   follows the rules\nthe lookup follows the rules\n");
+    let expected =
+        "closest whale   follows the rules\nthe lookup follows the rules · rules: paper (k = 3, alpha = 2)\n";
+    assert_eq!(result.output, expected);
 
     let incorrect_log = build_log(&[request(7), response(7, &[])]);
-    let expected = "closest whale   1 asked · broken: 2\n  line 10   asks node7 (1 equal bit), but 3 closer peers were known \
-                    and not asked: node4 node5 node6\n  line 12   ends, but 3 of the closest peers have not responded: \
-                    node4 node5 node6\n1 of 1 lookups breaks a rule\n";
-    let result = check_logs(&[&incorrect_log]);
-    assert_eq!(result.output, expected, "the simple rules should apply, using the positions in the log");
+    let expected = "closest whale   2 violations · queried 1 peer\n  \
+                    line 10   queried node7 but skipped 3 closer peers: node4, node5, node6\n  \
+                    line 12   ended before the closest peers had responded: never queried node4, node5, node6\n\
+                    1 of 1 lookup breaks a rule · rules: simple (k = 3, alpha = 2)\n";
+    let result = check_logs_with(&[&incorrect_log], |config| config.rules = Some(RuleSet::Simple));
+    assert_eq!(result.output, expected, "the positions in the log should be used");
 }
 
 #[test]
 fn unfinished_lookup_is_skipped_unless_it_violates_a_rule() {
     let result = check_logs(&[&closest_lookup(&[]).unfinished()]);
-    assert_eq!(result.output, "closest moby-dick   not judged: it did not end\nno lookup was judged\n");
+    assert_eq!(result.output, "closest moby-dick   not judged: it never finished\nno lookup was judged\n");
     assert_eq!(result.outcome, Outcome::NotChecked);
 
     let result = check_logs(&[&farthest_first_lookup().requests(&[0]).unfinished()]);
@@ -507,7 +523,7 @@ fn exit_code_reports_the_outcome() {
     let output = run_check_command("-", session_only.as_bytes());
     assert_eq!(output.status.code(), Some(2));
     assert_eq!(stdout_text(&output), "");
-    assert_eq!(stderr_text(&output), "kadscope: standard input: there is no lookup in it\n");
+    assert_eq!(stderr_text(&output), "kadscope: standard input: no lookups found\n");
 
     let output = run_check_command("no-such-file.jsonl", b"");
     assert_eq!(output.status.code(), Some(2));

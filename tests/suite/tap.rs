@@ -2,6 +2,7 @@
 
 #[cfg(unix)]
 mod mistakes;
+mod rules;
 #[cfg(unix)]
 mod scenarios;
 mod slow;

@@ -12,6 +12,7 @@ mod data_warning;
 mod defaults;
 mod event;
 mod ids;
+mod lookup_details;
 mod mdns;
 pub mod name;
 mod own_record;
@@ -44,6 +45,7 @@ pub use kadscope_tap::{
     RoutingChange, Rpc, RpcKind, SessionInfo, StoredProvider, StoredRecord, TAIL, Timestamp, Via, Way, hex, is_plain,
     is_unsafe_char, kad_index, parse_address, parse_peer_id, plain_error_message, short_id, truncate_chars,
 };
+pub use lookup_details::LookupDetails;
 pub use mdns::{
     Announcement, IgnoredResponse, MDNS_GRACE_PERIOD, MdnsInterface, MdnsReport, UnusableReason, format_mdns_counts,
 };

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, time::SystemTime};
 
-use super::reader::{PositionedItem, ReadItem, Reader, ReaderPosition};
-use crate::dht::{Event, Timestamp};
+use super::reader::{PositionedItem, ReadItem, Reader, ReaderPosition, RecordedEvent};
+use crate::dht::{Event, LookupDetails, Timestamp};
 
 /// Limit on the distinct unknown events that are reported. Further reports would only be noise.
 const MAX_REPORTED_UNKNOWN_EVENTS: usize = 20;
@@ -14,6 +14,9 @@ const MAX_EVENT_NAME_CHARS: usize = 40;
 pub trait Replayable: Clone + Send + Sync + 'static {
     /// Applies an event, and returns the milestones that it reaches.
     fn apply(&mut self, event: Event, at: Timestamp) -> Milestone;
+
+    /// Applies the details of a lookup. This is called right after the event that starts it has been applied.
+    fn apply_lookup_details(&mut self, _details: LookupDetails) {}
 
     /// Returns `true` if `event` is the first of the events that one key press of a presenter causes.
     fn is_before_press(&self, _event: &Event) -> bool {
@@ -60,7 +63,7 @@ pub(super) struct Cursor<S, R = Reader> {
     reader: R,
     pub(super) current: Checkpoint<S>,
     /// The event that the next step applies.
-    next_event: Option<(Event, Timestamp)>,
+    next_event: Option<RecordedEvent>,
 }
 
 impl<S: Replayable, R: Iterator<Item = PositionedItem>> Cursor<S, R> {
@@ -78,7 +81,7 @@ impl<S: Replayable, R: Iterator<Item = PositionedItem>> Cursor<S, R> {
     }
 
     pub(super) fn next_event_time(&self) -> Option<Timestamp> {
-        self.next_event.as_ref().map(|(_, at)| *at)
+        self.next_event.as_ref().map(|next| next.at)
     }
 
     /// Checks for newly appended events if the cursor is at the end of a growing file.
@@ -90,15 +93,18 @@ impl<S: Replayable, R: Iterator<Item = PositionedItem>> Cursor<S, R> {
 
     /// Applies the next event and returns its milestones, or returns `None` at the end of the recording.
     pub(super) fn step(&mut self) -> Option<Milestone> {
-        let (event, at) = self.next_event.take()?;
+        let RecordedEvent { event, at, details, .. } = self.next_event.take()?;
         self.current.time = self.current.time.max(at);
         self.current.events_applied += 1;
         let mut milestone = self.current.state.apply(event, at);
+        if let Some(details) = details {
+            self.current.state.apply_lookup_details(details);
+        }
 
         // The effects of a key press end where those of the next one start, or where the recording ends.
         self.read_next_event();
         milestone.key_press_ended |=
-            self.next_event.as_ref().is_none_or(|(next, _)| self.current.state.is_before_press(next));
+            self.next_event.as_ref().is_none_or(|next| self.current.state.is_before_press(&next.event));
         Some(milestone)
     }
 
@@ -106,12 +112,12 @@ impl<S: Replayable, R: Iterator<Item = PositionedItem>> Cursor<S, R> {
     fn read_next_event(&mut self) {
         while let Some(PositionedItem { item, position }) = self.reader.next() {
             match item {
-                ReadItem::Event(event, at) => {
+                ReadItem::Event(event) => {
                     self.current.next_line = Some(position);
-                    self.next_event = Some((event, at));
+                    self.next_event = Some(event);
                     return;
                 }
-                ReadItem::Problem { message, .. } => self.current.state.add_notice(message, self.current.time),
+                ReadItem::Problem(problem) => self.current.state.add_notice(problem.message, self.current.time),
                 ReadItem::UnknownEvent { line_number, name } => self.report_unknown_event(line_number, &name),
             }
         }

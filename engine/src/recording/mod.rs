@@ -28,6 +28,7 @@ mod writer;
 pub use append::{AppendTarget, damaged_tail_path, open_for_append};
 pub use cursor::{Milestone, Replayable};
 pub use player::{Overview, Player, PlayerPosition, TimelineMark};
+pub use reader::{Problem, ProblemKind, ReadItem, RecordedEvent};
 pub use recorded_file::RecordingFile;
 pub use source::{OffsetReader, OpenError, is_recording_file};
 pub use spool::Spool;

@@ -1,6 +1,7 @@
 //! Reads the lines of a recording in order, and yields their events and any problems with them.
 
 use std::{
+    collections::VecDeque,
     fs::File,
     io::{self, BufRead as _, BufReader, Read},
     sync::{Arc, mpsc::sync_channel},
@@ -8,10 +9,10 @@ use std::{
 };
 
 use super::{
-    line::{self, VERSION},
+    line::{self, DecodeError, Decoded, DecodedLine, Decoder, VERSION},
     source::{MAX_EVENT_LINE_BYTES, OffsetReader, READ_BUFFER_BYTES, strip_bom, strip_leading_zeros},
 };
-use crate::dht::{Event, NodeEvent, Timestamp, describe_io_error, pluralize};
+use crate::dht::{Event, LookupDetails, NodeEvent, QueryId, Timestamp, describe_io_error, pluralize};
 
 /// Limit on the items in one batch of [`read_ahead`].
 const MAX_BATCH_ITEMS: usize = 256;
@@ -34,6 +35,7 @@ pub(super) struct ReaderPosition {
     latest_micros: u64,
     /// The offset that is added to all timestamps, because each session in a file starts at zero.
     session_start_micros: u64,
+    decoder: Decoder,
 }
 
 impl ReaderPosition {
@@ -63,15 +65,52 @@ pub(super) struct PositionedItem {
     pub(super) position: ReaderPosition,
 }
 
+/// An event that was read from a recording.
+pub struct RecordedEvent {
+    pub event: Event,
+    pub at: Timestamp,
+    /// This is set if the event starts a query.
+    pub details: Option<LookupDetails>,
+    /// Whether an invalid field was dropped. If so, a [`ProblemKind::InvalidField`] follows.
+    pub is_partial: bool,
+}
+
+/// Something that is wrong with a line of a recording.
+pub struct Problem {
+    pub kind: ProblemKind,
+    /// The description, which starts with the line number.
+    pub message: String,
+}
+
+impl Problem {
+    fn new(kind: ProblemKind, line_number: u64, detail: &str) -> Self {
+        Self { kind, message: format!("line {line_number}: {detail}") }
+    }
+
+    /// Creates the problem for a line of which nothing can be read.
+    fn lost_line(message: String) -> Self {
+        Self { kind: ProblemKind::Unreadable { query: None }, message }
+    }
+}
+
+/// How a problem affects the events of a recording.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ProblemKind {
+    /// The line was skipped. `query` is the query that it belongs to, if that is known.
+    Unreadable { query: Option<QueryId> },
+    /// The preceding event lacks a field that could not be read.
+    InvalidField,
+    /// From here to the end of the session, peers or keys may be at the wrong position.
+    UnclearPosition,
+    /// The session was written in a newer version of the format.
+    NewerVersion,
+}
+
 /// An event of a recording, or a problem with one of its lines.
 #[expect(clippy::large_enum_variant, reason = "nearly all items are events")]
-pub(super) enum ReadItem {
-    Event(Event, Timestamp),
-    /// A line that could not be decoded, or only in part.
-    Problem {
-        line_number: u64,
-        message: String,
-    },
+pub enum ReadItem {
+    Event(RecordedEvent),
+    Problem(Problem),
     /// A line with an event that this version does not know.
     UnknownEvent {
         line_number: u64,
@@ -86,8 +125,8 @@ pub(super) struct Reader<R = OffsetReader> {
     position: ReaderPosition,
     /// The part of the next line that has been read so far.
     line: Vec<u8>,
-    /// A problem with the previous line, which is yielded after the event of that line.
-    pending_problem: Option<ReadItem>,
+    /// Problems with the previous line, which are yielded after the event of that line.
+    pending_problems: VecDeque<Problem>,
     /// Whether another process is still appending. If so, a line is only decoded once its newline has arrived.
     is_growing: bool,
     /// Whether the end of the input or a read error has been reached.
@@ -122,7 +161,7 @@ impl<R: Read> Reader<R> {
             input: BufReader::with_capacity(READ_BUFFER_BYTES, input),
             position: ReaderPosition::default(),
             line: Vec::new(),
-            pending_problem: None,
+            pending_problems: VecDeque::new(),
             is_growing: false,
             is_exhausted: false,
         }
@@ -131,8 +170,8 @@ impl<R: Read> Reader<R> {
     /// Advances by at most one line, and returns `None` if that line yields no item.
     fn advance(&mut self) -> Option<PositionedItem> {
         let position = self.position;
-        if let Some(item) = self.pending_problem.take() {
-            return Some(PositionedItem { item, position });
+        if let Some(problem) = self.pending_problems.pop_front() {
+            return Some(PositionedItem { item: ReadItem::Problem(problem), position });
         }
 
         let item = match self.read_line() {
@@ -140,9 +179,8 @@ impl<R: Read> Reader<R> {
             Err(error) => {
                 self.line.clear();
                 self.is_exhausted = true;
-                let line_number = position.line_number();
-                let message = format!("line {line_number} cannot be read: {}", describe_io_error(&error));
-                ReadItem::Problem { line_number, message }
+                let message = format!("line {} cannot be read: {}", position.line_number(), describe_io_error(&error));
+                ReadItem::Problem(Problem::lost_line(message))
             }
         };
         Some(PositionedItem { item, position })
@@ -171,7 +209,7 @@ impl<R: Read> Reader<R> {
             self.line = Vec::new();
             self.position.byte_offset += self.input.skip_until(b'\n')? as u64;
             let message = format!("line {line_number} skipped: longer than {} MiB", MAX_EVENT_LINE_BYTES / 1024 / 1024);
-            return Ok(Some(ReadItem::Problem { line_number, message }));
+            return Ok(Some(ReadItem::Problem(Problem::lost_line(message))));
         }
 
         let item = self.decode_line(line_number);
@@ -181,45 +219,63 @@ impl<R: Read> Reader<R> {
 
     /// Decodes the buffered line. Only the last line of a recording may lack its newline.
     fn decode_line(&mut self, line_number: u64) -> Option<ReadItem> {
-        let problem =
-            |detail: &str| ReadItem::Problem { line_number, message: format!("line {line_number}: {detail}") };
-
         let has_newline = self.line.ends_with(b"\n");
         let line = strip_bom(&self.line);
         let content = if has_newline { strip_leading_zeros(line) } else { line };
         let is_blank = has_newline && content.trim_ascii().is_empty();
-        let decoded = if is_blank { None } else { Some(line::decode_line(content)) };
+        let decoded = if is_blank { None } else { Some(self.position.decoder.decode(content)) };
 
         let zero_count = line.len() - content.len();
         if zero_count > 0 && !matches!(decoded, Some(Err(_))) {
             let detail = format!("{} skipped before it, as after a power cut", pluralize(zero_count, "zero"));
-            self.pending_problem = Some(problem(&detail));
+            let kind = ProblemKind::Unreadable { query: None };
+            self.pending_problems.push_back(Problem::new(kind, line_number, &detail));
         }
 
-        let (at, event) = match decoded? {
-            Ok(line::DecodedLine::Event(at, event)) => (at, event),
-            Ok(line::DecodedLine::NewerVersion(at, event, version)) => {
-                self.pending_problem = Some(problem(&format!(
-                    "written by a newer kadscope (format version {version}, but this one reads {VERSION}): unknown \
-                     parts are skipped"
-                )));
-                (at, event)
+        match decoded? {
+            Ok(decoded) => self.accept_line(decoded, line_number),
+            Err(error) if has_newline || error == DecodeError::NotOneObject => {
+                let kind = ProblemKind::Unreadable { query: line::find_query_id(content) };
+                Some(ReadItem::Problem(Problem::new(kind, line_number, &error.to_string())))
             }
-            Ok(line::DecodedLine::Partial(at, event, error)) => {
-                self.pending_problem = Some(problem(&error.to_string()));
-                (at, event)
-            }
-            Ok(line::DecodedLine::Derived) => return None,
-            Ok(line::DecodedLine::Unknown(name)) => return Some(ReadItem::UnknownEvent { line_number, name }),
-            Err(error) if has_newline => return Some(problem(&error.to_string())),
             Err(_) => {
                 let message = format!("line {line_number} is cut off: the recording ends here");
-                return Some(ReadItem::Problem { line_number, message });
+                Some(ReadItem::Problem(Problem::lost_line(message)))
             }
+        }
+    }
+
+    /// Returns the item for a decoded line, and queues any problems with it.
+    fn accept_line(&mut self, decoded: Decoded, line_number: u64) -> Option<ReadItem> {
+        if let Some(error) = decoded.position_error {
+            self.defer_problem(ProblemKind::UnclearPosition, line_number, &error.to_string());
+        }
+
+        let is_partial = matches!(decoded.line, DecodedLine::Partial(..));
+        let (at, event) = match decoded.line {
+            DecodedLine::Event(at, event) => (at, event),
+            DecodedLine::NewerVersion(at, event, version) => {
+                let detail = format!(
+                    "written by a newer kadscope (format version {version}, but this one reads {VERSION}): unknown \
+                     parts are skipped"
+                );
+                self.defer_problem(ProblemKind::NewerVersion, line_number, &detail);
+                (at, event)
+            }
+            DecodedLine::Partial(at, event, error) => {
+                self.defer_problem(ProblemKind::InvalidField, line_number, &error.to_string());
+                (at, event)
+            }
+            DecodedLine::Derived => return None,
+            DecodedLine::Unknown(name) => return Some(ReadItem::UnknownEvent { line_number, name }),
         };
 
         let at = self.position.rebase_timestamp(&event, at);
-        Some(ReadItem::Event(event, at))
+        Some(ReadItem::Event(RecordedEvent { event, at, details: decoded.details, is_partial }))
+    }
+
+    fn defer_problem(&mut self, kind: ProblemKind, line_number: u64, detail: &str) {
+        self.pending_problems.push_back(Problem::new(kind, line_number, detail));
     }
 
     /// Waits for one item, and then adds as many as are available without blocking. An empty batch marks the end.

@@ -88,7 +88,7 @@ pub enum OpenError {
     #[error("only a plain file can be followed while it is written: use `kadscope replay` for others")]
     CannotFollow,
     /// The file is one of the other kinds that kadscope writes, or is reformatted JSON.
-    #[error("this is an export, a picture or other JSON, not a recording (one event per line, as `record` writes it)")]
+    #[error("this is an export, a picture or other JSON, not a recording: expected one JSON object per line")]
     IsExport,
     #[error("this is a script, not a recording: `kadscope run FILE` runs it, `kadscope demo --script FILE` plays it")]
     IsScript,

@@ -11,14 +11,12 @@ use super::{
     reader::{self, PositionedItem, ReadItem, Reader},
     source,
 };
-use crate::dht::{Event, Timestamp};
 
 /// The event or the problem found in one line.
 pub struct StreamEntry {
-    /// The one-based line number.
+    /// The one-based line number of an event. A problem names its line in its message.
     pub line_number: u64,
-    /// The event, or a message that describes what is wrong with the line.
-    pub event: Result<(Event, Timestamp), String>,
+    pub item: ReadItem,
 }
 
 /// Returns an iterator over all lines that contain an event or cannot be decoded.
@@ -34,13 +32,7 @@ pub fn stream(input: impl Read + Send + 'static) -> Result<impl Iterator<Item = 
 }
 
 fn to_entry(PositionedItem { item, position }: PositionedItem) -> StreamEntry {
-    match item {
-        ReadItem::Event(event, at) => StreamEntry { line_number: position.line_number(), event: Ok((event, at)) },
-        ReadItem::Problem { line_number, message } => StreamEntry { line_number, event: Err(message) },
-        ReadItem::UnknownEvent { line_number, name } => {
-            StreamEntry { line_number, event: Err(format!("line {line_number}: unknown event {name:?}")) }
-        }
-    }
+    StreamEntry { line_number: position.line_number(), item }
 }
 
 #[cfg(test)]
@@ -57,7 +49,7 @@ mod tests {
 
         let mut entries = stream(reader).expect("the input is a recording");
         let entry = entries.next().expect("an entry arrives while the pipe is still open");
-        entry.event.expect("the entry is an event");
+        assert!(matches!(entry.item, ReadItem::Event(_)), "the entry should be an event");
 
         drop(writer);
         assert!(entries.next().is_none());

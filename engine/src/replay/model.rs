@@ -7,7 +7,7 @@ use crate::{
     command::parse_node_index,
     demo::MAX_NODES,
     dht::{
-        Direction, Event, NodeEvent, NodeIndex, PeerId, QueryId, Rpc, SessionInfo, StartedNodes, Timestamp, Warning,
+        Direction, Event, LookupDetails, NodeEvent, NodeIndex, PeerId, QueryId, Rpc, SessionInfo, StartedNodes, Timestamp, Warning,
     },
     recording::{Milestone, Replayable},
     session::MAX_OBSERVED,
@@ -294,6 +294,12 @@ impl Replayable for ReplayModel {
             }
         }
         self.milestone(&event, at)
+    }
+
+    fn apply_lookup_details(&mut self, details: LookupDetails) {
+        if let Some(node) = self.visited.last_mut() {
+            Arc::make_mut(&mut node.state).apply_lookup_details(details);
+        }
     }
 
     fn is_before_press(&self, event: &Event) -> bool {

@@ -2,20 +2,15 @@
 
 use std::{sync::Arc, time::Duration};
 
-use kadscope_tap::name::own_name;
 use libp2p::multiaddr::Protocol;
 
 use super::{
-    Deferral, Lookup, ProgramReport, Query, RequestLog, State,
-    lookup::{RuleSet, RuleViolation},
-    notices::NoticeKind,
-    query::RequestTotals,
-    records::ResendSchedule,
-    set_if_changed, verdict,
+    Deferral, Lookup, ProgramReport, Query, RequestLog, State, notices::NoticeKind, query::RequestTotals,
+    records::ResendSchedule, set_if_changed, verdict,
 };
 use crate::dht::{
-    Bucket, Cause, CopyReport, Direction, Event, Key, Kind, MAX_K, MdnsReport, Mode, Multiaddr, NodeEvent, Outcome,
-    PeerId, Phase, PingReport, Position, QueryId, Quorum, Rpc, SessionInfo, Timestamp, Verdict, Via, name, short_id,
+    Bucket, Cause, CopyReport, Direction, Event, Key, Kind, MdnsReport, Mode, Multiaddr, NodeEvent, Outcome, PeerId,
+    Phase, PingReport, Position, QueryId, Quorum, Rpc, SessionInfo, Timestamp, Verdict, Via, name, short_id,
     truncate_chars,
 };
 
@@ -25,8 +20,6 @@ const START_TIME_TOLERANCE: Duration = Duration::from_secs(10);
 /// Limit on the displayed length of an interface name. Operating systems allow fewer characters, but a recording can
 /// contain any name.
 const MAX_INTERFACE_NAME_CHARS: usize = 40;
-/// The implementations whose lookup rules differ from libp2p-kad's, under the names that the manual gives them.
-const IMPLEMENTATIONS_WITH_UNKNOWN_RULES: [&str; 2] = ["js-libp2p", "go-libp2p"];
 
 impl State {
     /// Applies an event. Returns whether anything visible has changed.
@@ -35,6 +28,7 @@ impl State {
             Event::Node(event) => {
                 let has_resumed = self.detect_resumed_polling(event, now);
                 let has_changed = self.apply_node_event(event, now);
+                self.flag_violations_in_notice(event);
                 has_resumed || has_changed
             }
             Event::InterfaceUp { name, address } => {
@@ -221,43 +215,6 @@ impl State {
             self.records.schedule.on_query_started(kind, now);
         }
         is_new
-    }
-
-    /// Creates the lookup that a query starts with.
-    fn initial_lookup(&self, kind: Kind, key: &Key, initial_peers: &[PeerId], now: Timestamp) -> Lookup {
-        let SessionInfo { k, alpha, .. } = self.session;
-        // In libp2p-kad, a bootstrap looks for 20 peers regardless of k.
-        let num_results = if kind == Kind::Bootstrap { MAX_K } else { k };
-        Lookup::new(key.clone(), &self.peers, initial_peers, num_results.max(1), alpha.max(1), now)
-            .with_rules(self.effective_rules())
-    }
-
-    /// Returns the rule violations to show for a query. Only the queries of external programs have any.
-    ///
-    /// The tap does not know a program's k and α, so violations of a tapped program are left to `kadscope check`, where
-    /// the user can supply both.
-    pub fn visible_violations<'a>(&self, query: &'a Query) -> &'a [RuleViolation] {
-        let is_tapped = self.snapshot_at.is_some();
-        let is_external = self.session.program.is_some() || own_name(&self.session.peer).is_some();
-        if is_external && !is_tapped { &query.violations } else { &[] }
-    }
-
-    /// Returns the rules that this node's lookups are checked against.
-    pub fn effective_rules(&self) -> RuleSet {
-        if let Some(rule_set) = self.rule_set {
-            return rule_set;
-        }
-
-        let program = self.session.program.as_deref();
-        if program.is_some_and(|name| IMPLEMENTATIONS_WITH_UNKNOWN_RULES.contains(&name)) {
-            RuleSet::Unknown
-        } else if own_name(&self.session.peer).is_some() {
-            RuleSet::Simple
-        } else if self.session.disjoint_paths {
-            RuleSet::DisjointPaths
-        } else {
-            RuleSet::Libp2p
-        }
     }
 
     /// Returns the peer that a query looks for. A sha2-256 multihash counts as a peer ID only if that peer is known.

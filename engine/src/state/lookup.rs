@@ -13,8 +13,11 @@
 //!
 //! External programs may follow a different [`RuleSet`], and their lookups are checked for violations of it.
 
+mod checker;
 mod peer;
+mod rounds;
 mod rule;
+mod rule_set;
 mod sorted_peers;
 #[cfg(test)]
 mod tests;
@@ -23,15 +26,16 @@ mod violations;
 
 pub use peer::{LookupEnd, LookupPeer, PeerStage, ResponseAnomaly, StoreStatus};
 pub use rule::StepReason;
+pub use rule_set::RuleSet;
 pub use sorted_peers::LookupPeers;
-pub use violations::{RuleSet, RuleViolation};
+pub use violations::{FailingPeer, RuleViolation};
 
 use std::collections::BTreeMap;
 
 use super::Peers;
-use crate::dht::{Distance, Key, MAX_K, PeerId, Phase, Position, Reply, Rpc, RpcKind, STEP_TIMEOUT, Timestamp};
+use crate::dht::{Distance, Key, PeerId, Phase, Position, Reply, Rpc, RpcKind, STEP_TIMEOUT, Timestamp};
+use checker::RuleChecker;
 use peer::find_anomalies;
-use violations::RuleChecker;
 
 /// Limit on the peers tracked while a lookup runs. This allows a hundred responses of twenty peers each.
 const MAX_TRACKED_PEERS: usize = 2_000;
@@ -131,6 +135,7 @@ impl Lookup {
         now: Timestamp,
     ) -> Self {
         let target = key.position();
+        let local_id = peers.local_peer();
         let mut lookup = Self {
             key,
             target,
@@ -145,9 +150,9 @@ impl Lookup {
             dropped: 0,
             dropped_by_cpl: BTreeMap::new(),
             responses_without_progress: 0,
-            checker: RuleChecker::new(initial_peers),
+            checker: RuleChecker::new(initial_peers, peers.position(&local_id).distance(&target)),
         };
-        for peer in initial_peers.iter().take(MAX_K) {
+        for peer in initial_peers.iter().filter(|peer| **peer != local_id) {
             let distance = lookup.distance_to(peer, peers);
             lookup.add_peer(*peer, distance, None, 0, now);
         }
@@ -285,11 +290,10 @@ impl Lookup {
             }
             has_room
         };
-        self.peers.values().take_while(could_be_result).filter(move |peer| match peer.stage {
-            PeerStage::Discovered => self.is_known_to_all_paths(peer),
-            PeerStage::Dialing | PeerStage::Requested => self.is_waiting_for(peer, now),
-            PeerStage::Responded | PeerStage::Failed => false,
-        })
+        self.peers
+            .values()
+            .take_while(could_be_result)
+            .filter(move |peer| peer.stage != PeerStage::Responded && self.may_become_result(peer, now))
     }
 
     /// Returns whether the key is the ID of a peer that the lookup has discovered.
@@ -334,6 +338,7 @@ impl Lookup {
                 peer.failure = Some(failure.clone());
                 peer.is_late = rpc.late;
                 peer.stage = PeerStage::Failed;
+                peer.failure_count = peer.failure_count.saturating_add(1);
             }
             Phase::NotSent => {}
         }
@@ -366,6 +371,7 @@ impl Lookup {
         }
         self.end_reason = Some(reason);
         self.ended = Some(now);
+        self.checker.rounds = None;
         self.drop_distant_unqueried_peers();
     }
 
@@ -404,7 +410,7 @@ impl Lookup {
         peer.sent_at = (stage == PeerStage::Requested).then_some(now);
         if peer.requested_at.is_none() {
             peer.requested_at = Some(now);
-            peer.step = if self.checker.rules == RuleSet::Simple {
+            peer.step = if self.checker.rules.is_generic() {
                 let follows_response = std::mem::take(&mut self.checker.has_new_result);
                 self.steps.assign_in_order(follows_response)
             } else {
@@ -425,6 +431,9 @@ impl Lookup {
         let mut made_progress = previous_len < self.num_results;
         for peer in closer.iter().filter(|peer| **peer != peers.local_peer()) {
             let distance = self.distance_to(peer, peers);
+            if let Some(rounds) = &mut self.checker.rounds {
+                rounds.on_peer_returned(*peer, distance);
+            }
             let is_new = self.add_peer(*peer, distance, Some(referrer_id), depth, now);
             if is_new && result_boundary.is_some_and(|boundary| distance < boundary) {
                 made_progress = true;

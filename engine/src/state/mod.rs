@@ -28,6 +28,7 @@ mod query;
 pub mod records;
 pub mod reports;
 pub mod requests;
+mod rules;
 pub mod score;
 pub mod tables;
 pub mod time_series;

@@ -53,6 +53,8 @@ pub enum NoticeKind {
         /// The name of the query's target, as it appears in messages.
         target_name: String,
         verdict: Arc<Verdict>,
+        /// Whether the lookup breaks a rule, in which case even a good result is not shown as a success.
+        breaks_rule: bool,
     },
     /// The paused queries advanced by one step.
     Stepped {
@@ -110,8 +112,9 @@ impl NoticeKind {
             Self::CommandEntered(line) => return line.clone(),
             // The text was truncated when the notice was added.
             Self::CommandResult(answer) => return answer.text.clone(),
-            Self::QueryFinished { kind, target_name: called, verdict, .. } => {
-                return verdict.full_message(*kind, called);
+            Self::QueryFinished { kind, target_name: called, verdict, breaks_rule, .. } => {
+                let suffix = if *breaks_rule { ". The lookup breaks a rule" } else { "" };
+                return verdict.full_message(*kind, called) + suffix;
             }
             Self::Stepped { step, request_count: asked } => format_step(*step, *asked),
             Self::NodeSelected(name) => format!("switched to {name}"),
@@ -153,7 +156,7 @@ impl NoticeKind {
         let is_good = match self {
             Self::CommandEntered(_) => return Tone::Input,
             Self::CommandResult(answer) => answer.is_ok(),
-            Self::QueryFinished { verdict, .. } => verdict.is_ok(),
+            Self::QueryFinished { verdict, breaks_rule, .. } => verdict.is_ok() && !breaks_rule,
             Self::Stepped { .. }
             | Self::NodeSelected(_)
             | Self::GuestJoined(_)
@@ -256,6 +259,17 @@ impl Notices {
         let mut recent = self.entries.iter_mut().rev().take(VERDICT_SEARCH_DEPTH);
         if let Some(old_verdict) = recent.find_map(|notice| notice.kind.verdict_mut(query)) {
             *old_verdict = Arc::clone(verdict);
+        }
+    }
+
+    /// Marks the recent notices about a query whose lookup breaks a rule.
+    pub(super) fn flag_broken_rule(&mut self, query_id: QueryId) {
+        for notice in self.entries.iter_mut().rev().take(VERDICT_SEARCH_DEPTH) {
+            if let NoticeKind::QueryFinished { query, breaks_rule, .. } = &mut notice.kind
+                && *query == query_id
+            {
+                *breaks_rule = true;
+            }
         }
     }
 

@@ -270,6 +270,7 @@ impl Query {
             kind: self.kind,
             target_name: self.format_short_target(),
             verdict: Arc::clone(verdict),
+            breaks_rule: false,
         }
     }
 
@@ -392,7 +393,7 @@ impl Query {
             self.failures = self.failures.max(observed.failures);
         }
 
-        self.finish_lookup(&outcome, now);
+        self.finish_lookup(&outcome, local_id, now);
         self.truncate_providers(local_id);
         self.outcome = outcome;
         self.finished = Some(now);
@@ -404,11 +405,14 @@ impl Query {
         }
     }
 
-    fn finish_lookup(&mut self, outcome: &Outcome, now: Timestamp) {
-        let may_end_early = self.may_end_early(outcome);
+    fn finish_lookup(&mut self, outcome: &Outcome, local_id: &PeerId, now: Timestamp) {
+        let may_end_early = self.may_end_early(outcome, local_id);
         if let Some(lookup) = self.lookups.last_mut() {
             if !may_end_early {
                 lookup.check_end(now);
+                if self.kind.stores() {
+                    lookup.check_copies();
+                }
             }
             if outcome.timed_out {
                 lookup.time_out(now);
@@ -456,12 +460,18 @@ impl Query {
     }
 
     /// Returns whether the query may end before the closest peers have responded. That is the case if it found what it
-    /// was looking for, timed out, or ended unobserved.
-    fn may_end_early(&self, outcome: &Outcome) -> bool {
+    /// was looking for, timed out, or ended unobserved. Without a request, it can find only what this node stores.
+    fn may_end_early(&self, outcome: &Outcome, local_id: &PeerId) -> bool {
+        let has_queried_any = self.lookup().is_some_and(Lookup::has_queried_any);
         let has_found = match self.kind {
-            Kind::Get => !self.values.is_empty(),
+            Kind::Get if has_queried_any => !self.values.is_empty(),
+            Kind::Get => self
+                .values
+                .iter()
+                .flat_map(|(_, holders)| holders)
+                .any(|holder| holder.is_none_or(|peer| peer == *local_id)),
             Kind::Providers => !self.providers.is_empty(),
-            Kind::Closest => self.lookup().is_some_and(Lookup::has_found_target),
+            Kind::Closest => has_queried_any && self.lookup().is_some_and(Lookup::has_found_target),
             _ => false,
         };
         has_found || outcome.timed_out || outcome.unseen
@@ -469,7 +479,8 @@ impl Query {
 
     fn start_lookup_if_key_changed(&mut self, key: &Key, peers: &Peers, now: Timestamp) {
         let Some(previous) = self.lookups.last_mut() else { return };
-        if previous.key == *key {
+        // Only the first key can have a reported position, so the positions are not compared.
+        if previous.key.bytes() == key.bytes() {
             return;
         }
         previous.check_end(now);

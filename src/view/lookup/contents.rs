@@ -31,6 +31,7 @@ pub(super) fn build_grid(scene: &Scene, query: &Query, lookup: &Lookup) -> Grid 
 
     let mut columns = vec![(GridColumn::new(ColumnKind::ThisNode, ""), vec![(me, PeerState::ThisNode)])];
     columns.extend(request_columns(scene, query, lookup));
+    columns.extend(skipped_column(scene, query, lookup));
     columns.extend(next_column(scene, query, lookup, &next));
     let holders = holders(scene, query, lookup);
     if !holders.is_empty() && !scene.hides_holders() {
@@ -84,6 +85,13 @@ fn request_columns(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<ColumnC
         ..GridColumn::new(ColumnKind::Requests, format!("{unit} {number}"))
     };
     by_number.into_iter().map(|(number, peers)| (column(number), peers)).collect()
+}
+
+/// Returns the column of the peers that the lookup should have queried, but never did.
+fn skipped_column(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<ColumnContents> {
+    let skipped = lookup.peers.values().filter(|hop| PeerState::is_skipped(scene, query, hop));
+    let peers: Vec<_> = skipped.map(|hop| (hop.id, PeerState::Skipped)).collect();
+    (!peers.is_empty()).then(|| (GridColumn::new(ColumnKind::Next, "skipped"), peers))
 }
 
 /// Returns the column of a guess, or else of the peers that the next step queries.
@@ -206,7 +214,7 @@ fn holders(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<(PeerId, PeerSt
     if let Some(copies) = &query.copies {
         holders.extend(copies.closest.iter().filter(|copy| copy.has_record).map(|copy| (copy.peer, PeerState::Holder)));
     }
-    if query.store_requests > 0 {
+    if query.store_requests > 0 && scene.state.holds_own_copy(query) {
         holders.insert(me, PeerState::Holder);
     }
 

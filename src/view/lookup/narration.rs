@@ -122,7 +122,8 @@ fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let recipients = closest_phrase(stored.len(), lookup);
 
     let sentence = if attackers.is_empty() {
-        let own_copy = if query.kind == Kind::Replicate { "" } else { " and on this node" };
+        let is_own_copy = query.kind != Kind::Replicate && scene.state.holds_own_copy(query);
+        let own_copy = if is_own_copy { " and on this node" } else { "" };
         format!("Stored on {recipients}{own_copy}.{}", stopped_since(scene, &stored))
     } else {
         format!("Acknowledged by {recipients}, but {} (▲) discarded it.", pluralize(attackers.len(), attacker_noun))

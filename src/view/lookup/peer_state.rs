@@ -28,6 +28,8 @@ pub(super) enum PeerState {
     Failed,
     /// The lookup broke a rule by querying this peer.
     BreaksRule,
+    /// The lookup broke a rule by never querying this peer.
+    Skipped,
     /// A demo node that held the value and has stopped since.
     Stopped,
     /// The peer holds the value, or a provider record.
@@ -65,6 +67,7 @@ impl PeerState {
         }
         let serves_other_dht = || scene.state.peers.get(&hop.id).is_some_and(|peer| peer.is_foreign_server);
         match hop.stage {
+            PeerStage::Discovered if Self::is_skipped(scene, query, hop) => Self::Skipped,
             PeerStage::Discovered => Self::NotQueried,
             PeerStage::Responded => Self::for_attacker(scene, query, &hop.id).unwrap_or(Self::Responded),
             PeerStage::Failed if hop.is_client() && serves_other_dht() => Self::OtherDht,
@@ -81,6 +84,12 @@ impl PeerState {
             PeerStage::Dialing => Self::Connecting,
             PeerStage::Requested => Self::Waiting,
         }
+    }
+
+    /// Returns whether the rules required a request to a peer that was never queried.
+    pub(super) fn is_skipped(scene: &Scene, query: &Query, hop: &LookupPeer) -> bool {
+        let violations = scene.state.visible_violations(query);
+        hop.stage == PeerStage::Discovered && violations.iter().any(|rule| rule.expected_peers().contains(&hop.id))
     }
 
     /// Returns `Sybil` or `Liar` for a demo node that is one now, or was one when the query ended.
@@ -115,7 +124,7 @@ impl PeerState {
             Self::NotQueried | Self::Choice => "·",
             Self::Guessed => "?",
             Self::GuessedRight => "✓",
-            Self::GuessedWrong => "✗",
+            Self::GuessedWrong | Self::Skipped => "✗",
         }
     }
 
@@ -130,6 +139,7 @@ impl PeerState {
             Self::Next => "next",
             Self::Failed => "failed",
             Self::BreaksRule => "breaks a rule",
+            Self::Skipped => "skipped",
             Self::Stopped => "stopped",
             Self::Holder => "has it",
             Self::OtherValue => "different value",
@@ -159,6 +169,7 @@ impl PeerState {
             | Self::Liar
             | Self::Failed
             | Self::BreaksRule
+            | Self::Skipped
             | Self::Stopped
             | Self::OtherValue
             | Self::Silent

@@ -1,12 +1,46 @@
-//! Tests that lookups of real nodes pass `kadscope check`. The nodes use libp2p-kad, so any violation is a bug in the
-//! rules.
+//! Runs `kadscope check` on thousands of lookups, of simulated nodes and of real ones.
 
-use std::process::Command;
+use std::{
+    io::{self, Write as _},
+    process::Command,
+};
 
 use kadscope::check::{self, Outcome};
 
-use super::default_config;
+use super::{
+    default_config,
+    simulation::{Detection, Scenario},
+};
 use crate::common::process::{KADSCOPE_BIN, command_args};
+
+const SEED_COUNT: u64 = 20;
+/// A mistake may happen to have no effect in one file.
+const MIN_CAUGHT: usize = 19;
+
+#[test]
+#[ignore = "slow: a thousand files"]
+fn no_correct_simulated_node_is_accused() {
+    let checked: usize = Scenario::all().into_iter().map(|scenario| scenario.check_correct_nodes(0..SEED_COUNT)).sum();
+
+    assert_eq!(checked, 960);
+}
+
+#[test]
+#[ignore = "slow: a thousand files"]
+fn mistakes_of_simulated_nodes_are_caught() {
+    let mut report = Vec::new();
+    let mut fewest_caught = usize::MAX;
+    for scenario in Scenario::all() {
+        for Detection { mistake, caught } in scenario.check_faulty_nodes(0..SEED_COUNT) {
+            report.push(format!("{scenario:?}: {mistake:?} was caught in {caught} of {SEED_COUNT} files"));
+            fewest_caught = fewest_caught.min(caught);
+        }
+    }
+
+    let report = report.join("\n");
+    assert!(fewest_caught >= MIN_CAUGHT, "{report}");
+    writeln!(io::stderr(), "{report}").expect("failed to print the report");
+}
 
 /// Returns `count` commands that cycle through all kinds of lookups.
 fn lookup_commands(count: usize) -> impl Iterator<Item = String> {
@@ -20,7 +54,9 @@ fn lookup_commands(count: usize) -> impl Iterator<Item = String> {
 }
 
 /// Records commands in a demo network and checks the recording. Returns the number of lookups that were checked.
-fn record_and_check(args: &str, commands: &[String]) -> usize {
+fn record_and_check(args: &str, setup_command: Option<&str>, lookup_count: usize) -> usize {
+    let commands: Vec<String> =
+        setup_command.map(str::to_owned).into_iter().chain(lookup_commands(lookup_count)).collect();
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let recording = dir.path().join("recording.jsonl");
     Command::new(KADSCOPE_BIN)
@@ -29,7 +65,7 @@ fn record_and_check(args: &str, commands: &[String]) -> usize {
         .args(args.split(' '))
         .arg("--record")
         .arg(&recording)
-        .args(command_args(commands))
+        .args(command_args(&commands))
         .output()
         .expect("failed to run kadscope");
 
@@ -38,32 +74,32 @@ fn record_and_check(args: &str, commands: &[String]) -> usize {
     let output = String::from_utf8(output).expect("the output should be UTF-8");
     assert_eq!(outcome, Outcome::Passed, "{args}:\n{output}");
 
-    // More than 90% of the commands must have been checked.
-    let checked = output.lines().filter(|line| line.contains("follows the rules")).count();
-    assert!(checked * 10 > commands.len() * 9, "{args}: only {checked} lookups were checked:\n{output}");
+    let checked = output.lines().filter(|line| line.ends_with("follows the rules")).count();
+    assert!(checked * 10 > lookup_count * 9, "{args}: only {checked} lookups were checked:\n{output}");
     checked
 }
 
+/// Demo nodes use libp2p-kad, so any violation is a bug in the rules.
 #[test]
 #[ignore = "slow: a thousand lookups"]
 fn lookups_in_demo_networks_follow_the_rules() {
     let mut checked = 0;
     for (args, setup_command, lookup_count) in [
-        ("--demo 200 --k 4 --seed 1", None, 300),
-        ("--demo 200 --seed 2", None, 300),
-        ("--demo 200 --k 4 --alpha 1 --seed 3", None, 50),
-        ("--demo 200 --k 4 --disjoint-paths --seed 4", None, 150),
-        ("--demo 200 --disjoint-paths --seed 5", None, 100),
-        ("--demo 100 --k 4 --seed 6", Some("loss 20"), 60),
-        ("--demo 60 --seed 7", Some("churn 30"), 40),
-        ("--demo 200 --k 4 --seed 8", Some("kill random:100"), 100),
-        ("--demo 200 --seed 9", Some("kill random:100"), 50),
-        ("--demo 100 --k 4 --seed 10", Some("kill --silent random:40"), 10),
+        // Most of the time goes into handshakes, so small networks are cheaper: their connections are reused.
+        ("--demo 80 --k 4 --seed 1", None, 400),
+        ("--demo 60 --seed 2", None, 100),
+        ("--demo 80 --k 4 --alpha 1 --seed 3", None, 100),
+        ("--demo 80 --k 4 --disjoint-paths --seed 4", None, 150),
+        ("--demo 60 --disjoint-paths --seed 5", None, 30),
+        ("--demo 60 --k 4 --seed 6", Some("loss 20"), 30),
+        ("--demo 60 --seed 7", Some("churn 30"), 30),
+        ("--demo 120 --k 4 --seed 8", Some("kill random:60"), 150),
+        ("--demo 100 --seed 9", Some("kill random:50"), 40),
+        ("--demo 100 --k 4 --seed 10", Some("kill --silent random:40"), 5),
     ] {
-        let commands: Vec<String> =
-            setup_command.map(str::to_owned).into_iter().chain(lookup_commands(lookup_count)).collect();
-        checked += record_and_check(args, &commands);
+        checked += record_and_check(args, setup_command, lookup_count);
     }
 
     assert!(checked >= 1_000, "only {checked} lookups were checked");
+    writeln!(io::stderr(), "{checked} lookups follow the rules").expect("failed to print the report");
 }

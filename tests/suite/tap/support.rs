@@ -45,24 +45,34 @@ struct QueryCommand {
 impl Program {
     /// Starts a program without a tap that has `peers` in its routing table.
     pub(super) async fn plain(peers: &[&Self]) -> Self {
-        Self::start(peers, |kad| kad, |kad| kad).await
+        Self::start(peers, default_config(), |kad, _| kad, |kad| kad).await
     }
 
     /// Starts a program with a tap that has `peers` in its routing table.
     pub(super) async fn tapped(peers: &[&Self], configure: impl FnOnce(Tap<MemoryStore>) -> Tap<MemoryStore>) -> Self {
-        Self::start(peers, |kad| configure(Tap::new(kad)), |tap| tap).await
+        Self::start(peers, default_config(), |kad, _| configure(Tap::new(kad)), |tap| tap).await
+    }
+
+    /// Like [`Self::tapped`], but with a custom configuration of kad. The tap is given the program's peer ID.
+    pub(super) async fn tapped_with_config(
+        peers: &[&Self],
+        config: kad::Config,
+        configure: impl FnOnce(Tap<MemoryStore>) -> Tap<MemoryStore>,
+    ) -> Self {
+        Self::start(peers, config, |kad, peer_id| configure(Tap::new(kad).peer_id(peer_id)), |tap| tap).await
     }
 
     /// Starts a program whose behaviour is built by `wrap`. `kad_mut` gets the Kademlia behaviour back out of it.
     async fn start<B: NetworkBehaviour<ToSwarm = kad::Event>>(
         peers: &[&Self],
-        wrap: impl FnOnce(Kad) -> B,
+        config: kad::Config,
+        wrap: impl FnOnce(Kad, PeerId) -> B,
         kad_mut: fn(&mut B) -> &mut Kad,
     ) -> Self
     where
         Swarm<B>: Send,
     {
-        let (mut swarm, mut address) = listening_swarm(|peer_id| wrap(kad_server(peer_id, default_config()))).await;
+        let (mut swarm, mut address) = listening_swarm(|peer_id| wrap(kad_server(peer_id, config), peer_id)).await;
         let peer_id = *swarm.local_peer_id();
         address.pop();
         for peer in peers {

@@ -1,6 +1,6 @@
 //! Decodes lines into events. Unknown fields are ignored, and the order of the fields does not matter.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, num::NonZeroUsize};
 
 use serde::{
     Deserialize, Deserializer,
@@ -10,8 +10,12 @@ use serde::{
 use serde_json::{Map, Value};
 use serde_path_to_error::{Segment, Track};
 
-use super::{DecodeError, VERSION, repair};
-use crate::dht::{Event, NodeEvent, Position, Timestamp, field};
+use super::{
+    DecodeError, VERSION,
+    keyspace::{HexNumber, Keyspace, PositionError, parse_bits},
+    repair,
+};
+use crate::dht::{Event, LookupDetails, NodeEvent, Position, QueryId, Timestamp, field};
 
 /// Lines with more fields than this are not repaired, because a repair may decode the line once per field. No event has
 /// this many fields.
@@ -25,16 +29,15 @@ pub enum DecodedLine {
     NewerVersion(Timestamp, Event, u64),
     /// An event from which one invalid field was dropped, with the error in that field.
     Partial(Timestamp, Event, DecodeError),
-    /// A line that contains only derived data.
+    /// A valid line that yields no event, because it has only derived data, a position or a `PING`.
     Derived,
     /// An event that this version does not know, with its name.
     Unknown(String),
 }
 
 /// The fields that determine how the rest of a line is decoded.
-///
-/// The name of this struct appears in the error message for a line that is not a JSON object.
 #[derive(Deserialize)]
+#[serde(expecting = "one JSON object per line")]
 struct Head<'a> {
     #[serde(rename = "t")]
     seconds: Option<f64>,
@@ -47,6 +50,14 @@ struct Head<'a> {
     /// The position in the key space of a peer that has a custom name, or of the key of a query.
     #[serde(default)]
     position: Value,
+    /// The width of a session's positions.
+    #[serde(default)]
+    bits: Value,
+    /// The initial peers of a query.
+    known: Option<IgnoredAny>,
+    /// The number of closest peers that a query looks for.
+    #[serde(default)]
+    wanted: Value,
 }
 
 /// The peer whose position a line reports.
@@ -69,97 +80,183 @@ impl From<DecodeError> for StrictError {
     }
 }
 
-/// Decodes a line.
+/// A decoded line, and what it says beyond its event.
+pub(in crate::recording) struct Decoded {
+    pub(in crate::recording) line: DecodedLine,
+    /// This is set if the line starts a query.
+    pub(in crate::recording) details: Option<LookupDetails>,
+    /// This is set for the first line of a session that makes its positions unreliable.
+    pub(in crate::recording) position_error: Option<PositionError>,
+}
+
+impl From<DecodedLine> for Decoded {
+    fn from(line: DecodedLine) -> Self {
+        Self { line, details: None, position_error: None }
+    }
+}
+
+/// Decodes a line on its own, without regard to the session that it belongs to.
 ///
 /// If a single field is invalid and the event is meaningful without it, the event is returned without that field.
 ///
 /// # Errors
 /// Returns an error if the line cannot be decoded even after an attempt to repair it.
 pub fn decode_line(line: &[u8]) -> Result<DecodedLine, DecodeError> {
-    decode_strict(line).or_else(|error| decode_lenient(line, error.fault))
+    Decoder::default().decode(line).map(|decoded| decoded.line)
 }
 
-/// Tries increasingly invasive repairs on a line that failed to decode with `original_fault`.
-fn decode_lenient(line: &[u8], original_fault: DecodeError) -> Result<DecodedLine, DecodeError> {
-    let Some(fields) = repair::parse_lenient(line).filter(|fields| fields.len() <= MAX_REPAIRABLE_FIELDS) else {
-        return Err(original_fault);
-    };
-    let fault = match decode_fields(&fields) {
-        Ok(decoded) => return Ok(decoded),
-        Err(error) => error.fault,
-    };
+/// Returns the ID of the query that an invalid line belongs to, if that much of it can be read.
+pub(in crate::recording) fn find_query_id(line: &[u8]) -> Option<QueryId> {
+    repair::parse_lenient(line)?.get("query")?.as_u64().map(QueryId)
+}
 
-    let fields = repair::unquote_scalars(fields);
-    let failed_field = match decode_fields(&fields) {
-        Ok(decoded) => return Ok(decoded),
-        Err(error) => error.field,
-    };
+/// Decodes the lines of a recording in order. It remembers how the current session writes its positions.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(in crate::recording) struct Decoder {
+    keyspace: Keyspace,
+    has_declared_peers: bool,
+    has_position_error: bool,
+}
 
-    // `serde_path_to_error` cannot name the field if the error comes from a `#[serde(flatten)]` type, which serde
-    // buffers, or from a check that spans several fields. In those cases, every field is dropped in turn.
-    let suspects = match &failed_field {
-        Some(name) => vec![name],
-        None => fields.keys().collect(),
-    };
-    for name in suspects {
-        if let Some(remaining) = repair::without_field(&fields, name)
-            && let Ok(DecodedLine::Event(at, event)) = decode_fields(&remaining)
-        {
-            return Ok(DecodedLine::Partial(at, event, fault));
+impl Decoder {
+    /// Decodes the next line. See [`decode_line`].
+    pub(in crate::recording) fn decode(&mut self, line: &[u8]) -> Result<Decoded, DecodeError> {
+        let mut decoded = self.decode_strict(line).or_else(|error| self.decode_lenient(line, error.fault))?;
+
+        // One mistake usually affects many lines, so only the first is reported.
+        if self.has_position_error {
+            decoded.position_error = None;
         }
+        self.has_position_error |= decoded.position_error.is_some();
+        Ok(decoded)
     }
 
-    // Any column in `fault` refers to the repaired line, which the user never sees.
-    Err(if matches!(fault, DecodeError::MissingField(_)) { fault } else { original_fault })
-}
-
-fn decode_fields(fields: &Map<String, Value>) -> Result<DecodedLine, StrictError> {
-    decode_strict(Value::Object(fields.clone()).to_string().as_bytes())
-}
-
-/// Decodes a line without repairing it.
-fn decode_strict(line: &[u8]) -> Result<DecodedLine, StrictError> {
-    let line = str::from_utf8(line).map_err(|_| DecodeError::NotUtf8)?;
-    let Head { seconds, event: name, version, query, step, position } = from_json(line)?;
-
-    let at = timestamp_from_secs(seconds.ok_or_else(|| DecodeError::missing_field("t"))?);
-    if name.is_empty() {
-        return Err(DecodeError::missing_field("event").into());
-    }
-    if name == "command_finished" && (query.is_some() || step.is_some()) {
-        return Ok(DecodedLine::Derived);
-    }
-
-    let position = match &*name {
-        "position" | "session" | "query_started" if !position.is_null() => Some(parse_position(&position)?),
-        _ => None,
-    };
-    if let Some(position) = &position
-        && matches!(&*name, "position" | "session")
-    {
-        register_position(line, position)?;
-    }
-    if name == "position" {
-        return if position.is_some() {
-            Ok(DecodedLine::Derived)
-        } else {
-            Err(DecodeError::missing_field("position").into())
+    /// Tries increasingly invasive repairs on a line that failed to decode with `original_fault`.
+    fn decode_lenient(&mut self, line: &[u8], original_fault: DecodeError) -> Result<Decoded, DecodeError> {
+        let Some(fields) = repair::parse_lenient(line).filter(|fields| fields.len() <= MAX_REPAIRABLE_FIELDS) else {
+            return Err(original_fault);
         };
+        if repair::is_ping(&fields) {
+            return Ok(DecodedLine::Derived.into());
+        }
+        let fault = match self.decode_fields(&fields) {
+            Ok(decoded) => return Ok(decoded),
+            Err(error) => error.fault,
+        };
+
+        let fields = repair::unquote_scalars(fields);
+        let failed_field = match self.decode_fields(&fields) {
+            Ok(decoded) => return Ok(decoded),
+            Err(error) => error.field,
+        };
+
+        // `serde_path_to_error` cannot name the field if the error comes from a `#[serde(flatten)]` type, which serde
+        // buffers, or from a check that spans several fields. In those cases, every field is dropped in turn.
+        let suspects = match &failed_field {
+            Some(name) => vec![name],
+            None => fields.keys().collect(),
+        };
+        for name in suspects {
+            if let Some(remaining) = repair::without_field(&fields, name)
+                && let Ok(Decoded { line: DecodedLine::Event(at, event), details, position_error }) =
+                    self.decode_fields(&remaining)
+            {
+                return Ok(Decoded { line: DecodedLine::Partial(at, event, fault), details, position_error });
+            }
+        }
+
+        // Any column in `fault` refers to the repaired line, which the user never sees.
+        Err(if matches!(fault, DecodeError::MissingField(_)) { fault } else { original_fault })
     }
 
-    let Some(event) = decode_event(&name, line)? else {
-        return Ok(DecodedLine::Unknown(name.into_owned()));
-    };
-    let event = match (event, position) {
-        (Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known }), Some(position)) => {
-            Event::Node(NodeEvent::QueryStarted { query, kind, key: key.with_position(position), cause, known })
-        }
-        (event, _) => event,
-    };
+    fn decode_fields(&mut self, fields: &Map<String, Value>) -> Result<Decoded, StrictError> {
+        self.decode_strict(Value::Object(fields.clone()).to_string().as_bytes())
+    }
 
-    match version.as_u64() {
-        Some(version) if version > VERSION => Ok(DecodedLine::NewerVersion(at, event, version)),
-        _ => Ok(DecodedLine::Event(at, event)),
+    /// Decodes a line without repairing it. The decoder changes only if that succeeds.
+    fn decode_strict(&mut self, line: &[u8]) -> Result<Decoded, StrictError> {
+        let line = str::from_utf8(line).map_err(|_| DecodeError::NotUtf8)?;
+        if line.trim_start().starts_with(['[', ']']) || line.trim() == "{" {
+            return Err(DecodeError::NotOneObject.into());
+        }
+
+        let head: Head = from_json(line)?;
+        let name = &*head.event;
+        let Some(seconds) = head.seconds else {
+            let is_unknown = !matches!(name, "" | "position") && matches!(decode_event(name, line), Ok(None));
+            return if is_unknown {
+                Ok(DecodedLine::Unknown(name.to_owned()).into())
+            } else {
+                Err(DecodeError::missing_field("t").into())
+            };
+        };
+
+        let at = timestamp_from_secs(seconds);
+        match name {
+            "" => Err(DecodeError::missing_field("event").into()),
+            "command_finished" if head.query.is_some() || head.step.is_some() => Ok(DecodedLine::Derived.into()),
+            "position" => Ok(self.decode_position(&head, line)?),
+            "session" => self.decode_session(&head, line, at),
+            _ => self.decode_other(&head, line, at),
+        }
+    }
+
+    fn decode_position(&mut self, head: &Head, line: &str) -> Result<Decoded, DecodeError> {
+        let number = HexNumber::from_field(&head.position)?.ok_or_else(|| DecodeError::missing_field("position"))?;
+        let placement = self.keyspace.place_node(number);
+        register_position(line, &placement.position)?;
+        self.has_declared_peers = true;
+        Ok(Decoded { position_error: placement.error, ..DecodedLine::Derived.into() })
+    }
+
+    fn decode_session(&mut self, head: &Head, line: &str, at: Timestamp) -> Result<Decoded, StrictError> {
+        let number = HexNumber::from_field(&head.position)?;
+        let keyspace = Keyspace::new(number, parse_bits(&head.bits)?);
+        let mut position_error = None;
+        if let Some(number) = number {
+            let placement = keyspace.place_node(number);
+            register_position(line, &placement.position)?;
+            position_error = placement.error;
+        }
+
+        let line = head.to_line(at, decode_event(&head.event, line)?);
+        *self = Self { keyspace, ..Self::default() };
+        Ok(Decoded { line, details: None, position_error })
+    }
+
+    fn decode_other(self, head: &Head, line: &str, at: Timestamp) -> Result<Decoded, StrictError> {
+        let mut event = decode_event(&head.event, line)?;
+        let mut details = None;
+        let mut position_error = event.as_ref().and_then(|event| self.keyspace.find_unplaced_peer(event));
+
+        if let Some(Event::Node(NodeEvent::QueryStarted { query, key, .. })) = &mut event {
+            if let Some(number) = HexNumber::from_field(&head.position)? {
+                let placement = self.keyspace.place_key(number);
+                *key = key.clone().with_position(placement.position);
+                position_error = position_error.or(placement.error);
+            } else if self.keyspace != Keyspace::Hashed {
+                position_error = Some(PositionError::MissingKeyPosition);
+            }
+
+            details = Some(LookupDetails {
+                query: *query,
+                wanted: head.wanted.as_u64().and_then(|count| usize::try_from(count).ok()).and_then(NonZeroUsize::new),
+                lists_initial_peers: head.known.is_some(),
+                has_declared_peers: self.has_declared_peers,
+            });
+        }
+        Ok(Decoded { line: head.to_line(at, event), details, position_error })
+    }
+}
+
+impl Head<'_> {
+    /// Builds the result for a line whose event has been decoded, or is unknown.
+    fn to_line(&self, at: Timestamp, event: Option<Event>) -> DecodedLine {
+        let Some(event) = event else { return DecodedLine::Unknown(self.event.clone().into_owned()) };
+        match self.version.as_u64() {
+            Some(version) if version > VERSION => DecodedLine::NewerVersion(at, event, version),
+            _ => DecodedLine::Event(at, event),
+        }
     }
 }
 
@@ -171,13 +268,6 @@ fn from_json<'de, T: Deserialize<'de>>(line: &'de str) -> Result<T, DecodeError>
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "out-of-range times saturate")]
 pub(in crate::recording) fn timestamp_from_secs(seconds: f64) -> Timestamp {
     Timestamp((seconds * 1e6).round() as u64)
-}
-
-fn parse_position(value: &Value) -> Result<Position, DecodeError> {
-    value.as_str().and_then(Position::from_hex).ok_or_else(|| DecodeError::InvalidField {
-        field: "position".to_owned(),
-        reason: format!("{} is not a text of 2 to 64 hex digits", field::excerpt(&value.to_string())),
-    })
 }
 
 /// Registers `position` as the position of the peer that `line` names.

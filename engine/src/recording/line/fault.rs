@@ -9,7 +9,10 @@ use crate::dht::field::excerpt;
 pub enum DecodeError {
     #[error("not UTF-8 text; save the file as UTF-8")]
     NotUtf8,
-    /// The line is not a JSON object, or a field has the wrong type.
+    /// The line belongs to a JSON array, or to an object that is spread over several lines.
+    #[error("expected one JSON object per line")]
+    NotOneObject,
+    /// The line is not valid JSON, or a field has the wrong type.
     #[error("column {column}: {reason}")]
     Json {
         column: usize,

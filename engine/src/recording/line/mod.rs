@@ -16,11 +16,12 @@
 mod decode;
 mod encode;
 mod fault;
+mod keyspace;
 mod repair;
 #[cfg(test)]
 mod tests;
 
-pub(super) use decode::timestamp_from_secs;
+pub(super) use decode::{Decoded, Decoder, find_query_id, timestamp_from_secs};
 pub use decode::{DecodedLine, decode_line};
 pub use encode::Encoder;
 pub use fault::DecodeError;

@@ -10,9 +10,9 @@ const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
 const UNICODE_ESCAPE_LEN: usize = 6;
 
 /// The fields that hold strings, even if their values look like numbers.
-const STRING_FIELDS: [&str; 14] = [
+const STRING_FIELDS: [&str; 16] = [
     "peer", "known", "closer", "position", "text", "hex", "line", "agent", "name", "reason", "protocol", "program",
-    "verdict", "address",
+    "verdict", "address", "key", "value",
 ];
 
 /// Parses a line that may not be strictly valid JSON, and normalizes its fields to the form that kadscope writes.
@@ -69,6 +69,12 @@ pub(super) fn without_field(fields: &Map<String, Value>, name: &str) -> Option<M
         remaining.insert(name.to_owned(), Value::Object(text));
     }
     Some(remaining)
+}
+
+/// Returns whether a line reports the paper's `PING`. It is not a Kademlia message in libp2p, so it has no event.
+pub(super) fn is_ping(fields: &Map<String, Value>) -> bool {
+    let kind = fields.get("kind").and_then(Value::as_str);
+    is_event(fields, "rpc") && kind.is_some_and(|kind| kind.eq_ignore_ascii_case("PING"))
 }
 
 fn is_event(fields: &Map<String, Value>, name: &str) -> bool {

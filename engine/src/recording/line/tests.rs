@@ -166,6 +166,7 @@ fn errors_in_line_are_described() {
     for (line, message) in [
         ("", "column 0: EOF while parsing a value"),
         ("hello", "column 1: expected value"),
+        (r#"[{"t":1,"event":"paused"}]"#, "expected one JSON object per line"),
         ("{}", "the field t is missing"),
         (r#"{"t":1}"#, "the field event is missing"),
         (r#"{"t":1,"event":"notice"}"#, "the field text is missing"),
@@ -263,6 +264,14 @@ fn manual_lists_every_field() {
             let fields = written.entry(line["event"].as_str().expect("a name").to_owned()).or_default();
             collect_field_names(&line, fields);
         }
+    }
+    // Only the tap and other programs write these, so no event has them.
+    for (event, fields) in [
+        ("session", ["position", "bits"]),
+        ("position", ["peer", "position"]),
+        ("query_started", ["position", "wanted"]),
+    ] {
+        written.entry(event.to_owned()).or_default().extend(fields.map(str::to_owned));
     }
     assert_eq!(documented, written);
 }

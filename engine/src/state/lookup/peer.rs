@@ -75,6 +75,8 @@ pub struct LookupPeer {
     pub has_record: bool,
     pub anomalies: Vec<ResponseAnomaly>,
     pub failure: Option<Failure>,
+    /// The number of lookup requests to the peer that failed.
+    pub failure_count: u16,
     /// Whether the response or failure came after the lookup had ended.
     pub is_late: bool,
     pub store_status: Option<StoreStatus>,
@@ -111,6 +113,7 @@ impl LookupPeer {
             has_record: false,
             anomalies: Vec::new(),
             failure: None,
+            failure_count: 0,
             is_late: false,
             store_status: None,
         }

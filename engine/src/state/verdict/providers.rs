@@ -31,7 +31,8 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
         } else {
             explain_failed_announcement(query.store_requests as usize, &failures)
         };
-        return explanation.into_verdict(if is_reprovide { "sent to none" } else { "noted here only" });
+        let is_noted_here = !is_reprovide && state.holds_own_copy(query);
+        return explanation.into_verdict(if is_noted_here { "noted here only" } else { "sent to none" });
     }
 
     let mut text = if is_reprovide {

@@ -146,8 +146,9 @@ pub(super) fn explain_nothing_sent(query: &Query, state: &State) -> Explanation 
 }
 
 pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
+    let local_result = if state.holds_own_copy(query) { "kept here only" } else { "not stored on any peer" };
     if query.store_requests == 0 {
-        return explain_nothing_sent(query, state).into_verdict("kept here only");
+        return explain_nothing_sent(query, state).into_verdict(local_result);
     }
 
     let results = StoreResults::from_query(query);
@@ -172,7 +173,7 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
 
     let mut text = results.format_summary();
     if holder_count == 0 {
-        text.push_str(": kept here only");
+        let _ = write!(text, ": {local_result}");
         if !query.outcome.timed_out {
             text.push_str(results.refusal_hint());
         }
