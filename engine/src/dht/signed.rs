@@ -27,6 +27,8 @@ const MAX_TARGET_CHARS: usize = 200;
 const MAX_IPNS_RECORD_BYTES: usize = 10 * 1024;
 /// The multihash code of a peer ID that contains its public key.
 const IDENTITY_HASH_CODE: u64 = 0x00;
+/// The first second that RFC 3339 cannot express.
+const YEAR_10000_UNIX_TIME: u64 = 253_402_300_800;
 
 /// A value found for a key under `/ipns/` or `/pk/`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -163,16 +165,22 @@ pub fn describe_record_value(key: &Key, value: &[u8], now: Option<SystemTime>) -
     }
 }
 
-/// The protobuf form of an IPNS record. `value`, `validity` and `sequence` date from version 1 of the format, and only
-/// duplicate what is in `data`.
+/// The protobuf form of an IPNS record. Fields 1 to 6 date from version 1 of the format. Apart from the signature, they
+/// only duplicate what is in `data`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct IpnsEntry {
     #[prost(bytes = "vec", tag = "1")]
     value: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    legacy_signature: Vec<u8>,
+    #[prost(uint64, tag = "3")]
+    validity_type: u64,
     #[prost(bytes = "vec", tag = "4")]
     validity: Vec<u8>,
     #[prost(uint64, tag = "5")]
     sequence: u64,
+    #[prost(uint64, tag = "6")]
+    ttl: u64,
     /// The signer's public key. It is included only if it is too long to be embedded in the peer ID, as RSA keys are.
     #[prost(bytes = "vec", tag = "7")]
     public_key: Vec<u8>,
@@ -191,11 +199,19 @@ impl IpnsEntry {
         if self.data.is_empty() { self.legacy_fields() } else { IpnsFields::decode(&self.data) }
     }
 
+    /// Returns the unsigned copies of the fields. As the specification says, they are ignored unless the record has a
+    /// legacy value or signature.
     fn legacy_fields(&self) -> Option<IpnsFields<'_>> {
-        if self.value.is_empty() {
+        if self.value.is_empty() && self.legacy_signature.is_empty() {
             return None;
         }
-        Some(IpnsFields { value: &self.value, validity: &self.validity, sequence: self.sequence })
+        Some(IpnsFields {
+            value: &self.value,
+            validity: &self.validity,
+            validity_type: Some(self.validity_type),
+            sequence: self.sequence,
+            ttl: Some(self.ttl),
+        })
     }
 
     fn is_signed_by(&self, signer: &PeerId) -> bool {
@@ -208,8 +224,7 @@ impl IpnsEntry {
 fn decode_ipns_record(signer: &PeerId, value: &[u8]) -> Option<SignedValue> {
     let entry = IpnsEntry::decode(value).ok()?;
     let fields = entry.fields()?;
-    let validity = std::str::from_utf8(fields.validity).ok()?;
-    let valid_until = humantime::parse_rfc3339(validity).ok()?;
+    let valid_until = parse_validity(fields.validity)?;
     let legacy_fields_match = entry.legacy_fields().is_none_or(|legacy| legacy == fields);
 
     Some(SignedValue {
@@ -220,6 +235,31 @@ fn decode_ipns_record(signer: &PeerId, value: &[u8]) -> Option<SignedValue> {
         is_too_large: value.len() > MAX_IPNS_RECORD_BYTES,
         namespace: Namespace::Ipns,
     })
+}
+
+/// Parses an RFC 3339 timestamp, which ends in `Z` or in an offset from UTC such as `+02:00`.
+///
+/// Returns `None` for a time before 1970 or after 9999, which `humantime` cannot format.
+fn parse_validity(validity: &[u8]) -> Option<SystemTime> {
+    let text = std::str::from_utf8(validity).ok()?;
+    if text.ends_with('Z') {
+        return humantime::parse_rfc3339(text).ok();
+    }
+
+    let (local, offset) = text.split_at_checked(text.len().checked_sub("+hh:mm".len())?)?;
+    let local_time = humantime::parse_rfc3339(&format!("{local}Z")).ok()?;
+    // The offset has the syntax and the range of a time of day.
+    let (sign, hours_and_minutes) = offset.split_at_checked(1)?;
+    let offset_after_epoch = humantime::parse_rfc3339(&format!("1970-01-01T{hours_and_minutes}:00Z")).ok()?;
+    let offset = offset_after_epoch.duration_since(SystemTime::UNIX_EPOCH).ok()?;
+
+    let time = match sign {
+        "+" => local_time.checked_sub(offset)?,
+        "-" => local_time.checked_add(offset)?,
+        _ => return None,
+    };
+    let since_epoch = time.duration_since(SystemTime::UNIX_EPOCH).ok()?;
+    (since_epoch.as_secs() < YEAR_10000_UNIX_TIME).then_some(time)
 }
 
 /// Returns the public key that is embedded in the peer ID, or else `attached_key` if it matches the ID.
@@ -241,12 +281,14 @@ fn decode_public_key(peer: &PeerId, value: &[u8]) -> Option<SignedValue> {
     })
 }
 
-/// The fields of an IPNS record that kadscope displays.
+/// The fields of an IPNS record that the signature covers.
 #[derive(PartialEq)]
 struct IpnsFields<'a> {
     value: &'a [u8],
     validity: &'a [u8],
+    validity_type: Option<u64>,
     sequence: u64,
+    ttl: Option<u64>,
 }
 
 impl<'a> IpnsFields<'a> {
@@ -260,17 +302,23 @@ impl<'a> IpnsFields<'a> {
 
         let mut value = None;
         let mut validity = None;
+        let mut validity_type = None;
         let mut sequence = None;
+        let mut ttl = None;
         for _ in 0..field_count {
             let name = decoder.str().ok()?;
             match (name, decoder.datatype().ok()?) {
                 ("Value", Type::Bytes) => value = Some(decoder.bytes().ok()?),
                 ("Validity", Type::Bytes) => validity = Some(decoder.bytes().ok()?),
                 ("Sequence", Type::U8 | Type::U16 | Type::U32 | Type::U64) => sequence = Some(decoder.u64().ok()?),
+                ("ValidityType", Type::U8 | Type::U16 | Type::U32 | Type::U64) => {
+                    validity_type = Some(decoder.u64().ok()?);
+                }
+                ("TTL", Type::U8 | Type::U16 | Type::U32 | Type::U64) => ttl = Some(decoder.u64().ok()?),
                 _ => skip_definite_item(&mut decoder)?,
             }
         }
-        Some(Self { value: value?, validity: validity?, sequence: sequence? })
+        Some(Self { value: value?, validity: validity?, validity_type, sequence: sequence?, ttl })
     }
 }
 
@@ -371,6 +419,42 @@ mod tests {
             // The version 1 signature is ignored, so changing it has no effect.
             assert!(!signed.is_genuine || signed == original, "{offset}: {signed}");
             SignedValue::decode(&key, &SEQUENCE_8[..offset]).expect("a truncated record decodes without a panic");
+        }
+    }
+
+    #[test]
+    fn unsigned_fields_must_match_signed_ones() {
+        let key = record_key(Namespace::Ipns, ED25519_NAME);
+        let flaw =
+            |entry: IpnsEntry| SignedValue::decode(&key, &entry.encode_to_vec()).expect("an IPNS key").flaw(None);
+        let entry = IpnsEntry::decode(SEQUENCE_8).expect("a valid record");
+
+        assert_eq!(flaw(entry.clone()), None);
+        assert_eq!(flaw(IpnsEntry { ttl: entry.ttl + 1, ..entry.clone() }), Some(Flaw::Forged));
+        assert_eq!(flaw(IpnsEntry { validity_type: 1, ..entry.clone() }), Some(Flaw::Forged));
+        assert_eq!(flaw(IpnsEntry { value: Vec::new(), ..entry.clone() }), Some(Flaw::Forged));
+        assert_eq!(flaw(IpnsEntry { value: Vec::new(), legacy_signature: Vec::new(), ttl: 1, ..entry }), None);
+    }
+
+    #[test]
+    fn validity_may_have_zone_offset() {
+        let parse = |text: &str| parse_validity(text.as_bytes());
+        let expected = humantime::parse_rfc3339("2126-12-23T17:15:00.5Z").expect("a valid timestamp");
+        for text in ["2126-12-23T19:45:00.5+02:30", "2126-12-23T09:15:00.5-08:00", "2126-12-23T17:15:00.5+00:00"] {
+            assert_eq!(parse(text), Some(expected), "{text}");
+        }
+
+        for text in [
+            "2126-12-23T17:15:00",
+            "2126-12-23T17:15:00+0200",
+            "2126-12-23T17:15:00+24:00",
+            "2126-12-23T17:15:00 02:00",
+            "2126-12-23T17:15:00±02:00",
+            "1970-01-01T00:00:00+01:00",
+            "9999-12-31T23:59:59-01:00",
+            "",
+        ] {
+            assert_eq!(parse(text), None, "{text}");
         }
     }
 
