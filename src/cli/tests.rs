@@ -239,9 +239,9 @@ fn public_networks_are_joined_as_client_without_mdns() {
         ("filecoin", "/fil/kad/testnetnet/kad/1.0.0", 2),
         ("calibration", "/fil/kad/calibrationnet/kad/1.0.0", 2),
         ("celestia", "/celestia/celestia/kad/1.0.0", 6),
-        ("mocha", "/celestia/mocha-4/kad/1.0.0", 5),
+        ("mocha", "/celestia/mocha-5/kad/1.0.0", 3),
         ("polkadot", "/91b171bb158e2d3848fa23a9f1c25182fb8e20313b2c1eb49219da7a70ce90c3/kad", 3),
-        ("kusama", "/b0a8d493285c2df73290dfb7e61f870f17b41801197a149ca93654499ea3dafe/kad", 5),
+        ("kusama", "/b0a8d493285c2df73290dfb7e61f870f17b41801197a149ca93654499ea3dafe/kad", 4),
     ] {
         for line in [format!("kadscope --network {name}"), format!("kadscope inspect --network {name}")] {
             let node = node_config(&line);
