@@ -13,11 +13,14 @@ function line (event, fields) {
 /** Begins the lines. Call it once, before the first lookup. */
 export function begin (node, mode = 'client') {
   me = node.peerId.toString()
-  const session = { version: 1, peer: me, protocol: '/ipfs/kad/1.0.0', k: 20, alpha: 3, mode }
+  const session = { version: 1, peer: me, protocol: '/ipfs/kad/1.0.0', k: 20, alpha: 10, mode }
   line('session', { ...session, started: new Date().toISOString(), program: 'js-libp2p' })
 }
 
-/** Reports a lookup while it runs, and passes its events on. `kind` is get, put, provide, providers or closest. */
+/**
+ * Reports a lookup while it runs, and passes its events on. `kind` is get, put, provide, providers or closest.
+ * `key` is a Uint8Array: for provide and providers, pass `cid.multihash.bytes`.
+ */
 export async function * seen (kind, key, events) {
   const query = ++queries
   const counts = { asked: 0, answered: 0, failed: 0 }

@@ -414,7 +414,10 @@ fn js_libp2p_adapter_reports_correct_counts() {
     let file = dir.path().join("file");
     fs::write(&file, output.stdout).expect("failed to write the recording");
     let player = play_to_end(&file);
-    let queries: Vec<_> = player.state().state().expect("the recording has no session").queries.iter().collect();
+    let state = player.state().state().expect("the recording has no session");
+    assert_eq!(state.session.alpha, 10, "js-libp2p sends up to 10 requests at a time");
+
+    let queries: Vec<_> = state.queries.iter().collect();
     let [correcting_get, get, put] = queries[..] else { panic!("expected three queries: {queries:?}") };
 
     assert_eq!((put.requests, put.responses, put.failures), (7, 5, 2));
