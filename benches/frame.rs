@@ -22,8 +22,8 @@ use kadscope::{
 };
 use kadscope_engine::{
     dht::{
-        Bucket, Cause, CrawlPlan, Direction, Entry, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, Position,
-        QueryId, Rpc, RpcKind, SessionInfo, Timestamp, Via, VisitedPeer, Warning,
+        Bucket, Cause, CrawlPlan, Direction, Entry, Event, Key, Kind, NodeEvent, NodeIndex, Outcome, PeerId, Phase,
+        Position, QueryId, Rpc, RpcKind, SessionInfo, Timestamp, Via, VisitedPeer, Warning,
     },
     state::{
         DemoNetwork, Query, State,
@@ -185,12 +185,12 @@ fn large_demo_network() -> Fixture {
     fixture.demo.started_count = LARGE_COUNT;
     fixture.demo.extend(peers.iter().copied().map(DemoNode::new));
     for index in 0..LARGE_COUNT {
-        fixture.demo.set_state(index, LifecycleState::Running);
+        fixture.demo.set_state(NodeIndex(index), LifecycleState::Running);
     }
 
     // A node knows few distant nodes, and all of its neighbors.
     let neighbors = fixture.demo.closest(&fixture.state.position, 200, Some(&peers[0]));
-    let known = (1..1_000).chain(neighbors.into_iter().filter(|index| *index >= 1_000));
+    let known = (1..1_000).chain(neighbors.into_iter().map(|index| index.0).filter(|index| *index >= 1_000));
     fixture.discover(known.map(|index| peers[index]));
     fixture
 }
@@ -270,7 +270,7 @@ fn demo_network(criterion: &mut Criterion) {
         while NodeList::new(&ui, &fixture.state, &fixture.demo).sort.column != column {
             fixture.perform(&mut ui, Action::SortByNextColumn);
         }
-        fixture.perform(&mut ui, select_peer(Pane::Nodes, fixture.demo.nodes[5_000].peer));
+        fixture.perform(&mut ui, select_peer(Pane::Nodes, fixture.demo.nodes[NodeIndex(5_000)].peer));
         measure(&mut fixture, case, ui);
     }
     group.finish();

@@ -84,7 +84,15 @@ fn measure_check(path: &Path) {
 
     let memory_before = resident_memory_kb();
     let start = Instant::now();
-    let config = Config { files: vec![path.to_owned()], rules: None, k: None, alpha: None, json: false, quiet: true };
+    let config = Config {
+        files: vec![path.to_owned()],
+        rules: None,
+        k: None,
+        alpha: None,
+        disjoint_paths: false,
+        json: false,
+        quiet: true,
+    };
     let outcome = check::run(&config, io::stdout()).expect("failed to write to stdout");
     let check_time = start.elapsed();
     let added_mb = resident_memory_kb().saturating_sub(memory_before) / 1024;
@@ -150,7 +158,7 @@ fn write_repeated(events: &[(Timestamp, Event)], path: &Path) -> u64 {
 /// Adds `offset` to the query and command IDs in an event.
 fn offset_ids(event: &mut Event, offset: u64) {
     match event {
-        Event::Command { command_id, .. } => *command_id += offset,
+        Event::Command { command_id, .. } => command_id.0 += offset,
         Event::Node(NodeEvent::QueryStarted { query, cause, .. }) => {
             query.0 += offset;
             if let Cause::Command(command_id) = cause {

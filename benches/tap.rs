@@ -228,7 +228,7 @@ struct Identity {
 }
 
 impl Identity {
-    fn generate(node_index: NodeIndex) -> Self {
+    fn generate(node_index: usize) -> Self {
         let keypair = Keypair::generate_ed25519();
         let peer = keypair.public().to_peer_id();
         let address = format!("/memory/{}", node_index + 1).parse().expect("valid multiaddr");
@@ -236,7 +236,7 @@ impl Identity {
     }
 
     /// Generates an identity so close to `other` that the same routing table fits both.
-    fn generate_near(other: &Self, node_index: NodeIndex) -> Self {
+    fn generate_near(other: &Self, node_index: usize) -> Self {
         let position = other.position();
         std::iter::repeat_with(|| Self::generate(node_index))
             .find(|candidate| position.common_prefix(&candidate.position()) >= MEASURED_NODES_CPL)
@@ -275,8 +275,11 @@ impl Network {
 
         let mut positions: Vec<_> = members.iter().map(Identity::position).collect();
         let tables = SettledTables::new(positions.clone(), 7);
-        let routing_table = |tables: &SettledTables, node_index: NodeIndex| -> Vec<(PeerId, Multiaddr)> {
-            tables.entries(node_index, 20).map(|index| (members[index].peer, members[index].address.clone())).collect()
+        let routing_table = |tables: &SettledTables, node_index: usize| -> Vec<(PeerId, Multiaddr)> {
+            tables
+                .entries(NodeIndex(node_index), 20)
+                .map(|index| (members[index.0].peer, members[index.0].address.clone()))
+                .collect()
         };
 
         let (ready_tx, mut ready_rx) = mpsc::unbounded_channel();
@@ -383,7 +386,7 @@ impl EngineNode {
 impl MeasuredNode for EngineNode {
     async fn run_query(&mut self, command: NodeCommand) -> QueryCost {
         let start = Instant::now();
-        self.send(1, command).await;
+        self.send(CommandId(1), command).await;
         let requests = self.finished.recv().await.expect("the node should be running");
         QueryCost { duration: start.elapsed(), requests }
     }
@@ -410,7 +413,7 @@ impl MeasuredNode for ProbingNode {
         let target = DialTarget::Address(address.with_p2p(peer).expect("the address has no peer ID yet"));
 
         // Probes count their IDs down from the top, so that they never collide with the ID of the measured query.
-        let command_id = u64::MAX - self.probe_count as u64;
+        let command_id = CommandId(u64::MAX - self.probe_count as u64);
         self.node.send(command_id, NodeCommand::Ask { target, query: DirectQuery::Table }).await;
 
         self.node.run_query(command).await

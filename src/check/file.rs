@@ -15,11 +15,11 @@ use super::{
 };
 use kadscope_engine::{
     dht::{
-        Cause, Direction, Event, NodeEvent, QueryId, Rpc, SessionInfo, Timestamp, pluralize, truncate_chars,
+        Cause, CommandId, Direction, Event, NodeEvent, QueryId, Rpc, SessionInfo, Timestamp, pluralize, truncate_chars,
         verdict::OutcomeCode,
     },
     recording::{Problem, ProblemKind, ReadItem, RecordedEvent, Replayable as _, StreamEntry},
-    session::ReplayModel,
+    replay::ReplayModel,
 };
 
 /// How many unreadable lines, and how many unknown events, are reported for each file. More would hide the results.
@@ -40,7 +40,7 @@ pub(super) struct FileChecker<'a, W> {
     /// The lookups that have not been printed yet.
     pending_lookups: HashMap<QueryId, LookupLines>,
     /// The text of each unfinished command, by command ID.
-    pending_commands: BTreeMap<u64, String>,
+    pending_commands: BTreeMap<CommandId, String>,
     totals: Totals,
     has_unfinished_lookup: bool,
     /// Whether the positions of the current session are unreliable.
@@ -286,7 +286,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
         let Some(query) = state.queries.get(id).filter(|query| !query.outcome.unseen) else { return Ok(()) };
 
         let command = match query.cause {
-            Cause::Command(command_id) => self.pending_commands.remove(&command_id),
+            Cause::Command(command_id) => self.pending_commands.remove(&CommandId(command_id)),
             Cause::Automatic => None,
         };
         let rules = AppliedRules::from_state(state);

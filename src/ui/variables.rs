@@ -28,7 +28,7 @@ pub fn record_target(command: &Command) -> Option<RecordTarget> {
         Command::Node(NodeCommand::Put { key, .. } | NodeCommand::Get { key }) => {
             Some(RecordTarget { kind: RecordKind::Value, key: key.clone() })
         }
-        Command::Node(NodeCommand::Provide { key } | NodeCommand::Providers { key }) => {
+        Command::Node(NodeCommand::Provide { key, .. } | NodeCommand::Providers { key }) => {
             Some(RecordTarget { kind: RecordKind::Provider, key: key.clone() })
         }
         _ => None,
@@ -148,7 +148,7 @@ fn list_holders(record: &RecordTarget, state: &State, demo: &DemoNetwork) -> Opt
 
 /// Formats the terms as `1 + 2 + 3`, or returns `None` if there are fewer than two.
 fn format_sum(terms: impl Iterator<Item = usize>) -> Option<String> {
-    let terms: Vec<String> = terms.map(ToString::to_string).collect();
+    let terms: Vec<String> = terms.map(|term| term.to_string()).collect();
     (terms.len() > 1).then(|| terms.join(" + "))
 }
 

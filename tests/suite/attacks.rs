@@ -6,7 +6,7 @@ use std::{collections::HashSet, fs, process::Command};
 use cid::multibase::Base;
 use kadscope_engine::{
     demo,
-    dht::PeerId,
+    dht::{Kind, NodeIndex, PeerId, SizeEstimator},
     node,
     state::{Query, demo::NodeRole},
 };
@@ -17,6 +17,7 @@ use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
     bind_refusing_port, default_node_config, key,
     process::{KADSCOPE_BIN, command_args},
+    static_network::{NodeCondition, StaticNetwork},
 };
 
 /// With this seed, no node is unusually close to the key `coffee`.
@@ -75,9 +76,9 @@ async fn node_selectors_never_pick_sybils() {
     let mut network = start_network(NODE_COUNT).await;
     network.assert_succeeds("sybils coffee", "started n120-n123").await;
 
-    let matches_sybil_filter = |index: usize| network.demo.borrow().nodes[index].matches_filter(index, "sybil");
-    assert!(matches_sybil_filter(121));
-    assert!(!matches_sybil_filter(7));
+    let matches_sybil_filter = |index: NodeIndex| network.demo.borrow().nodes[index].matches_filter(index, "sybil");
+    assert!(matches_sybil_filter(NodeIndex(121)));
+    assert!(!matches_sybil_filter(NodeIndex(7)));
 
     network.assert_fails("be n121", "n121 is a sybil").await;
     network.assert_fails("kill random:120", "only 119 other nodes are running").await;
@@ -157,7 +158,7 @@ async fn sybil_keys_cannot_be_derived_from_seed() {
         network.assert_succeeds("sybils coffee", "started").await;
 
         let config = demo_config(NODE_COUNT, default_node_config());
-        seen.extend((0..200).map(|node_index| config.peer_id(node_index)));
+        seen.extend(NodeIndex::range(0..200).map(|node_index| config.peer_id(node_index)));
         for sybil in sybil_peer_ids(&network) {
             assert!(seen.insert(sybil), "{sybil} is derived from the seed, or appeared in an earlier run");
         }
@@ -254,7 +255,7 @@ async fn sybil_attack_is_detected_and_region_put_defeats_it() {
     let (_, result) = network.run("closest coffee").await;
     assert_not_contains(&result, "possibly");
     let census = network.state.format_key_census(&key("coffee")).expect("`coffee` was looked up");
-    assert_ends_with(&census[0], "nothing unusual");
+    assert_starts_with(&census[0], "census coffee: normal density (");
     let hint = network.state.format_key_census(&key("tea")).expect_err("`tea` was not looked up");
     assert_contains(&hint, "`closest tea`");
 
@@ -264,14 +265,11 @@ async fn sybil_attack_is_detected_and_region_put_defeats_it() {
     for line in ["closest coffee", "put coffee black", "get coffee"] {
         let result = network.run_ok(line).await;
         assert_starts_with(&result, &line[..10]);
-        assert_ends_with(&result, "to be: possibly a Sybil attack");
+        assert_ends_with(&result, "in a region expected to hold 2): possibly a Sybil attack");
     }
 
     // Storing the value in the whole region reaches honest nodes too.
-    network.submit("put --region coffee black").await;
-    network.wait_for_state(|state| state.queries.iter().any(|query| query.region.is_some())).await;
-    let region_query = network.state.queries.iter().find(|query| query.region.is_some());
-    let result = region_query.and_then(Query::format_result).expect("the query should have finished");
+    let result = run_in_region(&mut network, "put --region coffee black").await;
     assert_contains(&result, "Also acknowledged by");
     assert_not_contains(&result, "no other node has it");
 
@@ -281,15 +279,105 @@ async fn sybil_attack_is_detected_and_region_put_defeats_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn region_provide_reaches_honest_nodes() {
+    let mut network =
+        NodeHarness::start_demo_with_config(demo::Config::new(200, NETWORK_SEED, default_node_config())).await;
+    network.assert_succeeds("sybils coffee 25", "closer to coffee than all").await;
+    network.assert_succeeds("provide coffee", "no other node knows it").await;
+
+    let result = run_in_region(&mut network, "provide --region coffee").await;
+    assert_contains(&result, "all 20 are sybils, and kept nothing. Also announced to");
+    assert_not_contains(&result, "no other node knows it");
+
+    // The protocol has no acknowledgment, so only the nodes themselves can tell when the announcements have arrived.
+    let region = network.state.queries.iter().find_map(|query| query.region).expect("the region should be reported");
+    assert!(region.acknowledged >= 15, "{region:?}");
+    // The five sybils that are not among the 20 closest may be among the recipients.
+    let honest_recipients = region.acknowledged as usize - 5;
+    network
+        .wait_for_demo(|demo| {
+            demo.nodes.iter().skip(1).filter(|node| node.record_count > 0).count() >= honest_recipients
+        })
+        .await;
+
+    network.assert_succeeds("be far:1", "switched").await;
+    network.assert_succeeds("kill n0", "stopped").await;
+    network.assert_succeeds("providers coffee", "1 peer").await;
+}
+
+/// Runs a command with `--region`, and returns its final result.
+async fn run_in_region(network: &mut NodeHarness, line: &str) -> String {
+    network.submit(line).await;
+    let is_done = |query: &Query| query.region.is_some() && query.finished.is_some();
+    network.wait_for_state(|state| state.queries.iter().any(is_done)).await;
+    let query = network.state.queries.iter().find(|query| is_done(query));
+    query.and_then(Query::format_result).expect("the query should have finished")
+}
+
+/// Starts a network with k = 20, and selects one more node that joins it.
+async fn start_joined_node(node_count: usize) -> NodeHarness {
+    let config = demo::Config::new(node_count, NETWORK_SEED, default_node_config());
+    let mut network = NodeHarness::start_demo_with_config(config).await;
+    network.run_ok("spawn 1").await;
+    network.run_ok(&format!("be n{node_count}")).await;
+    network.wait_for_state(|state| state.buckets.entry_count() > 0).await;
+    network
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn joined_node_estimates_network_size_from_other_lookups() {
+    let mut network = start_joined_node(200).await;
+    for key in ["a", "b", "c", "d", "e"] {
+        let result = network.run_ok(&format!("closest {key}")).await;
+        assert_not_contains(&result, "Sybil");
+    }
+
+    network.assert_succeeds("sybils coffee", "started").await;
+    network.assert_succeeds("closest coffee", "possibly a Sybil attack").await;
+
+    let query = network.state.queries.iter().find(|query| query.is_from_command()).expect("`closest` has run");
+    let nodes = query.size_estimate.and_then(|estimate| estimate.nodes).expect("there should be an estimate");
+    assert!((120..330).contains(&nodes), "{nodes}");
+    let census = network.state.format_key_census(&key("coffee")).expect("`coffee` was looked up");
+    assert_starts_with(&census[1], &format!("Network size: {nodes} peers, estimated from "));
+    assert_ends_with(&census[1], " other lookups");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn region_put_looks_up_random_keys_if_network_size_is_unknown() {
+    // The nodes wake up like demo nodes that have joined the network, but have no samples.
+    let without_samples = |config: &mut node::Config| {
+        let estimator = SizeEstimator::new(config.identity.public().to_peer_id(), config.k);
+        let size_estimator = Some(Box::new(estimator));
+        config.saved_state = Some(node::SavedState { size_estimator, ..node::SavedState::default() });
+    };
+    let mut network = StaticNetwork::start(60, |_| NodeCondition::Alive, without_samples).await;
+    let node = &mut network.node;
+
+    node.run_ok("closest coffee").await;
+    let hint = node.state.format_key_census(&key("coffee")).expect_err("no other key was looked up");
+    assert_contains(&hint, "the size of the network is not known yet");
+
+    let result = run_in_region(node, "put --region coffee black").await;
+    assert_contains(&result, " in the region");
+
+    let extra_lookups =
+        node.state.queries.iter().filter(|query| query.kind == Kind::Closest && !query.is_from_command());
+    assert_eq!(extra_lookups.count(), 5 + 3, "five random keys and three in the region should be looked up");
+    let estimate = node.state.queries.iter().find_map(|query| query.region.and(query.size_estimate));
+    assert!(estimate.is_some_and(|estimate| estimate.lookups > 0), "{estimate:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn unreachable_nodes_can_publish_but_are_in_no_routing_table() {
     let mut network = start_network(NODE_COUNT).await;
     network.assert_succeeds("unreachable 50", "60 of 120 nodes cannot be dialed").await;
     network.assert_succeeds("crawl --tables", "59 peers found, 59 reached").await;
 
     let node_index = network.demo.borrow().roles().unreachable[0];
-    network.assert_fails(&format!("ping n{node_index}"), "could not connect").await;
+    network.assert_fails(&format!("ping {node_index}"), "could not connect").await;
 
-    network.assert_succeeds(&format!("be n{node_index}"), "switched").await;
+    network.assert_succeeds(&format!("be {node_index}"), "switched").await;
     network.assert_succeeds("put tea green", "Stored at 4 of the true 4 closest").await;
     network.assert_succeeds("kill closest:2", "stopped").await;
     network.assert_succeeds("get tea", "requests went to nodes that are stopped or unreachable").await;
@@ -324,7 +412,7 @@ async fn clients_do_not_count_as_true_closest_nodes() {
 async fn enabling_disjoint_paths_on_one_node_keeps_its_routing_table() {
     let mut network = start_network(NODE_COUNT).await;
     network.assert_fails("be n0 --disjoint-paths", "switch to another node with `be` first").await;
-    let table_size = network.demo.borrow().nodes[7].table_size;
+    let table_size = network.demo.borrow().nodes[NodeIndex(7)].table_size;
 
     network.assert_succeeds("be n7 --disjoint-paths", "switched to n7, with disjoint paths").await;
 

@@ -210,7 +210,7 @@ fn crawl_and_census_detect_sybils_around_a_key() {
     };
     assert_ends_with(line_containing(". At coffee, "), "possibly a Sybil attack");
     assert_ends_with(line_containing("census coffee:"), "possibly a Sybil attack");
-    assert_ends_with(line_containing("census tea:"), "nothing unusual");
+    assert_contains(line_containing("census tea:"), "normal density");
     assert_contains(&stdout, "224 peers, counted");
 }
 

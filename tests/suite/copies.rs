@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use kadscope_engine::{
     demo,
-    dht::{CopyKind, CopyReport, Event, Failure, GroundTruth, NodeEvent, PeerCopy, PeerId, Position},
+    dht::{CopyKind, CopyReport, Event, Failure, GroundTruth, NodeEvent, NodeIndex, PeerCopy, PeerId, Position},
     state::{DemoNetwork, demo::RecordKind},
 };
 
@@ -175,8 +175,8 @@ async fn copies_dials_every_reported_provider() {
     provide_and_wait(&mut network, "a").await;
     network.run_ok("be n9").await;
     network.wait_for_routing_table().await;
-    let n0 = network.demo.borrow().nodes[0].peer;
-    let n5 = network.demo.borrow().nodes[5].peer;
+    let n0 = network.demo.borrow().nodes[NodeIndex::FIRST].peer;
+    let n5 = network.demo.borrow().nodes[NodeIndex(5)].peer;
     let providers = BTreeSet::from([n0, n5]);
 
     // The second announcement may still be in transit.

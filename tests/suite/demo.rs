@@ -39,7 +39,7 @@ fn demo_config_without_idle_timeout(node_count: usize) -> demo::Config {
 
 /// Selects a node, and waits for the last event of its snapshot.
 async fn select_node(network: &mut NodeHarness, node_index: NodeIndex) {
-    network.run_ok(&format!("be n{node_index}")).await;
+    network.run_ok(&format!("be {node_index}")).await;
     network.wait_for_event(|event| matches!(event, Event::Resumed)).await;
 }
 
@@ -51,7 +51,7 @@ async fn select_node_by(network: &mut NodeHarness, selector: &str) {
 }
 
 /// Returns the indexes of the nodes that hold a value, except for the selected node.
-fn other_holders(network: &NodeHarness, name: &str) -> BTreeSet<usize> {
+fn other_holders(network: &NodeHarness, name: &str) -> BTreeSet<NodeIndex> {
     let demo = network.demo.borrow();
     let selected = demo.index_of(&network.state.session.peer);
     demo.holders(RecordKind::Value, &key(name)).filter(|node_index| Some(*node_index) != selected).collect()
@@ -147,7 +147,7 @@ async fn switching_back_to_a_node_restores_its_state() {
     observed.changed().await.expect("n7 should be selected");
     let mut n7 = observed.borrow_and_update().clone();
     n7.wait_for(|state| state.buckets.entry_count() > 0).await.expect("n7 should send a snapshot");
-    assert_eq!(n7.borrow().session.peer, demo.borrow().nodes[7].peer);
+    assert_eq!(n7.borrow().session.peer, demo.borrow().nodes[NodeIndex(7)].peer);
     assert_eq!(n7.borrow().queries.len(), 0);
     submit("get a");
     n7.wait_for(|state| state.queries.iter().any(|query| query.verdict.is_some()))
@@ -172,7 +172,7 @@ async fn switching_back_to_a_node_restores_its_state() {
     let reports_restart =
         |state: &State| state.notices.newest_first().any(|notice| notice.kind.text().starts_with("restarting n7 "));
     n0_again.wait_for(|state| reports_restart(state)).await.expect("the restart should be reported");
-    demo.wait_for(|demo| demo.nodes[7].state == LifecycleState::Running).await.expect("n7 should run again");
+    demo.wait_for(|demo| demo.nodes[NodeIndex(7)].state == LifecycleState::Running).await.expect("n7 should run again");
     submit("be n7");
     observed.changed().await.expect("n7 should be selected again");
     let mut restarted = observed.borrow_and_update().clone();
@@ -258,19 +258,19 @@ async fn restarted_node_rejoins_with_empty_store() {
     let holder = last_query_truth(&network).holders[0];
     let index = network.demo.borrow().index_of(&holder).expect("the holder should be a demo node");
 
-    network.run_ok(&format!("kill n{index}")).await;
+    network.run_ok(&format!("kill {index}")).await;
     assert_eq!(network.demo.borrow().nodes[index].state, LifecycleState::Stopped);
-    let holders: Vec<usize> = network.demo.borrow().holders(RecordKind::Value, &key("a")).collect();
-    assert!(!holders.contains(&index), "n{index} is still in {holders:?}");
+    let holders: Vec<NodeIndex> = network.demo.borrow().holders(RecordKind::Value, &key("a")).collect();
+    assert!(!holders.contains(&index), "{index} is still in {holders:?}");
 
-    network.run_ok(&format!("restart n{index}")).await;
+    network.run_ok(&format!("restart {index}")).await;
     network
         .wait_for_demo(|demo| demo.nodes[index].state == LifecycleState::Running && demo.nodes[index].table_size >= 20)
         .await;
     assert_eq!(network.demo.borrow().nodes[index].peer, holder, "the node should keep its identity");
     assert_eq!(network.demo.borrow().nodes[index].record_count, 0, "the node's store should be empty");
 
-    network.run_ok(&format!("be n{index}")).await;
+    network.run_ok(&format!("be {index}")).await;
     network.run_ok("get a").await;
 }
 
@@ -288,8 +288,8 @@ async fn uncontacted_nodes_count_as_running() {
     assert_eq!(network.run_ok("kill n1000-n1999").await, "stopped n1000-n1999");
     assert_starts_with(&network.run_ok("put a 1").await, "put a: acknowledged by 20 of 20 peers");
 
-    let table_size = network.demo.borrow().nodes[7].table_size;
-    select_node(&mut network, 7).await;
+    let table_size = network.demo.borrow().nodes[NodeIndex(7)].table_size;
+    select_node(&mut network, NodeIndex(7)).await;
     assert_eq!(network.state.buckets.entry_count(), table_size);
     assert_ends_with(&network.run_err("be n1000").await, "run `restart n1000` first");
 }
@@ -313,7 +313,7 @@ async fn idle_nodes_keep_request_counts_and_routing_tables() {
 
     let served: Vec<u64> = network.demo.borrow().nodes.iter().map(|node| node.requests_served).collect();
     let busiest = (0..served.len()).max_by_key(|index| served[*index]).expect("the network is not empty");
-    select_node(&mut network, busiest).await;
+    select_node(&mut network, NodeIndex(busiest)).await;
     assert_eq!(network.state.requests.received_count(), served[busiest]);
     assert_eq!(network.state.buckets.entry_count(), table_sizes(&network)[busiest]);
 }
@@ -326,7 +326,9 @@ async fn spawned_nodes_join_the_network() {
         network.run_ok("spawn 5").await,
         "starting n60-n64, which join by bootstrapping at a rate of 50 per second"
     );
-    network.wait_for_demo(|demo| (60..65).all(|node_index| demo.nodes[node_index].table_size >= 20)).await;
+    network
+        .wait_for_demo(|demo| NodeIndex::range(60..65).all(|node_index| demo.nodes[node_index].table_size >= 20))
+        .await;
 
     network.run_ok("be n64").await;
     network.run_ok("put from-a-newcomer x").await;
@@ -341,7 +343,7 @@ async fn joining_node_bootstraps_only_once() {
     network.run_ok("spawn 1").await;
 
     // Select the new node while its first lookup is still running.
-    network.wait_for_demo(|demo| demo.nodes.len() == 61 && demo.nodes[60].table_size >= 20).await;
+    network.wait_for_demo(|demo| demo.nodes.len() == 61 && demo.nodes[NodeIndex(60)].table_size >= 20).await;
     network.run_ok("be n60").await;
 
     // A second bootstrap would start after half a second.
@@ -428,8 +430,8 @@ async fn holders_selector_uses_key_of_last_query() {
     select_node_by(&mut network, "holders:1").await;
     let selected = network.demo.borrow().index_of(&network.state.session.peer).expect("a demo node should be selected");
     let others = other_holders(&network, "greeting");
-    assert!(survivors.contains(&selected), "n{selected} is not in {survivors:?}");
-    assert!(!others.contains(&selected), "n{selected} is in {others:?}");
+    assert!(survivors.contains(&selected), "{selected} is not in {survivors:?}");
+    assert!(!others.contains(&selected), "{selected} is in {others:?}");
 
     network.run_ok(&format!("kill holders:{}", others.len())).await;
     assert_eq!(network.demo.borrow().nodes[selected].state, LifecycleState::Running);
@@ -452,7 +454,7 @@ async fn half_closest_and_far_selectors_pick_expected_nodes() {
     let closest = network.demo.borrow().closest(&target, 2, Some(&local_peer));
     network.run_ok("kill closest:2").await;
     for node_index in closest {
-        assert_eq!(network.demo.borrow().nodes[node_index].state, LifecycleState::Stopped, "n{node_index}");
+        assert_eq!(network.demo.borrow().nodes[node_index].state, LifecycleState::Stopped, "{node_index}");
     }
 
     let holders = other_holders(&network, "greeting");
@@ -505,7 +507,7 @@ fn assert_buckets_are_valid(network: &NodeHarness, node_index: NodeIndex) {
     for cpl in 0..buckets.depth() {
         let Some(bucket) = buckets.get(cpl) else { continue };
         let candidates = demo.nodes.iter().filter(|node| node.position.common_prefix(&local_position) == cpl).count();
-        assert_eq!(bucket.entries.len(), candidates.min(20), "n{node_index}, CPL {cpl}");
+        assert_eq!(bucket.entries.len(), candidates.min(20), "{node_index}, CPL {cpl}");
 
         for entry in &bucket.entries {
             let entry_index = demo.index_of(&entry.peer).expect("every entry should be a demo node");
@@ -519,9 +521,9 @@ async fn initial_tables_are_valid_and_lookups_find_closest_nodes() {
     let mut network = NodeHarness::start_demo_with_config(demo_config(300)).await;
     network.wait_for_demo(all_nodes_know_k_peers).await;
 
-    assert_buckets_are_valid(&network, 0);
-    for node_index in [17, 299] {
-        network.run_ok(&format!("be n{node_index}")).await;
+    assert_buckets_are_valid(&network, NodeIndex::FIRST);
+    for node_index in [17, 299].map(NodeIndex) {
+        network.run_ok(&format!("be {node_index}")).await;
         network.wait_for_routing_table().await;
         assert_buckets_are_valid(&network, node_index);
     }
@@ -646,13 +648,13 @@ async fn selecting_an_idle_node_does_not_change_it() {
     let is_settled = |demo: &DemoNetwork| {
         let connection_ends: usize = demo.nodes.iter().map(|node| node.connection_count).sum();
         let record_count: usize = demo.nodes.iter().map(|node| node.record_count).sum();
-        connection_ends == 2 * demo.nodes[0].connection_count && record_count == keys.len() * 21
+        connection_ends == 2 * demo.nodes[NodeIndex::FIRST].connection_count && record_count == keys.len() * 21
     };
     network.wait_for_demo(is_settled).await;
     let stats_before = all_node_stats(&network);
     assert!(stats_before[7].connections > 0, "n0 should have queried n7");
 
-    select_node(&mut network, 7).await;
+    select_node(&mut network, NodeIndex(7)).await;
     assert_eq!(all_node_stats(&network), stats_before);
     let details = selected_node_details(&network, &keys);
     assert_eq!(details.connected_peers.len(), stats_before[7].connections);
@@ -661,10 +663,10 @@ async fn selecting_an_idle_node_does_not_change_it() {
     network.process_events_for(Duration::from_secs(1)).await;
     assert_eq!(selected_node_details(&network, &keys), details);
 
-    select_node(&mut network, 0).await;
+    select_node(&mut network, NodeIndex::FIRST).await;
     assert_eq!(all_node_stats(&network), stats_before);
 
-    select_node(&mut network, 7).await;
+    select_node(&mut network, NodeIndex(7)).await;
     assert_eq!(selected_node_details(&network, &keys), details);
 }
 
@@ -682,9 +684,9 @@ async fn selecting_a_node_does_not_change_later_network_state() {
         }
 
         if visit_other_node {
-            select_node(&mut network, 7).await;
+            select_node(&mut network, NodeIndex(7)).await;
             network.process_events_for(Duration::from_secs(1)).await;
-            select_node(&mut network, 0).await;
+            select_node(&mut network, NodeIndex::FIRST).await;
         }
 
         for line in ["get a", "put c 3", "providers talk", "put d 4"] {
@@ -694,7 +696,7 @@ async fn selecting_a_node_does_not_change_later_network_state() {
 
         let mut details = vec![selected_node_details(&network, &keys)];
         let stats = all_node_stats(&network);
-        for node_index in 1..NODE_COUNT {
+        for node_index in NodeIndex::range(1..NODE_COUNT) {
             select_node(&mut network, node_index).await;
             details.push(selected_node_details(&network, &keys));
         }

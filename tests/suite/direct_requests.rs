@@ -35,7 +35,7 @@ fn tcp_demo_config(node_count: usize, k: usize) -> demo::Config {
 
 /// Selects a node, unless it is already selected.
 async fn select_node(network: &mut NodeHarness, node_index: NodeIndex) {
-    let (switched, result) = network.run(&format!("be n{node_index}")).await;
+    let (switched, result) = network.run(&format!("be {node_index}")).await;
     if switched {
         network.wait_for_routing_table().await;
     } else {
@@ -93,13 +93,13 @@ async fn assert_all_tables_are_read_exactly(config: demo::Config) {
 
     let mut actual_tables = Vec::new();
     for node_index in 0..node_count {
-        select_node(&mut network, node_index).await;
+        select_node(&mut network, NodeIndex(node_index)).await;
         actual_tables.push((network.state.session.peer, network.routing_table()));
     }
 
     for (node_index, (peer, actual_table)) in actual_tables.iter().enumerate() {
         if network.state.session.peer == *peer {
-            select_node(&mut network, (node_index + 1) % node_count).await;
+            select_node(&mut network, NodeIndex((node_index + 1) % node_count)).await;
         }
 
         let result = network.run_ok(&format!("table n{node_index}")).await;
@@ -127,7 +127,7 @@ async fn tables_are_read_exactly_over_tcp() {
 #[tokio::test(flavor = "multi_thread")]
 async fn table_read_while_nodes_join_has_no_false_or_missing_entries() {
     let mut network = NodeHarness::start_demo_with_config(demo_config(30, 20)).await;
-    let target = network.demo.borrow().nodes[5].peer;
+    let target = network.demo.borrow().nodes[NodeIndex(5)].peer;
     network.run("spawn 5").await;
 
     for _ in 0..5 {
@@ -227,14 +227,14 @@ async fn ask_reports_value_providers_and_closer_peers() {
 
     // Provider announcements are not acknowledged, so this one may still be in transit.
     loop {
-        let result = network.run_ok(&format!("ask n{closest} film")).await;
+        let result = network.run_ok(&format!("ask {closest} film")).await;
         assert_contains(&result, "value a value (expires in ");
         if result.contains("; 1 provider: ") {
             break;
         }
     }
 
-    network.assert_succeeds(&format!("ask n{closest} nothing"), "no value; no providers; 20 closer peers: ").await;
+    network.assert_succeeds(&format!("ask {closest} nothing"), "no value; no providers; 20 closer peers: ").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -256,7 +256,7 @@ async fn ping_reports_timings_or_connection_failure() {
 #[tokio::test(flavor = "multi_thread")]
 async fn last_table_remains_available_after_peer_stops() {
     let mut network = NodeHarness::demo(20, |_| {}).await;
-    let peer = network.demo.borrow().nodes[7].peer;
+    let peer = network.demo.borrow().nodes[NodeIndex(7)].peer;
     network.run("table n7").await;
 
     network.run("kill n7").await;

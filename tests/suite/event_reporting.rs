@@ -9,8 +9,8 @@ use std::{
 
 use kadscope_engine::{
     dht::{
-        Change, ChangeCause, Direction, Event, Failure, Key, NodeEvent, PeerId, Phase, Position, RecordOrigin,
-        RemovalReason, Reply, RoutingChange, Rpc, RpcKind, Timestamp,
+        Change, ChangeCause, Direction, Event, Failure, Key, NodeEvent, NodeIndex, PeerId, Phase, Position,
+        RecordOrigin, RemovalReason, Reply, RoutingChange, Rpc, RpcKind, Timestamp,
     },
     state::{DemoNetwork, PeerStatus, State, demo::RecordKind},
 };
@@ -114,11 +114,13 @@ fn count_records_received_after(state: &State, time: Timestamp) -> usize {
 }
 
 /// Returns the index of a demo node that holds the value of `key`, other than n0 and the selected node.
-fn other_holder(network: &NodeHarness, key: &Key) -> usize {
+fn other_holder(network: &NodeHarness, key: &Key) -> NodeIndex {
     let demo = network.demo.borrow();
     let selected = demo.index_of(&network.state.session.peer);
     let mut holders = demo.holders(RecordKind::Value, key);
-    holders.find(|&node_index| node_index > 0 && Some(node_index) != selected).expect("four nodes hold the value")
+    holders
+        .find(|&node_index| node_index > NodeIndex::FIRST && Some(node_index) != selected)
+        .expect("four nodes hold the value")
 }
 
 fn is_inspecting(demo: &DemoNetwork, peer: PeerId) -> bool {
@@ -142,7 +144,7 @@ async fn record_list_matches_store_after_switching_nodes() {
     for key in [&keys[0], &keys[2], &keys[0]] {
         let holder = other_holder(&network, key);
         let switched_at = network.now();
-        network.submit(&format!("be n{holder}")).await;
+        network.submit(&format!("be {holder}")).await;
         network.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
         network.events.clear();
 
@@ -183,7 +185,7 @@ async fn inspecting_and_selecting_a_node_show_the_same_state() {
     let inspected = network.demo.borrow().inspected_state.clone().expect("a node is being inspected");
     assert_eq!(listed_records(&inspected).iter().filter(|entry| entry.key == key("a")).count(), 1);
 
-    network.submit(&format!("be n{holder}")).await;
+    network.submit(&format!("be {holder}")).await;
     network.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Requests(_)))).await;
     network.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
     let selected = &network.state;
@@ -192,13 +194,13 @@ async fn inspecting_and_selecting_a_node_show_the_same_state() {
     assert_eq!(inspected.requests.received_count(), selected.requests.received_count());
 
     // The state of an inspected node disappears when the node is killed, and returns when it restarts.
-    let victim = if holder == 1 { 2 } else { 1 };
+    let victim = NodeIndex(if holder == NodeIndex(1) { 2 } else { 1 });
     let victim_id = network.demo.borrow().nodes[victim].peer;
     network.inspect(Some(victim_id)).await;
     network.demo.wait_for(|demo| is_inspecting(demo, victim_id)).await.expect("the network should be running");
-    network.submit(&format!("kill n{victim}")).await;
+    network.submit(&format!("kill {victim}")).await;
     network.demo.wait_for(|demo| demo.inspected_state.is_none()).await.expect("the network should be running");
-    network.submit(&format!("restart n{victim}")).await;
+    network.submit(&format!("restart {victim}")).await;
     network.demo.wait_for(|demo| is_inspecting(demo, victim_id)).await.expect("the network should be running");
 
     network.inspect(None).await;

@@ -1,13 +1,17 @@
 //! Tests that results and errors explain situations that are easy to misread.
 
-use kadscope_engine::dht::{Event, PeerId};
+use kadscope_engine::{
+    dht::{Event, PeerId, Warning},
+    state::{Notice, notices::NoticeKind},
+};
+use socket2::Socket;
 use tokio::{
     io::copy_bidirectional,
     net::{TcpListener, TcpStream},
 };
 
 use crate::common::{
-    NodeHarness, assert_command_result,
+    NodeHarness, assert_command_result, bind_refusing_port,
     scripted::{ScriptedPeer, ScriptedResponse, encode_message},
 };
 
@@ -80,4 +84,33 @@ async fn get_explains_an_empty_value() {
     let mut node = NodeHarness::start_isolated(|_| {}).await;
     node.run(r#"put price """#).await;
     assert_eq!(node.run("get price").await, (true, "get price: 0x (empty value, found here)".to_owned()));
+}
+
+/// Starts a node with two bootstrap addresses that refuse connections, and waits until it has reported both.
+async fn start_with_dead_bootstrap_peers(address_suffix: impl Fn() -> String) -> (NodeHarness, [(Socket, u16); 2]) {
+    let sockets = [bind_refusing_port(), bind_refusing_port()];
+    let addresses = sockets.iter().map(|(_, port)| format!("/ip4/127.0.0.1/tcp/{port}{}", address_suffix()));
+    let peers = addresses.map(|address| address.parse().expect("the address is valid")).collect();
+
+    let mut node = NodeHarness::start_isolated(|config| config.peers = peers).await;
+    let is_failure = |notice: &&Notice| matches!(notice.kind, NoticeKind::Warning(Warning::PeerNotReached { .. }));
+    node.wait_for_state(|state| state.notices.newest_first().filter(is_failure).count() >= 2).await;
+    (node, sockets)
+}
+
+#[tokio::test]
+async fn result_explains_how_to_join_if_no_bootstrap_peer_responds() {
+    let advice = "bootstrap peer responded. You can join through any running peer of the network: `dial` its address";
+
+    // A bootstrap peer whose ID is known is in the routing table, so queries send it a request.
+    let (mut node, _sockets) = start_with_dead_bootstrap_peers(|| format!("/p2p/{}", PeerId::random())).await;
+    node.assert_fails("get greeting", advice).await;
+
+    let (mut node, _sockets) = start_with_dead_bootstrap_peers(String::new).await;
+    node.assert_fails("get greeting", advice).await;
+
+    let server = NodeHarness::start_isolated(|_| {}).await;
+    node.run_ok(&format!("dial {}", server.address())).await;
+    node.wait_for_table_size(1).await;
+    node.assert_succeeds("closest greeting", "1 found").await;
 }

@@ -109,7 +109,8 @@ fn commands() -> impl Strategy<Value = Command> {
         keys().prop_map(|key| NodeCommand::Get { key }),
         (prop_oneof![keys(), Just(Key::new("--region"))], values(), any::<bool>())
             .prop_map(|(key, value, in_region)| NodeCommand::Put { key, value, in_region }),
-        keys().prop_map(|key| NodeCommand::Provide { key }),
+        (prop_oneof![keys(), Just(Key::new("--region"))], any::<bool>())
+            .prop_map(|(key, in_region)| NodeCommand::Provide { key, in_region }),
         keys().prop_map(|key| NodeCommand::Providers { key }),
         keys().prop_map(|key| NodeCommand::Closest { key }),
         peers().prop_map(|peer| NodeCommand::Closest { key: Key::new(peer.to_bytes()) }),

@@ -65,7 +65,7 @@ fn parse_key(line: &str) -> Key {
         Ok(Command::Node(
             NodeCommand::Get { key }
             | NodeCommand::Put { key, .. }
-            | NodeCommand::Provide { key }
+            | NodeCommand::Provide { key, .. }
             | NodeCommand::Providers { key }
             | NodeCommand::Closest { key }
             | NodeCommand::Remove { key }

@@ -120,7 +120,7 @@ async fn named_networks_are_joined_and_crawled() {
         ("filecoin", "/fil/kad/testnetnet/kad/1.0.0"),
         ("calibration", "/fil/kad/calibrationnet/kad/1.0.0"),
         ("celestia", "/celestia/celestia/kad/1.0.0"),
-        ("mocha", "/celestia/mocha-4/kad/1.0.0"),
+        ("mocha", "/celestia/mocha-5/kad/1.0.0"),
         ("polkadot", "/91b171bb158e2d3848fa23a9f1c25182fb8e20313b2c1eb49219da7a70ce90c3/kad"),
         ("kusama", "/b0a8d493285c2df73290dfb7e61f870f17b41801197a149ca93654499ea3dafe/kad"),
     ] {
@@ -242,7 +242,7 @@ async fn rpc_events_add_up_to_query_counts() {
         let key = key(&format!("key {index}"));
         let command = match index % 5 {
             0 => NodeCommand::Put { key, value: b"value".to_vec(), in_region: false },
-            1 => NodeCommand::Provide { key },
+            1 => NodeCommand::Provide { key, in_region: false },
             2 => NodeCommand::Get { key },
             3 => NodeCommand::Providers { key },
             _ => NodeCommand::Closest { key },

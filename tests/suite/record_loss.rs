@@ -16,7 +16,7 @@ async fn start_network() -> NodeHarness {
 
 /// Selects a node, and waits until it has reported its routing table.
 async fn select_node(network: &mut NodeHarness, node_index: NodeIndex) {
-    network.run_ok(&format!("be n{node_index}")).await;
+    network.run_ok(&format!("be {node_index}")).await;
     network.wait_for_routing_table().await;
 }
 
@@ -26,8 +26,8 @@ async fn provide_reports_when_all_peers_are_at_their_provider_limit() {
 
     let mut results = Vec::new();
     let mut accepted = 0;
-    for node_index in 0..12 {
-        if node_index > 0 {
+    for node_index in NodeIndex::range(0..12) {
+        if node_index != NodeIndex::FIRST {
             select_node(&mut network, node_index).await;
         }
         let (succeeded, result) = network.run("provide film").await;
@@ -40,16 +40,16 @@ async fn provide_reports_when_all_peers_are_at_their_provider_limit() {
     assert_contains(&results[11], "but none of them kept it: they have their maximum of 4 providers");
     assert!((4..8).contains(&accepted), "each of the closest peers should accept four providers: {results:#?}");
 
-    select_node(&mut network, 20).await;
+    select_node(&mut network, NodeIndex(20)).await;
     network.assert_succeeds("providers film", "There may be more").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn competing_publishers_of_a_key_are_reported() {
     let mut network = start_network().await;
-    select_node(&mut network, 14).await;
+    select_node(&mut network, NodeIndex(14)).await;
     network.run("put greeting old").await;
-    select_node(&mut network, 35).await;
+    select_node(&mut network, NodeIndex(35)).await;
 
     let conflict = "n14 and n35 publish this key";
     network.assert_succeeds("put greeting new", conflict).await;
@@ -57,7 +57,7 @@ async fn competing_publishers_of_a_key_are_reported() {
     assert_contains(&result, conflict);
     assert_contains(&result, "`be n14`, then `remove greeting`");
 
-    select_node(&mut network, 14).await;
+    select_node(&mut network, NodeIndex(14)).await;
     let (_, result) = network.run("copies greeting").await;
     assert_contains(&result, "held by 4 of the 4 closest; this node has another value: old");
 
@@ -72,10 +72,14 @@ async fn restarted_provider_is_reported_as_the_only_provider() {
     let mut network = start_network().await;
     network.run_ok("provide film").await;
 
-    select_node(&mut network, 1).await;
+    select_node(&mut network, NodeIndex(1)).await;
     network.run_ok("restart n0").await;
-    network.wait_for_demo(|demo| demo.nodes[0].state == LifecycleState::Running && demo.nodes[0].table_size > 0).await;
-    select_node(&mut network, 0).await;
+    network
+        .wait_for_demo(|demo| {
+            demo.nodes[NodeIndex::FIRST].state == LifecycleState::Running && demo.nodes[NodeIndex::FIRST].table_size > 0
+        })
+        .await;
+    select_node(&mut network, NodeIndex::FIRST).await;
 
     network.assert_succeeds("providers film", "is the only provider. 4 nodes know it").await;
 }
@@ -93,7 +97,7 @@ async fn get_mentions_republishing_when_only_the_publisher_holds_the_value() {
 async fn get_reports_that_all_holders_have_stopped() {
     let mut network = start_network().await;
     network.run_ok("put greeting hello").await;
-    select_node(&mut network, 9).await;
+    select_node(&mut network, NodeIndex(9)).await;
     network.run_ok("kill n0 holders:all:greeting").await;
     network.run_ok("spawn 2").await;
     network.wait_for_demo(|demo| demo.running_nodes().count() == 57).await;
@@ -108,26 +112,30 @@ async fn get_reports_that_all_holders_have_stopped() {
 async fn get_reports_publisher_whose_value_was_replaced() {
     let mut network = start_network().await;
     network.run_ok("put greeting old").await;
-    let holder = network.demo.borrow().holders(RecordKind::Value, &key("greeting")).find(|node_index| *node_index != 0);
+    let holder = network
+        .demo
+        .borrow()
+        .holders(RecordKind::Value, &key("greeting"))
+        .find(|node_index| *node_index != NodeIndex::FIRST);
     let holder = holder.expect("another node should hold the value");
 
     select_node(&mut network, holder).await;
     network.run_ok("put greeting new").await;
-    select_node(&mut network, 0).await;
+    select_node(&mut network, NodeIndex::FIRST).await;
     network.run_ok("put greeting old").await;
 
     let result = network.run_ok("get greeting").await;
     assert_contains(&result, "old");
-    assert_contains(&result, &format!("n0 publishes this key, and has replaced the value that n{holder} stored"));
+    assert_contains(&result, &format!("n0 publishes this key, and has replaced the value that {holder} stored"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn stopped_providers_are_reported() {
     let mut network = start_network().await;
     network.run_ok("provide film").await;
-    select_node(&mut network, 1).await;
+    select_node(&mut network, NodeIndex(1)).await;
     network.run_ok("provide film").await;
-    select_node(&mut network, 2).await;
+    select_node(&mut network, NodeIndex(2)).await;
 
     network.run_ok("kill n0").await;
     network.assert_succeeds("providers film", "1 of these providers have stopped").await;

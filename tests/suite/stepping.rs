@@ -8,7 +8,7 @@ use std::{collections::BTreeSet, iter, sync::Arc, time::Duration};
 use kadscope_engine::{
     command::NodeCommand,
     demo,
-    dht::{Cause, Direction, Event, NodeEvent, NodeIndex, PeerId, Position, QueryId, RpcKind},
+    dht::{Cause, Direction, Event, NodeEvent, PeerId, Position, QueryId, RpcKind},
     node,
     state::{
         Lookup,
@@ -30,11 +30,11 @@ use crate::common::{
 /// An idle timeout that leaves enough time for a response, but closes connections soon afterwards.
 const SHORT_IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 
-fn one_tenth_dead(node_index: NodeIndex) -> NodeCondition {
+fn one_tenth_dead(node_index: usize) -> NodeCondition {
     if node_index % 10 == 3 { NodeCondition::Dead } else { NodeCondition::Alive }
 }
 
-fn two_fifths_silent(node_index: NodeIndex) -> NodeCondition {
+fn two_fifths_silent(node_index: usize) -> NodeCondition {
     if node_index % 5 < 2 { NodeCondition::Silent } else { NodeCondition::Alive }
 }
 
@@ -282,7 +282,7 @@ async fn invalid_pause_step_and_resume_are_explained() {
 #[tokio::test(flavor = "multi_thread")]
 async fn stores_arrive_after_lookup_connections_closed() {
     for (command, kind) in [
-        (NodeCommand::Provide { key: key("talk") }, RpcKind::AddProvider),
+        (NodeCommand::Provide { key: key("talk"), in_region: false }, RpcKind::AddProvider),
         (NodeCommand::Put { key: key("greeting"), value: b"hello".to_vec(), in_region: false }, RpcKind::PutValue),
     ] {
         let mut network = StaticNetwork::start(
@@ -312,7 +312,7 @@ async fn peers_lost_between_lookup_and_store_are_reported() {
     config.node.policy.idle_timeout = SHORT_IDLE_TIMEOUT;
     let mut node = NodeHarness::start_demo_with_config(config).await;
     node.run_ok("pause").await;
-    let query = start_query(&mut node, NodeCommand::Provide { key: key("talk") }).await;
+    let query = start_query(&mut node, NodeCommand::Provide { key: key("talk"), in_region: false }).await;
     step_until_store_phase(&mut node, query).await;
 
     let lookup = current_lookup(&node, query).expect("a query has a lookup");

@@ -272,7 +272,7 @@ impl CandidateKind {
                 "--picture" => "only the lookup diagram",
                 "--providers" => "check which of them know a provider",
                 "--every" => "repeat the check at this interval, until `copies off`",
-                "--region" => "store on all nearby peers too, to resist sybils (put before the key)",
+                "--region" => "also send to all nearby peers, to resist sybils (before the key)",
                 "--disjoint-paths" => "restart the node with disjoint lookup paths",
                 "--tables" => "also read each peer's routing table",
                 "--parallel" => "peers to query at a time [default: 128]",

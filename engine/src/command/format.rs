@@ -26,11 +26,13 @@ impl fmt::Display for NodeCommand {
         match self {
             Self::Get { key } => write!(f, "get {}", format_key(key)),
             Self::Put { key, value, in_region } => {
-                let key = if key.bytes() == b"--region" { quote("--region") } else { format_key(key) };
                 let option = if *in_region { "--region " } else { "" };
-                write!(f, "put {option}{key} {}", format_value(value))
+                write!(f, "put {option}{} {}", format_key_avoiding_region(key), format_value(value))
             }
-            Self::Provide { key } => write!(f, "provide {}", format_key(key)),
+            Self::Provide { key, in_region } => {
+                let option = if *in_region { "--region " } else { "" };
+                write!(f, "provide {option}{}", format_key_avoiding_region(key))
+            }
             Self::Providers { key } => write!(f, "providers {}", format_key(key)),
             Self::Closest { key } => write!(f, "closest {}", format_lookup_target(key)),
             Self::Bootstrap => f.write_str("bootstrap"),
@@ -176,6 +178,11 @@ pub(super) fn format_lookup_target(key: &Key) -> String {
         Some(peer) => peer.to_base58(),
         None => hex(key.bytes()),
     }
+}
+
+/// Formats a key so that it cannot be mistaken for the option `--region`.
+fn format_key_avoiding_region(key: &Key) -> String {
+    if key.bytes() == b"--region" { quote("--region") } else { format_key(key) }
 }
 
 /// Formats a key for a command that also accepts the keyword `off`.

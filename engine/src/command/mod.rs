@@ -43,8 +43,9 @@ pub enum NodeCommand {
     Get { key: Key },
     /// Store a value at the closest peers. With `in_region`, also store it at all other peers in the region of the key.
     Put { key: Key, value: Vec<u8>, in_region: bool },
-    /// Announce to the closest peers that this node provides a key.
-    Provide { key: Key },
+    /// Announce to the closest peers that this node provides a key. With `in_region`, also announce it to all other
+    /// peers in the region of the key.
+    Provide { key: Key, in_region: bool },
     /// Find the providers of a key.
     Providers { key: Key },
     /// Find the peers closest to a key.

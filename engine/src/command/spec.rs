@@ -45,8 +45,8 @@ impl CommandSpec {
 
     /// Returns the options of the command, including their leading `--`.
     pub fn options(&self) -> impl Iterator<Item = &'static str> {
-        // `--region` is left out of the syntax of `put`, which every newcomer reads.
-        let hidden_option = if self.name == "put" { Some("--region") } else { None };
+        // `--region` is left out of the syntax of `put` and `provide`, which every newcomer reads.
+        let hidden_option = if matches!(self.name, "put" | "provide") { Some("--region") } else { None };
         let words = self.arguments.split(['[', ']', ' ', '|', '(', ')']);
         words.filter(|word| word.starts_with("--")).chain(hidden_option)
     }

@@ -35,7 +35,12 @@ pub const COMMANDS: &[CommandSpec] = &[
         arguments: "KEY",
         example: "provide hash:greeting",
         about: "announce this node as provider; peers keep the first k per key",
-        parse: |args| Ok(Node(NodeCommand::Provide { key: args.content_key()? })),
+        parse: |args| {
+            let has_leading_option = args.eat_exact_flag("--region");
+            let key = args.content_key()?;
+            let in_region = has_leading_option || args.eat_exact_flag("--region");
+            Ok(Node(NodeCommand::Provide { key, in_region }))
+        },
     },
     CommandSpec {
         name: "providers",

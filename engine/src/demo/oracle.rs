@@ -197,7 +197,8 @@ impl TrackedQuery {
         }
     }
 
-    /// Returns whether all running nodes that were sent an `ADD_PROVIDER` have stored it. Guests are not waited for.
+    /// Returns whether all running nodes that were sent an `ADD_PROVIDER` have stored it. Guests are not waited for,
+    /// and neither are attackers, which store nothing.
     fn announcements_arrived(&self, demo: &DemoNetwork, provider: &PeerId) -> bool {
         // Other queries need no waiting, because their requests are acknowledged.
         if self.announced_to.is_empty() {
@@ -209,6 +210,7 @@ impl TrackedQuery {
             .iter()
             .filter_map(|peer| demo.index_of(peer))
             .filter(|node_index| demo.nodes[*node_index].state == LifecycleState::Running)
+            .filter(|node_index| !matches!(demo.nodes[*node_index].role, NodeRole::Liar | NodeRole::Sybil))
             .all(|node_index| holders.contains(&node_index))
     }
 

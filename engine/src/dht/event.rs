@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Caption, CommandId, CommandReply, CopyKind, CopyReport, CrawlCounts, CrawlPlan, CrawlSummary, Failure, GroundTruth,
     Key, KeyReport, MdnsReport, NodeEvent, NodeIndex, PingReport, QueryId, Quorum, RegionPutSummary, RemoteTable,
-    StoreCheck, VisitedPeer, Warning, field, query::store_checks,
+    SizeEstimate, StoreCheck, VisitedPeer, Warning, field, query::store_checks,
 };
 
 /// Something that happened at a node or in the explorer.
@@ -73,7 +73,14 @@ pub enum Event {
         #[serde(flatten)]
         answer: CommandReply,
     },
-    /// The value of a `put` was also sent to the other peers in its key's region.
+    /// The size of the network that the density around a query's key is compared with. A demo node that started with a
+    /// complete routing table does not report it.
+    SizeEstimated {
+        query: QueryId,
+        #[serde(flatten)]
+        estimate: SizeEstimate,
+    },
+    /// The record of a `put` or `provide` was also sent to the other peers in its key's region.
     RegionStored {
         query: QueryId,
         #[serde(flatten)]

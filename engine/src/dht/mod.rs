@@ -15,6 +15,7 @@ mod ids;
 mod lookup_details;
 mod mdns;
 pub mod name;
+mod network_size;
 mod own_record;
 mod query;
 mod quirks;
@@ -49,10 +50,11 @@ pub use lookup_details::LookupDetails;
 pub use mdns::{
     Announcement, IgnoredResponse, MDNS_GRACE_PERIOD, MdnsInterface, MdnsReport, UnusableReason, format_mdns_counts,
 };
+pub use network_size::{SizeEstimate, SizeEstimator};
 pub use own_record::OwnRecord;
 pub use query::{GroundTruth, LyingPeers, Quorum, StoreCheck};
 pub use quirks::AgentQuirks;
-pub use region::{RegionPutSummary, estimate_network_size, region_bits};
+pub use region::{RegionPutSummary, RegionSearch, estimate_network_size, region_bits};
 pub use reply::{CommandReply, ReplyDetail};
 pub use reports::{
     IDENTIFY_TIMEOUT, KEY_REPORT_REQUESTS, KeyReport, PING_ROUND_TRIPS, PingReport, RemoteBucket, RemoteEntry,

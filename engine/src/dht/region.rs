@@ -1,25 +1,126 @@
-//! Keyspace regions for `put --region`, and the estimate of the network size that they depend on.
+//! Keyspace regions for `put --region` and `provide --region`.
+//!
+//! Sybils can occupy the k closest positions, but they cannot push honest nodes out of the region. A response lists at
+//! most 20 peers, so three more lookups are needed to find the rest. They target the other half of the region, the next
+//! quarter, and the next eighth.
+
+use std::collections::{HashMap, HashSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Bucket, count_to_f64};
+use super::{Bucket, PeerId, Phase, Position, Rpc, RpcKind, count_to_f64};
 
 /// The longest prefix that defines a region, which is enough for ten million nodes. The length is limited because keys
 /// within a region are found by brute force.
 const MAX_PREFIX_BITS: u16 = 18;
+const EXTRA_LOOKUPS: usize = 3;
 
-/// The additional work that `put --region` did, compared with a normal `put`.
+/// The additional work that `--region` did, compared with a normal `put` or `provide`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RegionPutSummary {
     /// The length of the prefix that the region shares with the key.
     pub bits: u16,
     /// The number of additional peers found in the region.
     pub found: u32,
-    /// The number of additional peers that acknowledged the value.
+    /// The number of additional peers that acknowledged the value, or that were sent the provider record.
     pub acknowledged: u32,
 }
 
-/// Estimates the size of the network from a routing table.
+/// Finds the peers in the region around a key that a normal `put` or `provide` does not reach.
+#[derive(Debug)]
+pub struct RegionSearch {
+    target: Position,
+    /// The length of the prefix that defines the region, or `None` until the lookups have been planned.
+    bits: Option<u16>,
+    /// The peers that have responded to a lookup, each with the length of the prefix that it shares with the key.
+    responders: HashMap<PeerId, u16>,
+    /// The peers that the normal query has sent the record to.
+    initial_recipients: HashSet<PeerId>,
+    extra_recipients: HashSet<PeerId>,
+    acknowledged: u32,
+}
+
+impl RegionSearch {
+    pub fn new(target: Position) -> Self {
+        Self {
+            target,
+            bits: None,
+            responders: HashMap::new(),
+            initial_recipients: HashSet::new(),
+            extra_recipients: HashSet::new(),
+            acknowledged: 0,
+        }
+    }
+
+    /// Records a request of the normal query or of one of the queries that follow it.
+    pub fn on_rpc(&mut self, rpc: &Rpc) {
+        let has_responded = matches!(rpc.phase, Phase::Answered { .. });
+        if !matches!(rpc.kind, RpcKind::PutValue | RpcKind::AddProvider) {
+            if has_responded {
+                self.responders.insert(rpc.peer, Position::from_peer(&rpc.peer).common_prefix(&self.target));
+            }
+        } else if !self.extra_recipients.contains(&rpc.peer) {
+            self.initial_recipients.insert(rpc.peer);
+        } else if has_responded {
+            self.acknowledged += 1;
+        }
+    }
+
+    /// Returns the number of peers that have responded, inside or outside the region.
+    pub fn responder_count(&self) -> usize {
+        self.responders.len()
+    }
+
+    /// Chooses the region for a network of the given size, and returns the keys whose lookups cover it.
+    pub fn plan_lookups(&mut self, network_size: f64, k: usize) -> Vec<Vec<u8>> {
+        let bits = region_bits(network_size, k);
+        self.bits = Some(bits);
+        (bits..).take(EXTRA_LOOKUPS).map(|cpl| find_key_with_cpl(&self.target, cpl).to_vec()).collect()
+    }
+
+    /// Returns the peers found in the region that have not been sent the record.
+    pub fn remaining_peers(&self) -> Vec<PeerId> {
+        let Some(bits) = self.bits else { return Vec::new() };
+        self.responders
+            .iter()
+            .filter(|(_, cpl)| **cpl >= bits)
+            .map(|(peer, _)| *peer)
+            .filter(|peer| !self.initial_recipients.contains(peer) && !self.extra_recipients.contains(peer))
+            .collect()
+    }
+
+    /// Returns the remaining peers, and counts their acknowledgments from now on.
+    pub fn take_remaining_peers(&mut self) -> Vec<PeerId> {
+        let peers = self.remaining_peers();
+        self.extra_recipients.extend(&peers);
+        peers
+    }
+
+    /// Records that `peer` was sent the provider record, which the protocol does not acknowledge.
+    pub fn on_announced(&mut self, peer: PeerId) {
+        self.extra_recipients.insert(peer);
+        self.acknowledged += 1;
+    }
+
+    pub fn summary(&self) -> RegionPutSummary {
+        let found = self.extra_recipients.len() + self.remaining_peers().len();
+        RegionPutSummary {
+            bits: self.bits.unwrap_or(0),
+            found: u32::try_from(found).unwrap_or(u32::MAX),
+            acknowledged: self.acknowledged,
+        }
+    }
+}
+
+/// Searches by brute force for a key whose position has a common prefix of exactly `cpl` bits with `target`.
+fn find_key_with_cpl(target: &Position, cpl: u16) -> [u8; 8] {
+    (0..=u64::MAX)
+        .map(u64::to_be_bytes)
+        .find(|key| Position::from_preimage(key).common_prefix(target) == cpl)
+        .unwrap_or_default()
+}
+
+/// Estimates the size of the network from a complete routing table. The result is too low if buckets have gaps.
 ///
 /// A node knows every peer that is closer than its last full bucket. Those peers and the node itself populate a known
 /// fraction of the keyspace, from which the total is extrapolated.

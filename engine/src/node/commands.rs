@@ -5,7 +5,7 @@ use libp2p::kad::{RoutingUpdate, store::RecordStore as _};
 use super::{
     Node, SubmittedCommand, behaviour,
     message_size::{self, MAX_MESSAGE_SIZE},
-    queries::{self, PutScope, key_too_long_answer, write_error_answer},
+    queries::{self, RecordScope, key_too_long_answer, write_error_answer},
     store::record_key,
 };
 use crate::{
@@ -25,7 +25,7 @@ impl Node {
 
         match command {
             NodeCommand::Get { key }
-            | NodeCommand::Provide { key }
+            | NodeCommand::Provide { key, .. }
             | NodeCommand::Providers { key }
             | NodeCommand::Closest { key }
             | NodeCommand::Copies { key, .. }
@@ -35,10 +35,13 @@ impl Node {
             }
             NodeCommand::Get { key } => self.queries.get(ctx, command_id, &key),
             NodeCommand::Put { key, value, in_region } => {
-                let scope = if in_region { PutScope::Region } else { PutScope::Closest };
+                let scope = if in_region { RecordScope::Region } else { RecordScope::Closest };
                 self.queries.put(ctx, command_id, &key, value, scope);
             }
-            NodeCommand::Provide { key } => self.queries.provide(ctx, command_id, &key),
+            NodeCommand::Provide { key, in_region } => {
+                let scope = if in_region { RecordScope::Region } else { RecordScope::Closest };
+                self.queries.provide(ctx, command_id, &key, scope);
+            }
             NodeCommand::Providers { key } => self.queries.find_providers(ctx, command_id, &key),
             NodeCommand::Closest { key } => self.queries.find_closest(ctx, command_id, &key),
             NodeCommand::Bootstrap => self.queries.bootstrap(ctx, command_id),

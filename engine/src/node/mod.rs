@@ -192,7 +192,7 @@ impl Node {
             routing: Routing::default(),
             peers: Peers::default(),
             probes: Probes::new(),
-            queries: Queries::new(&ctx.config),
+            queries: Queries::new(&ctx.config, saved.size_estimator),
             requests: saved.requests,
             started_at: saved.started_at,
             ctx,
@@ -409,7 +409,7 @@ impl Node {
     /// reported query end immediately.
     fn detach_observer(&mut self) {
         let ctx = &mut self.ctx;
-        self.queries.abort_region_puts(ctx);
+        self.queries.abort_region_jobs(ctx);
         let mut unfinished = self.probes.abort_all(ctx, &mut self.peers);
         self.queries.on_probes_aborted(ctx);
 
@@ -468,6 +468,11 @@ impl Node {
         }
 
         let table = self.routing.entries_if_changed(&mut self.ctx);
-        Some(SavedState { started_at: self.started_at, requests: std::mem::take(&mut self.requests), table })
+        Some(SavedState {
+            started_at: self.started_at,
+            requests: std::mem::take(&mut self.requests),
+            table,
+            size_estimator: self.queries.take_size_estimator(),
+        })
     }
 }

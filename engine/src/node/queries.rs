@@ -3,6 +3,7 @@
 mod commands;
 mod copies;
 mod ipns;
+mod network_size;
 mod region;
 mod republish;
 mod running_commands;
@@ -12,7 +13,7 @@ mod store_check;
 mod tests;
 mod unsent;
 
-pub(super) use commands::{PutScope, key_too_long_answer, write_error_answer};
+pub(super) use commands::{RecordScope, key_too_long_answer, write_error_answer};
 pub(super) use steps::pause;
 
 use std::collections::{HashMap, HashSet};
@@ -34,11 +35,12 @@ use super::{
     transport,
 };
 use crate::dht::{
-    CommandId, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind, name::display_key,
+    CommandId, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind, SizeEstimator,
+    name::display_key,
 };
 use copies::{CopyChecks, CopyRound, CopyTarget};
 use ipns::IpnsCheck;
-use region::RegionPut;
+use region::RegionJob;
 use republish::RepublishQueue;
 use running_commands::RunningCommands;
 use unsent::UnsentQueue;
@@ -54,8 +56,10 @@ pub(super) struct Queries {
     commands: RunningCommands,
     follow_ups: HashMap<kad::QueryId, FollowUp>,
     unreported: Vec<UnreportedQuery>,
-    /// The running `put --region` operations, keyed by their initial `put` query.
-    regions: HashMap<QueryId, RegionPut>,
+    /// The running commands with `--region`, keyed by their initial query.
+    regions: HashMap<kad::QueryId, RegionJob>,
+    /// This is `None` for a demo node that started with a complete routing table.
+    size_estimator: Option<Box<SizeEstimator<kad::QueryId>>>,
     /// The queries whose stored values are being checked.
     store_checks: HashSet<QueryId>,
     copy_checks: CopyChecks,
@@ -99,8 +103,9 @@ enum FollowUp {
     IpnsCheck(IpnsCheck),
     /// The query finds the peers that a `copies` round then sends its requests to.
     Copies(CopyRound),
-    /// The query finds further peers for the given `put --region`, or stores the value on them.
-    Region(QueryId),
+    /// The query finds further peers for the command with `--region` that began with the given query, or stores the
+    /// value on them.
+    Region(kad::QueryId),
 }
 
 /// The value that a `put` query is storing.
@@ -109,17 +114,23 @@ struct StoredValue {
     value: Vec<u8>,
     /// The peers for which it is unclear whether they have stored the value.
     unconfirmed: Vec<PeerId>,
-    region: Option<Box<RegionPut>>,
 }
 
 impl Queries {
-    pub(super) fn new(config: &Config) -> Self {
+    /// `saved_estimator` holds the samples of a node that is waking up.
+    pub(super) fn new(config: &Config, saved_estimator: Option<Box<SizeEstimator<kad::QueryId>>>) -> Self {
+        let size_estimator = if config.initial_table.is_some() {
+            saved_estimator
+        } else {
+            Some(Box::new(SizeEstimator::new(config.identity.public().to_peer_id(), config.k)))
+        };
         Self {
             ids: QueryIds::new(config.query_counter.clone()),
             commands: RunningCommands::default(),
             follow_ups: HashMap::new(),
             unreported: Vec::new(),
             regions: HashMap::new(),
+            size_estimator,
             store_checks: HashSet::new(),
             copy_checks: CopyChecks::default(),
             republish_queue: RepublishQueue::new(config),
@@ -225,17 +236,16 @@ impl Queries {
     }
 
     /// Updates a query's follow-up when one of its requests is sent, succeeds or fails.
-    pub(super) fn on_query_rpc(&mut self, ctx: &Context, peers: &Peers, id: kad::QueryId, rpc: &Rpc) {
+    pub(super) fn on_query_rpc(&mut self, ctx: &mut Context, peers: &Peers, id: kad::QueryId, rpc: &Rpc) {
         self.unsent.on_rpc(id, rpc);
+        self.on_region_rpc(ctx, id, rpc);
+        if let Some(estimator) = &mut self.size_estimator {
+            estimator.on_rpc(id, rpc);
+        }
         let quirks = peers.connected().get(&rpc.peer).map(|connected| connected.quirks).unwrap_or_default();
 
         match (self.follow_ups.get_mut(&id), rpc.kind, &rpc.phase) {
             (Some(FollowUp::Copies(round)), ..) => round.on_rpc(rpc),
-            (Some(FollowUp::Region(put)), ..) => {
-                if let Some(region) = self.regions.get_mut(put) {
-                    region.on_rpc(rpc);
-                }
-            }
             (Some(FollowUp::Store(stored)), kind, phase) => {
                 let is_unconfirmed = match phase {
                     Phase::Answered { .. } => quirks.acknowledges_invalid_values,
@@ -245,15 +255,12 @@ impl Queries {
                 if kind == RpcKind::PutValue && is_unconfirmed {
                     stored.unconfirmed.push(rpc.peer);
                 }
-                if let Some(region) = &mut stored.region {
-                    region.on_rpc(rpc);
-                }
             }
             (
                 None | Some(FollowUp::Announcement { is_effective: false }),
                 RpcKind::AddProvider,
                 Phase::Asked { .. },
-            ) => {
+            ) if !rpc.late => {
                 let accepts_key = rpc.key.as_ref().is_some_and(|key| quirks.stores_providers_for(key.bytes()));
                 let is_remote = ctx.kademlia().is_remote_peer(&rpc.peer);
                 let has_address =
@@ -306,11 +313,21 @@ impl Queries {
         if is_bootstrap && !timed_out {
             bootstrap::skip_second_bootstrap(ctx);
         }
-        self.update_republish_queue(ctx, id, result.as_ref(), answered);
-        self.finish_publication(ctx, id);
 
         let query = self.ids.get(id);
         let observed_query = if ctx.is_observed() { query } else { None };
+        let target = self.size_estimator.as_mut().and_then(|estimator| estimator.on_query_finished(&id));
+        if !is_bootstrap
+            && let Some(query) = observed_query
+            && let Some(target) = target
+        {
+            self.report_size_estimate(ctx, query, &target);
+        }
+
+        self.update_republish_queue(ctx, id, result.as_ref(), answered);
+        self.finish_publication(ctx, id);
+        self.on_initial_query_finished(ctx, id, observed_query);
+
         let found = result.as_ref().map(closest_peers).unwrap_or_default();
         let closest = found.iter().map(|info| info.peer_id).collect();
         let mut outcome = Outcome { timed_out, closest, ..Outcome::default() };
@@ -325,10 +342,7 @@ impl Queries {
             (Some(FollowUp::Copies(round)), Some(query)) => {
                 outcome.unconfirmed = self.request_copies(ctx, peers, probes, query, round, found);
             }
-            (Some(FollowUp::Region(put)), _) => {
-                follow_up_result =
-                    self.on_region_query_finished(ctx, put).map(|event| FollowUpResult { query: put, event });
-            }
+            (Some(FollowUp::Region(initial)), _) => follow_up_result = self.on_region_query_finished(ctx, initial),
             (Some(FollowUp::Store(stored)), Some(query)) => {
                 outcome.unconfirmed = self.follow_up_on_put(ctx, peers, probes, query, stored);
             }
@@ -359,11 +373,8 @@ impl Queries {
         peers: &Peers,
         probes: &mut Probes,
         query: QueryId,
-        mut stored: StoredValue,
+        stored: StoredValue,
     ) -> Vec<PeerId> {
-        if let Some(region) = stored.region.take() {
-            self.start_region_lookups(ctx, query, *region);
-        }
         if stored.value.len() > LARGE_VALUE_THRESHOLD {
             info!(
                 target: log_target::QUERY,

@@ -7,7 +7,8 @@ use crate::{
     command::parse_node_index,
     demo::MAX_NODES,
     dht::{
-        Direction, Event, LookupDetails, NodeEvent, NodeIndex, PeerId, QueryId, Rpc, SessionInfo, StartedNodes, Timestamp, Warning,
+        Direction, Event, LookupDetails, NodeEvent, NodeIndex, PeerId, QueryId, Rpc, SessionInfo, StartedNodes,
+        Timestamp, Warning,
     },
     recording::{Milestone, Replayable},
     session::MAX_OBSERVED,

@@ -10,8 +10,8 @@ use super::{
 };
 use crate::dht::{
     Bucket, Cause, CopyReport, Direction, Event, Key, Kind, MdnsReport, Mode, Multiaddr, NodeEvent, Outcome, PeerId,
-    Phase, PingReport, Position, QueryId, Quorum, Rpc, SessionInfo, Timestamp, Verdict, Via, name, short_id,
-    truncate_chars,
+    Phase, PingReport, Position, QueryId, Quorum, RegionPutSummary, Rpc, SessionInfo, Timestamp, Verdict, Via, name,
+    short_id, truncate_chars,
 };
 
 /// How far two computed start times may differ and still belong to the same run of a node. They are not exact, because
@@ -58,9 +58,10 @@ impl State {
             Event::ReadBack { query, holders } => {
                 self.add_follow_up_result(*query, |query| query.read_back_count = Some(*holders), now)
             }
-            Event::RegionStored { query, region } => {
-                self.add_follow_up_result(*query, |query| query.region = Some(*region), now)
+            Event::SizeEstimated { query, estimate } => {
+                self.queries.update(*query, |query| query.size_estimate = Some(*estimate))
             }
+            Event::RegionStored { query, region } => self.on_region_stored(*query, *region, now),
             Event::StoreChecked { query, checks: held } => self.add_follow_up_result(
                 *query,
                 |query| query.store_checks = Some(held.iter().copied().collect()),
@@ -556,6 +557,15 @@ impl State {
         {
             self.queries.update(query_id, |query| query.crawl_closest = Some(closest));
         }
+    }
+
+    fn on_region_stored(&mut self, query_id: QueryId, region: RegionPutSummary, now: Timestamp) -> bool {
+        let is_known = self.queries.update(query_id, |query| query.region = Some(region));
+        // A demo network delays the end of a `provide`, which then gets its verdict later.
+        if self.queries.get(query_id).is_some_and(|query| query.finished.is_some()) {
+            self.report_verdict(query_id, now);
+        }
+        is_known
     }
 
     fn on_copies(&mut self, query_id: QueryId, key: &Key, copies: &CopyReport, now: Timestamp) -> bool {

@@ -15,7 +15,8 @@ use super::{
 };
 use crate::dht::{
     Cause, CopyReport, Failure, GroundTruth, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn,
-    RegionPutSummary, Rpc, RpcKind, SignedValue, StoreCheck, Timestamp, Verdict, name, short_id, truncate_chars,
+    RegionPutSummary, Rpc, RpcKind, SignedValue, SizeEstimate, StoreCheck, Timestamp, Verdict, name, short_id,
+    truncate_chars,
 };
 
 /// Limit on the lookups kept per bootstrap, which runs one for each bucket beyond the closest non-empty one.
@@ -74,6 +75,8 @@ pub struct Query {
     /// How many of the acknowledging peers returned the value on request, or `None` if this was not checked.
     pub read_back_count: Option<usize>,
     pub region: Option<RegionPutSummary>,
+    /// The size of the network according to other lookups, if the node reported it for this query.
+    pub size_estimate: Option<SizeEstimate>,
     /// Set if the query queued its record to be sent later, or sent such a record.
     pub deferral: Option<Deferral>,
     /// What each peer with an unconfirmed store turned out to hold, once it has been checked.
@@ -138,6 +141,7 @@ impl Query {
             unsent_stores: 0,
             read_back_count: None,
             region: None,
+            size_estimate: None,
             deferral: None,
             store_checks: None,
             values: Vec::new(),

@@ -3,10 +3,13 @@
 use std::fs;
 
 use kadscope::{
-    ui::{Focus, Page, Ui},
+    ui::{
+        Page, Ui,
+        action::{Action, AppAction},
+    },
     view::{self, Scene, Theme},
 };
-use kadscope_engine::{dht::QueryId, recording::Player, session::ReplayModel};
+use kadscope_engine::{dht::QueryId, recording::Player, replay::ReplayModel};
 use ratatui::{Terminal, backend::TestBackend};
 
 use super::{
@@ -25,10 +28,12 @@ fn screen_of_put(log: &str) -> String {
     let mut player = Player::open(&path, ReplayModel::default()).expect("the log should be a recording");
     while player.step() {}
 
-    let ui = Ui { focus: Focus::Pane, pages: vec![Page::Query(QueryId(1)).into()], ..Ui::default() };
     let state = player.state().state().expect("the log should have a session");
+    let mut ui = Ui::default();
+    let open_page = Action::App(AppAction::OpenPage(Page::Query(QueryId(1))));
+    ui.update(open_page, state, player.state().demo(), player.position().time);
     let theme = Theme::color();
-    let scene = Scene { state, demo: player.state().demo(), ui: &ui, theme: &theme, now: player.position().1 };
+    let scene = Scene { state, demo: player.state().demo(), ui: &ui, theme: &theme, now: player.position().time };
 
     let mut terminal = Terminal::new(TestBackend::new(160, 48)).expect("a test backend does not fail");
     terminal

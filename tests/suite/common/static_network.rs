@@ -62,14 +62,15 @@ impl StaticNetwork {
     ) -> Self {
         let peers: Vec<PeerIdentity> = (0..node_count).map(PeerIdentity::from_index).collect();
         let tables = SettledTables::new(peers.iter().map(|peer| Position::from_peer(&peer.id)).collect(), 7);
-        let node_config = |node_index: NodeIndex| {
+        let node_config = |node_index: usize| {
             let mut config = node::Config::new(peers[node_index].keypair.clone());
             config.policy = node::Policy::DEMO;
             configure(&mut config);
             config.listen = vec![peers[node_index].address.clone()];
             config.demo_node_count = node_count;
-            let entries = tables.entries(node_index, config.k);
-            config.initial_table = Some(entries.map(|index| (peers[index].id, peers[index].address.clone())).collect());
+            let entries = tables.entries(NodeIndex(node_index), config.k);
+            config.initial_table =
+                Some(entries.map(|index| (peers[index.0].id, peers[index.0].address.clone())).collect());
             config
         };
 
@@ -153,7 +154,7 @@ impl PeerIdentity {
 
     /// Derives the key pair from the index, so that the distances between keys and silent nodes are the same in every
     /// run.
-    fn from_index(node_index: NodeIndex) -> Self {
+    fn from_index(node_index: usize) -> Self {
         let mut secret = [0; 32];
         secret[..size_of::<usize>()].copy_from_slice(&node_index.to_le_bytes());
         Self::new(Keypair::ed25519_from_bytes(secret).expect("any 32 bytes are a valid secret key"))

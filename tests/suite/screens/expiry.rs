@@ -1,6 +1,6 @@
 //! What the screens say about a value whose copies on other nodes have expired.
 
-use kadscope_engine::dht::{CopyKind, CopyReport, PeerCopy, RecordOrigin, StoredRecord};
+use kadscope_engine::dht::{CopyKind, CopyReport, NodeIndex, PeerCopy, RecordOrigin, StoredRecord};
 
 use super::*;
 
@@ -20,7 +20,7 @@ fn expired_value(pane: Pane) -> World {
     let own = StoredRecord { value, publisher: Some(id(0)), how, ..StoredRecord::new(key.clone(), 5) };
     world.start_query(68.0, 1, Kind::Put, "greeting");
     world.apply(68.0, NodeEvent::RecordStored(Box::new(own)));
-    world.demo.set_holder(0, RecordKind::Value, &key, true);
+    world.demo.set_holder(NodeIndex::FIRST, RecordKind::Value, &key, true);
     let closest = world.demo.closest(&key.position(), 4, Some(&id(0)));
     let closest: Vec<PeerId> = closest.into_iter().map(|number| world.demo.nodes[number].peer).collect();
     for phase in [ASKED, answered(vec![])] {
@@ -66,7 +66,7 @@ fn expired_copies_are_shown_wherever_value_is() {
 #[test]
 fn network_trusts_true_holders_more_than_ttl() {
     let mut world = expired_value(Pane::Nodes);
-    world.demo.set_holder(7, RecordKind::Value, &Key::new("greeting"), true);
+    world.demo.set_holder(NodeIndex(7), RecordKind::Value, &Key::new("greeting"), true);
     let screen = world.screen(160, 48);
     assert_shows(&screen, "held by you and 1 other");
     assert_hides(&screen, "expired");

@@ -3,7 +3,7 @@
 use crossterm::event::KeyCode;
 use kadscope::view::Colors;
 use kadscope_engine::{
-    dht::{GroundTruth, StoreCheck},
+    dht::{GroundTruth, NodeIndex, StoreCheck},
     state::lookup::PeerStage,
 };
 
@@ -75,7 +75,7 @@ pub(super) fn scored() -> World {
     simulation.store(&holders, None);
     holders.push(id(0));
     for holder in &holders {
-        simulation.world.demo.set_holder(number_of(holder).into(), RecordKind::Value, &simulation.key, true);
+        simulation.world.demo.set_holder(NodeIndex(number_of(holder).into()), RecordKind::Value, &simulation.key, true);
     }
     let truth = GroundTruth { closest: true_closest, holders: holders.into_iter().collect(), ..GroundTruth::default() };
     simulation.world.apply(simulation.seconds, Event::Truth { query: QUERY, truth });

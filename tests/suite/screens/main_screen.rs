@@ -8,6 +8,7 @@ use super::{
     simulation::{QUERY, lookup},
     *,
 };
+use kadscope_engine::dht::NodeIndex;
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
     vec![
@@ -123,7 +124,7 @@ fn result_of_put_counts_nodes_that_stopped_later() {
         (20, "All of them have since stopped."),
     ] {
         for peer in holders.iter().take(count) {
-            world.demo.set_state(simulation::number_of(peer).into(), LifecycleState::Stopped);
+            world.demo.set_state(NodeIndex(simulation::number_of(peer).into()), LifecycleState::Stopped);
         }
         assert_shows(&world.screen(100, 30), sentence);
     }

@@ -3,6 +3,7 @@
 use kadscope::ui::node_list::NodesView;
 
 use super::{panes::lan, *};
+use kadscope_engine::dht::NodeIndex;
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
     vec![
@@ -106,7 +107,7 @@ fn large_network_is_shaded_and_keeps_nodes_that_matter() {
         assert_shows(&network.text(), "░░░");
         for index in &holders {
             let area = nodes.get(&world.demo.nodes[*index].peer);
-            assert!(area.is_some(), "holder n{index} is missing from\n{}", network.text());
+            assert!(area.is_some(), "holder {index} is missing from\n{}", network.text());
         }
     }
 }
@@ -122,7 +123,7 @@ fn nodes_keep_their_places() {
     assert!(before.len() > 100, "{}", world.screen(120, 40));
 
     world.now = timestamp(200.0);
-    world.demo.set_state(30, LifecycleState::Stopped);
+    world.demo.set_state(NodeIndex(30), LifecycleState::Stopped);
     world = world.with_selection(Pane::Nodes, Row::Peer(id(31)));
     assert_eq!(places(&world), before);
 }
@@ -158,6 +159,6 @@ fn close_nodes_without_copy_stand_out() {
     let closest = world.demo.closest(&Key::new("greeting").position(), 20, Some(&id(0)));
     for (rank, index) in closest.into_iter().enumerate() {
         let glyph = frame.buffer[nodes[&world.demo.nodes[index].peer].as_position()].symbol();
-        assert_eq!(glyph, if rank < 3 { "□" } else { "■" }, "n{index}\n{}", frame.text());
+        assert_eq!(glyph, if rank < 3 { "□" } else { "■" }, "{index}\n{}", frame.text());
     }
 }

@@ -1,7 +1,7 @@
 //! The view of the whole demo network on `F6`, and what the header says about that network.
 
 use kadscope::ui::node_list::{NodeColumn, NodesView};
-use kadscope_engine::dht::NodeRoles;
+use kadscope_engine::dht::{NodeIndex, NodeRoles};
 
 use super::*;
 
@@ -22,8 +22,8 @@ fn value_stored_under(name: &str) -> World {
             199 => LifecycleState::Waiting,
             _ => LifecycleState::Running,
         };
-        world.demo.set_state(index, life);
-        let node = &mut world.demo.nodes[index];
+        world.demo.set_state(NodeIndex(index), life);
+        let node = &mut world.demo.nodes[NodeIndex(index)];
         node.partition = u32::from((20..30).contains(&number));
         if life == LifecycleState::Running {
             node.table_size = 60 + index % 30;
@@ -34,7 +34,7 @@ fn value_stored_under(name: &str) -> World {
     for number in world.demo.closest(&key.position(), 23, Some(&id(0))).into_iter().skip(3) {
         world.demo.set_holder(number, RecordKind::Value, &key, true);
     }
-    world.demo.set_holder(0, RecordKind::Value, &key, true);
+    world.demo.set_holder(NodeIndex::FIRST, RecordKind::Value, &key, true);
     world.demo.conditions.latency = Duration::from_millis(50);
     world.demo.conditions.loss_percent = 10;
     world.demo.conditions.churn_per_minute = 30;
@@ -62,9 +62,9 @@ fn with_guests() -> World {
         let peer = id(300 + number);
         let address = multiaddr(&format!("/ip4/192.168.1.{}/tcp/4001", 20 + number));
         let guests = &mut world.demo.guests;
-        guests.on_connected(0, peer, address.clone());
+        guests.on_connected(NodeIndex::FIRST, peer, address.clone());
         if number == 1 {
-            guests.on_disconnected(0, &peer);
+            guests.on_disconnected(NodeIndex::FIRST, &peer);
             guests.on_dial_failed(&peer);
         }
         if number > 0 {
@@ -79,7 +79,7 @@ fn with_guests() -> World {
 fn building() -> World {
     let mut world = before_first_query();
     for index in 100..200 {
-        world.demo.set_state(index, LifecycleState::Waiting);
+        world.demo.set_state(NodeIndex(index), LifecycleState::Waiting);
     }
     world.demo.started_count = 100;
     world
@@ -122,11 +122,11 @@ fn header_shows_number_of_running_nodes() {
     assert_shows(&header(&world), "demo, 20 of 30 nodes up");
 
     for index in 20..30 {
-        world.demo.set_state(index, LifecycleState::Running);
+        world.demo.set_state(NodeIndex(index), LifecycleState::Running);
     }
     assert_shows(&header(&world), "demo, 30 nodes ·");
 
-    world.demo.set_state(3, LifecycleState::Stopped);
+    world.demo.set_state(NodeIndex(3), LifecycleState::Stopped);
     assert_shows(&header(&world), "demo, 29 of 30 nodes up");
 
     // A recording starts before it has listed its nodes.
@@ -153,7 +153,7 @@ fn large_network_shows_nodes_around_selection() {
     let mut world = before_first_query().with_filter("n1");
     world.grow_demo_network(10_000);
     world = world.with_nodes_sorted_by(NodeColumn::Distance);
-    let selected = Row::Peer(world.demo.nodes[1_500].peer);
+    let selected = Row::Peer(world.demo.nodes[NodeIndex(1_500)].peer);
 
     let screen = world.with_selection(Pane::Nodes, selected).screen(160, 48);
     assert_shows(&screen, "›n1500");
@@ -163,7 +163,7 @@ fn large_network_shows_nodes_around_selection() {
 #[test]
 fn sybils_are_marked_in_list_and_map_also_in_ascii() {
     let mut world = before_first_query();
-    world.demo.set_roles(&Arc::new(NodeRoles { sybils: vec![198, 199], ..NodeRoles::default() }));
+    world.demo.set_roles(&Arc::new(NodeRoles { sybils: vec![NodeIndex(198), NodeIndex(199)], ..NodeRoles::default() }));
     let list = world.clone().with_filter("sybil").with_nodes_view(NodesView::List);
 
     for (charset, glyph) in [(Charset::Unicode, '▲'), (Charset::Ascii, '^')] {

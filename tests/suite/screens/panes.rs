@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 
 use kadscope_engine::dht::{
-    Announcement, IgnoredResponse, LAN_PROTOCOL, MdnsInterface, MdnsReport, Mode, PROTOCOL, RemoteEntry, RemoteTable,
-    UnusableReason, Warning, group_into_buckets,
+    Announcement, IgnoredResponse, LAN_PROTOCOL, MdnsInterface, MdnsReport, Mode, NodeIndex, PROTOCOL, RemoteEntry,
+    RemoteTable, UnusableReason, Warning, group_into_buckets,
 };
 
 use super::*;
@@ -78,7 +78,7 @@ pub(super) fn demo_network_with_k(node_count: u16, k: usize) -> World {
     world.demo.started_count = node_count.into();
     for number in 0..node_count {
         world.demo.push(id(number));
-        world.demo.set_state(number.into(), LifecycleState::Running);
+        world.demo.set_state(NodeIndex(number.into()), LifecycleState::Running);
     }
     world.apply(0.1, NodeEvent::Listening { address: memory_address(0) });
 

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use kadscope_engine::state::{Lookup, Query};
 
 use super::*;
-use kadscope_engine::dht::CommandId;
+use kadscope_engine::dht::{CommandId, NodeIndex};
 
 pub(super) const NODE_COUNT: u16 = 200;
 /// The ID of the simulated query.
@@ -102,7 +102,9 @@ impl Simulation {
         let target = self.key.position();
         let is_known = |other: &u16| *other != number && (other * 31 + number * 17).is_multiple_of(6);
         let mut known: Vec<u16> = (1..NODE_COUNT).filter(is_known).collect();
-        known.sort_by_cached_key(|other| self.world.demo.nodes[usize::from(*other)].position.distance(&target));
+        known.sort_by_cached_key(|other| {
+            self.world.demo.nodes[NodeIndex(usize::from(*other))].position.distance(&target)
+        });
         let closer = known.into_iter().take(20).filter(|other| !(self.is_hidden)(*other)).map(id).collect();
         self.report(RpcKind::FindNode, peer, answered(closer));
     }

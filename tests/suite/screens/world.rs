@@ -15,6 +15,7 @@ use kadscope::{
 use ratatui::{layout::Position as ScreenPosition, text::Span};
 
 use super::*;
+use kadscope_engine::dht::{CommandId, NodeIndex};
 
 /// Deriving a peer ID from a key pair is slow without optimizations, so all worlds share one list.
 static PEER_IDS: LazyLock<Vec<PeerId>> = LazyLock::new(|| (0..320).map(crate::common::fixed_peer_id).collect());
@@ -68,7 +69,7 @@ impl World {
             cause: Cause::Command(number),
             known: (1..=3).map(id).collect(),
         };
-        self.apply(seconds, Event::Command { command_id: number, line: format!("{} {key}", kind.word()) });
+        self.apply(seconds, Event::Command { command_id: CommandId(number), line: format!("{} {key}", kind.word()) });
         self.apply(seconds, started);
     }
 
@@ -110,7 +111,7 @@ impl World {
     pub(super) fn grow_demo_network(&mut self, total: usize) {
         for index in self.demo.nodes.len()..total {
             self.demo.push(PeerId::random());
-            self.demo.set_state(index, LifecycleState::Running);
+            self.demo.set_state(NodeIndex(index), LifecycleState::Running);
         }
     }
 

@@ -39,7 +39,7 @@ async fn put_survives_twelve_seconds_between_steps() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 async fn provide_survives_twelve_seconds_between_steps() {
-    let command = NodeCommand::Provide { key: key("slow") };
+    let command = NodeCommand::Provide { key: key("slow"), in_region: false };
     assert_survives_slow_stepping(command, RpcKind::AddProvider, one_tenth_dead, Duration::from_secs(12)).await;
 }
 
@@ -47,7 +47,7 @@ async fn provide_survives_twelve_seconds_between_steps() {
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 async fn slowly_stepped_stores_survive_many_silent_peers() {
     let put = NodeCommand::Put { key: key("slow"), value: b"value".to_vec(), in_region: false };
-    let provide = NodeCommand::Provide { key: key("slow") };
+    let provide = NodeCommand::Provide { key: key("slow"), in_region: false };
     let delay = Duration::from_secs(15);
     tokio::join!(
         assert_survives_slow_stepping(put, RpcKind::PutValue, two_fifths_silent, delay),

@@ -11,7 +11,7 @@ use libp2p::{
     Multiaddr, PeerId,
     kad::{ConnectionType, KadPeer, QueryId},
     swarm::{
-        ConnectionHandler as _,
+        ConnectionHandler as _, NotifyHandler, ToSwarm,
         dial_opts::{DialOpts, PeerCondition},
     },
 };
@@ -77,18 +77,30 @@ impl Kademlia {
     /// Passes the pending announcements for `peer` to the handler of its new connection.
     pub(super) fn send_announcements(&mut self, peer: PeerId, handler: &mut Handler) {
         for announcement in self.take_announcements(peer) {
-            let provider = KadPeer {
-                node_id: self.local_peer_id,
-                multiaddrs: self.external_addresses.as_slice().to_vec(),
-                connection_ty: ConnectionType::Connected,
-            };
-            handler.on_behaviour_event(ToHandler::AddProvider {
-                key: announcement.key.bytes().to_vec().into(),
-                provider,
-                query_id: announcement.query,
-            });
+            handler.on_behaviour_event(self.announcement_message(announcement.query, &announcement.key));
             self.emit_correction(announcement.request_id(), Some(announcement.key), Phase::Asked { after_dial: true });
         }
+    }
+
+    /// Sends the announcement of a finished `query` to one more peer. Returns `false` if the peer is not connected.
+    pub(in crate::node) fn announce_if_connected(&mut self, query: QueryId, peer: PeerId, key: &Key) -> bool {
+        let Some(connection) = self.connections.newest(&peer) else { return false };
+        let event = self.announcement_message(query, key);
+        let handler = NotifyHandler::One(connection);
+        self.pending_events.push_back(ToSwarm::NotifyHandler { peer_id: peer, handler, event });
+
+        let request = RequestId { query, peer, kind: RpcKind::AddProvider };
+        self.emit_correction(request, Some(key.clone()), Phase::Asked { after_dial: false });
+        true
+    }
+
+    fn announcement_message(&self, query: QueryId, key: &Key) -> ToHandler {
+        let provider = KadPeer {
+            node_id: self.local_peer_id,
+            multiaddrs: self.external_addresses.as_slice().to_vec(),
+            connection_ty: ConnectionType::Connected,
+        };
+        ToHandler::AddProvider { key: key.bytes().to_vec().into(), provider, query_id: query }
     }
 
     /// Removes and returns the pending announcements for `peer`.

@@ -5,7 +5,7 @@ use libp2p::kad::{self, QueryId, Quorum, Record};
 use super::{
     FollowUp, Queries, StoredValue,
     ipns::{CheckTrigger, rejection_reason},
-    region::RegionPut,
+    region::RegionRecord,
 };
 use crate::{
     dht::{CommandId, CommandReply, Key, SignedValue, Warning, name::display_key, verdict::OutcomeCode},
@@ -20,9 +20,9 @@ use crate::{
 /// The limit on concurrent queries, which protects against runaway scripts.
 const MAX_QUERIES: usize = 1_000;
 
-/// The peers on which a `put` stores its value.
+/// The peers to which `put` or `provide` sends its record.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(in crate::node) enum PutScope {
+pub(in crate::node) enum RecordScope {
     /// The k closest peers.
     Closest,
     /// The k closest peers, and all other peers in the region of the key.
@@ -66,7 +66,7 @@ impl Queries {
         command_id: CommandId,
         key: &Key,
         value: Vec<u8>,
-        scope: PutScope,
+        scope: RecordScope,
     ) {
         if let Some(rejection) = check_put(ctx, key, &value) {
             ctx.finish_command(command_id, rejection);
@@ -95,7 +95,7 @@ impl Queries {
         command_id: CommandId,
         key: &Key,
         value: Vec<u8>,
-        scope: PutScope,
+        scope: RecordScope,
     ) {
         let record = Record::new(record_key(key), value.clone());
         // The store also limits the size of values, but any value that fits into a message is below that limit.
@@ -113,15 +113,14 @@ impl Queries {
             self.republish_queue.republish_after(ctx.config.republish_interval, key.clone());
         }
 
-        let region = match scope {
-            PutScope::Closest => None,
-            PutScope::Region => Some(Box::new(RegionPut::new(ctx, key, value.clone()))),
-        };
-        let stored = StoredValue { key: key.clone(), value, unconfirmed: Vec::new(), region };
+        if scope == RecordScope::Region {
+            self.start_region_job(id, key, RegionRecord::Value(value.clone()));
+        }
+        let stored = StoredValue { key: key.clone(), value, unconfirmed: Vec::new() };
         self.follow_ups.insert(id, FollowUp::Store(stored));
     }
 
-    pub(in crate::node) fn provide(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) {
+    pub(in crate::node) fn provide(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key, scope: RecordScope) {
         if ctx.swarm.external_addresses().next().is_none() {
             ctx.warn(Warning::NoAddress);
         }
@@ -129,9 +128,14 @@ impl Queries {
         let max_records = ctx.config.max_records;
         let limit =
             format!("providers of at most {max_records} keys, this node's included. Start with a larger --max-records");
-        self.start_command_query(ctx, command_id, |kad| {
+        let started = self.start_command_query(ctx, command_id, |kad| {
             kad.start_providing(record_key(key)).map_err(|_| store_error_answer(kad, "provide", key, &limit))
         });
+        if scope == RecordScope::Region
+            && let Some(id) = started
+        {
+            self.start_region_job(id, key, RegionRecord::Provider);
+        }
     }
 
     pub(in crate::node) fn find_providers(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) {

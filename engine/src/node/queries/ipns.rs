@@ -6,7 +6,7 @@
 use libp2p::kad::store::RecordStore as _;
 use tracing::info;
 
-use super::{FollowUp, PutScope, Queries};
+use super::{FollowUp, Queries, RecordScope};
 use crate::{
     dht::{
         CommandId, CommandReply, CopyKind, Key, SignedValue, Warning, describe_record_value, name::display_key,
@@ -28,7 +28,7 @@ pub(super) struct IpnsCheck {
 /// The reason why an IPNS record is about to be published.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum CheckTrigger {
-    Put { command_id: CommandId, scope: PutScope },
+    Put { command_id: CommandId, scope: RecordScope },
     Republish,
 }
 

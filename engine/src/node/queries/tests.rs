@@ -35,13 +35,13 @@ impl Fixture {
         let mut config = Config::new(Keypair::generate_ed25519());
         config.listen = vec!["/memory/0".parse().expect("an address")];
         let (signal_tx, signal_rx) = mpsc::channel();
-        let queries = Queries::new(&config);
+        let queries = Queries::new(&config, None);
         let ctx = Context::new(config, Some(Box::new(SignalForwarder(signal_tx)))).expect("a context");
         Self { ctx, queries, signal_rx }
     }
 
     /// Runs a `put` command up to the start of its query.
-    fn start_put(&mut self, value_len: usize, scope: PutScope) -> kad::QueryId {
+    fn start_put(&mut self, value_len: usize, scope: RecordScope) -> kad::QueryId {
         let key = Key::new("k");
         self.queries.put(&mut self.ctx, COMMAND_ID, &key, vec![0; value_len], scope);
         let id = self.pending_follow_up();
@@ -58,7 +58,7 @@ impl Fixture {
         let peer = PeerId::random();
         let key = Some(Key::new("k"));
         let rpc = Rpc { direction: Direction::Out, kind, phase, peer, key, query: None, late: false, reply: None };
-        self.queries.on_query_rpc(&self.ctx, &Peers::default(), id, &rpc);
+        self.queries.on_query_rpc(&mut self.ctx, &Peers::default(), id, &rpc);
     }
 
     fn finish_query(&mut self, id: kad::QueryId) {
@@ -111,7 +111,7 @@ async fn unobserved_announcement_drops_its_follow_up_when_finished() {
 #[tokio::test]
 async fn put_without_follow_ups_ends_with_its_query() {
     let mut fixture = Fixture::new();
-    let id = fixture.start_put(LARGE_VALUE_THRESHOLD, PutScope::Closest);
+    let id = fixture.start_put(LARGE_VALUE_THRESHOLD, RecordScope::Closest);
     assert_eq!(fixture.take_signals(), []);
 
     let end = fixture.end_signal(id);
@@ -126,7 +126,7 @@ async fn large_put_ends_after_read_back_and_store_check_in_either_order() {
 
     for follow_ups in [[read_back, store_check], [store_check, read_back]] {
         let mut fixture = Fixture::new();
-        let id = fixture.start_put(LARGE_VALUE_THRESHOLD + 1, PutScope::Closest);
+        let id = fixture.start_put(LARGE_VALUE_THRESHOLD + 1, RecordScope::Closest);
         let end = fixture.end_signal(id);
         fixture.report_request(id, RpcKind::PutValue, Phase::Failed { failure: Failure::TimedOut });
         fixture.finish_query(id);
@@ -142,7 +142,7 @@ async fn large_put_ends_after_read_back_and_store_check_in_either_order() {
 #[tokio::test]
 async fn region_put_ends_after_its_last_lookup() {
     let mut fixture = Fixture::new();
-    let id = fixture.start_put(1, PutScope::Region);
+    let id = fixture.start_put(1, RecordScope::Region);
     let end = fixture.end_signal(id);
     fixture.finish_query(id);
 
@@ -156,7 +156,7 @@ async fn region_put_ends_after_its_last_lookup() {
 #[tokio::test]
 async fn put_that_finished_unobserved_ends_for_the_next_observer() {
     let mut fixture = Fixture::new();
-    let id = fixture.start_put(LARGE_VALUE_THRESHOLD + 1, PutScope::Region);
+    let id = fixture.start_put(LARGE_VALUE_THRESHOLD + 1, RecordScope::Region);
     let end = fixture.end_signal(id);
     fixture.ctx.set_observer(None);
     fixture.finish_query(id);

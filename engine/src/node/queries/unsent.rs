@@ -262,7 +262,7 @@ impl Queries {
     fn start_put(&mut self, ctx: &mut Context, key: Key, value: Vec<u8>) -> Option<kad::QueryId> {
         let record = Record::new(record_key(&key), value.clone());
         let id = ctx.try_start_query(|kad| kad.put_record(record, Quorum::All).ok())?;
-        let stored = StoredValue { key, value, unconfirmed: Vec::new(), region: None };
+        let stored = StoredValue { key, value, unconfirmed: Vec::new() };
         self.follow_ups.insert(id, FollowUp::Store(stored));
         Some(id)
     }

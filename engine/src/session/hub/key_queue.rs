@@ -128,7 +128,7 @@ impl KeyQueue {
             Command::Node(
                 NodeCommand::Get { key }
                 | NodeCommand::Put { key, .. }
-                | NodeCommand::Provide { key }
+                | NodeCommand::Provide { key, .. }
                 | NodeCommand::Providers { key }
                 | NodeCommand::Closest { key }
                 | NodeCommand::Copies { key, .. }

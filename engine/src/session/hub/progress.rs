@@ -105,8 +105,11 @@ impl CommandTracker {
             | Event::RegionStored { query, .. }
             | Event::StoreChecked { query, .. }
             | Event::Copies { query, .. } => {
-                let finished_command = self.ending_with_result.remove(query);
-                if let Some(query) = state.queries.get(*query) {
+                let known_query = state.queries.get(*query);
+                // A demo network delays the end of a `provide`, so the result of `--region` can come first.
+                let is_running = known_query.is_some_and(|query| query.finished.is_none());
+                let finished_command = if is_running { None } else { self.ending_with_result.remove(query) };
+                if let Some(query) = known_query {
                     return self.on_query_result(query, finished_command, state);
                 }
             }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::{append_sentence, failures::describe_undialable_peer};
+use super::{append_sentence, failures::describe_undialable_peer, no_peers::advise_on_joining};
 use crate::{
-    dht::{Kind, RegionPutSummary, Verdict, format_short_duration, list_short_ids, pluralize, short_id},
+    dht::{Kind, RegionPutSummary, Verdict, format_short_duration, list_short_ids, short_id},
     state::{Query, State, program::ExpiryReport},
 };
 
@@ -23,19 +23,21 @@ pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State)
     append_sentence(text, describe_stale_entries(query, state));
     append_sentence(text, main_cause);
     append_sentence(text, describe_unreachable_peer(query, state));
+    append_sentence(text, advise_on_joining(query, state));
     append_sentence(text, sybil_warning);
 }
 
 fn describe_region_store(query: &Query) -> Option<String> {
     let RegionPutSummary { bits, found, acknowledged } = query.region?;
-    let region = format!("the region ({})", pluralize(bits.into(), "equal bit"));
+    let region = format!("the region ({bits}-bit shared prefix)");
     if found == 0 {
         return Some(format!("No other peer was found in {region}"));
     }
 
     let has_liars = query.truth.as_ref().is_some_and(|truth| truth.lying.is_some());
     let caveat = if has_liars { ", honest or not" } else { "" };
-    Some(format!("Also acknowledged by {acknowledged} of {found} more in {region}{caveat}"))
+    let action = if query.kind.is_provide() { "announced to" } else { "acknowledged by" };
+    Some(format!("Also {action} {acknowledged} of {found} more in {region}{caveat}"))
 }
 
 /// Describes the failed requests of a successful `get` in a demo network. Other verdicts already list their failures.

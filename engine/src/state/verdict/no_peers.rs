@@ -2,9 +2,13 @@
 
 use super::{by_count, failures::timeout_suffix};
 use crate::{
-    dht::{ChangeCause, LAN_PROTOCOL, Timestamp, format_peer_count, lowercase_first, sanitize_message},
-    state::{Peer, PeerStatus, Query, State},
+    dht::{ChangeCause, LAN_PROTOCOL, Timestamp, Warning, format_peer_count, lowercase_first, sanitize_message},
+    state::{Peer, PeerStatus, Query, State, notices::NoticeKind},
 };
+
+/// The remedy for a network whose bootstrap peers are gone.
+const JOIN_ADVICE: &str =
+    "You can join through any running peer of the network: `dial` its address, or start with --peer ADDR";
 
 /// Explains why a query sent no requests.
 pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
@@ -34,6 +38,10 @@ pub(super) fn explain_empty_table(state: &State) -> String {
         return format!("No peers to query: {diagnosis}");
     }
 
+    if are_bootstrap_peers_down(state) {
+        return format!("No peers to query: no bootstrap peer responded. {JOIN_ADVICE}");
+    }
+
     let last_change = state.routing_changes.newest_first(Timestamp::default(), None).next();
     let last_cause = last_change.and_then(|(_, change)| change.cause);
     if state.session.is_demo() && last_cause == Some(ChangeCause::NoServer) {
@@ -45,6 +53,27 @@ pub(super) fn explain_empty_table(state: &State) -> String {
     } else {
         "No peers to query. `dial` one, or start with --peer".to_owned()
     }
+}
+
+/// Explains how to join if a query had only bootstrap peers to start from, and none of them responded.
+pub(super) fn advise_on_joining(query: &Query, state: &State) -> Option<String> {
+    let has_no_response = query.requests > 0 && query.responses == 0;
+    (has_no_response && are_bootstrap_peers_down(state)).then(|| format!("No bootstrap peer responded. {JOIN_ADVICE}"))
+}
+
+/// Returns whether several bootstrap addresses have failed, and no peer has been reached in any other way.
+///
+/// Every named network has several. A single address is usually the user's own node, for which other advice is better.
+fn are_bootstrap_peers_down(state: &State) -> bool {
+    if state.peers.connected_count() > 0 || state.peers.server_count() > 0 {
+        return false;
+    }
+
+    let mut failed_addresses = state.notices.newest_first().filter_map(|notice| match &notice.kind {
+        NoticeKind::Warning(Warning::PeerNotReached { address, .. }) => Some(address),
+        _ => None,
+    });
+    failed_addresses.next().is_some_and(|first| failed_addresses.any(|other| other != first))
 }
 
 /// Explains why none of the known peers is in the routing table, and what to do about it.

@@ -15,8 +15,9 @@ use crate::{
         Event, Failure, GroundTruth, IgnoredResponse, Key, KeyReport, Kind, LyingPeers, MdnsInterface, MdnsReport,
         Mode, Multiaddr, NodeEvent, NodeIndex, NodeRoles, Obstacle, Outcome, PeerCopy, PeerId, Phase, PingReport,
         QueryCall, QueryId, QueryReturn, Quorum, RecordOrigin, RegionPutSummary, RemoteBucket, RemoteEntry,
-        RemoteTable, RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind, SessionInfo, StartedNodes,
-        StoreCheck, StoredProvider, StoredRecord, UnusableReason, Via, VisitedPeer, Warning, verdict::OutcomeCode,
+        RemoteTable, RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind, SessionInfo, SizeEstimate,
+        StartedNodes, StoreCheck, StoredProvider, StoredRecord, UnusableReason, Via, VisitedPeer, Warning,
+        verdict::OutcomeCode,
     },
     recording::line::{Derived, FinishedQuery},
 };
@@ -110,6 +111,9 @@ fn appended_events() -> Vec<Event> {
     events.extend(lecture_captions().map(|caption| Event::Caption(caption.into())));
     events.push(Event::SwarmKey { fingerprint: "45fc986bbc9388a11d939df26f730f0c".to_owned() });
     events.extend(notices().skip(FIFTH_WARNING_GROUP));
+    for estimate in [SizeEstimate { nodes: Some(9_850), lookups: 12 }, SizeEstimate { nodes: None, lookups: 0 }] {
+        events.push(Event::SizeEstimated { query: QUERY_ID, estimate });
+    }
     events
 }
 
