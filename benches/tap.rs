@@ -450,7 +450,7 @@ impl SessionNode {
         })
         .expect("failed to start recording");
 
-        let mut state = observed.borrow_and_update().clone();
+        let mut state = observed.current();
         state
             .wait_for(|state| state.buckets.entry_count() == network.table.len())
             .await
@@ -466,7 +466,7 @@ impl MeasuredNode for SessionNode {
         while let Progress::Started(_) = self.progress.recv().await.expect("the node should be running") {}
         let duration = start.elapsed();
 
-        let state = self.observed.borrow();
+        let state = self.observed.current();
         let requests = state.borrow().queries.iter().next().map_or(0, |query| query.requests);
         QueryCost { duration, requests }
     }

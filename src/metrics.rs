@@ -56,7 +56,7 @@ struct NodeCollector {
 impl NodeCollector {
     /// Creates a collector for the node that is currently selected.
     fn new(observed: ObservedState) -> Self {
-        let state = observed.borrow().clone();
+        let state = observed.current();
         let peer = state.borrow().session.peer;
         Self { observed, peer, state: Mutex::new(state) }
     }
@@ -64,7 +64,7 @@ impl NodeCollector {
 
 impl Collector for NodeCollector {
     fn encode(&self, mut encoder: DescriptorEncoder) -> fmt::Result {
-        let selected = self.observed.borrow().clone();
+        let selected = self.observed.current();
         let mut state = self.state.lock();
         let is_selected = selected.borrow().session.peer == self.peer;
         if is_selected {

@@ -179,13 +179,12 @@ struct Controller {
 
 impl Controller {
     fn is_paused(&self) -> bool {
-        session::read_state(&self.observed, |state| state.paused.is_some())
+        self.observed.read(|state| state.paused.is_some())
     }
 
     /// Submits a command from a viewer. Returns whether it was a `pause` that the node accepted.
     fn submit(&mut self, line: String, demo: &DemoNetwork) -> bool {
-        let command =
-            session::read_state(&self.observed, |state| parse(&line, &|word| resolve_peer_name(state, demo, word)));
+        let command = self.observed.read(|state| parse(&line, &|word| resolve_peer_name(state, demo, word)));
         match command {
             Ok(_) if self.read_only => {
                 self.reject(line, "this node takes no commands: it runs with --read-only".to_owned());
@@ -255,7 +254,7 @@ struct NoticeLogger {
 
 impl NoticeLogger {
     fn log_new(&mut self, observed: &ObservedState) {
-        let mut notices = session::read_state(observed, |state| self.new_notices(state));
+        let mut notices = observed.read(|state| self.new_notices(state));
         for notice in &notices {
             for line in self.format_lines(notice) {
                 stderr::log(notice.kind.tone().symbol(), &escape_unsafe_chars(&line));

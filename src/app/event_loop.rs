@@ -76,7 +76,7 @@ pub async fn run(
     shutdown: impl Future<Output = Result<ExitReason, Error>>,
 ) -> Result<ExitReason, Error> {
     let Channels { mut events, mut observed, demo, backend, mut replay, history, theme, themes } = channels;
-    let node = observed.borrow_and_update().clone();
+    let node = observed.current();
     let mut app = App {
         screen,
         ui,
@@ -109,8 +109,8 @@ pub async fn run(
                 }
             }
             _ = ticks.tick(), if app.ui.needs_ticks() => app.on_tick()?,
-            Ok(()) = observed.changed() => {
-                app.display.node = observed.borrow_and_update().clone();
+            Some(node) = observed.next_selected() => {
+                app.display.node = node;
                 app.on_state_changed();
             }
             changed = app.display.node.changed(), if !app.needs_redraw => match changed {

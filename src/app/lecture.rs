@@ -131,7 +131,7 @@ pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
     let (Session { mut task, observed, demo, commands }, progress) =
         lifecycle::start_session(session, record.as_ref(), |hub| Ok(hub.subscribe_progress()))?;
     let hub = commands.hub.clone();
-    let node = observed.borrow().clone();
+    let node = observed.current();
     let presenter = Presenter {
         ui: Ui::new(UiOptions { mode: ScreenMode::WebPage, script: Some(script), ..UiOptions::default() }),
         display: DisplayState::new(node, demo, Theme::color(), hub.clock()),
@@ -267,7 +267,7 @@ impl Presenter {
                 }
             }
         }
-        self.display.node = self.observed.borrow().clone();
+        self.display.node = self.observed.current();
         self.perform(Action::Tick);
     }
 

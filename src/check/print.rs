@@ -193,7 +193,7 @@ impl<W: Write> Printer<W> {
             failed: count_hops(PeerStage::Failed),
             stored: query.stored_at.len(),
             broken: is_judged.then_some(lookup.violations.len()),
-            rules: lookup.rules.filter(|_| is_judged),
+            rules: if is_judged { lookup.rules } else { None },
         };
         self.write_json(at, "lookup", &fields)?;
 

@@ -44,7 +44,7 @@ use kadscope_engine::{
     export::{self, Renderers},
     glossary,
     recording::{RecordingEntry, RecordingWriter},
-    session::{self, CommandOutcome, CommandSender, ObservedState, Progress, run_file_command},
+    session::{CommandOutcome, CommandSender, ObservedState, Progress, run_file_command},
     state::{DemoNetwork, Peer, PeerStatus, State, notices::NoticeKind, resolve_peer_name},
     text::LineError,
 };
@@ -176,7 +176,7 @@ impl Runner {
         }
 
         let started_at = Instant::now();
-        let mut state = self.observed.borrow().clone();
+        let mut state = self.observed.current();
         let peer_status = |_: &Arc<State>| "waiting for a peer".to_owned();
         wait_for(
             &mut state,
@@ -306,7 +306,7 @@ impl Runner {
     fn delegate_to_session(&mut self, command: SessionCommand, line: String) -> CommandId {
         let Self { observed, demo, commands, render_screen, .. } = self;
         let hub = commands.hub.clone();
-        let state = observed.borrow().clone();
+        let state = observed.current();
 
         let document = |path: &Path, lines: Option<&str>| {
             export::render_document(path, &state.borrow(), &demo.borrow(), hub.now(), lines)
@@ -401,7 +401,7 @@ impl Runner {
             |state: &Arc<State>| state.peers.iter().all(|peer| !is_new(peer) || peer.identified_at.is_some());
         let status = |_: &Arc<State>| "waiting for the peer to identify itself".to_owned();
 
-        let mut state = self.observed.borrow().clone();
+        let mut state = self.observed.current();
         wait_for(&mut state, all_identified, Some(Instant::now() + IDENTIFY_TIMEOUT), status).await;
     }
 
@@ -551,7 +551,7 @@ impl Runner {
     }
 
     fn with_state<T>(&self, read: impl FnOnce(&State) -> T) -> T {
-        session::read_state(&self.observed, read)
+        self.observed.read(read)
     }
 
     fn with_view<T>(&self, read: impl FnOnce(SessionView<'_>) -> T) -> T {

@@ -11,6 +11,7 @@ use kadscope_engine::{
         DemoNetwork, PeerStatus, State,
         changes::NO_CHANGES_MESSAGE,
         crawl::{
+            CrawlChanges,
             census::{Census, NO_CRAWL_MESSAGE, PARTIAL_CRAWL_MESSAGE, format_size_estimate, format_table_summary},
             format_crawl_title,
         },
@@ -237,7 +238,7 @@ pub(super) fn format_census(SessionView { state, demo, .. }: SessionView) -> Str
         lines.push(format_table_summary(census.table_count, entries, dead_entries));
     }
 
-    if let Some([new_peers, lost_peers]) = &crawl.changes
+    if let Some(CrawlChanges { new_peers, lost_peers }) = &crawl.changes
         && let Some(previous_crawl_at) = state.crawls.previous_finished_at()
     {
         lines.push(format!("Since the crawl of {}", format_session_time(previous_crawl_at)));

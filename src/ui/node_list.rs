@@ -11,7 +11,12 @@ use super::{
 };
 use kadscope_engine::{
     dht::{Key, Kind, NodeIndex, Position, QueryId, Timestamp},
-    state::{DemoNetwork, Queries, Query, State, crawl::Crawl, demo::RecordKind, filter::matches_filter},
+    state::{
+        DemoNetwork, Queries, Query, State,
+        crawl::Crawl,
+        demo::{DistanceOrder, RecordKind},
+        filter::matches_filter,
+    },
 };
 
 /// The filter keyword that matches the nodes holding the target key.
@@ -308,7 +313,8 @@ impl<'a> NodeList<'a> {
 
         let is_ascending = is_downward != self.sort.is_reversed;
         if self.sort.column == NodeColumn::Distance {
-            Box::new(self.demo.by_distance(self.origin, is_ascending, start))
+            let order = if is_ascending { DistanceOrder::ClosestFirst } else { DistanceOrder::FarthestFirst };
+            Box::new(self.demo.by_distance(self.origin, order, start))
         } else {
             Box::new(self.indices_from(start.map(|start| start.0), is_ascending).map(NodeIndex))
         }

@@ -282,7 +282,8 @@ impl Ui {
             }
             Some(Page::Census) => {
                 let changes = state.crawls.latest.as_ref().and_then(|crawl| crawl.changes.as_ref());
-                let listed = changes.into_iter().flatten().flat_map(|peers| peers.iter().take(MAX_LISTED_CHANGES));
+                let groups = changes.into_iter().flat_map(|changes| [&changes.new_peers, &changes.lost_peers]);
+                let listed = groups.flat_map(|peers| peers.iter().take(MAX_LISTED_CHANGES));
                 listed.map(|peer| Row::Peer(*peer)).collect()
             }
             Some(Page::Mdns) => state.mdns.announcements.keys().map(|peer| Row::Peer(*peer)).collect(),

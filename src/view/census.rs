@@ -12,7 +12,7 @@ use crate::ui::{MAX_LISTED_CHANGES, Row};
 use kadscope_engine::{
     dht::{PeerId, count_to_f64},
     state::crawl::{
-        Crawl,
+        Crawl, CrawlChanges,
         census::{Census, NO_CRAWL_MESSAGE, PARTIAL_CRAWL_MESSAGE, format_size_estimate, format_table_summary},
         format_crawl_title,
     },
@@ -83,7 +83,7 @@ fn write_failures(page: &mut PageWriter, scene: &Scene, crawl: &Crawl, census: &
 
 /// Writes which peers are new or lost since the previous crawl.
 fn write_changes(page: &mut PageWriter, scene: &Scene, crawl: &Crawl) {
-    let Some([new_peers, lost_peers]) = &crawl.changes else { return };
+    let Some(CrawlChanges { new_peers, lost_peers }) = &crawl.changes else { return };
     let Some(previous_end) = scene.state.crawls.previous_finished_at() else { return };
 
     page.heading(&format!("Since the crawl of {}", text::format_session_time(previous_end)));

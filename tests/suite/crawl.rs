@@ -14,6 +14,7 @@ use kadscope_engine::{
     },
     recording::Player,
     replay::ReplayModel,
+    state::crawl::CrawlChanges,
     state::{crawl::census::Census, demo::LifecycleState},
 };
 use serde_json::Value;
@@ -164,7 +165,8 @@ async fn second_crawl_reports_unreachable_peers_and_changes() {
 
     // The changes list the nodes that joined and left since the first crawl.
     let second_crawl = network.state.crawls.latest.clone().expect("the crawl should be stored");
-    let [joined, left] = second_crawl.changes.as_ref().expect("the second crawl should report changes");
+    let CrawlChanges { new_peers: joined, lost_peers: left } =
+        second_crawl.changes.as_ref().expect("the second crawl should report changes");
     assert_eq!(joined.iter().copied().collect::<BTreeSet<_>>(), &newcomers - &missed);
     let expected_left = dead.union(&missed).filter(|peer| !newcomers.contains(peer)).copied().collect();
     assert_eq!(left.iter().copied().collect::<BTreeSet<_>>(), expected_left);
@@ -172,7 +174,11 @@ async fn second_crawl_reports_unreachable_peers_and_changes() {
     let partial = run_crawl(&mut network, "crawl --limit 10").await;
     assert_eq!(partial.end, CrawlEnd::Limit);
     let changes = network.state.crawls.latest.as_ref().and_then(|crawl| crawl.changes.clone());
-    assert_eq!(changes, Some([vec![], vec![]]), "unvisited peers should not count as having left");
+    assert_eq!(
+        changes,
+        Some(CrawlChanges { new_peers: vec![], lost_peers: vec![] }),
+        "unvisited peers should not count as having left"
+    );
 
     // The census agrees with the individual reports.
     let census = Census::from_crawl(&second_crawl, &network.state.position);

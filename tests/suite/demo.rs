@@ -135,7 +135,7 @@ async fn switching_back_to_a_node_restores_its_state() {
     };
 
     // Run a query on n0.
-    let mut n0 = observed.borrow_and_update().clone();
+    let mut n0 = observed.current();
     n0.wait_for(|state| state.buckets.entry_count() > 0).await.expect("n0 should start");
     submit("put a hello");
     let has_finished_query = |state: &State| state.queries.iter().any(|query| query.finished.is_some());
@@ -144,8 +144,7 @@ async fn switching_back_to_a_node_restores_its_state() {
 
     // n7 starts with an empty history.
     submit("be n7");
-    observed.changed().await.expect("n7 should be selected");
-    let mut n7 = observed.borrow_and_update().clone();
+    let mut n7 = observed.next_selected().await.expect("n7 should be selected");
     n7.wait_for(|state| state.buckets.entry_count() > 0).await.expect("n7 should send a snapshot");
     assert_eq!(n7.borrow().session.peer, demo.borrow().nodes[NodeIndex(7)].peer);
     assert_eq!(n7.borrow().queries.len(), 0);
@@ -156,8 +155,7 @@ async fn switching_back_to_a_node_restores_its_state() {
 
     // n0 still has its earlier query.
     submit("be n0");
-    observed.changed().await.expect("n0 should be selected again");
-    let mut n0_again = observed.borrow_and_update().clone();
+    let mut n0_again = observed.next_selected().await.expect("n0 should be selected again");
     assert_eq!(n0_again.borrow().session.peer, n0_peer);
     let succeeded = |query: &Query| query.verdict.clone().map(|verdict| verdict.is_ok());
     let outcomes: Vec<_> = n0_again.borrow().queries.iter().map(succeeded).collect();
@@ -174,8 +172,7 @@ async fn switching_back_to_a_node_restores_its_state() {
     n0_again.wait_for(|state| reports_restart(state)).await.expect("the restart should be reported");
     demo.wait_for(|demo| demo.nodes[NodeIndex(7)].state == LifecycleState::Running).await.expect("n7 should run again");
     submit("be n7");
-    observed.changed().await.expect("n7 should be selected again");
-    let mut restarted = observed.borrow_and_update().clone();
+    let mut restarted = observed.next_selected().await.expect("n7 should be selected again");
     restarted.wait_for(|state| !state.listen_addresses.is_empty()).await.expect("n7 should send a snapshot");
     assert_eq!(restarted.borrow().queries.iter().filter(|query| query.is_from_command()).count(), 0);
 

@@ -21,7 +21,7 @@ use kadscope::{
 use kadscope_engine::{
     dht::{self, Cause, Kind, PeerId, QueryId, SessionInfo, Timestamp},
     node::NodeMessage,
-    session::{CommandSender, CommandTarget, Hub},
+    session::{CommandSender, CommandTarget, Hub, ObservedState},
     state::{DemoNetwork, State},
 };
 use ratatui::{Frame, Terminal, backend::TestBackend};
@@ -179,7 +179,7 @@ async fn run_explorer<F: Future<Output = Controls>>(
     let hub = Hub::without_network(Arc::new(move || Timestamp::from(started.elapsed())));
     let channels = Channels {
         events: keys_rx,
-        observed: observed_rx,
+        observed: ObservedState::new(observed_rx),
         demo: demo_rx,
         backend: app::Backend::Live(CommandSender::new(CommandTarget::Node(orders_tx), hub)),
         replay: None,

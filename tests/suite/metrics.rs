@@ -176,7 +176,7 @@ async fn metrics_match_state_of_first_node() {
     let Session { task: _task, mut observed, demo: _demo, mut commands } =
         common::start_session(session::Config::Demo(config));
     let address = serve_metrics(&observed);
-    let mut first_state = observed.borrow_and_update().clone();
+    let mut first_state = observed.current();
     first_state.wait_for(|state| state.buckets.entry_count() > 0).await.expect("the node should be running");
 
     submit(&mut commands, "put greeting hello");
@@ -193,8 +193,7 @@ async fn metrics_match_state_of_first_node() {
 
     // The metrics keep describing the first node after another one is selected.
     submit(&mut commands, "be n7");
-    observed.changed().await.expect("another node is shown");
-    let mut other_state = observed.borrow_and_update().clone();
+    let mut other_state = observed.next_selected().await.expect("another node is shown");
     other_state.wait_for(|state| state.buckets.entry_count() > 0).await.expect("the node should be running");
     assert_metrics_match(&first_state, address).await;
 }

@@ -120,7 +120,7 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
     })
     .expect("failed to start the writer thread");
 
-    let state = || observed.borrow().borrow().clone();
+    let state = || observed.current().borrow().clone();
     poll_until(|| !demo.borrow().is_starting() && !state().listen_addresses.is_empty()).await;
 
     for line in script {
@@ -171,7 +171,7 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
         while timeout(TEST_TIMEOUT, demo_updates.changed()).await.expect("timed out").is_ok() {}
     }
 
-    let mut state_updates = observed.borrow().clone();
+    let mut state_updates = observed.current();
     state_updates.mark_unchanged();
     assert_eq!(hub.finish(TEST_TIMEOUT), session::ShutdownReport { is_output_complete: true, recording_warning: None });
     assert!(!state_updates.has_changed().unwrap_or(false), "an event was reported after the end");

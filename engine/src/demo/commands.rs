@@ -78,8 +78,8 @@ impl Network {
 
     async fn run_command(&mut self, command_id: CommandId, command: DemoCommand) {
         let result = match command {
-            DemoCommand::Be { node, disjoint_paths: has_paths } => {
-                match self.request_switch(command_id, &node, has_paths).await {
+            DemoCommand::Be { node, disjoint_paths } => {
+                match self.request_switch(command_id, &node, disjoint_paths).await {
                     // A successful `be` emits its own result before it switches, because later events go to another state.
                     Ok(()) => return,
                     Err(message) => Err(message),

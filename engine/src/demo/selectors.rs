@@ -6,7 +6,7 @@ use super::{Network, oracle::Target};
 use crate::{
     command::{KeySelector, NodeSelector, format_key},
     dht::{Key, NodeIndex, short_id, truncate_chars},
-    state::demo::{LifecycleState, NodeRole, RecordKind},
+    state::demo::{DistanceOrder, LifecycleState, NodeRole, RecordKind},
 };
 
 /// Limit on the part of a key that an error message quotes.
@@ -207,8 +207,11 @@ impl Network {
                 && !holders.contains(node_index)
         };
 
-        let mut farthest: Vec<NodeIndex> =
-            demo.by_distance(key.position(), false, None).filter(is_eligible).take(amount.candidate_limit()).collect();
+        let mut farthest: Vec<NodeIndex> = demo
+            .by_distance(key.position(), DistanceOrder::FarthestFirst, None)
+            .filter(is_eligible)
+            .take(amount.candidate_limit())
+            .collect();
         let count = amount.resolve(farthest.len());
         if farthest.len() < count {
             return Err(GroupDescription::NON_HOLDERS.format_shortage_for_key(farthest.len(), key));

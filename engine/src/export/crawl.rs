@@ -33,8 +33,8 @@ pub(super) fn crawl_json(state: &State, demo: &DemoNetwork) -> Value {
         "tables": crawl.plan.read_tables,
         "requests": crawl.counts.requests,
         "peers": crawl.peers.iter().map(|peer| crawled_peer_json(crawl, peer, demo)).collect::<Vec<_>>(),
-        "came": crawl.changes.as_ref().map(|[joined, _]| peer_id_strings(joined)),
-        "went": crawl.changes.as_ref().map(|[_, left]| peer_id_strings(left)),
+        "came": crawl.changes.as_ref().map(|changes| peer_id_strings(&changes.new_peers)),
+        "went": crawl.changes.as_ref().map(|changes| peer_id_strings(&changes.lost_peers)),
     })
 }
 

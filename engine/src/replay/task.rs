@@ -23,6 +23,7 @@ use crate::{
     dht::Timestamp,
     recording::{Milestone, OpenError, Player},
     remote::{RemoteNode, other_recordings},
+    session::ObservedState,
     state::{DemoNetwork, State},
 };
 
@@ -100,7 +101,7 @@ pub(super) fn spawn_player(
     });
 
     let controls = ReplayControls { player: commands_tx, remote, clock };
-    Ok(ReplaySession { task, observed, demo, controls, playback: playback_rx })
+    Ok(ReplaySession { task, observed: ObservedState::new(observed), demo, controls, playback: playback_rx })
 }
 
 /// Returns the name of a followed file, along with the files that other instances of the program record to.

@@ -21,6 +21,7 @@ pub(crate) use file_commands::unavailable_message;
 pub use file_commands::{CommandReceipt, run_file_command};
 pub use hub::{CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport};
 pub(crate) use observed::MAX_OBSERVED;
+pub use observed::{ObservedState, StateReceiver};
 pub use signals::{Hangups, Signal, service_shutdown_signal, shutdown_signal};
 
 use std::sync::Arc;
@@ -37,7 +38,7 @@ use crate::{
     demo::{self, ObserverFactory as _},
     dht::{Event, NodeEvent, PeerId, SessionInfo, Timestamp},
     node,
-    state::{DemoNetwork, State},
+    state::DemoNetwork,
 };
 use observed::ObservedNodes;
 
@@ -89,17 +90,6 @@ pub struct Session {
     pub observed: ObservedState,
     pub demo: watch::Receiver<DemoNetwork>,
     pub commands: CommandSender,
-}
-
-/// The state of the observed node. `be` replaces the inner receiver with another node's.
-pub type ObservedState = watch::Receiver<watch::Receiver<Arc<State>>>;
-
-/// Passes the state of the observed node to `read`.
-pub fn read_state<T>(observed: &ObservedState, read: impl FnOnce(&State) -> T) -> T {
-    // Cloning the receiver releases the outer lock before the inner one is taken.
-    let receiver = observed.borrow().clone();
-    let state = receiver.borrow();
-    read(&state)
 }
 
 /// A function that returns the time since the start of the session.

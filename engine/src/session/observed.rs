@@ -4,7 +4,7 @@ use std::{collections::VecDeque, sync::Arc};
 
 use tokio::sync::watch;
 
-use super::{Hub, ObservedState};
+use super::Hub;
 use crate::{
     demo::ObserverFactory,
     dht::{Event, PeerId, SessionInfo, Timestamp, Warning},
@@ -15,12 +15,46 @@ use crate::{
 /// Limit on the nodes whose state is retained. Each state may take many megabytes.
 pub(crate) const MAX_OBSERVED: usize = 16;
 
+/// A receiver of one node's state.
+pub type StateReceiver = watch::Receiver<Arc<State>>;
+
+/// The state of the observed node, which `be` replaces with that of another.
+#[derive(Clone, Debug)]
+pub struct ObservedState {
+    selected: watch::Receiver<StateReceiver>,
+}
+
+impl ObservedState {
+    pub fn new(selected: watch::Receiver<StateReceiver>) -> Self {
+        Self { selected }
+    }
+
+    /// Returns a receiver for the node that is observed now. It stays with that node after `be`.
+    pub fn current(&self) -> StateReceiver {
+        self.selected.borrow().clone()
+    }
+
+    /// Passes the state of the observed node to `read`.
+    pub fn read<T>(&self, read: impl FnOnce(&State) -> T) -> T {
+        // Cloning the receiver releases the lock on the selection before the one on the state is taken.
+        let receiver = self.current();
+        let state = receiver.borrow();
+        read(&state)
+    }
+
+    /// Waits until another node is selected, and returns its receiver. Returns `None` if the session has ended.
+    pub async fn next_selected(&mut self) -> Option<StateReceiver> {
+        self.selected.changed().await.ok()?;
+        Some(self.selected.borrow_and_update().clone())
+    }
+}
+
 pub(super) struct ObservedNodes {
     hub: Hub,
     /// The nodes in the order in which they were last selected. The last one is being observed.
     visited: VecDeque<VisitedNode>,
     /// Publishes the state channel of the observed node.
-    selected_tx: watch::Sender<watch::Receiver<Arc<State>>>,
+    selected_tx: watch::Sender<StateReceiver>,
 }
 
 struct VisitedNode {
@@ -35,7 +69,7 @@ impl ObservedNodes {
         hub.set_observed(session.peer, state.clone());
 
         let visited = VecDeque::from([VisitedNode { peer: session.peer, state }]);
-        (Self { hub, visited, selected_tx }, observed)
+        (Self { hub, visited, selected_tx }, ObservedState::new(observed))
     }
 
     /// Removes and returns the retained state of a node, or creates an empty one.

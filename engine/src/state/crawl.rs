@@ -46,7 +46,7 @@ pub struct Crawl {
     pub protocols: Interner,
     /// The peers that only this crawl reached, and those that only the previous crawl reached. This is `None` until
     /// both crawls have finished.
-    pub changes: Option<[Vec<PeerId>; 2]>,
+    pub changes: Option<CrawlChanges>,
     /// The index of each peer in `peers`.
     indices: HashMap<PeerId, u32>,
 }
@@ -157,7 +157,10 @@ impl CrawlHistory {
         let Some(crawl) = self.running_mut() else { return };
         crawl.finished = Some((now, *summary));
         crawl.counts = summary.counts;
-        crawl.changes = previous.map(|previous| [crawl.peers_missed_by(&previous), previous.peers_missed_by(crawl)]);
+        crawl.changes = previous.map(|previous| CrawlChanges {
+            new_peers: crawl.peers_missed_by(&previous),
+            lost_peers: previous.peers_missed_by(crawl),
+        });
     }
 
     /// Adopts another node's crawls if its latest crawl has finished and is more recent.
@@ -206,6 +209,13 @@ impl CrawlHistory {
         }
         Some(KnownClosest { crawled_at: *finished_at, responder_count: summary.answered, closest })
     }
+}
+
+/// How a crawl differs from the previous one.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct CrawlChanges {
+    pub new_peers: Vec<PeerId>,
+    pub lost_peers: Vec<PeerId>,
 }
 
 impl Crawl {

@@ -6,7 +6,7 @@ mod nodes;
 mod position_index;
 
 pub use nodes::DemoNodes;
-pub use position_index::PositionIndex;
+pub use position_index::{DistanceOrder, PositionIndex};
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
@@ -503,7 +503,7 @@ impl DemoNetwork {
             let node = &self.nodes[index];
             node.state == LifecycleState::Running && node.is_honest_server() && Some(&node.peer) != exclude
         };
-        self.by_distance(*target, true, None).filter(is_candidate).take(limit).collect()
+        self.by_distance(*target, DistanceOrder::ClosestFirst, None).filter(is_candidate).take(limit).collect()
     }
 
     /// Returns the indices of all nodes, ordered by their distance to `target`.
@@ -512,11 +512,11 @@ impl DemoNetwork {
     pub fn by_distance(
         &self,
         target: Position,
-        closest_first: bool,
+        order: DistanceOrder,
         after: Option<NodeIndex>,
     ) -> impl Iterator<Item = NodeIndex> {
         let after = after.map(|index| self.nodes[index].position);
-        self.position_index.by_distance(target, closest_first, after)
+        self.position_index.by_distance(target, order, after)
     }
 
     /// Returns the number of nodes in a lifecycle state.
@@ -542,7 +542,7 @@ impl DemoNetwork {
     /// Lengths for which no node has been started are skipped.
     pub fn running_counts_by_cpl(&self, position: &Position) -> impl Iterator<Item = (u16, usize)> {
         let has_started = |slot: usize| self.node_in_slot(slot).state != LifecycleState::Waiting;
-        let closest = self.by_distance(*position, true, None).next();
+        let closest = self.by_distance(*position, DistanceOrder::ClosestFirst, None).next();
         let depth = closest.map_or(0, |index| self.nodes[index].position.common_prefix(position) + 1);
         (0..depth)
             .filter(move |&cpl| self.position_index.with_cpl(position, cpl).any(has_started))

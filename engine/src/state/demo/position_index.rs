@@ -33,6 +33,13 @@ struct Subtree {
     depth: u16,
 }
 
+/// The order in which nodes are listed by their distance to a target.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum DistanceOrder {
+    ClosestFirst,
+    FarthestFirst,
+}
+
 impl PositionIndex {
     /// Adds nodes, given as pairs of position and node index.
     pub fn extend(&mut self, nodes: impl IntoIterator<Item = (Position, NodeIndex)>) {
@@ -138,12 +145,12 @@ impl PositionIndex {
     pub fn by_distance(
         &self,
         target: Position,
-        closest_first: bool,
+        order: DistanceOrder,
         after: Option<Position>,
     ) -> impl Iterator<Item = NodeIndex> {
         // This is a depth-first traversal. The subtree to visit next is on top of the stack.
         let mut stack = match after {
-            Some(start) => self.subtrees_after(&start, &target, closest_first),
+            Some(start) => self.subtrees_after(&start, &target, order),
             None => vec![Subtree { slots: self.all_slots(), depth: 0 }],
         };
         iter::from_fn(move || {
@@ -151,7 +158,7 @@ impl PositionIndex {
                 let Subtree { slots, depth } = stack.pop()?;
                 if slots.len() > 1 && depth < KEY_BITS {
                     let mut halves = self.split_toward(slots, depth, &target);
-                    if closest_first {
+                    if order == DistanceOrder::ClosestFirst {
                         halves.reverse();
                     }
                     stack.extend(halves.map(|slots| Subtree { slots, depth: depth + 1 }));
@@ -163,13 +170,13 @@ impl PositionIndex {
     }
 
     /// Returns the subtrees that a traversal still has to visit once it has reached `start`, with the next one last.
-    fn subtrees_after(&self, start: &Position, target: &Position, closest_first: bool) -> Vec<Subtree> {
+    fn subtrees_after(&self, start: &Position, target: &Position, order: DistanceOrder) -> Vec<Subtree> {
         let mut remaining = Vec::new();
         let mut slots = self.all_slots();
         for bit in 0..KEY_BITS {
             let [own_half, sibling] = self.split_toward(slots, bit, start);
             let is_sibling_farther = is_bit_set(start, bit) == is_bit_set(target, bit);
-            if is_sibling_farther == closest_first {
+            if is_sibling_farther == (order == DistanceOrder::ClosestFirst) {
                 remaining.push(Subtree { slots: sibling, depth: bit + 1 });
             }
             slots = own_half;
@@ -202,16 +209,20 @@ mod tests {
         }
 
         let target = Position::from_preimage(b"key");
-        let traverse = |closest_first, after| index.by_distance(target, closest_first, after).collect::<Vec<_>>();
+        let traverse = |order, after| index.by_distance(target, order, after).collect::<Vec<_>>();
         let reversed = |nodes: &[NodeIndex]| nodes.iter().rev().copied().collect::<Vec<_>>();
         let mut expected: Vec<NodeIndex> = NodeIndex::range(0..300).collect();
         expected.sort_by_key(|&node| positions[node.0].distance(&target));
-        assert_eq!(traverse(true, None), expected);
-        assert_eq!(traverse(false, None), reversed(&expected));
+        assert_eq!(traverse(DistanceOrder::ClosestFirst, None), expected);
+        assert_eq!(traverse(DistanceOrder::FarthestFirst, None), reversed(&expected));
         for (rank, &node) in expected.iter().enumerate() {
             let after = Some(positions[node.0]);
-            assert_eq!(traverse(true, after), expected[rank + 1..], "outward from rank {rank}");
-            assert_eq!(traverse(false, after), reversed(&expected[..rank]), "inward from rank {rank}");
+            assert_eq!(traverse(DistanceOrder::ClosestFirst, after), expected[rank + 1..], "outward from rank {rank}");
+            assert_eq!(
+                traverse(DistanceOrder::FarthestFirst, after),
+                reversed(&expected[..rank]),
+                "inward from rank {rank}"
+            );
         }
 
         let exact_matches: Vec<_> =

@@ -143,7 +143,7 @@ impl Rounds {
     pub(super) fn on_request(&mut self, request: Request) -> Vec<RuleViolation> {
         let Request { peer, distance, .. } = request;
         let index = self.request_count;
-        self.note_round_start(request);
+        self.record_round_start(request);
 
         let returned_at = self.candidates.get(&distance).and_then(|candidate| candidate.returned_at);
         if index >= self.alpha && returned_at.is_none() {
@@ -192,7 +192,7 @@ impl Rounds {
         self.candidates.get(distance).is_some_and(|candidate| self.known_since(candidate).is_none())
     }
 
-    fn note_round_start(&mut self, request: Request) {
+    fn record_round_start(&mut self, request: Request) {
         let index = self.request_count;
         // Without the initial peers, it is unknown whether a response was closer than all of them.
         let may_have_stalled = !self.has_progressed || self.initial_count == 0;
