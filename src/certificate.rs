@@ -232,7 +232,7 @@ mod tests {
 
         for (pem, expected) in [
             (key.to_owned(), "expected a certificate"),
-            (with_key(include_str!("../tests/keys/p256.pem")), "not that of the first certificate"),
+            (with_key(include_str!("../tests/keys/p256.pem")), "does not match the first certificate"),
             (with_key(include_str!("../tests/keys/encrypted.pem")), "encrypted"),
             (with_key("-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n"), "damaged"),
         ] {

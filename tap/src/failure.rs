@@ -202,12 +202,12 @@ impl fmt::Display for Failure {
         let message = match self {
             Self::TimedOut => "timed out",
             Self::Refused => "connection refused",
-            Self::NotFollowed => "not dialed: only private or DNS addresses, sent by a peer on a wider network",
-            Self::NoListener => "no demo node listens at this address",
+            Self::NotFollowed => "not dialed: a peer on a wider network returned only private or DNS addresses",
+            Self::NoListener => "peer not running",
             Self::Unreachable => "no route to host",
             Self::Reset => "closed the stream without a response",
             Self::Closed => "connection closed",
-            Self::ClosedThere => "closed by the remote peer, or connection lost",
+            Self::ClosedThere => "connection lost or closed by the peer",
             Self::ClosedHere => "closed by this node",
             Self::Idle(timeout) => {
                 return write!(f, "closed after {} without traffic", humantime::format_duration(*timeout));
@@ -218,33 +218,33 @@ impl fmt::Display for Failure {
             Self::NoAddress => "no known address",
             Self::NoTransport(ways) => return f.write_str(&describe_missing_transport(ways)),
             Self::LinkLocal => {
-                "the address is link-local: it is valid on only one network interface, and libp2p cannot select an \
-                 interface. Dial another address of this peer"
+                "libp2p cannot select a network interface for a link-local address; dial one of the peer's other \
+                 addresses"
             }
-            Self::NoSuchName => "the DNS name does not exist, or has no address",
-            Self::NameServers => "no DNS server responded, or none could resolve the name",
+            Self::NoSuchName => "the DNS name does not exist or has no address",
+            Self::NameServers => "no DNS server responded or could resolve the name",
             Self::NotLibp2p => {
                 "handshake not recognized: the swarm key may be missing or wrong (--swarm-key), the address may need \
                  /ws, or this is not a libp2p node"
             }
             Self::NoNoise => {
-                "the peer does not support Yamux (it may have only mplex), or has no security protocol in common with \
-                 this node"
+                "the peer does not support Yamux (it may only support mplex), or has no security protocol in common \
+                 with this node"
             }
-            Self::NotAllowed => "not allowed by this machine: a firewall rule, or a broadcast address",
-            Self::AlreadyDialed => "already connected, or being dialed",
+            Self::NotAllowed => "blocked by this machine (firewall rule or broadcast address)",
+            Self::AlreadyDialed => "already connected or being dialed",
             Self::Ourselves => "the target is this node itself",
             Self::Twin => {
-                "same peer ID as this node: it is this node at another address, or another program with the same \
+                "same peer ID as this node; either this node dialed itself, or another program uses the same \
                  --identity file"
             }
             Self::GivenUp => "the attempt was canceled",
             Self::Denied => "connection limit reached",
             Self::StoreFull => "the store is full",
             Self::TooLarge => "the value is too large",
-            Self::TooManyProviders => "provider limit reached for this key: existing providers are kept",
+            Self::TooManyProviders => "provider limit reached for this key; existing providers are kept",
             Self::OpenFiles(limit) => {
-                return write!(f, "only {limit} open files are allowed (`ulimit -n`), and each connection is one");
+                return write!(f, "open file limit of {limit} reached (`ulimit -n`); each connection uses one file");
             }
             Self::Other(message) if message.is_empty() => "no reason given",
             Self::Other(message) => return f.write_str(&sanitize_message(message)),
@@ -261,14 +261,14 @@ fn describe_missing_transport(ways: &[Way]) -> String {
     match ways {
         [Way::NoPlace] => "the address has no host and port (example: /ip4/127.0.0.1/tcp/4001)".to_owned(),
         [Way::Extra] => {
-            "the address has extra parts after its port: remove them, or keep only /p2p/ and a peer ID".to_owned()
+            "the address has extra components after the port; only /p2p/ and a peer ID may follow it".to_owned()
         }
         [Way::NoPort] => "the address has no port (example: /ip4/127.0.0.1/tcp/4001)".to_owned(),
         ways if ways.contains(&Way::Spoken) => {
             "this node has no transport for the address (--swarm-key turns off QUIC; demo nodes need --tcp or --listen)"
                 .to_owned()
         }
-        [] => "unsupported type of address: kadscope uses TCP, QUIC and WebSocket".to_owned(),
+        [] => "unsupported address type; kadscope supports TCP, QUIC and WebSocket".to_owned(),
         ways => {
             // Different ways can share a description.
             let mut descriptions: Vec<_> = ways.iter().map(Way::to_string).collect();

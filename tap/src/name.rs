@@ -100,12 +100,15 @@ pub(crate) fn register_position(
 
     let peer = encode_id(&header, name).ok_or("not a valid name")?;
     if previous_id.is_some_and(|previous_id| previous_id != peer) {
-        return Err("named by an earlier line: its position must come before, and that of this node in `session`");
+        return Err(
+            "already mentioned on an earlier line; declare its position before the first mention (for this node, in \
+             `session`)",
+        );
     }
 
     let mut peers = POSITIONED_PEERS.write().unwrap_or_else(PoisonError::into_inner);
     if peers.len() == MAX_POSITIONS && !peers.contains_key(name) {
-        return Err("one peer too many with a position");
+        return Err("over the limit on the number of peers with a position");
     }
     peers.insert(name.into(), peer);
     Ok(peer)

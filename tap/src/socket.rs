@@ -219,17 +219,17 @@ mod unix {
     fn listen_replacing_stale(path: &Path) -> io::Result<UnixListener> {
         let Ok(metadata) = fs::symlink_metadata(path) else { return listen(path) };
         if !metadata.file_type().is_socket() {
-            return Err(io::Error::other("another file has this name"));
+            return Err(io::Error::other("a file with this name already exists"));
         }
 
         match UnixStream::connect(path) {
-            Ok(_) => Err(io::Error::new(ErrorKind::AddrInUse, "another process listens there")),
+            Ok(_) => Err(io::Error::new(ErrorKind::AddrInUse, "another process is already listening on this socket")),
             Err(error) if error.kind() == ErrorKind::ConnectionRefused => {
                 fs::remove_file(path)?;
                 listen(path)
             }
             // The socket may be of another type, such as a datagram socket.
-            Err(_) => Err(io::Error::new(ErrorKind::AddrInUse, "another program's socket is there")),
+            Err(_) => Err(io::Error::new(ErrorKind::AddrInUse, "the path is in use by another program's socket")),
         }
     }
 
@@ -365,7 +365,9 @@ mod unsupported {
         /// # Errors
         /// Always returns an error on this platform.
         pub fn bind(_: &Path) -> io::Result<Self> {
-            Err(io::Error::other("this system has no such sockets: record to a file, and use `kadscope attach FILE`"))
+            Err(io::Error::other(
+                "Unix sockets are not supported on this system; record to a file and use `kadscope attach FILE`",
+            ))
         }
 
         pub(crate) fn bind_with_fallback(path: &Path) -> io::Result<Self> {

@@ -29,7 +29,7 @@ crate::enum_with_words! {
         /// The address has no host. It is empty, is just a peer ID, or has an unspecified IP address.
         NoPlace = "no_place" => "at an address without a port",
         /// TCP or QUIC, followed by a component such as `/noise` that transports do not accept.
-        Extra = "extra" => "at an address with extra parts after its port",
+        Extra = "extra" => "at an address with extra components after the port",
         Other = "other" => "over another protocol",
     }
 }

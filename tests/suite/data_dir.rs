@@ -450,7 +450,7 @@ fn file_systems_without_locks_or_links_can_be_used() {
 
         assert_contains(&output, "ok: get a");
         for name in ["data", "recording"] {
-            assert_contains(&output, &format!("{} is on a disk without locks", path(name)));
+            assert_contains(&output, &format!("{} is on a file system that does not support locking", path(name)));
         }
     }
 

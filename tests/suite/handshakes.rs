@@ -76,7 +76,7 @@ async fn mismatched_swarm_keys_are_reported_on_both_sides() {
         for (dialer_key, listener_key, expected) in [
             (None, Some(swarm_key()), "the peer does not use a swarm key"),
             (Some(other_swarm_key()), Some(swarm_key()), "the peer uses a different swarm key"),
-            (Some(swarm_key()), None, "may use a swarm key, while this node has none"),
+            (Some(swarm_key()), None, "may be using a swarm key, but this node has none"),
         ] {
             let mut listener = start_node(listen, listener_key).await;
             let mut dialer = start_node(TCP, dialer_key).await;
@@ -254,7 +254,7 @@ async fn js_peer_with_only_mplex_fails_in_both_directions() {
 
     let (failure, message) = failing_dial(&mut node, &js.address).await;
     assert_eq!(failure, Failure::NoNoise);
-    assert_contains(&message, "does not support Yamux (it may have only mplex)");
+    assert_contains(&message, "does not support Yamux (it may only support mplex)");
 
     assert_contains(&js.dial(&node), "failed");
     assert_contains(&next_handshake_warning(&mut node).await, "does not support Yamux");

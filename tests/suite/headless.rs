@@ -464,9 +464,9 @@ fn listening_on_dns_name_is_rejected() {
 
     assert_eq!(
         stderr_text(&output),
-        "kadscope: cannot listen on /dns4/localhost/tcp/0: kadscope listens on IP addresses, over TCP, QUIC or WebSocket \
-         (examples: /ip4/0.0.0.0/tcp/4001, /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws). /wss needs \
-         --certificate, with a private key\n"
+        "kadscope: cannot listen on /dns4/localhost/tcp/0: expected an IP address with TCP, QUIC or WebSocket, such \
+         as /ip4/0.0.0.0/tcp/4001, /ip4/0.0.0.0/udp/4001/quic-v1 or /ip4/0.0.0.0/tcp/4002/ws; /wss requires \
+         --certificate with a private key\n"
     );
 }
 
@@ -639,7 +639,7 @@ fn expect_recognizes_command_timeout() {
 fn failed_dial_in_demo_network_is_explained() {
     let output = run(&["--demo", "2"], &["dial /memory/500", "dial /memory/99999999", "dial /ip4/127.0.0.1/tcp/1"]);
 
-    let no_listener = "not ok: could not connect: no demo node listens at this address";
+    let no_listener = "not ok: could not connect: peer not running";
     let no_transport = "not ok: could not connect: this node has no transport for the address (--swarm-key turns off \
                         QUIC; demo nodes need --tcp or --listen)";
     assert_eq!(result_lines(&output), [no_listener, no_listener, no_transport]);

@@ -64,11 +64,11 @@ async fn existing_connection_is_used_if_second_one_is_refused() {
     node.wait_for_table_size(1).await;
 
     node.assert_succeeds("put a b", "1 of 1").await;
-    node.assert_succeeds(&format!("ping {address}"), "Kubo accepts 8. On the existing connection, round trips").await;
+    node.assert_succeeds(&format!("ping {address}"), "(Kubo allows 8). On the existing connection, round trips").await;
     node.assert_succeeds(&format!("ask {address} a"), "value b").await;
 
     let mut second_node = NodeHarness::start_isolated(|_| {}).await;
-    second_node.assert_fails(&format!("dial {address}"), "no more connections from this IP").await;
+    second_node.assert_fails(&format!("dial {address}"), "may limit connections per IP address").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -76,10 +76,10 @@ async fn record_that_peers_would_reject_is_not_sent() {
     let (mut node, mut holders) = start_node_and_holders(&[SEQUENCE_8]).await;
 
     for (record, reason) in [
-        (FORGED, "nothing sent: peers refuse this record: forged: /ipfs/"),
-        (EXPIRED, "nothing sent: peers refuse this record: expired: /ipfs/"),
-        (NOT_A_RECORD, "nothing sent: peers refuse this record: not an IPNS record"),
-        (SEQUENCE_7, "nothing sent: peers hold a newer record: /ipfs/bafkreigh2"),
+        (FORGED, "nothing sent: peers would reject this record (forged: /ipfs/"),
+        (EXPIRED, "nothing sent: peers would reject this record (expired: /ipfs/"),
+        (NOT_A_RECORD, "nothing sent: peers would reject this record (not an IPNS record"),
+        (SEQUENCE_7, "nothing sent: peers hold a newer record (/ipfs/bafkreigh2"),
     ] {
         node.assert_fails(&put_command(record), reason).await;
     }
@@ -96,11 +96,11 @@ async fn latest_valid_record_wins_over_the_majority() {
     let latest = "/ipfs/bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy, sequence 8, valid until 2126-";
     assert_contains(&result, latest);
     assert_contains(&result, ", signed by this name (found at 1 peer: ");
-    assert_contains(&result, ". Also found: an older one, sequence 7 (at 2 peers: ");
+    assert_contains(&result, ". Also found: an older record, sequence 7 (at 2 peers: ");
 
     let result = node.run_ok(&format!("copies {IPNS_NAME}")).await;
     assert_contains(&result, "held by 3 of the 3 closest");
-    assert_contains(&result, " have an older one, sequence 7");
+    assert_contains(&result, " have an older record, sequence 7");
 }
 
 #[tokio::test]
@@ -122,8 +122,8 @@ async fn expired_and_forged_records_are_shown_as_invalid() {
     let (mut node, _holders) = start_node_and_holders(&[EXPIRED, FORGED, SEQUENCE_7]).await;
     let result = node.run_ok(&format!("get {IPNS_NAME}")).await;
     assert_contains(&result, ", sequence 7, ");
-    assert_contains(&result, "an expired one, sequence 9 (at 1 peer");
-    assert_contains(&result, "a forged one (at 1 peer");
+    assert_contains(&result, "an expired record, sequence 9 (at 1 peer");
+    assert_contains(&result, "a forged record (at 1 peer");
 }
 
 #[tokio::test]
@@ -133,7 +133,7 @@ async fn demo_network_accepts_forged_record_with_a_warning() {
     network.run_ok(&put_command(FORGED)).await;
 
     let notices = notice_texts(&network.state);
-    assert!(notices.iter().any(|notice| notice.contains("older one. This is forged")), "{notices:?}");
+    assert!(notices.iter().any(|notice| notice.contains("outdated ones. This record: forged")), "{notices:?}");
 }
 
 #[tokio::test]

@@ -29,7 +29,7 @@ fn default_log_shows_decisions() {
     assert_contains(&log, "kadscope::demo: waking n1");
     assert_contains(&log, "kadscope::dial: dialing for a command");
     assert_contains(&log, "kadscope::query: looking up the region around a key");
-    assert_contains(&log, "kadscope::query: asking the closest peers for their copies");
+    assert_contains(&log, "kadscope::query: requesting copies from the closest peers");
 }
 
 #[test]

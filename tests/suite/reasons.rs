@@ -378,13 +378,13 @@ async fn full_store_reports_limit_and_remedy() {
     for (line, expected) in [
         (
             "put c 3",
-            "put c: nothing sent, since this node's store is full: it keeps at most 2 values. `remove` one, or \
-             start with a larger --max-records",
+            "put c: nothing sent, because this node's store is full (limit: 2 values); free up space with `remove`, \
+             or restart with a larger --max-records",
         ),
         (
             "provide c",
-            "provide c: nothing sent, since this node's store is full: it keeps providers of at most 2 keys, this \
-             node's included. Start with a larger --max-records",
+            "provide c: nothing sent, because this node's store is full (limit: provider records for 2 keys, \
+             including its own); restart with a larger --max-records",
         ),
     ] {
         assert_refused(&mut node, line, expected).await;
@@ -400,8 +400,8 @@ async fn overlong_key_is_refused_with_reason() {
     let mut node = NodeHarness::start_isolated(|_| {}).await;
     let expected = |bytes| {
         format!(
-            "nothing sent: the key is too long. It has {bytes} bytes, and peers accept messages of at most 16384 \
-             bytes. Use a shorter key, or its hash (hash:TEXT)"
+            "nothing sent: the key is too long. It is {bytes} bytes, and peers accept messages of at most 16384 \
+             bytes; use a shorter key, or hash it with hash:TEXT"
         )
     };
 

@@ -616,7 +616,7 @@ fn lines_written_by_other_tools_are_accepted() {
         assert_eq!(state.session.k, 20);
         let query = state.queries.iter().next().expect("the recording has a query");
         assert_eq!(query.key.to_string(), "caf\u{fffd} 😀");
-        assert_eq!(notice_texts(state), ["line 3: the field t is missing"]);
+        assert_eq!(notice_texts(state), ["line 3: missing field `t`"]);
     }
 }
 
@@ -626,8 +626,8 @@ fn lines_before_first_event_are_skipped() {
     let path = dir.path().join("late.jsonl");
     for (preamble, warnings) in [
         (&b"Starting the node ...\n"[..], &["line 1: column 1: expected value"][..]),
-        (&[0; 4096], &["line 1: 4096 zeros skipped before it, as after a power cut"]),
-        (b"\0\0\n\n", &["line 1: 2 zeros skipped before it, as after a power cut"]),
+        (&[0; 4096], &["line 1: skipped 4096 zeros at the start of the line, possibly left by a power failure"]),
+        (b"\0\0\n\n", &["line 1: skipped 2 zeros at the start of the line, possibly left by a power failure"]),
     ] {
         fs::write(&path, [preamble, notice_line(1).as_bytes()].concat()).expect("failed to write file");
         let mut notices = replay_notices(&path);
@@ -642,7 +642,7 @@ fn replaying_a_script_suggests_the_run_command() {
     let path = dir.path().join("lecture.kad");
     fs::write(&path, "# A value is stored.\nput a b\n").expect("failed to write file");
     let error = replay::open(&path, false, &|_| ()).err().expect("a script is not a recording").to_string();
-    assert!(error.starts_with("this is a script, not a recording: `kadscope run FILE`"), "{error}");
+    assert!(error.starts_with("this is a script, not a recording; run it with `kadscope run FILE`"), "{error}");
 }
 
 #[test]
@@ -653,7 +653,7 @@ fn damaged_lines_are_reported_and_rest_plays() {
         (&b"{\"t\":1,\"event\":\"moonrise\"}\n"[..], "line 2 skipped: unknown event \"moonrise\""),
         (b"nonsense\n", "line 2: column 2: expected ident"),
         (b"\0\x01\n", "line 2: column 1: expected value"),
-        (b"{\"t\":1,\"event\":\"notice\"}\n", "line 2: the field text is missing"),
+        (b"{\"t\":1,\"event\":\"notice\"}\n", "line 2: missing field `text`"),
         (b"{\"t\":1,\"event\":\"notice\",\"text\":\"gr\xfcn\"}\n", "gr\u{fffd}n"), // Only the invalid byte is lost.
     ] {
         fs::write(&path, [notice_line(1).as_bytes(), damaged_line, notice_line(3).as_bytes()].concat())
@@ -665,7 +665,7 @@ fn damaged_lines_are_reported_and_rest_plays() {
     assert_eq!(replay_notices(&path), ["1", "3"], "the last line needs no line ending");
 
     fs::write(&path, format!("{}{}", notice_line(1), &notice_line(3)[..20])).expect("failed to write file");
-    assert_eq!(replay_notices(&path), ["1", "line 2 is cut off: the recording ends here"]);
+    assert_eq!(replay_notices(&path), ["1", "line 2 is truncated; the recording ends here"]);
 }
 
 #[test]
@@ -681,7 +681,7 @@ fn unknown_events_are_reported_once() {
 
     // A newer format version causes a warning.
     let newer_header = header.replace("\"version\":1", "\"version\":2");
-    let expected = "line 1: written by a newer kadscope (format version 2, but this one reads 1): unknown parts are \
+    let expected = "line 1: written by a newer kadscope (format version 2; this build supports 1), so unknown data is \
                     skipped";
     assert_eq!(notices_for(&[&newer_header]), [expected]);
 
@@ -746,7 +746,7 @@ fn files_that_are_not_recordings_are_refused_with_reason() {
         open_error(&path)
     };
 
-    assert_eq!(open_error(dir.path()), "this is a folder");
+    assert_eq!(open_error(dir.path()), "this is a directory");
     assert_eq!(open_error(&path), format!("cannot read the file: {}", common::file_not_found_message()));
     assert_eq!(error_for(b""), "the file is empty");
     assert_eq!(error_for(b"\x7fELF\0\x01\x02\n"), "not a recording: line 1: column 1: expected value");
@@ -754,13 +754,14 @@ fn files_that_are_not_recordings_are_refused_with_reason() {
     let error = error_for(b"\x1f\x8b\0\0\x01\x02");
     assert!(error.starts_with("the gzip file is damaged: "), "{error}");
 
+    let export_error = "not a recording: expected one JSON object per line, but this looks like an export";
     for (content, expected) in [
-        (&b"\x28\xb5\x2f\xfd\x24"[..], "it is packed with zstd: unpack it first (`unzstd FILE`)"),
-        (b"\xfd7zXZ\0\0\x04", "it is packed with xz: unpack it first (`unxz FILE`)"),
-        (b"{\r\n  \"alpha\": 3,\r\n", "this is an export, a picture or other JSON, "),
-        (b"\xef\xbb\xbfpeer,name,reach,address\n", "this is an export, a picture or other JSON, "),
-        (b"digraph {\n", "this is an export, a picture or other JSON, "),
-        (b"<svg xmlns=\"http://www.w3.org/2000/svg\">", "this is an export, a picture or other JSON, "),
+        (&b"\x28\xb5\x2f\xfd\x24"[..], "the file is compressed with zstd; decompress it first with `unzstd FILE`"),
+        (b"\xfd7zXZ\0\0\x04", "the file is compressed with xz; decompress it first with `unxz FILE`"),
+        (b"{\r\n  \"alpha\": 3,\r\n", export_error),
+        (b"\xef\xbb\xbfpeer,name,reach,address\n", export_error),
+        (b"digraph {\n", export_error),
+        (b"<svg xmlns=\"http://www.w3.org/2000/svg\">", export_error),
         (b"\xef\xbb\xbf\n", "the file is empty"),
     ] {
         let error = error_for(content);
@@ -768,7 +769,7 @@ fn files_that_are_not_recordings_are_refused_with_reason() {
 
         // The gzipped file gets the same message, except that a file compressed twice may fail with any error.
         let error = error_for(&gzip(content));
-        let is_compressed_twice = expected.starts_with("it is packed");
+        let is_compressed_twice = expected.starts_with("the file is compressed");
         assert!(error.starts_with(expected) || is_compressed_twice, "{error}");
     }
 }

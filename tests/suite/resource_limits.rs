@@ -130,7 +130,7 @@ fn crawl_reports_file_limit_when_no_descriptor_is_left() {
     let output = lines.collect::<Vec<_>>().join("\n");
     assert!(output.contains("not queried"), "{output}");
     assert!(!output.contains("unreachable"), "{output}");
-    assert!(output.contains(&format!("only {max_files} open files are allowed")), "{output}");
+    assert!(output.contains(&format!("open file limit of {max_files} reached")), "{output}");
     assert_eq!(client.wait().expect("failed to wait for the process").code(), Some(1), "{output}");
 }
 
@@ -160,6 +160,6 @@ fn demo_nodes_wait_until_memory_is_available() {
     };
 
     let [warning, result] = stdout.lines().collect::<Vec<_>>()[..] else { panic!("{stdout}") };
-    assert!(warning.starts_with("kadscope: too little memory is free"), "{stdout}");
+    assert!(warning.starts_with("kadscope: not enough free memory"), "{stdout}");
     assert!(result.starts_with("ok: put a: acknowledged by 20 of 20"), "{stdout}");
 }

@@ -268,7 +268,7 @@ async fn invalid_pause_step_and_resume_are_explained() {
     for (line, should_succeed, expected) in [
         ("step", false, "not paused"),
         ("resume", false, "not paused"),
-        ("pause", true, "queries wait"),
+        ("pause", true, "queries are on hold"),
         ("pause", false, "already paused"),
         ("step", false, "no query is running"),
         ("resume", true, "resumed"),

@@ -227,7 +227,7 @@ async fn closest_explains_result_for_target_peer() {
     for (target, expected) in [
         (server_id, "The peer itself was found at /memory/"),
         (client_id, "it is a DHT client, so it does not respond to requests"),
-        (offline_id, "The peer itself is known, but did not respond (no demo node listens at this address)"),
+        (offline_id, "The peer itself is known, but did not respond (peer not running)"),
         (unknown_id, "The peer itself was not found: no peer returned it"),
     ] {
         let output = network.node.run_ok(&format!("closest {target}")).await;

@@ -93,7 +93,7 @@ fn secure_websocket_needs_a_trusted_certificate() {
         // A server cannot listen without a certificate.
         let (ok, output) = run_to_completion(&listen_wss, &["peers"]);
         assert!(!ok, "{output}");
-        assert!(output.contains("/wss needs --certificate"), "{output}");
+        assert!(output.contains("/wss requires --certificate"), "{output}");
 
         // A client rejects a certificate that it does not trust.
         let (_server, address) = spawn_server(&[listen_wss, certificate].concat());
@@ -147,7 +147,7 @@ async fn failed_upgrade_names_its_cause() {
 
     let mut node = NodeHarness::start_isolated(|_| {}).await;
     for (protocol, response, expected) in [
-        ("wss", TLS_VERSION_ALERT, "TLS 1.3 is required; the server may have only TLS 1.2"),
+        ("wss", TLS_VERSION_ALERT, "TLS 1.3 is required; the server may only support TLS 1.2"),
         ("ws", b"HTTP/1.1 400 Bad Request\r\n\r\n", "(HTTP 400); a proxy must forward the Upgrade header"),
         ("ws", b"HTTP/1.0 200 OK\r\n\r\n", "(HTTP/1.0); a proxy must forward the Upgrade header"),
         ("ws", b"HTTP/1.1 301 Moved\r\nLocation: /new\r\n\r\n", "(HTTP 301); redirects are not followed"),

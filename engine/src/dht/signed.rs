@@ -109,12 +109,12 @@ impl SignedValue {
     /// Describes the value briefly, for display next to a better value.
     pub fn describe_briefly(&self, now: Option<SystemTime>) -> String {
         match (self.flaw(now), self.namespace) {
-            (Some(Flaw::Unreadable), _) => "an unreadable one".to_owned(),
-            (Some(Flaw::Forged), _) => "a forged one".to_owned(),
-            (Some(Flaw::TooLarge), _) => format!("one that is too large, sequence {}", self.sequence),
-            (Some(Flaw::Expired), _) => format!("an expired one, sequence {}", self.sequence),
-            (None, Namespace::Ipns) => format!("an older one, sequence {}", self.sequence),
-            (None, Namespace::Pk) => "the same key, written differently".to_owned(),
+            (Some(Flaw::Unreadable), _) => "an unreadable record".to_owned(),
+            (Some(Flaw::Forged), _) => "a forged record".to_owned(),
+            (Some(Flaw::TooLarge), _) => format!("an oversized record, sequence {}", self.sequence),
+            (Some(Flaw::Expired), _) => format!("an expired record, sequence {}", self.sequence),
+            (None, Namespace::Ipns) => format!("an older record, sequence {}", self.sequence),
+            (None, Namespace::Pk) => "the same key, encoded differently".to_owned(),
         }
     }
 
@@ -123,7 +123,7 @@ impl SignedValue {
         let prefix = match self.flaw(now) {
             Some(Flaw::Expired) => "expired: ",
             Some(Flaw::Forged) => "forged: ",
-            Some(Flaw::TooLarge) => "too large (IPNS records have at most 10 KiB): ",
+            Some(Flaw::TooLarge) => "too large (IPNS records are limited to 10 KiB): ",
             Some(Flaw::Unreadable) | None => "",
         };
         format!("{prefix}{self}")
@@ -150,8 +150,8 @@ impl fmt::Display for SignedValue {
         f.write_str(match (self.namespace, self.is_genuine) {
             (Namespace::Ipns, true) => ", signed by this name",
             (Namespace::Ipns, false) => ", not signed by this name",
-            (Namespace::Pk, true) => ", fits the peer ID",
-            (Namespace::Pk, false) => ", of another peer",
+            (Namespace::Pk, true) => ", matches the peer ID",
+            (Namespace::Pk, false) => ", belongs to another peer",
         })
     }
 }
@@ -521,9 +521,12 @@ mod tests {
         let keypair = libp2p::identity::Keypair::generate_ed25519();
         let value = keypair.public().encode_protobuf();
         let matching_key = record_key(Namespace::Pk, &keypair.public().to_peer_id().to_base58());
-        assert_eq!(describe_record_value(&matching_key, &value, Some(now())), "public key (Ed25519), fits the peer ID");
+        assert_eq!(
+            describe_record_value(&matching_key, &value, Some(now())),
+            "public key (Ed25519), matches the peer ID"
+        );
         let other = describe_record_value(&record_key(Namespace::Pk, ED25519_NAME), &value, Some(now()));
-        assert_eq!(other, "forged: public key (Ed25519), of another peer");
+        assert_eq!(other, "forged: public key (Ed25519), belongs to another peer");
         assert_eq!(describe_record_value(&Key::new("greeting"), b"hello", Some(now())), "hello");
     }
 }

@@ -13,8 +13,8 @@ pub enum Warning {
     /// This node announced itself as a provider, but has no external address. Some implementations ignore such
     /// announcements.
     #[error(
-        "provide: this node has no external address, so the announcement contains none. Go and JavaScript peers \
-         ignore such announcements. Set one with --external ADDR"
+        "provide: this node has no external address to announce, so Go and JavaScript peers will ignore the \
+         announcement; set one with --external ADDR"
     )]
     NoAddress,
     /// A bootstrap peer cannot be reached.
@@ -22,15 +22,15 @@ pub enum Warning {
     PeerNotReached { address: Multiaddr, failure: Failure },
     /// The node is not listening on any address, because no network interface is up.
     #[error(
-        "no network interface is up, not even loopback, so no peer can be reached. Bring one up, or try `kadscope \
-         demo`"
+        "no network interface is up, not even loopback, so no peers are reachable; bring one up, or try \
+         `kadscope demo`"
     )]
     NoInterface,
     /// An old Go peer checked this node's routing table and found no other peer in it, so it does not add this node to
     /// its own.
     #[error(
-        "{peer} checked this node's routing table and found no other peer in it. Kubo does not add such nodes to its \
-         own table, nor return them to other peers. `dial` another node; Kubo checks again after a few minutes",
+        "{peer} checked this node's routing table and found no other peers. Kubo does not add such nodes to its own \
+         table or return them in responses. Connect to another node with `dial`; Kubo checks again after a few minutes",
         peer = short_id(.0)
     )]
     #[strum(serialize = "names_nobody")]
@@ -38,29 +38,29 @@ pub enum Warning {
     /// A peer observes this server at an address on which it does not listen. The node is probably behind NAT, so peers
     /// that add it to their routing tables cannot reach it.
     #[error(
-        "this node seems to be behind a router: {} sees it at {at}, where it does not listen. Peers add servers to \
-         their routing tables, and lose time on those that they cannot reach. Start with --mode client, or with \
-         --external ADDR if the router forwards a port",
+        "this node seems to be behind NAT: {} sees it at {at}, which it is not listening on. Unreachable servers slow \
+         down the peers that add them to their routing tables. Restart with --mode client, or with --external ADDR if \
+         your router forwards a port",
         short_id(.by)
     )]
     SeenElsewhere { by: PeerId, at: String },
     /// A peer sees a demo node at an address of this machine where the demo network does not listen.
     #[error(
-        "{} sees this machine at {at}, but the demo network listens on another address. If other machines cannot \
-         join, restart with --tcp={at}",
+        "{} sees this machine at {at}, but the demo network is listening on a different address; if other machines \
+         cannot join, restart with --tcp={at}",
         short_id(.by)
     )]
     SeenAtOtherInterface { by: PeerId, at: String },
     /// This node has an ECDSA key, which JavaScript and Python peers do not accept.
     #[error(
-        "this node has an ECDSA key: JavaScript and Python peers close every connection to it without giving a \
-         reason. Use an Ed25519 key, which --identity FILE creates"
+        "this node has an ECDSA key, so JavaScript and Python peers will silently close every connection to it; use \
+         an Ed25519 key instead (--identity FILE creates one)"
     )]
     EcdsaIdentity,
     /// Another program on the local network has this node's identity.
     #[error(
-        "another program at {at} has the same peer ID as this node, so peers confuse them. Give each its own \
-         --identity file"
+        "another program at {at} has the same peer ID as this node, so peers cannot tell them apart; use a separate \
+         --identity file for each"
     )]
     Twin { at: String },
     /// mDNS messages cannot be received.
@@ -85,16 +85,19 @@ pub enum Warning {
         reason: Option<String>,
     },
     /// There is not enough free memory to wake more demo nodes.
-    #[error("too little memory is free to start more demo nodes: until others sleep, dials to them may time out")]
+    #[error("not enough free memory to start more demo nodes; dials to them may time out until other nodes go idle")]
     LowMemory,
     /// The node runs in WSL, whose default networking mode isolates it from the local network.
     #[error(
-        "this is WSL: unless its networking mode is mirrored, mDNS does not leave it, and no other machine can connect \
-         to this node. `dial` the other node from here, or start with --peer"
+        "running in WSL: unless mirrored networking is enabled, mDNS cannot reach the local network and other \
+         machines cannot connect to this node. Connect from this side with `dial` or --peer"
     )]
     InWsl,
     /// A demo network accepted a signed record without validating it. The field describes the record.
-    #[error("a demo network takes any record, while a real one refuses a forged, expired or older one. This is {0}")]
+    #[error(
+        "demo networks accept any record, but a real network rejects forged, expired and outdated ones. This record: \
+         {0}"
+    )]
     UncheckedRecord(String),
     /// One of this node's records is not being republished.
     #[error("{} is not republished: {why}", display_key(.key))]
@@ -107,7 +110,10 @@ pub enum Warning {
         kept: usize,
     },
     /// Events were dropped because they arrived faster than they could be written.
-    #[error("{file} lacks {lines} line{}: events came faster than they could be written", if *.lines == 1 { "" } else { "s" })]
+    #[error(
+        "{file} is missing {lines} event{} that arrived too quickly to be written",
+        if *.lines == 1 { "" } else { "s" }
+    )]
     LinesLost { lines: u64, file: String },
     /// A recording lacks some events.
     #[error("{file} is incomplete: some events are missing")]
@@ -127,20 +133,20 @@ pub enum Warning {
     Data(DataWarning),
     /// The file system does not support locks, so a second kadscope process could write to the same file.
     #[error(
-        "{file} is on a disk without locks, e.g. a network drive, so nothing keeps a second kadscope from writing \
-         there, too. Make sure that only one does"
+        "{file} is on a file system that does not support locking, such as a network drive; make sure that no other \
+         kadscope process writes to it"
     )]
     NoLocks { file: String },
     /// Other users of this machine can read the private key file.
     #[error(
-        "other users of this machine can read the private key in {file}, and could use this node's peer ID. Run \
-         `chmod 600` on it, or keep it on a disk that has permissions"
+        "other users of this machine can read the private key in {file} and impersonate this node; run `chmod 600` on \
+         the file, or move it to a file system that supports permissions"
     )]
     KeyReadable { file: String },
     /// The node or its metrics server should listen on an address that this machine does not have yet.
     #[error(
-        "this machine does not have the address of {address} yet. The node listens there as soon as it has. To listen \
-         on all addresses, use {any}"
+        "{address} is not available on this machine yet; the node will start listening once it is. To listen on all \
+         addresses, use {any}"
     )]
     AddressMissing {
         address: String,
@@ -148,7 +154,7 @@ pub enum Warning {
         any: String,
     },
     /// An existing recording ended in a partial line or in zero bytes, as happens after a power failure.
-    #[error("{file} ended in {bytes} damaged bytes, as after a power cut: they are in {moved_to} now")]
+    #[error("{file} ended in {bytes} damaged bytes, possibly from a power failure; moved them to {moved_to}")]
     DamagedEnd {
         file: String,
         bytes: u64,
@@ -183,18 +189,18 @@ pub enum Warning {
 }
 
 /// A hint that is appended when a peer closed the connection before the handshake completed.
-pub const CLOSED_HANDSHAKE_HINT: &str = ". It may accept no more connections from this IP address: Kubo accepts 8. \
-     In a private network, check that both nodes have the same swarm key";
+pub const CLOSED_HANDSHAKE_HINT: &str = ". The peer may limit connections per IP address (Kubo allows 8). In a private \
+     network, check that both nodes have the same swarm key";
 
 /// A hint that is appended when a connected peer closed a second connection.
-pub const CONNECTION_LIMIT_HINT: &str = ". It may accept no more connections from this IP address: Kubo accepts 8";
+pub const CONNECTION_LIMIT_HINT: &str = ". The peer may limit connections per IP address (Kubo allows 8)";
 
 /// Explains why dialing an address failed.
 pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {
     match (address.iter().next(), failure) {
         (Some(Protocol::Dnsaddr(name)), Failure::NoSuchName) => format!(
-            "the name server returned no TXT record with addresses for _dnsaddr.{name}. Some routers never return any: \
-             then use the IP address of a peer, with --network as --bootstrap"
+            "the DNS server returned no TXT record with addresses for _dnsaddr.{name}. Some routers never return TXT \
+             records; in that case, use a peer's IP address (with --network, pass it to --bootstrap)"
         ),
         (_, Failure::ClosedThere) => format!("{failure}{CLOSED_HANDSHAKE_HINT}"),
         _ => failure.to_string(),
@@ -204,17 +210,20 @@ pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {
 fn describe_mdns_error(interface: Option<&str>, reason: &str) -> String {
     match interface {
         Some(interface) => format!("cannot receive mDNS on {interface}: {reason}"),
-        None => format!("cannot receive mDNS: {reason}. `dial` a peer, or start with --peer"),
+        None => format!("cannot receive mDNS: {reason}; connect to a peer with `dial` or --peer instead"),
     }
 }
 
 fn describe_viewer_pause(process_id: Option<i32>, is_gone: bool) -> String {
     let viewer = match process_id {
-        Some(process_id) => format!("the window of process {process_id}"),
-        None => "a window".to_owned(),
+        Some(process_id) => format!("a viewer (process {process_id})"),
+        None => "a viewer".to_owned(),
     };
-    let consequence =
-        if is_gone { "and is gone: they continue" } else { "for all: `resume` continues them, and so does closing it" };
+    let consequence = if is_gone {
+        "but has disconnected, so they have resumed"
+    } else {
+        "for everyone; run `resume` or close that viewer to continue"
+    };
     format!("{viewer} paused the queries {consequence}")
 }
 

@@ -69,7 +69,7 @@ impl Node {
 
     fn add_peer(&mut self, command_id: CommandId, peer: PeerId, address: Multiaddr) {
         if peer == self.ctx.local_peer_id {
-            self.ctx.finish_command(command_id, CommandReply::failed("a node is never in its own routing table"));
+            self.ctx.finish_command(command_id, CommandReply::failed("a node is never added to its own routing table"));
             return;
         }
 
@@ -81,10 +81,10 @@ impl Node {
         let answer = match update {
             RoutingUpdate::Success => CommandReply::ok(format!("{peer} is in the routing table")),
             RoutingUpdate::Pending => CommandReply::ok(format!(
-                "{peer} is pending: its bucket is full, and the least recently connected peer in it is being dialed"
+                "{peer} is pending: its bucket is full, so the bucket's least recently connected peer is being dialed"
             )),
             RoutingUpdate::Failed => CommandReply::failed(format!(
-                "{peer} was not added: its bucket is full, and only connected peers can be pending"
+                "{peer} was not added: its bucket is full, and only a connected peer can wait for a slot"
             )),
         };
         self.ctx.finish_command(command_id, answer);
@@ -122,7 +122,7 @@ impl Node {
         store.remove(&kad_key);
         let write_error = write_error_answer(self.ctx.kad(), "remove");
         let text = format!(
-            "remove {}: removed from this node's store; copies at other peers remain until they expire",
+            "remove {}: removed from this node's store; copies on other peers remain until they expire",
             display_key(key)
         );
         self.ctx.finish_command(command_id, write_error.unwrap_or_else(|| CommandReply::ok(text)));
@@ -139,7 +139,7 @@ impl Node {
         self.ctx.kad().stop_providing(&kad_key);
         let write_error = write_error_answer(self.ctx.kad(), "unprovide");
         let text = format!(
-            "unprovide {}: no longer announced; other peers keep the announcement until it expires",
+            "unprovide {}: no longer announced; provider records on other peers remain until they expire",
             display_key(key)
         );
         self.ctx.finish_command(command_id, write_error.unwrap_or_else(|| CommandReply::ok(text)));
@@ -150,7 +150,7 @@ impl Node {
         if let Quorum::N(required) = quorum
             && required.get() > k
         {
-            let text = format!("quorum {quorum} cannot be reached: a value is stored at k = {k} peers at most");
+            let text = format!("quorum {quorum} cannot be reached: a value is stored on at most k = {k} peers");
             self.ctx.finish_command(command_id, CommandReply::failed(text));
             return;
         }
@@ -172,7 +172,8 @@ impl Node {
         let mode = self.apply_mode(choice);
         let text = match choice {
             ModeChoice::Auto => format!(
-                "mode auto: currently {mode}. A node is a server only if it has an external address (--external ADDR)"
+                "mode auto: currently {mode}; the node acts as a server only if it has an external address \
+                 (--external ADDR)"
             ),
             _ => format!("mode is {mode}"),
         };

@@ -16,11 +16,11 @@ pub enum Error {
 /// The reason why a node cannot listen on an address.
 #[derive(Debug, thiserror::Error)]
 pub enum ListenFailure {
-    #[error("the port is in use by another program. Choose another, or 0 for any free port")]
+    #[error("the port is in use by another program; choose a different port, or use 0 for any free port")]
     PortInUse,
     #[error(
-        "kadscope listens on IP addresses, over TCP, QUIC or WebSocket (examples: /ip4/0.0.0.0/tcp/4001, \
-         /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws). /wss needs --certificate, with a private key"
+        "expected an IP address with TCP, QUIC or WebSocket, such as /ip4/0.0.0.0/tcp/4001, \
+         /ip4/0.0.0.0/udp/4001/quic-v1 or /ip4/0.0.0.0/tcp/4002/ws; /wss requires --certificate with a private key"
     )]
     UnsupportedAddress,
     /// Any other error, with the message from the operating system.

@@ -217,7 +217,7 @@ impl Probes {
     /// Returns the error for the user if `target` cannot be queried right now.
     fn direct_query_refusal(&self, ctx: &Context, target: &QueryTarget) -> Option<CommandReply> {
         if target.peer == Some(ctx.local_peer_id) {
-            let text = "the target is this node itself. For its state, run `export FILE`";
+            let text = "the target is this node itself; run `export FILE` to save its state";
             return Some(CommandReply { failure: Some(Failure::Ourselves), ..CommandReply::failed(text) });
         }
 
@@ -226,15 +226,15 @@ impl Probes {
         {
             let short_id = short_id(&peer);
             let text = if ctx.swarm.is_connected(&peer) {
-                format!("cannot query {short_id} directly: it dialed this node, and none of its addresses is known")
+                format!("cannot query {short_id} directly: it is connected inbound and has no known address")
             } else {
-                format!("{short_id} has no known address: give one, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID")
+                format!("{short_id} has no known address; specify one, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID")
             };
             return Some(CommandReply { failure: Some(Failure::NoAddress), ..CommandReply::failed(text) });
         }
 
         if self.commands.len() >= MAX_DIRECT_QUERIES {
-            let text = format!("{MAX_DIRECT_QUERIES} direct queries are already running: wait until some finish");
+            let text = format!("{MAX_DIRECT_QUERIES} direct queries are already running; wait for some to finish");
             return Some(CommandReply::failed(text));
         }
         None
@@ -260,12 +260,12 @@ impl Probes {
 /// Returns the result of a direct query that could not connect. `status` describes the node's own connection.
 fn unreachable_answer(peer: Option<PeerId>, failure: Failure, status: Option<ConnectionStatus>) -> CommandReply {
     let text = if let (Some(peer), Some(ConnectionStatus::Silent)) = (peer, status) {
-        format!("{} is connected, but does not respond, and a new connection failed: {failure}", short_id(&peer))
+        format!("{} is connected, but is not responding, and a new connection failed: {failure}", short_id(&peer))
     } else {
         let destination = peer.map(|peer| format!(" to {}", short_id(&peer))).unwrap_or_default();
         let hint = match status {
             Some(ConnectionStatus::Incoming) => {
-                ". The peer dialed this node and is still connected, but this node cannot dial it"
+                ". The peer's inbound connection is still open, but this node cannot dial it back"
             }
             Some(ConnectionStatus::Outgoing) => ". The existing connection still works",
             None if failure == Failure::ClosedThere => CLOSED_HANDSHAKE_HINT,

@@ -101,10 +101,10 @@ fn inspect_tail(path: &Path, length: u64) -> io::Result<FileTail> {
     let mut prefix = Vec::new();
     (&file).take(LINE_PREFIX.len() as u64).read_to_end(&mut prefix)?;
     if prefix.starts_with(&GZIP_MAGIC) {
-        return Err(io::Error::other("this file is compressed with gzip. Decompress it first, or use another file"));
+        return Err(io::Error::other("this file is compressed with gzip; decompress it first, or use another file"));
     }
     if !text::is_normalized(&prefix) {
-        return Err(io::Error::other("this file is UTF-16 text. Save it as UTF-8, or use another file"));
+        return Err(io::Error::other("this file is UTF-16 text; save it as UTF-8, or use another file"));
     }
 
     let file = Arc::new(file);
@@ -201,11 +201,14 @@ mod tests {
         for (bytes, expected) in [
             (
                 &b"\x1f\x8b\x08\0packed"[..],
-                "this file is compressed with gzip. Decompress it first, or use another file",
+                "this file is compressed with gzip; decompress it first, or use another file",
             ),
-            (b"\xff\xfe{\0\"\0t\0", "this file is UTF-16 text. Save it as UTF-8, or use another file"),
+            (b"\xff\xfe{\0\"\0t\0", "this file is UTF-16 text; save it as UTF-8, or use another file"),
             (b"dear diary", "not a recording: line 1: column 1: expected value. Use another file"),
-            (b"{\n  \"version\": 1\n}\n", "this is an export, a picture or other JSON, not a recording"),
+            (
+                b"{\n  \"version\": 1\n}\n",
+                "not a recording: expected one JSON object per line, but this looks like an export",
+            ),
         ] {
             fs::write(&path, bytes).expect("the file is writable");
             let message = open_error(&path);

@@ -8,7 +8,7 @@ use crate::dht::{Warning, plain_error_message, pluralize};
 pub(crate) const NOT_RECORDING_MESSAGE: &str = "record: not recording";
 
 pub(crate) fn already_recording_message(path: &Path) -> String {
-    format!("record: already recording to {}: run `record off` first", path.display())
+    format!("record: already recording to {}; run `record off` first", path.display())
 }
 
 pub(crate) fn write_error_message(path: &Path, error: &io::Error) -> String {

@@ -227,7 +227,10 @@ impl<R: Read> Reader<R> {
 
         let zero_count = line.len() - content.len();
         if zero_count > 0 && !matches!(decoded, Some(Err(_))) {
-            let detail = format!("{} skipped before it, as after a power cut", pluralize(zero_count, "zero"));
+            let detail = format!(
+                "skipped {} at the start of the line, possibly left by a power failure",
+                pluralize(zero_count, "zero")
+            );
             let kind = ProblemKind::Unreadable { query: None };
             self.pending_problems.push_back(Problem::new(kind, line_number, &detail));
         }
@@ -239,7 +242,7 @@ impl<R: Read> Reader<R> {
                 Some(ReadItem::Problem(Problem::new(kind, line_number, &error.to_string())))
             }
             Err(_) => {
-                let message = format!("line {line_number} is cut off: the recording ends here");
+                let message = format!("line {line_number} is truncated; the recording ends here");
                 Some(ReadItem::Problem(Problem::lost_line(message)))
             }
         }
@@ -256,8 +259,8 @@ impl<R: Read> Reader<R> {
             DecodedLine::Event(at, event) => (at, event),
             DecodedLine::NewerVersion(at, event, version) => {
                 let detail = format!(
-                    "written by a newer kadscope (format version {version}, but this one reads {VERSION}): unknown \
-                     parts are skipped"
+                    "written by a newer kadscope (format version {version}; this build supports {VERSION}), so \
+                     unknown data is skipped"
                 );
                 self.defer_problem(ProblemKind::NewerVersion, line_number, &detail);
                 (at, event)

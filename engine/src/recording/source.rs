@@ -47,56 +47,71 @@ const UNSUPPORTED_COMPRESSIONS: [UnsupportedCompression; 5] = [
 pub enum OpenError {
     #[error("cannot read the file: {}", describe_io_error(.0))]
     Io(#[from] io::Error),
-    #[error("this is a folder")]
+    #[error("this is a directory")]
     IsDirectory,
     #[error("the file is empty")]
     Empty,
     #[error("the gzip file is damaged: {}", describe_io_error(.0))]
     CorruptGzip(io::Error),
     /// The file is compressed in an unsupported format. The fields are its name and the command that decompresses it.
-    #[error("it is packed with {}: unpack it first (`{} FILE`)", .0, .1)]
+    #[error("the file is compressed with {}; decompress it first with `{} FILE`", .0, .1)]
     UnsupportedCompression(&'static str, &'static str),
     /// The decompressed recording exceeds this many bytes.
-    #[error("it is larger than {} GiB when unpacked: unpack it to a file, and replay that file", (*.0) >> 30)]
+    #[error(
+        "the decompressed recording is larger than {} GiB; decompress it to a file and replay that instead",
+        (*.0) >> 30
+    )]
     TooLarge(u64),
     /// The decompressed recording cannot be written to this directory.
-    #[error("cannot unpack it to {}: {}. Free some space, or set TMPDIR to another folder", (.0).display(), describe_io_error(.1))]
+    #[error(
+        "cannot decompress the recording to {}: {}; free up some space, or set TMPDIR to another directory",
+        (.0).display(), describe_io_error(.1)
+    )]
     TemporaryCopyFailed(PathBuf, io::Error),
     /// The lines received from an attached node cannot be stored in this directory.
-    #[error("cannot keep its lines in {}: {}. Free some space, or set TMPDIR to another folder", (.0).display(), describe_io_error(.1))]
+    #[error(
+        "cannot buffer events in {}: {}; free up some space, or set TMPDIR to another directory",
+        (.0).display(), describe_io_error(.1)
+    )]
     SpoolFailed(PathBuf, io::Error),
     /// The connection to the node failed.
     #[error("cannot connect: {}", describe_io_error(.0))]
     NotConnected(io::Error),
-    #[error("sockets need Linux or macOS. Start the node with --record FILE, and use `kadscope attach FILE`")]
+    #[error(
+        "sockets are only supported on Linux and macOS; start the node with --record FILE and use `kadscope attach \
+         FILE`"
+    )]
     SocketsUnsupported,
     /// The socket belongs to a different user, whose name is given.
-    #[error(
-        "this socket belongs to the user {0}, and only that user can open it. Run the command as that user, or with sudo"
-    )]
+    #[error("this socket can only be opened by its owner, {0}; run the command as that user or with sudo")]
     OwnedByOtherUser(String),
     /// Nothing listens on the socket, but other instances are running. The text lists the commands to attach to them.
-    #[error("the program that listened there has ended. Other copies of it run: {0}")]
+    #[error("the program that created this socket has exited, but other instances are running: {0}")]
     OtherInstances(String),
     /// The connection was closed before the first line arrived, for the given reason.
-    #[error("it ended without a line: {0}")]
+    #[error("no events received: {0}")]
     ClosedBeforeFirstLine(String),
-    #[error("the node has ended, or closed the connection")]
+    #[error("the node exited or closed the connection")]
     Closed,
-    #[error("there is no such file or socket. Is the node running?")]
+    #[error("no such file or socket; is the node running?")]
     NotFound,
-    #[error("only a plain file can be followed while it is written: use `kadscope replay` for others")]
+    #[error("only a regular, uncompressed file can be followed as it grows; use `kadscope replay` instead")]
     CannotFollow,
     /// The file is one of the other kinds that kadscope writes, or is reformatted JSON.
-    #[error("this is an export, a picture or other JSON, not a recording: expected one JSON object per line")]
+    #[error(
+        "not a recording: expected one JSON object per line, but this looks like an export, an image or other JSON"
+    )]
     IsExport,
-    #[error("this is a script, not a recording: `kadscope run FILE` runs it, `kadscope demo --script FILE` plays it")]
+    #[error(
+        "this is a script, not a recording; run it with `kadscope run FILE`, or play it with `kadscope demo --script \
+         FILE`"
+    )]
     IsScript,
     #[error("not a recording: line 1 is too long")]
     FirstLineTooLong,
     #[error("not a recording: line 1: {0}")]
     InvalidFirstLine(DecodeError),
-    #[error("not a recording: line 1 does not name the recorded node")]
+    #[error("not a recording: line 1 does not identify the recorded node")]
     MissingNode,
 }
 
@@ -355,7 +370,7 @@ mod tests {
     fn full_temporary_directory_is_an_error() {
         let full = fs::OpenOptions::new().write(true).open("/dev/full").expect("Linux has /dev/full");
         let error = copy_recording(LINE, &full, MAX_BYTES, &|_| ()).expect_err("the device is full").to_string();
-        assert!(error.starts_with("cannot unpack it to /"), "{error}");
+        assert!(error.starts_with("cannot decompress the recording to /"), "{error}");
         assert!(error.contains(": No space left on device"), "{error}");
     }
 }

@@ -19,9 +19,9 @@ fn service_waits_for_its_addresses() {
     let serve = start_kadscope(&lan, 1, &[&["serve", "--metrics", "10.99.0.9:9464"], &listen[..]].concat());
     serve.wait_for_all(&[
         "✓ listening on /ip4/127.0.0.1/tcp/4001",
-        "the address of /ip4/10.99.0.9/tcp/4001 yet. The node listens there as soon as it has. To listen on all \
-         addresses, use /ip4/0.0.0.0/tcp/4001",
-        "the address of 10.99.0.9:9464 yet",
+        "/ip4/10.99.0.9/tcp/4001 is not available on this machine yet; the node will start listening once it is. To \
+         listen on all addresses, use /ip4/0.0.0.0/tcp/4001",
+        "10.99.0.9:9464 is not available on this machine yet",
     ]);
 
     let run = start_kadscope(&lan, 1, &["run", "--no-mdns", "--listen", "/ip4/10.99.0.9/tcp/4002", "-c", "quorum 1"]);
@@ -49,7 +49,7 @@ fn service_survives_listen_failure_on_late_address() {
     let taken = "/ip4/10.99.0.9/tcp/4003";
     let serve =
         start_kadscope(&lan, 1, &["serve", "--no-mdns", "--listen", wildcard, "--listen", covered, "--listen", taken]);
-    serve.wait_for("the address of /ip4/10.99.0.9/tcp/4003 yet");
+    serve.wait_for("/ip4/10.99.0.9/tcp/4003 is not available on this machine yet");
 
     lan.run_ip(1, &["addr", "add", "10.99.0.9/24", "dev", "lan"]);
     serve.wait_for_all(&[
@@ -75,7 +75,7 @@ fn bootstrap_peer_is_dialed_once_its_name_resolves() {
     let mut name_server = LineProcess::start_helper(&lan, 2, "names");
     name_server.send_line("");
     name_server.wait_for("serves");
-    client.wait_for("/dnsaddr/boot.test: the name server returned no TXT record with addresses for _dnsaddr.boot.test");
+    client.wait_for("/dnsaddr/boot.test: the DNS server returned no TXT record with addresses for _dnsaddr.boot.test");
     lan.write_etc_file(1, "hosts", "127.0.0.1 localhost\n10.99.0.2 friend\n");
     client.wait_for(r#""event":"connected""#);
 }

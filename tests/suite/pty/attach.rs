@@ -66,7 +66,7 @@ fn windows_share_node_and_survive_its_restart() {
     server.stop();
     direct.wait_for(" NO CONNECTION ");
     direct.run("get greeting", "not sent: there is no connection");
-    piped.wait_for("the node has ended");
+    piped.wait_for("the node exited");
 
     server.restart(&["--peer", &peer.address()]);
     direct.wait_for(" LIVE ");
@@ -204,7 +204,7 @@ fn missing_temporary_folder_is_named_with_its_variable() {
     let (status, screen) =
         PtySession::start_with_env(&["attach", &server.socket()], &[("TMPDIR", "/nowhere")]).wait_for_end();
     let message = unwrap_lines(&screen);
-    assert_contains(&message, "cannot keep its lines in /nowhere");
+    assert_contains(&message, "cannot buffer events in /nowhere");
     assert_contains(&message, "TMPDIR");
     assert_eq!(status.exit_code(), 2);
     server.stop();
@@ -215,10 +215,10 @@ fn queries_resume_when_window_that_paused_them_quits() {
     let mut server = Server::start(&["--record", "rec"]);
     let mut window = server.attach();
     window.run("pause", " PAUSED ");
-    server.wait_for_notice("paused the queries for all");
+    server.wait_for_notice("paused the queries for everyone");
     window.quit();
     server.wait_for_text("rec", r#""event":"resumed""#);
-    assert_contains(&server.notices(), "is gone: they continue");
+    assert_contains(&server.notices(), "has disconnected, so they have resumed");
     server.stop();
 }
 
@@ -319,8 +319,8 @@ fn socket_is_private_and_wrong_paths_are_explained() {
     let regular_file = server.path("notices");
     let serve_at = |path| [&["serve", "--socket", path][..], &LOOPBACK_ONLY].concat();
     for (arguments, expected) in [
-        (serve_at(&socket), "another process listens there"),
-        (serve_at(&regular_file), "another file has this name"),
+        (serve_at(&socket), "another process is already listening on this socket"),
+        (serve_at(&regular_file), "a file with this name already exists"),
         (vec!["attach", "--lines", &regular_file], "cannot connect"),
     ] {
         let output = headless_command(PROGRAM, &arguments).output().expect("failed to start");
@@ -354,7 +354,7 @@ fn owner_of_socket_is_named() {
     match result {
         Ok(output) => assert_contains(
             &String::from_utf8_lossy(&output.stderr),
-            "this socket belongs to the user root, and only that user can open it",
+            "this socket can only be opened by its owner, root",
         ),
         Err(error) => report_skipped(&format!("another user cannot run the program: {error}")),
     }

@@ -51,7 +51,7 @@ fn hangup_reloads_certificate_without_losing_peers() {
     // A renewal that is only half done must not replace anything.
     write_file(&server.folder, "fullchain.pem", CHAIN);
     server.signal("HUP");
-    server.wait_for_notice("cannot reload privkey.pem: the private key is not that of the first certificate");
+    server.wait_for_notice("cannot reload privkey.pem: the private key does not match the first certificate");
     assert_contains(&dial_securely(&server), "the certificate has expired");
 
     write_file(&server.folder, "privkey.pem", PRIVATE_KEY);

@@ -190,22 +190,22 @@ fn assert_refused(path: &str, reason: &str) {
 fn invalid_recording_is_refused_in_one_line() {
     let folder = temp_dir();
     assert_refused(&path_in(&folder, "missing"), "cannot read the file: No such file or directory");
-    assert_refused(&folder.path().display().to_string(), "this is a folder");
+    assert_refused(&folder.path().display().to_string(), "this is a directory");
 
     let long_line = vec![0; 20 * 1024 * 1024];
     let cases: [(&str, &[u8], &str); 8] = [
         ("empty", b"", "the file is empty"),
         ("text", b"dear diary\n", "not a recording: line 1: column 1: expected value"),
         ("binary", b"\x7fELF\x02\x01\x01\0\0", "not a recording: line 1: column 1: expected value"),
-        ("json", b"{\"a\":1}\n", "not a recording: line 1: the field t is missing"),
+        ("json", b"{\"a\":1}\n", "not a recording: line 1: missing field `t`"),
         (
             "late",
             b"{\"t\":1,\"event\":\"notice\",\"text\":\"a\"}\n",
-            "not a recording: line 1 does not name the recorded node",
+            "not a recording: line 1 does not identify the recorded node",
         ),
         ("long", &long_line, "not a recording: line 1 is too long"),
         ("gzip", b"\x1f\x8b\x08\0garbage", "the gzip file is damaged: "),
-        ("zstd", b"\x28\xb5\x2f\xfd", "it is packed with zstd: unpack it first"),
+        ("zstd", b"\x28\xb5\x2f\xfd", "the file is compressed with zstd; decompress it first"),
     ];
     for (name, contents, reason) in cases {
         assert_refused(&write_file(&folder, name, contents), reason);
@@ -238,7 +238,7 @@ fn damaged_recording_shows_notice_and_plays_rest() {
     let path = record_script(&folder, &["put a b", "get a"]);
     let intact = fs::read_to_string(path).expect("failed to read the recording");
     let with_second_line = |line: &str| intact.replacen('\n', &format!("\n{line}\n"), 1);
-    let truncation_notice = format!("line {} is cut off: the recording ends here", intact.lines().count());
+    let truncation_notice = format!("line {} is truncated; the recording ends here", intact.lines().count());
     let cases = [
         (
             intact.replacen(r#""version":1"#, r#""version":2"#, 1),

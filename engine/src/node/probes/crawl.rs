@@ -39,7 +39,10 @@ impl Probes {
         plan: CrawlPlan,
     ) {
         if self.crawl.is_some() {
-            ctx.finish_command(command_id, CommandReply::failed("a crawl is already running: `crawl off` stops it"));
+            ctx.finish_command(
+                command_id,
+                CommandReply::failed("a crawl is already running; stop it with `crawl off`"),
+            );
             return;
         }
 
@@ -73,7 +76,7 @@ impl Probes {
     pub(in crate::node) fn stop_crawl(&mut self, ctx: &mut Context, command_id: CommandId) {
         let stop_tx = self.crawl.as_mut().and_then(|crawl| crawl.stop_tx.take());
         let Some(stop_tx) = stop_tx else {
-            ctx.finish_command(command_id, CommandReply::failed("no crawl is running: `crawl` starts one"));
+            ctx.finish_command(command_id, CommandReply::failed("no crawl is running; start one with `crawl`"));
             return;
         };
 

@@ -39,7 +39,7 @@ impl Queries {
     ) -> Option<QueryId> {
         let kademlia = ctx.kademlia_mut();
         if kademlia.running_query_count() >= MAX_QUERIES {
-            let text = format!("{MAX_QUERIES} queries are already running: wait until some finish");
+            let text = format!("{MAX_QUERIES} queries are already running; wait for some to finish");
             ctx.finish_command(command_id, CommandReply::failed(text));
             return None;
         }
@@ -100,7 +100,9 @@ impl Queries {
         let record = Record::new(record_key(key), value.clone());
         // The store also limits the size of values, but any value that fits into a message is below that limit.
         let max_records = ctx.config.max_records;
-        let limit = format!("at most {max_records} values. `remove` one, or start with a larger --max-records");
+        let limit = format!(
+            "(limit: {max_records} values); free up space with `remove`, or restart with a larger --max-records"
+        );
         // With a quorum smaller than `All`, kad would finish after the first acknowledgments and ignore the rest.
         let started = self.start_command_query(ctx, command_id, |kad| {
             kad.put_record(record, Quorum::All).map_err(|_| store_error_answer(kad, "put", key, &limit))
@@ -126,8 +128,9 @@ impl Queries {
         }
 
         let max_records = ctx.config.max_records;
-        let limit =
-            format!("providers of at most {max_records} keys, this node's included. Start with a larger --max-records");
+        let limit = format!(
+            "(limit: provider records for {max_records} keys, including its own); restart with a larger --max-records"
+        );
         let started = self.start_command_query(ctx, command_id, |kad| {
             kad.start_providing(record_key(key)).map_err(|_| store_error_answer(kad, "provide", key, &limit))
         });
@@ -164,8 +167,8 @@ fn check_put(ctx: &Context, key: &Key, value: &[u8]) -> Option<CommandReply> {
     }
     if message_len > MAX_MESSAGE_SIZE {
         let text = format!(
-            "put {}: nothing stored or sent: the value is too large. Its {} bytes make a PUT_VALUE message of \
-                 {message_len} bytes, and peers accept at most {MAX_MESSAGE_SIZE}",
+            "put {}: nothing stored or sent: the value is too large. With {} bytes of data, the PUT_VALUE message \
+             would be {message_len} bytes, and peers accept at most {MAX_MESSAGE_SIZE}",
             display_key(key),
             value.len()
         );
@@ -178,8 +181,8 @@ fn check_put(ctx: &Context, key: &Key, value: &[u8]) -> Option<CommandReply> {
 /// Builds the error for a key that is too long to fit into a message.
 pub(in crate::node) fn key_too_long_answer(key: &Key) -> CommandReply {
     let text = format!(
-        "nothing sent: the key is too long. It has {} bytes, and peers accept messages of at most {MAX_MESSAGE_SIZE} bytes. \
-         Use a shorter key, or its hash (hash:TEXT)",
+        "nothing sent: the key is too long. It is {} bytes, and peers accept messages of at most {MAX_MESSAGE_SIZE} \
+         bytes; use a shorter key, or hash it with hash:TEXT",
         key.bytes().len()
     );
     CommandReply::new(OutcomeCode::Refused, text)
@@ -187,8 +190,7 @@ pub(in crate::node) fn key_too_long_answer(key: &Key) -> CommandReply {
 
 /// Builds the error for a record that the local store has rejected. `limit` describes the store's capacity.
 fn store_error_answer(kad: &mut kad::Behaviour<Store>, command: &str, key: &Key, limit: &str) -> Box<CommandReply> {
-    let full =
-        format!("{command} {}: nothing sent, since this node's store is full: it keeps {limit}", display_key(key));
+    let full = format!("{command} {}: nothing sent, because this node's store is full {limit}", display_key(key));
     Box::new(write_error_answer(kad, command).unwrap_or_else(|| CommandReply::new(OutcomeCode::Refused, full)))
 }
 

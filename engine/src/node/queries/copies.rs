@@ -149,7 +149,9 @@ impl Queries {
         if interval.is_some() {
             self.copy_checks.repeated.retain(|check| check.target != target);
             if self.copy_checks.repeated.len() >= MAX_REPEATED_CHECKS {
-                let text = format!("{MAX_REPEATED_CHECKS} keys are already checked repeatedly: run `copies off` first");
+                let text = format!(
+                    "{MAX_REPEATED_CHECKS} keys are already being checked periodically; run `copies off` first"
+                );
                 ctx.finish_command(command_id, CommandReply::failed(text));
                 return;
             }
@@ -195,8 +197,8 @@ impl Queries {
     pub(in crate::node) fn stop_copy_checks(&mut self, ctx: &mut Context, command_id: CommandId) {
         let stopped = std::mem::take(&mut self.copy_checks.repeated);
         let answer = match stopped.len() {
-            0 => CommandReply::failed("no key is checked repeatedly: `copies KEY --every 30s` does that"),
-            count => CommandReply::ok(format!("stopped the repeated checks of {}", pluralize(count, "key"))),
+            0 => CommandReply::failed("no key is checked periodically; start a check with `copies KEY --every 30s`"),
+            count => CommandReply::ok(format!("stopped the repeated checks for {}", pluralize(count, "key"))),
         };
         ctx.finish_command(command_id, answer);
     }
@@ -222,7 +224,7 @@ impl Queries {
             node = %me,
             key = display_key(&round.target.key),
             peers = recipients.len(),
-            "asking the closest peers for their copies"
+            "requesting copies from the closest peers"
         );
 
         let mut requesters = Vec::new();

@@ -85,9 +85,9 @@ impl Queries {
         }
 
         let rejection = if let Some(value) = newer_local {
-            Some(format!("this node holds a newer record: {}", describe_record_value(&key, &value, now)))
+            Some(format!("this node holds a newer record ({})", describe_record_value(&key, &value, now)))
         } else if let Some(value) = theirs {
-            Some(format!("peers hold a newer record: {}", describe_record_value(&key, &value, now)))
+            Some(format!("peers hold a newer record ({})", describe_record_value(&key, &value, now)))
         } else {
             rejection_reason(ctx, &key, &ours)
         };
@@ -120,9 +120,9 @@ pub(super) fn rejection_reason(ctx: &Context, key: &Key, value: &[u8]) -> Option
     let now = Some(time_of_day::now());
     match (ctx.config.record_rules, SignedValue::decode(key, value)) {
         (RecordRules::Signed | RecordRules::Ipfs, Some(signed)) if signed.flaw(now).is_some() => {
-            Some(format!("peers refuse this record: {}", signed.describe(now)))
+            Some(format!("peers would reject this record ({})", signed.describe(now)))
         }
-        (RecordRules::Ipfs, None) => Some("servers of this network store only keys under /pk/ and /ipns/".to_owned()),
+        (RecordRules::Ipfs, None) => Some("servers on this network only store keys under /pk/ and /ipns/".to_owned()),
         _ => None,
     }
 }

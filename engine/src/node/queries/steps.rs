@@ -11,12 +11,12 @@ impl Queries {
         if !ctx.kademlia().is_paused() {
             ctx.finish_command(
                 command_id,
-                CommandReply::failed("not paused: run `pause` first, then `step` for each step"),
+                CommandReply::failed("not paused: run `pause` first, then `step` to advance"),
             );
             return;
         }
         if ctx.kademlia().running_query_count() == 0 {
-            let text = "no query is running: start one, e.g. `get greeting`, then `step`";
+            let text = "no query is running; start one (e.g. `get greeting`), then run `step`";
             ctx.finish_command(command_id, CommandReply::failed(text));
             return;
         }
@@ -38,7 +38,7 @@ impl Queries {
         ctx.kademlia_mut().resume();
         ctx.emit(Event::Resumed);
         self.commands.cancel_steps(ctx);
-        let text = "resumed: this node's queries continue";
+        let text = "resumed: this node's queries are running again";
         ctx.finish_command(command_id, CommandReply::ok(text));
     }
 }
@@ -47,12 +47,12 @@ pub(in crate::node) fn pause(ctx: &mut Context, command_id: CommandId) {
     if ctx.kademlia().is_paused() {
         ctx.finish_command(
             command_id,
-            CommandReply::failed("already paused: `step` makes one step, `resume` continues"),
+            CommandReply::failed("already paused: use `step` to advance or `resume` to continue"),
         );
         return;
     }
     ctx.kademlia_mut().pause();
     ctx.emit(Event::Paused);
-    let text = "paused: this node's queries wait, but it still responds to other peers";
+    let text = "paused: this node's queries are on hold, but it still responds to other peers";
     ctx.finish_command(command_id, CommandReply::ok(text));
 }

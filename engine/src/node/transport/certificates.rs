@@ -39,7 +39,7 @@ pub enum CertificateError {
     DamagedCertificate,
     #[error("the private key is damaged or encrypted")]
     DamagedKey,
-    #[error("the private key is not that of the first certificate, or is too short")]
+    #[error("the private key does not match the first certificate, or is too short")]
     WrongKey,
 }
 

@@ -9,7 +9,9 @@ use crate::dht::Failure;
 /// A dial reports the coarser [`Failure`] that is this error's source. The message is for incoming connections.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, strum::Display)]
 pub(super) enum HandshakeError {
-    #[strum(to_string = "not a libp2p handshake. The peer may use a swarm key, while this node has none (--swarm-key)")]
+    #[strum(
+        to_string = "not a libp2p handshake; the peer may be using a swarm key, but this node has none (--swarm-key)"
+    )]
     Unrecognized,
     #[strum(to_string = "the peer does not use a swarm key")]
     PeerHasNoSwarmKey,
@@ -17,7 +19,7 @@ pub(super) enum HandshakeError {
     SwarmKeyMismatch,
     #[strum(to_string = "the peer supports neither Noise nor TLS")]
     NoCommonSecurity,
-    #[strum(to_string = "the peer does not support Yamux, and may have only mplex")]
+    #[strum(to_string = "the peer does not support Yamux (it may only support mplex)")]
     NoYamux,
     #[strum(to_string = "the peer rejected this node's certificate")]
     CertificateRejected,

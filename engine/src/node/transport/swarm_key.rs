@@ -21,7 +21,7 @@ pub enum SwarmKeyError {
     Header,
     #[error("the second line must be /base16/ or /base64/")]
     Encoding,
-    #[error("the third line must be a key of 32 bytes (64 hex digits with /base16/)")]
+    #[error("the third line must be a 32-byte key (64 hex digits with /base16/)")]
     Key,
 }
 

@@ -19,7 +19,7 @@ pub enum DecodeError {
         /// The message of the JSON parser.
         reason: String,
     },
-    #[error("the field {0} is missing")]
+    #[error("missing field `{0}`")]
     MissingField(String),
     /// A field has the right type, but an invalid value.
     #[error("{field}: {reason}")]

@@ -75,7 +75,7 @@ impl CommandTracker {
             }
             CommandSignal::EndsWithStep { command_id } => self.ending_with_step.push(command_id),
             CommandSignal::StepsCanceled { command_id } => {
-                let answer = CommandReply::ok("resumed before all steps were made");
+                let answer = CommandReply::ok("resumed before all steps were taken");
                 self.emit_outcome(CommandOutcome::from_answer(command_id, &answer));
             }
         }

@@ -123,7 +123,7 @@ fn convert_tls_error(error: io::Error) -> io::Error {
         Some(
             rustls::Error::PeerIncompatible(_)
             | rustls::Error::AlertReceived(AlertDescription::ProtocolVersion | AlertDescription::HandshakeFailure),
-        ) => "TLS 1.3 is required; the server may have only TLS 1.2".to_owned(),
+        ) => "TLS 1.3 is required; the server may only support TLS 1.2".to_owned(),
         Some(cause) => cause.to_string(),
     };
     io::Error::other(Failure::Other(format!("the TLS handshake failed: {reason}")))

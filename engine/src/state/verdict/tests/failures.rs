@@ -97,7 +97,7 @@ fn query_without_response_explains_why() {
              them to check whether it is reachable",
         );
     start_get().fail(RpcKind::GetValue, 1..=5, Failure::NoListener).finish().assert_failure(
-        "get k: not found. No response from 5 peers: 5 failed (no demo node listens at this address). `dial` \
+        "get k: not found. No response from 5 peers: 5 failed (peer not running). `dial` \
          one of them to check whether it is reachable",
     );
     start_get().fail(RpcKind::GetValue, [1], Failure::Other("I/O is odd...".to_owned())).finish().assert_failure(
