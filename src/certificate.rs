@@ -24,7 +24,7 @@ const MAX_FILE_BYTES: u64 = 1 << 20;
 const PRIVATE_KEY_LABEL_END: &str = "PRIVATE KEY-----";
 
 const NO_CERTIFICATE: &str =
-    "expected a certificate in PEM format, with the lines BEGIN CERTIFICATE and END CERTIFICATE";
+    "expected a certificate in PEM format, enclosed in BEGIN CERTIFICATE and END CERTIFICATE lines";
 
 /// How long before its certificate expires a node starts to warn. Automatic renewal happens earlier than that.
 const EXPIRY_WARNING_PERIOD: Duration = Duration::from_secs(7 * 24 * 60 * 60);

@@ -5,6 +5,7 @@ mod compare;
 mod complete;
 mod config;
 mod conflicts;
+mod help;
 mod man;
 mod networks;
 mod options;
@@ -61,27 +62,6 @@ const DEFAULT_COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long a script waits for its first peer by default, provided that there is a way to find one.
 const DEFAULT_READY_TIMEOUT: Duration = Duration::from_secs(10);
 
-const COMPLETIONS_HELP: &str = "\
-bash:  install the package bash-completion, then
-       mkdir -p ~/.local/share/bash-completion/completions
-       kadscope completions bash > ~/.local/share/bash-completion/completions/kadscope
-fish:  mkdir -p ~/.config/fish/completions
-       kadscope completions fish > ~/.config/fish/completions/kadscope.fish
-zsh:   mkdir -p ~/.zfunc
-       kadscope completions zsh > ~/.zfunc/_kadscope
-       and in ~/.zshrc: fpath=(~/.zfunc $fpath)
-                        autoload -Uz compinit && compinit
-PowerShell: add this line to $PROFILE:
-       kadscope completions powershell | Out-String | Invoke-Expression";
-
-const ATTACH_HELP: &str = "\
-On the same machine:   kadscope attach ~/node.socket
-On another machine:    kadscope attach -- ssh -o BatchMode=yes HOST kadscope attach --lines node.socket";
-
-const CONFIG_HELP: &str = "\
-Save it as ~/.config/kadscope/config.toml (on Windows: %APPDATA%\\kadscope\\config.toml), and remove the # before the settings
-that you change.";
-
 /// What was asked for on the command line.
 #[derive(Debug, Parser)]
 #[command(
@@ -89,22 +69,27 @@ that you change.";
     version,
     about = "A full-screen terminal explorer for the libp2p Kademlia DHT",
     args_conflicts_with_subcommands = false,
-    args_override_self = true
+    args_override_self = true,
+    max_term_width = 100,
+    after_help = help::PROGRAM_EXAMPLES
 )]
 pub struct Arguments {
     /// Accepted for scripts of earlier versions: the texts are in English.
     #[arg(long, global = true, hide = true, value_parser = values::parse_language)]
     lang: Option<()>,
-    /// Show less, for an audience: no addresses, agents or indices, and more room for the rest
-    #[arg(long, global = true)]
+    #[command(flatten)]
+    options: Options,
+    /// Use a roomier layout for presentations, hiding addresses, agents and indices
+    #[arg(long, global = true, help_heading = help::DISPLAY)]
     present: bool,
-    /// Draw lines and symbols in ASCII, for terminals that show them too wide; text does not change
-    #[arg(long, global = true)]
+    /// Draw lines and symbols in ASCII, for terminals that render them too wide. Other text is unaffected
+    #[arg(long, global = true, help_heading = help::DISPLAY)]
     ascii: bool,
-    /// Use these colors: terminal, dark, light, high-contrast, high-contrast-light, color-blind, or a theme of the configuration file
-    #[arg(long, global = true, value_name = "NAME")]
+    /// Color theme: terminal, dark, light, high-contrast, high-contrast-light, color-blind, or one defined in the
+    /// configuration file
+    #[arg(long, global = true, value_name = "NAME", help_heading = help::DISPLAY)]
     theme: Option<String>,
-    /// Read the configuration from FILE; `kadscope config` prints one with all settings
+    /// Read the configuration from FILE (see `kadscope config` for a template)
     #[arg(long, global = true, value_name = "FILE", value_parser = path_parser())]
     config: Option<PathBuf>,
     #[arg(skip)]
@@ -116,59 +101,62 @@ pub struct Arguments {
     /// to every start.
     #[arg(skip)]
     has_network_options: bool,
-    #[command(flatten)]
-    options: Options,
     #[command(subcommand)]
     subcommand: Option<Subcommands>,
 }
 
 #[derive(Debug, Subcommand)]
 enum Subcommands {
-    /// Explore a demo network: real libp2p nodes in this one process
+    /// Explore a demo network of real libp2p nodes running in a single process
+    #[command(after_help = help::DEMO_EXAMPLES)]
     Demo(Demo),
-    /// Learn how Kademlia works, in lessons of a few minutes
+    /// Learn how Kademlia works through short lessons
+    #[command(after_help = help::LEARN_EXAMPLES)]
     Learn(Learn),
-    /// Inspect a running network without entering any routing table
+    /// Inspect a running network without being added to its routing tables
+    #[command(after_help = help::INSPECT_EXAMPLES)]
     Inspect(Inspect),
-    /// Run commands without a screen, one after another
+    /// Run a script or a list of commands without opening the explorer
+    #[command(after_help = help::RUN_EXAMPLES)]
     Run(Run),
     /// Run an experiment in many demo networks, and tabulate or plot the results
-    #[command(after_help = compare::EXAMPLES)]
+    #[command(after_help = help::COMPARE_EXAMPLES)]
     Compare(compare::Compare),
-    /// Run a node without a screen until a signal ends it; `kadscope attach` looks in
+    /// Run a node as a long-lived service
+    #[command(after_help = help::SERVE_EXAMPLES)]
     Serve(Serve),
     /// Play a recording in the explorer
+    #[command(after_help = help::REPLAY_EXAMPLES)]
     Replay {
-        /// File written by --record, `record` or `run --json`; may be gzipped
+        /// Recording made with --record, `record` or `run --json`, optionally gzipped
         #[arg(value_name = "FILE", value_parser = path_parser())]
         file: PathBuf,
 
-        /// Save it as a web page that plays it step by step, instead of showing it
+        /// Save the recording as a step-by-step web page instead of playing it
         #[arg(long, value_name = "FILE", value_parser = path_parser())]
         html: Option<PathBuf>,
-        /// Title of the web page [default: the name of its file]
+        /// Title of the web page [default: its file name]
         #[arg(long, value_name = "TEXT", requires = "html")]
         title: Option<String>,
     },
     /// Check whether the lookups in a recording follow the rules of Kademlia
-    #[command(after_help = check::EXAMPLES)]
+    #[command(after_help = help::CHECK_EXAMPLES)]
     Check(check::Check),
-    /// Look into a node that runs elsewhere
-    #[command(after_help = ATTACH_HELP)]
+    /// Attach to a running node
+    #[command(after_help = help::ATTACH_EXAMPLES)]
     Attach(Attach),
-    /// Print a configuration file with all settings and their defaults
-    #[command(after_help = CONFIG_HELP)]
+    /// Print a configuration template with all settings and their defaults
+    #[command(after_help = help::CONFIG_EXAMPLES)]
     Config,
-    /// Print completions for a shell
-    #[command(after_help = COMPLETIONS_HELP)]
+    /// Generate shell completions
+    #[command(after_help = help::COMPLETIONS_EXAMPLES)]
     Completions {
+        /// Shell to generate completions for
         #[arg(value_name = "SHELL")]
         shell: Shell,
     },
     /// Print the man page
-    #[command(
-        after_help = "Read it:     kadscope man | man -l -\nInstall it:  mkdir -p ~/.local/share/man/man1\n             kadscope man > ~/.local/share/man/man1/kadscope.1"
-    )]
+    #[command(after_help = help::MAN_EXAMPLES)]
     Man,
 }
 
@@ -180,7 +168,8 @@ struct Demo {
     /// Skip the guided tour
     #[arg(long)]
     expert: bool,
-    /// Play this script instead of the guided tour: each Enter continues it. Its first line may name options
+    /// Play a script instead of the guided tour, pressing Enter to advance. A #! line at the top of the script can set
+    /// options
     #[arg(long, value_name = "FILE", value_parser = path_parser().map(StartupScript::File))]
     script: Option<StartupScript>,
     #[command(flatten)]
@@ -191,7 +180,7 @@ struct Demo {
 
 #[derive(Debug, Args)]
 struct Learn {
-    /// Lesson to play, or a file with one; without it, list the lessons
+    /// Name of a lesson, or path to a lesson file. Omit it to list the lessons
     #[arg(value_name = "NAME|FILE", value_parser = parse_lesson)]
     lesson: Option<StartupScript>,
     #[command(flatten)]
@@ -202,8 +191,8 @@ struct Learn {
 
 #[derive(Debug, Args)]
 struct Inspect {
-    /// Address of a node in the network, e.g. /ip4/10.0.0.5/tcp/4001, or a file with addresses; more than one is better.
-    /// With --network, none is needed
+    /// Addresses of one or more nodes in the network, e.g. /ip4/10.0.0.5/tcp/4001, or a file that lists them. Passing
+    /// several is more reliable. Optional with --network
     #[arg(value_name = "ADDR|@FILE", value_parser = parse_peers)]
     address: Vec<PeerList>,
     #[command(flatten)]
@@ -215,29 +204,30 @@ struct Run {
     /// File with one command per line, or - for standard input
     #[arg(value_name = "SCRIPT", conflicts_with = "command", value_parser = path_parser())]
     script: Option<PathBuf>,
-    /// Run this command; may be repeated; `-c help` lists all commands
+    /// Command to run (repeatable). Use `-c help` to list all commands
     #[arg(short, long, value_name = "COMMAND")]
     command: Vec<String>,
     /// Run in a demo network of N nodes [default: 200]
     #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "200", value_parser = parse_node_count)]
     demo: Option<usize>,
-    /// Print every event as JSON, one object per line, instead of results
+    /// Print all events as JSON Lines instead of printing results
     #[arg(long)]
     json: bool,
-    /// Also print the comments of the script, and wait for an answer at each `quiz`
+    /// Print the script's comments too, and wait for an answer at each `quiz`
     #[arg(long, conflicts_with = "json", requires = "script")]
     captions: bool,
 
-    /// Play the script as a lecture, and save it as a web page that shows it step by step
+    /// Run the script and save it as a step-by-step web page
     #[arg(long, value_name = "FILE", value_parser = path_parser(), conflicts_with_all = ["json", "captions", "command", "metrics"])]
     html: Option<PathBuf>,
-    /// Title of the web page [default: the name of its file]
+    /// Title of the web page [default: its file name]
     #[arg(long, value_name = "TEXT", requires = "html")]
     title: Option<String>,
     /// Time limit for each command [default: 2m]
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     timeout: Option<Duration>,
-    /// Wait up to DUR for a first peer that supports this protocol [default: 10s with mDNS or --peer, else 0]
+    /// Wait up to DUR for a peer that supports the Kademlia protocol before starting [default: 10s with mDNS, --peer or
+    /// --network, otherwise 0]
     #[arg(long, value_name = "DUR", value_parser = parse_duration_or_zero)]
     ready: Option<Duration>,
     #[command(flatten)]
@@ -248,26 +238,26 @@ struct Run {
 
 #[derive(Debug, Args)]
 struct Attach {
-    /// Socket of `kadscope serve` or of your own program, or a file that is being recorded
+    /// Socket opened by `kadscope serve` or your own program, or a recording in progress
     #[arg(value_name = "SOCKET|FILE", required_unless_present = "command", value_parser = path_parser())]
     place: Option<PathBuf>,
-    /// Print the node's lines instead of showing a screen, and send it the lines of standard input
+    /// Print the node's events as JSON Lines and read commands from standard input, instead of opening the explorer
     #[arg(long)]
     lines: bool,
-    /// Run this command on the node, print its result, and end with its status; may be repeated
+    /// Run a command on the node, print its result and exit with its status (repeatable)
     #[arg(short = 'c', long = "command", value_name = "COMMAND", conflicts_with = "lines")]
     run: Vec<String>,
-    /// Start this command, which prints the node's lines
+    /// Program to launch, with its arguments. It must write the node's events to standard output
     #[arg(last = true, value_name = "COMMAND", conflicts_with = "place")]
     command: Vec<String>,
 }
 
 #[derive(Debug, Args)]
 struct Serve {
-    /// Let windows look in: `kadscope attach PATH` connects to this socket, which only this user can open
+    /// Create a socket at PATH for `kadscope attach`. Only the current user can connect to it
     #[arg(long, value_name = "PATH", value_parser = path_parser())]
     socket: Option<PathBuf>,
-    /// Take no commands from windows
+    /// Reject commands from attached viewers
     #[arg(long, requires = "socket")]
     read_only: bool,
     #[command(flatten)]
@@ -361,7 +351,7 @@ fn parse_with_config(args: &[OsString], default_config: Option<&ConfigLocation>)
             && let Err(error) = merged.check_conflicts()
         {
             let message = config::error_headline(&error);
-            return Err(config_error(format!("{message} (together with the options in {})", location.path.display())));
+            return Err(config_error(format!("{message} (some options were set in {})", location.path.display())));
         }
         arguments = merged;
     }
@@ -393,7 +383,7 @@ fn parse_lesson(name: &str) -> Result<StartupScript, String> {
     if name.contains(['.', '/', '\\']) || Path::new(name).exists() {
         return Ok(StartupScript::File(expand_tilde(name)));
     }
-    Err(format!("neither a lesson nor a file; the lessons are {}", lessons::names().join(", ")))
+    Err(format!("no such lesson or file; available lessons: {}", lessons::names().join(", ")))
 }
 
 impl Subcommands {
@@ -530,7 +520,7 @@ impl Arguments {
             return Ok(Task::Print(networks::format_list(&self.config_file.networks)));
         }
         if let Some(path) = &self.config_file.empty_file {
-            print_message(&format!("{} is empty: all settings have their defaults", path.display()));
+            print_message(&format!("{} is empty; using the default settings", path.display()));
         }
 
         let record =

@@ -41,9 +41,9 @@ impl ScriptError {
 pub enum InvalidLine {
     #[error("{0}")]
     Parse(ParseError),
-    #[error("{0}: needs a demo network: start one with --demo")]
+    #[error("{0}: needs a demo network; start one with --demo")]
     NeedsDemo(DemoCommand),
-    #[error("unknown variable {{{}}}: did you mean {{{suggestion}}}?", sanitize_input(.name))]
+    #[error("unknown variable {{{}}}; did you mean {{{suggestion}}}?", sanitize_input(.name))]
     UnknownVariable { name: String, suggestion: &'static str },
 }
 
@@ -153,7 +153,7 @@ mod tests {
         };
 
         let error = try_open("# {node} nodes\nget a").expect_err("the typo should be rejected");
-        assert!(error.ends_with("line 1: unknown variable {node}: did you mean {nodes}?"), "{error}");
+        assert!(error.ends_with("line 1: unknown variable {node}; did you mean {nodes}?"), "{error}");
         assert_eq!(try_open("# {nodes} and {anything}\nput a {node}"), Ok(()));
     }
 }

@@ -76,7 +76,7 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
     stderr::enable_log_format();
     if time_of_day::is_zone_unknown() {
         stderr::print_message(
-            "times are in UTC: this system does not know its time zone. The package tzdata has the zones, and TZ names one",
+            "times are in UTC because the local time zone is unknown; install tzdata and set TZ to use local time",
         );
     }
     if let Some(listener) = metrics {
@@ -149,7 +149,7 @@ async fn serve_metrics(listener: metrics::Listener, observed: ObservedState) {
         Err(error) => Err(error.to_string()),
     };
     match result {
-        Ok(()) => stderr::log("✓", &format!("metrics are at http://{address}/metrics")),
+        Ok(()) => stderr::log("✓", &format!("serving metrics at http://{address}/metrics")),
         Err(message) => stderr::print_message(&message),
     }
 }
@@ -187,7 +187,7 @@ impl Controller {
         let command = self.observed.read(|state| parse(&line, &|word| resolve_peer_name(state, demo, word)));
         match command {
             Ok(_) if self.read_only => {
-                self.reject(line, "this node takes no commands: it runs with --read-only".to_owned());
+                self.reject(line, "this node takes no commands because it was started with --read-only".to_owned());
                 false
             }
             Ok(command) => {

@@ -8,16 +8,6 @@ use super::{options::Options, values::path_parser};
 use crate::check;
 use kadscope_engine::state::lookup::RuleSet;
 
-pub(super) const EXAMPLES: &str = "\
-Examples:
-  kadscope check student.jsonl    Check an event log
-  my-node | kadscope check -      Check a running program
-
-Exit status:
-  0  No rule is broken
-  1  A lookup breaks a rule
-  2  A file has no finished lookups, or has unreadable lines or unclear positions";
-
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Rules {
     /// Any lookup that the Kademlia paper allows, including a final round to all of the k closest peers

@@ -11,13 +11,6 @@ use super::{
 use crate::compare::{Config, Format, Grid, NodeLimit, Variable};
 use kadscope_engine::demo::{MAX_PLAIN_NODES, MAX_RUNNING_NODES, max_parallel_networks};
 
-pub(super) const EXAMPLES: &str = r#"Examples:
-  Measure how the cost of a lookup grows with the network:
-    kadscope compare --demo 50,200,800 -c "closest {word}"
-
-  Plot how often a value is still found after some of the nodes fail:
-    kadscope compare --k 4,20 --vary share=25,50,75 --svg plot.svg -c "put {word} x" -c "kill random:{share}%" -c "be random:1" -c "get {word}""#;
-
 /// The options of `run` that are forwarded to each run unchanged. The other options would open ports, or make all runs
 /// write to the same file.
 const FORWARDED_OPTIONS: [&str; 7] = ["record_ttl", "republish", "max_records", "mode", "join", "plain", "timeout"];

@@ -165,7 +165,9 @@ mod tests {
     #[test]
     fn help_lists_shell_prerequisites() {
         let help = Arguments::try_parse_from(["kadscope", "completions", "--help"]).expect_err("help").to_string();
-        assert!(help.contains("the package bash-completion"), "{help}");
+        // The help is wrapped to the width of the terminal.
+        let help = help.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(help.contains("the bash-completion package"), "{help}");
         assert!(help.contains("autoload -Uz compinit && compinit"), "{help}");
     }
 

@@ -270,7 +270,7 @@ impl ConfigFile {
         for (name, table) in &content.themes {
             let colors = parse_colors(table.get_ref())?;
             if !config.themes.add(name, colors) {
-                return Err(SpanError::new(table, format!("kadscope has a theme {name} already: choose another name")));
+                return Err(SpanError::new(table, format!("a theme named {name} already exists; choose another name")));
             }
         }
 
@@ -394,7 +394,7 @@ impl Setting<'_> {
             _ if is_flag => Err(SpanError::new(self.value, "expected true or false")),
             Value::String(_) | Value::Integer(_) => Ok(()),
             Value::Array(items) if items.iter().all(Value::is_str) => Ok(()),
-            _ => Err(SpanError::new(self.value, "expected a text in quotes, or a number")),
+            _ => Err(SpanError::new(self.value, "expected a quoted string or an integer")),
         }
     }
 }
@@ -514,7 +514,7 @@ fn format_scalar(value: &Value) -> String {
 /// first typographic character outside of strings and comments.
 fn describe_lookalike(line: &str) -> Option<String> {
     if line.trim_start().starts_with("```") {
-        return Some("this line is from Markdown: remove it, and the one at the end".to_owned());
+        return Some("this is a Markdown code fence; remove both the opening and closing fences".to_owned());
     }
 
     let mut open_quote = None;
@@ -538,13 +538,13 @@ fn describe_typographic_char(c: char) -> Option<String> {
     let code_point = u32::from(c);
     match c {
         '“' | '”' | '„' | '‟' | '‘' | '’' | '‚' | '«' | '»' => {
-            Some(format!("{c} is a curly quote (U+{code_point:04X}): use \" instead"))
+            Some(format!("{c} is a curly quote (U+{code_point:04X}); use \" instead"))
         }
         '\u{a0}' | '\u{202f}' => {
-            Some(format!("there is a no-break space (U+{code_point:04X}): replace it with a normal one"))
+            Some(format!("found a no-break space (U+{code_point:04X}); replace it with a regular space"))
         }
         _ if !c.is_ascii() && c.is_whitespace() => {
-            Some(format!("there is an unusual space (U+{code_point:04X}): replace it with a normal one"))
+            Some(format!("found a non-ASCII space (U+{code_point:04X}); replace it with a regular space"))
         }
         _ => None,
     }
@@ -553,20 +553,20 @@ fn describe_typographic_char(c: char) -> Option<String> {
 /// Explains that `section`, which accepts `options`, has no setting `name`, and suggests what the user may have meant.
 fn describe_unknown_setting(name: &str, section: SectionName, options: &[Arg]) -> String {
     if TOP_LEVEL_SETTINGS.contains(&name) {
-        return "this setting belongs above all sections".to_owned();
+        return "this setting must come before the first section".to_owned();
     }
 
     let mut known_names: Vec<&str> = options.iter().filter_map(Arg::get_long).collect();
     let negated = format!("no-{name}");
     if known_names.contains(&negated.as_str()) {
-        return format!("{name} is on, unless you set {negated} = true");
+        return format!("{name} is enabled by default; to disable it, set {negated} = true");
     }
 
     if section == SectionName::Demo {
         known_names.push(NODES_SETTING);
     } else if name == NODES_SETTING || SectionName::Demo.options().iter().any(|option| option.get_long() == Some(name))
     {
-        return format!("{name} belongs in the section [demo]");
+        return format!("{name} belongs in the [demo] section");
     }
 
     let closest = known_names.iter().map(|known| (strsim::osa_distance(known, name), known)).min();
@@ -586,7 +586,7 @@ fn describe_clap_error(error: &clap::Error) -> String {
     if error.kind() == ErrorKind::MissingRequiredArgument
         && let Some(ContextValue::Strings(missing)) = error.get(ContextKind::InvalidArg)
     {
-        return format!("also needs {}", missing.join(", "));
+        return format!("this setting requires {}", missing.join(", "));
     }
     error.source().map_or_else(|| error_headline(error), ToString::to_string)
 }

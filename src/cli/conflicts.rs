@@ -31,8 +31,8 @@ impl Arguments {
         }
         let name = &network.name;
         Some(format!(
-            "inspect: the network {name} has no bootstrap peers, so it needs the address of one of its nodes: kadscope \
-             inspect --network {name} ADDR"
+            "network {name} has no bootstrap peers; pass the address of one of its nodes, as in `kadscope inspect \
+             --network {name} ADDR`"
         ))
     }
 
@@ -55,8 +55,7 @@ impl Arguments {
         let k = self.options.k_or_default();
         if self.options.alpha.is_some_and(|alpha| alpha == 0 || alpha > k) {
             return Some(format!(
-                "--alpha must be 1 to {k}: a lookup queries at least one peer at a time, and looks for only k = {k} \
-                 peers"
+                "--alpha must be between 1 and {k}, because a lookup only looks for the k = {k} closest peers"
             ));
         }
 
@@ -64,20 +63,23 @@ impl Arguments {
         if let Some(Some(ip)) = demo.tcp
             && ip.is_unspecified()
         {
-            return Some(format!("--tcp={ip}: must be one specific address, since nodes send it to each other"));
+            return Some(format!(
+                "--tcp needs a specific address rather than {ip}, because nodes advertise it to each other"
+            ));
         }
 
         let node_count = self.demo_node_count()?;
         if node_count > MAX_PLAIN_NODES && demo.plain {
             return Some(format!(
-                "--plain: at most {MAX_PLAIN_NODES} nodes. They join by bootstrapping and keep their connections for two \
-                 minutes, so nearly all are connected to each other; more would need many gigabytes"
+                "--plain supports at most {MAX_PLAIN_NODES} nodes. With libp2p's defaults, bootstrap connections stay \
+                 open for two minutes and link nearly every pair of nodes, so a larger network would need many \
+                 gigabytes of memory"
             ));
         }
         if node_count > MAX_RUNNING_NODES && (demo.join || demo.tcp.is_some()) {
             return Some(format!(
-                "--join and --tcp: at most {MAX_RUNNING_NODES} nodes, because all of them run. Without these options, nodes \
-                 start only when they are needed"
+                "--join and --tcp support at most {MAX_RUNNING_NODES} nodes, because they start every node; omit them \
+                 to start nodes on demand"
             ));
         }
         None
@@ -94,15 +96,15 @@ impl Arguments {
 
         let needs_local_ip = self.demo_options().is_some_and(|demo| demo.tcp == Some(None));
         if needs_local_ip && local_ip().is_none() {
-            return Some("--tcp: no address found at which other machines can reach this one: set it with --tcp=ADDR");
+            return Some("cannot find an address that other machines can reach; specify one with --tcp=ADDR");
         }
         if inspect.is_some_and(|inspect| inspect.address.is_empty()) && options.network.is_none() {
             return Some(
-                "inspect: where to join? Give the address of a node (ADDR, or @FILE with a list), or --network NAME",
+                "no network to inspect; pass a node's address (ADDR), a file of addresses (@FILE) or --network NAME",
             );
         }
         if options.record_max.is_some() && options.record.is_none() {
-            return Some("--record-max limits the size of a recording: add --record FILE");
+            return Some("--record-max requires --record FILE");
         }
 
         let subcommand_conflict = match &self.subcommand {
@@ -115,21 +117,21 @@ impl Arguments {
         }
 
         if is_demo && options.network.is_some() {
-            return Some("--network cannot be used with demo: a demo network is separate from all others");
+            return Some("--network cannot be used with demo, because a demo network is isolated from other networks");
         }
         if is_demo && options.swarm_key.is_some() {
-            return Some("--swarm-key cannot be used with demo: demo nodes do not join private networks");
+            return Some("--swarm-key cannot be used with demo, because demo nodes cannot join private networks");
         }
         if options.network.is_none() && !options.bootstrap.is_empty() {
-            return Some("--bootstrap replaces the bootstrap peers of a named network: add --network, or use --peer");
+            return Some("--bootstrap only applies to a named network; add --network, or use --peer instead");
         }
         if is_demo && options.identity.is_some() {
-            return Some("--identity cannot be used with demo: demo nodes have their own keys (see --seed)");
+            return Some(
+                "--identity cannot be used with demo, which generates its own keys; use --seed for reproducible keys",
+            );
         }
         if is_demo && options.data.is_some() {
-            return Some(
-                "--data cannot be used with demo: the records of a demo network are lost when its process ends",
-            );
+            return Some("--data cannot be used with demo, because a demo network keeps its records only in memory");
         }
         None
     }
@@ -144,8 +146,8 @@ impl Arguments {
         let mut addresses = self.options.peer.iter().flat_map(|list| &list.addresses);
         let address = addresses.find(|address| !is_memory_address(address))?;
         Some(format!(
-            "--peer {address} cannot be reached from a demo network, whose nodes connect only within this process: add \
-             --tcp, or --listen /ip4/127.0.0.1/tcp/0"
+            "--peer {address} cannot be reached from a demo network, which only uses in-process connections; add \
+             --tcp or --listen /ip4/127.0.0.1/tcp/0"
         ))
     }
 
@@ -164,7 +166,7 @@ impl Arguments {
 
         let address = options.listen.iter().chain(&options.external).chain(peers).find(|address| is_quic(address))?;
         Some(format!(
-            "{} cannot be used with a swarm key, which QUIC does not support: use a TCP or WebSocket address",
+            "{} cannot be used with a swarm key, which QUIC does not support; use a TCP or WebSocket address",
             escape_unsafe_chars(&address.to_string())
         ))
     }
@@ -193,7 +195,7 @@ fn find_shared_port(addresses: &[Multiaddr]) -> Option<String> {
     for (index, first) in listeners.iter().enumerate() {
         if let Some(second) = listeners[index + 1..].iter().find(|second| first.conflicts_with(second)) {
             let message = format!(
-                "--listen {} and --listen {} use the same port: TCP, /ws and /wss each need a port of their own",
+                "--listen {} and --listen {} use the same port; TCP, /ws and /wss each need a separate port",
                 first.address, second.address
             );
             return Some(escape_unsafe_chars(&message));
@@ -237,30 +239,33 @@ impl<'a> TcpListenAddress<'a> {
 fn find_inspect_conflict(options: &Options) -> Option<&'static str> {
     if options.identity.is_some() {
         return Some(
-            "--identity cannot be used with inspect, which has a new peer ID each time. Use `kadscope --peer`",
+            "--identity cannot be used with inspect, which generates a new peer ID each time; use `kadscope --peer` \
+             instead",
         );
     }
     if options.data.is_some() {
         return Some(
-            "--data cannot be used with inspect, which stores nothing and has a new peer ID each time. Use `kadscope \
-             --peer`",
+            "--data cannot be used with inspect, which stores nothing and generates a new peer ID each time; use \
+             `kadscope --peer` instead",
         );
     }
     if options.mode.is_some_and(|mode| mode != ModeChoice::Client) {
-        return Some("inspect is always a client, so that no peer adds it to a routing table. Use `kadscope --peer`");
+        return Some(
+            "inspect always runs in client mode to stay out of routing tables; use `kadscope --peer` for other modes",
+        );
     }
     None
 }
 
 fn find_run_conflict(run: &Run) -> Option<&'static str> {
     if run.script.is_none() && run.command.is_empty() {
-        return Some("nothing to run: give a script file, - for standard input, or -c COMMAND");
+        return Some("nothing to run; pass a script file, - for standard input, or -c COMMAND");
     }
     if run.captions && run.script.as_deref() == Some(Path::new("-")) {
-        return Some("--captions reads the answers from standard input: give the script as a file");
+        return Some("--captions reads quiz answers from standard input, so the script must be a file");
     }
     if run.demo.is_none() && run.setup.is_any_set() {
-        return Some("--seed, --latency, --join, --plain and --tcp apply only to a demo network: add --demo");
+        return Some("--seed, --latency, --join, --plain and --tcp only apply to a demo network; add --demo");
     }
     None
 }

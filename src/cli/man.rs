@@ -17,8 +17,10 @@ pub(super) fn render() -> String {
         man.render_title(buffer)?;
         man.render_name_section(buffer)?;
         buffer.extend_from_slice(b".SH SYNOPSIS\n\\fBkadscope\\fR [\\fIOPTIONS\\fR] [\\fICOMMAND\\fR]\n");
-        man.render_options_section(buffer)
+        Ok(())
     });
+    page.push_str(".SH OPTIONS\n");
+    page.push_str(&render_options(&program));
 
     for subcommand in program.get_subcommands() {
         page.push_str(&render_subcommand(subcommand, &program));
@@ -39,10 +41,15 @@ fn render_subcommand(subcommand: &Command, program: &Command) -> String {
     let name = subcommand.get_name().to_uppercase();
     let about = subcommand.get_about().cloned().unwrap_or_default();
     let usage = render_usage(&command);
-    let options = render_to_string(&command, |man, buffer| man.render_options_section(buffer));
-    let options = options.replace(".SH OPTIONS\n", "");
+    let options = render_options(&command);
 
     format!(".SH KADSCOPE {name}\n{about}.\n.PP\n{usage}\n{options}")
+}
+
+/// Renders the options of a command without a section title. Each heading of `--help` becomes a subsection.
+fn render_options(command: &Command) -> String {
+    let options = render_to_string(command, |man, buffer| man.render_options_section(buffer));
+    options.replace(".SH OPTIONS\n", "").replace(".SH ", ".SS ")
 }
 
 /// Renders the usage line of a subcommand without its leading label.

@@ -73,20 +73,20 @@ impl NamedNetwork {
             mode,
             is_public: false,
             records: RecordRules::Signed,
-            description: "from the configuration file".to_owned(),
+            description: "Defined in the configuration file".to_owned(),
         }
     }
 
     /// Formats the network as one line, with its name padded to `name_width`.
     fn format_line(&self, name_width: usize) -> String {
         let Self { name, protocol, description, mode, .. } = self;
-        let mdns = if self.is_public { ", without mDNS" } else { ", and finds peers by mDNS" };
+        let mdns = if self.is_public { "off" } else { "on" };
         let bootstrap = match self.bootstrap_peer_count() {
             0 => String::new(),
-            1 => ", through 1 bootstrap peer".to_owned(),
-            count => format!(", through {count} bootstrap peers"),
+            1 => ", 1 bootstrap peer".to_owned(),
+            count => format!(", {count} bootstrap peers"),
         };
-        format!("{name:name_width$}  {description}: {protocol}. Joins in {mode} mode{mdns}{bootstrap}\n")
+        format!("{name:name_width$}  {description} ({protocol}, {mode} mode, mDNS {mdns}{bootstrap})\n")
     }
 
     /// Counts the distinct bootstrap peers. Addresses that end in the same component belong to the same peer.

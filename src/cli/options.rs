@@ -19,6 +19,7 @@ use super::{
     Arguments,
     config::ConfigFile,
     conflicts::local_ip,
+    help,
     networks::NamedNetwork,
     peers::{PeerList, parse_peers},
     swarm_key,
@@ -53,108 +54,129 @@ const INSPECT_IDLE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct Options {
-    /// Listen on this address; may be repeated [default: any free TCP and QUIC port; in demo: none]
+    /// Address to listen on (repeatable) [default: a free TCP port and a free QUIC port; none for demo and inspect]
     #[arg(long, value_name = "MULTIADDR", value_parser = parse_multiaddr)]
+    #[arg(help_heading = help::NETWORK)]
     pub(super) listen: Vec<Multiaddr>,
-    /// Connect to this peer at startup, or to all in FILE, one per line; may be repeated
+    /// Peer to connect to at startup, or a file with one address per line (repeatable)
     #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = parse_peers)]
+    #[arg(help_heading = help::NETWORK)]
     pub(super) peer: Vec<PeerList>,
-    /// Announce this address to other peers, e.g. one that a router forwards here; may be repeated
+    /// Address to advertise to other peers, such as a port forwarded by your router (repeatable)
     #[arg(long, value_name = "MULTIADDR", value_parser = parse_dialable_address)]
+    #[arg(help_heading = help::NETWORK)]
     pub(super) external: Vec<Multiaddr>,
-    /// Trust the certificates in this PEM file for secure WebSocket; may be repeated. With a private key in one of the
-    /// files, --listen accepts /wss
+    /// PEM file with certificates to trust for secure WebSocket (repeatable). To listen on /wss, one of the files must
+    /// contain a private key
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
+    #[arg(help_heading = help::NETWORK)]
     certificate: Vec<PathBuf>,
     /// The files in `certificate`, once they have been loaded.
     #[arg(skip)]
     pub(super) certificate_files: CertificateFiles,
-    /// Join a private network with the pre-shared key in FILE, such as Kubo's swarm.key; turns off QUIC
+    /// Join a private network using the pre-shared key in FILE, such as Kubo's swarm.key. Disables QUIC
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
+    #[arg(help_heading = help::NETWORK)]
     pub(super) swarm_key: Option<PathBuf>,
     /// The key in the file `swarm_key`, once it has been loaded.
     #[arg(skip)]
     loaded_swarm_key: Option<node::SwarmKey>,
-    /// Join a named network: ipfs, filecoin, or one of the configuration file; without NAME, list them
-    #[arg(long, value_name = "NAME", num_args = 0..=1)]
+    /// Join a network by name, such as ipfs, filecoin or one defined in the configuration file. Omit NAME to list the
+    /// networks
+    #[arg(long, value_name = "NAME", num_args = 0..=1, help_heading = help::NETWORK)]
     #[expect(clippy::option_option, reason = "the option may be passed without a value")]
     pub(super) network: Option<Option<String>>,
     /// The network that `network` names, once it has been looked up.
     #[arg(skip)]
     pub(super) resolved_network: Option<NamedNetwork>,
-    /// Join --network through this peer instead of its own bootstrap peers; may be repeated
+    /// Bootstrap peer to use instead of the defaults for --network (repeatable)
     #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = parse_peers)]
+    #[arg(help_heading = help::NETWORK)]
     pub(super) bootstrap: Vec<PeerList>,
-    /// Name of the Kademlia protocol [default: /ipfs/kad/1.0.0]
+    /// Kademlia protocol name [default: /ipfs/kad/1.0.0]
     #[arg(long, value_name = "NAME", value_parser = parse_protocol)]
+    #[arg(help_heading = help::NETWORK)]
     pub(super) protocol: Option<String>,
-    /// Respond to other peers (server), or only send requests (client); auto: server only with
-    /// --external [default: server]
+    /// A server responds to requests, while a client only sends them. With auto, the node is a server only if
+    /// --external is set [default: server]
     #[arg(long, value_parser = PossibleValuesParser::new(MODES).try_map(|word| word.parse::<ModeChoice>()))]
+    #[arg(help_heading = help::NETWORK)]
     pub(super) mode: Option<ModeChoice>,
-    /// Do not use mDNS to find peers on the local network
-    #[arg(long)]
+    /// Disable mDNS peer discovery on the local network
+    #[arg(long, help_heading = help::NETWORK)]
     pub(super) no_mdns: bool,
-    /// Load this node's private key from FILE, which is created if missing
+    /// Load the node's private key from FILE, creating the file if it does not exist
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
+    #[arg(help_heading = help::IDENTITY)]
     pub(super) identity: Option<PathBuf>,
-    /// Keep this node's identity, values and provided keys in folder DIR for the next start
+    /// Data directory in which to save the node's identity, values and provided keys across restarts
     #[arg(long, value_name = "DIR", value_parser = path_parser())]
+    #[arg(help_heading = help::IDENTITY)]
     pub(super) data: Option<PathBuf>,
-    /// Bucket size, and number of peers that store a record [default: 20; in the tour and lessons: 4]
+    /// Bucket size and replication factor [default: 20, or 4 in the tour and lessons]
     #[arg(long, value_name = "1..20", value_parser = parse_bucket_size)]
+    #[arg(help_heading = help::KADEMLIA)]
     pub(super) k: Option<usize>,
-    /// Number of peers that a lookup queries at a time [default: 3]
-    #[arg(long, value_name = "N")]
+    /// Number of concurrent requests per lookup [default: 3, or k if smaller]
+    #[arg(long, value_name = "N", help_heading = help::KADEMLIA)]
     pub(super) alpha: Option<usize>,
     /// Use disjoint paths for lookups (S/Kademlia)
-    #[arg(long)]
+    #[arg(long, help_heading = help::KADEMLIA)]
     pub(super) disjoint_paths: bool,
-    /// TTL of records, e.g. 90s, 5m [default: 48h]
+    /// Time to live for records, e.g. 90s or 5m [default: 48h]
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
+    #[arg(help_heading = help::KADEMLIA)]
     pub(super) record_ttl: Option<Duration>,
-    /// Republish interval for this node's own records [default: 22h]
+    /// How often to republish the node's own records [default: 22h]
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
+    #[arg(help_heading = help::KADEMLIA)]
     pub(super) republish: Option<Duration>,
-    /// Store at most N values per node, and providers of at most N keys [default: 1024]
+    /// Limit each node to N values, and to provider records for N keys [default: 1024]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(help_heading = help::KADEMLIA)]
     pub(super) max_records: Option<u32>,
-    /// Record events to FILE, for `kadscope replay`
+    /// Record events to FILE for playback with `kadscope replay`
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
+    #[arg(help_heading = help::RECORDING)]
     pub(super) record: Option<PathBuf>,
-    /// Keep the recording at most this large, e.g. 500MB, 1GB: older events are in FILE.1, then removed
+    /// Limit the recording to SIZE, e.g. 500MB or 1GB. Older events are rotated to FILE.1 and eventually deleted
     #[arg(long, value_name = "SIZE", value_parser = parse_size)]
+    #[arg(help_heading = help::RECORDING)]
     pub(super) record_max: Option<u64>,
-    /// Serve metrics for Prometheus at this address and port; a port alone, e.g. 9464, is for this machine only
+    /// Serve Prometheus metrics on ADDR (IP:PORT). Pass only a port, e.g. 9464, to listen on localhost
     #[arg(long, value_name = "ADDR", value_parser = parse_metrics_address)]
+    #[arg(help_heading = help::RECORDING)]
     pub(super) metrics: Option<SocketAddr>,
-    /// Write libp2p's log to FILE; filter it with `KADSCOPE_LOG`, e.g. debug
+    /// Log kadscope's decisions and libp2p's messages to FILE. Set `KADSCOPE_LOG` to choose the level, e.g. debug
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
+    #[arg(help_heading = help::RECORDING)]
     pub(super) log: Option<PathBuf>,
 }
 
 /// How a demo network is made.
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct DemoOptions {
-    /// Create the same keys, names and routing tables every time
-    #[arg(long, value_name = "N")]
+    /// Random seed, for reproducible keys, names and routing tables
+    #[arg(long, value_name = "N", help_heading = help::DEMO_NETWORK)]
     pub(super) seed: Option<u64>,
-    /// One-way latency between nodes [default: 150ms in demo, 0 in run]
+    /// One-way latency between nodes [default: 150ms for demo, 0 for run]
     #[arg(long, value_name = "DUR", value_parser = parse_duration_or_zero)]
+    #[arg(help_heading = help::DEMO_NETWORK)]
     pub(super) latency: Option<Duration>,
-    /// Let nodes join one after another by bootstrapping, to watch the network form
-    #[arg(long)]
+    /// Bootstrap the nodes one at a time, so you can watch the network form
+    #[arg(long, help_heading = help::DEMO_NETWORK)]
     pub(super) join: bool,
-    /// Run all nodes, at most 300, with libp2p's defaults; they join by bootstrapping
-    #[arg(long)]
+    /// Start and bootstrap every node with libp2p's default settings (up to 300 nodes)
+    #[arg(long, help_heading = help::DEMO_NETWORK)]
     pub(super) plain: bool,
-    /// Listen on TCP at this machine's address ADDR, so that other machines can join [default: its LAN or public
+    /// Listen for TCP connections on ADDR so that other machines can join [default: this machine's LAN or public
     /// address]
     #[arg(long, value_name = "ADDR", num_args = 0..=1, require_equals = true)]
+    #[arg(help_heading = help::DEMO_NETWORK)]
     #[expect(clippy::option_option, reason = "the option may be passed without a value")]
     pub(super) tcp: Option<Option<IpAddr>>,
-    /// Announce this node by mDNS, so that other peers find the network; needs --tcp
-    #[arg(long, requires = "tcp")]
+    /// Advertise this node over mDNS so that other peers can find the network (requires --tcp)
+    #[arg(long, requires = "tcp", help_heading = help::DEMO_NETWORK)]
     pub(super) mdns: bool,
 }
 
@@ -401,13 +423,13 @@ fn unknown_network_error(name: &str, networks: &[NamedNetwork]) -> clap::Error {
     let max_typos = if name.chars().count() < 6 { 1 } else { 2 };
     let typos = |known: &str| strsim::osa_distance(known, &name.to_lowercase());
     let suggestion = match known_names.iter().min_by_key(|known| typos(known)) {
-        Some(closest) if typos(closest) <= max_typos => format!(". Did you mean {closest}?"),
+        Some(closest) if typos(closest) <= max_typos => format!(" (did you mean {closest}?)"),
         _ => String::new(),
     };
 
     let expected = known_names.join(", ");
     let message =
-        format!("--network: unknown network {}; expected one of: {expected}{suggestion}", escape_unsafe_chars(name));
+        format!("--network: unknown network {}{suggestion}; expected one of: {expected}", escape_unsafe_chars(name));
     Arguments::command().error(ErrorKind::InvalidValue, message)
 }
 

@@ -151,10 +151,13 @@ impl<'a> PeerFile<'a> {
             let path = path.display();
             return Err(match first_invalid_word {
                 Some(word) if has_addresses && !word.looks_like_address => {
-                    format!("{path}: no address in it ends in a peer (/p2p/ID). Write only addresses, one per line")
+                    format!(
+                        "{path}: found no addresses with a peer ID; add /p2p/ID to each, or list only addresses, \
+                         one per line"
+                    )
                 }
                 Some(word) => word.message,
-                None => format!("{path} has no address in it"),
+                None => format!("{path} contains no addresses"),
             });
         }
 
@@ -173,12 +176,12 @@ fn format_skipped_warning(path: &Path, used_count: usize, skipped: &[Located<Str
     let entries: Vec<String> = skipped
         .iter()
         .take(MAX_SKIPPED_SHOWN)
-        .map(|Located { value, line_number }| format!("line {line_number}: {value}"))
+        .map(|Located { value, line_number }| format!("{value} (line {line_number})"))
         .collect();
     let ellipsis = if skipped.len() > MAX_SKIPPED_SHOWN { ", …" } else { "" };
     let path = path.display();
     let peers = pluralize(used_count, "peer");
-    Some(format!("{path}: {peers} read. Passed over, without a peer ID: {}{ellipsis}", entries.join(", ")))
+    Some(format!("{path}: loaded {peers}, but skipped {}{ellipsis} because of a missing peer ID", entries.join(", ")))
 }
 
 /// Returns whether an address contains a peer ID, or is a `/dnsaddr` name that resolves to peers.
@@ -364,20 +367,20 @@ mod tests {
             assert_eq!(warning(&list).is_some(), has_warning, "{list}");
         }
         let warning = warning(&format!("{first}\n10.0.0.2:4001\n")).expect("one is no multiaddr");
-        assert_eq!(warning, "FILE: 1 peer read. Passed over, without a peer ID: line 2: 10.0.0.2:4001");
+        assert_eq!(warning, "FILE: loaded 1 peer, but skipped 10.0.0.2:4001 (line 2) because of a missing peer ID");
     }
 
     #[test]
     fn peer_list_error_names_file_and_line() {
         for (list, expected) in [
-            ("# none\n\n", "FILE has no address in it"),
+            ("# none\n\n", "FILE contains no addresses"),
             ("/ip4/10.0.0.1/tcp/1\n\n10.0.0.2:4001\n", "FILE line 3: 10.0.0.2:4001: "),
             (PEER_ID, "FILE line 1: "),
             (
                 &*format!("/ip4/10.0.0.1/tcp/1/p2p/{PEER_ID}\n/ip4/10.0.0.2/tcp/1/p2p/{PEER_ID}x"),
                 "FILE line 2: /ip4/10.0.0.2",
             ),
-            ("{\"peers\": [\"/ip4/10.0.0.1/tcp/1\"]}", "FILE: no address in it ends in a peer"),
+            ("{\"peers\": [\"/ip4/10.0.0.1/tcp/1\"]}", "FILE: found no addresses with a peer ID"),
             ("\x1b[2J", "FILE line 1: \\u{1b}"),
             (&*"x".repeat(1 << 20), "FILE line 1: xxx"),
         ] {

@@ -60,6 +60,68 @@ fn argument_definitions_are_consistent() {
     Arguments::command().debug_assert();
 }
 
+/// Returns the output of `--help` for the program and for each subcommand, without wrapping.
+fn help_texts() -> Vec<(String, String)> {
+    let mut program = Arguments::command().term_width(0).disable_help_subcommand(true);
+    program.build();
+    let commands = program.get_subcommands().chain([&program]);
+    commands.map(|command| (command.get_name().to_owned(), command.clone().render_help().to_string())).collect()
+}
+
+/// Splits a shell command into words, up to the first pipe or redirection. Only double quotes are recognized.
+fn shell_words(command: &str) -> Vec<&str> {
+    let mut words = Vec::new();
+    for (index, part) in command.split('"').enumerate() {
+        let is_quoted = index % 2 == 1;
+        if is_quoted {
+            words.push(part);
+        } else {
+            words.extend(part.split_whitespace());
+        }
+    }
+    words.into_iter().take_while(|word| !matches!(*word, "|" | ">")).collect()
+}
+
+#[test]
+fn help_groups_options_under_headings() {
+    for (name, help) in help_texts() {
+        let expected = match name.as_str() {
+            "kadscope" | "inspect" | "serve" => "Network, Identity and data, Kademlia, Recording, Display",
+            "demo" | "learn" | "run" => "Demo network, Network, Identity and data, Kademlia, Recording, Display",
+            "compare" => "Options for each run, Display",
+            "check" => "Display, Exit status",
+            _ => "Display",
+        };
+
+        let (_, options) = help.split_once("\nOptions:\n").unwrap_or_else(|| panic!("{name} has no options: {help}"));
+        // Indented lines describe options, and lines with a comma are sentences.
+        let headings: Vec<&str> = options
+            .lines()
+            .filter(|line| !line.starts_with(' ') && !line.contains(','))
+            .filter_map(|line| line.strip_suffix(':'))
+            .collect();
+        assert_eq!(headings.join(", "), format!("{expected}, Examples"), "{name}");
+    }
+}
+
+#[test]
+fn help_ends_with_three_valid_examples() {
+    for (name, help) in help_texts() {
+        let (_, examples) = help.split_once("\nExamples:\n").unwrap_or_else(|| panic!("{name} has no examples"));
+        let examples = examples.replace("\\\n", "");
+        let examples: Vec<&str> = examples.trim_end().split("\n\n").collect();
+        assert_eq!(examples.len(), 3, "{name}: {examples:?}");
+
+        for example in examples {
+            let last_line = example.lines().last().unwrap_or_default();
+            let start = last_line.find("kadscope ").unwrap_or_else(|| panic!("no command in {example}"));
+            let words = shell_words(&last_line[start..]);
+            assert!(name == "kadscope" || words[1] == name, "{example} is not an example of {name}");
+            parse(words, None).unwrap_or_else(|error| panic!("{example}: {error}"));
+        }
+    }
+}
+
 #[test]
 fn default_is_server_with_mdns_on_any_port() {
     let node = node_config("kadscope");
@@ -227,9 +289,9 @@ fn network_option_without_name_lists_networks() {
         assert!(!arguments.needs_terminal(), "{line}");
 
         let Ok(Task::Print(list)) = arguments.into_task() else { panic!("{line} does not print a list") };
-        assert!(list.contains("\nipfs-lan     IPFS nodes on private"), "{list}");
+        assert!(list.contains("\nipfs-lan     IPFS DHT for local networks"), "{list}");
         assert!(list.contains("6 bootstrap peers"), "{list}");
-        assert!(list.contains("\ncalibration  the test network of Filecoin: /fil/kad/"), "{list}");
+        assert!(list.contains("\ncalibration  Filecoin testnet (/fil/kad/"), "{list}");
     }
 }
 
@@ -291,33 +353,33 @@ fn metrics_port_defaults_to_loopback() {
 #[test]
 fn invalid_arguments_are_explained() {
     for (line, expected) in [
-        ("kadscope --k 0", "at least one peer"),
+        ("kadscope --k 0", "k must be at least 1"),
         ("kadscope --k 21", "libp2p-kad always uses 20"),
         ("kadscope --k many", "expected a number"),
-        ("kadscope --alpha 0", "--alpha must be 1 to 20"),
-        ("kadscope --k 4 --alpha 5", "--alpha must be 1 to 4"),
-        ("kadscope demo 0", "at least one node"),
+        ("kadscope --alpha 0", "--alpha must be between 1 and 20"),
+        ("kadscope --k 4 --alpha 5", "--alpha must be between 1 and 4"),
+        ("kadscope demo 0", "node count must be at least 1"),
         ("kadscope demo 1000001", "at most 1000000"),
-        ("kadscope demo 10001 --join", "--join and --tcp: at most 10000 nodes"),
-        ("kadscope demo 301 --plain", "--plain: at most 300 nodes"),
-        ("kadscope run --demo 1000 --plain -c help", "--plain: at most 300 nodes"),
+        ("kadscope demo 10001 --join", "--join and --tcp support at most 10000 nodes"),
+        ("kadscope demo 301 --plain", "--plain supports at most 300 nodes"),
+        ("kadscope run --demo 1000 --plain -c help", "--plain supports at most 300 nodes"),
         ("kadscope run --plain -c help", "add --demo"),
-        ("kadscope demo x", "expected a number of nodes"),
+        ("kadscope demo x", "expected a node count"),
         ("kadscope demo --network ipfs", "--network cannot be used with demo"),
         ("kadscope --identity key demo", "--identity cannot be used with demo"),
         ("kadscope --data folder demo", "--data cannot be used with demo"),
         ("kadscope run --demo --data folder -c help", "--data cannot be used with demo"),
-        ("kadscope demo --peer /ip4/127.0.0.1/tcp/4001", "add --tcp, or --listen /ip4/127.0.0.1/tcp/0"),
+        ("kadscope demo --peer /ip4/127.0.0.1/tcp/4001", "add --tcp or --listen /ip4/127.0.0.1/tcp/0"),
         ("kadscope demo --mdns", "--tcp"),
         ("kadscope demo --tcp=nowhere", "invalid IP address"),
         ("kadscope --peer /memory/1 --peer /ip4/127.0.0.1/tcp/4001 demo 12", "--peer /ip4/127.0.0.1/tcp/4001"),
-        ("kadscope --protocol ipfs/kad", "starts with a slash"),
+        ("kadscope --protocol ipfs/kad", "must start with a slash"),
         ("kadscope --metrics 0", "expected a port from 1 to 65535"),
         ("kadscope --metrics 127.0.0.1", "an address with a port"),
         ("kadscope serve --metrics example.org:9464", "an address with a port"),
         ("kadscope --listen 127.0.0.1:80", "expected a multiaddr"),
         ("kadscope --record-ttl soon", "expected a duration"),
-        ("kadscope --republish 0s", "longer than zero"),
+        ("kadscope --republish 0s", "greater than zero"),
         ("kadscope --mode both", "server, client, auto"),
         ("kadscope --network bitcoin", "ipfs-lan"),
         ("kadscope --bootstrap /ip4/10.0.0.1/tcp/4001", "add --network"),
@@ -326,7 +388,7 @@ fn invalid_arguments_are_explained() {
         ("kadscope inspect 10.0.0.1:4001", "expected a multiaddr"),
         ("kadscope --identity key inspect /ip4/10.0.0.1/tcp/1", "a new peer ID each time"),
         ("kadscope --data folder inspect /ip4/10.0.0.1/tcp/1", "--data cannot be used with inspect"),
-        ("kadscope inspect /ip4/10.0.0.1/tcp/1 --mode server", "always a client"),
+        ("kadscope inspect /ip4/10.0.0.1/tcp/1 --mode server", "always runs in client mode"),
     ] {
         let message = usage_error(line);
         assert!(message.contains(expected), "{line}: {message}");
@@ -429,7 +491,7 @@ fn inspect_needs_an_address_for_a_network_without_bootstrap_peers() {
     let Err(error) = parse("kadscope inspect --network ipfs-lan".split(' '), None) else {
         panic!("the arguments should be refused");
     };
-    assert!(error.to_string().contains("ipfs-lan has no bootstrap peers, so it needs the address"), "{error}");
+    assert!(error.to_string().contains("ipfs-lan has no bootstrap peers; pass the address"), "{error}");
     parse_line("kadscope inspect --network ipfs-lan /ip4/127.0.0.1/tcp/4001");
 }
 

@@ -98,7 +98,9 @@ fn requires_value(arg: &OsStr, options: &[&Arg]) -> bool {
 /// rejected with a hint, because only a shell expands them, and the path may come from the configuration file.
 pub(super) fn path_parser() -> impl TypedValueParser<Value = PathBuf> {
     PathBufValueParser::new().try_map(|path| match path.to_str().and_then(strip_home_variable) {
-        Some(rest) if !path.exists() => Err(format!("variables are not replaced here: write ~/{rest}")),
+        Some(rest) if !path.exists() => {
+            Err(format!("environment variables are not expanded here; use ~/{rest} instead"))
+        }
         _ => Ok(expand_tilde(path)),
     })
 }
@@ -111,20 +113,21 @@ pub(super) fn strip_home_variable(path: &str) -> Option<&str> {
 pub(super) fn parse_node_count(text: &str) -> Result<usize, String> {
     match text.parse() {
         Ok(count @ 1..=MAX_NODES) => Ok(count),
-        Ok(0) => Err("a network needs at least one node".to_owned()),
-        Ok(_) => Err(format!("at most {MAX_NODES}: each needs memory, even before it starts")),
-        Err(_) => Err(format!("expected a number of nodes, 1 to {MAX_NODES}")),
+        Ok(0) => Err("node count must be at least 1".to_owned()),
+        Ok(_) => Err(format!("node count must be at most {MAX_NODES}, because even inactive nodes use memory")),
+        Err(_) => Err(format!("expected a node count from 1 to {MAX_NODES}")),
     }
 }
 
 pub(super) fn parse_bucket_size(text: &str) -> Result<usize, String> {
     match text.parse() {
         Ok(k @ 1..=MAX_K) => Ok(k),
-        Ok(0) => Err("a bucket must hold at least one peer".to_owned()),
+        Ok(0) => Err("k must be at least 1".to_owned()),
         Ok(_) => Err(format!(
-            "at most {MAX_K}: libp2p-kad always uses {MAX_K} for responses, for the start of lookups and for bootstraps"
+            "k must be at most {MAX_K}, because libp2p-kad always uses {MAX_K} for responses, bootstraps and the \
+             initial peers of a lookup"
         )),
-        Err(_) => Err(format!("expected a number, 1 to {MAX_K}")),
+        Err(_) => Err(format!("expected a number from 1 to {MAX_K}")),
     }
 }
 
@@ -133,7 +136,7 @@ pub(super) fn parse_multiaddr(text: &str) -> Result<Multiaddr, String> {
         return Ok(address);
     }
     if let Some(corrected) = name::suggest_dns_address(text) {
-        return Err(format!("/ip4/ and /ip6/ take an IP address, not a name: use {corrected}"));
+        return Err(format!("/ip4/ and /ip6/ take an IP address, not a host name; use {corrected} instead"));
     }
     match parse_address(text) {
         Ok(_) => Err(unsupported_transport_error(Way::NoPlace)),
@@ -179,7 +182,7 @@ pub(super) fn parse_protocol(text: &str) -> Result<String, String> {
     if text.starts_with('/') {
         Ok(text.to_owned())
     } else {
-        Err(format!("a protocol name starts with a slash: /{text}"))
+        Err(format!("protocol name must start with a slash, as in /{text}"))
     }
 }
 
@@ -193,7 +196,7 @@ pub(super) fn parse_duration_or_zero(text: &str) -> Result<Duration, String> {
 /// Parses a duration that is longer than zero.
 pub(super) fn parse_duration(text: &str) -> Result<Duration, String> {
     match humantime::parse_duration(text) {
-        Ok(Duration::ZERO) => Err("must be longer than zero".to_owned()),
+        Ok(Duration::ZERO) => Err("must be greater than zero".to_owned()),
         Ok(duration) => Ok(duration),
         Err(error) => Err(format!("{error}; expected a duration, e.g. 90s, 5m, 48h")),
     }

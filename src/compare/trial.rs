@@ -15,7 +15,7 @@ use super::{Config, condition::Condition};
 use crate::lifecycle::Error;
 use kadscope_engine::dht::{CommandId, Kind};
 
-const NO_QUERY: &str = "nothing to measure: add a query, such as -c \"closest {word}\"";
+const NO_QUERY: &str = "nothing to measure; add a query, such as -c \"closest {word}\"";
 const QUERY_TIMED_OUT: &str = "the query did not finish in time; increase --timeout";
 
 /// The statistics of the last query in a run. The serialized names match the `query_finished` event.

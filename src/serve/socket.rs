@@ -60,10 +60,10 @@ pub(super) fn accept_viewers(
     socket.accept_and_report(on_connection, move |new_path| {
         let old_path = path.display();
         if path == new_path {
-            stderr::print_message(&format!("{old_path} was deleted, and is created again"));
+            stderr::print_message(&format!("{old_path} was deleted and has been recreated"));
         } else {
             stderr::print_message(&format!(
-                "another process has replaced {old_path}: use `kadscope attach {}`",
+                "another process has replaced {old_path}; use `kadscope attach {}` instead",
                 new_path.display()
             ));
         }
@@ -101,7 +101,7 @@ fn read_commands(connection: &Window, events: &mpsc::Sender<ViewerEvent>) {
             Ok((_, line)) => line,
             Err(LineError::Io(_)) => break,
             Err(error) => {
-                stderr::print_message(&format!("a window sent no command: {error}"));
+                stderr::print_message(&format!("ignoring invalid input from a viewer: {error}"));
                 continue;
             }
         };

@@ -337,10 +337,10 @@ fn invalid_script_or_arguments_run_nothing() {
             &["--demo=9", "-c", "closest n7", "-c", "forget n1234567"],
             "kadscope: -c option 2: forget: node n1234567 does not exist in this session\n",
         ),
-        (&["--no-mdns", "-c", "kill n3"], "kadscope: -c: kill n3: needs a demo network: start one with --demo\n"),
+        (&["--no-mdns", "-c", "kill n3"], "kadscope: -c: kill n3: needs a demo network; start one with --demo\n"),
         (&["--demo=9", &missing_script], &format!("kadscope: {missing_script}: cannot read the file: ")),
         (&["--demo=9", "--record", "/nowhere/x", "-c", "get a"], "kadscope: record: cannot write /nowhere/x: "),
-        (&["--demo=9"], "error: nothing to run: "),
+        (&["--demo=9"], "error: nothing to run; "),
         (&["--demo=9", "-c", "get a", &script], "error: the argument "),
     ];
     for (args, error) in cases {

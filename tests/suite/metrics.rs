@@ -266,10 +266,10 @@ fn run_and_serve_expose_metrics() {
     let mut serve = spawn_with_metrics(port, &[&["serve"], &ISOLATED_NODE_ARGS[..]].concat());
     let mut stderr = BufReader::new(serve.stderr.take().expect("stderr is piped")).lines().map_while(Result::ok);
     let mut log = String::new();
-    while !(log.contains("listening on") && log.contains("metrics are at")) {
+    while !(log.contains("listening on") && log.contains("serving metrics at")) {
         log += &stderr.next().expect("both addresses should be logged");
     }
-    assert!(log.contains(&format!("✓ metrics are at http://127.0.0.1:{port}/metrics")), "{log}");
+    assert!(log.contains(&format!("✓ serving metrics at http://127.0.0.1:{port}/metrics")), "{log}");
 
     // Series must be present with a value of 0, so that Prometheus can tell "empty" from "missing" and sees the first
     // increase of a counter.

@@ -23,7 +23,7 @@ fn uncommented_template(selection: Uncomment) -> String {
 
     for line in TEMPLATE.lines() {
         if let Some(comment) = line.strip_prefix("# ") {
-            in_example = comment.contains("e.g.");
+            in_example = comment.contains("Example:");
         } else if line.is_empty() {
             in_example = false;
         }
@@ -126,8 +126,8 @@ fn file_is_merged_with_command_line() {
     assert!(matches!(task("kadscope demo --network", config), Task::Print(_)));
 
     let message = parse_line("kadscope demo 400", config).expect_err("too many plain nodes").to_string();
-    assert!(message.contains("--plain: at most 300 nodes"), "{message}");
-    assert!(message.contains("together with the options in"), "{message}");
+    assert!(message.contains("--plain supports at most 300 nodes"), "{message}");
+    assert!(message.contains("some options were set in"), "{message}");
 
     for (line, theme) in [("kadscope --theme dark", "dark"), ("kadscope", "light")] {
         let Task::Explore(app::Config { settings, .. }) = task(line, config) else { panic!("no explorer") };
@@ -143,12 +143,15 @@ fn lookalike_characters_are_explained() {
     for (config, expected) in [
         (
             "theme =\u{a0}'dark'",
-            "1: `theme =\u{a0}'dark'`: there is a no-break space (U+00A0): replace it with a normal one",
+            "1: `theme =\u{a0}'dark'`: found a no-break space (U+00A0); replace it with a regular space",
         ),
-        ("\ntheme = “dark”", "2: `theme = “dark”`: “ is a curly quote (U+201C): use \" instead"),
-        ("```toml\ntheme = 'dark'\n```", "1: ````toml`: this line is from Markdown: remove it, and the one at the end"),
+        ("\ntheme = “dark”", "2: `theme = “dark”`: “ is a curly quote (U+201C); use \" instead"),
+        (
+            "```toml\ntheme = 'dark'\n```",
+            "1: ````toml`: this is a Markdown code fence; remove both the opening and closing fences",
+        ),
         ("tehme = 'x' # it’s", "1: `tehme = 'x' # it’s`: unknown field"),
-        ("[node]\nmdns = false", "2: `mdns = false`: mdns is on, unless you set no-mdns = true"),
+        ("[node]\nmdns = false", "2: `mdns = false`: mdns is enabled by default; to disable it, set no-mdns = true"),
     ] {
         let message = parse_error(config);
         assert!(message.starts_with(expected), "{message}");
@@ -190,7 +193,7 @@ fn named_network_is_joined_as_a_whole() {
         node_config("kadscope --network ipfs-lan", &format!("{config}\n").replace("alpha", "protocol = '/x'\nalpha"));
     assert_eq!((other.protocol.as_str(), other.alpha, other.peers.len()), ("/ipfs/lan/kad/1.0.0", 2, 0));
     let Task::Print(list) = task("kadscope --network", config) else { panic!("only a list") };
-    assert!(list.contains("\nmine         from the configuration file: /my/kad. Joins in client mode"), "{list}");
+    assert!(list.contains("\nmine         Defined in the configuration file (/my/kad, client mode"), "{list}");
 }
 
 #[test]
@@ -214,34 +217,34 @@ fn errors_name_line_setting_and_fix() {
         ("theme = 'dark'\n\nmouse = 1", "3: `mouse = 1`: invalid type: integer `1`, expected a boolean"),
         ("them = 'dark'", "1: `them = 'dark'`: unknown field `them`, expected one of `theme`, `mouse`,"),
         ("theme = 'drak'", "1: `theme = 'drak'`: unknown theme; expected one of: terminal, dark, light, high-contrast"),
-        ("[node]\nk = 30", "2: `k = 30`: at most 20: libp2p-kad"),
-        ("[node]\nalpha = 0", "2: `alpha = 0`: --alpha must be 1 to 20"),
+        ("[node]\nk = 30", "2: `k = 30`: k must be at most 20, because libp2p-kad"),
+        ("[node]\nalpha = 0", "2: `alpha = 0`: --alpha must be between 1 and 20"),
         ("[node]\nrecord-tll = '1h'", "2: `record-tll = '1h'`: unknown setting; did you mean record-ttl?"),
         ("[node]\nfrob = 1", "unknown setting; expected one of: listen, peer, external,"),
-        ("[node]\npeer = [1]", "2: `peer = [1]`: expected a text in quotes"),
+        ("[node]\npeer = [1]", "2: `peer = [1]`: expected a quoted string"),
         ("[node]\npeer = ['10.0.0.1:80']", "expected a multiaddr"),
         ("[node]\nno-mdns = 'yes'", "2: `no-mdns = 'yes'`: expected true or false"),
         (
             "[node]\nnetwork = 'mine'",
             "2: `network = 'mine'`: --network: unknown network mine; expected one of: ipfs, ipfs-lan",
         ),
-        ("[node]\nnetwork = 'offce'\n[networks.office]\nprotocol = '/office/kad/1.0.0'", "Did you mean office?"),
+        ("[node]\nnetwork = 'offce'\n[networks.office]\nprotocol = '/office/kad/1.0.0'", "did you mean office?"),
         ("[demo]\nidentity = 'key'", "2: `identity = 'key'`: --identity cannot be used with demo"),
-        ("[demo]\nnodes = 'many'", "2: `nodes = 'many'`: expected a number of nodes"),
+        ("[demo]\nnodes = 'many'", "2: `nodes = 'many'`: expected a node count"),
         ("[networks.x]\nbootstrap = []", "1: `[networks.x]`: missing field `protocol`"),
-        ("[networks.x]\nprotocol = 'x'", "2: `protocol = 'x'`: a protocol name starts with a slash: /x"),
+        ("[networks.x]\nprotocol = 'x'", "2: `protocol = 'x'`: protocol name must start with a slash, as in /x"),
         ("[networks.x]\nprotocol = '/x'\nmode = 'no'", "3: `mode = 'no'`: expected one of: server, client, auto"),
-        ("[themes.dark]\ntext = 'red'", "1: `[themes.dark]`: kadscope has a theme dark already"),
+        ("[themes.dark]\ntext = 'red'", "1: `[themes.dark]`: a theme named dark already exists"),
         ("[themes.x]\ntext = 'rose'", "2: `text = 'rose'`: expected a color"),
         ("[themes.x]\nfocus = 'red'", "2: `focus = 'red'`: expected one of: background"),
         ("theme = dark", "1: `theme = dark`:"),
         ("[node]\nrecord = 'a'\nrecord-ttl = 'soon'", "3: `record-ttl = 'soon'`: "),
-        ("[demo]\nk = 4\nmdns = true", "3: `mdns = true`: also needs --tcp"),
-        ("[demo]\nk = 4\nnodes = 0", "3: `nodes = 0`: a network needs"),
-        ("[inspect]\nk = 10\nmode = 'server'", "3: `mode = 'server'`: inspect is always a client"),
-        ("[node]\nk = 2\nalpha = 3", "2: `k = 2`: --alpha must be 1 to 2"),
-        ("[node]\nnodes = 60", "2: `nodes = 60`: nodes belongs in the section [demo]"),
-        ("[demo]\ntheme = 'dark'", "2: `theme = 'dark'`: this setting belongs above all sections"),
+        ("[demo]\nk = 4\nmdns = true", "3: `mdns = true`: this setting requires --tcp"),
+        ("[demo]\nk = 4\nnodes = 0", "3: `nodes = 0`: node count must be at least 1"),
+        ("[inspect]\nk = 10\nmode = 'server'", "3: `mode = 'server'`: inspect always runs in client mode"),
+        ("[node]\nk = 2\nalpha = 3", "2: `k = 2`: --alpha must be between 1 and 2"),
+        ("[node]\nnodes = 60", "2: `nodes = 60`: nodes belongs in the [demo] section"),
+        ("[demo]\ntheme = 'dark'", "2: `theme = 'dark'`: this setting must come before the first section"),
         ("k = 4", "1: `k = 4`: unknown field `k`"),
     ] {
         let message = parse_error(config);
@@ -275,7 +278,7 @@ fn home_variable_in_path_suggests_tilde() {
         let ConfigError { line_number, message } =
             ConfigFile::parse(&format!("[node]\nidentity = \"{path}\""), Path::new("/etc")).expect_err(path);
         assert_eq!(line_number, 2);
-        assert!(message.ends_with("variables are not replaced here: write ~/node.key"), "{message}");
+        assert!(message.ends_with("variables are not expanded here; use ~/node.key instead"), "{message}");
     }
 }
 

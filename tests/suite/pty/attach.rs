@@ -95,7 +95,7 @@ fn space_restarts_command_that_ended() {
     let mut window =
         PtySession::start(&["attach", "--", "sh", "-c", &format!(". {script}"), PROGRAM, &server.socket()]);
     window.wait_for(" LIVE ");
-    window.run("put greeting hello", "it runs with --read-only");
+    window.run("put greeting hello", "started with --read-only");
 
     let pid = read_file(&window.home, "pid");
     send_signal(pid.trim().parse().expect("the shell should have written the PID"), "TERM");

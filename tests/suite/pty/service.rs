@@ -182,14 +182,14 @@ fn deleted_socket_is_recreated_but_socket_of_another_node_is_kept() {
     let mut server = Server::start(&[]);
     let socket = server.socket();
     fs::remove_file(&socket).expect("failed to remove the socket");
-    server.wait_for_notice("socket was deleted, and is created again");
+    server.wait_for_notice("socket was deleted and has been recreated");
     server.send("put greeting hello");
     server.wait_for_notice("put greeting hello");
 
     let other_listener = UnixListener::bind(server.path("other")).expect("failed to create a socket");
     server.rename("other", "socket");
     let fallback = format!("{socket}.{}", server.pid());
-    server.wait_for_notice(&format!("another process has replaced {socket}: use `kadscope attach {fallback}`"));
+    server.wait_for_notice(&format!("another process has replaced {socket}; use `kadscope attach {fallback}`"));
     assert!(Path::new(&fallback).exists());
     server.stop();
     assert!(Path::new(&socket).exists(), "the socket of the other node was removed");
