@@ -28,9 +28,9 @@ const MAX_NAMED_PEERS: usize = 20;
 /// Returns the text to show if there is no crawl.
 pub(super) fn no_crawl_message(scene: &Scene) -> &'static str {
     if scene.state.session.program.is_some() {
-        return "Only kadscope itself crawls: run it beside this program, and type `crawl` there.";
+        return "This program cannot crawl. Start a separate kadscope node and run `crawl` there.";
     }
-    if scene.ui.is_replay() { "No crawl up to this point of the recording." } else { NO_CRAWL_MESSAGE }
+    if scene.ui.is_replay() { "No crawl up to this point in the recording." } else { NO_CRAWL_MESSAGE }
 }
 
 pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
@@ -43,7 +43,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
     write_summary(page, scene, crawl, &census);
     write_failures(page, scene, crawl, &census);
     write_changes(page, scene, crawl);
-    write_histogram(page, scene, "Programs", &census.agents);
+    write_histogram(page, scene, "Implementations", &census.agents);
     write_histogram(page, scene, "Versions", &census.versions);
     write_histogram(page, scene, "Protocols", &census.protocols);
     write_density(page, scene, &census);
@@ -68,16 +68,16 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, crawl: &Crawl, census: &C
     page.optional_field("estimate", census.estimated_size.map(format_size_estimate));
     let [entries, dead] = census.entry_counts;
     let tables = format_table_summary(census.table_count, entries, dead);
-    page.field("tables", if crawl.plan.read_tables { &tables } else { "not read: use `crawl --tables`" });
+    page.field("tables", if crawl.plan.read_tables { &tables } else { "not read; use `crawl --tables`" });
 }
 
 /// Writes why peers were not reached, or did not answer.
 fn write_failures(page: &mut PageWriter, scene: &Scene, crawl: &Crawl, census: &Census) {
     let failures: Vec<_> = census.failures.iter().map(|(failure, count)| (failure.to_string(), *count)).collect();
-    write_histogram(page, scene, "Not reached, or no answer", &failures);
+    write_histogram(page, scene, "Failures", &failures);
     if census.failures.is_empty() && crawl.is_complete() {
-        page.heading("Not reached, or no answer");
-        page.paragraph("Every peer that was found was reached, and answered.");
+        page.heading("Failures");
+        page.paragraph("All discovered peers responded.");
     }
 }
 
@@ -86,9 +86,9 @@ fn write_changes(page: &mut PageWriter, scene: &Scene, crawl: &Crawl) {
     let Some(CrawlChanges { new_peers, lost_peers }) = &crawl.changes else { return };
     let Some(previous_end) = scene.state.crawls.previous_finished_at() else { return };
 
-    page.heading(&format!("Since the crawl of {}", text::format_session_time(previous_end)));
+    page.heading(&format!("Since the crawl at {}", text::format_session_time(previous_end)));
     if new_peers.is_empty() && lost_peers.is_empty() {
-        page.paragraph("no peers new or lost");
+        page.paragraph("no new or lost peers");
     }
     for (label, style, peers) in [("new", scene.theme.good, new_peers), ("lost", scene.theme.bad, lost_peers)] {
         for peer in peers.iter().take(MAX_LISTED_CHANGES) {
@@ -130,8 +130,8 @@ fn write_density(page: &mut PageWriter, scene: &Scene, census: &Census) {
     }
     page.heading("Density around this node");
     page.paragraph(
-        "Columns: number of leading bits, peers that share at least that many with this node, and such peers expected \
-         by chance.",
+        "Columns: prefix length in bits, peers that share that prefix with this node, and the number expected by \
+         chance.",
     );
 
     // The bars use a logarithmic scale, since each bit halves the expected count.
@@ -161,9 +161,9 @@ pub(super) fn write_peer_section(page: &mut PageWriter, scene: &Scene, peer: &Pe
     let Some(number) = crawl.index_of(peer) else { return };
 
     let at = crawl.finished.as_ref().map_or(crawl.started_at, |(at, _)| *at);
-    page.heading(&format!("In the crawl of {}", text::format_session_time(at)));
+    page.heading(&format!("In the crawl at {}", text::format_session_time(at)));
     page.field_lines("reached", vec![reach_label(scene, crawl, crawled_peer)]);
-    page.optional_field("why not connected", crawled_peer.failure.as_ref());
+    page.optional_field("error", crawled_peer.failure.as_ref());
     page.optional_field("address", crawled_peer.address.as_ref());
     page.optional_field("agent", crawled_peer.agent.map(|agent| crawl.agents.get(agent)));
     page.optional_field(

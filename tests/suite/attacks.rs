@@ -47,15 +47,15 @@ async fn sybils_hide_values_stored_after_they_join() {
     let mut network = start_network(NODE_COUNT).await;
     network.assert_succeeds("sybils coffee", "started n120-n123, closer to coffee than all other nodes").await;
 
-    let expected = "acknowledged by 4 of 4 peers, but all 4 are sybils: no other node has it";
+    let expected = "acknowledged by 4 of 4 peers, but all 4 are sybils, so no other node holds the record";
     network.assert_succeeds("put coffee black", expected).await;
     network.run_ok("be far:1:coffee").await;
-    network.assert_fails("get coffee", "All 4 closest nodes found are sybils").await;
+    network.assert_fails("get coffee", "The 4 closest peers that responded are sybils").await;
 
     network.assert_succeeds("sybils off", "stopped n120-n123").await;
     network.assert_fails("get coffee", "not found").await;
 
-    network.assert_succeeds("put coffee black", "acknowledged by 4 of 4 peers. Stored at 4 of the true 4").await;
+    network.assert_succeeds("put coffee black", "acknowledged by 4 of 4 peers. Stored on the 4 closest").await;
     network.run_ok("be far:1:coffee").await;
     network.assert_succeeds("get coffee", "black").await;
 }
@@ -65,7 +65,9 @@ async fn value_is_found_if_one_honest_node_holds_it() {
     let mut network = start_network(NODE_COUNT).await;
     network.assert_succeeds("sybils coffee 3", "started n120-n122").await;
 
-    network.assert_succeeds("put coffee black", "but 3 of them are sybils, and kept nothing. Stored at 1 of the").await;
+    network
+        .assert_succeeds("put coffee black", "but 3 of them are sybils and discarded the record. Stored on 1 of the")
+        .await;
 
     network.run_ok("be far:1:coffee").await;
     network.assert_succeeds("get coffee", "black").await;
@@ -142,11 +144,11 @@ async fn liars_are_chosen_among_other_nodes() {
     assert_eq!(count_role(&network, NodeRole::Liar), 36);
 
     network.assert_succeeds("liars 100", "119 of 120 nodes lie").await;
-    network.assert_succeeds("put coffee black", "but all 4 are liars: no other node has it").await;
+    network.assert_succeeds("put coffee black", "but all 4 are liars, so no other node holds the record").await;
 
     network.run_ok("liars off").await;
     assert_eq!(count_role(&network, NodeRole::Liar), 0);
-    network.assert_succeeds("put coffee black", "Stored at 4 of the true 4").await;
+    network.assert_succeeds("put coffee black", "Stored on the 4 closest").await;
 }
 
 /// If the private keys of sybils were reproducible, they could be used to attack real networks.
@@ -261,7 +263,7 @@ async fn sybil_attack_is_detected_and_region_put_defeats_it() {
 
     // During the attack, every query for the key warns about it.
     network.assert_succeeds("sybils coffee 25", "closer to coffee than all").await;
-    network.assert_succeeds("put coffee black", "no other node has it").await;
+    network.assert_succeeds("put coffee black", "no other node holds the record").await;
     for line in ["closest coffee", "put coffee black", "get coffee"] {
         let result = network.run_ok(line).await;
         assert_starts_with(&result, &line[..10]);
@@ -271,7 +273,7 @@ async fn sybil_attack_is_detected_and_region_put_defeats_it() {
     // Storing the value in the whole region reaches honest nodes too.
     let result = run_in_region(&mut network, "put --region coffee black").await;
     assert_contains(&result, "Also acknowledged by");
-    assert_not_contains(&result, "no other node has it");
+    assert_not_contains(&result, "no other node holds the record");
 
     network.assert_succeeds("be far:1", "switched").await;
     network.assert_succeeds("kill n0", "stopped").await;
@@ -283,11 +285,11 @@ async fn region_provide_reaches_honest_nodes() {
     let mut network =
         NodeHarness::start_demo_with_config(demo::Config::new(200, NETWORK_SEED, default_node_config())).await;
     network.assert_succeeds("sybils coffee 25", "closer to coffee than all").await;
-    network.assert_succeeds("provide coffee", "no other node knows it").await;
+    network.assert_succeeds("provide coffee", "no other node holds the record").await;
 
     let result = run_in_region(&mut network, "provide --region coffee").await;
-    assert_contains(&result, "all 20 are sybils, and kept nothing. Also announced to");
-    assert_not_contains(&result, "no other node knows it");
+    assert_contains(&result, "all 20 are sybils and discarded the record. Also announced to");
+    assert_not_contains(&result, "no other node holds the record");
 
     // The protocol has no acknowledgment, so only the nodes themselves can tell when the announcements have arrived.
     let region = network.state.queries.iter().find_map(|query| query.region).expect("the region should be reported");
@@ -378,9 +380,9 @@ async fn unreachable_nodes_can_publish_but_are_in_no_routing_table() {
     network.assert_fails(&format!("ping {node_index}"), "could not connect").await;
 
     network.assert_succeeds(&format!("be {node_index}"), "switched").await;
-    network.assert_succeeds("put tea green", "Stored at 4 of the true 4 closest").await;
+    network.assert_succeeds("put tea green", "Stored on the 4 closest").await;
     network.assert_succeeds("kill closest:2", "stopped").await;
-    network.assert_succeeds("get tea", "requests went to nodes that are stopped or unreachable").await;
+    network.assert_succeeds("get tea", "requests went to stopped or unreachable nodes").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -401,7 +403,7 @@ async fn clients_do_not_count_as_true_closest_nodes() {
     network.assert_succeeds("mode client", "client").await;
 
     network.assert_succeeds("be n0", "switched").await;
-    network.assert_succeeds("closest tea", "true 4 closest").await;
+    network.assert_succeeds("closest tea", "the 4 closest nodes").await;
 
     let truth = network.state.queries.iter().find_map(|query| query.truth.as_ref()).expect("the truth should be known");
     assert_eq!(truth.closest.len(), 4);
@@ -417,5 +419,5 @@ async fn enabling_disjoint_paths_on_one_node_keeps_its_routing_table() {
     network.assert_succeeds("be n7 --disjoint-paths", "switched to n7, with disjoint paths").await;
 
     network.wait_for_state(|state| state.session.disjoint_paths && state.buckets.entry_count() == table_size).await;
-    network.assert_succeeds("closest tea", "4 of the true 4").await;
+    network.assert_succeeds("closest tea", "found the 4 closest").await;
 }

@@ -287,7 +287,7 @@ fn bootstrapped_nodes_are_reachable_again_after_unreachable_off() {
 
     let output = run_kadscope("run --demo 8 --k 4 --join --seed 1", &commands);
 
-    assert!(output.stdout.contains("Stored at 4 of the true 4"), "{output:?}");
+    assert!(output.stdout.contains("Stored on the 4 closest"), "{output:?}");
     assert_not_contains(&output.stdout, "identified");
     assert_not_contains(&output.stderr, "identified");
 }

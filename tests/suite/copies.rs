@@ -140,7 +140,7 @@ async fn copies_mentions_peers_that_joined_after_the_put() {
     let newcomers = peers_where(&copies, |copy| truth.late_joiners.contains(&copy.peer));
     let without_copy = peers_where(&copies, |copy| !copy.has_record);
     assert!(newcomers.is_subset(&without_copy), "new nodes should not hold the value: {text}");
-    assert_contains(&text, "started after it was stored");
+    assert_contains(&text, "joined after the record was stored");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -251,8 +251,8 @@ async fn copies_reports_different_values_and_missing_responses() {
     }
 
     assert_contains(&text, "held by 3 of the 5 closest that responded");
-    assert_contains(&text, "has a different value than most");
-    assert_contains(&text, "do not have it");
+    assert_contains(&text, "disagrees with the majority");
+    assert_contains(&text, "have no copy");
     assert_contains(&text, "did not respond");
 }
 

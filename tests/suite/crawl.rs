@@ -325,7 +325,7 @@ async fn lookups_are_scored_only_against_a_complete_crawl() {
     run_crawl(&mut node, "crawl").await;
     let (_, result) = node.run("closest a").await;
     assert_contains(&result, "Found 4 of the 4 closest peers known from the crawl at ");
-    assert_contains(&result, "(it reached 12 peers)");
+    assert_contains(&result, "(12 peers reached)");
 
     let target = key("a").position();
     let crawl = node.state.crawls.latest.as_ref().expect("the crawl should be stored");

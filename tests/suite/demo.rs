@@ -304,7 +304,7 @@ async fn idle_nodes_keep_request_counts_and_routing_tables() {
     network.wait_for_demo(|demo| demo.nodes.iter().all(|node| node.connection_count == 0)).await;
     network.process_events_for(Duration::from_secs(4)).await;
 
-    assert_ends_with(&network.run_ok("put a 1").await, "Stored at 20 of the true 20 closest nodes");
+    assert_ends_with(&network.run_ok("put a 1").await, "Stored on the 20 closest nodes");
     assert_eq!(table_sizes(&network), sizes_before);
     assert_eq!(network.demo.borrow().count(LifecycleState::Running), 300);
 
@@ -564,7 +564,7 @@ async fn external_node_is_listed_as_guest_and_not_scored() {
     external.wait_for_table_size(10).await;
 
     let find_guest = format!("closest {guest_id}");
-    network.assert_succeeds(&find_guest, "Found 19 of the true 19 closest demo nodes").await;
+    network.assert_succeeds(&find_guest, "Ground truth: found the 19 closest demo nodes").await;
     {
         let demo = network.demo.borrow();
         let (_, guest) = demo.guests.iter().find(|(peer, _)| **peer == guest_id).expect("the guest should be listed");

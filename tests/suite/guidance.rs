@@ -100,7 +100,7 @@ async fn start_with_dead_bootstrap_peers(address_suffix: impl Fn() -> String) ->
 
 #[tokio::test]
 async fn result_explains_how_to_join_if_no_bootstrap_peer_responds() {
-    let advice = "bootstrap peer responded. You can join through any running peer of the network: `dial` its address";
+    let advice = "bootstrap peer responded. To join through any other running peer, `dial` its address";
 
     // A bootstrap peer whose ID is known is in the routing table, so queries send it a request.
     let (mut node, _sockets) = start_with_dead_bootstrap_peers(|| format!("/p2p/{}", PeerId::random())).await;

@@ -328,10 +328,10 @@ fn invalid_script_or_arguments_run_nothing() {
     let missing_script = dir.path("none");
 
     let cases: &[(&[&str], &str)] = &[
-        (&["--demo=9", &script], &format!("kadscope: {script} line 3: unknown command frob: help lists them\n")),
+        (&["--demo=9", &script], &format!("kadscope: {script} line 3: unknown command frob; type `help` for a list\n")),
         (
             &["--demo=9", "-c", "put a b", "-c", "gte a"],
-            "kadscope: -c option 2: unknown command gte: did you mean get?\n",
+            "kadscope: -c option 2: unknown command gte; did you mean get?\n",
         ),
         (
             &["--demo=9", "-c", "closest n7", "-c", "forget n1234567"],
@@ -370,8 +370,8 @@ fn node_without_peers_waits_only_if_ready_is_given() {
     let output = run(&loopback_args(&["--ready", "300ms"]), &["put a b"]);
     assert_eq!(
         stderr_text(&output),
-        "kadscope: no peer found within 300ms; continuing without peers. No peers to query. `dial` one, or start \
-         with --peer\n"
+        "kadscope: no peer found within 300ms; continuing without peers. No peers to query. Connect to one with \
+         `dial`, or start with --peer\n"
     );
 }
 
@@ -485,7 +485,7 @@ fn commands_from_stdin_run_line_by_line() {
 
     for (command, expected) in [
         ("put a b", "ok: put a: acknowledged by 20 of 20 peers"),
-        ("frob", "not ok: unknown command frob: help lists them"),
+        ("frob", "not ok: unknown command frob; type `help` for a list"),
         ("get a", "ok: get a: b (found here and at 20 peers)"),
     ] {
         process.send_line(command);
@@ -1012,7 +1012,7 @@ fn failed_query_points_out_lookalike_key() {
 
     let results = result_lines(&run(&["--demo=30", "--seed=7"], &commands));
 
-    let hint = "A key that looks the same is known here, with é (U+00E9) instead of e (U+0065): 0x636166c3a9";
+    let hint = "This node knows a lookalike key with é (U+00E9) instead of e (U+0065): 0x636166c3a9";
     for result in &results[1..5] {
         assert_starts_with(result, "not ok: ");
         assert_ends_with(result, hint);

@@ -147,7 +147,10 @@ async fn oversized_response_fails_with_reason() {
     let lookup = query.lookup().expect("the query should have a lookup");
     assert_eq!(lookup.peers.len(), NODE_COUNT);
     assert_eq!(lookup.dropped, 0);
-    assert_starts_with(&result, "closest place: 9 found, 9 of 10 queried peers responded, 1 failed (message with ");
+    assert_starts_with(
+        &result,
+        "closest place: 9 found, 9 of 10 queried peers responded, 1 failed. Failure reason: message with ",
+    );
 
     assert_node_still_works(&mut network, &[hostile_peer]).await;
 }
@@ -177,7 +180,7 @@ async fn excess_closer_peers_are_counted_but_dropped() {
     assert!(unqueried <= MAX_UNQUERIED_PEERS_RETAINED, "{unqueried} unqueried peers were retained");
     assert_eq!(lookup.end_reason, Some(LookupEnd::NoPeersLeft), "{result}");
     assert_eq!(query.responses, 10, "{result}");
-    assert_starts_with(&result, "closest place: 10 found, 10 of 3010 queried peers responded, 3000 failed (");
+    assert_starts_with(&result, "closest place: 10 found, 10 of 3010 queried peers responded, 3000 failed");
 
     assert_node_still_works(&mut network, &[hostile_peer]).await;
 }
@@ -305,7 +308,7 @@ async fn unusable_addresses_fail_and_invalid_peer_ids_are_ignored() {
         let failure = hop.failure.expect("the request should have failed");
         assert_ne!(failure, Failure::Other(String::new()), "the failure should have a reason: {result}");
     }
-    assert_starts_with(&result, "closest place: 10 found, 10 of 15 queried peers responded, 5 failed (");
+    assert_starts_with(&result, "closest place: 10 found, 10 of 15 queried peers responded, 5 failed. ");
 
     assert_node_still_works(&mut network, &[hostile_peer]).await;
 }
@@ -328,7 +331,8 @@ async fn response_of_random_bytes_fails_with_reason() {
         assert_eq!(stage, PeerStage::Failed, "{result}");
         assert!(matches!(failure, Some(Failure::Reset | Failure::Closed | Failure::Other(_))), "{failure:?}: {result}");
         assert_eq!(query.responses, 9, "{result}");
-        assert_contains(&result, "9 of 10 queried peers responded, 1 failed (");
+        let reason = if failure == Some(Failure::Closed) { " (" } else { ". Failure reason: " };
+        assert_contains(&result, &format!("9 of 10 queried peers responded, 1 failed{reason}"));
     }
 
     assert_node_still_works(&mut network, &[hostile_peer]).await;
@@ -348,8 +352,8 @@ async fn endless_length_prefix_fails_early_and_partial_responses_time_out() {
 
     let (query, result) = run_query(&mut network, "get nothing").await;
 
-    assert_starts_with(&result, "get nothing: not found. 9 peers responded, none has it, ");
-    assert_contains(&result, " failed (");
+    assert_starts_with(&result, "get nothing: not found. 9 peers responded but returned no value; ");
+    assert_contains(&result, " failed. ");
     assert!(!query.outcome.timed_out, "{result}");
 
     // The query may finish before its last request times out.
@@ -388,13 +392,13 @@ async fn response_of_wrong_type_does_not_acknowledge_a_put() {
         assert_eq!((query.requests, query.responses, query.failures), (11, 10, 1), "{result}");
         assert_eq!(find_hop(&query, mismatching_peer).stage, PeerStage::Responded, "{result}");
         assert_eq!(find_hop(&query, pinging_peer).stage, PeerStage::Failed, "{result}");
-        assert_contains(&result, "1 failed (unexpected response)");
+        assert_contains(&result, "1 failed. Failure reason: unexpected response");
     }
 
     let (query, result) = run_query(&mut network, "put mine value").await;
     assert_eq!(query.stored_at.len(), HONEST_PEER_COUNT, "{result}");
     assert!(!query.stored_at.contains(&mismatching_peer), "{result}");
-    assert_eq!(result, "put mine: acknowledged by 9 of 10 peers, 1 did not store it (checked)");
+    assert_eq!(result, "put mine: acknowledged by 9 of 10 peers, 1 did not store it");
 
     // These responses must not block stepping through a paused lookup either.
     let node = &mut network.node;

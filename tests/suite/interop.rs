@@ -176,7 +176,7 @@ async fn peer_behind_nat_is_reported_as_undialable() {
     let port = silent_listener.local_addr().expect("the listener should have an address").port();
     let mut node = start_node_with_peer_behind_nat(port).await;
 
-    node.assert_fails("put a b", "can connect to others, but cannot be dialed").await;
+    node.assert_fails("put a b", "does not accept incoming connections").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -172,8 +172,8 @@ async fn copy_of_older_record_is_not_replicated() {
 
     assert!(newer_holder.state.records.find_value(&key("other")).is_some(), "other values should be replicated");
     let result = newer_holder.run_ok(&format!("copies {IPNS_NAME}")).await;
-    assert_contains(&result, "this node has another value: /ipfs/bafkreigh2");
-    assert_contains(&result, "the peers' value: /ipfs/");
+    assert_contains(&result, "this node holds a different value: /ipfs/bafkreigh2");
+    assert_contains(&result, "the peers hold /ipfs/");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -368,7 +368,7 @@ fn get_and_put_explain_that_cids_have_no_values() {
         state.apply(&Event::Node(finished), Timestamp(2));
 
         let output = state.queries.get(query).and_then(Query::format_result).expect("the query has ended");
-        assert_eq!(output.contains("No value is stored under a CID"), is_explained, "{kind:?} {cid}: {output}");
+        assert_eq!(output.contains("Values are not stored under CIDs"), is_explained, "{kind:?} {cid}: {output}");
     }
 }
 

@@ -42,7 +42,7 @@ async fn value_in_demo_network_is_stored_and_found() {
     let mut network = NodeHarness::demo(60, |_| {}).await;
 
     let output = network.run_ok("put greeting hello world").await;
-    let expected = "put greeting: acknowledged by 20 of 20 peers. Stored at 20 of the true 20 closest";
+    let expected = "put greeting: acknowledged by 20 of 20 peers. Stored on the 20 closest";
     assert!(output.starts_with(expected), "{output}");
 
     let output = network.run_ok("get greeting").await;
@@ -54,7 +54,7 @@ async fn value_in_demo_network_is_stored_and_found() {
 #[tokio::test]
 async fn classic_commands_on_isolated_node_report_missing_peers() {
     let mut node = NodeHarness::start_isolated(|_| {}).await;
-    let no_peers = "No peers to query. `dial` one, or start with --peer";
+    let no_peers = "No peers to query. Connect to one with `dial`, or start with --peer";
     let later = "will be sent as soon as a server is reachable";
     let cases = [
         ("GET 123", false, format!("get 123: not found. {no_peers}")),
@@ -368,7 +368,7 @@ async fn peer_is_marked_gone_only_after_failed_dial() {
     assert_eq!(node.state.peers.get(&peer).map(|peer| peer.status.word()), Some("known"));
 
     let output = node.run_err("get nothing").await;
-    assert!(output.contains("No response from 1 peer: 1 failed"), "{output}");
+    assert!(output.contains("No response from 1 peer (connection refused)"), "{output}");
     assert_eq!(node.state.peers.get(&peer).map(|peer| peer.status.word()), Some("gone"));
 }
 
@@ -422,7 +422,7 @@ async fn value_too_large_to_fetch_is_reported() {
         assert_eq!(holders > 0, is_fetchable, "{size} bytes: {holders} returned it");
 
         let output = network.state.notices.last().expect("the check adds a notice").kind.text();
-        assert_eq!(output.contains("up to 16 KiB"), !is_fetchable, "{output}");
+        assert_eq!(output.contains("limited to 16 KiB"), !is_fetchable, "{output}");
     }
 }
 

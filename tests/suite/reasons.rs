@@ -304,8 +304,8 @@ async fn put_fails_if_all_peers_refuse_it() {
     assert_eq!(verdict.code, OutcomeCode::Refused, "{output}");
     assert_eq!(
         output,
-        "put k: acknowledged by 0 of 2 peers, 2 did not store it (checked): kept here only. Peers refuse values if \
-         their store is full, or if they cannot validate the key (most accept only /pk/… and /ipns/…)"
+        "put k: acknowledged by 0 of 2 peers, 2 did not store it; kept here only. Peers refuse a value if their store \
+         is full or they cannot validate the key (most accept only /pk/… and /ipns/…)"
     );
 }
 
@@ -316,8 +316,8 @@ async fn provide_warns_of_keys_that_js_ignores() {
     let output = network.node.run_ok("provide k").await;
     assert_eq!(
         output,
-        "provide k: told 4 peers that this node has it (the protocol has no acknowledgment). 1 of them (js-libp2p) \
-         ignores it: the key is not a sha2-256 multihash. Use hash:TEXT"
+        "provide k: told 4 peers that this node has it (the protocol has no acknowledgment). 1 peer (js-libp2p) will \
+         ignore the announcement because the key is not a sha2-256 multihash; use hash:TEXT instead"
     );
 
     let (_, output) = network.node.run("provide hash:k").await;
@@ -325,7 +325,7 @@ async fn provide_warns_of_keys_that_js_ignores() {
 
     let sha2_512 = format!("0x1340{}", "ab".repeat(64));
     let (_, output) = network.node.run(&format!("provide {sha2_512}")).await;
-    assert!(output.contains("1 of them (js-libp2p) ignores it"), "{output}");
+    assert!(output.contains("1 peer (js-libp2p) will ignore the announcement"), "{output}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -335,7 +335,7 @@ async fn provide_warns_of_keys_that_go_ignores() {
         let (ok, output) = network.node.run(&format!("provide {}", "k".repeat(bytes))).await;
         assert!(ok, "the other peers should store it: {output}");
         assert_eq!(
-            output.contains("1 of them (go-libp2p) ignores it: the key is longer than 80 bytes"),
+            output.contains("1 peer (go-libp2p) will ignore the announcement because the key is longer than 80 bytes"),
             is_ignored,
             "{output}"
         );
@@ -446,15 +446,15 @@ async fn put_result_depends_on_checked_copies() {
             acknowledgment(),
             false,
             OutcomeCode::Refused,
-            "put k: acknowledged by 1 of 1 peer, 1 of these does not have it (checked): kept here only. Peers refuse \
-             values if their store is full, or if they cannot validate the key (most accept only /pk/… and /ipns/…)",
+            "put k: acknowledged by 1 of 1 peer, 1 of which did not actually store it; kept here only. Peers refuse a \
+             value if their store is full or they cannot validate the key (most accept only /pk/… and /ipns/…)",
         ),
         (
             "py-libp2p/1",
             Vec::new(),
             true,
             OutcomeCode::Ok,
-            "put k: acknowledged by 0 of 1 peer, 1 has it but did not acknowledge it",
+            "put k: acknowledged by 0 of 1 peer, 1 stored it without acknowledging",
         ),
     ] {
         let mut network = StaticNetwork::start(1, |_| NodeCondition::Alive, |_| {}).await;
@@ -508,5 +508,5 @@ async fn put_fails_if_all_stores_are_full() {
 
     let (verdict, output) = put_and_check(&mut network).await;
     assert_eq!(verdict.code, OutcomeCode::Refused, "{output}");
-    assert!(output.starts_with("put k: acknowledged by 0 of 2 peers, 2 did not store it (checked)"), "{output}");
+    assert!(output.starts_with("put k: acknowledged by 0 of 2 peers, 2 did not store it"), "{output}");
 }

@@ -37,7 +37,7 @@ async fn provide_reports_when_all_peers_are_at_their_provider_limit() {
         results.push(result);
     }
 
-    assert_contains(&results[11], "but none of them kept it: they have their maximum of 4 providers");
+    assert_contains(&results[11], "but all of them discarded the record (limit of 4 providers per key reached)");
     assert!((4..8).contains(&accepted), "each of the closest peers should accept four providers: {results:#?}");
 
     select_node(&mut network, NodeIndex(20)).await;
@@ -59,7 +59,7 @@ async fn competing_publishers_of_a_key_are_reported() {
 
     select_node(&mut network, NodeIndex(14)).await;
     let (_, result) = network.run("copies greeting").await;
-    assert_contains(&result, "held by 4 of the 4 closest; this node has another value: old");
+    assert_contains(&result, "held by 4 of the 4 closest; this node holds a different value: old");
 
     network.run_ok("remove greeting").await;
     let result = network.run_ok("get greeting").await;
@@ -81,7 +81,7 @@ async fn restarted_provider_is_reported_as_the_only_provider() {
         .await;
     select_node(&mut network, NodeIndex::FIRST).await;
 
-    network.assert_succeeds("providers film", "is the only provider. 4 nodes know it").await;
+    network.assert_succeeds("providers film", "is the only provider. 4 nodes hold the record").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -90,7 +90,7 @@ async fn get_mentions_republishing_when_only_the_publisher_holds_the_value() {
     network.run_ok("put greeting hello").await;
     network.run_ok("kill holders:all").await;
 
-    network.assert_succeeds("get greeting", "Others get it when this node republishes it (every 22h)").await;
+    network.assert_succeeds("get greeting", "The value is republished every 22h").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -104,7 +104,7 @@ async fn get_reports_that_all_holders_have_stopped() {
 
     let result = network.run_err("get greeting").await;
 
-    assert_contains(&result, "All nodes that held it have stopped.");
+    assert_contains(&result, "All nodes that held the value have stopped;");
     assert_contains(&result, "republishes it (every 22h)");
 }
 
@@ -126,7 +126,7 @@ async fn get_reports_publisher_whose_value_was_replaced() {
 
     let result = network.run_ok("get greeting").await;
     assert_contains(&result, "old");
-    assert_contains(&result, &format!("n0 publishes this key, and has replaced the value that {holder} stored"));
+    assert_contains(&result, &format!("n0 publishes this key and has overwritten the value from {holder}"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -138,7 +138,7 @@ async fn stopped_providers_are_reported() {
     select_node(&mut network, NodeIndex(2)).await;
 
     network.run_ok("kill n0").await;
-    network.assert_succeeds("providers film", "1 of these providers have stopped").await;
+    network.assert_succeeds("providers film", "1 of these providers has stopped").await;
 
     network.run_ok("kill n1").await;
     network.assert_succeeds("providers film", "All of these providers have stopped").await;

@@ -325,5 +325,5 @@ async fn peers_lost_between_lookup_and_store_are_reported() {
     let output = query.format_result().expect("the query has ended");
     assert!(query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()), "{output}");
     assert!(output.contains("told 17 peers that this node has it ("), "{output}");
-    assert!(output.contains("), 3 could not be reached again ("), "{output}");
+    assert!(output.contains("), failed to reach 3 more"), "{output}");
 }

@@ -128,7 +128,8 @@ async fn demo_nodes_hold_acknowledged_records() {
         let query = last_query(&network);
         let truth = query.truth.as_ref().expect("a demo network knows the true closest peers");
         let found = truth.closest.iter().filter(|peer| query.outcome.closest.contains(peer)).count();
-        assert!(output.contains(&format!("Found {found} of the true 20 closest")), "{output}");
+        let share = if found == 20 { String::new() } else { format!("{found} of ") };
+        assert!(output.contains(&format!("Ground truth: found {share}the 20 closest")), "{output}");
     }
 }
 
@@ -225,16 +226,16 @@ async fn closest_explains_result_for_target_peer() {
     let unknown_id = Keypair::generate_ed25519().public().to_peer_id();
 
     for (target, expected) in [
-        (server_id, "The peer itself was found at /memory/"),
-        (client_id, "it is a DHT client, so it does not respond to requests"),
-        (offline_id, "The peer itself is known, but did not respond (peer not running)"),
-        (unknown_id, "The peer itself was not found: no peer returned it"),
+        (server_id, "Target peer found at /memory/"),
+        (client_id, "it is a DHT client and does not respond to requests"),
+        (offline_id, "The target peer is known but did not respond"),
+        (unknown_id, "The target peer was not found in any response"),
     ] {
         let output = network.node.run_ok(&format!("closest {target}")).await;
         assert!(output.contains(expected), "{output}");
         assert!(!output.contains("protocol not supported"), "a client should not count as failed: {output}");
-        assert!(output.contains(", 1 failed ("), "{output}");
-        assert!(output.contains(", 1 does not serve this DHT. The peer itself"), "{output}");
+        assert!(output.contains(", 1 failed, 1 does not serve this DHT. "), "{output}");
+        assert!(output.contains("Failure reason: no demo node listens at this address. "), "{output}");
     }
 }
 

@@ -247,7 +247,7 @@ async fn js_node_on_websocket_can_be_found_crawled_and_queried() {
     node.wait_for_table_size(1).await;
 
     let output = node.run_ok(&format!("closest {peer}")).await;
-    assert!(output.contains("The peer itself was found at /ip4/127.0.0.1/tcp/"), "{output}");
+    assert!(output.contains("Target peer found at /ip4/127.0.0.1/tcp/"), "{output}");
 
     let output = node.run_ok("crawl").await;
     let recent_events: Vec<_> = node.events.iter().rev().take(9).collect();

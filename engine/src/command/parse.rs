@@ -44,17 +44,17 @@ impl ParseError {
     pub(super) fn unknown_command(name: &str, span: Range<usize>) -> Self {
         let input = sanitize_input(name);
         let message = if name == "kadscope" {
-            "this line is for your shell, not for this prompt: `quit` first, then type it there".to_owned()
+            "this is a shell command; `quit` first, then run it in your shell".to_owned()
         } else if let Some(commands) = commands_for_option_keys(name) {
             let message = format!(
-                "{input} is what this terminal types for Option with a key. Type a word instead: {}",
+                "this terminal sends {input} for Option shortcuts; type the command instead: {}",
                 commands.join(", ")
             );
             return Self { span, message, recommends_pages: !commands.contains(&"pause") };
         } else if let Some(suggestion) = spec::suggest(name) {
-            format!("unknown command {input}: did you mean {}?", suggestion.name)
+            format!("unknown command {input}; did you mean {}?", suggestion.name)
         } else {
-            format!("unknown command {input}: help lists them")
+            format!("unknown command {input}; type `help` for a list")
         };
         Self::new(span, message)
     }
@@ -107,7 +107,7 @@ pub fn parse(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Comman
 fn parse_strict(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Command, ParseError> {
     let mut words = pasted::command_words(line);
     let Some(name) = words.next() else {
-        return Err(ParseError::new(line.len()..line.len(), "type a command; help lists them"));
+        return Err(ParseError::new(line.len()..line.len(), "type a command, or `help` for a list"));
     };
     let Some(spec) = spec::find(name.raw) else {
         return Err(ParseError::unknown_command(name.raw, name.span));
@@ -143,7 +143,7 @@ impl fmt::Display for Interpretation {
             Self::Name(Name::Record(Namespace::Ipns, peer)) => write!(f, "IPNS record of peer {peer}"),
             Self::Name(Name::Record(Namespace::Pk, peer)) => write!(f, "public key of peer {peer}"),
             Self::Hashed(key) => f.write_str(&display_key(key)),
-            Self::ResemblesName => f.write_str("used as text: not a valid CID, nor a known peer or node"),
+            Self::ResemblesName => f.write_str("used as text: not a valid CID or a known peer or node"),
             Self::CidAsText => f.write_str("used as text: values are not stored under CIDs; try provide or providers"),
         }
     }
@@ -285,8 +285,8 @@ mod tests {
         for (line, message) in [
             ("get a; get b", "type one command per line"),
             ("kill n3 && get b", "type one command per line"),
-            ("$ gte a", "unknown command gte: did you mean get?"),
-            ("$ kadscope demo", "this line is for your shell, not for this prompt: `quit` first, then type it there"),
+            ("$ gte a", "unknown command gte; did you mean get?"),
+            ("$ kadscope demo", "this is a shell command; `quit` first, then run it in your shell"),
             ("get greeting #1", "get: unexpected argument #1 (usage: get KEY)"),
         ] {
             assert_eq!(parse(line, &find_peer).expect_err(line).to_string(), message);
@@ -451,14 +451,11 @@ mod tests {
     #[test]
     fn unknown_command_suggests_alternative() {
         for (line, message) in [
-            ("¡™£", "¡™£ is what this terminal types for Option with a key. Type a word instead: help, peers, buckets"),
-            ("π", "π is what this terminal types for Option with a key. Type a word instead: pause"),
-            (
-                "kadscope learn copies",
-                "this line is for your shell, not for this prompt: `quit` first, then type it there",
-            ),
-            ("gte a", "unknown command gte: did you mean get?"),
-            ("§x", "unknown command §x: help lists them"),
+            ("¡™£", "this terminal sends ¡™£ for Option shortcuts; type the command instead: help, peers, buckets"),
+            ("π", "this terminal sends π for Option shortcuts; type the command instead: pause"),
+            ("kadscope learn copies", "this is a shell command; `quit` first, then run it in your shell"),
+            ("gte a", "unknown command gte; did you mean get?"),
+            ("§x", "unknown command §x; type `help` for a list"),
         ] {
             assert_eq!(parse(line, &find_peer).expect_err(line).to_string(), message);
         }

@@ -23,7 +23,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["put_value", "store"],
         arguments: "KEY VALUE",
         example: "put greeting hello world",
-        about: "store a value at the closest peers",
+        about: "store a value on the closest peers",
         parse: |args| {
             let in_region = args.eat_exact_flag("--region");
             Ok(Node(NodeCommand::Put { key: args.record_key()?, value: args.value()?, in_region }))
@@ -34,7 +34,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["put_provider", "start_providing"],
         arguments: "KEY",
         example: "provide hash:greeting",
-        about: "announce this node as provider; peers keep the first k per key",
+        about: "announce this node as a provider (peers store the first k)",
         parse: |args| {
             let has_leading_option = args.eat_exact_flag("--region");
             let key = args.content_key()?;
@@ -58,7 +58,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         about: "find the peers closest to a key or a peer",
         parse: |args| Ok(Node(NodeCommand::Closest { key: args.key_or_peer()? })),
     },
-    CommandSpec::simple("bootstrap", "look up this node's own ID, and refresh its routing table", |_| {
+    CommandSpec::simple("bootstrap", "look up this node's own ID and refresh its routing table", |_| {
         Ok(Node(NodeCommand::Bootstrap))
     }),
     CommandSpec {
@@ -140,7 +140,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "[PEER]…",
         example: "guess",
-        about: "predict which peers the next step asks, then make the step",
+        about: "predict which peers the next step queries, then run it",
         parse: |args| Ok(Session(SessionCommand::Guess { peers: args.peers()? })),
     },
     CommandSpec {
@@ -148,7 +148,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "MULTIADDR|PEER",
         example: "ping /ip4/127.0.0.1/tcp/4001",
-        about: "open a separate connection to a peer, and measure 5 round trips",
+        about: "measure 5 round trips to a peer over a separate connection",
         parse: |args| Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Ping })),
     },
     CommandSpec {
@@ -156,7 +156,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "MULTIADDR|PEER KEY",
         example: "ask /ip4/127.0.0.1/tcp/4001 greeting",
-        about: "query one peer directly for a key: value, providers, closer peers",
+        about: "request a key's value, providers and closer peers from one peer",
         parse: |args| {
             Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Key(args.content_key()?) }))
         },
@@ -166,7 +166,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["routing_table"],
         arguments: "[MULTIADDR|PEER]",
         example: "table /ip4/127.0.0.1/tcp/4001",
-        about: "show this node's routing table, or read that of a peer",
+        about: "show this node's routing table, or fetch a peer's",
         parse: |args| {
             if args.is_at_end() {
                 return Ok(Session(SessionCommand::Buckets));
@@ -187,7 +187,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "[off] [--tables] [--parallel N] [--limit N]",
         example: "crawl --tables",
-        about: "visit every reachable peer, and show the whole network",
+        about: "visit every reachable peer and show the whole network",
         parse: |args| Ok(Node(args.crawl()?)),
     },
     CommandSpec {
@@ -195,7 +195,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["as", "attach"],
         arguments: "NODE [--disjoint-paths]",
         example: "be n7",
-        about: "switch to another demo node; commands then run on that node",
+        about: "switch to another demo node and run commands on it",
         parse: |args| {
             Ok(Demo(DemoCommand::Be { node: args.node()?, disjoint_paths: args.eat_flag("--disjoint-paths") }))
         },
@@ -205,7 +205,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "[N]",
         example: "spawn 10",
-        about: "start a new demo node, or N; they join by bootstrapping",
+        about: "start and bootstrap N new demo nodes (default: 1)",
         parse: |args| Ok(Demo(DemoCommand::Spawn { count: args.optional_count("nodes")?.unwrap_or(1) })),
     },
     CommandSpec {
@@ -229,7 +229,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "RATE|off",
         example: "churn 60",
-        about: "let RATE random nodes leave and RATE new ones join per minute",
+        about: "replace RATE random nodes with new ones every minute",
         parse: |args| Ok(Demo(DemoCommand::Churn { per_minute: args.churn_rate()? })),
     },
     CommandSpec {
@@ -245,7 +245,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "PERCENT",
         example: "loss 5",
-        about: "lose PERCENT of writes between demo nodes; they are sent again",
+        about: "drop and retransmit PERCENT of writes between demo nodes",
         parse: |args| Ok(Demo(DemoCommand::Loss { percent: args.percent()? })),
     },
     CommandSpec {
@@ -253,16 +253,16 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["cut"],
         arguments: "NODE…",
         example: "partition n0-n99",
-        about: "cut demo nodes off from all others, but not from each other",
+        about: "split demo nodes off into a separate network partition",
         parse: |args| Ok(Demo(DemoCommand::Partition { nodes: args.nodes()? })),
     },
-    CommandSpec::simple("heal", "end the partition, and deliver the delayed messages", |_| Ok(Demo(DemoCommand::Heal))),
+    CommandSpec::simple("heal", "end the partition and deliver the delayed messages", |_| Ok(Demo(DemoCommand::Heal))),
     CommandSpec {
         name: "sybils",
         aliases: &[],
         arguments: "KEY [N]|off",
         example: "sybils greeting",
-        about: "start k (or N) demo nodes that lie, close enough to a key to hide it",
+        about: "start N malicious demo nodes near a key to hide it (default: k)",
         parse: |args| Ok(Demo(args.sybils()?)),
     },
     CommandSpec {
@@ -270,7 +270,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "PERCENT|off",
         example: "liars 30",
-        about: "let PERCENT of the demo nodes lie about all keys",
+        about: "make PERCENT of demo nodes lie about every key",
         parse: |args| Ok(Demo(DemoCommand::Liars { percent: args.percent_or_off()? })),
     },
     CommandSpec {
@@ -278,7 +278,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "PERCENT|off",
         example: "unreachable 90",
-        about: "let PERCENT of the demo nodes be clients that cannot be dialed",
+        about: "turn PERCENT of demo nodes into clients that cannot be dialed",
         parse: |args| Ok(Demo(DemoCommand::Unreachable { percent: args.percent_or_off()? })),
     },
     CommandSpec {
@@ -286,7 +286,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["sleep"],
         arguments: "DUR",
         example: "wait 2s",
-        about: "in scripts: wait for some time",
+        about: "in scripts: wait for DUR",
         parse: |args| Ok(Session(SessionCommand::Wait { duration: args.duration()? })),
     },
     CommandSpec {
@@ -302,7 +302,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "nodes|k|holders|peers|far|far-peers|asked TEXT",
         example: "quiz holders How many nodes hold the value now?",
-        about: "in scripts: ask the viewer for a number, then show it",
+        about: "in scripts: ask for a number, then reveal the answer",
         parse: |args| Ok(Session(SessionCommand::Quiz { variable: args.variable()?, text: args.text()? })),
     },
     CommandSpec {
@@ -310,7 +310,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "FILE|off [--last DUR]",
         example: "record lecture.jsonl",
-        about: "record events to FILE, for `kadscope replay`",
+        about: "record events to FILE for `kadscope replay`",
         parse: |args| {
             let file = args.file_or_off()?;
             let last = if file.is_some() { args.last_option()? } else { None };
@@ -330,7 +330,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["screenshot"],
         arguments: "FILE [--light] [--picture]",
         example: "screen lookup.svg",
-        about: "save the screen: as a picture to FILE.svg, as text to other files",
+        about: "save a screenshot as SVG (FILE.svg) or as plain text",
         parse: parse_screen,
     },
     CommandSpec {
@@ -338,7 +338,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "FILE|again|off",
         example: "script lecture.txt",
-        about: "play a script on the screen: each Enter continues it",
+        about: "play a script on screen; press Enter to advance",
         parse: |args| Ok(Session(SessionCommand::Script(args.script()?))),
     },
     CommandSpec::simple("tour", "start the guided tour of the demo network", |_| {
@@ -357,7 +357,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "FACTOR",
         example: "speed 2",
-        about: "in a recording: set how fast it is played, from 1/8 to 64",
+        about: "in a recording: set the playback speed, from 1/8 to 64",
         parse: |args| Ok(Session(SessionCommand::Speed { exponent: args.speed()? })),
     },
     CommandSpec {
@@ -365,14 +365,14 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "[NODE]",
         example: "records",
-        about: "show the records in the store of this node or another",
+        about: "show the records stored on this node, or on NODE",
         parse: |args| Ok(Session(SessionCommand::Records { node: args.optional_peer()? })),
     },
     CommandSpec::simple("peers", "show the peers that this node knows", |_| Ok(Session(SessionCommand::Peers))),
-    CommandSpec::simple("buckets", "show the routing table of this node, bucket by bucket", |_| {
+    CommandSpec::simple("buckets", "show this node's routing table, bucket by bucket", |_| {
         Ok(Session(SessionCommand::Buckets))
     }),
-    CommandSpec::simple("queries", "show the queries, and the lookup of the selected one", |_| {
+    CommandSpec::simple("queries", "show all queries and the selected query's lookup", |_| {
         Ok(Session(SessionCommand::Queries))
     }),
     CommandSpec::simple("log", "show all notices, newest first", |_| Ok(Session(SessionCommand::Log))),
@@ -387,7 +387,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "[DUR]",
         example: "changes 5m",
-        about: "show the changes to the routing table, and their causes",
+        about: "show routing table changes and their causes",
         parse: |args| Ok(Session(SessionCommand::Changes { last: args.optional_duration()? })),
     },
     CommandSpec {
@@ -395,7 +395,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "[KEY]",
         example: "census",
-        about: "summarize the last crawl, or how crowded the region of a key is",
+        about: "summarize the last crawl, or the peer density around a key",
         parse: |args| Ok(Session(SessionCommand::Census { key: args.optional_key()? })),
     },
     CommandSpec::simple("mdns", "show received mDNS messages, their senders, and which were ignored", |_| {
@@ -406,7 +406,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["colors"],
         arguments: "[terminal|dark|light|high-contrast|high-contrast-light|color-blind|NAME]",
         example: "theme light",
-        about: "change the colors to these, or to a theme of the configuration file",
+        about: "switch to a built-in theme, or one from the configuration file",
         parse: |args| Ok(Session(SessionCommand::Theme { name: args.optional_name() })),
     },
     CommandSpec {
@@ -414,7 +414,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "on|off",
         example: "mouse off",
-        about: "use the mouse in kadscope, or leave it to the terminal",
+        about: "turn mouse capture on or off",
         parse: |args| Ok(Session(SessionCommand::Mouse { on: args.on_or_off()? })),
     },
     CommandSpec {
@@ -426,7 +426,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["?", "h", "man"],
         arguments: "[COMMAND|TERM]",
         example: "help put",
-        about: "show all keys and commands, or explain a command or a term, e.g. bucket",
+        about: "list all keys and commands, or explain a command or term (e.g. bucket)",
         parse: |args| Ok(Session(SessionCommand::Help { topic: args.help_topic()? })),
     },
     CommandSpec {

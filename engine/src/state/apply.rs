@@ -33,14 +33,13 @@ impl State {
             }
             Event::InterfaceUp { name, address } => {
                 let name = truncate_chars(name, MAX_INTERFACE_NAME_CHARS);
-                let text = format!("{name} is up: this machine has the address {address}");
+                let text = format!("{name} is up with address {address}");
                 self.notices.add(NoticeKind::Success(text), now)
             }
             Event::InterfaceDown { name, address } => {
                 let name = truncate_chars(name, MAX_INTERFACE_NAME_CHARS);
-                let text = format!(
-                    "{name} is down or has another address: this machine can no longer be reached at {address}"
-                );
+                let text =
+                    format!("{name} is down or has changed address; this machine is no longer reachable at {address}");
                 self.notices.add(NoticeKind::Problem(text), now)
             }
             Event::Clock { time } => set_if_changed(&mut self.wall_clock_anchor, Some((now, *time))),
@@ -96,7 +95,7 @@ impl State {
             Event::GuestJoined { peer, .. } => self.notices.add(NoticeKind::GuestJoined(*peer), now),
             Event::GuestLeft { peer, failure } => self
                 .notices
-                .add(NoticeKind::Problem(format!("a guest left: {} is unreachable: {failure}", short_id(peer))), now),
+                .add(NoticeKind::Problem(format!("guest {} left and is unreachable: {failure}", short_id(peer))), now),
             Event::Notice { warning } => self.notices.add(NoticeKind::Warning(warning.clone()), now),
         }
     }
@@ -399,7 +398,7 @@ impl State {
 
         let text = match mode {
             Mode::Server => "now a server: this node responds to other peers",
-            Mode::Client => "now a client: this node sends requests, but does not respond to any",
+            Mode::Client => "now a client: this node sends requests but does not respond to any",
         };
         self.notices.add(NoticeKind::Success(text.to_owned()), now)
     }

@@ -287,8 +287,8 @@ impl Query {
     pub fn late_responses_suffix(&self) -> String {
         let has_failed = self.finished.is_some() && self.verdict.as_ref().is_some_and(|verdict| !verdict.is_ok());
         match self.late_responses {
-            1 if has_failed => ". 1 response arrived after the end and does not count".to_owned(),
-            2.. if has_failed => format!(". {} responses arrived after the end and do not count", self.late_responses),
+            1 if has_failed => ". 1 response arrived too late and was ignored".to_owned(),
+            2.. if has_failed => format!(". {} responses arrived too late and were ignored", self.late_responses),
             _ => String::new(),
         }
     }

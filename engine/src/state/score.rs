@@ -36,9 +36,15 @@ pub struct QueryScore<'a> {
 impl QueryScore<'_> {
     /// Describes how many other nodes hold a copy, how many could, and whether this node holds one.
     pub fn format_copies(&self) -> String {
-        let others = pluralize(self.holders, if self.has_guests { "other demo node" } else { "other" });
-        let local = if self.is_local_holder { ", and this node" } else { "" };
-        format!("{others} (k = {}){local}", self.max_copies)
+        if self.holders == 0 {
+            let holders = if self.is_local_holder { "this node only" } else { "none" };
+            let caveat = if self.has_guests { " (guests not counted)" } else { "" };
+            return format!("{holders}{caveat}");
+        }
+
+        let others = pluralize(self.holders, if self.has_guests { "other demo node" } else { "other node" });
+        let local = if self.is_local_holder { "this node and " } else { "" };
+        format!("{local}{others} (k = {})", self.max_copies)
     }
 }
 

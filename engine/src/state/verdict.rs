@@ -60,7 +60,7 @@ impl State {
         let lookalike =
             self.known_keys.iter().filter_map(as_short_text).find(|other| confusable::is_confusable(text, other))?;
         let difference = confusable::describe_difference(text, lookalike);
-        Some(format!("A key that looks the same is known here, with {difference}: {}", hex(lookalike.as_bytes())))
+        Some(format!("This node knows a lookalike key with {difference}: {}", hex(lookalike.as_bytes())))
     }
 }
 
@@ -142,12 +142,12 @@ pub(super) fn final_verdict(query: &Query, state: &State) -> Verdict {
     append_sentence(&mut verdict.text, deferral);
 
     if let Some(error) = query.returned_error() {
-        let _ = write!(verdict.text, ". The program got `{}`", sanitize_input(error));
+        let _ = write!(verdict.text, ". The program received `{}`", sanitize_input(error));
     } else if query.returned.is_some() {
         // `Ok` is worth a mention only if the result is otherwise unknown, or if the verdict disagrees.
         let disagrees = !verdict.is_ok() && !query.outcome.unseen;
         if query.is_partly_observed() || disagrees {
-            verdict.text.push_str(". The program got `Ok`");
+            verdict.text.push_str(". The program received `Ok`");
         }
     }
     verdict
@@ -190,19 +190,21 @@ fn cid_hint(query: &Query) -> Option<String> {
         Kind::Get if query.values.is_empty() => "use `providers` to find peers that have the content",
         _ => return None,
     };
-    name::is_cid_text(&query.key).then(|| format!("No value is stored under a CID; {advice}"))
+    name::is_cid_text(&query.key).then(|| format!("Values are not stored under CIDs; {advice}"))
 }
 
 fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
     if query.responses == 0 {
         return explain_no_response(query, state).into_verdict("no answer");
     }
+    let failures = FailureSummary::from_query(query);
     success(format!(
-        "{} of {} requests answered{}, {} in the routing table{}",
+        "{} of {} requests answered{}, {} in the routing table{}{}",
         query.responses,
         query.requests,
-        FailureSummary::from_query(query).format_suffix(),
+        failures.format_suffix(),
         format_peer_count(state.buckets.entry_count()),
+        failures.cause_suffix(),
         timeout_suffix(query)
     ))
 }
@@ -215,7 +217,7 @@ fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
     let when = if query.finished_before_attach() {
         "before this window opened"
     } else if query.is_partly_observed() {
-        "(it began before this window opened)"
+        "(started before this viewer attached)"
     } else if state.session.nodes == 0 {
         "while no events arrived"
     } else {
@@ -223,9 +225,10 @@ fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
     };
 
     let requests = pluralize(query.requests as usize, "request");
-    let mut text = format!("finished {when}: {requests}, {} answered", query.responses);
+    let responses = pluralize(query.responses as usize, "response");
+    let mut text = format!("finished {when}: {requests}, {responses}");
     if query.failures > 0 {
-        let _ = write!(text, ", {} failed", query.failures);
+        let _ = write!(text, ", {}", pluralize(query.failures as usize, "failure"));
     }
     Verdict { code: unobserved_code(query), text }
 }

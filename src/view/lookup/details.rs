@@ -154,7 +154,7 @@ fn format_peers<'a>(scene: &Scene, peers: impl Iterator<Item = &'a PeerId>, unli
 
 /// Compares the lookup with the actual state of the demo network, or with a crawl.
 fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &QueryScore) {
-    let mut closest = format!("{} of {} found{}", score.found, score.closest_count, score.population);
+    let mut closest = format!("{} of {}{} found", score.found, score.closest_count, score.population);
     if score.is_local_among_closest {
         closest.push_str(". This node is among the closest too, but a response never includes the requester");
     }

@@ -43,7 +43,7 @@ fn small_window_shows_three_peers_all_non_empty_buckets_and_whole_result_after_p
     assert_eq!(visible_buckets(&screen), [0, 1, 2, 3, 4, 5, 7, 9], "{screen}");
     assert_contains(
         &unwrap_lines(&screen),
-        "put greeting: acknowledged by 20 of 20 peers. Stored at 20 of the true 20 closest nodes",
+        "put greeting: acknowledged by 20 of 20 peers. Stored on the 20 closest nodes",
     );
 }
 

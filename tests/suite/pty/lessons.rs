@@ -247,7 +247,7 @@ fn attack_lesson_can_be_played_and_ignores_extra_presses_at_its_end() {
     // The lesson pauses this query, so that its result does not depend on who responds first. An `expect` there would
     // check `step` instead of the query, so the result is checked here.
     let headless_output = run_headless("attack", "8");
-    assert_contains(&headless_output, "none has it. All 4 closest nodes found are liars");
+    assert_contains(&headless_output, "returned no value. The 4 closest peers that responded are liars");
 
     let mut session = play_to_end("attack", "8", Viewer::AlwaysRight, &headless_output);
     session.type_keys(&key::ENTER.repeat(10));

@@ -136,7 +136,7 @@ fn audience_sees_only_first_sentence_of_failure() {
     // The last line has the complete result, for the presenter.
     let (above_last_line, _) = screen.rsplit_once('\n').expect("the screen should have several lines");
     assert_shows(above_last_line, "Not found.");
-    assert_hides(above_last_line, "none has it");
+    assert_hides(above_last_line, "returned no value");
 }
 
 #[test]

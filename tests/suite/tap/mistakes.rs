@@ -243,7 +243,7 @@ async fn unresponsive_peer_is_blamed_only_if_the_whole_lookup_was_observed() {
     recorded_program.shut_down().await;
 
     let verdict = recorded_verdict(&file);
-    let expected_ending = format!(" s, because {} did not respond", short_id(&unresponsive_id));
+    let expected_ending = format!(" s because {} did not respond", short_id(&unresponsive_id));
     assert!(verdict.text.ends_with(&expected_ending), "{verdict:?}");
     late_viewer.wait_for("✓ providers room");
 }

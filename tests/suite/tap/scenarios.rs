@@ -315,7 +315,7 @@ async fn put_shows_its_call_site_and_result() {
     let late_viewer = attach(&socket);
     late_viewer.wait_until("the program's result", |screen| {
         // The sentence may be wrapped, but the name of the error stays in one piece.
-        screen.contains("got") && screen.contains("`QuorumFailed`")
+        screen.contains("received") && screen.contains("`QuorumFailed`")
     });
     late_viewer.wait_for("before this window opened");
     late_viewer.wait_for("client: call set_mode(Some(Mode::Server))");
@@ -340,10 +340,10 @@ async fn viewer_explains_unreachable_quorum_and_missing_external_address() {
 
     program.query(|kad| kad.put_record(greeting_record(), Quorum::All).expect("the store is full")).await;
     viewer.wait_for("this node knows 2 servers");
-    viewer.wait_for("The program got `QuorumFailed`");
+    viewer.wait_for("The program received `QuorumFailed`");
 
     program.provide(greeting_key()).await;
-    viewer.wait_for("contained no address of this node");
+    viewer.wait_for("no address, so this node");
 }
 
 fn is_record_found(event: &SwarmEvent<kad::Event>) -> bool {
@@ -388,7 +388,7 @@ async fn value_found_before_attaching_is_not_reported_as_missing() {
     viewer.wait_for("The query began before kadscope attached");
 
     spawn_swarm(slow_peer);
-    viewer.wait_for("The program got `Ok`");
+    viewer.wait_until("the program's result", |screen| screen.contains("received") && screen.contains("`Ok`"));
     let screen = viewer.contents();
     assert!(!screen.contains("not found"), "{screen}");
 }

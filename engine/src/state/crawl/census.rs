@@ -9,9 +9,9 @@ use crate::{
 };
 
 pub const NO_CRAWL_MESSAGE: &str = "No crawl yet. `crawl` visits every peer it can reach, starting from the routing \
- table. It shows which programs run, and which peers are unreachable. `crawl --tables` also reads every routing \
- table.";
-pub const PARTIAL_CRAWL_MESSAGE: &str = "Incomplete crawl: everything here covers only a part of the network.";
+ table. It shows which implementations are in use and which peers are unreachable. `crawl --tables` also reads every \
+ routing table.";
+pub const PARTIAL_CRAWL_MESSAGE: &str = "Incomplete crawl: these results cover only part of the network.";
 
 /// The longest prefix for which the density is measured.
 const MAX_PREFIX_LEN: u16 = 24;
@@ -151,14 +151,12 @@ fn strip_version(agent: &str) -> String {
 }
 
 pub fn format_size_estimate(size: f64) -> String {
-    format!(
-        "about {size:.0} peers, ± 25 %, estimated from the distance of the {SAMPLE_SIZE} closest peers to this node"
-    )
+    format!("about {size:.0} peers (±25%), based on the distances to this node's {SAMPLE_SIZE} closest peers")
 }
 
 pub fn format_table_summary(table_count: usize, total_entries: usize, dead_entries: usize) -> String {
     format!(
-        "{} read: {}, {dead_entries} of them for peers that were not reached",
+        "{} read: {}, {dead_entries} pointing to unreachable peers",
         pluralize(table_count, "table"),
         format_entry_count(total_entries)
     )

@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, fmt, time::Duration};
 
 use super::{Lookup, LookupEnd, PeerStage, peer::PEER_TIMEOUT};
-use crate::dht::{PeerId, Timestamp, format_peer_count, format_short_duration};
+use crate::dht::{PeerId, Timestamp, format_short_duration, pluralize};
 
 /// Limit on the unresponsive peers examined. This is more than a lookup can wait for in its 60 seconds.
 const MAX_UNRESPONSIVE_PEERS: usize = 200;
@@ -130,8 +130,8 @@ impl fmt::Display for TimeBreakdown {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: ", format_short_duration(self.wasted + self.responses + self.connecting))?;
         if !self.unresponsive_peers.is_empty() {
-            let unresponsive = format_peer_count(self.unresponsive_peers.len());
-            write!(f, "{} waiting for {unresponsive} that did not respond, ", format_short_duration(self.wasted))?;
+            let unresponsive = pluralize(self.unresponsive_peers.len(), "unresponsive peer");
+            write!(f, "{} waiting for {unresponsive}, ", format_short_duration(self.wasted))?;
         }
         write!(
             f,

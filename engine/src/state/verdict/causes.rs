@@ -31,13 +31,14 @@ fn describe_region_store(query: &Query) -> Option<String> {
     let RegionPutSummary { bits, found, acknowledged } = query.region?;
     let region = format!("the region ({bits}-bit shared prefix)");
     if found == 0 {
-        return Some(format!("No other peer was found in {region}"));
+        return Some(format!("No other peers found in {region}"));
     }
 
     let has_liars = query.truth.as_ref().is_some_and(|truth| truth.lying.is_some());
-    let caveat = if has_liars { ", honest or not" } else { "" };
+    let caveat = if has_liars { ", including any dishonest ones" } else { "" };
     let action = if query.kind.is_provide() { "announced to" } else { "acknowledged by" };
-    Some(format!("Also {action} {acknowledged} of {found} more in {region}{caveat}"))
+    let noun = if found == 1 { "peer" } else { "peers" };
+    Some(format!("Also {action} {acknowledged} of {found} other {noun} in {region}{caveat}"))
 }
 
 /// Describes the failed requests of a successful `get` in a demo network. Other verdicts already list their failures.
@@ -49,7 +50,7 @@ fn describe_stale_entries(query: &Query, state: &State) -> Option<String> {
     let client_count = query.lookup_peers().filter(|peer| peer.is_client()).count();
     let stale_count = (query.failures as usize).saturating_sub(client_count);
     (stale_count > 0)
-        .then(|| format!("{stale_count} of {} requests went to nodes that are stopped or unreachable", query.requests))
+        .then(|| format!("{stale_count} of {} requests went to stopped or unreachable nodes", query.requests))
 }
 
 /// Names a peer that could not be reached because it announces only loopback addresses, or is behind a router.
@@ -75,7 +76,7 @@ fn describe_delay(query: &Query, state: &State) -> Option<String> {
         return None;
     }
     let unresponsive = list_short_ids(&breakdown.unresponsive_peers, MAX_LISTED_PEERS, 0);
-    Some(format!("{}, because {unresponsive} did not respond", format_short_duration(elapsed)))
+    Some(format!("Took {} because {unresponsive} did not respond", format_short_duration(elapsed)))
 }
 
 /// Describes when a tapped program's own copy expired, if its `get` found nothing.
@@ -92,6 +93,6 @@ fn describe_expired_copy(query: &Query, state: &State) -> Option<String> {
     // The report can come before or after the end of the query. `since` saturates, so one of the two terms is zero.
     let age = (ago + finished_at.since(reported_at)).checked_sub(reported_at.since(finished_at))?;
 
-    let adverb = if query.finished_before_attach() { "before" } else { "ago" };
+    let adverb = if query.finished_before_attach() { "earlier" } else { "ago" };
     Some(format!("This node's copy expired {} {adverb}", format_short_duration(age)))
 }

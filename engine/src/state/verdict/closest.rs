@@ -24,18 +24,20 @@ pub(super) fn closest_verdict(query: &Query, state: &State) -> Verdict {
     } else {
         query.outcome.closest.len()
     };
+    let failures = FailureSummary::from_query(query);
     success(format!(
-        "{found_count} found, {} of {} queried peers responded{}{}{}",
+        "{found_count} found, {} of {} queried peers responded{}{}{}{}",
         query.responses,
         query.requests,
-        FailureSummary::from_query(query).format_suffix(),
+        failures.format_suffix(),
+        failures.cause_suffix(),
         timeout_suffix(query),
-        target_peer_suffix(query, state)
+        target_peer_suffix(query, state, &failures)
     ))
 }
 
 /// Describes whether the target peer itself was found. The text is empty if the target is a key or this node.
-fn target_peer_suffix(query: &Query, state: &State) -> String {
+fn target_peer_suffix(query: &Query, state: &State, failures: &FailureSummary) -> String {
     let Some(peer_id) = query.target_peer.filter(|peer| *peer != state.session.peer) else { return String::new() };
     let peer = state.peers.get(&peer_id);
     let lookup_entry = query.lookup().and_then(|lookup| lookup.peer(&peer_id));
@@ -47,17 +49,16 @@ fn target_peer_suffix(query: &Query, state: &State) -> String {
     let location = peer.map(address_suffix).unwrap_or_default();
 
     if !has_responded && is_client && (is_connected || lookup_entry.is_some()) {
-        return format!(
-            ". The peer itself was found{location}: it is a DHT client, so it does not respond to requests"
-        );
+        return format!(". Target peer found{location}; it is a DHT client and does not respond to requests");
     }
     match lookup_entry {
         Some(entry) if !has_responded => {
-            let reason = entry.failure.as_ref().map(|failure| format!(" ({})", to_clause(&failure.to_string())));
-            format!(". The peer itself is known, but did not respond{}", reason.unwrap_or_default())
+            let new_failure = entry.failure.as_ref().filter(|failure| !failures.is_only_cause(failure));
+            let reason = new_failure.map(|failure| format!(": {}", to_clause(&failure.to_string())));
+            format!(". The target peer is known but did not respond{}", reason.unwrap_or_default())
         }
-        None if !is_connected => ". The peer itself was not found: no peer returned it".to_owned(),
-        _ => format!(". The peer itself was found{location}"),
+        None if !is_connected => ". The target peer was not found in any response".to_owned(),
+        _ => format!(". Target peer found{location}"),
     }
 }
 

@@ -105,7 +105,7 @@ impl ProviderReachability {
         match self {
             Self::Unreachable => "unreachable",
             Self::RelayOnly => "reachable only through a relay",
-            Self::UnsupportedTransport => "reachable only over transports that kadscope lacks",
+            Self::UnsupportedTransport => "reachable only over unsupported transports",
             Self::NoAddress => "without a known address",
         }
     }
@@ -128,7 +128,7 @@ fn append_provider_reachability(text: &mut String, copies: &CopyReport) {
     } else if dialed_count == known_count {
         let _ = write!(text, " ({})", groups.join(", "));
     } else {
-        let _ = write!(text, " ({dialed_count} of them dialed, {})", groups.join(", "));
+        let _ = write!(text, " ({dialed_count} dialed, {})", groups.join(", "));
     }
 }
 
@@ -142,12 +142,12 @@ fn append_local_copy(text: &mut String, query: &Query, copies: &CopyReport, best
     match (copies.kind, local_value, best_value) {
         (CopyKind::Value, Some(local_value), Some(best_value)) if local_value != best_value => {
             let local_value = describe_record_value(&query.key, local_value, query.wall_clock_start);
-            let _ = write!(text, "; this node has another value: {local_value}");
+            let _ = write!(text, "; this node holds a different value: {local_value}");
             if let Some(signed) = SignedValue::decode(&query.key, best_value) {
-                let _ = write!(text, "; the peers' value: {}", signed.describe(query.wall_clock_start));
+                let _ = write!(text, "; the peers hold {}", signed.describe(query.wall_clock_start));
             }
         }
-        (CopyKind::Value, ..) => text.push_str("; this node has it"),
+        (CopyKind::Value, ..) => text.push_str("; this node holds a copy"),
         (CopyKind::Provider, ..) => text.push_str("; this node knows a provider"),
     }
 }
@@ -169,7 +169,7 @@ fn append_differing_values(text: &mut String, query: &Query, copies: &CopyReport
     for (record, holders) in &signed_holders {
         append_group(text, holders, &format!("has {record}"), &format!("have {record}"));
     }
-    append_group(text, &unsigned_holders, "has a different value than most", "have different values than most");
+    append_group(text, &unsigned_holders, "disagrees with the majority", "disagree with the majority");
 }
 
 /// Appends the peers that hold nothing, and those that did not respond.
@@ -184,11 +184,11 @@ fn append_peers_without_copy(text: &mut String, query: &Query, copies: &CopyRepo
 
     if copies.holder_count() > 0 {
         match copies.kind {
-            CopyKind::Value => append_group(text, &others, "does not have it", "do not have it"),
-            CopyKind::Provider => append_group(text, &others, "does not know any", "do not know any"),
+            CopyKind::Value => append_group(text, &others, "has no copy", "have no copy"),
+            CopyKind::Provider => append_group(text, &others, "knows no providers", "know no providers"),
         }
     }
-    append_group(text, &newcomers, "started after it was stored", "started after it was stored");
+    append_group(text, &newcomers, "joined after the record was stored", "joined after the record was stored");
 
     if copies.response_count() > 0 {
         let unresponsive: Vec<PeerId> =

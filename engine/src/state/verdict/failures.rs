@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::{Explanation, no_peers};
+use super::{Explanation, by_count, no_peers};
 use crate::{
     dht::{Failure, format_peer_count, pluralize, short_id, to_clause, verdict::OutcomeCode},
     state::{
@@ -60,7 +60,7 @@ impl FailureSummary {
     }
 
     /// Formats the summary, such as `3 failed (timed out), 1 does not serve this DHT`, if anything failed.
-    fn format(&self) -> Option<String> {
+    pub(super) fn format(&self) -> Option<String> {
         let mut parts = Vec::new();
         if self.count > 0 {
             parts.push(format!("{} failed{}", self.count, self.format_reason()));
@@ -78,14 +78,41 @@ impl FailureSummary {
         self.format().map(|summary| format!(", {summary}")).unwrap_or_default()
     }
 
-    /// Formats the most frequent failure in parentheses, with its count if other requests failed differently.
+    /// Formats the failure in parentheses if it is the only one and is brief. See [`Self::cause_suffix`] for the rest.
     pub(super) fn format_reason(&self) -> String {
-        let Some(failure) = &self.main_failure else { return String::new() };
+        match &self.main_failure {
+            Some(failure) if self.has_brief_cause() => format!(" ({})", to_clause(&failure.to_string())),
+            _ => String::new(),
+        }
+    }
+
+    /// Returns a sentence to append that names the most frequent failure. The text is empty if no failure is known, or
+    /// if [`Self::format_reason`] covers it.
+    pub(super) fn cause_suffix(&self) -> String {
+        let Some(failure) = self.main_failure.as_ref().filter(|_| !self.has_brief_cause()) else {
+            return String::new();
+        };
         let message = failure.to_string();
         match self.main_failure_count {
-            Some(count) => format!(" ({count} of them: {})", to_clause(&message)),
-            None => format!(" ({})", to_clause(&message)),
+            Some(count) => format!(". Most common failure ({}): {}", pluralize(count, "request"), to_clause(&message)),
+            None => format!(". Failure reason: {}", to_clause(&message)),
         }
+    }
+
+    /// Returns whether all failed requests failed with `failure`.
+    pub(super) fn is_only_cause(&self, failure: &Failure) -> bool {
+        self.main_failure_count.is_none() && self.main_failure.as_ref() == Some(failure)
+    }
+
+    /// Returns whether all requests failed for the same reason, and that reason takes only a few words.
+    fn has_brief_cause(&self) -> bool {
+        self.main_failure_count.is_none()
+            && matches!(
+                self.main_failure,
+                Some(
+                    Failure::TimedOut | Failure::Refused | Failure::Unreachable | Failure::Closed | Failure::NoAddress
+                )
+            )
     }
 }
 
@@ -108,7 +135,7 @@ pub(super) fn explain_no_response(query: &Query, state: &State) -> Explanation {
 
     let failures = FailureSummary::from_query(query);
     if let Some(failure @ Failure::OpenFiles(_)) = &failures.main_failure {
-        return Explanation::new(OutcomeCode::OpenFiles, format!("Nothing sent: {failure}"));
+        return Explanation::new(OutcomeCode::OpenFiles, format!("Nothing was sent: {failure}"));
     }
 
     let code = if query.outcome.timed_out { OutcomeCode::TimedOut } else { OutcomeCode::NoResponse };
@@ -122,12 +149,17 @@ pub(super) fn explain_no_response(query: &Query, state: &State) -> Explanation {
     if query.requests == 1
         && let Some(reason) = describe_undialable_peer(query, state)
     {
-        return Explanation::new(code, format!("{text}: {reason}"));
+        return Explanation::new(code, format!("{text}. {reason}"));
     }
 
-    if let Some(summary) = failures.format() {
-        let _ = write!(text, ": {summary}");
+    if failures.count == query.requests {
+        text.push_str(&failures.format_reason());
+    } else if failures.client_count == query.requests && query.lookups.len() == 1 {
+        let _ = write!(text, ", which {} not serve this DHT", by_count(query.requests as usize, "does", "do"));
+    } else if let Some(summary) = failures.format() {
+        let _ = write!(text, "; {summary}");
     }
+    text.push_str(&failures.cause_suffix());
     if query.outcome.timed_out {
         text.push_str(timeout_suffix(query));
     } else if let Some(advice) = no_response_advice(query, state, &failures) {
@@ -142,17 +174,22 @@ fn no_response_advice(query: &Query, state: &State, failures: &FailureSummary) -
         return None;
     }
     if failures.client_count == query.requests {
-        return Some("Clients do not respond, and servers need the same --protocol".to_owned());
+        return Some("Peers must be in server mode and use the same --protocol".to_owned());
     }
 
-    let pronoun = if query.requests == 1 { "it" } else { "one of them" };
+    let request_count = query.requests as usize;
     match failures.main_failure {
-        Some(Failure::WrongIdentity(_)) => Some("Use the peer ID found there, or `forget` the old one".to_owned()),
+        Some(Failure::WrongIdentity(_)) => Some("Use the new peer ID, or remove the old one with `forget`".to_owned()),
         Some(Failure::NameServers | Failure::NoSuchName | Failure::NoTransport(_) | Failure::LinkLocal) => None,
         _ if are_queried_peers_connected(query, state) => {
-            Some(format!("Still connected: `ping` {pronoun} to check whether it responds at all"))
+            let advice = by_count(
+                request_count,
+                "The peer is still connected; use `ping` to check whether it responds",
+                "The peers are still connected; use `ping` to check whether they respond",
+            );
+            Some(advice.to_owned())
         }
-        _ => Some(format!("`dial` {pronoun} to check whether it is reachable")),
+        _ => Some(format!("Use `dial` to check whether {} reachable", by_count(request_count, "it is", "they are"))),
     }
 }
 
@@ -178,7 +215,8 @@ pub(super) fn describe_undialable_peer(query: &Query, state: &State) -> Option<S
         .filter_map(|peer| state.peers.get(&peer.id))
         .find(|peer| peer.is_behind_nat())?;
     Some(format!(
-        "{} can connect to others, but cannot be dialed, as in WSL or behind a router: `dial` this node from there",
+        "{} does not accept incoming connections (it may be behind NAT or in WSL); `dial` this node from that peer \
+         instead",
         short_id(&peer.id)
     ))
 }

@@ -7,8 +7,7 @@ use crate::{
 };
 
 /// The remedy for a network whose bootstrap peers are gone.
-const JOIN_ADVICE: &str =
-    "You can join through any running peer of the network: `dial` its address, or start with --peer ADDR";
+const JOIN_ADVICE: &str = "To join through any other running peer, `dial` its address or start with --peer ADDR";
 
 /// Explains why a query sent no requests.
 pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
@@ -21,7 +20,7 @@ pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
             format_peer_count(table_size)
         )
     } else {
-        format!("No peer was queried: the query ended before the first request{}", timeout_suffix(query))
+        format!("The query ended before any request was sent{}", timeout_suffix(query))
     }
 }
 
@@ -45,13 +44,14 @@ pub(super) fn explain_empty_table(state: &State) -> String {
     let last_change = state.routing_changes.newest_first(Timestamp::default(), None).next();
     let last_cause = last_change.and_then(|(_, change)| change.cause);
     if state.session.is_demo() && last_cause == Some(ChangeCause::NoServer) {
-        "No peers to query: the others are clients. Run `unreachable off`, or `mode server` on one".to_owned()
+        "No peers to query: all other nodes are clients. Run `unreachable off`, or run `mode server` on one of them"
+            .to_owned()
     } else if !state.peers.is_empty() {
         format!("No peers to query: {}", explain_unusable_peers(state))
     } else if state.session.mdns {
-        "No peers to query. Start another node on this network, or `dial` one".to_owned()
+        "No peers to query. Start another node on the local network, or connect to one with `dial`".to_owned()
     } else {
-        "No peers to query. `dial` one, or start with --peer".to_owned()
+        "No peers to query. Connect to one with `dial`, or start with --peer".to_owned()
     }
 }
 
@@ -90,11 +90,7 @@ fn explain_unusable_peers(state: &State) -> String {
     let subject = if total == 1 { "the only known peer".to_owned() } else { format!("all {total} known peers") };
 
     if clients == total {
-        let predicate = by_count(
-            total,
-            "is a client or another program, which does not respond to",
-            "are clients or other programs, which do not respond to",
-        );
+        let predicate = by_count(total, "is a client or does not support", "are clients or do not support");
         return format!("{subject} {predicate} {protocol}. Start a server, or run `mode server` on a client");
     }
 
@@ -106,7 +102,7 @@ fn explain_unusable_peers(state: &State) -> String {
                 sanitize_message(other),
                 options_to_join(other)
             ),
-            None => format!("{subject} {verb} another DHT, not {protocol}. Peers need the same --protocol"),
+            None => format!("{subject} {verb} another DHT, not {protocol}. All peers must use the same --protocol"),
         };
     }
 
@@ -121,7 +117,7 @@ fn explain_unusable_peers(state: &State) -> String {
             options_to_join(other),
             sanitize_message(other)
         ),
-        _ => "`add` a server with its address".to_owned(),
+        _ => "Use `add` to add a server and its address".to_owned(),
     };
     let summary = if total == 1 {
         "the only known peer is not".to_owned()
@@ -156,7 +152,7 @@ fn describe_unidentified_peers(state: &State) -> String {
 
     let verb = by_count(total, "has", "have");
     let advice = if state.peers.connected_count() == 0 {
-        by_count(total, "`dial` it", "`dial` one")
+        by_count(total, "Connect to it with `dial`", "Connect to one with `dial`")
     } else {
         "Try again in a moment"
     };

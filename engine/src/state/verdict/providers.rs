@@ -41,21 +41,22 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
         format!("told {} that this node has it (the protocol has no acknowledgment)", format_peer_count(sent_count))
     };
     if failures.count > 0 {
-        let _ = write!(text, ", {} could not be reached again{}", failures.count, failures.format_reason());
+        let _ = write!(text, ", failed to reach {} more{}", failures.count, failures.format_reason());
     }
     text.push_str(&unsent_suffix(query.unsent_stores));
 
     let full_count = count_full_peers(query);
     if full_count > 0 {
-        let clause = match (full_count, sent_count) {
-            (1, 1) => "but it did not keep it: it has its".to_owned(),
-            _ if full_count == sent_count => "but none of them kept it: they have their".to_owned(),
-            (1, _) => "but 1 of them did not keep it: it has its".to_owned(),
-            _ => format!("but {full_count} of them did not keep it: they have their"),
+        let subject = match (full_count, sent_count) {
+            (1, 1) => "that peer".to_owned(),
+            _ if full_count == sent_count => "all of them".to_owned(),
+            _ => format!("{full_count} of them"),
         };
-        let _ = write!(text, ", {clause} maximum of {}", pluralize(state.session.k, "provider"));
+        let limit = pluralize(state.session.k, "provider");
+        let _ = write!(text, ", but {subject} discarded the record (limit of {limit} per key reached)");
     }
     text.push_str(&ignored_announcement_suffix(query, state));
+    text.push_str(&failures.cause_suffix());
     text.push_str(timeout_suffix(query));
 
     let code = if query.outcome.is_unused {
@@ -92,11 +93,15 @@ pub(super) fn count_nodes_knowing_only_local_provider(query: &Query) -> usize {
 /// Explains why an announcement reached none of the peers that had responded to the lookup.
 fn explain_failed_announcement(responder_count: usize, failures: &FailureSummary) -> Explanation {
     let problem = if failures.count > 0 {
-        format!("could not be reached again to announce it{}", failures.format_reason())
+        format!("the announcement could not be delivered{}", failures.format_reason())
     } else {
-        format!("{} closed before the announcement", by_count(responder_count, "its connection", "their connections"))
+        format!(
+            "{} closed before the announcement was sent",
+            by_count(responder_count, "its connection", "their connections")
+        )
     };
-    let text = format!("{} responded, but {problem}: `provide` it again", format_peer_count(responder_count));
+    let responders = format_peer_count(responder_count);
+    let text = format!("{responders} responded, but {problem}{}. Run `provide` again", failures.cause_suffix());
     Explanation::new(OutcomeCode::StoredLocallyOnly, text)
 }
 
@@ -112,15 +117,14 @@ fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
 
     let has_no_address = state.program.external_addresses.as_ref().is_some_and(Vec::is_empty);
     if state.session.program.is_some() && (has_no_address || query.outcome.is_unused) {
-        return ". The announcement contained no address of this node, so others find this node only through told peers \
-            that have it in their routing table. Pass an address that others reach to `add_external_address` of the \
-            swarm"
+        return ". The announcement included no address, so this node can be found only through recipients that have it \
+            in their routing table. Call `Swarm::add_external_address` with a reachable address"
             .to_owned();
     }
     if query.outcome.is_unused && total < query.stored_at.len() {
-        return ". The announcement contained no address at which other machines reach this node, so Go, JavaScript and \
-            Python peers ignore it, and others return it only if this node is in their routing table. Set an address \
-            with --external ADDR"
+        return ". The announcement included no externally reachable address. Go, JavaScript and Python peers will \
+            ignore it, and other peers will return it only if this node is in their routing table. Set an address with \
+            --external ADDR"
             .to_owned();
     }
 
@@ -128,10 +132,12 @@ fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
         (0, 0) => return String::new(),
         (0, _) => ("go-libp2p", "longer than 80 bytes"),
         (_, 0) => ("js-libp2p", "not a sha2-256 multihash"),
-        _ => ("js-libp2p and go-libp2p", "longer than 80 bytes, and not a sha2-256 multihash"),
+        _ => ("js-libp2p and go-libp2p", "longer than 80 bytes and not a sha2-256 multihash"),
     };
-    let verb = by_count(total, "ignores", "ignore");
-    format!(". {total} of them ({implementations}) {verb} it: the key is {problem}. Use hash:TEXT")
+    format!(
+        ". {} ({implementations}) will ignore the announcement because the key is {problem}; use hash:TEXT instead",
+        format_peer_count(total)
+    )
 }
 
 pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
@@ -140,14 +146,14 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
     let informed_count = count_nodes_knowing_only_local_provider(query);
     if informed_count > 0 {
         return success(format!(
-            "this peer ({}) is the only provider. {} {} it, but leave the peer that asks out of their responses",
+            "this peer ({}) is the only provider. {} {} the record, but responses never list the requester",
             short_id(&local_id),
             pluralize(informed_count, "node"),
-            by_count(informed_count, "knows", "know")
+            by_count(informed_count, "holds", "hold")
         ));
     }
     if query.providers.is_empty() {
-        return explain_not_found(query, state, "none returned a provider").into_verdict("none known");
+        return explain_not_found(query, state, "returned no providers").into_verdict("none known");
     }
 
     let is_local_provider = query.providers.contains(&local_id);
@@ -165,7 +171,7 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
 
     let k = state.session.k;
     if remote_count + usize::from(is_local_provider) >= k {
-        let _ = write!(text, ". There may be more: many peers keep only {k} per key");
+        let _ = write!(text, ". There may be more, since many peers store only {k} per key");
     }
     success(text)
 }

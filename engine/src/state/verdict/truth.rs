@@ -31,9 +31,11 @@ pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<String>
     match query.kind {
         Kind::Get => Some(compare_get(query, state, &score)),
         Kind::Providers => compare_providers(query, &score),
-        Kind::Copies | Kind::ProviderCopies | Kind::Closest if query.responses > 0 => {
-            Some(format!("Found {}{}", format_share_of_closest(&score, score.found), local_node_note(&score)))
-        }
+        Kind::Copies | Kind::ProviderCopies | Kind::Closest if query.responses > 0 => Some(format!(
+            "Ground truth: found {}{}",
+            format_share_of_closest(&score, score.found),
+            local_node_note(&score)
+        )),
         kind if kind.stores() => compare_store(query, state, &score),
         _ => None,
     }
@@ -43,7 +45,7 @@ fn compare_get(query: &Query, state: &State, score: &QueryScore) -> String {
     if !query.values.is_empty() {
         let is_only_copy = score.is_local_holder && score.holders == 0;
         let hint = if is_only_copy { republish_hint(query, state) } else { String::new() };
-        format!("Running nodes with it: {}{hint}", score.format_copies())
+        format!("Live copies: {}{hint}", score.format_copies())
     } else if have_all_holders_stopped(query) {
         describe_lost_value(state)
     } else {
@@ -57,13 +59,13 @@ fn compare_providers(query: &Query, score: &QueryScore) -> Option<String> {
     }
 
     let text = if !query.providers.is_empty() {
-        let holders = format!("Running nodes that know providers: {}", score.format_copies());
+        let holders = format!("Live provider records: {}", score.format_copies());
         match describe_stopped_providers(query) {
             Some(stopped) => format!("{stopped}. {holders}"),
             None => holders,
         }
     } else if have_all_holders_stopped(query) {
-        "All nodes that knew a provider have stopped: `provide` it again".to_owned()
+        "All nodes that held a provider record have stopped; run `provide` again".to_owned()
     } else {
         describe_missed_holders(score, "knows a provider", "know a provider")
     };
@@ -80,7 +82,7 @@ fn compare_store(query: &Query, state: &State, score: &QueryScore) -> Option<Str
         return None;
     }
 
-    let action = if is_provide { "Announced to" } else { "Stored at" };
+    let action = if is_provide { "Announced to" } else { "Stored on" };
     Some(format!("{action} {}{}", format_share_of_closest(score, score.stored), local_node_note(score)))
 }
 
@@ -120,10 +122,12 @@ pub(super) fn describe_liars(query: &Query, state: &State) -> Option<String> {
     };
 
     if !query.kind.stores() {
-        return Some(if dishonest == total && dishonest > 1 {
-            format!(". All {dishonest} closest nodes found {predicate}")
+        return Some(if total == 1 {
+            format!(". The closest peer that responded {predicate}")
+        } else if dishonest == total {
+            format!(". The {dishonest} closest peers that responded {predicate}")
         } else {
-            format!(". {dishonest} of the {total} closest nodes found {predicate}")
+            format!(". Of the {total} closest peers that responded, {dishonest} {predicate}")
         });
     }
 
@@ -131,14 +135,13 @@ pub(super) fn describe_liars(query: &Query, state: &State) -> Option<String> {
         || query.lookup_peers().any(|peer| peer.store_status == Some(StoreStatus::Pending))
         || truth.holders.iter().any(|holder| *holder != state.session.peer);
     Some(if dishonest < total {
-        format!(", but {dishonest} of them {predicate}, and kept nothing")
+        format!(", but {dishonest} of them {predicate} and discarded the record")
     } else if dishonest == 1 {
-        format!(", but it {predicate}, and kept nothing")
+        format!(", but that peer {predicate} and discarded the record")
     } else if may_be_stored_elsewhere {
-        format!(", but all {dishonest} {predicate}, and kept nothing")
+        format!(", but all {dishonest} {predicate} and discarded the record")
     } else {
-        let verb = if query.kind.is_provide() { "knows" } else { "has" };
-        format!(", but all {dishonest} {predicate}: no other node {verb} it")
+        format!(", but all {dishonest} {predicate}, so no other node holds the record")
     })
 }
 
@@ -150,11 +153,11 @@ fn describe_stopped_providers(query: &Query) -> Option<String> {
 
     let text = match (stopped, total) {
         (0, _) => return None,
-        (1, 1) => "This provider has stopped. Peers return it until its record expires".to_owned(),
+        (1, 1) => "This provider has stopped, but peers will return it until its record expires".to_owned(),
         _ if stopped == total => {
-            "All of these providers have stopped. Peers return them until their records expire".to_owned()
+            "All of these providers have stopped, but peers will return them until their records expire".to_owned()
         }
-        _ => format!("{stopped} of these providers have stopped"),
+        _ => format!("{stopped} of these providers {} stopped", by_count(stopped, "has", "have")),
     };
     Some(text)
 }
@@ -172,14 +175,15 @@ pub(super) fn describe_competing_publishers(query: &Query) -> Option<String> {
     {
         let publisher = sanitize_input(publisher);
         let former = sanitize_input(former);
-        return Some(format!("{publisher} publishes this key, and has replaced the value that {former} stored"));
+        return Some(format!("{publisher} publishes this key and has overwritten the value from {former}"));
     }
 
     let publishers: Vec<String> = truth.publishers.iter().map(|name| sanitize_input(name)).collect();
     let (last, others) = publishers.split_last()?;
     let first = others.first()?;
     Some(format!(
-        "{} and {last} publish this key, and replace each other's value: `be {first}`, then `remove {}` ends that",
+        "{} and {last} publish this key and keep overwriting each other's value; to stop this, run `be {first}`, then \
+         `remove {}`",
         others.join(", "),
         display_key(&query.key)
     ))
@@ -193,15 +197,15 @@ fn republish_hint(query: &Query, state: &State) -> String {
         return String::new();
     }
     let interval = humantime::format_duration(state.session.republish);
-    format!(". Others get it when this node republishes it (every {interval}): `put` does so now")
+    format!(". The value is republished every {interval}; run `put` to republish it now")
 }
 
 /// Explains that all holders of a value have stopped, and when other nodes would have received it.
 fn describe_lost_value(state: &State) -> String {
     let republish_interval = state.session.republish;
     format!(
-        "All nodes that held it have stopped. Nodes that join later get a value only when its publisher republishes it \
-         (every {}), or a holder replicates it (every {}): `put` it again",
+        "All nodes that held the value have stopped; run `put` again. New nodes receive a value only when its \
+         publisher republishes it (every {}) or a holder replicates it (every {})",
         humantime::format_duration(republish_interval),
         humantime::format_duration(republish_interval.min(REPLICATION_INTERVAL))
     )
@@ -216,7 +220,7 @@ fn compare_with_crawl(query: &Query) -> Option<String> {
     }
 
     let (action, count) = if query.kind.stores() {
-        ("Stored at", crawl.closest.iter().filter(|peer| query.stored_at.contains(peer)).count())
+        ("Stored on", crawl.closest.iter().filter(|peer| query.stored_at.contains(peer)).count())
     } else {
         ("Found", crawl.closest.iter().filter(|peer| lookup.has_response_from(peer)).count())
     };
@@ -227,7 +231,7 @@ fn compare_with_crawl(query: &Query) -> Option<String> {
         String::new()
     };
     Some(format!(
-        "{action} {count} of the {} closest peers known from the crawl at {}{age_note} (it reached {})",
+        "{action} {count} of the {} closest peers known from the crawl at {} ({} reached{age_note})",
         crawl.closest.len(),
         format_session_time(crawl.crawled_at),
         format_peer_count(crawl.responder_count)
@@ -235,11 +239,19 @@ fn compare_with_crawl(query: &Query) -> Option<String> {
 }
 
 fn format_share_of_closest(score: &QueryScore, count: usize) -> String {
-    format!("{count} of the true {} closest{}", score.closest_count, score.population)
+    let total = score.closest_count;
+    let population = if total == 1 { score.population.trim_end_matches('s') } else { score.population };
+    if count != total {
+        format!("{count} of the {total} closest{population}")
+    } else if total == 1 {
+        format!("the closest{population}")
+    } else {
+        format!("the {total} closest{population}")
+    }
 }
 
 fn local_node_note(score: &QueryScore) -> &'static str {
-    if score.is_local_among_closest { " (this node is as close, but not counted)" } else { "" }
+    if score.is_local_among_closest { " (excluding this node)" } else { "" }
 }
 
 /// Describes how many running nodes hold a record that was not found, and how close the lookup came. `singular` and
@@ -250,5 +262,5 @@ fn describe_missed_holders(score: &QueryScore, singular: &str, plural: &str) -> 
     }
     let holders = pluralize(score.holders, "running node");
     let predicate = by_count(score.holders, singular, plural);
-    format!("But {holders} {predicate}. Found {}", format_share_of_closest(score, score.found))
+    format!("However, {holders} {predicate}; the lookup found {}", format_share_of_closest(score, score.found))
 }

@@ -30,7 +30,7 @@ type Holders = [Option<PeerId>];
 
 pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     let Some((value, holder_count)) = query.best_value() else {
-        return explain_not_found(query, state, "none has it").into_verdict("not found");
+        return explain_not_found(query, state, "returned no value").into_verdict("not found");
     };
     let holders = query.values.iter().find(|(other, _)| other == value).map_or(&[][..], |(_, holders)| holders);
     let has_other_values = query.values.len() > 1;
@@ -43,14 +43,14 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     let mut text = format!("{formatted_value} ({empty_note}found {location}{sender})");
 
     if !has_quorum {
-        let _ = write!(text, ", but the quorum needs {} equal values and got {holder_count}", query.quorum_size);
+        let _ = write!(text, ", but the quorum requires {} matching values (got {holder_count})", query.quorum_size);
     }
     if has_other_values {
         let is_signed = SignedValue::decode(&query.key, value).is_some();
         let label = if is_signed { "Also found" } else { "Peers disagree; also found" };
         let _ = write!(text, ". {label}: {}", format_other_values(query, value));
     } else if !has_quorum {
-        text.push_str(". `quorum one` would accept this");
+        text.push_str(". Use `quorum one` to accept this result");
     }
     text.push_str(timeout_suffix(query));
 
@@ -125,7 +125,9 @@ pub(super) fn explain_not_found(query: &Query, state: &State, finding: &str) -> 
     let failures = FailureSummary::from_query(query);
     let code = if failures.is_open_file_limit() { OutcomeCode::OpenFiles } else { OutcomeCode::NotFound };
     let responders = format_peer_count(query.responses as usize);
-    let text = format!("{responders} responded, {finding}{}{}", failures.format_suffix(), timeout_suffix(query));
+    let failed = failures.format().map(|summary| format!("; {summary}")).unwrap_or_default();
+    let text =
+        format!("{responders} responded but {finding}{failed}{}{}", failures.cause_suffix(), timeout_suffix(query));
     Explanation::new(code, text)
 }
 
@@ -163,9 +165,8 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
 
     if holder_count > 0 && query.read_back_count == Some(0) {
         let text = format!(
-            "acknowledged by {}, but programs with rust-libp2p's default settings cannot fetch it. They accept \
-             responses of up to 16 KiB, and a response with this value and the closer peers would be larger. Store \
-             less than about 8 KiB",
+            "acknowledged by {}, but the value is too large to fetch with rust-libp2p's default settings. Responses \
+             are limited to 16 KiB, including the list of closer peers; keep values under about 8 KiB",
             results.acknowledged
         );
         return Verdict { code, text };
@@ -173,24 +174,27 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
 
     let mut text = results.format_summary();
     if holder_count == 0 {
-        let _ = write!(text, ": {local_result}");
+        let _ = write!(text, "; {local_result}");
         if !query.outcome.timed_out {
             text.push_str(results.refusal_hint());
         }
     }
 
+    let cause = results.failures.cause_suffix();
     if code != OutcomeCode::QuorumMissed {
+        text.push_str(&cause);
         text.push_str(timeout_suffix(query));
     } else if state.session.program.is_some() {
         let quorum = query.format_quorum();
         let servers = pluralize(count_known_servers(query, state), "server");
         let _ = write!(
             text,
-            ", but `put_record` needs {quorum}, and this node knows {servers}. `Quorum::One` would accept this"
+            ", but `put_record` needs {quorum}, and this node knows {servers}{cause}. Use `Quorum::One` to accept this \
+             result"
         );
     } else {
         let advice = missed_quorum_advice(query, state, &results);
-        let _ = write!(text, ", but the quorum needed {} and got {holder_count}. {advice}", query.quorum_size);
+        let _ = write!(text, ", but the quorum requires {} (got {holder_count}){cause}. {advice}", query.quorum_size);
     }
     Verdict { code, text }
 }
@@ -203,22 +207,26 @@ pub(super) fn republish_verdict(query: &Query, state: &State) -> Verdict {
 
     let results = StoreResults::from_query(query);
     let code = if results.holder_count() > 0 { OutcomeCode::Ok } else { results.failure_code() };
-    Verdict { code, text: results.format_summary() + timeout_suffix(query) }
+    Verdict {
+        code,
+        text: format!("{}{}{}", results.format_summary(), results.failures.cause_suffix(), timeout_suffix(query)),
+    }
 }
 
 /// Explains why too few peers stored a value, and what to do about it.
 fn missed_quorum_advice(query: &Query, state: &State, results: &StoreResults) -> String {
     let server_count = count_known_servers(query, state);
-    let servers_known = format!("{} {} known", pluralize(server_count, "server"), by_count(server_count, "is", "are"));
+    let servers_known = pluralize(server_count, "server");
     if server_count >= query.quorum_size {
-        let advice = if results.has_only_refusals() { "`quorum one` would accept this" } else { "`put` it again" };
-        return format!("{servers_known}; {advice}");
+        let advice =
+            if results.has_only_refusals() { "use `quorum one` to accept this result" } else { "run `put` again" };
+        return format!("This node knows {servers_known}; {advice}");
     }
 
     let k = state.session.k;
     let assumption =
-        if query.quorum_size > k / 2 { format!(", but this quorum assumes k = {k}") } else { String::new() };
-    format!("Only {servers_known}{assumption}; `quorum one` would accept this")
+        if query.quorum_size > k / 2 { format!(" (the quorum is based on k = {k})") } else { String::new() };
+    format!("This node knows only {servers_known}{assumption}; use `quorum one` to accept this result")
 }
 
 /// Counts the peers that have identified as servers, are in the routing table, or responded to the query.
@@ -330,9 +338,9 @@ impl StoreResults {
         if !self.has_only_refusals() {
             ""
         } else if matches!(self.unacknowledged, CheckCounts { other_value: 1.., no_value: 0, unknown: 0, .. }) {
-            ". Some programs, such as py-libp2p, keep the first value of a key"
+            ". Some implementations, such as py-libp2p, never overwrite an existing value"
         } else {
-            ". Peers refuse values if their store is full, or if they cannot validate the key (most accept only \
+            ". Peers refuse a value if their store is full or they cannot validate the key (most accept only \
              /pk/… and /ipns/…)"
         }
     }
@@ -342,11 +350,11 @@ impl StoreResults {
 
         let CheckCounts { same_value, other_value, no_value, unknown } = self.unacknowledged;
         let groups = [
-            (self.falsely_acknowledged, "of these does not have it (checked)", "of these do not have it (checked)"),
-            (same_value, "has it but did not acknowledge it", "have it but did not acknowledge it"),
-            (other_value, "keeps a different value", "keep a different value"),
-            (no_value, "did not store it (checked)", "did not store it (checked)"),
-            (unknown, "did not respond (stream closed)", "did not respond (stream closed)"),
+            (self.falsely_acknowledged, "of which did not actually store it", "of which did not actually store it"),
+            (same_value, "stored it without acknowledging", "stored it without acknowledging"),
+            (other_value, "holds a different value", "hold a different value"),
+            (no_value, "did not store it", "did not store it"),
+            (unknown, "closed the stream without responding", "closed the stream without responding"),
         ];
         for (count, singular, plural) in groups {
             if count > 0 {
@@ -366,9 +374,5 @@ impl StoreResults {
 
 /// Describes the store requests that were never sent. The text is empty if there are none.
 pub(super) fn unsent_suffix(count: u32) -> String {
-    match count {
-        0 => String::new(),
-        1 => ", not sent to 1 (its connection had closed)".to_owned(),
-        _ => format!(", not sent to {count} (their connections had closed)"),
-    }
+    if count == 0 { String::new() } else { format!(", {count} skipped (connection closed)") }
 }

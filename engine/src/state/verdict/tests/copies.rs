@@ -56,7 +56,7 @@ fn one_holder_makes_copies_succeed() {
             true,
             false,
             OutcomeCode::StoredLocallyOnly,
-            "held by none of the 1 closest; this node has it",
+            "held by none of the 1 closest; this node holds a copy",
         ),
     ] {
         let scenario =
@@ -77,7 +77,7 @@ fn peers_with_minority_value_are_listed() {
 
     let text = scenario.result_text();
     assert!(scenario.verdict().is_ok(), "{text}");
-    assert!(text.ends_with("has a different value than most"), "{text}");
+    assert!(text.ends_with("disagrees with the majority"), "{text}");
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn providers_are_counted_with_unreachable_ones() {
         (
             vec![PeerCopy { more_providers: 40, ..knows(1, vec![5, 6]) }],
             vec![(peer_id(5), refused)],
-            "1 of the 1 closest knows 42 providers (1 of them dialed, 1 unreachable)",
+            "1 of the 1 closest knows 42 providers (1 dialed, 1 unreachable)",
         ),
     ] {
         let text = run_copies(CopyReport { kind: CopyKind::Provider, closest, is_stored_locally: false, providers })

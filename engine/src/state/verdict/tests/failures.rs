@@ -7,7 +7,7 @@ fn query_without_peers_explains_why() {
     Scenario::new()
         .start(Kind::Get, "k", [])
         .finish()
-        .assert_failure("get k: not found. No peers to query. `dial` one, or start with --peer");
+        .assert_failure("get k: not found. No peers to query. Connect to one with `dial`, or start with --peer");
 
     let assert_reason = |scenario: Scenario, reason: &str| {
         scenario
@@ -28,16 +28,22 @@ fn query_without_peers_explains_why() {
     );
     assert_reason(
         Scenario::new().discover(1..=3).identify(1..=3, &["/ipfs/ping/1.0.0"]),
-        "all 3 known peers are clients or other programs, which do not respond to /ipfs/kad/1.0.0. Start a server, \
+        "all 3 known peers are clients or do not support /ipfs/kad/1.0.0. Start a server, \
          or run `mode server` on a client",
     );
     assert_reason(
         Scenario::new().discover([1]).identify([1], &[]),
-        "the only known peer is a client or another program, which does not respond to /ipfs/kad/1.0.0. Start a \
+        "the only known peer is a client or does not support /ipfs/kad/1.0.0. Start a \
          server, or run `mode server` on a client",
     );
-    assert_reason(Scenario::new().discover(1..=3), "all 3 known peers have not been identified yet. `dial` one");
-    assert_reason(Scenario::new().discover([1]), "the only known peer has not been identified yet. `dial` it");
+    assert_reason(
+        Scenario::new().discover(1..=3),
+        "all 3 known peers have not been identified yet. Connect to one with `dial`",
+    );
+    assert_reason(
+        Scenario::new().discover([1]),
+        "the only known peer has not been identified yet. Connect to it with `dial`",
+    );
 
     let dial_failed = |number| Event::Node(NodeEvent::DialFailed { peer: peer_id(number), failure: Failure::Refused });
     assert_reason(
@@ -57,14 +63,14 @@ fn query_without_peers_explains_why() {
     );
     assert_reason(
         Scenario::new().discover(1..=3).identify(1..=2, &[PROTOCOL]),
-        "none of the 3 known peers is in the routing table (2 servers, 1 not identified). `add` a server with its \
-         address",
+        "none of the 3 known peers is in the routing table (2 servers, 1 not identified). Use `add` to add a server \
+         and its address",
     );
     Scenario::new().discover([1]).start(Kind::Closest, "k", []).with_table([1]).finish().assert_failure(
         "closest k: no answer. No peers to query: the routing table was empty. It now has 1 peer; try again",
     );
     Scenario::new().with_table([1]).start(Kind::Bootstrap, peer_id(0).to_bytes(), [1]).time_out().assert_failure(
-        "bootstrap: no answer. No peer was queried: the query ended before the first request. The query timed \
+        "bootstrap: no answer. The query ended before any request was sent. The query timed \
          out after 60 s",
     );
 }
@@ -77,7 +83,7 @@ fn failed_bootstrap_counts_requests_not_peers() {
     };
     let bootstrap = Scenario::new().with_table(1..=3).start(Kind::Bootstrap, peer_id(0).to_bytes(), 1..=3);
     bootstrap.fail(RpcKind::FindNode, 1..=3, TIMEOUT).apply_each(1..=3, next_lookup_request).time_out().assert_failure(
-        "bootstrap: no answer. No response to 6 requests: 3 failed (timed out). The query timed out (60 s per \
+        "bootstrap: no answer. No response to 6 requests; 3 failed (timed out). The query timed out (60 s per \
          phase, 80 s in total)",
     );
 }
@@ -85,23 +91,22 @@ fn failed_bootstrap_counts_requests_not_peers() {
 #[test]
 fn query_without_response_explains_why() {
     start_get().fail(RpcKind::GetValue, 1..=5, TIMEOUT).finish().assert_failure(
-        "get k: not found. No response from 5 peers: 5 failed (timed out). `dial` one of them to check whether \
-         it is reachable",
+        "get k: not found. No response from 5 peers (timed out). Use `dial` to check whether they are reachable",
     );
     start_get()
         .fail(RpcKind::GetValue, 1..=3, Failure::Refused)
         .fail(RpcKind::GetValue, 4..=5, TIMEOUT)
         .finish()
         .assert_failure(
-            "get k: not found. No response from 5 peers: 5 failed (3 of them: connection refused). `dial` one of \
-             them to check whether it is reachable",
+            "get k: not found. No response from 5 peers. Most common failure (3 requests): connection refused. Use \
+             `dial` to check whether they are reachable",
         );
     start_get().fail(RpcKind::GetValue, 1..=5, Failure::NoListener).finish().assert_failure(
-        "get k: not found. No response from 5 peers: 5 failed (peer not running). `dial` \
-         one of them to check whether it is reachable",
+        "get k: not found. No response from 5 peers. Failure reason: peer not running. Use `dial` \
+         to check whether they are reachable",
     );
     start_get().fail(RpcKind::GetValue, [1], Failure::Other("I/O is odd...".to_owned())).finish().assert_failure(
-        "get k: not found. No response from 1 peer: 1 failed (I/O is odd). `dial` it to check whether it is \
+        "get k: not found. No response from 1 peer. Failure reason: I/O is odd. Use `dial` to check whether it is \
          reachable",
     );
     start_get()
@@ -109,13 +114,13 @@ fn query_without_response_explains_why() {
         .request(RpcKind::GetValue, [2, 3])
         .finish()
         .assert_failure(
-            "get k: not found. No response from 3 peers: 1 failed (no reason given). `dial` one of them to check \
-             whether it is reachable",
+            "get k: not found. No response from 3 peers; 1 failed. Failure reason: no reason given. Use `dial` to \
+             check whether they are reachable",
         );
     start_get()
         .request(RpcKind::GetValue, [1])
         .finish()
-        .assert_failure("get k: not found. No response from 1 peer. `dial` it to check whether it is reachable");
+        .assert_failure("get k: not found. No response from 1 peer. Use `dial` to check whether it is reachable");
     start_get()
         .request(RpcKind::GetValue, 1..=3)
         .time_out()
@@ -124,7 +129,7 @@ fn query_without_response_explains_why() {
         .fail(RpcKind::GetValue, [1], Failure::Other("\u{1b}[31m odd\u{202e}".to_owned()))
         .finish()
         .assert_failure(
-            "get k: not found. No response from 1 peer: 1 failed ([31m odd). `dial` it to check whether it is \
+            "get k: not found. No response from 1 peer. Failure reason: [31m odd. Use `dial` to check whether it is \
              reachable",
         );
     start_get()
@@ -135,16 +140,16 @@ fn query_without_response_explains_why() {
         )
         .finish()
         .assert_failure(
-            "get k: not found. No response from 1 peer: 1 failed (xI/O error during a Kademlia RPC query: xI/O \
-             error during a Kademlia RPC query: …). `dial` it to check whether it is reachable",
+            "get k: not found. No response from 1 peer. Failure reason: xI/O error during a Kademlia RPC query: xI/O \
+             error during a Kademlia RPC query: …. Use `dial` to check whether it is reachable",
         );
 }
 
 #[test]
 fn client_is_not_counted_as_failed() {
     start_get().fail(RpcKind::GetValue, 1..=2, Failure::NoProtocol).finish().assert_failure(
-        "get k: not found. No response from 2 peers: 2 do not serve this DHT. Clients do not respond, and \
-         servers need the same --protocol",
+        "get k: not found. No response from 2 peers, which do not serve this DHT. Peers must be in server mode and use \
+         the same --protocol",
     );
     start_get()
         .respond(RpcKind::GetValue, 1..=3)
@@ -152,7 +157,8 @@ fn client_is_not_counted_as_failed() {
         .fail(RpcKind::GetValue, [5], TIMEOUT)
         .finish()
         .assert_failure(
-            "get k: not found. 3 peers responded, none has it, 1 failed (timed out), 1 does not serve this DHT",
+            "get k: not found. 3 peers responded but returned no value; 1 failed (timed out), 1 does not serve this \
+             DHT",
         );
 }
 
@@ -162,15 +168,15 @@ fn late_response_is_mentioned_but_does_not_count() {
     let scenario = start_get().request(RpcKind::GetValue, 1..=3).time_out();
     let scenario = scenario.late_rpcs(RpcKind::GetValue, [1], &response);
     scenario.assert_failure(
-        "get k: not found. No response from 3 peers. The query timed out after 60 s. 1 response arrived after \
-         the end and does not count",
+        "get k: not found. No response from 3 peers. The query timed out after 60 s. 1 response arrived too late and \
+         was ignored",
     );
 
     let scenario = scenario.late_rpcs(RpcKind::GetValue, [2], &response);
     let scenario = scenario.late_rpcs(RpcKind::GetValue, [3], &Phase::Failed { failure: TIMEOUT });
     scenario.assert_failure(
-        "get k: not found. No response from 3 peers. The query timed out after 60 s. 2 responses arrived after \
-         the end and do not count",
+        "get k: not found. No response from 3 peers. The query timed out after 60 s. 2 responses arrived too late and \
+         were ignored",
     );
 
     let scenario = start_get().find_value([1], "v").request(RpcKind::GetValue, [2]).finish();

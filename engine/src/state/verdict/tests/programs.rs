@@ -33,7 +33,7 @@ impl Scenario {
 #[test]
 fn query_that_started_before_attach_claims_only_what_was_seen() {
     let already_running = |kind| program().start(kind, "k", [1, 2]).called(None, Some(Duration::from_secs(3)));
-    let seen = "finished (it began before this window opened): 0 requests, 0 answered. The program got";
+    let seen = "finished (started before this viewer attached): 0 requests, 0 responses. The program received";
     already_running(Kind::Get).returned(None).finish().assert_success(&format!("get k: {seen} `Ok`"));
     already_running(Kind::Get).returned(Some("NotFound")).finish().assert_failure(&format!("get k: {seen} `NotFound`"));
     already_running(Kind::Put).returned(None).finish().assert_success(&format!("put k: {seen} `Ok`"));
@@ -55,7 +55,7 @@ fn quorum_names_the_servers_that_the_node_knows() {
         .finish()
         .assert_failure(
             "put k: acknowledged by 1 of 1 peer, but `put_record` needs 20 (`Quorum::All`), and this node knows 1 \
-             server. `Quorum::One` would accept this. The program got `QuorumFailed`",
+             server. Use `Quorum::One` to accept this result. The program received `QuorumFailed`",
         );
 }
 
@@ -68,9 +68,8 @@ fn announcement_without_an_address_depends_on_the_peers_that_were_told() {
     let text = "provide k: told 1 peer that this node has it (the protocol has no acknowledgment)";
     announce(program()).finish().assert_success(text);
     announce(program_with_addresses(Vec::new())).finish().assert_success(&format!(
-        "{text}. The announcement contained no address of this node, so others find this node only through told \
-         peers that have it in their routing table. Pass an address that others reach to `add_external_address` \
-         of the swarm"
+        "{text}. The announcement included no address, so this node can be found only through recipients that have it \
+         in their routing table. Call `Swarm::add_external_address` with a reachable address"
     ));
 }
 
@@ -81,7 +80,7 @@ fn query_without_a_response_suggests_no_command() {
         .start(Kind::Get, "k", [1])
         .fail(RpcKind::GetValue, [1], TIMEOUT)
         .finish()
-        .assert_failure("get k: not found. No response from 1 peer: 1 failed (timed out)");
+        .assert_failure("get k: not found. No response from 1 peer (timed out)");
 }
 
 #[test]

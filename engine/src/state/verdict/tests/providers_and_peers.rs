@@ -16,36 +16,35 @@ fn provide_counts_peers_that_were_told() {
         .rpcs(RpcKind::AddProvider, [19, 20], &Phase::NotSent)
         .finish()
         .assert_success(
-            "provide k: told 18 peers that this node has it (the protocol has no acknowledgment), not sent to 2 \
-             (their connections had closed)",
+            "provide k: told 18 peers that this node has it (the protocol has no acknowledgment), 2 skipped \
+             (connection closed)",
         );
     start()
         .request(RpcKind::AddProvider, 1..=18)
         .fail_dial(RpcKind::AddProvider, [19, 20], Failure::Refused)
         .finish()
         .assert_success(
-            "provide k: told 18 peers that this node has it (the protocol has no acknowledgment), 2 could not be \
-             reached again (connection refused)",
+            "provide k: told 18 peers that this node has it (the protocol has no acknowledgment), failed to reach 2 \
+             more (connection refused)",
         );
     start().fail_dial(RpcKind::AddProvider, 1..=20, Failure::Refused).finish().assert_failure(
-        "provide k: noted here only. 20 peers responded, but could not be reached again to announce it \
-         (connection refused): `provide` it again",
+        "provide k: noted here only. 20 peers responded, but the announcement could not be delivered (connection \
+         refused). Run `provide` again",
     );
     start().rpcs(RpcKind::AddProvider, 1..=20, &Phase::NotSent).finish().assert_failure(
-        "provide k: noted here only. 20 peers responded, but their connections closed before the announcement: \
-         `provide` it again",
+        "provide k: noted here only. 20 peers responded, but their connections closed before the announcement was \
+         sent. Run `provide` again",
     );
     start().rpcs(RpcKind::AddProvider, [1], &Phase::NotSent).finish().assert_failure(
-        "provide k: noted here only. 1 peer responded, but its connection closed before the announcement: \
-         `provide` it again",
+        "provide k: noted here only. 1 peer responded, but its connection closed before the announcement was sent. Run \
+         `provide` again",
     );
     start()
         .time_out()
         .assert_failure("provide k: noted here only. 20 peers responded, but nothing was sent within 60 s. Try again");
-    Scenario::new()
-        .start(Kind::Provide, "k", [])
-        .finish()
-        .assert_failure("provide k: noted here only. No peers to query. `dial` one, or start with --peer");
+    Scenario::new().start(Kind::Provide, "k", []).finish().assert_failure(
+        "provide k: noted here only. No peers to query. Connect to one with `dial`, or start with --peer",
+    );
 }
 
 #[test]
@@ -56,7 +55,7 @@ fn providers_are_counted_and_listed() {
             Event::Node(NodeEvent::ProviderFound { query: QUERY_ID, peer: peer_id(number) })
         })
     };
-    found(vec![]).finish().assert_failure("providers k: none known. 20 peers responded, none returned a provider");
+    found(vec![]).finish().assert_failure("providers k: none known. 20 peers responded but returned no providers");
     found(vec![0]).finish().assert_success("providers k: this peer (1xG4Cw)");
     found(vec![0, 3]).finish().assert_success("providers k: this peer and 1 peer (bg4WzE)");
     found((1..=8).collect())
@@ -70,18 +69,18 @@ fn closest_and_bootstrap_count_responses() {
     closest()
         .respond(RpcKind::FindNode, 1..=20)
         .finish_with_closest(peer_ids(1..=20))
-        .assert_success("closest peer BzuCka: 20 found, 20 of 20 queried peers responded. The peer itself was found");
+        .assert_success("closest peer BzuCka: 20 found, 20 of 20 queried peers responded. Target peer found");
     closest()
         .respond(RpcKind::FindNode, 1..=4)
         .fail(RpcKind::FindNode, 5..=6, TIMEOUT)
         .finish_with_outcome(Outcome { timed_out: true, closest: peer_ids(1..=4), ..Outcome::default() })
         .assert_success(
             "closest peer BzuCka: 4 found, 4 of 6 queried peers responded, 2 failed (timed out). The query timed \
-             out after 60 s. The peer itself is known, but did not respond",
+             out after 60 s. The target peer is known but did not respond",
         );
     closest().fail(RpcKind::FindNode, 1..=2, TIMEOUT).finish().assert_failure(
-        "closest peer BzuCka: no answer. No response from 2 peers: 2 failed (timed out). `dial` one of them to \
-         check whether it is reachable",
+        "closest peer BzuCka: no answer. No response from 2 peers (timed out). Use `dial` to check whether they are \
+         reachable",
     );
 
     let bootstrap = || Scenario::new().with_table(1..=20).start(Kind::Bootstrap, peer_id(0).to_bytes(), 1..=20);
@@ -95,8 +94,7 @@ fn closest_and_bootstrap_count_responses() {
         .finish()
         .assert_success("bootstrap: 19 of 20 requests answered, 1 failed (timed out), 20 peers in the routing table");
     bootstrap().fail(RpcKind::FindNode, 1..=3, TIMEOUT).finish().assert_failure(
-        "bootstrap: no answer. No response from 3 peers: 3 failed (timed out). `dial` one of them to check \
-         whether it is reachable",
+        "bootstrap: no answer. No response from 3 peers (timed out). Use `dial` to check whether they are reachable",
     );
 }
 
@@ -153,7 +151,7 @@ fn long_key_with_special_characters_is_truncated() {
             .start(Kind::Get, key, 1..=20)
             .respond(RpcKind::GetValue, 1..=20)
             .finish()
-            .assert_failure(&format!("get {shown}: not found. 20 peers responded, none has it"));
+            .assert_failure(&format!("get {shown}: not found. 20 peers responded but returned no value"));
     }
 }
 

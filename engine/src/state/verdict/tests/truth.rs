@@ -27,14 +27,12 @@ fn verdict_counts_true_closest_nodes() {
     let closest =
         || Scenario::new().start(Kind::Closest, "k", near.clone()).respond(RpcKind::FindNode, responders.clone());
     let found = peer_ids(responders.clone());
-    closest()
-        .with_truth(near.clone(), [])
-        .finish_with_closest(found.clone())
-        .assert_success("closest k: 18 found, 18 of 18 queried peers responded. Found 18 of the true 20 closest nodes");
-    closest()
-        .with_truth(near[..3].to_vec(), [])
-        .finish_with_closest(found.clone())
-        .assert_success("closest k: 18 found, 18 of 18 queried peers responded. Found 3 of the true 3 closest nodes");
+    closest().with_truth(near.clone(), []).finish_with_closest(found.clone()).assert_success(
+        "closest k: 18 found, 18 of 18 queried peers responded. Ground truth: found 18 of the 20 closest nodes",
+    );
+    closest().with_truth(near[..3].to_vec(), []).finish_with_closest(found.clone()).assert_success(
+        "closest k: 18 found, 18 of 18 queried peers responded. Ground truth: found the 3 closest nodes",
+    );
     closest()
         .with_truth([], [])
         .finish_with_closest(found)
@@ -44,16 +42,16 @@ fn verdict_counts_true_closest_nodes() {
     stored
         .with_truth(near.clone(), responders.clone())
         .finish()
-        .assert_success("put k: acknowledged by 18 of 18 peers. Stored at 18 of the true 20 closest nodes");
+        .assert_success("put k: acknowledged by 18 of 18 peers. Stored on 18 of the 20 closest nodes");
     start_put()
         .with_truth(near.clone(), [0])
         .finish()
-        .assert_failure("put k: kept here only. No peer was queried: the query ended before the first request");
+        .assert_failure("put k: kept here only. The query ended before any request was sent");
 
     let provided = Scenario::new().start(Kind::Provide, "k", 1..=20).respond(RpcKind::FindNode, 1..=20);
     provided.request(RpcKind::AddProvider, near.clone()).with_truth(near.clone(), near).finish().assert_success(
-        "provide k: told 20 peers that this node has it (the protocol has no acknowledgment). Announced to 20 \
-         of the true 20 closest nodes",
+        "provide k: told 20 peers that this node has it (the protocol has no acknowledgment). Announced to the 20 \
+         closest nodes",
     );
 }
 
@@ -68,10 +66,10 @@ fn found_guest_is_not_counted_as_miss() {
         scenario.with_truth_and_guests(nodes.clone(), [], [guest]).finish_with_closest(peer_ids(found.to_vec()))
     };
     closest(&all[..20]).assert_success(
-        "closest k: 20 found, 20 of 20 queried peers responded. Found 19 of the true 19 closest demo nodes",
+        "closest k: 20 found, 20 of 20 queried peers responded. Ground truth: found the 19 closest demo nodes",
     );
     closest(&all[1..]).assert_success(
-        "closest k: 20 found, 20 of 20 queried peers responded. Found 20 of the true 20 closest demo nodes",
+        "closest k: 20 found, 20 of 20 queried peers responded. Ground truth: found the 20 closest demo nodes",
     );
 
     let far = peers_by_distance(Ordering::Greater, 1)[0];
@@ -82,12 +80,12 @@ fn found_guest_is_not_counted_as_miss() {
         .with_truth_and_guests(nodes.clone(), [], [far])
         .finish_with_closest(peer_ids(nodes.clone()))
         .assert_success(
-            "closest k: 20 found, 21 of 21 queried peers responded. Found 20 of the true 20 closest demo nodes",
+            "closest k: 20 found, 21 of 21 queried peers responded. Ground truth: found the 20 closest demo nodes",
         );
 
     let got = Scenario::new().start(Kind::Get, "k", all.clone()).respond(RpcKind::GetValue, all.clone());
     let got = got.find_value([guest], "v").with_truth_and_guests(nodes.clone(), nodes[..2].to_vec(), [guest]);
-    got.finish().assert_success("get k: v (found at 1 peer). Running nodes with it: 2 other demo nodes (k = 20)");
+    got.finish().assert_success("get k: v (found at 1 peer). Live copies: 2 other demo nodes (k = 20)");
 }
 
 #[test]
@@ -96,8 +94,8 @@ fn closer_querying_node_is_mentioned() {
     let scenario = Scenario::new().start(Kind::Closest, "k", far.clone()).respond(RpcKind::FindNode, far.clone());
     let scenario = scenario.with_truth(far.clone(), []).finish_with_closest(peer_ids(far));
     scenario.assert_success(
-        "closest k: 11 found, 11 of 11 queried peers responded. Found 11 of the true 11 closest nodes (this \
-         node is as close, but not counted)",
+        "closest k: 11 found, 11 of 11 queried peers responded. Ground truth: found the 11 closest nodes (excluding \
+         this node)",
     );
 }
 
@@ -107,30 +105,30 @@ fn copies_on_running_nodes_are_counted() {
         .find_value([1, 2], "v")
         .with_truth(1..=20, 1..=12)
         .finish()
-        .assert_success("get k: v (found at 2 peers). Running nodes with it: 12 others (k = 20)");
+        .assert_success("get k: v (found at 2 peers). Live copies: 12 other nodes (k = 20)");
     start_get()
         .find_value([1, 2], "v")
         .with_truth(1..=20, 0..=12)
         .finish()
-        .assert_success("get k: v (found at 2 peers). Running nodes with it: 12 others (k = 20), and this node");
+        .assert_success("get k: v (found at 2 peers). Live copies: this node and 12 other nodes (k = 20)");
     start_get()
         .find_value([0], "v")
         .with_truth(1..=20, [0])
         .finish()
-        .assert_success("get k: v (found here). Running nodes with it: 0 others (k = 20), and this node");
+        .assert_success("get k: v (found here). Live copies: this node only");
     start_get()
         .find_value([1], "v")
         .with_truth(1..=20, 1..=22)
         .finish()
-        .assert_success("get k: v (found at 1 peer). Running nodes with it: 22 others (k = 20)");
+        .assert_success("get k: v (found at 1 peer). Live copies: 22 other nodes (k = 20)");
     start_get()
         .respond(RpcKind::GetValue, 1..=20)
         .with_truth(1..=20, [])
         .finish()
-        .assert_failure("get k: not found. 20 peers responded, none has it. No other running node holds it");
+        .assert_failure("get k: not found. 20 peers responded but returned no value. No other running node holds it");
     start_get().respond(RpcKind::GetValue, 1..=18).with_truth(3..=22, [30, 31]).finish().assert_failure(
-        "get k: not found. 18 peers responded, none has it. But 2 running nodes hold it. Found 16 of the true \
-         20 closest nodes",
+        "get k: not found. 18 peers responded but returned no value. However, 2 running nodes hold it; the lookup \
+         found 16 of the 20 closest nodes",
     );
 
     let providers_query = || {
@@ -140,13 +138,13 @@ fn copies_on_running_nodes_are_counted() {
             .with_truth(1..=20, [4])
     };
     providers_query().finish().assert_failure(
-        "providers k: none known. 20 peers responded, none returned a provider. But 1 running node knows a \
-         provider. Found 20 of the true 20 closest nodes",
+        "providers k: none known. 20 peers responded but returned no providers. However, 1 running node knows a \
+         provider; the lookup found the 20 closest nodes",
     );
     providers_query()
         .apply_each([3], |number| Event::Node(NodeEvent::ProviderFound { query: QUERY_ID, peer: peer_id(number) }))
         .finish()
-        .assert_success("providers k: 1 peer (bg4WzE). Running nodes that know providers: 1 other (k = 20)");
+        .assert_success("providers k: 1 peer (bg4WzE). Live provider records: 1 other node (k = 20)");
 }
 
 #[test]
@@ -189,15 +187,15 @@ fn unobserved_query_has_only_counts() {
         scenario.apply(Event::Node(NodeEvent::QueryFinished { query: QUERY_ID, asked, answered, failed, outcome }))
     };
     finish_unobserved(start_put().with_truth(1..=20, []), 23, 20, 0)
-        .assert_failure("put k: finished while another node was selected: 23 requests, 20 answered");
+        .assert_failure("put k: finished while another node was selected: 23 requests, 20 responses");
     finish_unobserved(start_get(), 23, 20, 2)
-        .assert_failure("get k: finished while another node was selected: 23 requests, 20 answered, 2 failed");
+        .assert_failure("get k: finished while another node was selected: 23 requests, 20 responses, 2 failures");
     finish_unobserved(start_get(), 3, 0, 3)
-        .assert_failure("get k: finished while another node was selected: 3 requests, 0 answered, 3 failed");
+        .assert_failure("get k: finished while another node was selected: 3 requests, 0 responses, 3 failures");
     finish_unobserved(start_get().find_value([0], "v"), 0, 0, 0)
-        .assert_success("get k: finished while another node was selected: 0 requests, 0 answered");
+        .assert_success("get k: finished while another node was selected: 0 requests, 0 responses");
     finish_unobserved(Scenario::new().start(Kind::Bootstrap, "me", [1]), 5, 4, 1)
-        .assert_success("bootstrap: finished while another node was selected: 5 requests, 4 answered, 1 failed");
+        .assert_success("bootstrap: finished while another node was selected: 5 requests, 4 responses, 1 failure");
 }
 
 #[test]
@@ -212,10 +210,13 @@ fn verdict_counts_liars_and_sybils() {
     };
     let only_here = || peer_ids([0]);
     for (truth, suffix) in [
-        (truth(vec![1, 2, 3, 4], vec![], only_here()), ", but all 4 are sybils: no other node has it"),
-        (truth(vec![1, 2, 3], vec![4], only_here()), ", but all 4 are sybils or liars: no other node has it"),
-        (truth(vec![], vec![1, 2, 3, 4], peer_ids([0, 9])), ", but all 4 are liars, and kept nothing"),
-        (truth(vec![2], vec![], peer_ids([1, 3, 4])), ", but 1 of them is a sybil, and kept nothing"),
+        (truth(vec![1, 2, 3, 4], vec![], only_here()), ", but all 4 are sybils, so no other node holds the record"),
+        (
+            truth(vec![1, 2, 3], vec![4], only_here()),
+            ", but all 4 are sybils or liars, so no other node holds the record",
+        ),
+        (truth(vec![], vec![1, 2, 3, 4], peer_ids([0, 9])), ", but all 4 are liars and discarded the record"),
+        (truth(vec![2], vec![], peer_ids([1, 3, 4])), ", but 1 of them is a sybil and discarded the record"),
     ] {
         put(truth).finish().assert_success(&format!("put k: acknowledged by 4 of 4 peers{suffix}"));
     }
@@ -223,6 +224,6 @@ fn verdict_counts_liars_and_sybils() {
     let closest =
         lookup(Kind::Closest).apply(Event::Truth { query: QUERY_ID, truth: truth(vec![1, 2], vec![], vec![]) });
     closest.finish().assert_success(
-        "closest k: 4 found, 4 of 4 queried peers responded. 2 of the 4 closest nodes found are sybils",
+        "closest k: 4 found, 4 of 4 queried peers responded. Of the 4 closest peers that responded, 2 are sybils",
     );
 }
