@@ -441,7 +441,7 @@ impl SessionNode {
         let start = Instant::now();
         let clock = Arc::new(move || Timestamp::from(start.elapsed()));
 
-        let (Session { mut observed, commands, .. }, progress) = session::start(config, clock, |hub| {
+        let (Session { observed, commands, .. }, progress) = session::start(config, clock, |hub| {
             let result = match recording {
                 Recording::ToFile => hub.start_recording(&path, None, None),
                 Recording::Off => Ok(()),

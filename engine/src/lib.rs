@@ -31,7 +31,7 @@
 //! | [`demo`] | dht command node state | the demo network, which runs many nodes in one process |
 //! | [`export`] | dht files command recording state | saves a state as JSON, CSV or Graphviz |
 //! | [`session`] | dht command time_of_day node recording state demo export | a live session: starts nodes, maintains the state of each observed node, and dispatches commands |
-//! | [`remote`] | dht files command recording | the client for a node that runs in another process |
+//! | [`remote`] | dht files command text recording | the client for a node that runs in another process |
 //! | [`replay`] | dht command text recording state demo export session remote | plays a recording, or the events of a remote node |
 
 #![forbid(unsafe_code)]

@@ -251,7 +251,7 @@ pub(super) fn format_census(SessionView { state, demo, .. }: SessionView) -> Str
     }
 
     let failures: Vec<_> = census.failures.iter().map(|(failure, count)| (failure.to_string(), *count)).collect();
-    push_counts(&mut lines, "Programs", &census.agents);
+    push_counts(&mut lines, "Implementations", &census.agents);
     push_counts(&mut lines, "Versions", &census.versions);
     push_counts(&mut lines, "Protocols", &census.protocols);
     push_counts(&mut lines, "Not reached, or no answer", &failures);

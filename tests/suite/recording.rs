@@ -267,8 +267,13 @@ fn open_at_end(path: &Path) -> Player<ReplayModel> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn random_sessions_replay_to_same_state() {
+    assert_random_sessions_replay(&[0, 5]).await;
+}
+
+/// Records and replays a random session per seed. Seeds below 5 use ever larger demo networks, and 5 uses a real node.
+async fn assert_random_sessions_replay(seeds: &[u64]) {
     let dir = tempfile::tempdir().expect("failed to create temp dir");
-    for seed in 0..6 {
+    for &seed in seeds {
         let path = dir.path().join(format!("{seed}.jsonl"));
         let live = if seed == 5 {
             record_session(isolated_config(), &random_script(5, seed), &path).await
@@ -1200,5 +1205,13 @@ async fn recording_without_captions_autoplays_even_when_presenting() {
         let mut playback = replay::open(&path, is_presenting, &|_| {}).expect("failed to open recording");
         let started = playback.playback.wait_for(|replay| replay.is_playing && !replay.is_lecture);
         assert!(timeout(TEST_TIMEOUT, started).await.is_ok(), "playback did not start");
+    }
+}
+
+mod slow {
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "takes minutes: cargo test -- --ignored slow::"]
+    async fn random_sessions_in_larger_networks_replay_to_same_state() {
+        super::assert_random_sessions_replay(&[1, 2, 3, 4]).await;
     }
 }

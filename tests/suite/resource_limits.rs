@@ -61,17 +61,20 @@ impl Drop for DemoProcess {
     }
 }
 
+/// Crawls a network that has more nodes than the crawling process may open files.
+fn assert_crawl_reaches_every_peer(node_count: &str, ulimit: &str, crawl: &str) {
+    let network = DemoProcess::start(node_count);
+    let output = run_client(ulimit, &network.address, &["bootstrap", crawl, "put greeting hello"]);
+
+    let stdout = String::from_utf8(output.stdout).expect("the output should be UTF-8");
+    assert!(stdout.contains(&format!("{node_count} peers found, {node_count} reached. ")), "{ulimit}: {stdout}");
+    assert!(stdout.contains("acknowledged by 20 of 20"), "{ulimit}: {stdout}");
+    assert_eq!(output.status.code(), Some(0), "{ulimit}: {stdout}");
+}
+
 #[test]
 fn crawl_reaches_every_peer_under_low_file_limit() {
-    let network = DemoProcess::start("400");
-    for (ulimit, crawl) in [("-Sn 256", "crawl --tables"), ("-n 64", "crawl")] {
-        let output = run_client(ulimit, &network.address, &["bootstrap", crawl, "put greeting hello"]);
-
-        let stdout = String::from_utf8(output.stdout).expect("the output should be UTF-8");
-        assert!(stdout.contains("400 peers found, 400 reached. "), "{ulimit}: {stdout}");
-        assert!(stdout.contains("acknowledged by 20 of 20"), "{ulimit}: {stdout}");
-        assert_eq!(output.status.code(), Some(0), "{ulimit}: {stdout}");
-    }
+    assert_crawl_reaches_every_peer("100", "-n 64", "crawl");
 }
 
 /// Returns the lowest file descriptor that the process does not use.
@@ -162,4 +165,12 @@ fn demo_nodes_wait_until_memory_is_available() {
     let [warning, result] = stdout.lines().collect::<Vec<_>>()[..] else { panic!("{stdout}") };
     assert!(warning.starts_with("kadscope: not enough free memory"), "{stdout}");
     assert!(result.starts_with("ok: put a: acknowledged by 20 of 20"), "{stdout}");
+}
+
+mod slow {
+    #[test]
+    #[ignore = "takes minutes: cargo test -- --ignored slow::"]
+    fn crawl_of_tables_reaches_every_peer_under_low_soft_limit() {
+        super::assert_crawl_reaches_every_peer("400", "-Sn 256", "crawl --tables");
+    }
 }

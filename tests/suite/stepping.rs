@@ -116,7 +116,12 @@ fn is_finished(node: &NodeHarness, query: QueryId) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_step_queries_exactly_the_announced_peers() {
-    for (k, alpha) in [(20, 1), (20, 3), (20, 10), (4, 1), (4, 3), (4, 10)] {
+    assert_steps_query_announced_peers(&[(20, 3), (4, 10)]).await;
+}
+
+/// Steps through lookups with each pair of k and α.
+async fn assert_steps_query_announced_peers(settings: &[(usize, usize)]) {
+    for &(k, alpha) in settings {
         let configure = |config: &mut node::Config| {
             config.k = k;
             config.alpha = alpha;

@@ -12,7 +12,7 @@ use std::{
 const RESTRICTED_IDENTIFIERS: &[(&str, &[&str])] = &[
     ("ratatui", &["view", "terminal"]),
     ("Swarm", &["node"]),
-    ("watch", &["app", "headless", "metrics", "demo", "session"]),
+    ("watch", &["app", "headless", "metrics", "demo", "session", "replay"]),
 ];
 
 /// Source directories whose `lib.rs` has a module table.

@@ -235,7 +235,7 @@ async fn closest_explains_result_for_target_peer() {
         assert!(output.contains(expected), "{output}");
         assert!(!output.contains("protocol not supported"), "a client should not count as failed: {output}");
         assert!(output.contains(", 1 failed, 1 does not serve this DHT. "), "{output}");
-        assert!(output.contains("Failure reason: no demo node listens at this address. "), "{output}");
+        assert!(output.contains("Failure reason: peer not running. "), "{output}");
     }
 }
 

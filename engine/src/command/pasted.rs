@@ -176,7 +176,7 @@ mod tests {
             ("expect ok # it is there", "# it is there"),
         ] {
             let warning = free_text_warning(line).expect(line);
-            assert!(warning.contains(&format!(": `{suspect}` is a part")), "{line}: {warning}");
+            assert!(warning.contains(&format!(": `{suspect}` is treated as part")), "{line}: {warning}");
         }
 
         for line in [

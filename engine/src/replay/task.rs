@@ -112,7 +112,7 @@ fn describe_followed_file(path: &Path) -> String {
     if other_names.is_empty() {
         name.to_string()
     } else {
-        format!("{name} (other instances: {})", other_names.join(", "))
+        format!("{name} (also: {})", other_names.join(", "))
     }
 }
 

@@ -50,11 +50,11 @@ fn grading_script_awards_points_only_for_correct_lookups() {
 
     use crate::common::{
         process::{KADSCOPE_BIN, stderr_text, stdout_text},
-        report_skipped,
+        report_missing_tool,
     };
 
     if Command::new("jq").arg("--version").output().is_err() {
-        report_skipped("there is no jq");
+        report_missing_tool("jq");
         return;
     }
 

@@ -224,11 +224,6 @@ fn expiry_lesson_can_be_played() {
 }
 
 #[test]
-fn churn_lesson_can_be_played() {
-    play_timed("churn", "7", Viewer::OnlyPressesEnter);
-}
-
-#[test]
 fn next_lesson_receives_every_key() {
     let mut session = play_to_end("distance", "7", Viewer::OnlyPressesEnter, "");
     session.type_keys(key::ENTER);
@@ -268,6 +263,12 @@ mod slow {
     use super::{Viewer, play, play_timed};
 
     const ALL_VIEWERS: [Viewer; 3] = [Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter];
+
+    #[test]
+    #[ignore = "takes minutes: cargo test -- --ignored slow::"]
+    fn churn_lesson_can_be_played() {
+        play_timed("churn", "7", Viewer::OnlyPressesEnter);
+    }
 
     #[test]
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]

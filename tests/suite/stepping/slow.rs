@@ -124,3 +124,9 @@ async fn step_does_not_wait_for_silent_peers() {
     assert!(!first.iter().all(is_pending), "the second step did not wait for any response: {first:?}");
     assert!(!second.is_empty(), "the second step queried no peers");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes minutes: cargo test -- --ignored slow::"]
+async fn each_step_queries_the_announced_peers_with_other_settings() {
+    super::assert_steps_query_announced_peers(&[(20, 1), (20, 10), (4, 1), (4, 3)]).await;
+}

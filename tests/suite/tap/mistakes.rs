@@ -94,7 +94,7 @@ async fn missing_identify_is_diagnosed_after_the_connection_has_closed() {
     spawn_swarm(swarm);
 
     let viewer = attach(&socket);
-    viewer.wait_for("1 peer had connected");
+    viewer.wait_for("1 peer previously connected");
     viewer.wait_for("`identify::Behaviour`");
 }
 
