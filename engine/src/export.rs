@@ -13,7 +13,7 @@ use crate::{
     dht::{Direction, Failure, Key, PeerId, Reply, RpcKind, Timestamp, is_unsafe_char},
     recording::line::VERSION,
     state::{
-        DemoNetwork, Lookup, Peer, Query, RequestLog, State,
+        DemoNetwork, FoundValue, Lookup, Peer, Query, RequestLog, State,
         lookup::LookupPeer,
         records::{NextResend, RecordEntry},
         requests::mean,
@@ -253,7 +253,7 @@ fn query_json(query: &Query) -> Value {
         "outcome": query.verdict.as_ref().map(|verdict| verdict.code),
         "verdict": query.format_result(),
         "stored": peer_id_strings(&query.stored_at),
-        "values": query.values.iter().map(|(value, holders)| json!({
+        "values": query.values.iter().map(|FoundValue { value, holders }| json!({
             "value": bytes_json(value),
             "holders": holders.iter().map(|holder| holder.as_ref().map(peer_id_string)).collect::<Vec<_>>(),
         })).collect::<Vec<_>>(),

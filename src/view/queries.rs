@@ -243,7 +243,7 @@ fn short_result(scene: &Scene, query: &Query) -> String {
     }
     match (query.kind, query.best_value()) {
         (Kind::Get, Some((value, _))) => {
-            let holders = query.values.iter().find(|(other, _)| other == value).map(|(_, holders)| holders);
+            let holders = query.values.iter().find(|found| found.value == value).map(|found| &found.holders);
             let source = match holders.into_iter().flatten().flatten().count() {
                 0 => "this node".to_owned(),
                 count => format_peer_count(count),

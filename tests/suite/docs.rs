@@ -3,6 +3,7 @@
 //!
 //! `KADSCOPE_BLESS=1 cargo test --test suite docs` regenerates the tables.
 
+mod events;
 mod services;
 
 use std::{

@@ -9,6 +9,7 @@ use std::sync::{
 use kadscope_engine::{
     command::NodeCommand,
     dht::{Event, Failure, Multiaddr, NodeEvent, PeerId, Warning},
+    state::FoundValue,
     state::{
         Query, State,
         lookup::{LookupEnd, LookupPeer, PeerStage, ResponseAnomaly},
@@ -273,7 +274,7 @@ async fn get_accepts_value_of_thirty_kilobytes() {
     let (query, result) = run_query(&mut network, "get big").await;
 
     // `assert_eq!` would print the whole value.
-    assert!(query.values == [(value, vec![Some(holder)])], "{result}");
+    assert!(query.values == [FoundValue { value, holders: vec![Some(holder)] }], "{result}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

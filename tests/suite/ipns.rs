@@ -1,6 +1,6 @@
 //! Tests that real nodes select the right IPNS record, and report expired or forged records as failures.
 //!
-//! The records in `tests/ipns` were created with js-ipns 10.1.6 (`createIPNSRecord`, `marshalIPNSRecord`).
+//! The records in `engine/testdata/ipns` were created with js-ipns 10.1.6 (`createIPNSRecord`, `marshalIPNSRecord`).
 
 use std::time::{Duration, SystemTime};
 
@@ -20,10 +20,10 @@ use crate::common::{
 
 /// The IPNS name whose key signed all records except the forged one.
 const IPNS_NAME: &str = "/ipns/12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
-const SEQUENCE_7: &[u8] = include_bytes!("../ipns/sequence-7.ipns");
-const SEQUENCE_8: &[u8] = include_bytes!("../ipns/sequence-8.ipns");
-const EXPIRED: &[u8] = include_bytes!("../ipns/expired.ipns");
-const FORGED: &[u8] = include_bytes!("../ipns/forged.ipns");
+const SEQUENCE_7: &[u8] = include_bytes!("../../engine/testdata/ipns/sequence-7.ipns");
+const SEQUENCE_8: &[u8] = include_bytes!("../../engine/testdata/ipns/sequence-8.ipns");
+const EXPIRED: &[u8] = include_bytes!("../../engine/testdata/ipns/expired.ipns");
+const FORGED: &[u8] = include_bytes!("../../engine/testdata/ipns/forged.ipns");
 const NOT_A_RECORD: &[u8] = b"hello";
 
 fn put_command(record: &[u8]) -> String {

@@ -984,8 +984,9 @@ fn collect_field_types(types: &mut BTreeMap<String, BTreeSet<&'static str>>, pat
 #[test]
 fn export_keeps_its_fields() {
     let mut field_types = BTreeMap::new();
-    for name in ["every-event.jsonl", "practice.jsonl.gz", "real.jsonl.gz"] {
-        let mut player = Player::open(&golden_path(name), ReplayModel::default()).expect("failed to open recording");
+    let every_event = Path::new(env!("CARGO_MANIFEST_DIR")).join("engine/testdata/every-event.jsonl");
+    for path in [every_event, golden_path("practice.jsonl.gz"), golden_path("real.jsonl.gz")] {
+        let mut player = Player::open(&path, ReplayModel::default()).expect("failed to open recording");
         for second in 0..60 {
             let now = Timestamp::from(Duration::from_secs(second));
             player.seek_to_time(now);

@@ -109,14 +109,14 @@ async fn refused_value_is_reported_and_not_sent_again() {
 #[tokio::test]
 async fn ipns_record_is_sent_unless_a_peer_holds_a_newer_one() {
     let mut newer = start_node().await;
-    let put_newer = format!("put {IPNS_NAME} {}", hex(include_bytes!("../ipns/sequence-8.ipns")));
+    let put_newer = format!("put {IPNS_NAME} {}", hex(include_bytes!("../../engine/testdata/ipns/sequence-8.ipns")));
     assert_command_result(&mut newer, &put_newer, false, WILL_BE_SENT).await;
     let mut server = start_node().await;
     connect(&mut server, &newer).await;
     wait_for_notice(&mut newer, "The value was queued until").await;
 
     let mut older = start_node().await;
-    let put_older = format!("put {IPNS_NAME} {}", hex(include_bytes!("../ipns/sequence-7.ipns")));
+    let put_older = format!("put {IPNS_NAME} {}", hex(include_bytes!("../../engine/testdata/ipns/sequence-7.ipns")));
     assert_command_result(&mut older, &put_older, false, WILL_BE_SENT).await;
     connect(&mut older, &server).await;
     wait_for_notice(&mut older, "is not republished").await;

@@ -289,7 +289,7 @@ fn damaged_file_is_repaired_without_locks() {
 #[test]
 fn version_1_is_read() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let golden = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/golden/data-1.jsonl");
+    let golden = concat!(env!("CARGO_MANIFEST_DIR"), "/testdata/data-1.jsonl");
     fs::copy(golden, dir.path().join(JOURNAL_FILE)).expect("the file exists");
     let mut data = open(dir.path());
     assert_eq!(data.take_warnings(), []);

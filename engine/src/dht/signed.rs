@@ -362,11 +362,11 @@ mod tests {
 
     // These records were created with `createIPNSRecord` and `marshalIPNSRecord` from js-ipns 10.1.6. The first three
     // are signed by `ED25519_NAME`, the forged one by another key, and the last one by an RSA key.
-    const SEQUENCE_7: &[u8] = include_bytes!("../../../tests/ipns/sequence-7.ipns");
-    const SEQUENCE_8: &[u8] = include_bytes!("../../../tests/ipns/sequence-8.ipns");
-    const EXPIRED_RECORD: &[u8] = include_bytes!("../../../tests/ipns/expired.ipns");
-    const FORGED_RECORD: &[u8] = include_bytes!("../../../tests/ipns/forged.ipns");
-    const RSA_RECORD: &[u8] = include_bytes!("../../../tests/ipns/rsa.ipns");
+    const SEQUENCE_7: &[u8] = include_bytes!("../../testdata/ipns/sequence-7.ipns");
+    const SEQUENCE_8: &[u8] = include_bytes!("../../testdata/ipns/sequence-8.ipns");
+    const EXPIRED_RECORD: &[u8] = include_bytes!("../../testdata/ipns/expired.ipns");
+    const FORGED_RECORD: &[u8] = include_bytes!("../../testdata/ipns/forged.ipns");
+    const RSA_RECORD: &[u8] = include_bytes!("../../testdata/ipns/rsa.ipns");
     const ED25519_NAME: &str = "12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
     const RSA_NAME: &str = "QmTXBwwdsaFTRJb2qmWfxozrD2gFuQUfu6d4ejpPVXmWAX";
 

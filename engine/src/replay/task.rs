@@ -109,11 +109,7 @@ fn describe_followed_file(path: &Path) -> String {
     let others = other_recordings(path);
     let other_names: Vec<_> = others.iter().filter_map(|other| other.file_name()?.to_str()).collect();
     let name = path.display();
-    if other_names.is_empty() {
-        name.to_string()
-    } else {
-        format!("{name} (also: {})", other_names.join(", "))
-    }
+    if other_names.is_empty() { name.to_string() } else { format!("{name} (also: {})", other_names.join(", ")) }
 }
 
 /// Opens the file that has replaced the one that `current` follows.

@@ -47,7 +47,7 @@ pub use notices::{Notice, Notices};
 pub use peers::{Peer, PeerStatus, Peers};
 pub use program::ProgramReport;
 pub use queries::Queries;
-pub use query::Query;
+pub use query::{FoundValue, Query};
 pub use records::Records;
 pub use requests::RequestLog;
 pub use unsent::{Deferral, UnsentRecords};

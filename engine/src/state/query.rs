@@ -40,6 +40,14 @@ pub(super) struct RequestTotals {
     pub(super) failures: u32,
 }
 
+/// A value that a `get` has found.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct FoundValue {
+    pub value: Vec<u8>,
+    /// The peers that returned the value. `None` stands for this node's own store.
+    pub holders: Vec<Option<PeerId>>,
+}
+
 /// A running or finished Kademlia query.
 #[derive(Clone, Debug)]
 pub struct Query {
@@ -82,7 +90,7 @@ pub struct Query {
     /// What each peer with an unconfirmed store turned out to hold, once it has been checked.
     pub store_checks: Option<HashMap<PeerId, StoreCheck>>,
     /// The distinct values found, each with its holders. A holder of `None` is the local store.
-    pub values: Vec<(Vec<u8>, Vec<Option<PeerId>>)>,
+    pub values: Vec<FoundValue>,
     /// The providers found. A long list is truncated when the query finishes.
     pub providers: BTreeSet<PeerId>,
     /// The number of providers that were found but not kept.
@@ -305,7 +313,8 @@ impl Query {
         let rank =
             |value: &[u8]| SignedValue::decode(&self.key, value).map(|signed| signed.rank(self.wall_clock_start));
         // `max_by_key` returns the last maximum, so reversing makes the first value found win a tie.
-        let (value, holders) = self.values.iter().rev().max_by_key(|(value, holders)| (rank(value), holders.len()))?;
+        let FoundValue { value, holders } =
+            self.values.iter().rev().max_by_key(|found| (rank(&found.value), found.holders.len()))?;
         Some((value, holders.len()))
     }
 
@@ -365,7 +374,7 @@ impl Query {
 
     /// Records that `holder` returned a value, where `None` is the local store. Returns whether anything was added.
     pub(super) fn add_value(&mut self, holder: Option<PeerId>, value: &[u8]) -> bool {
-        if let Some((_, holders)) = self.values.iter_mut().find(|(known, _)| known == value) {
+        if let Some(FoundValue { holders, .. }) = self.values.iter_mut().find(|found| found.value == value) {
             let is_new = !holders.contains(&holder);
             if is_new {
                 holders.push(holder);
@@ -376,7 +385,7 @@ impl Query {
         if self.values.len() == MAX_VALUES {
             return false;
         }
-        self.values.push((value.to_vec(), vec![holder]));
+        self.values.push(FoundValue { value: value.to_vec(), holders: vec![holder] });
         true
     }
 
@@ -472,7 +481,7 @@ impl Query {
             Kind::Get => self
                 .values
                 .iter()
-                .flat_map(|(_, holders)| holders)
+                .flat_map(|found| &found.holders)
                 .any(|holder| holder.is_none_or(|peer| peer == *local_id)),
             Kind::Providers => !self.providers.is_empty(),
             Kind::Closest => has_queried_any && self.lookup().is_some_and(Lookup::has_found_target),

@@ -16,7 +16,7 @@ use crate::{
 use kadscope_engine::{
     dht::{Kind, PeerId, StoreCheck},
     state::{
-        Lookup, Query,
+        FoundValue, Lookup, Query,
         lookup::{LookupPeer, StoreStatus},
     },
 };
@@ -184,7 +184,7 @@ fn holders(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<(PeerId, PeerSt
     let mut holders: BTreeMap<PeerId, PeerState> = BTreeMap::new();
 
     let best_value = query.best_value().map(|(value, _)| value);
-    for (value, peers) in &query.values {
+    for FoundValue { value, holders: peers } in &query.values {
         let state = if Some(&value[..]) == best_value { PeerState::Holder } else { PeerState::OtherValue };
         holders.extend(peers.iter().map(|peer| (peer.unwrap_or(me), state)));
     }

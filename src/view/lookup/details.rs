@@ -12,7 +12,7 @@ use kadscope_engine::{
         Cause, Kind, PeerId, SignedValue, format_peer_count, hex, pluralize, preview_value_with_limit, strip_peer_id,
     },
     state::{
-        Lookup, Query,
+        FoundValue, Lookup, Query,
         lookup::{LookupEnd, LookupPeer},
         score::{MissReason, QueryScore, score_query},
     },
@@ -121,7 +121,7 @@ fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
     if query.values.len() > 1 {
         page.field("conflict", &format!("the holders returned {} different values", query.values.len()));
     }
-    for (value, holders) in &query.values {
+    for FoundValue { value, holders } in &query.values {
         let signed = SignedValue::decode(&query.key, value).map(|signed| signed.describe(query.wall_clock_start));
         page.field("value", &signed.unwrap_or_else(|| preview_value_with_limit(value, MAX_VALUE_LENGTH)));
         let name = |holder: &Option<PeerId>| holder.map_or("this node".to_owned(), |peer| names::full(scene, &peer));

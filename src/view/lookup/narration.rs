@@ -10,7 +10,7 @@ use crate::{
 use kadscope_engine::{
     dht::{Kind, PeerId, SignedValue, describe_record_value, format_peer_count, pluralize},
     state::{
-        Lookup, Query,
+        FoundValue, Lookup, Query,
         lookup::{LookupEnd, PeerStage, StepReason},
     },
 };
@@ -103,7 +103,7 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
 
 fn found_value(scene: &Scene, query: &Query) -> Option<String> {
     let (value, _) = query.best_value()?;
-    let (_, holders) = query.values.iter().find(|(other, _)| other == value)?;
+    let FoundValue { holders, .. } = query.values.iter().find(|found| found.value == value)?;
     let holders: Vec<PeerId> = holders.iter().map(|peer| peer.unwrap_or(scene.state.session.peer)).collect();
 
     let mut text = describe_record_value(&query.key, value, query.wall_clock_start);

@@ -155,7 +155,7 @@ impl CommandTracker {
         let code = query.verdict.as_ref().map_or(OutcomeCode::Failed, |verdict| verdict.code);
         let notice = query.result_notice();
         let verdict = notice.as_ref().map(NoticeKind::text).unwrap_or_default();
-        let values: Vec<_> = query.values.iter().map(|(value, _)| value.clone()).collect();
+        let values: Vec<_> = query.values.iter().map(|found| found.value.clone()).collect();
         if let Some(command_id) = finished_command
             && let Some(notice) = notice
         {

@@ -13,7 +13,7 @@ use crate::{
         pluralize, preview_value_with_limit, short_id, verdict::OutcomeCode,
     },
     state::{
-        Query, State,
+        FoundValue, Query, State,
         lookup::{PeerStage, StoreStatus},
     },
 };
@@ -32,7 +32,7 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     let Some((value, holder_count)) = query.best_value() else {
         return explain_not_found(query, state, "returned no value").into_verdict("not found");
     };
-    let holders = query.values.iter().find(|(other, _)| other == value).map_or(&[][..], |(_, holders)| holders);
+    let holders = query.values.iter().find(|found| found.value == value).map_or(&[][..], |found| &found.holders);
     let has_other_values = query.values.len() > 1;
     let has_quorum = holder_count >= query.quorum_size;
 
@@ -98,10 +98,10 @@ fn format_location_with_ids(holders: &Holders) -> String {
 
 /// Lists the values that differ from `best_value`, each with its holders.
 fn format_other_values(query: &Query, best_value: &[u8]) -> String {
-    let others: Vec<_> = query.values.iter().filter(|(value, _)| value != best_value).collect();
+    let others: Vec<_> = query.values.iter().filter(|found| found.value != best_value).collect();
 
     let mut items = Vec::new();
-    for (value, holders) in others.iter().take(MAX_OTHER_VALUES) {
+    for FoundValue { value, holders } in others.iter().take(MAX_OTHER_VALUES) {
         let value = match SignedValue::decode(&query.key, value) {
             Some(signed) => signed.describe_briefly(query.wall_clock_start),
             None => preview_value_with_limit(value, MAX_OTHER_VALUE_CHARS),

@@ -6,7 +6,7 @@ use fastrand::Rng;
 use serde_json::Value;
 
 /// JSON Lines covering every event type, with each optional field both set and unset.
-const GOLDEN_EVENTS: &str = include_str!("../../golden/every-event.jsonl");
+const GOLDEN_EVENTS: &str = include_str!("../../../../testdata/every-event.jsonl");
 
 /// Strings that a peer might send: harmless ones, hostile ones, and ones that have a meaning in another field.
 const PEER_STRINGS: [&str; 8] =
