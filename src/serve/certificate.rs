@@ -29,7 +29,7 @@ impl CertificateMonitor {
         match self.files.reload() {
             Ok(()) => stderr::log("✓", "reloaded the certificates"),
             Err(message) => {
-                stderr::print_message(&format!("cannot reload {message}; still using the previous certificates"))
+                stderr::print_message(&format!("cannot reload {message}; still using the previous certificates"));
             }
         }
     }

@@ -46,14 +46,14 @@ impl Node {
             NodeCommand::Closest { key } => self.queries.find_closest(ctx, command_id, &key),
             NodeCommand::Bootstrap => self.queries.bootstrap(ctx, command_id),
             NodeCommand::Copies { key, kind, interval } => {
-                self.queries.start_copy_check(ctx, command_id, key, kind, interval)
+                self.queries.start_copy_check(ctx, command_id, key, kind, interval);
             }
             NodeCommand::StopCopies => self.queries.stop_copy_checks(ctx, command_id),
             NodeCommand::Pause => queries::pause(ctx, command_id),
             NodeCommand::Step { steps } => self.queries.step(ctx, command_id, steps),
             NodeCommand::Resume => self.queries.resume(ctx, command_id),
             NodeCommand::Ask { target, query } => {
-                self.probes.start_direct_query(ctx, &self.peers, command_id, query, target)
+                self.probes.start_direct_query(ctx, &self.peers, command_id, query, target);
             }
             NodeCommand::Crawl(plan) => self.probes.start_crawl(ctx, &mut self.peers, command_id, plan),
             NodeCommand::StopCrawl => self.probes.stop_crawl(ctx, command_id),

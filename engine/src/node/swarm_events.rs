@@ -66,7 +66,7 @@ impl Node {
         match event {
             BehaviourEvent::Kad(event) => self.on_kademlia_event(event),
             BehaviourEvent::Identify(event) => {
-                self.peers.on_identify_event(ctx, &self.listeners, &mut self.routing, event)
+                self.peers.on_identify_event(ctx, &self.listeners, &mut self.routing, event);
             }
             // The `peers::mdns` module receives the same announcements on its own socket.
             BehaviourEvent::Mdns(_) => {}
@@ -81,7 +81,7 @@ impl Node {
         match event {
             kademlia::Event::Kad(event) => self.on_kad_event(&event),
             kademlia::Event::QueryStarted { id, kind, key, known } => {
-                self.queries.on_query_started(ctx, id, kind, key, known)
+                self.queries.on_query_started(ctx, id, kind, key, known);
             }
             kademlia::Event::ValueReturned { id, response_size } => self.queries.on_value_returned(id, response_size),
             kademlia::Event::QueryProgressed { id, result } => self.queries.on_query_progressed(ctx, id, &result),
@@ -97,7 +97,7 @@ impl Node {
         let ctx = &mut self.ctx;
         match *event {
             kad::Event::RoutingUpdated { peer, old_peer: Some(evicted), .. } => {
-                self.routing.on_replaced(ctx, peer, evicted)
+                self.routing.on_replaced(ctx, peer, evicted);
             }
             kad::Event::RoutingUpdated { peer, is_new_peer: true, .. } => {
                 let dial_cause =

@@ -129,9 +129,9 @@ async fn resolve(resolver: TokioResolver, name: String, address: Multiaddr) -> R
 }
 
 fn parse_record(data: &RData) -> Option<Multiaddr> {
-    let RData::TXT(txt) = data else { return None };
+    let RData::TXT(record) = data else { return None };
     // DNS splits a text of more than 255 bytes into several strings.
-    let text = String::from_utf8(txt.txt_data.concat()).ok()?;
+    let text = String::from_utf8(record.txt_data.concat()).ok()?;
     text.strip_prefix("dnsaddr=")?.parse().ok()
 }
 

@@ -45,8 +45,8 @@ fn is_tcp(address: &Multiaddr) -> bool {
 
 /// Returns `None` if the address is too long for a TXT string.
 fn txt_record(name: &Name, peer: &PeerId, address: &Multiaddr) -> Option<Record> {
-    let text = [ADDRESS_PREFIX, format!("{address}/p2p/{peer}").as_bytes()].concat();
-    let txt = TXT::try_new([text].into_iter()).ok()?;
+    let entry = [ADDRESS_PREFIX, format!("{address}/p2p/{peer}").as_bytes()].concat();
+    let txt = TXT::try_new([entry].into_iter()).ok()?;
     Some(Record::from_rdata(name.clone(), TTL_SECS, RData::TXT(txt)))
 }
 
