@@ -346,6 +346,18 @@ async fn joined_node_estimates_network_size_from_other_lookups() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn joined_node_keeps_sampling_after_a_restart_with_disjoint_paths() {
+    let mut network = start_joined_node(60).await;
+    network.run_ok("be n0").await;
+    network.run_ok("be n60 --disjoint-paths").await;
+    network.wait_for_routing_table().await;
+    network.run_ok("closest a").await;
+
+    let query = network.state.queries.iter().find(|query| query.is_from_command()).expect("`closest` has run");
+    assert!(query.size_estimate.is_some(), "the size should come from lookups, not from the routing table");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn region_put_looks_up_random_keys_if_network_size_is_unknown() {
     // The nodes wake up like demo nodes that have joined the network, but have no samples.
     let without_samples = |config: &mut node::Config| {

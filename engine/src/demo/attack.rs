@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     command::{PlainKey, format_key},
-    dht::{Distance, Event, NodeIndex, NodeRoles, Position, pluralize},
+    dht::{Distance, Event, NodeIndex, NodeRoles, Position, SizeEstimator, pluralize},
     node,
     state::{
         DemoNetwork,
@@ -174,7 +174,13 @@ impl Network {
 
         self.supervisor.kill(node_index).await;
         self.plan.disjoint_path_nodes.insert(node_index);
-        self.start_node(node_index, node::Config { initial_table: Some(table), ..self.plan.node_config(node_index) });
+        let mut config = node::Config { initial_table: Some(table), ..self.plan.node_config(node_index) };
+        if self.plan.joined_nodes.contains(&node_index) {
+            // The table is too sparse to estimate the size of the network from, so the node has to sample its lookups.
+            let size_estimator = Some(Box::new(SizeEstimator::new(self.plan.peer(node_index), config.k)));
+            config.saved_state = Some(node::SavedState { size_estimator, ..node::SavedState::default() });
+        }
+        self.start_node(node_index, config);
         Ok(())
     }
 

@@ -372,6 +372,7 @@ impl Network {
 
         let bootstrap_nodes = self.rng.choose_multiple(self.honest_servers(), BOOTSTRAP_PEER_COUNT);
         let peers = bootstrap_nodes.into_iter().map(|other| self.plan.dial_address(other)).collect();
+        self.plan.joined_nodes.insert(node_index);
         self.start_node(node_index, node::Config { peers, ..self.plan.node_config(node_index) });
 
         self.demo.send_modify(|demo| {

@@ -87,6 +87,7 @@ impl Network {
             local_peer: self.plan.peer(node_index),
             k: self.plan.config.node.k,
             queries: HashMap::new(),
+            held_signal: None,
         };
         self.supervisor.set_observer(node_index, Box::new(observer)).await;
     }
@@ -100,6 +101,9 @@ struct GroundTruthObserver {
     local_peer: PeerId,
     k: usize,
     queries: HashMap<QueryId, TrackedQuery>,
+    /// A signal that the next event ends a command. The two are forwarded together, so that no delayed result can come
+    /// between them and end the command too early.
+    held_signal: Option<CommandSignal>,
 }
 
 impl GroundTruthObserver {
@@ -161,17 +165,29 @@ impl Observer for GroundTruthObserver {
             }
             &Event::Node(NodeEvent::QueryFinished { query: query_id, .. }) => {
                 if let Some(query) = self.queries.remove(&query_id) {
+                    if let Some(signal) = self.held_signal.take() {
+                        self.observed.observer.lock().on_signal(signal);
+                    }
                     self.on_query_finished(query_id, query, event);
                     return;
                 }
             }
             _ => {}
         }
-        self.observed.emit(event);
+
+        let mut observer = self.observed.observer.lock();
+        if let Some(signal) = self.held_signal.take() {
+            observer.on_signal(signal);
+        }
+        observer.observe(event);
     }
 
     fn on_signal(&mut self, signal: CommandSignal) {
-        self.observed.observer.lock().on_signal(signal);
+        if matches!(signal, CommandSignal::EndsWithResult { .. }) {
+            self.held_signal = Some(signal);
+        } else {
+            self.observed.observer.lock().on_signal(signal);
+        }
     }
 }
 

@@ -35,6 +35,8 @@ pub(super) struct Plan {
     pub(super) paths: Paths,
     /// The nodes that use disjoint paths regardless of the network's configuration.
     pub(super) disjoint_path_nodes: HashSet<NodeIndex>,
+    /// The nodes that built their routing table by bootstrapping, and so lack a complete one.
+    pub(super) joined_nodes: HashSet<NodeIndex>,
     peers: Vec<PeerId>,
     /// The memory port of n0. The ports of the other nodes follow consecutively.
     first_memory_port: u64,
@@ -53,6 +55,7 @@ impl Plan {
             config: config.clone(),
             paths: Paths::new(config.seed),
             disjoint_path_nodes: HashSet::new(),
+            joined_nodes: HashSet::new(),
             peers: Vec::new(),
             first_memory_port: NEXT_MEMORY_PORT.fetch_add(MEMORY_PORTS_PER_NETWORK, Ordering::Relaxed),
             tcp_ports: Vec::new(),
