@@ -174,8 +174,8 @@ fn report_own_copies(rows: &[Row]) {
     if own_copies > 0 {
         let runs = pluralize(rows.iter().map(|row| row.runs).sum(), "run");
         print_message(&format!(
-            "note: in {own_copies} of {runs}, the measured `get` found the node's own copy of the value. To measure \
-             only retrieval from peers, run -c \"be far:1\" before the `get`"
+            "note: in {own_copies} of {runs}, `get` found the value in the node's own store. To measure only \
+             retrieval from peers, add -c \"be far:1\" before the `get`"
         ));
     }
 }

@@ -166,9 +166,7 @@ impl RemoteNode {
     /// Returns a message if there is no connection, or if the node accepts no commands.
     pub(crate) fn send(&self, command: &Command) -> Result<(), String> {
         if let Some(program) = &self.0.host_program {
-            return Err(format!(
-                "{program} takes no commands from this viewer, which only shows its activity; use the program directly"
-            ));
+            return Err(format!("{program} takes no commands from this viewer; run them in the program itself"));
         }
 
         let not_connected =

@@ -280,7 +280,7 @@ impl CheckedLookup<'_> {
                     self.describe_work()
                 );
             }
-            Judgment::UnknownRules => "this implementation has its own rules (use --rules to judge it anyway)",
+            Judgment::UnknownRules => "this implementation has its own rules (use --rules to judge the lookup anyway)",
             Judgment::Unfinished => "it never finished",
             Judgment::HasGaps => "some of its messages were not recorded",
             Judgment::HasUnreadableLines => "it has unreadable lines",

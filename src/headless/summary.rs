@@ -246,7 +246,7 @@ pub(super) fn format_census(SessionView { state, demo, .. }: SessionView) -> Str
             push_truncated(&mut lines, peers, |peer| format!("  {label:<6}  {}", peer_name(demo, peer)));
         }
         if new_peers.is_empty() && lost_peers.is_empty() {
-            lines.push("  no peers new or lost".to_owned());
+            lines.push("  no new or lost peers".to_owned());
         }
     }
 
@@ -254,7 +254,7 @@ pub(super) fn format_census(SessionView { state, demo, .. }: SessionView) -> Str
     push_counts(&mut lines, "Implementations", &census.agents);
     push_counts(&mut lines, "Versions", &census.versions);
     push_counts(&mut lines, "Protocols", &census.protocols);
-    push_counts(&mut lines, "Not reached, or no answer", &failures);
+    push_counts(&mut lines, "Unreachable or unresponsive", &failures);
     lines.join("\n")
 }
 

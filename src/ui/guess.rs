@@ -22,7 +22,7 @@ const MAX_CHOICES: usize = 6;
 /// The maximum number of peers that the user has to mark. With a large k, a step can query twenty.
 const MAX_REQUIRED_MARKS: usize = 4;
 
-pub const GUESS_QUESTION: &str = "Which peers does the next step ask?";
+pub const GUESS_QUESTION: &str = "Which peers does the next step query?";
 const INSTRUCTIONS: &str = "Choose with ↑ and ↓, and press Enter to mark one";
 
 /// The user's guess about the next step of a paused lookup.
@@ -49,7 +49,7 @@ pub enum GuessError {
     ResponsesPending(usize),
     #[error("nothing to guess: the next step sends no requests")]
     NoNextRequest,
-    #[error("the next step cannot ask this peer, because it has already been queried")]
+    #[error("the next step cannot include this peer, which has already been queried")]
     AlreadyQueried,
     #[error("--disjoint-paths: kadscope cannot predict the next step")]
     DisjointPaths,

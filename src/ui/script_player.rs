@@ -250,7 +250,7 @@ impl Ui {
             (ScriptCommand::Tour, _) => self.play_script(Script::tour(&state.position, state.session.k)),
             (ScriptCommand::Restart, Some(script)) => self.play_script(script.restarted()),
             (ScriptCommand::Restart | ScriptCommand::Stop, None) => {
-                return self.show_error("no script was played yet; start one with `script FILE` or `tour`");
+                return self.show_error("no script was played in this session; start one with `script FILE` or `tour`");
             }
             (ScriptCommand::Stop, Some(_)) => self.close_script(),
         }

@@ -203,9 +203,9 @@ impl Ui {
             SessionCommand::Script(command) => return self.execute_script_command(command, line, state, demo),
             SessionCommand::Mouse { on } => {
                 let message = if on {
-                    "mouse on: hold Shift (Option on macOS) to use the mouse in the terminal instead"
+                    "mouse on: hold Shift (Option on macOS) and drag to select text"
                 } else {
-                    "mouse off: clicks and scrolling go to the terminal"
+                    "mouse off: your terminal now handles text selection and scrolling"
                 };
                 self.status.message = Some(StatusMessage::success(message));
                 return Some(if on { Effect::CaptureMouse } else { Effect::ReleaseMouse });

@@ -160,7 +160,7 @@ fn get_that_finds_its_own_copy_is_reported() {
     let rows = parse_json_lines(&output.stdout);
     assert_eq!(column(&rows, "own_copy"), [2, 0]);
     assert_eq!(rows[0]["each"][0]["own_copy"], true);
-    assert_contains(&output.stderr, "in 2 of 4 runs, the measured `get` found the node's own copy");
+    assert_contains(&output.stderr, "in 2 of 4 runs, `get` found the value in the node's own store");
     assert_contains(&run_kadscope(args, &commands).stdout, "own copy\n");
 }
 

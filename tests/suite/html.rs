@@ -175,7 +175,7 @@ fn answers_appear_in_the_step_after_their_question() {
     assert_contains(&steps[1], "The answer is 60");
     assert_contains(&steps[1], "Soon.");
 
-    let question = find_step(&page, "Which peers does the next step ask?");
+    let question = find_step(&page, "Which peers does the next step query?");
     assert!(find_step(&page, "▸") > question, "the next peers are marked before the guess");
     assert_eq!(find_step(&page, "The step asked n"), question + 1);
     assert_eq!(page.matches("The step asked").count(), 1, "{steps:#?}");

@@ -143,7 +143,10 @@ fn demo_network_that_exceeds_file_limit_is_refused() {
         .output()
         .expect("failed to start the process");
     let stderr = String::from_utf8(output.stderr).expect("the output should be UTF-8");
-    assert!(stderr.contains("400 more nodes over TCP would need about 820, but this system allows 64"), "{stderr}");
+    assert!(
+        stderr.contains("400 more nodes over TCP would need about 820 files, but this system allows 64"),
+        "{stderr}"
+    );
     assert_eq!(output.status.code(), Some(3));
 }
 

@@ -211,8 +211,8 @@ fn check_sybil_limits(count: usize, node_count: usize) -> Result<(), String> {
     }
     if count * node_count > MAX_SEARCH_EFFORT {
         return Err(format!(
-            "it would take too long to find {} this close to a key among {node_count} nodes; use a network of at most \
-             {} nodes",
+            "it would take too long to find {} close enough to the key among {node_count} nodes; use a network of \
+             at most {} nodes",
             pluralize(count, "position"),
             MAX_SEARCH_EFFORT / count
         ));

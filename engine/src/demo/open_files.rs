@@ -30,8 +30,8 @@ fn check_against_limit(count: usize, existing_count: usize, footprint: Footprint
     let advice = if max_count == 0 { "Start without --tcp".to_owned() } else { format!("Start at most {max_count}") };
     let nodes = pluralize(count, "more node");
     Err(format!(
-        "not enough open files: {nodes} over TCP would need about {needed}, but this system allows {limit}. {advice}, \
-         or raise the limit (`ulimit -n`)"
+        "not enough open files: {nodes} over TCP would need about {needed} files, but this system allows {limit}. \
+         {advice}, or raise the limit (`ulimit -n`)"
     ))
 }
 

@@ -86,7 +86,7 @@ kadscope_tap::enum_with_words! {
         /// The response has no TXT record with an address.
         NoTxt = "no_txt" => "response without an address (no TXT record)",
         /// The announced addresses contain no peer ID.
-        NoPeer = "no_peer" => "response without a peer ID in its addresses",
+        NoPeer = "no_peer" => "response whose addresses have no peer ID",
         /// The response comes from another machine, but announces only loopback addresses.
         Loopback = "loopback" => "loopback addresses only",
         /// None of the announced addresses uses a transport that kadscope supports.

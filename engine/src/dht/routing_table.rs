@@ -27,7 +27,7 @@ pub fn describe_routing_change(routing_change: &RoutingChange, peer: &str, incum
             format!("~ {peer} not added to bucket {cpl}: {incumbent} is still responding")
         }
         (Change::Full, Some(ChangeCause::AnotherWaits)) => {
-            format!("· {peer} not added to bucket {cpl}: full, another is pending")
+            format!("· {peer} not added to bucket {cpl}: full, another peer pending")
         }
         (Change::Full, Some(ChangeCause::AllConnected)) => {
             format!("· {peer} not added to bucket {cpl}: full of connected peers")

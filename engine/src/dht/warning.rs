@@ -90,7 +90,7 @@ pub enum Warning {
     /// The node runs in WSL, whose default networking mode isolates it from the local network.
     #[error(
         "running in WSL: unless mirrored networking is enabled, mDNS cannot reach the local network and other \
-         machines cannot connect to this node. Connect from this side with `dial` or --peer"
+         machines cannot connect to this node. Use `dial` or --peer to connect to them instead"
     )]
     InWsl,
     /// A demo network accepted a signed record without validating it. The field describes the record.

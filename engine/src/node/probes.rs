@@ -226,7 +226,7 @@ impl Probes {
         {
             let short_id = short_id(&peer);
             let text = if ctx.swarm.is_connected(&peer) {
-                format!("cannot query {short_id} directly: it is connected inbound and has no known address")
+                format!("cannot query {short_id} directly: its connection is inbound, and its address is unknown")
             } else {
                 format!("{short_id} has no known address; specify one, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID")
             };

@@ -192,9 +192,9 @@ impl State {
         let density = self.latest_density(key).ok_or_else(|| self.explain_missing_density(key))?;
 
         let assessment = if density.distances.len() < MAX_K {
-            format!("too few peers to judge the density, which needs at least {MAX_K}")
+            format!("too few peers to judge the density; at least {MAX_K} are needed")
         } else if self.session.k < MAX_K {
-            format!("not judged, because sybils cannot be told from chance when k is below {MAX_K}")
+            format!("not judged, because detecting sybils requires k = {MAX_K}")
         } else {
             density.format_assessment()
         };

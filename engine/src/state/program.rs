@@ -103,7 +103,7 @@ impl State {
     fn explain_missing_servers(&self) -> String {
         let peer_count = self.connected_or_recent_peers().count();
         if peer_count == 0 {
-            return "No peer is connected; `dial` one or pass its address to `add_address`".to_owned();
+            return "No peer is connected; `dial` a peer or pass its address to `add_address`".to_owned();
         }
 
         let server_count =

@@ -97,7 +97,7 @@ fn format_hops(scene: &Scene, lookup: &Lookup) -> String {
     let nodes = scene.state.session.nodes.max(scene.demo.nodes.len());
     let log2 = u32::try_from(nodes).map_or(0.0, f64::from).log2();
     if lookup.ended.is_some() && (1.0..log2).contains(&hops.into()) && scene.state.session.k > 1 {
-        format!("{hops}, fewer than log2({nodes}) = {log2:.1}: with several peers per bucket, a hop gains several bits")
+        format!("{hops}, fewer than log2({nodes}) = {log2:.1}: buckets hold several peers, so a hop gains several bits")
     } else {
         hops.to_string()
     }
@@ -113,7 +113,7 @@ fn format_stalls(lookup: &Lookup) -> Option<String> {
     let responses = pluralize(lookup.alpha, "response");
     let limit = lookup.num_results.max(lookup.alpha);
     Some(format!(
-        "after {first}{later}: {responses} in a row had no closer peer, so up to {limit} requests ran at once"
+        "after {first}{later}: {responses} in a row had no closer peers, so up to {limit} requests ran at once"
     ))
 }
 
@@ -132,7 +132,7 @@ fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
     }
     if query.providers_without_address > 0 {
         let providers = pluralize(query.providers_without_address as usize, "provider");
-        page.field("not counted", &format!("{providers} without an address, which kad could not query"));
+        page.field("not counted", &format!("{providers} that kad could not query (no address)"));
     }
     if query.store_requests > 0 {
         page.field("stored on", &format_peers(scene, query.stored_at.iter(), 0));

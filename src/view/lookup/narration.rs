@@ -59,10 +59,10 @@ pub(in crate::view) fn tour_caption(scene: &Scene, query: &Query) -> String {
             let first = format_peer_count(query.next_recipients(scene.now).len());
             format!(
                 "Your routing table groups peers into buckets by how their hashes start. The lookup starts from bucket \
-                 #{bucket} (◆), which matches the key's hash: you will ask {first} from it (▸) for closer nodes."
+                 #{bucket} (◆), which matches the key's hash. You will query {first} in that bucket (▸)."
             )
         }
-        1 => format!("The nodes you asked now show as connected (●) under Peers. {explanation}"),
+        1 => format!("The peers you queried now show as connected (●) under Peers. {explanation}"),
         _ => explanation,
     }
 }
@@ -277,12 +277,13 @@ fn explain_running(query: &Query, lookup: &Lookup) -> String {
         let candidates = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed).take(wanted);
         let responded = candidates.filter(|hop| hop.stage == PeerStage::Responded).count();
         return format!(
-            "No closer peers turned up, so it now queries up to {wanted} (k) at once: {responded} of the closest have responded."
+            "No closer peers turned up, so the lookup now queries up to {wanted} (k) at once; {responded} of the \
+             closest have responded."
         );
     }
     if query.kind == Kind::Get && query.best_value().is_some() {
         return format!(
-            "The lookup continues until the {wanted} closest have responded: one may have a different value."
+            "The lookup continues until the {wanted} closest peers have responded, in case one has a different value."
         );
     }
     format!("Querying the closest known peers, {alpha} (α) at a time, until the {wanted} closest have responded.")
@@ -300,7 +301,7 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
         }
         StepReason::NoneResponded(count) => {
             format!(
-                "{} failed to respond. The lookup tries {closest_next} of the others (▸).",
+                "{} failed to respond. Of the remaining peers, the lookup tries {closest_next} (▸).",
                 format_peer_count(count)
             )
         }
@@ -312,7 +313,7 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
             let sequel = match query.kind {
                 kind if kind.is_provide() => " Next, you announce yourself to them (▸).",
                 kind if kind.stores() => " Next, you send them the value (▸).",
-                Kind::Bootstrap => " The bootstrap may start another one.",
+                Kind::Bootstrap => " The bootstrap may start another lookup.",
                 _ => "",
             };
             format!("The lookup is over: {reason}.{sequel}")
@@ -338,7 +339,7 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
         _ => "them".to_owned(),
     };
     Some(format!(
-        "{} referred you to {}, which {verb} closer to the key. Next, you ask {queried} (▸).",
+        "{} referred you to {}, which {verb} closer to the key. Next, you query {queried} (▸).",
         names::short(scene, &referrer),
         list(scene, &referrals)
     ))
@@ -351,14 +352,14 @@ fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Stri
     let queried = list(scene, next);
     if next.len() > lookup.alpha {
         format!(
-            "No live peer closer than {best} has turned up, so the lookup may now ask {wanted} (k) peers at once instead \
-             of {} (α) to finish sooner. Next, you ask {queried} (▸).",
+            "No live peer closer than {best} has turned up, so the lookup may now query {wanted} (k) peers at once \
+             instead of {} (α) to finish sooner. Next, you query {queried} (▸).",
             lookup.alpha
         )
     } else {
         format!(
             "No live peer closer than {best} has turned up. The lookup ends only when the {wanted} closest have all \
-             responded, so you ask {queried} next (▸)."
+             responded, so you query {queried} next (▸)."
         )
     }
 }

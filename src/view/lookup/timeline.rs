@@ -273,10 +273,10 @@ impl<'a> Timeline<'a> {
         let check = self.query.store_checks.as_ref().and_then(|held| held.get(&hop.id));
         let (glyph, label, style) = match (hop.store_status, check) {
             (Some(StoreStatus::Failed), Some(StoreCheck::Same)) => {
-                ("■", "has the value, without acknowledging it", theme.mark)
+                ("■", "stored the value without acknowledging", theme.mark)
             }
-            (Some(_), Some(StoreCheck::Different)) => ("≠", "kept a different value", theme.bad),
-            (Some(_), Some(StoreCheck::Missing)) => ("✗", "did not keep the value", theme.bad),
+            (Some(_), Some(StoreCheck::Different)) => ("≠", "has a different value", theme.bad),
+            (Some(_), Some(StoreCheck::Missing)) => ("✗", "value not stored", theme.bad),
             (Some(StoreStatus::Done), _) if self.query.kind.is_provide() => ("■", "announcement sent", theme.mark),
             (Some(StoreStatus::Done), _) => ("■", "store acknowledged", theme.mark),
             (Some(StoreStatus::Pending), _) => ("□", "store not acknowledged yet", theme.active),

@@ -57,7 +57,7 @@ fn hint(scene: &Scene) -> String {
     } else if state.session.program.is_some() {
         "No queries since kadscope attached."
     } else if is_full_mesh(scene) {
-        "Every node knows all others here. For longer lookups, try `kadscope demo 1000` or --k 4."
+        "All nodes here know each other. For longer lookups, try `kadscope demo 1000` or --k 4."
     } else if state.session.mode == Mode::Client {
         "Type `closest greeting` to find the peers closest to a key."
     } else {

@@ -14,7 +14,7 @@ use super::{
 const FORWARD: &str = key::PAGE_DOWN;
 /// After a query has ended, a script ignores keys for 400 ms. With `--present`, the screen does not show this.
 const PAUSE_BETWEEN_PRESSES: Duration = Duration::from_millis(450);
-const GUESS_QUESTION: &str = "Which peers does the next step ask?";
+const GUESS_QUESTION: &str = "Which peers does the next step query?";
 
 const LECTURE: &str = "\
     #!/usr/bin/env -S kadscope run --demo 60 --k 4 --seed 7\n\

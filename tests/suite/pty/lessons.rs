@@ -148,7 +148,7 @@ fn guess(session: &mut PtySession, state: &ScriptState, viewer: Viewer) -> Optio
     if !session.shows(GUESS_PAGE_TITLE) {
         return None;
     }
-    session.wait_for_wrapped("Which peers does the next step ask?");
+    session.wait_for_wrapped("Which peers does the next step query?");
     let feedback = match viewer {
         Viewer::AlwaysRight => mark_peers(session, key::UP, key::UP),
         Viewer::AlwaysWrong => mark_peers(session, key::HOME, key::DOWN),

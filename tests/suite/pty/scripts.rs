@@ -136,7 +136,7 @@ fn next_peers_are_hidden_while_they_can_be_guessed() {
     const NEXT_GLYPH: &str = "▸";
 
     let mut session = start_paused_lookup();
-    session.run("guess", "Which peers does the next step ask?");
+    session.run("guess", "Which peers does the next step query?");
     session.assert_hides(NEXT_GLYPH);
 
     // The first press of Up selects the closest candidate.

@@ -197,7 +197,9 @@ impl Queries {
     pub(in crate::node) fn stop_copy_checks(&mut self, ctx: &mut Context, command_id: CommandId) {
         let stopped = std::mem::take(&mut self.copy_checks.repeated);
         let answer = match stopped.len() {
-            0 => CommandReply::failed("no key is checked periodically; start a check with `copies KEY --every 30s`"),
+            0 => CommandReply::failed(
+                "no key is being checked periodically; start a check with `copies KEY --every 30s`",
+            ),
             count => CommandReply::ok(format!("stopped the repeated checks for {}", pluralize(count, "key"))),
         };
         ctx.finish_command(command_id, answer);

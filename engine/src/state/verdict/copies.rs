@@ -76,7 +76,7 @@ fn format_holder_count(copies: &CopyReport) -> String {
         (CopyKind::Provider, count) if copies.peers_with_all_providers() < count => {
             let complete_count = copies.peers_with_all_providers();
             let verb = by_count(complete_count, "knows", "know");
-            format!("{count} {of_closest} know at least one of {providers}, {complete_count} {verb} all")
+            format!("{count} {of_closest} know at least one of {providers}, and {complete_count} {verb} all of them")
         }
         (CopyKind::Provider, count) => format!("{count} {of_closest} know {providers}"),
     }

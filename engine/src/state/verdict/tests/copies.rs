@@ -98,7 +98,7 @@ fn providers_are_counted_with_unreachable_ones() {
         (
             vec![knows(1, vec![5, 6]), knows(2, vec![6])],
             vec![(peer_id(5), refused.clone()), (peer_id(6), None)],
-            "2 of the 2 closest know at least one of 2 providers, 1 knows all (1 unreachable)",
+            "2 of the 2 closest know at least one of 2 providers, and 1 knows all of them (1 unreachable)",
         ),
         (
             vec![PeerCopy { more_providers: 40, ..knows(1, vec![5, 6]) }],
