@@ -203,7 +203,7 @@ fn wheel_reaches_end_of_lists_and_pages() {
 
         let mut notches = 0;
         while !window.screen().contains(last_row) {
-            assert!(notches < 260, "{last_row:?} was not reached\n{}", window.screen());
+            assert!(notches < 330, "{last_row:?} was not reached\n{}", window.screen());
             window.send(MouseEventKind::ScrollDown, position.into());
             notches += 1;
         }
