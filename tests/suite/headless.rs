@@ -268,7 +268,7 @@ fn script_prints_one_result_per_command() {
     let screen = dir.path("screen.txt");
     let recording = dir.path("session.jsonl");
     let script = format!(
-        "# a network of 60\n\nput a b\nget a\nexpect b\nexpect c\nkill n3-n5\nbe n7\nget a\nclosest n8\nspawn\nwait 10ms\n\
+        "# a network of 60\n\nput a b\nget a\nexpect b\nexpect z\nkill n3-n5\nbe n7\nget a\nclosest n8\nspawn\nwait 10ms\n\
          record {recording}\npause\nget nothing\nstep 2\nresume\nrecord off\nrecord off\nexport {export}\n\
          screen {screen}\nscreen /nowhere/x\nhelp put\nquorum 3\nquorum 30\nget a\nquit\nget never\n"
     );
@@ -280,7 +280,7 @@ fn script_prints_one_result_per_command() {
         "ok: put a: acknowledged by 20 of 20 peers",
         "ok: get a: b (found here and at 20 peers)",
         "ok: expect: found b",
-        "not ok: expect: c not found in: get a: b (found here and at 20 peers)",
+        "not ok: expect: z not found in: get a: b (found here and at 20 peers)",
         "ok: stopped n3-n5",
         "ok: switched to n7",
         "ok: get a: b (found ",

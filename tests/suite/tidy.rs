@@ -60,7 +60,8 @@ impl SourceFile {
     /// Returns the code without comments and string literals.
     fn code(&self) -> String {
         let mut code = String::new();
-        for line in self.text.lines() {
+        // A backslash at the end of a line continues a string literal on the next.
+        for line in self.text.replace("\\\n", "").lines() {
             code.push_str(&strip_comments_and_strings(line));
             code.push('\n');
         }

@@ -31,7 +31,7 @@ fn service_waits_for_its_addresses() {
     serve.wait_for_all(&[
         &format!("✓ listening on {late_tcp}"),
         &format!("✓ listening on {late_quic}"),
-        "✓ metrics are at http://10.99.0.9:9464/metrics",
+        "✓ serving metrics at http://10.99.0.9:9464/metrics",
     ]);
     let other = start_kadscope(&lan, 1, &[&["serve"], &listen[..]].concat());
     other.wait_for("the port is in use by another program");

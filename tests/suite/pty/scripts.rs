@@ -127,7 +127,7 @@ fn steps_end_with_their_query() {
     session.run("step 30", "closest coffee: ");
     session.run("resume", "resumed: ");
     session.wait_until_hidden("PAUSED");
-    session.assert_shows("closest coffee: ");
+    session.assert_shows("✓ closest coffee  ");
     session.quit();
 }
 
