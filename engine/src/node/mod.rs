@@ -401,6 +401,7 @@ impl Node {
         let is_paused = self.ctx.kademlia().is_paused();
         self.ctx.emit(if is_paused { Event::Paused } else { Event::Resumed });
         self.queries.emit_unreported(&mut self.ctx);
+        self.peers.emit_deferred_warning(&mut self.ctx);
     }
 
     /// Detaches the observer.

@@ -18,6 +18,8 @@ use crate::{
 #[expect(clippy::struct_excessive_bools, reason = "the flags belong to different warnings")]
 pub(super) struct WarningState {
     has_warned_of_observed_address: bool,
+    /// That warning, if it arose without an observer. A demo node dials `--peer` before the user can observe it.
+    deferred: Option<Box<Warning>>,
     /// The last peer that looked up this node's own ID while the routing table contained no other peer.
     probed_by: Option<PeerId>,
     /// Whether the user has been told that `probed_by` ignores this node.
@@ -62,11 +64,23 @@ impl Peers {
 
         if !self.warnings.has_warned_of_observed_address {
             self.warnings.has_warned_of_observed_address = true;
-            if is_other_interface {
-                ctx.warn(Warning::SeenAtOtherInterface { by: peer, at: ip.to_string() });
+            let warning = if is_other_interface {
+                Warning::SeenAtOtherInterface { by: peer, at: ip.to_string() }
             } else {
-                ctx.warn(Warning::SeenElsewhere { by: peer, at: ip.to_string() });
+                Warning::SeenElsewhere { by: peer, at: ip.to_string() }
+            };
+            if ctx.is_observed() {
+                ctx.warn(warning);
+            } else {
+                self.warnings.deferred = Some(Box::new(warning));
             }
+        }
+    }
+
+    /// Emits the warning that arose while no observer was attached, if there is one.
+    pub(in crate::node) fn emit_deferred_warning(&mut self, ctx: &mut Context) {
+        if let Some(warning) = self.warnings.deferred.take() {
+            ctx.warn(*warning);
         }
     }
 
