@@ -44,7 +44,9 @@ impl Condition {
     /// Returns the command that the run with this seed executes for `template`.
     pub(super) fn fill(&self, template: &str, seed: u16) -> String {
         let word = format!("word{seed}");
-        template::fill(template, |name| if name == template::WORD { Some(word.as_str()) } else { self.variable(name) })
+        // `{word}` is filled last, because the value of a variable may contain it.
+        let command = template::fill(template, |name| self.variable(name));
+        template::fill(&command, |name| (name == template::WORD).then_some(word.as_str()))
     }
 
     /// Describes a run with everything that is needed to repeat it.

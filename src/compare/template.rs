@@ -10,6 +10,8 @@ pub(super) const WORD: &str = "word";
 /// The largest edit distance at which a known name is suggested for an unknown one.
 const MAX_SUGGESTION_DISTANCE: usize = 2;
 
+const NESTING_ADVICE: &str = "only {word} is filled in the values of --vary";
+
 /// An occurrence of `{name}` in a command.
 struct Placeholder<'a> {
     /// The byte offset of the opening brace.
@@ -59,24 +61,33 @@ pub(super) fn is_percentage(templates: &[String], name: &str) -> bool {
     uses > 0 && count(&format!("{placeholder}%")) == uses
 }
 
-/// Returns a warning for each placeholder without a variable, and for each variable without a placeholder.
+/// Returns a warning for each placeholder that will not be filled, and for each variable without a placeholder.
 pub(super) fn find_mistakes(templates: &[String], variables: &[Variable]) -> Vec<String> {
     let known: Vec<&str> = iter::once(WORD).chain(variables.iter().map(Variable::name)).collect();
-    let used: BTreeSet<&str> =
-        templates.iter().flat_map(|template| placeholders(template)).map(|placeholder| placeholder.name).collect();
+    let used = placeholder_names(templates);
+    let nested = placeholder_names(variables.iter().flat_map(Variable::values));
 
     let mut warnings = Vec::new();
-    for name in used.iter().filter(|&name| !known.contains(name)) {
-        let advice = match find_similar(name, &known) {
+    for name in used.union(&nested).filter(|&name| !known.contains(name)) {
+        let valid_names: &[&str] = if used.contains(name) { &known } else { &[WORD] };
+        let advice = match find_similar(name, valid_names) {
             Some(similar) => format!("did you mean {{{similar}}}?"),
-            None => "use --vary to give it values".to_owned(),
+            None if used.contains(name) => "use --vary to give it values".to_owned(),
+            None => NESTING_ADVICE.to_owned(),
         };
         warnings.push(format!("unknown placeholder {{{name}}} is left unchanged; {advice}"));
+    }
+    for name in variables.iter().map(Variable::name).filter(|name| nested.contains(name)) {
+        warnings.push(format!("placeholder {{{name}}} in a value is left unchanged; {NESTING_ADVICE}"));
     }
     for name in variables.iter().map(Variable::name).filter(|name| !used.contains(name)) {
         warnings.push(format!("--vary {name} has no effect, because no command contains {{{name}}}"));
     }
     warnings
+}
+
+fn placeholder_names<'a>(texts: impl IntoIterator<Item = &'a String>) -> BTreeSet<&'a str> {
+    texts.into_iter().flat_map(|text| placeholders(text)).map(|placeholder| placeholder.name).collect()
 }
 
 fn find_similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {

@@ -44,10 +44,23 @@ fn values_keep_their_spelling() {
 
     let output = run_kadscope("compare --demo 2 --runs 1 --jobs 1 --json --vary a={b} --vary b=7,007", &commands);
 
-    assert_eq!(output.stderr, "");
+    assert_eq!(
+        output.stderr,
+        "kadscope: warning: placeholder {b} in a value is left unchanged; only {word} is filled in the values of --vary\n"
+    );
     assert_eq!(column(&parse_json_lines(&output.stdout), "b"), ["7", "007"]);
     let events = fs::read_to_string(&recording).expect("failed to read the recording");
     assert_contains(&events, r#"put word1 x{b} 007 {\"c\":1}"#);
+}
+
+#[test]
+fn values_may_contain_the_word_placeholder() {
+    let args = "compare --demo 3 --runs 1 --json --vary key={word},{wrod}";
+
+    let output = run_kadscope(args, &["put word1 x", "get {key}"]);
+
+    assert_eq!(column(&parse_json_lines(&output.stdout), "ok"), [1, 0]);
+    assert_contains(&output.stderr, "unknown placeholder {wrod} is left unchanged; did you mean {word}?");
 }
 
 #[test]
