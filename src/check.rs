@@ -17,6 +17,7 @@ use std::{
 
 use crate::stderr;
 use file::FileChecker;
+use judgment::FileOutcome;
 use kadscope_engine::{
     dht::escape_unsafe_chars,
     recording::{OpenError, StreamEntry, stream},
@@ -42,14 +43,14 @@ pub struct Config {
     pub quiet: bool,
 }
 
-/// The overall result, ordered from best to worst. The discriminant is the exit code.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+/// The overall result. The discriminant is the exit code.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Outcome {
     /// Every lookup follows the rules.
     Passed = 0,
     /// At least one lookup breaks a rule.
     Failed = 1,
-    /// A file contains no finished lookup, or cannot be read completely.
+    /// A file cannot be checked at all, or no rule is broken but a file cannot be read completely.
     NotChecked = 2,
 }
 
@@ -61,19 +62,19 @@ pub enum Outcome {
 /// Returns an error if writing to `out` fails for any other reason.
 pub fn run(config: &Config, out: impl Write) -> io::Result<Outcome> {
     let mut printer = Printer::new(config.clone(), out);
-    let mut worst = Outcome::Passed;
+    let mut worst = FileOutcome::Passed;
 
     for path in &config.files {
         let outcome = match open_recording(path) {
             Ok(entries) => FileChecker::new(config, &mut printer, path).run(entries)?,
             Err(error) => {
                 warn(&display_name(path), &error.to_string());
-                Outcome::NotChecked
+                FileOutcome::NotChecked
             }
         };
         worst = worst.max(outcome);
     }
-    Ok(worst)
+    Ok(worst.into())
 }
 
 fn is_stdin(path: &Path) -> bool {

@@ -7,8 +7,8 @@ use std::{
 };
 
 use super::{
-    Config, Outcome, display_name, is_stdin,
-    judgment::{AppliedRules, CheckedLookup, Judgment, Totals},
+    Config, display_name, is_stdin,
+    judgment::{AppliedRules, CheckedLookup, FileOutcome, Judgment, Totals},
     lines::LookupLines,
     print::Printer,
     warn,
@@ -42,6 +42,8 @@ pub(super) struct FileChecker<'a, W> {
     /// The text of each unfinished command, by command ID.
     pending_commands: BTreeMap<CommandId, String>,
     totals: Totals,
+    /// The number of unreadable lines whose query is unknown.
+    stray_lines: usize,
     has_unfinished_lookup: bool,
     /// Whether the positions of the current session are unreliable.
     has_unclear_positions: bool,
@@ -61,13 +63,14 @@ impl<'a, W: Write> FileChecker<'a, W> {
             pending_lookups: HashMap::new(),
             pending_commands: BTreeMap::new(),
             totals: Totals::default(),
+            stray_lines: 0,
             has_unfinished_lookup: false,
             has_unclear_positions: false,
             unknown_events: BTreeSet::new(),
         }
     }
 
-    pub(super) fn run(mut self, entries: impl Iterator<Item = StreamEntry>) -> io::Result<Outcome> {
+    pub(super) fn run(mut self, entries: impl Iterator<Item = StreamEntry>) -> io::Result<FileOutcome> {
         let mut has_events = false;
         let mut end_time = Timestamp::default();
 
@@ -93,7 +96,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
 
         if let Some(reason) = self.explain_lack_of_lookups(has_events) {
             self.warn(reason);
-            return Ok(Outcome::NotChecked);
+            return Ok(FileOutcome::NotChecked);
         }
         Ok(self.totals.outcome())
     }
@@ -143,10 +146,12 @@ impl<'a, W: Write> FileChecker<'a, W> {
 
     /// Records that a line of `query` cannot be read. A line of an unknown query may belong to any running lookup.
     fn mark_unreadable(&mut self, query: Option<QueryId>) {
-        for (id, lines) in &mut self.pending_lookups {
-            if query.is_none_or(|query| query == *id) {
-                lines.has_unreadable = true;
-            }
+        let Some(id) = query else {
+            self.stray_lines += 1;
+            return;
+        };
+        if let Some(lines) = self.pending_lookups.get_mut(&id) {
+            lines.has_unreadable = true;
         }
     }
 
@@ -234,7 +239,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
                 self.replay.apply(session_event, at);
             }
         }
-        self.pending_lookups.insert(id, LookupLines::new(line_number));
+        self.pending_lookups.insert(id, LookupLines::new(line_number, self.stray_lines));
         Ok(())
     }
 
@@ -290,7 +295,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
             Cause::Automatic => None,
         };
         let rules = AppliedRules::from_state(state);
-        let judgment = if lines.has_unreadable {
+        let judgment = if lines.has_unreadable || self.stray_lines > lines.earlier_stray_lines {
             Judgment::HasUnreadableLines
         } else if self.has_unclear_positions {
             Judgment::UnclearPositions

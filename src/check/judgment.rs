@@ -94,6 +94,27 @@ impl fmt::Display for AppliedRules {
     }
 }
 
+/// The result of checking one file. Among several files, the greatest value decides the exit code.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum FileOutcome {
+    Passed,
+    /// No rule is broken, but the file has unreadable lines or unclear positions.
+    Incomplete,
+    Failed,
+    /// The file cannot be opened, or contains no finished lookup.
+    NotChecked,
+}
+
+impl From<FileOutcome> for Outcome {
+    fn from(outcome: FileOutcome) -> Self {
+        match outcome {
+            FileOutcome::Passed => Self::Passed,
+            FileOutcome::Failed => Self::Failed,
+            FileOutcome::Incomplete | FileOutcome::NotChecked => Self::NotChecked,
+        }
+    }
+}
+
 /// The results of a file.
 #[derive(Clone, Default, Debug, Serialize)]
 pub(super) struct Totals {
@@ -136,13 +157,13 @@ impl Totals {
         self.judged == 0 && self.not_judged == 0
     }
 
-    pub(super) fn outcome(&self) -> Outcome {
+    pub(super) fn outcome(&self) -> FileOutcome {
         if self.broken > 0 {
-            Outcome::Failed
+            FileOutcome::Failed
         } else if self.unreadable_lines > 0 || self.has_unclear_positions {
-            Outcome::NotChecked
+            FileOutcome::Incomplete
         } else {
-            Outcome::Passed
+            FileOutcome::Passed
         }
     }
 }

@@ -16,8 +16,10 @@ pub(super) struct LookupLines {
     /// The line of the most recent request to each peer.
     requests: HashMap<PeerId, u64>,
     violations: Vec<Violation>,
-    /// Whether a line that may belong to the lookup cannot be read.
+    /// Whether a line of the lookup cannot be read.
     pub(super) has_unreadable: bool,
+    /// The number of unreadable lines of unknown queries before `start`. Any further one may belong to the lookup.
+    pub(super) earlier_stray_lines: usize,
 }
 
 /// A broken rule, and the line of the recording that breaks it.
@@ -27,8 +29,8 @@ pub(super) struct Violation {
 }
 
 impl LookupLines {
-    pub(super) fn new(start: u64) -> Self {
-        Self { start, requests: HashMap::new(), violations: Vec::new(), has_unreadable: false }
+    pub(super) fn new(start: u64, earlier_stray_lines: usize) -> Self {
+        Self { start, requests: HashMap::new(), violations: Vec::new(), has_unreadable: false, earlier_stray_lines }
     }
 
     /// Remembers the line of `event` if it starts a request.

@@ -14,6 +14,4 @@ pub struct LookupDetails {
     pub wanted: Option<NonZeroUsize>,
     /// Whether the line has the field `known`. An empty list means that the node knows no peer.
     pub lists_initial_peers: bool,
-    /// Whether the program has reported the position of any peer.
-    pub has_declared_peers: bool,
 }

@@ -296,9 +296,11 @@ impl Lookup {
             .filter(move |peer| peer.stage != PeerStage::Responded && self.may_become_result(peer, now))
     }
 
-    /// Returns whether the key is the ID of a peer that the lookup has discovered.
-    pub(super) fn has_found_target(&self) -> bool {
-        self.peers.keys().next().is_some_and(|distance| distance.leading_zeros() == 256)
+    /// Returns whether the lookup may end because it has discovered the peer whose ID is the key. The generic rules do
+    /// not allow that, because the paper's node lookup always finds k peers.
+    pub(super) fn may_end_at_target(&self) -> bool {
+        let has_found_target = self.peers.keys().next().is_some_and(|distance| distance.leading_zeros() == 256);
+        has_found_target && !self.checker.rules.is_generic()
     }
 
     pub(super) fn has_queried(&self, peer: &PeerId, peers: &Peers) -> bool {

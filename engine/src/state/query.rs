@@ -423,9 +423,10 @@ impl Query {
         if let Some(lookup) = self.lookups.last_mut() {
             if !may_end_early {
                 lookup.check_end(now);
-                if self.kind.stores() {
-                    lookup.check_copies();
-                }
+            }
+            // A timeout excuses missing copies only if the query was still waiting for something.
+            if self.kind.stores() && !outcome.unseen && (!outcome.timed_out || lookup.is_complete_and_idle(now)) {
+                lookup.check_copies();
             }
             if outcome.timed_out {
                 lookup.time_out(now);
@@ -484,7 +485,7 @@ impl Query {
                 .flat_map(|found| &found.holders)
                 .any(|holder| holder.is_none_or(|peer| peer == *local_id)),
             Kind::Providers => !self.providers.is_empty(),
-            Kind::Closest => has_queried_any && self.lookup().is_some_and(Lookup::has_found_target),
+            Kind::Closest => has_queried_any && self.lookup().is_some_and(Lookup::may_end_at_target),
             _ => false,
         };
         has_found || outcome.timed_out || outcome.unseen

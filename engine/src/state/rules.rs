@@ -10,6 +10,8 @@ use crate::dht::{Key, Kind, LookupDetails, MAX_K, NodeEvent, PeerId, Rpc, Sessio
 
 /// The implementations whose lookup rules differ from libp2p-kad's, under the names that the manual gives them.
 const IMPLEMENTATIONS_WITH_UNKNOWN_RULES: [&str; 2] = ["js-libp2p", "go-libp2p"];
+/// Limit on the earlier queries that are examined when a query starts. A damaged log can have any number running.
+const MAX_EXAMINED_QUERIES: usize = 100;
 
 impl State {
     /// Returns the rules that this node's lookups are checked against.
@@ -18,7 +20,7 @@ impl State {
         let rules = match self.rule_set {
             Some(rules) => rules,
             None if program.is_some_and(|name| IMPLEMENTATIONS_WITH_UNKNOWN_RULES.contains(&name)) => RuleSet::Unknown,
-            None if self.has_custom_name() && !self.session.disjoint_paths => RuleSet::Paper,
+            None if self.has_custom_name() => RuleSet::Paper,
             None => RuleSet::Libp2p,
         };
         if rules == RuleSet::Libp2p && self.session.disjoint_paths { RuleSet::DisjointPaths } else { rules }
@@ -45,11 +47,8 @@ impl State {
     /// Applies the details of a query that has just started.
     pub fn apply_lookup_details(&mut self, details: LookupDetails) {
         let is_generic = self.effective_rules().is_generic();
-        let knows_peers = if details.lists_initial_peers {
-            is_generic && self.contradicts_empty_initial_peers()
-        } else {
-            details.has_declared_peers || !self.peers.is_empty()
-        };
+        // libp2p-kad's list of initial peers is exact, so an empty one is believed.
+        let knows_peers = (is_generic || !details.lists_initial_peers) && self.has_evidence_of_peers();
 
         let query = self.queries.get_mut(details.query).filter(|query| query.finished.is_none());
         let Some(lookup) = query.and_then(|query| query.lookups.last_mut()) else { return };
@@ -101,11 +100,14 @@ impl State {
 
     /// Returns whether the routing table has entries or, if the program does not report its table, whether peers
     /// responded to the last query that sent requests.
-    fn contradicts_empty_initial_peers(&self) -> bool {
+    ///
+    /// A `position` event is no evidence, because a simulation may declare all of its nodes before any of them joins.
+    fn has_evidence_of_peers(&self) -> bool {
         if self.program.has_table {
             return self.buckets.entry_count() > 0;
         }
-        let last_active = self.queries.iter().filter_map(Query::lookup).find(|lookup| lookup.has_queried_any());
+        let mut recent = self.queries.iter().take(MAX_EXAMINED_QUERIES).filter_map(Query::lookup);
+        let last_active = recent.find(|lookup| lookup.has_queried_any());
         last_active.is_some_and(|lookup| lookup.closest_responders().next().is_some())
     }
 }

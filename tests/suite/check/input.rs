@@ -163,3 +163,23 @@ fn json_array_is_rejected_with_the_expected_format() {
         assert_eq!(output.status.code(), Some(2));
     }
 }
+
+#[test]
+fn broken_rule_outranks_unreadable_lines_of_another_file() {
+    let broken = example_with_missing_copy();
+    let damaged = example_with_line("waiting for node3");
+
+    assert_eq!(check_logs(&[&broken, &damaged]).outcome, Outcome::Failed);
+    assert_eq!(check_logs(&[&damaged, &broken]).outcome, Outcome::Failed);
+    assert_eq!(check_logs(&[&damaged, &example_log()]).outcome, Outcome::NotChecked);
+    assert_eq!(check_logs(&[&broken, ""]).outcome, Outcome::NotChecked, "an empty file cannot be checked at all");
+}
+
+#[test]
+fn line_of_an_unknown_query_affects_exactly_the_running_lookups() {
+    let second_start = r#"{"t":1,"event":"query_started","query":9,"kind":"closest","key":"a","position":"01","known":[],"cause":"automatic"}"#;
+    let result = check_logs(&[&example_with_line(&format!("{second_start}\nwaiting for node3"))]);
+
+    assert_contains(&result.output, "closest a   not judged: it has unreadable lines\n");
+    assert_contains(&result.output, "\n2 lookups follow the rules · 2 not judged · 1 unreadable line · ");
+}

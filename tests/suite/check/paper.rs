@@ -1,13 +1,16 @@
 //! Tests of the `paper` and `simple` rules, each with one handwritten lookup.
 
 use kadscope::check::Outcome;
-use kadscope_engine::{dht::short_id, state::lookup::RuleSet};
+use kadscope_engine::{
+    dht::{Key, PeerId, Position, short_id},
+    state::lookup::RuleSet,
+};
 use serde_json::json;
 
 use super::{
-    LookupLog, Violation, check_logs, check_logs_with, closest_lookup,
+    CheckResult, LOOKUP_KEY, LookupLog, Violation, check_logs, check_logs_with, closest_lookup,
     input::edited_example,
-    manual::{example_log, without_lines},
+    manual::{example_log, example_with_missing_copy, without_lines},
 };
 use crate::common::assertions::{assert_contains, assert_not_contains};
 
@@ -38,6 +41,17 @@ impl LookupLog {
     fn value_found_at(mut self, rank: Option<usize>) -> Self {
         let holder = rank.map(|rank| self.peer_id(rank));
         self.push(json!({"event": "record_found", "peer": holder, "value": "whale"}));
+        self
+    }
+
+    /// Finishes the query with a timeout, and checks it against the paper's rules.
+    fn check_after_timeout(mut self) -> CheckResult {
+        self.push(json!({"event": "query_finished", "asked": 0, "answered": 0, "failed": 0, "timed_out": true}));
+        check_logs_with(&[&self.unfinished()], |config| config.rules = Some(RuleSet::Paper))
+    }
+
+    fn with_disjoint_paths(mut self) -> Self {
+        self.events[0]["disjoint_paths"] = json!(true);
         self
     }
 
@@ -103,7 +117,7 @@ fn paper_does_not_require_more_than_alpha_initial_peers() {
     assert_eq!(exhausted.clone().violations(RuleSet::Paper), []);
     assert_eq!(exhausted.codes(RuleSet::Simple), ["closer_known", "ended_early"]);
 
-    // If the responses have too few peers, the lookup has to use those that it knows.
+    // If no response returns a peer, the lookup has to use those that it knows.
     first_round().empty_responses(&[1, 2, 3]).assert_codes(&["ended_early"]);
 }
 
@@ -170,8 +184,8 @@ fn lookup_must_send_a_request_unless_the_value_is_stored_locally() {
 fn lookup_without_initial_peers_must_send_a_request_if_the_node_knows_peers() {
     const NO_REQUEST: &str = "ended without sending a request";
 
-    let unlisted = edited_example(&[("\"known\":[\"node3\",\"node4\"],", "")]);
-    let result = check_logs(&[&without_lines(&unlisted, &["\"rpc\",\"query\":1"])]);
+    let unlisted = edited_example(&[("\"known\":[\"node3\",\"node1\"],", "")]);
+    let result = check_logs(&[&without_lines(&unlisted, &["\"rpc\",\"query\":3"])]);
     assert_contains(&result.output, NO_REQUEST);
     assert_eq!(result.outcome, Outcome::Failed);
 
@@ -202,4 +216,92 @@ fn dead_peer_that_is_queried_repeatedly_is_named() {
 #[test]
 fn bootstrap_looks_for_k_peers() {
     LookupLog::new("bootstrap", &[0, 1, 2, 3]).exchanges(&[0, 1, 2]).requests(&[3]).response(3, &[4]).assert_codes(&[]);
+}
+
+#[test]
+fn initial_peers_are_optional_in_a_network_with_fewer_than_k_nodes() {
+    let first_round = closest_lookup(&[0, 1, 2, 3, 4]).with_k(20).requests(&[0, 1, 2]);
+    let lookup = first_round.response(0, &[1, 2, 4]).response(1, &[0, 2]).response(2, &[0, 1]);
+
+    assert_eq!(lookup.clone().exchanges(&[4]).violations(RuleSet::Paper), []);
+    assert_eq!(lookup.codes(RuleSet::Paper), ["ended_early"], "a response has returned peer 4");
+}
+
+#[test]
+fn declared_positions_do_not_show_that_the_node_knows_peers() {
+    for known in ["", r#""known":null,"#, r#""known":[],"#] {
+        let log = edited_example(&[(r#""known":["node3","node4"],"#, known)]);
+
+        let result = check_logs(&[&without_lines(&log, &[r#""rpc","query":1"#])]);
+
+        assert_contains(&result.output, "all 3 lookups follow the rules");
+    }
+}
+
+#[test]
+fn paper_is_the_default_for_custom_names_even_with_disjoint_paths() {
+    let log = example_with_missing_copy().replace(r#""bits":8"#, r#""bits":8,"disjoint_paths":true"#);
+
+    let result = check_logs(&[&log]);
+
+    assert_contains(&result.output, "1 of 3 lookups breaks a rule · rules: paper (k = 2, alpha = 2)");
+}
+
+#[test]
+fn put_with_disjoint_paths_must_send_k_copies() {
+    let put = || converged("put").with_disjoint_paths();
+    assert_eq!(put().store_at(&[0, 1, 2, 3]).violations(RuleSet::Libp2p), []);
+    assert_eq!(put().store_at(&[0]).codes(RuleSet::Libp2p), ["too_few_copies"]);
+
+    // Each event takes a second, so the path of peer 0 has given up by the time it responds.
+    let slow = LookupLog::new("put", &[0, 1, 2, 3, 4, 5]).with_disjoint_paths().with_k(20).requests(&[0]);
+    let slow = slow.exchanges(&[1, 2, 3, 4, 5]).response(0, &[]).store_at(&[1, 2, 3, 4, 5]);
+    assert_eq!(slow.violations(RuleSet::Libp2p), []);
+}
+
+#[test]
+fn timeout_excuses_missing_copies_only_if_the_put_was_waiting() {
+    for recipients in [&[][..], &[0]] {
+        let result = converged("put").store_at(recipients).check_after_timeout();
+        assert_contains(&result.output, &format!("sent the record to {} of the 4 peers", recipients.len()));
+    }
+
+    let searching = || LookupLog::new("put", &[0, 1, 2, 3]).exchanges(&[0, 1, 2]).requests(&[3]);
+    let mut storing = converged("put");
+    storing.push_rpc("PUT_VALUE", "asked", 0);
+    for put in [searching(), searching().timeout(3), storing] {
+        let result = put.check_after_timeout();
+        assert_eq!(result.outcome, Outcome::Passed, "{}", result.output);
+    }
+}
+
+#[test]
+fn only_libp2p_may_stop_at_the_peer_that_it_looks_for() {
+    // The key of the third lookup is the position of node1.
+    let log = edited_example(&[(r#""key":"node0","position":"c4""#, r#""key":"node1","position":"12""#)]);
+    let log = without_lines(&log, &[r#""query":3,"direction":"out","kind":"FIND_NODE","phase":"answered""#]);
+    let check = |rules| check_logs_with(&[&log], |config| config.rules = Some(rules)).output;
+
+    assert_contains(&check(RuleSet::Libp2p), "closest node1   follows the rules");
+    for rules in GENERIC_RULES {
+        assert_contains(&check(rules), "ended before the closest peers had responded: did not wait for node1");
+    }
+}
+
+/// Every request skips closer peers and may begin a round, which is the most expensive kind of lookup to judge.
+#[test]
+fn round_of_hundreds_of_requests_is_judged() {
+    const PEER_COUNT: usize = 400;
+    let target = Key::new(LOOKUP_KEY).position();
+    let farthest_first: Vec<usize> = (0..PEER_COUNT).rev().collect();
+
+    let mut lookup = closest_lookup(&[]);
+    lookup.peers = (0..PEER_COUNT).map(|_| PeerId::random()).collect();
+    lookup.peers.sort_by_cached_key(|peer| Position::from_peer(peer).distance(&target));
+    lookup.events[0]["alpha"] = json!(1_000);
+    lookup.last_event()["known"] = json!(lookup.peer_ids(&farthest_first));
+    let without_closest = lookup.exchanges(&farthest_first[..PEER_COUNT - 1]);
+
+    assert_eq!(without_closest.clone().exchanges(&[0]).violations(RuleSet::Simple), []);
+    assert_eq!(without_closest.violations(RuleSet::Simple)[0], Violation::new("closer_known", 3));
 }

@@ -114,7 +114,6 @@ pub(in crate::recording) fn find_query_id(line: &[u8]) -> Option<QueryId> {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(in crate::recording) struct Decoder {
     keyspace: Keyspace,
-    has_declared_peers: bool,
     has_position_error: bool,
 }
 
@@ -205,7 +204,6 @@ impl Decoder {
         let number = HexNumber::from_field(&head.position)?.ok_or_else(|| DecodeError::missing_field("position"))?;
         let placement = self.keyspace.place_node(number);
         register_position(line, &placement.position)?;
-        self.has_declared_peers = true;
         Ok(Decoded { position_error: placement.error, ..DecodedLine::Derived.into() })
     }
 
@@ -242,7 +240,6 @@ impl Decoder {
                 query: *query,
                 wanted: head.wanted.as_u64().and_then(|count| usize::try_from(count).ok()).and_then(NonZeroUsize::new),
                 lists_initial_peers: head.known.is_some(),
-                has_declared_peers: self.has_declared_peers,
             });
         }
         Ok(Decoded { line: head.to_line(at, event), details, position_error })

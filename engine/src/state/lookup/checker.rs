@@ -7,6 +7,7 @@ use std::{mem, time::Duration};
 
 use super::{
     FailingPeer, Lookup, LookupEnd, LookupPeer, PeerStage, RuleSet, RuleViolation, StoreStatus,
+    peer::PEER_TIMEOUT,
     rounds::{Request, Rounds},
     violations::MAX_PEERS_PER_VIOLATION,
 };
@@ -46,6 +47,8 @@ pub(super) struct RuleChecker {
     out_of_order: Vec<Distance>,
     /// Whether a peer has responded or failed since the last request.
     pub(super) has_new_result: bool,
+    /// Whether the most recent result of any request was a failure.
+    has_just_failed: bool,
     /// The peers that had responded when the store phase began, closest first, or `None` before that phase.
     store_candidates: Option<Vec<Distance>>,
     /// Whether a store request may be an attempt to cache a record that the lookup has found.
@@ -62,6 +65,7 @@ impl RuleChecker {
             rounds: None,
             out_of_order: Vec::new(),
             has_new_result: false,
+            has_just_failed: false,
             store_candidates: None,
             may_cache: false,
             violations: Vec::new(),
@@ -159,8 +163,9 @@ impl Lookup {
             Phase::Answered { .. } | Phase::Failed { .. } => {
                 self.check_batch_order();
                 self.checker.has_new_result = true;
+                self.checker.has_just_failed = matches!(rpc.phase, Phase::Failed { .. });
                 match &mut self.checker.rounds {
-                    Some(rounds) if matches!(rpc.phase, Phase::Failed { .. }) => rounds.on_failure(distance),
+                    Some(rounds) if self.checker.has_just_failed => rounds.on_failure(distance),
                     Some(rounds) => rounds.on_response(),
                     None => {}
                 }
@@ -187,19 +192,36 @@ impl Lookup {
         }
     }
 
+    /// Returns whether the lookup is complete and has no request left that could explain a timeout.
+    ///
+    /// A program may report its pending requests as failed when it gives up, so a final failure is an explanation too.
+    pub(in crate::state) fn is_complete_and_idle(&self, now: Timestamp) -> bool {
+        let is_waiting = self.peers.values().any(|peer| {
+            matches!(peer.stage, PeerStage::Dialing | PeerStage::Requested)
+                || peer.store_status == Some(StoreStatus::Pending)
+        });
+        !is_waiting && !self.checker.has_just_failed && self.find_early_end(now).is_none()
+    }
+
     /// Checks that the record was sent to all of the closest peers that responded.
     pub(in crate::state) fn check_copies(&mut self) {
-        let has_stored_any = self.peers.values().any(|peer| peer.store_status.is_some());
-        // With disjoint paths, the recipients depend on which path found each peer.
-        let is_unpredictable = self.checker.rules == RuleSet::DisjointPaths && has_stored_any;
-        if self.checker.rules == RuleSet::Unknown || is_unpredictable {
+        if self.checker.rules == RuleSet::Unknown {
             return;
         }
 
         let responders = self.checker.store_candidates.clone().unwrap_or_else(|| self.responder_distances());
         let required = self.required_count(responders.iter());
-        let recipients: Vec<&LookupPeer> =
+        let mut recipients: Vec<&LookupPeer> =
             responders.iter().take(required).filter_map(|distance| self.peers.get(distance)).collect();
+        if self.checker.rules == RuleSet::DisjointPaths {
+            // The recipients depend on which path found each peer, so only their number is checked. A path that has
+            // given up on a slow peer may have ended before the response arrived.
+            recipients.retain(|peer| has_responded_in_time(peer));
+            if self.peers.values().filter(|peer| peer.store_status.is_some()).count() >= recipients.len() {
+                return;
+            }
+        }
+
         let mut missing: Vec<PeerId> =
             recipients.iter().filter(|peer| peer.store_status.is_none()).map(|peer| peer.id).collect();
 
@@ -255,12 +277,11 @@ impl Lookup {
 
     /// Returns whether the lookup is complete without the initial peers that it was free to leave out.
     ///
-    /// It may rely on responses alone only if one of them returned k peers. Some of those may be dead, so it can still
-    /// run out of peers before k have responded.
+    /// It may rely on responses alone once any of them has returned a peer. In a small network, or among dead peers, it
+    /// can then run out of peers before k have responded.
     fn has_result_without_optional_peers(&self, candidates: &[(&Distance, &LookupPeer)]) -> bool {
         let Some(rounds) = &self.checker.rounds else { return false };
-        let had_full_response =
-            self.peers.values().any(|peer| usize::from(peer.returned_peer_count) >= self.num_results);
+        let has_referrals = self.peers.values().any(|peer| peer.returned_peer_count > 0);
         let considered = || {
             candidates
                 .iter()
@@ -268,7 +289,7 @@ impl Lookup {
         };
 
         let required = self.required_count(considered().map(|(distance, _)| *distance));
-        had_full_response && considered().take(required).all(|(_, peer)| peer.stage == PeerStage::Responded)
+        has_referrals && considered().take(required).all(|(_, peer)| peer.stage == PeerStage::Responded)
     }
 
     fn check_request(&mut self, rpc: &Rpc, distance: &Distance, now: Timestamp) {
@@ -407,4 +428,10 @@ impl Lookup {
             .map(|(distance, _)| *distance)
             .collect()
     }
+}
+
+/// Returns whether a peer certainly responded before libp2p-kad stopped waiting for it.
+fn has_responded_in_time(peer: &LookupPeer) -> bool {
+    let (Some(requested_at), Some(completed_at)) = (peer.requested_at, peer.completed_at) else { return false };
+    completed_at.since(requested_at) + TIMING_TOLERANCE < PEER_TIMEOUT
 }

@@ -18,6 +18,10 @@ use std::collections::{BTreeMap, VecDeque};
 use super::{MAX_TRACKED_PEERS, RuleSet, RuleViolation, violations::MAX_PEERS_PER_VIOLATION};
 use crate::dht::{Distance, PeerId};
 
+/// Limit on the choices that await judgment, each of which is examined at every request. Further choices are accepted.
+/// A round has fewer open choices than α, so only an unusually large α reaches the limit.
+const MAX_OPEN_CHOICES: usize = 20;
+
 /// The history of a lookup's requests, as far as it is needed to judge them.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Rounds {
@@ -72,7 +76,7 @@ struct RoundStart {
 struct Choice {
     peer: PeerId,
     distance: Distance,
-    /// The indices at which the request's round may have begun.
+    /// The indices at which the request's round may have begun, in ascending order.
     starts: Vec<usize>,
     /// The closer peers that were known and unqueried at the time of the request.
     skipped: Vec<PeerId>,
@@ -202,7 +206,7 @@ impl Rounds {
 
         if request.pending == 0 {
             self.starts.push_back(RoundStart { index, had_converged: request.has_converged });
-            if self.starts.len() > self.k.max(self.alpha) {
+            if self.starts.len() > self.k.max(self.alpha).min(MAX_TRACKED_PEERS) {
                 self.starts.pop_front();
             }
         }
@@ -280,28 +284,39 @@ impl Rounds {
     fn settle_choices(&mut self) -> Vec<RuleViolation> {
         let mut violations = Vec::new();
         for choice in std::mem::take(&mut self.open_choices) {
-            match choice.starts.iter().filter_map(|start| self.requests_owed(&choice.distance, *start)).min() {
+            match self.requests_owed(&choice) {
                 Some(0) => {}
                 Some(_) => self.open_choices.push(choice),
                 None => violations.push(choice.into_violation()),
             }
         }
+        self.open_choices.truncate(MAX_OPEN_CHOICES);
         violations
     }
 
-    /// Returns how many peers closer than `distance` a round that began at `start` has yet to query, or `None` if they
-    /// do not all fit into that round.
-    fn requests_owed(&self, distance: &Distance, start: usize) -> Option<usize> {
-        let end = start.saturating_add(self.alpha);
+    /// Returns the smallest number of closer peers that the round of `choice` has yet to query, or `None` if they do
+    /// not all fit into the round, wherever it began.
+    fn requests_owed(&self, choice: &Choice) -> Option<usize> {
+        let mut closer: Vec<&Candidate> = self.closer_candidates(&choice.distance, self.request_count).collect();
+        closer.sort_unstable_by_key(|candidate| self.known_since(candidate));
+        let mut closer = closer.into_iter().peekable();
+
+        // A later start only adds peers, so one pass covers all starts, and the first that fits owes the fewest.
         let mut owed = 0;
-        for candidate in self.closer_candidates(distance, start) {
-            match candidate.queried_at {
-                Some(index) if index >= end => return None,
-                Some(_) => {}
-                None => owed += 1,
+        let mut last_request = 0;
+        for &start in &choice.starts {
+            while let Some(candidate) = closer.next_if(|candidate| self.known_since(candidate) <= Some(start)) {
+                match candidate.queried_at {
+                    Some(index) => last_request = last_request.max(index),
+                    None => owed += 1,
+                }
+            }
+            let end = start.saturating_add(self.alpha);
+            if last_request < end && owed <= end.saturating_sub(self.request_count) {
+                return Some(owed);
             }
         }
-        (owed <= end.saturating_sub(self.request_count)).then_some(owed)
+        None
     }
 
     /// Returns the entry for a peer, which is added if necessary. Returns `None` if too many peers are tracked.
