@@ -79,10 +79,10 @@ pub struct Arguments {
     lang: Option<()>,
     #[command(flatten)]
     options: Options,
-    /// Use a roomier layout for presentations, hiding addresses, agents and indices
+    /// Use a simpler layout for presentations. Hides addresses, agent names and bucket indices
     #[arg(long, global = true, help_heading = help::DISPLAY)]
     present: bool,
-    /// Draw lines and symbols in ASCII, for terminals that render them too wide. Other text is unaffected
+    /// Draw lines and symbols in ASCII. Use this if your terminal renders Unicode symbols too wide
     #[arg(long, global = true, help_heading = help::DISPLAY)]
     ascii: bool,
     /// Color theme: terminal, dark, light, high-contrast, high-contrast-light, color-blind, or one defined in the
@@ -168,7 +168,7 @@ struct Demo {
     /// Skip the guided tour
     #[arg(long)]
     expert: bool,
-    /// Play a script instead of the guided tour, pressing Enter to advance. A #! line at the top of the script can set
+    /// Play a script instead of the guided tour. Press Enter to advance. A #! line at the top of the script can set
     /// options
     #[arg(long, value_name = "FILE", value_parser = path_parser().map(StartupScript::File))]
     script: Option<StartupScript>,
@@ -213,7 +213,7 @@ struct Run {
     /// Print all events as JSON Lines instead of printing results
     #[arg(long)]
     json: bool,
-    /// Print the script's comments too, and wait for an answer at each `quiz`
+    /// Also print the script's comments, and wait for an answer to each `quiz`
     #[arg(long, conflicts_with = "json", requires = "script")]
     captions: bool,
 
@@ -238,13 +238,13 @@ struct Run {
 
 #[derive(Debug, Args)]
 struct Attach {
-    /// Socket opened by `kadscope serve` or your own program, or a recording in progress
+    /// Path to the node's socket (see `kadscope serve`), or to a recording that is still being written
     #[arg(value_name = "SOCKET|FILE", required_unless_present = "command", value_parser = path_parser())]
     place: Option<PathBuf>,
     /// Print the node's events as JSON Lines and read commands from standard input, instead of opening the explorer
     #[arg(long)]
     lines: bool,
-    /// Run a command on the node, print its result and exit with its status (repeatable)
+    /// Run a command on the node, print the result, and exit with the command's status (repeatable)
     #[arg(short = 'c', long = "command", value_name = "COMMAND", conflicts_with = "lines")]
     run: Vec<String>,
     /// Program to launch, with its arguments. It must write the node's events to standard output

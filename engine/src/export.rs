@@ -49,7 +49,7 @@ pub fn render_document(
         let crawl = last_crawl()?;
         if !crawl.plan.read_tables {
             return Err(format!(
-                "export: {} not saved: this format shows routing tables, but the last crawl did not read any. Run \
+                "export: {} not saved: this format requires routing tables, but the last crawl did not read any. Run \
                  `crawl --tables` first",
                 path.display()
             ));

@@ -10,9 +10,9 @@ use kadscope_engine::state::lookup::RuleSet;
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Rules {
-    /// Any lookup that the Kademlia paper allows, including a final round to all of the k closest peers
+    /// Accept any lookup that the Kademlia paper allows, including a final round of requests to the k closest peers
     Paper,
-    /// Always query the closest peers, with at most alpha requests pending
+    /// Require lookups to query the closest peers first, with at most alpha requests pending
     Simple,
     /// Match libp2p-kad, which sends up to k requests at once when stalled and skips a peer after 10 seconds
     Libp2p,

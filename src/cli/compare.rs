@@ -39,7 +39,7 @@ pub(super) struct Compare {
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "20", value_parser = parse_bucket_size)]
     k: Vec<usize>,
 
-    /// Numbers of concurrent requests per lookup to compare [default: 3, or k if smaller]
+    /// Values of alpha (concurrent requests per lookup) to compare [default: 3, or k if smaller]
     #[arg(long, value_name = "N,…", value_delimiter = ',', value_parser = parse_alpha)]
     alpha: Vec<usize>,
 
@@ -68,7 +68,7 @@ pub(super) struct Compare {
     #[arg(long)]
     json: bool,
 
-    /// Plot the success rate and its 95% CI to FILE, with the first --vary on the x axis
+    /// Plot the success rate and its 95% CI to FILE. The x axis shows the first --vary variable
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
     svg: Option<PathBuf>,
 

@@ -97,8 +97,8 @@ pub(super) struct Options {
     #[arg(long, value_name = "NAME", value_parser = parse_protocol)]
     #[arg(help_heading = help::NETWORK)]
     pub(super) protocol: Option<String>,
-    /// A server responds to requests, while a client only sends them. With auto, the node is a server only if
-    /// --external is set [default: server]
+    /// Kademlia mode. A server responds to requests, while a client only sends them. In auto mode, the node is a
+    /// server only if --external is set [default: server]
     #[arg(long, value_parser = PossibleValuesParser::new(MODES).try_map(|word| word.parse::<ModeChoice>()))]
     #[arg(help_heading = help::NETWORK)]
     pub(super) mode: Option<ModeChoice>,
@@ -131,7 +131,8 @@ pub(super) struct Options {
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     #[arg(help_heading = help::KADEMLIA)]
     pub(super) republish: Option<Duration>,
-    /// Limit each node to N values, and to provider records for N keys [default: 1024]
+    /// Maximum number of values that a node stores. The same limit applies to keys with provider records
+    /// [default: 1024]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     #[arg(help_heading = help::KADEMLIA)]
     pub(super) max_records: Option<u32>,

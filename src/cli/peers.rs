@@ -152,8 +152,8 @@ impl<'a> PeerFile<'a> {
             return Err(match first_invalid_word {
                 Some(word) if has_addresses && !word.looks_like_address => {
                     format!(
-                        "{path}: found no addresses with a peer ID; add /p2p/ID to each, or list only addresses, \
-                         one per line"
+                        "{path}: found no addresses with a peer ID; add /p2p/ID to each address, or list only \
+                         addresses, one per line"
                     )
                 }
                 Some(word) => word.message,

@@ -354,7 +354,7 @@ fn metrics_port_defaults_to_loopback() {
 fn invalid_arguments_are_explained() {
     for (line, expected) in [
         ("kadscope --k 0", "k must be at least 1"),
-        ("kadscope --k 21", "libp2p-kad always uses 20"),
+        ("kadscope --k 21", "libp2p-kad has a fixed limit of 20"),
         ("kadscope --k many", "expected a number"),
         ("kadscope --alpha 0", "--alpha must be between 1 and 20"),
         ("kadscope --k 4 --alpha 5", "--alpha must be between 1 and 4"),

@@ -124,8 +124,8 @@ pub(super) fn parse_bucket_size(text: &str) -> Result<usize, String> {
         Ok(k @ 1..=MAX_K) => Ok(k),
         Ok(0) => Err("k must be at least 1".to_owned()),
         Ok(_) => Err(format!(
-            "k must be at most {MAX_K}, because libp2p-kad always uses {MAX_K} for responses, bootstraps and the \
-             initial peers of a lookup"
+            "k must be at most {MAX_K}, because libp2p-kad has a fixed limit of {MAX_K} peers for responses, for \
+             bootstraps and for starting a lookup"
         )),
         Err(_) => Err(format!("expected a number from 1 to {MAX_K}")),
     }

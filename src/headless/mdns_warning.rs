@@ -21,8 +21,8 @@ pub(super) fn warning_for_query(state: &State, query: QueryId) -> Option<String>
 
     let location = peer.addresses.first().map(|address| format!(" at {address}")).unwrap_or_default();
     Some(format!(
-        "{}{location} is responding to queries. It was discovered by mDNS and may belong to another test. To isolate \
-         this node, use --no-mdns or a unique --protocol",
+        "{}{location} is responding to queries. That peer was discovered by mDNS and may belong to another test. To \
+         isolate this node, use --no-mdns or a unique --protocol",
         short_id(&peer.id)
     ))
 }

@@ -78,7 +78,9 @@ pub(super) fn format_records(view: SessionView, node: Option<PeerId>) -> Result<
         && node != state.session.peer
     {
         let name = peer_name(demo, &node);
-        return Err(format!("records {name}: a script lists only the selected node's records; run `be {name}` first"));
+        return Err(format!(
+            "records {name}: a script can list only the selected node's records; run `be {name}` first"
+        ));
     }
 
     let [values, providers] = state.records.counts();

@@ -25,7 +25,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Tab Shift-Tab",
-        description: "complete the word; press again for the next or previous candidate",
+        description: "complete the current word; press again to cycle through the completions",
         scope: Scope::CommandLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("Tab", HintLabel::Complete)),
@@ -241,7 +241,7 @@ pub static BINDINGS: &[Binding] = &[
     // Keys on an empty command line.
     Binding {
         keys: "Enter",
-        description: "in a script or the tour: run the suggested command, or advance its query by one step",
+        description: "in a script or the tour: run the suggested command, or advance a paused query",
         scope: Scope::Prompt,
         condition: Precondition::Script,
         hint: Some(Hint::new("Enter", HintLabel::Next)),
@@ -249,7 +249,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Enter",
-        description: "in a recorded lecture, with --present: replay the presenter's next step",
+        description: "when replaying a lecture with --present: play the presenter's next step",
         scope: Scope::Prompt,
         condition: Precondition::Lecture,
         hint: Some(Hint::new("Enter", HintLabel::Next)),
@@ -308,7 +308,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Enter",
-        description: "open the selected peer, bucket, query, notice or node; on a node's page, switch to that node",
+        description: "open the selected item; on a demo node's page, switch to that node",
         scope: Scope::Panes,
         condition: Precondition::Always,
         hint: Some(Hint::new("Enter", HintLabel::Open)),
@@ -337,8 +337,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Esc",
-        description: "close the current page, bucket, filter, network view or zoom; if none is open, return to the \
-                      prompt",
+        description: "go back one level (for example, close a page or clear a filter), or return to the prompt",
         scope: Scope::Everywhere,
         condition: Precondition::Always,
         hint: Some(Hint::new("Esc", HintLabel::Back)),
@@ -354,8 +353,8 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "?",
-        description: "explain the focused pane or page; at the prompt, explain the diagram or map and list all keys \
-                      and commands",
+        description: "explain the focused pane or page; at the prompt, show the full help, including the diagram or \
+                      map legend",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("?", HintLabel::Explain)),
@@ -371,7 +370,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "{ }",
-        description: "in a recording: jump to the start or end; in a viewer, the end is the present",
+        description: "jump to the start or end of a recording; in a viewer, } returns to the live view",
         scope: Scope::EmptyLine,
         condition: Precondition::Replay,
         hint: Some(Hint::new("{}", HintLabel::StartOrEnd)),
@@ -382,7 +381,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: ", .",
-        description: "in a recording: jump to the previous or next turning point of a query",
+        description: "in a recording: jump to the previous or next milestone in a query",
         scope: Scope::EmptyLine,
         condition: Precondition::Replay,
         hint: Some(Hint::new(",.", HintLabel::Round)),
@@ -439,7 +438,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "< >",
-        description: "in the demo network or a crawl: reverse the sort order, or sort by the next column",
+        description: "in a list of demo nodes or crawled peers: < reverses the order, > sorts by the next column",
         scope: Scope::EmptyLine,
         condition: Precondition::NodesPane,
         hint: Some(Hint::new("< >", HintLabel::Sort)),
@@ -450,7 +449,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "< >",
-        description: "in the request timeline: reverse the sort order, or sort by start time, distance or duration",
+        description: "in the request timeline: < reverses the order, > sorts by start time, distance or duration",
         scope: Scope::Panes,
         condition: Precondition::TimelineShown,
         hint: Some(Hint::new("< >", HintLabel::Sort)),
@@ -469,8 +468,8 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: ";",
-        description: "cycle through the views: diagram with timeline, timeline, diagram, query table (on F6: map, \
-                      list, last crawl)",
+        description: "switch between the diagram, timeline and query table; on F6, between the map, list and last \
+                      crawl",
         scope: Scope::EmptyLine,
         condition: Precondition::NoPage,
         hint: Some(Hint::new(";", HintLabel::View)),
@@ -510,8 +509,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "PageUp PageDown",
-        description: "move up or down ten rows; at the prompt with --present, go back or forward in a script or \
-                      recording",
+        description: "move up or down ten rows; at the prompt with --present, step through a script or recording",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: None,
@@ -568,7 +566,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "F2 … F8, Alt-2 … Alt-8",
-        description: "show peers, buckets, queries, notices, demo network, records, requests",
+        description: "show the peers, buckets, queries, notices, demo network, records or requests",
         scope: Scope::Everywhere,
         condition: Precondition::Always,
         hint: None,

@@ -156,7 +156,7 @@ impl Guess {
         match self.rule {
             StepReason::Finished(_) => "the closest peers that responded, which receive the record".to_owned(),
             StepReason::Stalled => {
-                format!("the {count} closest peers not yet queried. A stalled lookup queries up to k at once")
+                format!("the {count} closest peers not yet queried. A stalled lookup queries up to k peers at once")
             }
             _ if count == 1 => "the closest peer not yet queried".to_owned(),
             _ => format!("the {count} closest peers not yet queried"),

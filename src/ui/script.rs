@@ -25,7 +25,7 @@ const TOUR_STOPPED_NODES: usize = 2;
 const VALUE_SURVIVED_CAPTION: &str =
     "The value survived, because the other nodes still hold it. This is why every value is sent to {k} nodes.";
 /// Replaces that caption if the stopped nodes may have held every copy.
-const VALUE_AT_RISK_CAPTION: &str = "{verdict}. More copies would be safer: real networks store 20.";
+const VALUE_AT_RISK_CAPTION: &str = "{verdict}. More copies would be safer; real networks store 20 copies.";
 /// The caption shown while a query continues after the last guess.
 const NO_GUESS_LEFT_CAPTION: &str = "Press Enter to finish the lookup step by step.";
 /// The weight of a stepped query in the progress bar. Few lookups take more key presses than this.
@@ -496,7 +496,7 @@ impl Script {
         let script_kind: &str = self.origin.into();
         let restart = if self.origin == ScriptOrigin::Tour { "tour" } else { "script again" };
         StatusMessage::error(format!(
-            "the {script_kind} has ended: `{restart}` starts it over, `help` lists all commands"
+            "the {script_kind} has ended: type `{restart}` to start over, or `help` for all commands"
         ))
     }
 

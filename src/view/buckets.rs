@@ -350,7 +350,9 @@ fn table_problem(scene: &Scene) -> Option<String> {
     let state = scene.state;
     if state.buckets.entry_count() > 0 {
         let peer = names::full(scene, &state.rejected_by()?);
-        return Some(format!("{peer} will not add this node until it knows a second peer. Use `dial` to add one."));
+        return Some(format!(
+            "{peer} will not add this node until this node knows another peer. Use `dial` to add a peer."
+        ));
     }
     if let Some(reason) = state.explain_empty_program_table() {
         return Some(text::escape(&format!("{reason}.")).into_owned());
@@ -398,7 +400,7 @@ fn draw_members(canvas: &mut Canvas, area: Rect, scene: &Scene, cpl: u16) -> Ove
     let (summary, list) = split_top(area, 1);
     canvas.render_widget(summary_line(scene, cpl, area.width), padded(summary));
     if state.buckets.get(cpl).is_none() {
-        let message = "No known peer has this prefix. Lookups and `bootstrap` may find some.";
+        let message = "No known peer has this prefix. A lookup or `bootstrap` may find such peers.";
         pane::draw_message(canvas, list, theme.quiet, message);
         return Overflow::default();
     }

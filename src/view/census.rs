@@ -130,8 +130,8 @@ fn write_density(page: &mut PageWriter, scene: &Scene, census: &Census) {
     }
     page.heading("Density around this node");
     page.paragraph(
-        "Columns: prefix length in bits, peers that share that prefix with this node, and the number expected by \
-         chance.",
+        "Each row shows a prefix length in bits, how many peers share that prefix with this node, and the expected \
+         count.",
     );
 
     // The bars use a logarithmic scale, since each bit halves the expected count.

@@ -39,7 +39,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, within: Option<Duratio
         state.routing_changes.newest_first(now, within).take(MAX_LISTED_CHANGES).any(|(_, change)| is_inferred(change));
     if has_inferred {
         page.blank_line();
-        page.paragraph("~ marks an inferred change: kad reports nothing when it drops a pending peer.");
+        page.paragraph("~ marks an inferred change, since kad does not report dropped pending peers.");
     }
     match state.routing_changes.evicted_count {
         0 => {}

@@ -125,7 +125,7 @@ fn write_identification(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
         (Some(true), _) => "server (responds to requests)",
         (Some(false), _) => "client, or does not support Kademlia (receives no requests)",
         (None, _) if is_agent_hidden && peer.status == PeerStatus::Connected => {
-            "unknown until the peer identifies itself or a request reveals it"
+            "unknown until the peer identifies itself or is sent a request"
         }
         (None, _) => "not known yet",
     };

@@ -409,7 +409,7 @@ fn why_empty(scene: &Scene) -> String {
     } else if scene.ui.is_replay() || session.program.is_some() {
         "No peers known yet.".to_owned()
     } else if session.is_demo() {
-        "This node knows no peers yet. Use `bootstrap` or `dial` to connect it.".to_owned()
+        "This node knows no peers yet. Use `bootstrap` or `dial` to find peers.".to_owned()
     } else if has_no_interface {
         "No network interface is up. Connect to a network, or run `kadscope demo`.".to_owned()
     } else if session.mdns && has_no_ipv4 {

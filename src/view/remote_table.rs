@@ -78,8 +78,8 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     }
     page.blank_line();
     page.paragraph(
-        "These entries were reported by the peer and may be stale. Peers do not report pending entries, entries \
-         without an address, or the order and age of their entries.",
+        "These entries were reported by the peer and may be stale. Peers do not report pending entries or entries \
+         without an address. The order and age of the entries are unknown.",
     );
 }
 

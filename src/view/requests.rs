@@ -116,8 +116,8 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
         } else if state.session.program.is_some() {
             "No incoming requests since kadscope attached."
         } else {
-            "No incoming requests yet. Other peers send requests once this node is in their routing tables; clients \
-             never receive any."
+            "No incoming requests yet. Other peers send requests once this node is in their routing tables. Clients \
+             never receive requests."
         };
         pane::draw_message(canvas, area, Style::new(), message);
         return Overflow::default();

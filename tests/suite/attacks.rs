@@ -240,7 +240,7 @@ async fn attacks_are_refused_in_network_with_outside_connections() {
     for config in [listening, dialing, over_tcp] {
         let mut network = NodeHarness::start_demo_with_config(config).await;
         for line in ["sybils coffee", "liars 50"] {
-            network.assert_fails(line, "refused: nodes may lie only in an isolated network").await;
+            network.assert_fails(line, "refused: nodes may be made malicious only in an isolated network").await;
         }
 
         assert_eq!(network.demo.borrow().nodes.len(), 5);

@@ -948,7 +948,7 @@ fn record_and_request_lists_describe_selected_node() {
         assert_eq!(count_lines("ok: No changes yet."), 1, "{stdout}");
         assert_contains(&stdout, "ok: FIND_NODE: 1 in, 0 out\n");
         assert_contains(&stdout, "PUT_VALUE: 1 in, 0 out");
-        assert_contains(&stdout, "not ok: records n3: a script lists only the selected node's records");
+        assert_contains(&stdout, "not ok: records n3: a script can list only the selected node's records");
         assert_exit_code(&output, 1);
     }
 }

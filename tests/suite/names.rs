@@ -144,10 +144,7 @@ fn hint_explains_how_argument_is_interpreted() {
         (format!("forget /ip4/1.2.3.4/tcp/1/p2p/{PEER}"), Some(format!("peer {PEER}"))),
         (format!("get /ipns/{PEER}"), Some(format!("IPNS record of peer {PEER}"))),
         (format!("put /pk/{PEER}"), Some(format!("public key of peer {PEER}"))),
-        (
-            format!("put {HELLO_V1}"),
-            Some("used as text: values are not stored under CIDs; try provide or providers".to_owned()),
-        ),
+        (format!("put {HELLO_V1}"), Some("this CID is treated as text; for CIDs, use provide or providers".to_owned())),
         (format!("providers \"{HELLO_V1}\""), None),
         ("get greeting".to_owned(), None),
         ("providers".to_owned(), None),

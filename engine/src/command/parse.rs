@@ -143,8 +143,8 @@ impl fmt::Display for Interpretation {
             Self::Name(Name::Record(Namespace::Ipns, peer)) => write!(f, "IPNS record of peer {peer}"),
             Self::Name(Name::Record(Namespace::Pk, peer)) => write!(f, "public key of peer {peer}"),
             Self::Hashed(key) => f.write_str(&display_key(key)),
-            Self::ResemblesName => f.write_str("used as text: not a valid CID or a known peer or node"),
-            Self::CidAsText => f.write_str("used as text: values are not stored under CIDs; try provide or providers"),
+            Self::ResemblesName => f.write_str("this key is plain text; no CID, peer or node matches"),
+            Self::CidAsText => f.write_str("this CID is treated as text; for CIDs, use provide or providers"),
         }
     }
 }

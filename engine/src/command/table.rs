@@ -34,7 +34,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["put_provider", "start_providing"],
         arguments: "KEY",
         example: "provide hash:greeting",
-        about: "announce this node as a provider (peers store the first k)",
+        about: "announce this node as a provider (at most k per key)",
         parse: |args| {
             let has_leading_option = args.eat_exact_flag("--region");
             let key = args.content_key()?;
@@ -140,7 +140,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "[PEER]…",
         example: "guess",
-        about: "predict which peers the next step queries, then run it",
+        about: "predict which peers will be queried next, then step",
         parse: |args| Ok(Session(SessionCommand::Guess { peers: args.peers()? })),
     },
     CommandSpec {
@@ -156,7 +156,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &[],
         arguments: "MULTIADDR|PEER KEY",
         example: "ask /ip4/127.0.0.1/tcp/4001 greeting",
-        about: "request a key's value, providers and closer peers from one peer",
+        about: "query one peer for a key's value, providers and closer peers",
         parse: |args| {
             Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Key(args.content_key()?) }))
         },
@@ -349,7 +349,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["goto"],
         arguments: "DUR|-DUR|PERCENT|now|at TIME",
         example: "jump 1m30s",
-        about: "in a recording: go to a time, or to a percentage of its length",
+        about: "go to a time or a percentage position in a recording",
         parse: |args| Ok(Session(SessionCommand::Jump { target: args.jump_target()? })),
     },
     CommandSpec {
@@ -398,7 +398,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         about: "summarize the last crawl, or the peer density around a key",
         parse: |args| Ok(Session(SessionCommand::Census { key: args.optional_key()? })),
     },
-    CommandSpec::simple("mdns", "show received mDNS messages, their senders, and which were ignored", |_| {
+    CommandSpec::simple("mdns", "show incoming mDNS messages, including those that were ignored", |_| {
         Ok(Session(SessionCommand::Mdns))
     }),
     CommandSpec {

@@ -44,8 +44,8 @@ impl Network {
         if self.plan.node_config(NodeIndex::FIRST).is_isolated() {
             return Ok(());
         }
-        Err("refused: nodes may lie only in an isolated network. Start one without --tcp, --listen, \
-             --mdns, --peer and --external"
+        Err("refused: nodes may be made malicious only in an isolated network. Restart the demo without --tcp, \
+             --listen, --mdns, --peer or --external"
             .to_owned())
     }
 
@@ -70,7 +70,7 @@ impl Network {
         {
             return Ok(format!(
                 "started {names} close to {key}, but {closer} happens to be closer and will store a copy, so the \
-                 sybils cannot hide this key. Try a different one"
+                 sybils cannot hide this key. Try a different key"
             ));
         }
         Ok(format!(

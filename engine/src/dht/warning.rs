@@ -29,8 +29,9 @@ pub enum Warning {
     /// An old Go peer checked this node's routing table and found no other peer in it, so it does not add this node to
     /// its own.
     #[error(
-        "{peer} checked this node's routing table and found no other peers. Kubo does not add such nodes to its own \
-         table or return them in responses. Connect to another node with `dial`; Kubo checks again after a few minutes",
+        "{peer} checked this node's routing table and found no other peers. Kubo will not add this node to its own \
+         table until this node knows another peer. Connect to another node with `dial`; Kubo checks again after a few \
+         minutes",
         peer = short_id(.0)
     )]
     #[strum(serialize = "names_nobody")]
@@ -38,9 +39,9 @@ pub enum Warning {
     /// A peer observes this server at an address on which it does not listen. The node is probably behind NAT, so peers
     /// that add it to their routing tables cannot reach it.
     #[error(
-        "this node seems to be behind NAT: {} sees it at {at}, which it is not listening on. Unreachable servers slow \
-         down the peers that add them to their routing tables. Restart with --mode client, or with --external ADDR if \
-         your router forwards a port",
+        "this node seems to be behind NAT: {} sees it at {at}, but this node is not listening on that address. \
+         Unreachable servers slow down the peers that add them to their routing tables. Restart with --mode client, or \
+         with --external ADDR if your router forwards a port",
         short_id(.by)
     )]
     SeenElsewhere { by: PeerId, at: String },
@@ -154,7 +155,7 @@ pub enum Warning {
         any: String,
     },
     /// An existing recording ended in a partial line or in zero bytes, as happens after a power failure.
-    #[error("{file} ended in {bytes} damaged bytes, possibly from a power failure; moved them to {moved_to}")]
+    #[error("{file} had {bytes} damaged bytes at the end, possibly from a power failure; moved them to {moved_to}")]
     DamagedEnd {
         file: String,
         bytes: u64,
@@ -200,7 +201,7 @@ pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {
     match (address.iter().next(), failure) {
         (Some(Protocol::Dnsaddr(name)), Failure::NoSuchName) => format!(
             "the DNS server returned no TXT record with addresses for _dnsaddr.{name}. Some routers never return TXT \
-             records; in that case, use a peer's IP address (with --network, pass it to --bootstrap)"
+             records. If your router is one of them, use a peer's IP address (with --network, pass it to --bootstrap)"
         ),
         (_, Failure::ClosedThere) => format!("{failure}{CLOSED_HANDSHAKE_HINT}"),
         _ => failure.to_string(),

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The error message for a network command during a replay.
-pub const UNAVAILABLE_IN_REPLAY_MESSAGE: &str = "not possible in a recording, which has no live network";
+pub const UNAVAILABLE_IN_REPLAY_MESSAGE: &str = "not possible in a recording, because there is no live network";
 
 /// Controls a replay. The player stops when this is dropped.
 pub struct ReplayControls {

@@ -6,7 +6,7 @@ use super::push_bounded;
 use crate::dht::{Change, RoutingChange, Timestamp};
 
 pub const NO_CHANGES_MESSAGE: &str =
-    "No changes yet. A peer is added when this node connects to it, or when it connects to this node.";
+    "No changes yet. Peers are added to the routing table when a connection is established.";
 
 /// The number of changes to retain. This covers hours on a quiet node, and minutes under churn.
 const MAX_CHANGES: usize = 1_000;

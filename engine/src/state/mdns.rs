@@ -9,8 +9,9 @@ use crate::dht::{Announcement, IgnoredResponse, MdnsInterface, MdnsReport, PeerI
 
 pub const MDNS_OFF_MESSAGE: &str =
     "mDNS is off: to enable it, start without --no-mdns or run a demo network with --tcp --mdns.";
-pub const MDNS_INACTIVE_MESSAGE: &str = "mDNS is not active on any interface yet. It normally starts within seconds, \
-    but needs a non-loopback IPv4 address. Check the notices for errors.";
+pub const MDNS_INACTIVE_MESSAGE: &str = "mDNS is not active on any interface yet. mDNS normally starts within \
+                                         seconds, but it needs a non-loopback IPv4 address. Check the notices for \
+                                         errors.";
 
 /// The number of ignored messages to retain. Only the latest one is kept for each sender and reason.
 const MAX_IGNORED: usize = 20;

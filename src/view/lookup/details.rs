@@ -97,7 +97,10 @@ fn format_hops(scene: &Scene, lookup: &Lookup) -> String {
     let nodes = scene.state.session.nodes.max(scene.demo.nodes.len());
     let log2 = u32::try_from(nodes).map_or(0.0, f64::from).log2();
     if lookup.ended.is_some() && (1.0..log2).contains(&hops.into()) && scene.state.session.k > 1 {
-        format!("{hops}, fewer than log2({nodes}) = {log2:.1}: buckets hold several peers, so a hop gains several bits")
+        format!(
+            "{hops}, fewer than log2({nodes}) = {log2:.1}: with several peers per bucket, a hop can gain several \
+             bits"
+        )
     } else {
         hops.to_string()
     }
@@ -156,7 +159,7 @@ fn format_peers<'a>(scene: &Scene, peers: impl Iterator<Item = &'a PeerId>, unli
 fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &QueryScore) {
     let mut closest = format!("{} of {}{} found", score.found, score.closest_count, score.population);
     if score.is_local_among_closest {
-        closest.push_str(". This node is among the closest too, but a response never includes the requester");
+        closest.push_str(". This node is among the closest too, but peers never return the requesting node");
     }
     page.field("true closest", &closest);
     match query.kind {

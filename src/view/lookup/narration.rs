@@ -204,8 +204,11 @@ fn as_sentence(text: &str) -> String {
 pub(super) fn progress(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<Span<'static>> {
     let broken = scene.state.visible_violations(query);
     let Some(first) = broken.first() else { return explain(scene, query, lookup).map(Span::raw) };
-    let opening =
-        if broken.len() > 1 { "This lookup breaks several rules. First, it" } else { "This lookup breaks a rule: it" };
+    let opening = if broken.len() > 1 {
+        "This lookup breaks several rules. For example, it"
+    } else {
+        "This lookup breaks a rule: it"
+    };
     let violation = first.describe(|peer| names::short(scene, peer));
     Some(Span::styled(as_sentence(&format!("{opening} {violation}")), scene.theme.bad))
 }
@@ -252,7 +255,7 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
 fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
     match end {
         LookupEnd::TimedOut if query.outcome.timed_out => "The lookup timed out.".to_owned(),
-        LookupEnd::TimedOut => "The lookup was stopped early, with peers left to query.".to_owned(),
+        LookupEnd::TimedOut => "The lookup was stopped early, before it had queried all candidates.".to_owned(),
         LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),
         LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),
         LookupEnd::ClosestResponded => format!("The lookup ended when {} had responded.", final_peers(lookup)),
@@ -277,16 +280,17 @@ fn explain_running(query: &Query, lookup: &Lookup) -> String {
         let candidates = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed).take(wanted);
         let responded = candidates.filter(|hop| hop.stage == PeerStage::Responded).count();
         return format!(
-            "No closer peers turned up, so the lookup now queries up to {wanted} (k) at once; {responded} of the \
-             closest have responded."
+            "The lookup has stalled and now queries up to {wanted} (k) peers at once; {responded} of the closest \
+             peers have responded."
         );
     }
     if query.kind == Kind::Get && query.best_value().is_some() {
         return format!(
-            "The lookup continues until the {wanted} closest peers have responded, in case one has a different value."
+            "The lookup continues until the {wanted} closest peers have responded, in case any of them has a \
+             different value."
         );
     }
-    format!("Querying the closest known peers, {alpha} (α) at a time, until the {wanted} closest have responded.")
+    format!("Querying the closest known peers, {alpha} (α) at a time, until the {wanted} closest peers have responded.")
 }
 
 /// Explains which peers the next step of a paused lookup queries, and why.
@@ -358,8 +362,8 @@ fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Stri
         )
     } else {
         format!(
-            "No live peer closer than {best} has turned up. The lookup ends only when the {wanted} closest have all \
-             responded, so you query {queried} next (▸)."
+            "No live peer closer than {best} has turned up. The lookup ends only when the {wanted} closest peers have \
+             all responded, so you query {queried} next (▸)."
         )
     }
 }

@@ -49,7 +49,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
 fn hint(scene: &Scene) -> String {
     let Scene { state, ui, .. } = *scene;
     let hint = if ui.is_replay() {
-        "No queries yet. Press ) to jump to the next one."
+        "No queries yet. Press the ) key to skip ahead."
     } else if state.program.is_awaiting_first_poll() {
         return "The program has not responded yet.".to_owned();
     } else if state.session.program.is_some() && !state.queries.is_empty() {

@@ -62,7 +62,7 @@ fn write_history(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
         page.blank_line();
         page.paragraph(
             "TTLs are sent in whole seconds. A copy sent in the last second before expiry has TTL 0, which means “no \
-             expiry”. The receiver then gives it a full new TTL.",
+             expiry”. The receiver then stores the copy with a full new TTL.",
         );
     }
 }
@@ -108,7 +108,8 @@ fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let was_published_here = record.arrivals.iter().any(|arrival| arrival.origin == RecordOrigin::Typed);
     if was_published_here && record.identity.provider().is_none() && record.publisher.is_none() {
         page.paragraph(
-            "This copy has no publisher. It replaced this node's own record, so this node has stopped republishing it.",
+            "This copy has no publisher. The copy replaced this node's own record, so this node has stopped \
+             republishing the value.",
         );
     }
     let since = record.first_arrived_at.map(|since| text::format_ago(since, scene.now));
@@ -148,7 +149,7 @@ fn write_value(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
         return;
     }
     let Some(value) = record.value.as_deref() else {
-        page.paragraph("Values over 1,024 bytes are not shown here. Use `get` to fetch this one.");
+        page.paragraph("Values over 1,024 bytes are not shown here. Use `get` to fetch the value.");
         return;
     };
 

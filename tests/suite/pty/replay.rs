@@ -92,7 +92,7 @@ fn replay_moves_by_event_round_query_and_time() {
     wait_for_event(&session, |event| event == 1);
 
     for line in ["put x y", "kill n3", "record x.jsonl"] {
-        session.run(line, "not possible in a recording, which has no live network");
+        session.run(line, "not possible in a recording, because there is no live network");
         session.type_keys(&["x", key::BACKSPACE].concat());
         session.wait_until_hidden("not possible in a recording");
     }

@@ -206,7 +206,7 @@ fn damaged_end_of_recording_is_set_aside() {
         let folder = temp_dir();
         write_file(&folder, "rec", &damage);
         let mut server = Server::start_in(folder, &["--record", "rec"]);
-        server.wait_for_notice(&format!("rec ended in {} damaged bytes", damage.len()));
+        server.wait_for_notice(&format!("rec had {} damaged bytes", damage.len()));
         server.stop();
         assert_eq!(server.read("rec.damaged"), damage);
         assert_playable(&server.read("rec"));

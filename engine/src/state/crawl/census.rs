@@ -9,8 +9,8 @@ use crate::{
 };
 
 pub const NO_CRAWL_MESSAGE: &str = "No crawl yet. `crawl` visits every peer it can reach, starting from the routing \
- table. It shows which implementations are in use and which peers are unreachable. `crawl --tables` also reads every \
- routing table.";
+ table. The results show which implementations are in use and which peers are unreachable. `crawl --tables` also \
+ reads every routing table.";
 pub const PARTIAL_CRAWL_MESSAGE: &str = "Incomplete crawl: these results cover only part of the network.";
 
 /// The longest prefix for which the density is measured.

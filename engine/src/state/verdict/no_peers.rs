@@ -44,7 +44,8 @@ pub(super) fn explain_empty_table(state: &State) -> String {
     let last_change = state.routing_changes.newest_first(Timestamp::default(), None).next();
     let last_cause = last_change.and_then(|(_, change)| change.cause);
     if state.session.is_demo() && last_cause == Some(ChangeCause::NoServer) {
-        "No peers to query: all other nodes are clients. Run `unreachable off`, or run `mode server` on one of them"
+        "No peers to query: all other nodes are clients. Run `unreachable off`, or switch to another node and run \
+         `mode server`"
             .to_owned()
     } else if !state.peers.is_empty() {
         format!("No peers to query: {}", explain_unusable_peers(state))

@@ -117,14 +117,14 @@ fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
 
     let has_no_address = state.program.external_addresses.as_ref().is_some_and(Vec::is_empty);
     if state.session.program.is_some() && (has_no_address || query.outcome.is_unused) {
-        return ". The announcement included no address, so this node can be found only through recipients that have it \
-            in their routing table. Call `Swarm::add_external_address` with a reachable address"
+        return ". The announcement included no address, so only recipients that have this node in their routing table \
+                can tell others how to reach it. Call `Swarm::add_external_address` with a reachable address"
             .to_owned();
     }
     if query.outcome.is_unused && total < query.stored_at.len() {
         return ". The announcement included no externally reachable address. Go, JavaScript and Python peers will \
-            ignore it, and other peers will return it only if this node is in their routing table. Set an address with \
-            --external ADDR"
+                ignore the announcement. Other peers will return it only if this node is in their routing table. Set \
+                an address with --external ADDR"
             .to_owned();
     }
 
@@ -171,7 +171,7 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
 
     let k = state.session.k;
     if remote_count + usize::from(is_local_provider) >= k {
-        let _ = write!(text, ". There may be more, since many peers store only {k} per key");
+        let _ = write!(text, ". There may be more providers, since many peers store only {k} per key");
     }
     success(text)
 }

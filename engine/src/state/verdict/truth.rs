@@ -153,9 +153,10 @@ fn describe_stopped_providers(query: &Query) -> Option<String> {
 
     let text = match (stopped, total) {
         (0, _) => return None,
-        (1, 1) => "This provider has stopped, but peers will return it until its record expires".to_owned(),
+        (1, 1) => "This provider has stopped, but peers will keep returning it until its record expires".to_owned(),
         _ if stopped == total => {
-            "All of these providers have stopped, but peers will return them until their records expire".to_owned()
+            "All of these providers have stopped, but peers will keep returning them until their records expire"
+                .to_owned()
         }
         _ => format!("{stopped} of these providers {} stopped", by_count(stopped, "has", "have")),
     };

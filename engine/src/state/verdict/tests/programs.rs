@@ -68,8 +68,8 @@ fn announcement_without_an_address_depends_on_the_peers_that_were_told() {
     let text = "provide k: told 1 peer that this node has it (the protocol has no acknowledgment)";
     announce(program()).finish().assert_success(text);
     announce(program_with_addresses(Vec::new())).finish().assert_success(&format!(
-        "{text}. The announcement included no address, so this node can be found only through recipients that have it \
-         in their routing table. Call `Swarm::add_external_address` with a reachable address"
+        "{text}. The announcement included no address, so only recipients that have this node in their routing table \
+         can tell others how to reach it. Call `Swarm::add_external_address` with a reachable address"
     ));
 }
 
