@@ -259,9 +259,11 @@ fn short_result(scene: &Scene, query: &Query) -> String {
         }
         (Kind::Provide | Kind::Reprovide, _) => format!("announced to {}", format_peer_count(query.stored_at.len())),
         (Kind::Providers, _) => pluralize(query.providers.len() + query.dropped_providers, "provider"),
-        (Kind::Closest | Kind::Bootstrap, _) => {
+        (Kind::Closest, _) => {
             format!("{} responded", format_peer_count(query.counts(scene.now).responses as usize))
         }
+        // A bootstrap runs several lookups, so the same peer may respond more than once.
+        (Kind::Bootstrap, _) => pluralize(query.counts(scene.now).responses as usize, "response"),
         (Kind::Get | Kind::Copies | Kind::ProviderCopies, _) => opening_clause(),
     }
 }

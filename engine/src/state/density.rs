@@ -179,7 +179,7 @@ impl State {
         let alternative = if self.session.k == MAX_K {
             format!(", or `bootstrap` and then `closest {}`", format_key(key))
         } else {
-            String::new()
+            format!(". Detecting sybils also requires k = {MAX_K}")
         };
         format!("census {}: {problem}. Run `crawl` first{alternative}", display_key(key))
     }

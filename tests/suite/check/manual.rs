@@ -63,6 +63,7 @@ fn grading_script_awards_points_only_for_correct_lookups() {
     fs::create_dir(&submissions).expect("failed to create a directory");
     for (name, log) in [
         ("correct", example_log()),
+        ("crashed", example_log().split_once("{\"t\":2.00").expect("the log should have a get").0.to_owned()),
         ("empty", String::new()),
         ("idle", without_lines(&example_log(), &["\"rpc\""])),
         ("missing-copy", example_with_missing_copy()),
@@ -82,6 +83,7 @@ fn grading_script_awards_points_only_for_correct_lookups() {
         .expect("failed to run the script");
 
     let expected = "submissions/correct.jsonl\t10\n\
+                    submissions/crashed.jsonl\t3.3\n\
                     submissions/empty.jsonl\t0\n\
                     submissions/idle.jsonl\t0\n\
                     submissions/missing-copy.jsonl\t6.7\n\
