@@ -139,7 +139,7 @@ async fn measure(node_count: usize, formation: Formation) {
 
     let startup = format!("{}{:.2} s", if timed_out { ">" } else { "" }, startup_time.as_secs_f64());
     println!(
-        "{node_count:>7}  {:>8}  {startup:>9}  {:>6} MB  {:>6} kB  {put_ms:>9.1} ms  {accuracy:>10.2} %",
+        "{node_count:>7}  {:>8}  {startup:>9}  {:>6} MB  {:>6} kB  {put_ms:>9.1} ms  {accuracy:>11.2}%",
         formation.name(),
         memory_kb / 1024,
         memory_kb / node_count,

@@ -297,7 +297,7 @@ fn print_event_mix(events: &[Event]) {
 
     println!("the mix of {} events:", events.len());
     for (category, count) in counts {
-        println!("{:>9.1} %  {category}", count as f64 * 100.0 / events.len() as f64);
+        println!("{:>10.1}%  {category}", count as f64 * 100.0 / events.len() as f64);
     }
 }
 

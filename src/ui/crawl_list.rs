@@ -53,18 +53,18 @@ impl RankedPeer {
 }
 
 /// The crawled peers that match the filter.
-pub struct CrawlList<'a> {
+pub(crate) struct CrawlList<'a> {
     crawl: &'a Crawl,
     sort: Sort<CrawlColumn>,
     /// The position from which distances are measured: the target key's, or this node's if there is no key.
-    pub origin: Position,
+    pub(crate) origin: Position,
     /// The matching peers, not yet sorted.
     entries: Vec<RankedPeer>,
 }
 
 impl<'a> CrawlList<'a> {
     /// Creates the list with the user's filter and sort order.
-    pub fn new(crawl: &'a Crawl, ui: &Ui, state: &State, demo: &DemoNetwork) -> Self {
+    pub(crate) fn new(crawl: &'a Crawl, ui: &Ui, state: &State, demo: &DemoNetwork) -> Self {
         let origin = ui.sort_target(state).map_or(state.position, |target| target.position);
         let entries = Vec::with_capacity(crawl.peers.len());
         let mut list = Self { crawl, sort: ui.crawl_sort(), origin, entries };
@@ -90,16 +90,16 @@ impl<'a> CrawlList<'a> {
             || matches_filter(filter, crawled.base58_id())
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.entries.len()
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
     /// Returns the rows around `anchor`.
-    pub fn rows(&self, anchor: RowAnchor) -> Rows<'a, &'a CrawledPeer> {
+    pub(crate) fn rows(&self, anchor: RowAnchor) -> Rows<'a, &'a CrawledPeer> {
         let current = self.find_entry(anchor);
         // `None` compares less than any entry, so without a current row all entries end up below the pivot.
         let pivot = if anchor == RowAnchor::Bottom { Some(RankedPeer::MAX) } else { current };

@@ -16,7 +16,7 @@ const PAGE_KEYS: [(&str, &str); 7] = [
 ];
 
 /// Completes an error that recommends the commands for pages.
-pub const PAGE_KEYS_HINT: &str = ", or press F1 to F8";
+pub(crate) const PAGE_KEYS_HINT: &str = ", or press F1 to F8";
 
 /// Returns the key that opens the same page as `command`, or shows the command's result.
 fn key_for_command(command: &str) -> Option<&'static str> {
@@ -25,12 +25,12 @@ fn key_for_command(command: &str) -> Option<&'static str> {
 }
 
 /// Returns the command that has the same effect as a function key.
-pub fn command_for_key(key: &str) -> Option<&'static str> {
+pub(crate) fn command_for_key(key: &str) -> Option<&'static str> {
     PAGE_KEYS.iter().find(|(_, name)| name.eq_ignore_ascii_case(key)).map(|(command, _)| *command)
 }
 
 /// Returns the description of a command, followed by its key if it has one.
-pub fn describe_command(spec: &CommandSpec) -> Cow<'static, str> {
+pub(crate) fn describe_command(spec: &CommandSpec) -> Cow<'static, str> {
     match key_for_command(spec.name) {
         Some(key) => format!("{} ({key})", spec.about).into(),
         None => spec.about.into(),
@@ -38,7 +38,7 @@ pub fn describe_command(spec: &CommandSpec) -> Cow<'static, str> {
 }
 
 /// Replaces each reference to a page in a glossary definition, such as `{log}`, with the key of that page.
-pub fn expand_page_references(definition: &str) -> String {
+pub(crate) fn expand_page_references(definition: &str) -> String {
     let mut text = definition.to_owned();
     for (command, key) in PAGE_KEYS {
         text = text.replace(&format!("{{{command}}}"), key);
@@ -47,7 +47,7 @@ pub fn expand_page_references(definition: &str) -> String {
 }
 
 /// Returns the text of a notice, followed by the key of the page that tells more.
-pub fn describe_notice(notice: &NoticeKind) -> String {
+pub(crate) fn describe_notice(notice: &NoticeKind) -> String {
     match notice {
         NoticeKind::GuestJoined(_) => format!("{} (see F6)", notice.text()),
         _ => notice.text(),

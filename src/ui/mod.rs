@@ -7,9 +7,9 @@
 //! The `typing` module handles text input, `lists` provides the rows of each pane, and `selection` moves through them.
 
 pub mod action;
-pub mod crawl_list;
+pub(crate) mod crawl_list;
 pub mod guess;
-pub mod key_names;
+pub(crate) mod key_names;
 mod lists;
 mod mouse;
 mod navigation;
@@ -27,7 +27,7 @@ mod spotlight;
 mod status;
 pub mod status_message;
 mod stepping;
-pub mod timeline;
+pub(crate) mod timeline;
 mod typing;
 pub mod variables;
 

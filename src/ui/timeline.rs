@@ -29,16 +29,16 @@ impl SortColumn for TimelineColumn {
 
 /// A row of the timeline.
 #[derive(Clone, Copy)]
-pub struct RankedPeer<'a> {
+pub(crate) struct RankedPeer<'a> {
     /// The peer's rank by distance to the key, counted from 1.
-    pub rank: usize,
-    pub peer: &'a LookupPeer,
+    pub(crate) rank: usize,
+    pub(crate) peer: &'a LookupPeer,
 }
 
 /// Returns the peers of a lookup in the given order.
 ///
 /// Unless the order is by distance, peers that were never queried come last.
-pub fn sorted_hops(lookup: &Lookup, sort: Sort<TimelineColumn>, now: Timestamp) -> Vec<RankedPeer<'_>> {
+pub(crate) fn sorted_hops(lookup: &Lookup, sort: Sort<TimelineColumn>, now: Timestamp) -> Vec<RankedPeer<'_>> {
     let mut rows: Vec<_> = (1..).zip(lookup.peers.values()).map(|(rank, peer)| RankedPeer { rank, peer }).collect();
     let lookup_end = lookup.ended.unwrap_or(now);
 
