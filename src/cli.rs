@@ -305,9 +305,14 @@ where
     let args: Vec<OsString> = args.into_iter().map(Into::into).collect();
     let args = values::restore_double_dashes(&args);
 
+    if swarm_key::is_pasted_in_args(&args) {
+        return Err(swarm_key::pasted_key_error());
+    }
+
     let mut arguments = parse_with_config(&args, default_config)?;
     arguments.raw_args = args.iter().skip(1).map(|arg| arg.to_string_lossy().into_owned()).collect();
 
+    arguments.replace_executed_certificates(&args);
     arguments.check_theme()?;
     arguments.options.resolve_network(&arguments.config_file.networks)?;
     arguments.options.inherit_swarm_key(&arguments.config_file);

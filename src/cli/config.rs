@@ -22,7 +22,7 @@ use etcetera::BaseStrategy as _;
 use serde::Deserialize;
 use toml::{Spanned, Value};
 
-use super::{Arguments, networks::NamedNetwork, parse_args, values};
+use super::{Arguments, networks::NamedNetwork, parse_args, swarm_key, values};
 use crate::view::{Colors, Themes};
 use kadscope_engine::{
     command::ModeChoice,
@@ -148,15 +148,26 @@ impl SpanError {
         Self { span, message }
     }
 
-    /// Finds the line of the error in `text`, and quotes it in the message.
+    /// Finds the line of the error in `text`, and quotes it in the message unless it holds a swarm key.
     fn locate(self, text: &str) -> ConfigError {
         let index = line_index(text, self.span.start);
-        let line = text.lines().nth(index).unwrap_or_default();
-        ConfigError {
-            line_number: index + 1,
-            message: format!("`{}`: {}", escape_unsafe_chars(line.trim()), self.message),
-        }
+        let line = text.lines().nth(index).unwrap_or_default().trim();
+        let message = if holds_swarm_key(line) {
+            format!("swarm-key: {}", swarm_key::PASTED_KEY_ERROR)
+        } else {
+            format!("`{}`: {}", escape_unsafe_chars(line), self.message)
+        };
+        ConfigError { line_number: index + 1, message }
     }
+}
+
+/// Returns whether a line has a pasted swarm key, either as the value of a setting like `swarm-key` or on its own.
+///
+/// Other settings are exempt, because a protocol name may include a hash that looks the same.
+fn holds_swarm_key(line: &str) -> bool {
+    let name = line.split_once('=').map_or(line, |(name, _)| name);
+    let is_bare_key = swarm_key::contains_key(name) || line.ends_with('=');
+    swarm_key::contains_key(line) && (name.contains("key") || is_bare_key)
 }
 
 /// Returns the zero-based index of the line that contains the byte at `offset`.

@@ -10,6 +10,7 @@ use libp2p::multiaddr::Protocol;
 use super::{
     Arguments, DEFAULT_NODE_COUNT, Demo, Inspect, Run, Subcommands,
     options::{DemoOptions, Options, is_quic},
+    peers::PeerList,
 };
 use kadscope_engine::{
     command::ModeChoice,
@@ -47,6 +48,7 @@ impl Arguments {
             .or_else(|| self.find_incompatible_options().map(str::to_owned))
             .or_else(|| self.find_unreachable_peer())
             .or_else(|| self.find_quic_with_swarm_key())
+            .or_else(|| self.find_quic_only_network())
             .or_else(|| find_shared_port(&self.options.listen))
     }
 
@@ -157,18 +159,40 @@ impl Arguments {
         let options = &self.options;
         options.swarm_key.as_ref()?;
 
-        let inspected = match &self.subcommand {
-            Some(Subcommands::Inspect(inspect)) => inspect.address.as_slice(),
-            _ => &[],
-        };
-        let peer_lists = options.peer.iter().chain(&options.bootstrap).chain(inspected);
-        let peers = peer_lists.filter(|list| list.addresses.iter().all(is_quic)).flat_map(|list| &list.addresses);
+        let peers =
+            self.peer_lists().filter(|list| list.addresses.iter().all(is_quic)).flat_map(|list| &list.addresses);
 
         let address = options.listen.iter().chain(&options.external).chain(peers).find(|address| is_quic(address))?;
         Some(format!(
             "{} cannot be used with a swarm key, which QUIC does not support; use a TCP or WebSocket address",
             escape_unsafe_chars(&address.to_string())
         ))
+    }
+
+    /// Finds a network whose bootstrap peers are all unusable because of a swarm key, unless an option adds others.
+    fn find_quic_only_network(&self) -> Option<String> {
+        let options = &self.options;
+        options.swarm_key.as_ref()?;
+        let network = options.resolved_network.as_ref()?;
+
+        let has_only_quic = !network.bootstrap.is_empty() && network.bootstrap.iter().all(is_quic);
+        if !has_only_quic || self.peer_lists().next().is_some() {
+            return None;
+        }
+        Some(format!(
+            "network {} has only QUIC bootstrap addresses, which cannot be used with a swarm key; add a TCP or \
+             WebSocket address",
+            escape_unsafe_chars(&network.name)
+        ))
+    }
+
+    /// Iterates over the peers from `--peer`, `--bootstrap` and the arguments of `inspect`.
+    fn peer_lists(&self) -> impl Iterator<Item = &PeerList> {
+        let inspected = match &self.subcommand {
+            Some(Subcommands::Inspect(inspect)) => inspect.address.as_slice(),
+            _ => &[],
+        };
+        self.options.peer.iter().chain(&self.options.bootstrap).chain(inspected)
     }
 
     fn demo_options(&self) -> Option<&DemoOptions> {

@@ -70,7 +70,7 @@ pub(super) struct Options {
     /// contain a private key
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
     #[arg(help_heading = help::NETWORK)]
-    certificate: Vec<PathBuf>,
+    pub(super) certificate: Vec<PathBuf>,
     /// The files in `certificate`, once they have been loaded.
     #[arg(skip)]
     pub(super) certificate_files: CertificateFiles,
@@ -239,6 +239,16 @@ impl Options {
         }
     }
 
+    /// Adds the options of a script's shebang line, which have a lower precedence.
+    ///
+    /// Certificates are replaced as a whole, because a node can have only one private key.
+    pub(super) fn with_shebang(self, mut shebang: Self) -> Self {
+        if !self.certificate.is_empty() {
+            shebang.certificate.clear();
+        }
+        shebang.merge(self)
+    }
+
     /// Returns whether any option selects a real network, or this node's address or identity in one.
     pub(super) fn has_network_options(&self) -> bool {
         let has_addresses = !self.listen.is_empty() || !self.peer.is_empty() || !self.bootstrap.is_empty();
@@ -266,6 +276,10 @@ impl Options {
     /// Loads the file that `--swarm-key` names, if any.
     pub(super) fn load_swarm_key(&mut self) -> Result<(), clap::Error> {
         let Some(path) = &self.swarm_key else { return Ok(()) };
+
+        if !path.exists() && swarm_key::contains_key(&path.to_string_lossy()) {
+            return Err(swarm_key::pasted_key_error());
+        }
 
         let key = swarm_key::load(path).map_err(|reason| {
             let name = escape_unsafe_chars(&path.display().to_string());

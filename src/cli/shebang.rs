@@ -93,6 +93,30 @@ impl Arguments {
         }
     }
 
+    /// Removes the certificates of a script that a shell has executed, if the user has added others.
+    ///
+    /// The shell puts the shebang's options in front of the user's, so both are part of `args`.
+    pub(super) fn replace_executed_certificates(&mut self, args: &[OsString]) {
+        if self.options.certificate.len() < 2 {
+            return;
+        }
+        let shebang = match &self.subcommand {
+            Some(Subcommands::Demo(Demo { script: Some(script), .. })) => Shebang::from_script(script),
+            Some(Subcommands::Run(Run { script: Some(path), .. })) => {
+                Shebang::from_script(&StartupScript::File(path.clone()))
+            }
+            _ => return,
+        };
+        // A shell could not have started kadscope from an invalid line.
+        let Ok(shebang) = shebang else { return };
+
+        let was_executed = shebang.args.get(1..).is_some_and(|from_script| args[1..].starts_with(from_script));
+        let count = shebang.options.certificate.len();
+        if was_executed && self.options.certificate.len() > count {
+            self.options.certificate.drain(..count);
+        }
+    }
+
     /// Adds the options of a shebang line. Options on the command line take precedence.
     pub(super) fn apply_shebang(&mut self, shebang: &Shebang) {
         let Shebang { run: defaults, options, .. } = shebang.clone();
@@ -110,6 +134,6 @@ impl Arguments {
             }
             _ => return,
         }
-        self.options = options.merge(std::mem::take(&mut self.options));
+        self.options = std::mem::take(&mut self.options).with_shebang(options);
     }
 }

@@ -1,15 +1,60 @@
 //! Loads the key of a private network.
 
-use std::{fs::File, path::Path};
+use std::{
+    ffi::{OsStr, OsString},
+    fs::File,
+    path::Path,
+};
 
+use clap::{CommandFactory as _, error::ErrorKind};
+use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use kadscope_engine::{
     dht::plain_error_message,
     node::{SwarmKey, SwarmKeyError},
     text,
 };
 
+use super::Arguments;
+
 /// The size limit for a key file. A key has about 100 bytes.
 const MAX_FILE_BYTES: u64 = 1 << 20;
+
+/// The first line of a key file.
+const HEADER: &str = "/key/swarm/psk/1.0.0/";
+
+const KEY_BYTES: usize = 32;
+
+/// The error for a key that was given in place of a file name. It must not be combined with the rejected value.
+pub(super) const PASTED_KEY_ERROR: &str =
+    "expected a file name, not the key itself; save the key to a file and use that file's path";
+
+pub(super) fn pasted_key_error() -> clap::Error {
+    Arguments::command().error(ErrorKind::InvalidValue, format!("--swarm-key: {PASTED_KEY_ERROR}"))
+}
+
+/// Returns whether `text` seems to include the header of a key file, or a key in base16 or base64.
+pub(super) fn contains_key(text: &str) -> bool {
+    let is_separator = |c: char| !c.is_ascii_alphanumeric() && !"+/=".contains(c);
+    text.contains(HEADER) || text.split(is_separator).any(ends_with_key)
+}
+
+/// Checks only the end of `word`, because a relative path in the configuration file gets a directory as a prefix.
+fn ends_with_key(word: &str) -> bool {
+    [HEXLOWER_PERMISSIVE, BASE64].iter().any(|encoding| {
+        let Some(start) = word.len().checked_sub(encoding.encode_len(KEY_BYTES)) else { return false };
+        encoding.decode(&word.as_bytes()[start..]).is_ok_and(|key| key.len() == KEY_BYTES)
+    })
+}
+
+/// Returns whether the contents of a key file follow `--swarm-key`.
+///
+/// This must be checked before parsing. Without quotes, a shell passes each line as a separate argument, and clap would
+/// print the key as an unexpected one.
+pub(super) fn is_pasted_in_args(args: &[OsString]) -> bool {
+    let line = args.join(OsStr::new(" "));
+    let line = line.to_string_lossy().replace('\u{feff}', "");
+    [' ', '='].iter().any(|separator| line.contains(&format!("--swarm-key{separator}{HEADER}")))
+}
 
 /// Reads a file in the format of Kubo's `swarm.key`. The error never quotes the file.
 pub(super) fn load(path: &Path) -> Result<SwarmKey, String> {
@@ -25,8 +70,6 @@ pub(super) fn load(path: &Path) -> Result<SwarmKey, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    const HEADER: &str = "/key/swarm/psk/1.0.0/";
 
     fn load_bytes(bytes: &[u8]) -> Result<SwarmKey, String> {
         let file = tempfile::NamedTempFile::new().expect("create a temporary file");

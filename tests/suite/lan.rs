@@ -18,6 +18,7 @@ mod late_network;
 mod legacy_mdns;
 mod name_server;
 mod net;
+mod private_network;
 mod router;
 mod shared_address;
 mod vpn;
