@@ -52,7 +52,8 @@ pub enum Failure {
     NoSuchName,
     /// No DNS server responded, or none could resolve the name.
     NameServers,
-    /// The remote end is not a libp2p node, accepts only WebSocket, or does not have the same swarm key.
+    /// The remote end is not a libp2p node, accepts only WebSocket, does not have the same swarm key, or is behind a
+    /// proxy that does not upgrade to WebSocket.
     NotLibp2p,
     /// The remote end is a libp2p node, but has no multiplexer or no security protocol in common with this node.
     NoNoise,
@@ -199,6 +200,7 @@ impl Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // Query results cut a message at 80 characters, so the cause must fit within that length.
         let message = match self {
             Self::TimedOut => "timed out",
             Self::Refused => "connection refused",
@@ -223,14 +225,8 @@ impl fmt::Display for Failure {
             }
             Self::NoSuchName => "the DNS name does not exist or has no address",
             Self::NameServers => "no DNS server responded or could resolve the name",
-            Self::NotLibp2p => {
-                "handshake not recognized: the swarm key may be missing or wrong (--swarm-key), the address may need \
-                 /ws, or this is not a libp2p node"
-            }
-            Self::NoNoise => {
-                "the peer does not support Yamux (it may only support mplex), or has no security protocol in common \
-                 with this node"
-            }
+            Self::NotLibp2p => "handshake not recognized; check the swarm key, port, /ws suffix and any proxy",
+            Self::NoNoise => "the peer does not support Yamux (it may use mplex), or lacks both Noise and TLS",
             Self::NotAllowed => "blocked by this machine (firewall rule or broadcast address)",
             Self::AlreadyDialed => "already connected or being dialed",
             Self::Ourselves => "the target is this node itself",
@@ -265,8 +261,7 @@ fn describe_missing_transport(ways: &[Way]) -> String {
         }
         [Way::NoPort] => "the address has no port (example: /ip4/127.0.0.1/tcp/4001)".to_owned(),
         ways if ways.contains(&Way::Spoken) => {
-            "this node has no transport for the address (--swarm-key turns off QUIC; demo nodes need --tcp or --listen)"
-                .to_owned()
+            "no transport for the address (--swarm-key turns off QUIC; demo nodes need --tcp)".to_owned()
         }
         [] => "unsupported address type; kadscope supports TCP, QUIC and WebSocket".to_owned(),
         ways => {

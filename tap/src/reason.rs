@@ -18,6 +18,12 @@ use libp2p::{dns, noise, quic};
 pub use crate::compat::{of_chain, of_closing, of_dial, of_request, unspoken};
 use crate::{Failure, Way, plain_error_message};
 
+/// The [`dial_progress`] of a handshake whose failure the transport has explained, such as an expired certificate.
+///
+/// The peer was reached, so this outranks a refusal or a timeout. A closed connection ranks higher still, because it
+/// may be worth a retry.
+const EXPLAINED_PROGRESS: u8 = 7;
+
 /// The error that an identity-checking transport returns when the wrong peer responds at an address.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OtherPeer {
@@ -64,21 +70,54 @@ fn reached_other_local_peer(error: &TransportError<io::Error>) -> bool {
     error_chain(error).any(|error| error.downcast_ref::<OtherPeer>().is_some_and(|other| other.is_here))
 }
 
+/// A failed dial of one address.
+struct FailedAttempt {
+    failure: Failure,
+    /// How far the dial got. See [`dial_progress`].
+    progress: u8,
+}
+
+impl FailedAttempt {
+    /// Ranks `failure`, which is the classification of `error`.
+    fn new(failure: Failure, error: &(dyn Error + 'static)) -> Self {
+        let is_explained = matches!(failure, Failure::Other(_)) && has_explanation(error);
+        let progress = if is_explained { EXPLAINED_PROGRESS } else { dial_progress(&failure) };
+        Self { failure, progress }
+    }
+}
+
+impl From<Failure> for FailedAttempt {
+    fn from(failure: Failure) -> Self {
+        Self { progress: dial_progress(&failure), failure }
+    }
+}
+
+/// Returns whether a transport has explained `error` in its own words, by giving a [`Failure::Other`] as the cause.
+fn has_explanation(error: &(dyn Error + 'static)) -> bool {
+    error_chain(error).any(|cause| {
+        #[cfg(feature = "transports")]
+        if let Some(dns::Error::Dial(errors)) = cause.downcast_ref::<dns::Error<io::Error>>() {
+            return errors.iter().any(|error| has_explanation(error));
+        }
+        matches!(cause.downcast_ref(), Some(Failure::Other(_)))
+    })
+}
+
 /// Picks the failure of the attempt that got furthest. A refused connection, for example, says more than a missing
 /// route. Unsupported addresses are reported only if no address could be tried.
-fn most_informative(failures: impl Iterator<Item = Failure>) -> Failure {
-    let mut best = None;
+fn most_informative(attempts: impl Iterator<Item = FailedAttempt>) -> Failure {
+    let mut best: Option<FailedAttempt> = None;
     let mut unsupported_ways = BTreeSet::new();
-    for failure in failures {
-        if let Failure::NoTransport(ways) = failure {
+    for attempt in attempts {
+        if let Failure::NoTransport(ways) = attempt.failure {
             unsupported_ways.extend(ways);
-        } else if best.as_ref().is_none_or(|best| dial_progress(best) < dial_progress(&failure)) {
-            best = Some(failure);
+        } else if best.as_ref().is_none_or(|best| best.progress < attempt.progress) {
+            best = Some(attempt);
         }
     }
 
     match best {
-        Some(failure) => failure,
+        Some(attempt) => attempt.failure,
         None if unsupported_ways.is_empty() => Failure::NoAddress,
         None => Failure::NoTransport(unsupported_ways.into_iter().collect()),
     }
@@ -87,9 +126,9 @@ fn most_informative(failures: impl Iterator<Item = Failure>) -> Failure {
 /// Ranks how far a dial got. The rank is highest if a peer responded, and lowest if there was nothing to dial.
 fn dial_progress(failure: &Failure) -> u8 {
     match failure {
-        Failure::WrongIdentity(_) | Failure::Ourselves | Failure::Twin | Failure::Denied => 9,
-        Failure::NoProtocol | Failure::NotLibp2p | Failure::NoNoise => 8,
-        Failure::Reset | Failure::Closed | Failure::ClosedThere => 7,
+        Failure::WrongIdentity(_) | Failure::Ourselves | Failure::Twin | Failure::Denied => 10,
+        Failure::NoProtocol | Failure::NotLibp2p | Failure::NoNoise => 9,
+        Failure::Reset | Failure::Closed | Failure::ClosedThere => 8,
         Failure::Refused => 6,
         Failure::TimedOut => 5,
         Failure::Other(_) | Failure::OpenFiles(_) => 4,
@@ -144,13 +183,13 @@ pub fn is_port_taken(error: &io::Error) -> bool {
     })
 }
 
-fn from_transport_error(address: &Multiaddr, error: &TransportError<io::Error>) -> Failure {
+fn from_transport_error(address: &Multiaddr, error: &TransportError<io::Error>) -> FailedAttempt {
     let error = match error {
-        TransportError::MultiaddrNotSupported(address) => return unsupported_address(address),
+        TransportError::MultiaddrNotSupported(address) => return unsupported_address(address).into(),
         TransportError::Other(error) => error,
     };
 
-    match from_error_chain(error) {
+    let failure = match from_error_chain(error) {
         // The peer hung up during the handshake.
         Failure::Reset | Failure::Closed => Failure::ClosedThere,
         // The peer supports none of this node's handshake protocols.
@@ -160,7 +199,8 @@ fn from_transport_error(address: &Multiaddr, error: &TransportError<io::Error>) 
             Failure::LinkLocal
         }
         failure => failure,
-    }
+    };
+    FailedAttempt::new(failure, error)
 }
 
 /// Returns the failure for an address that no transport supports.
@@ -289,8 +329,8 @@ fn classify_dns(error: &dns::Error<io::Error>) -> Option<Failure> {
     match error {
         dns::Error::MultiaddrNotSupported(address) => Some(unsupported_address(address)),
         dns::Error::Dial(errors) => {
-            let failures = errors.iter().map(|error| classify_dns(error).unwrap_or_else(|| from_error_chain(error)));
-            Some(most_informative(failures))
+            let attempts = errors.iter().map(|error| FailedAttempt::new(from_error_chain(error), error));
+            Some(most_informative(attempts))
         }
         dns::Error::ResolveError(error) if error.is_no_records_found() => Some(Failure::NoSuchName),
         // libp2p reports a name that has no suitable address with a plain message.

@@ -17,9 +17,10 @@ use crate::{
     common::{
         NodeHarness,
         assertions::{assert_contains, assert_not_contains},
+        bind_refusing_port,
         process::{KADSCOPE_BIN, combined_output},
     },
-    reasons::{drain, failing_dial, spawn_tcp_server},
+    reasons::{OFFLINE_PEER, drain, failing_dial, spawn_tcp_server},
     websocket::{ChildGuard, node_js_command},
 };
 
@@ -100,7 +101,7 @@ async fn nonce_that_looks_like_a_long_message_fails_at_once() {
 
     let (failure, message) = failing_dial(&mut node, &format!("/ip4/127.0.0.1/tcp/{port}")).await;
     assert_eq!(failure, Failure::NotLibp2p);
-    assert_contains(&message, "--swarm-key");
+    assert_contains(&message, "check the swarm key");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -132,6 +133,77 @@ async fn swarm_key_turns_off_quic() {
     node.run_ok(&format!("add {peer} /ip4/127.0.0.1/udp/1/quic-v1")).await;
     node.run_ok(&format!("add {peer} {}", server.address())).await;
     node.assert_succeeds(&format!("dial {peer}"), "connected").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn crawl_suspects_silent_peer_of_lacking_the_key() {
+    let silent = spawn_tcp_server(drain);
+    let (_socket, refused) = bind_refusing_port();
+    let mut node = start_node(TCP, Some(swarm_key())).await;
+    for port in [refused, silent] {
+        node.run_ok(&format!("add {OFFLINE_PEER} /ip4/127.0.0.1/tcp/{port}")).await;
+    }
+
+    node.submit("crawl").await;
+    let event = node.wait_for_event(|event| matches!(event, Event::Crawled(_))).await;
+    let Event::Crawled(visit) = event else { unreachable!() };
+    assert_contains(&visit.failure.expect("the visit should fail").to_string(), "may not use a swarm key");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn quic_addresses_do_not_crowd_out_tcp_in_private_crawl() {
+    let server = start_node(TCP, Some(swarm_key())).await;
+    let peer = server.state.session.peer;
+    let mut node = start_node(TCP, Some(swarm_key())).await;
+    // A crawl dials at most eight addresses of a peer at once.
+    for port in 1..=8 {
+        node.run_ok(&format!("add {peer} /ip4/127.0.0.1/udp/{port}/quic-v1")).await;
+    }
+    node.run_ok(&format!("add {peer} {}", server.address())).await;
+
+    node.assert_succeeds("crawl", "1 reached").await;
+}
+
+#[test]
+fn handshake_failures_fit_into_query_results() {
+    for failure in [Failure::NotLibp2p, Failure::NoNoise, Failure::NoTransport(vec![Way::Spoken])] {
+        let message = failure.to_string();
+        assert_eq!(kadscope_tap::sanitize_message(&message), message);
+    }
+}
+
+#[test]
+fn key_in_place_of_file_name_is_not_printed() {
+    let dir = tempfile::tempdir().expect("failed to create a temporary directory");
+    let assert_rejected = |options: &[&str], config: &str, secret: &str| {
+        fs::write(dir.path().join("config.toml"), config).expect("the directory is writable");
+        let output = Command::new(KADSCOPE_BIN)
+            .args(["run", "--no-mdns", "--listen", TCP, "--config", "config.toml", "-c", "peers"])
+            .args(options)
+            .current_dir(dir.path())
+            .output()
+            .expect("failed to run kadscope");
+        let printed = combined_output(&output);
+        assert_eq!(output.status.code(), Some(2), "{printed}");
+        assert_contains(&printed, "expected a file name");
+        assert_not_contains(&printed, &secret[..16]);
+    };
+
+    let hex = KEY_FILE.lines().last().expect("the key is in the last line");
+    let base64 = "q6urq6urq6urq6urq6ur/6urq6urq6urq6urq6urq6s=";
+    for (value, secret) in [(KEY_FILE, hex), (hex, hex), (base64, base64)] {
+        assert_rejected(&["--swarm-key", value], "", secret);
+        assert_rejected(&[], &format!("[node]\nswarm-key = '''{value}'''"), secret);
+    }
+
+    // A syntax error would usually quote its line.
+    for secret in [hex, base64] {
+        assert_rejected(&[], &format!("[node]\nswarm-key = {secret}"), secret);
+        assert_rejected(&[], &format!("[node]\n{secret}"), secret);
+    }
+
+    let unquoted: Vec<&str> = ["--swarm-key"].into_iter().chain(KEY_FILE.lines()).collect();
+    assert_rejected(&unquoted, "", hex);
 }
 
 #[test]
@@ -254,7 +326,7 @@ async fn js_peer_with_only_mplex_fails_in_both_directions() {
 
     let (failure, message) = failing_dial(&mut node, &js.address).await;
     assert_eq!(failure, Failure::NoNoise);
-    assert_contains(&message, "does not support Yamux (it may only support mplex)");
+    assert_contains(&message, "does not support Yamux (it may use mplex)");
 
     assert_contains(&js.dial(&node), "failed");
     assert_contains(&next_handshake_warning(&mut node).await, "does not support Yamux");

@@ -640,8 +640,8 @@ fn failed_dial_in_demo_network_is_explained() {
     let output = run(&["--demo", "2"], &["dial /memory/500", "dial /memory/99999999", "dial /ip4/127.0.0.1/tcp/1"]);
 
     let no_listener = "not ok: could not connect: peer not running";
-    let no_transport = "not ok: could not connect: this node has no transport for the address (--swarm-key turns off \
-                        QUIC; demo nodes need --tcp or --listen)";
+    let no_transport = "not ok: could not connect: no transport for the address (--swarm-key turns off QUIC; demo \
+                        nodes need --tcp)";
     assert_eq!(result_lines(&output), [no_listener, no_listener, no_transport]);
 }
 

@@ -24,7 +24,7 @@ use crate::common::{
 /// The number of well-behaved peers next to the scripted one.
 const HONEST_PEERS: usize = 3;
 /// A peer ID that belongs to no running node.
-const OFFLINE_PEER: &str = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
+pub(crate) const OFFLINE_PEER: &str = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
 
 /// Starts a TCP server on loopback and returns its port.
 ///
@@ -183,8 +183,7 @@ async fn demo_node_does_not_dial_ip_addresses() {
     assert_eq!(failure, Failure::NoTransport(vec![Way::Spoken]));
     assert_eq!(
         output,
-        "could not connect: this node has no transport for the address (--swarm-key turns off QUIC; demo nodes \
-         need --tcp or --listen)"
+        "could not connect: no transport for the address (--swarm-key turns off QUIC; demo nodes need --tcp)"
     );
 }
 

@@ -12,9 +12,15 @@ use kadscope_engine::dht::Failure;
 use libp2p::multiaddr::Protocol;
 
 use crate::{
-    common::{NodeHarness, assertions::assert_contains, key, report_missing_tool},
-    reasons::{drain, failing_dial, spawn_tcp_server},
+    common::{
+        NodeHarness, assertions::assert_contains, bind_refusing_port, key, process::combined_output,
+        report_missing_tool,
+    },
+    reasons::{OFFLINE_PEER, drain, failing_dial, spawn_tcp_server},
 };
+
+/// The fatal alert `protocol_version`, which OpenSSL sends if it is limited to TLS 1.2.
+const TLS_VERSION_ALERT: &[u8] = b"\x15\x03\x03\x00\x02\x02\x46";
 
 /// Starts a node that listens only on WebSocket.
 async fn start_websocket_node() -> NodeHarness {
@@ -141,14 +147,13 @@ fn certificate_from_the_future_points_to_the_clock() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn failed_upgrade_names_its_cause() {
-    /// The fatal alert `protocol_version`, which OpenSSL sends if it is limited to TLS 1.2.
-    const TLS_VERSION_ALERT: &[u8] = b"\x15\x03\x03\x00\x02\x02\x46";
     let endless_header = format!("HTTP/1.1 101 Switching Protocols\r\nCookie: {}", "x".repeat(100_000));
 
     let mut node = NodeHarness::start_isolated(|_| {}).await;
     for (protocol, response, expected) in [
-        ("wss", TLS_VERSION_ALERT, "TLS 1.3 is required; the server may only support TLS 1.2"),
+        ("wss", TLS_VERSION_ALERT, "TLS 1.3 is required; the server may only offer TLS 1.2"),
         ("ws", b"HTTP/1.1 400 Bad Request\r\n\r\n", "(HTTP 400); a proxy must forward the Upgrade header"),
+        ("ws", b"HTTP/1.1 404 Not Found\r\n\r\n", "(HTTP 404); a proxy must forward the Upgrade header"),
         ("ws", b"HTTP/1.0 200 OK\r\n\r\n", "(HTTP/1.0); a proxy must forward the Upgrade header"),
         ("ws", b"HTTP/1.1 301 Moved\r\nLocation: /new\r\n\r\n", "(HTTP 301); redirects are not followed"),
         ("ws", endless_header.as_bytes(), "handshake not recognized"),
@@ -159,8 +164,50 @@ async fn failed_upgrade_names_its_cause() {
             let _ = stream.write_all(&response);
             drain(stream);
         });
-        node.assert_fails(&format!("dial /ip4/127.0.0.1/tcp/{port}/{protocol}"), expected).await;
+        let (failure, message) = failing_dial(&mut node, &format!("/ip4/127.0.0.1/tcp/{port}/{protocol}")).await;
+        assert_contains(&message, expected);
+        assert_eq!(failure.code(), if protocol == "ws" { "not_libp2p" } else { "other" }, "{message}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tls_failure_outranks_refusal_at_another_address() {
+    let (_socket, refused) = bind_refusing_port();
+    let port = spawn_tcp_server(|mut stream| {
+        let _ = stream.read(&mut [0; 64]);
+        let _ = stream.write_all(TLS_VERSION_ALERT);
+        drain(stream);
+    });
+
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    node.run_ok(&format!("add {OFFLINE_PEER} /ip4/127.0.0.1/tcp/{port}/wss")).await;
+    node.run_ok(&format!("add {OFFLINE_PEER} /ip4/127.0.0.1/tcp/{refused}")).await;
+    node.assert_fails(&format!("ping {OFFLINE_PEER}"), "may only offer TLS 1.2").await;
+}
+
+#[test]
+fn certificate_option_replaces_that_of_the_shebang() {
+    let dir = tempfile::tempdir().expect("failed to create a temporary directory");
+    let script = "#!/usr/bin/env -S kadscope run --demo 2 --certificate missing.pem\npeers\n";
+    std::fs::write(dir.path().join("script"), script).expect("the directory is writable");
+    let run = |options: &[&str]| {
+        let mut command = kadscope_run(&["script", "--seed", "1"], &[]);
+        command.args(options).current_dir(dir.path()).output().expect("failed to run kadscope")
+    };
+
+    assert_contains(&combined_output(&run(&[])), "--certificate missing.pem");
+    let output = run(&["--certificate", &key_path("fullchain.pem"), "--certificate", &key_path("privkey.pem")]);
+    assert!(output.status.success(), "{}", combined_output(&output));
+
+    // These are the arguments that a shell passes for `script --certificate FILE`.
+    let output = Command::new(env!("CARGO_BIN_EXE_kadscope"))
+        .args(["run", "--demo", "2", "--certificate", "missing.pem", "script"])
+        .args(["--certificate", &key_path("localhost.pem")])
+        .env("KADSCOPE_CONFIG", "")
+        .current_dir(dir.path())
+        .output()
+        .expect("failed to run kadscope");
+    assert!(output.status.success(), "{}", combined_output(&output));
 }
 
 #[tokio::test(flavor = "multi_thread")]

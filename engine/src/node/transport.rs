@@ -42,6 +42,7 @@ use dialing::DialPolicy;
 use dnsaddr::DnsaddrTransport;
 use handshake::Handshaker;
 use handshake_error::HandshakeError;
+pub(super) use handshake_error::describe_refused_upgrade;
 use link::{LinkTransport, PathEnd};
 use reloading_dns::ReloadingDns;
 pub(super) use shared::SharedTransport;
@@ -51,6 +52,8 @@ use websocket::WebSocketTransport;
 /// The timeout for inbound and outbound handshakes. Without it, silent strangers could use up all connections, and a
 /// dial to an address that drops packets would take as long as the OS allows.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long a caller must wait for a dial to be sure that it ends with the transport's own error.
+pub(super) const MAX_DIAL_DURATION: Duration = HANDSHAKE_TIMEOUT.saturating_add(Duration::from_secs(1));
 /// How long sent data may remain unacknowledged, which is as long as kad waits for a response.
 #[cfg(any(target_os = "linux", target_os = "android"))]
 const TCP_USER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -73,6 +76,28 @@ pub struct Security {
     pub swarm_key: Option<SwarmKey>,
 }
 
+impl Security {
+    pub(super) fn quic_support(&self) -> QuicSupport {
+        // QUIC has its own encryption, to which libp2p cannot add a swarm key.
+        if self.swarm_key.is_some() { QuicSupport::Disabled } else { QuicSupport::Enabled }
+    }
+}
+
+/// Whether a node can use QUIC.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) enum QuicSupport {
+    #[default]
+    Enabled,
+    Disabled,
+}
+
+impl QuicSupport {
+    /// Returns whether `address` cannot be dialed because QUIC is disabled.
+    pub(super) fn rules_out(self, address: &Multiaddr) -> bool {
+        self == Self::Disabled && address.iter().any(|protocol| protocol == Protocol::QuicV1)
+    }
+}
+
 /// Builds the transport for a node with the given listen addresses: only the memory transport if those are all memory
 /// addresses, and every transport otherwise. In a demo network, all but QUIC go through its simulated links.
 pub(super) fn build(
@@ -90,8 +115,7 @@ pub(super) fn build(
     let handshaker = Arc::new(Handshaker::new(identity, security.swarm_key.clone())?);
     let tcp = tcp_transport().map(|stream, _| Box::new(stream) as BoxedStream).boxed();
     let mut direct = secure_and_multiplex(tcp, &end, Arc::clone(&handshaker));
-    // QUIC has its own encryption, to which libp2p cannot add a swarm key.
-    if security.swarm_key.is_none() {
+    if security.quic_support() == QuicSupport::Enabled {
         direct = or_transport(quic_transport(identity), direct);
     }
     let direct = ReloadingDns::new(direct).map_err(io::Error::other).boxed();
@@ -100,7 +124,7 @@ pub(super) fn build(
     let web_socket = WebSocketTransport::new(ReloadingDns::new(tcp_transport()).boxed(), security.certificates.clone());
     let web_socket = secure_and_multiplex(web_socket.boxed(), &end, handshaker);
 
-    let network = DnsaddrTransport::new(or_transport(web_socket, direct)).boxed();
+    let network = DnsaddrTransport::new(or_transport(web_socket, direct), security.quic_support()).boxed();
     let transport = DialPolicy::new(or_transport(memory, network), identity.public().to_peer_id());
     Ok(TransportTimeout::new(transport, HANDSHAKE_TIMEOUT).boxed())
 }

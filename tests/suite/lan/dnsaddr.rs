@@ -1,10 +1,11 @@
-//! Tests of `/dnsaddr` names that lead to WebSocket addresses, and of a DNS configuration that cannot be used.
+//! Tests of `/dnsaddr` names, and of a DNS configuration that cannot be used.
 
 use super::net::{Lan, LineProcess};
-use crate::common::{assertions::assert_contains, process::combined_output};
+use crate::common::{assertions::assert_contains, fixed_peer_id, process::combined_output};
 
 const CHAIN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/fullchain.pem");
 const PRIVATE_KEY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/privkey.pem");
+const SWARM_KEY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/swarm.key");
 
 /// Dials an address from the first host, and returns everything that kadscope printed.
 fn dial(lan: &Lan, address: &str) -> String {
@@ -47,6 +48,70 @@ fn dnsaddr_is_dialed_over_websocket() {
     ] {
         assert_contains(&dial(&lan, &format!("/dnsaddr/{name}.example")), expected);
     }
+}
+
+/// Starts a node on the first host that listens on loopback port 4001.
+fn start_server(lan: &Lan, options: &[&str]) -> LineProcess {
+    let mut command = lan.kadscope_command(1);
+    command.args(["run", "--no-mdns", "--json", "--listen", "/ip4/127.0.0.1/tcp/4001", "-"]).args(options);
+    let server = LineProcess::start(command);
+    server.wait_for("/tcp/4001");
+    server
+}
+
+/// Starts a name server for the first host. Each record is a name and a text, separated by a space.
+fn start_name_server(lan: &Lan, records: &[String]) -> LineProcess {
+    lan.set_name_server(1, "10.99.0.2");
+    let mut name_server = LineProcess::start_helper(lan, 2, "names");
+    for record in records {
+        name_server.send_line(record);
+    }
+    name_server.send_line("");
+    name_server.wait_for("serves");
+    name_server
+}
+
+#[test]
+fn dnsaddr_rejects_peer_that_its_record_does_not_name() {
+    let Some(lan) = super::create_lan(2) else { return };
+    let replaced = fixed_peer_id(1);
+    let stopped = fixed_peer_id(2);
+    let _server = start_server(&lan, &[]);
+    let records = [
+        format!("_dnsaddr.peers.example dnsaddr=/ip4/127.0.0.1/tcp/4001/p2p/{replaced}"),
+        format!("_dnsaddr.peers.example dnsaddr=/ip4/127.0.0.1/tcp/4009/p2p/{stopped}"),
+    ];
+    let _name_server = start_name_server(&lan, &records);
+
+    assert_contains(&dial(&lan, "/dnsaddr/peers.example"), "unexpected peer ID");
+
+    // The stranger at one record's address says nothing about the other peers of the same name.
+    let mut command = lan.kadscope_command(1);
+    command.args(["run", "--no-mdns"]);
+    for peer in [replaced, stopped] {
+        command.args(["-c", &format!("dial /dnsaddr/peers.example/p2p/{peer}")]);
+    }
+    let output = combined_output(&command.output().expect("failed to run kadscope"));
+    assert_contains(&output, "unexpected peer ID");
+    assert_contains(&output, "connection refused");
+}
+
+#[test]
+fn quic_records_do_not_crowd_out_tcp_in_private_network() {
+    let Some(lan) = super::create_lan(2) else { return };
+    let _server = start_server(&lan, &["--swarm-key", SWARM_KEY]);
+    // At most 16 addresses are dialed. A chain of names puts the TCP address last, and keeps each response small.
+    let mut records = vec!["_dnsaddr.n4.example dnsaddr=/ip4/127.0.0.1/tcp/4001".to_owned()];
+    for level in 0..4 {
+        let prefix = format!("_dnsaddr.n{level}.example dnsaddr=");
+        records.extend((1..=4).map(|port| format!("{prefix}/ip4/127.0.0.1/udp/{port}/quic-v1")));
+        records.push(format!("{prefix}/dnsaddr/n{}.example", level + 1));
+    }
+    let _name_server = start_name_server(&lan, &records);
+
+    let mut command = lan.kadscope_command(1);
+    command.args(["run", "--no-mdns", "--swarm-key", SWARM_KEY, "-c", "dial /dnsaddr/n0.example"]);
+    assert_contains(&combined_output(&command.output().expect("failed to run kadscope")), "ok: connected to");
 }
 
 #[test]

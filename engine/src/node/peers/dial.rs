@@ -14,7 +14,9 @@ use crate::{
         CommandId, CommandReply, Failure, Multiaddr, NodeEvent, PeerId, Via, describe_dial_failure,
         peer_id_from_address, short_id,
     },
-    node::{context::Context, listeners::is_own_address, log_target, routing::Routing, statistics::Statistic},
+    node::{
+        context::Context, listeners::is_own_address, log_target, routing::Routing, statistics::Statistic, transport,
+    },
 };
 
 impl Peers {
@@ -92,7 +94,11 @@ impl Peers {
 
         for command_id in self.pending_dials.resolve(id, peer) {
             let mut answer = dial_failure_answer(&failure);
-            if let DialError::Transport(attempts) = error
+            if failure == Failure::NotLibp2p
+                && let Some(reason) = transport::describe_refused_upgrade(error)
+            {
+                answer.text = format!("could not connect: {reason}");
+            } else if let DialError::Transport(attempts) = error
                 && let [(address, _)] = &**attempts
             {
                 answer.text = format!("could not connect: {}", describe_dial_failure(address, &failure));

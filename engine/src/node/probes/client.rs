@@ -121,6 +121,9 @@ pub(super) struct LatencySamples {
 impl Client {
     /// Connects to `target`. The `timeout` applies to each attempt, across all addresses.
     ///
+    /// With a swarm key, the timeout is extended until the transport gives up. A peer that lacks the key may just stay
+    /// silent, and only the transport's error names the key as a possible cause.
+    ///
     /// If the peer resets the connection, the client retries once and then falls back to the main node's connection.
     pub(in crate::node) async fn connect(
         config: &ClientConfig,
@@ -128,6 +131,9 @@ impl Client {
         ping_support: PingSupport,
         timeout: Duration,
     ) -> Result<Self, Failure> {
+        let has_swarm_key = config.security.swarm_key.is_some();
+        let timeout = if has_swarm_key { timeout.max(transport::MAX_DIAL_DURATION) } else { timeout };
+
         for attempt in 0..2 {
             if attempt > 0 {
                 sleep(RETRY_DELAY).await;

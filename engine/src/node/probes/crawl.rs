@@ -123,7 +123,7 @@ impl Probes {
 
 /// Builds a frontier from the peers in the routing table.
 fn initial_frontier(ctx: &mut Context, peers: &Peers, max_peers: usize) -> Frontier {
-    let mut frontier = Frontier::new(ctx.local_peer_id, max_peers);
+    let mut frontier = Frontier::new(ctx.local_peer_id, max_peers).with_quic(ctx.config.security.quic_support());
     let entries = kadscope_tap::table::entries(ctx.kad());
     let fallback_scope = fallback_scope(ctx, peers, &entries);
 

@@ -5,30 +5,47 @@
 
 use std::collections::BTreeSet;
 
-use crate::dht::{AddressScope, Failure, Multiaddr, Way, is_safe_to_dial, strip_peer_id};
+use crate::{
+    dht::{AddressScope, Failure, Multiaddr, Way, is_safe_to_dial, strip_peer_id},
+    node::transport::QuicSupport,
+};
 
 /// The limit on addresses per attempt, which matches the number that libp2p dials concurrently.
 const MAX_ADDRESSES: usize = 8;
 /// The limit on addresses per peer across all attempts.
 const MAX_TOTAL_ADDRESSES: usize = 2 * MAX_ADDRESSES;
 
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(in crate::node) struct DialCandidates {
+    quic: QuicSupport,
     /// The addresses to dial in the next attempt.
     addresses: Vec<Multiaddr>,
     /// The addresses that were dialed in earlier attempts.
     tried: Vec<Multiaddr>,
-    /// Transports that the peer listens on but kadscope does not support.
+    /// Transports that the peer listens on but this node does not support.
     unsupported_transports: BTreeSet<Way>,
     /// Whether any address was rejected because its scope is narrower than that of the peer that reported it.
     has_narrower_scope: bool,
 }
 
 impl DialCandidates {
+    pub(in crate::node) fn new(quic: QuicSupport) -> Self {
+        Self {
+            quic,
+            addresses: Vec::new(),
+            tried: Vec::new(),
+            unsupported_transports: BTreeSet::new(),
+            has_narrower_scope: false,
+        }
+    }
+
     /// Adds an address that was reported by a peer in `source_scope`.
     pub(in crate::node) fn add_reported(&mut self, address: &Multiaddr, source_scope: AddressScope) {
         let address = strip_peer_id(address.clone());
         match Way::from_address(&address) {
+            Way::Spoken if self.quic.rules_out(&address) => {
+                self.unsupported_transports.insert(Way::Spoken);
+            }
             Way::Spoken if !is_safe_to_dial(&address, source_scope) => self.has_narrower_scope = true,
             Way::Spoken if self.has_room() && !self.contains(&address) => self.addresses.push(address),
             Way::Spoken | Way::NoPlace => {}

@@ -26,6 +26,7 @@ use crate::{
         routing::table,
         store::record_key,
         timing::lenient_timeout,
+        transport::QuicSupport,
         wire,
     },
 };
@@ -245,7 +246,8 @@ impl Queries {
         };
 
         probes.spawn(async move {
-            let (held, providers) = request_from_all(requesters, &key, kind).await;
+            let (held, providers) =
+                request_from_all(requesters, &key, kind, client_config.security.quic_support()).await;
             let closest = round.merge_unresponsive(held);
 
             let dials = providers.into_iter().map(|Provider { peer, candidates }| {
@@ -336,6 +338,7 @@ async fn request_from_all(
     requesters: Vec<(PeerId, Requester)>,
     key: &Key,
     kind: CopyKind,
+    quic: QuicSupport,
 ) -> (Vec<PeerCopy>, Vec<Provider>) {
     let rpc_kind = match kind {
         CopyKind::Value => RpcKind::GetValue,
@@ -351,7 +354,7 @@ async fn request_from_all(
     for ((peer, requester), response) in requesters.iter().zip(responses) {
         match response.unwrap_or(Err(Failure::TimedOut)) {
             Ok(response) => {
-                merge_providers(&mut providers, &response, requester.address_scope());
+                merge_providers(&mut providers, &response, requester.address_scope(), quic);
                 copies.push(parse_response(*peer, key, kind, response));
             }
             Err(failure) => copies.push(PeerCopy::failed(*peer, failure)),
@@ -380,11 +383,16 @@ fn parse_response(peer: PeerId, key: &Key, kind: CopyKind, response: wire::Respo
 }
 
 /// Merges the providers in a response into `providers`. `source_scope` is the address scope of the responding peer.
-fn merge_providers(providers: &mut Vec<Provider>, response: &wire::Response, source_scope: AddressScope) {
+fn merge_providers(
+    providers: &mut Vec<Provider>,
+    response: &wire::Response,
+    source_scope: AddressScope,
+    quic: QuicSupport,
+) {
     for (peer, addresses) in &response.providers {
         let is_new = !providers.iter().any(|provider| provider.peer == *peer);
         if is_new && providers.len() < MAX_DIALED_PROVIDERS {
-            providers.push(Provider { peer: *peer, candidates: DialCandidates::default() });
+            providers.push(Provider { peer: *peer, candidates: DialCandidates::new(quic) });
         }
         if let Some(provider) = providers.iter_mut().find(|provider| provider.peer == *peer) {
             for address in addresses {

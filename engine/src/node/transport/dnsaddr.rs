@@ -11,15 +11,16 @@ use std::{
 
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use hickory_resolver::{TokioResolver, proto::rr::RData};
+use kadscope_tap::reason::OtherPeer;
 use libp2p::{
-    Multiaddr, Transport as _,
+    Multiaddr, PeerId, Transport as _,
     core::transport::{DialOpts, ListenerId, TransportError, TransportEvent},
     dns,
     multiaddr::Protocol,
 };
 
-use super::{Connection, SharedTransport, Transport};
-use crate::dht::{Failure, Way};
+use super::{Connection, QuicSupport, SharedTransport, Transport};
+use crate::dht::{Failure, Way, peer_id_from_address};
 
 /// The limit on TXT lookups per dial, which ends cycles of names. It is the same as libp2p's.
 const MAX_LOOKUPS: usize = 32;
@@ -29,11 +30,14 @@ const MAX_ATTEMPTS: usize = 16;
 type DnsError = dns::Error<io::Error>;
 
 /// Adds support for `/dnsaddr` to a transport.
-pub(super) struct DnsaddrTransport(SharedTransport<Connection>);
+pub(super) struct DnsaddrTransport {
+    inner: SharedTransport<Connection>,
+    quic: QuicSupport,
+}
 
 impl DnsaddrTransport {
-    pub(super) fn new(inner: Transport) -> Self {
-        Self(inner.into())
+    pub(super) fn new(inner: Transport, quic: QuicSupport) -> Self {
+        Self { inner: inner.into(), quic }
     }
 }
 
@@ -44,23 +48,23 @@ impl libp2p::Transport for DnsaddrTransport {
     type Dial = BoxFuture<'static, io::Result<Connection>>;
 
     fn listen_on(&mut self, id: ListenerId, address: Multiaddr) -> Result<(), TransportError<io::Error>> {
-        self.0.listen_on(id, address)
+        self.inner.listen_on(id, address)
     }
 
     fn remove_listener(&mut self, id: ListenerId) -> bool {
-        self.0.remove_listener(id)
+        self.inner.remove_listener(id)
     }
 
     fn dial(&mut self, address: Multiaddr, opts: DialOpts) -> Result<Self::Dial, TransportError<io::Error>> {
         if dnsaddr_name(&address).is_some() {
-            Ok(resolve_and_dial(self.0.clone(), address, opts).boxed())
+            Ok(resolve_and_dial(self.inner.clone(), address, opts, self.quic).boxed())
         } else {
-            self.0.dial(address, opts)
+            self.inner.dial(address, opts)
         }
     }
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<TransportEvent<Self::ListenerUpgrade, io::Error>> {
-        Pin::new(&mut self.get_mut().0).poll(cx)
+        Pin::new(&mut self.get_mut().inner).poll(cx)
     }
 }
 
@@ -84,6 +88,7 @@ async fn resolve_and_dial(
     mut transport: SharedTransport<Connection>,
     address: Multiaddr,
     opts: DialOpts,
+    quic: QuicSupport,
 ) -> io::Result<Connection> {
     // A new resolver always has the system's current settings. These dials are too rare to benefit from a cache.
     let Ok(Ok(resolver)) = TokioResolver::builder_tokio().map(hickory_resolver::ResolverBuilder::build) else {
@@ -102,11 +107,12 @@ async fn resolve_and_dial(
                     lookups += 1;
                     tasks.push(resolve(resolver.clone(), name, address).boxed());
                 }
-            } else if Way::from_address(&address) != Way::Spoken {
+            } else if Way::from_address(&address) != Way::Spoken || quic.rules_out(&address) {
                 errors.push(DnsError::MultiaddrNotSupported(address));
             } else if attempts < MAX_ATTEMPTS {
                 attempts += 1;
-                tasks.push(dial(transport.dial(address, opts)).boxed());
+                let expected_peer = peer_id_from_address(&address);
+                tasks.push(dial(transport.dial(address, opts), expected_peer).boxed());
             }
         }
 
@@ -135,12 +141,18 @@ fn parse_record(data: &RData) -> Option<Multiaddr> {
     text.strip_prefix("dnsaddr=")?.parse().ok()
 }
 
+/// Awaits a dial. It fails if the record names a peer and another one responds, so that the other records still count.
 async fn dial(
     attempt: Result<BoxFuture<'static, io::Result<Connection>>, TransportError<io::Error>>,
+    expected_peer: Option<PeerId>,
 ) -> Result<Progress, DnsError> {
-    match attempt {
-        Ok(attempt) => attempt.await.map(Progress::Connected).map_err(DnsError::Transport),
-        Err(TransportError::MultiaddrNotSupported(address)) => Err(DnsError::MultiaddrNotSupported(address)),
-        Err(TransportError::Other(error)) => Err(DnsError::Transport(error)),
+    let (found, muxer) = match attempt {
+        Ok(attempt) => attempt.await.map_err(DnsError::Transport)?,
+        Err(TransportError::MultiaddrNotSupported(address)) => return Err(DnsError::MultiaddrNotSupported(address)),
+        Err(TransportError::Other(error)) => return Err(DnsError::Transport(error)),
+    };
+    if expected_peer.is_some_and(|expected| expected != found) {
+        return Err(DnsError::Transport(io::Error::other(OtherPeer { found, is_here: false })));
     }
+    Ok(Progress::Connected((found, muxer)))
 }

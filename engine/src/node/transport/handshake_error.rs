@@ -2,11 +2,14 @@
 
 use std::{error::Error, io};
 
+use libp2p::{TransportError, swarm::DialError};
+
 use crate::dht::Failure;
 
 /// The cause of a failed handshake. Timeouts and closed connections are ordinary I/O errors instead.
 ///
-/// A dial reports the coarser [`Failure`] that is this error's source. The message is for incoming connections.
+/// A dial reports the coarser [`Failure`] that is this error's source. The message is for incoming connections, and for
+/// a `dial` command whose WebSocket upgrade was refused.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, strum::Display)]
 pub(super) enum HandshakeError {
     #[strum(
@@ -27,9 +30,31 @@ pub(super) enum HandshakeError {
     OldTlsVersion,
     #[strum(to_string = "not a WebSocket request. A proxy must forward the Upgrade and Connection headers")]
     NotWebSocket,
+    #[strum(to_string = "no WebSocket upgrade (HTTP {status}); a proxy must forward the Upgrade header")]
+    UpgradeRejected { status: u16 },
+    #[strum(to_string = "no WebSocket upgrade (HTTP {status}); redirects are not followed")]
+    UpgradeRedirected { status: u16 },
+    #[strum(to_string = "no WebSocket upgrade (HTTP/1.0); a proxy must forward the Upgrade header")]
+    OldHttpVersion,
+}
+
+/// Describes the response of a web server that did not switch to WebSocket, if that is why a dial failed.
+///
+/// Such a dial counts as [`Failure::NotLibp2p`], which cannot carry the HTTP status.
+pub(in crate::node) fn describe_refused_upgrade(error: &DialError) -> Option<String> {
+    let DialError::Transport(attempts) = error else { return None };
+    attempts.iter().find_map(|(_, error)| {
+        let TransportError::Other(error) = error else { return None };
+        let cause = HandshakeError::find_in(error)?;
+        cause.is_refused_upgrade().then(|| cause.to_string())
+    })
 }
 
 impl HandshakeError {
+    fn is_refused_upgrade(self) -> bool {
+        matches!(self, Self::UpgradeRejected { .. } | Self::UpgradeRedirected { .. } | Self::OldHttpVersion)
+    }
+
     /// Searches an error and its causes for a handshake error.
     pub(super) fn find_in(mut error: &(dyn Error + 'static)) -> Option<Self> {
         loop {
@@ -48,7 +73,12 @@ impl HandshakeError {
 impl Error for HandshakeError {
     fn source(&self) -> Option<&(dyn Error + 'static)> {
         match self {
-            Self::Unrecognized | Self::PeerHasNoSwarmKey | Self::SwarmKeyMismatch => Some(&Failure::NotLibp2p),
+            Self::Unrecognized
+            | Self::PeerHasNoSwarmKey
+            | Self::SwarmKeyMismatch
+            | Self::UpgradeRejected { .. }
+            | Self::UpgradeRedirected { .. }
+            | Self::OldHttpVersion => Some(&Failure::NotLibp2p),
             Self::NoCommonSecurity | Self::NoYamux => Some(&Failure::NoNoise),
             // These occur only in incoming connections.
             Self::CertificateRejected | Self::OldTlsVersion | Self::NotWebSocket => None,

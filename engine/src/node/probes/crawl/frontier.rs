@@ -4,7 +4,7 @@ use std::collections::{HashMap, VecDeque};
 
 use crate::{
     dht::{AddressScope, CrawlCounts, Failure, Multiaddr, PeerId},
-    node::probes::DialCandidates,
+    node::{probes::DialCandidates, transport::QuicSupport},
 };
 
 /// The peers discovered so far, and the queue of those that are still to be visited.
@@ -12,6 +12,7 @@ use crate::{
 pub(super) struct Frontier {
     local_peer_id: PeerId,
     max_peers: usize,
+    quic: QuicSupport,
     /// All discovered peers. The value becomes `None` once the peer has been reached.
     peers: HashMap<PeerId, Option<Box<UnreachedPeer>>>,
     /// The peers to visit, in order of discovery.
@@ -20,15 +21,14 @@ pub(super) struct Frontier {
     pub(super) counts: CrawlCounts,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct UnreachedPeer {
     candidates: DialCandidates,
     state: VisitState,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum VisitState {
-    #[default]
     Queued,
     Dialing,
     /// The dial failed. The peer may have moved, so it is queued again if another peer returns a new address for it.
@@ -48,11 +48,17 @@ impl Frontier {
         Self {
             local_peer_id,
             max_peers,
+            quic: QuicSupport::default(),
             peers: HashMap::new(),
             queue: VecDeque::new(),
             is_truncated: false,
             counts: CrawlCounts::default(),
         }
+    }
+
+    /// Sets whether the QUIC addresses of peers that are added from now on are dialed.
+    pub(super) fn with_quic(self, quic: QuicSupport) -> Self {
+        Self { quic, ..self }
     }
 
     /// Adds a peer with addresses that the user supplied, which are dialed regardless of their scope.
@@ -78,7 +84,8 @@ impl Frontier {
                     self.is_truncated = true;
                     continue;
                 }
-                self.peers.insert(*peer, Some(Box::default()));
+                let unreached = UnreachedPeer { candidates: DialCandidates::new(self.quic), state: VisitState::Queued };
+                self.peers.insert(*peer, Some(Box::new(unreached)));
                 self.queue.push_back(*peer);
             }
 

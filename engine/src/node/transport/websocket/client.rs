@@ -15,7 +15,7 @@ use soketto::{
 use super::{MAX_MESSAGE_SIZE, stream::WebSocketStream, tls_cause};
 use crate::{
     dht::{Failure, strip_peer_id},
-    node::transport::{BoxedStream, Certificates, checked_stream::CheckedStream, ip_address},
+    node::transport::{BoxedStream, Certificates, HandshakeError, checked_stream::CheckedStream, ip_address},
 };
 
 /// The limit on the HTTP response to the upgrade request, in bytes. soketto would buffer a header of any length.
@@ -95,23 +95,15 @@ impl Target {
 
 /// Returns an error unless the server has switched to WebSocket.
 fn check_response(response: Result<ServerResponse, handshake::Error>) -> io::Result<()> {
-    const PROXY_HINT: &str = "a proxy must forward the Upgrade header";
-
-    let failure = match response {
+    let cause = match response {
         Ok(ServerResponse::Accepted { .. }) => return Ok(()),
-        Ok(ServerResponse::Rejected { status_code }) => {
-            Failure::Other(format!("no WebSocket upgrade (HTTP {status_code}); {PROXY_HINT}"))
-        }
-        Ok(ServerResponse::Redirect { status_code, .. }) => {
-            Failure::Other(format!("no WebSocket upgrade (HTTP {status_code}); redirects are not followed"))
-        }
-        Err(handshake::Error::UnsupportedHttpVersion) => {
-            Failure::Other(format!("no WebSocket upgrade (HTTP/1.0); {PROXY_HINT}"))
-        }
+        Ok(ServerResponse::Rejected { status_code }) => HandshakeError::UpgradeRejected { status: status_code },
+        Ok(ServerResponse::Redirect { status_code, .. }) => HandshakeError::UpgradeRedirected { status: status_code },
+        Err(handshake::Error::UnsupportedHttpVersion) => HandshakeError::OldHttpVersion,
         Err(handshake::Error::Io(error)) => return Err(error),
-        Err(_) => Failure::NotLibp2p,
+        Err(_) => return Err(io::Error::other(Failure::NotLibp2p)),
     };
-    Err(io::Error::other(failure))
+    Err(cause.into())
 }
 
 /// Describes why a TLS handshake failed. The messages of rustls are so long that the cause would be truncated.
@@ -123,7 +115,7 @@ fn convert_tls_error(error: io::Error) -> io::Error {
         Some(
             rustls::Error::PeerIncompatible(_)
             | rustls::Error::AlertReceived(AlertDescription::ProtocolVersion | AlertDescription::HandshakeFailure),
-        ) => "TLS 1.3 is required; the server may only support TLS 1.2".to_owned(),
+        ) => "TLS 1.3 is required; the server may only offer TLS 1.2".to_owned(),
         Some(cause) => cause.to_string(),
     };
     io::Error::other(Failure::Other(format!("the TLS handshake failed: {reason}")))
