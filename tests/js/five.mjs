@@ -2,10 +2,15 @@
 import { begin, seen } from '../../docs/kadscope.mjs'
 import { start } from './start.mjs'
 
+setTimeout(() => { throw new Error('the nodes did not finish within three minutes') }, 180_000)
+
 const options = { validators: { test: async () => {} }, selectors: { test: () => 0 }, allowQueryWithZeroPeers: true }
 const [node, ...others] = await Promise.all([1, 2, 3, 4, 5].map(() => start(options)))
 const [stopped, refusing, outdated] = others
 for (const other of others) await node.dial(other.getMultiaddrs())
+// js-libp2p adds a peer by itself only if a ping returns in time, which is not certain on a busy machine.
+for (const other of others) await node.peerStore.merge(other.peerId, { multiaddrs: other.getMultiaddrs() })
+for (const other of others) await node.services.dht.routingTable.add(other.peerId)
 while (node.services.dht.routingTable.size < others.length) await new Promise(resolve => setTimeout(resolve, 20))
 await stopped.stop()
 refusing.services.dht.rpc.handlers.PUT_VALUE.handle = async (_, message) => ({ ...message, record: undefined })
