@@ -1,7 +1,7 @@
 //! Plays a script in the UI.
 //!
-//! The player suggests one command at a time in the prompt, shows its caption, and waits for the user. Each press of
-//! Enter advances a query by one step.
+//! The player suggests one command at a time in the prompt, shows its caption, and waits for the user. A query advances
+//! by one step each time the user presses Enter.
 
 use std::{mem, time::Duration};
 

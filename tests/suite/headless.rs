@@ -820,8 +820,8 @@ fn captions_are_printed_and_quiz_waits_for_answer() {
     let dir = TestDir::new();
     let script = dir.write(
         "lecture.kad",
-        "#!/usr/bin/env -S kadscope run --demo 12 --k 4 --seed 7\n\n# {nodes} nodes run here. Enter stores\n\
-         # a value.\nput a b\nquiz holders How many nodes have it now?\nquiz k What is k?\n# The end.\n",
+        "#!/usr/bin/env -S kadscope run --demo 12 --k 4 --seed 7\n\n# {nodes} nodes are running. Press Enter\n\
+         # to store a value.\nput a b\nquiz holders How many nodes have it now?\nquiz k What is k?\n# The end.\n",
     );
 
     let mut child = kadscope_command(&["--captions", &script], &[])
@@ -837,7 +837,7 @@ fn captions_are_printed_and_quiz_waits_for_answer() {
     assert_exit_code(&output, 0);
     let stdout = stdout_text(&output);
     let expected_parts = [
-        "\n12 nodes run here. Enter stores a value.\nok: put a: ",
+        "\n12 nodes are running. Press Enter to store a value.\nok: put a: ",
         "\n\nHow many nodes have it now?\nType a number",
         "\nExpected a number, such as 12. To see the answer, just press Enter.\nok: No, the answer is 5 (your own \
          node, plus n",

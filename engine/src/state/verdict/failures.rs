@@ -89,9 +89,10 @@ impl FailureSummary {
     /// Returns a sentence to append that names the most frequent failure. The text is empty if no failure is known, or
     /// if [`Self::format_reason`] covers it.
     pub(super) fn cause_suffix(&self) -> String {
-        let Some(failure) = self.main_failure.as_ref().filter(|_| !self.has_brief_cause()) else {
+        let Some(failure) = &self.main_failure else { return String::new() };
+        if self.has_brief_cause() {
             return String::new();
-        };
+        }
         let message = failure.to_string();
         match self.main_failure_count {
             Some(count) => format!(". Most common failure ({}): {}", pluralize(count, "request"), to_clause(&message)),
