@@ -18,8 +18,7 @@ use kadscope_engine::{
     dht::{
         CommandId, Direction, Event, Failure, Multiaddr, NodeEvent, PeerId, RpcKind, SessionInfo, Timestamp, Warning,
     },
-    export::{self, Renderers},
-    node,
+    export, node,
     recording::{
         Milestone, Player, Replayable, TimelineMark,
         line::{Derived, Encoder},
@@ -829,7 +828,7 @@ async fn record_off_does_not_block_while_writing() {
             &mut commands,
             "record".to_owned(),
             SessionCommand::Record { file, last: None },
-            Renderers { document: &|_, _| Ok(String::new()), screen: &|_| String::new() },
+            export::Renderers { document: &|_, _| Ok(String::new()), screen: &|_| String::new() },
         )
     };
 
