@@ -34,6 +34,7 @@ use ratatui::{
 use tokio::sync::{Notify, mpsc};
 
 use guard::Guard;
+use kadscope_engine::files;
 
 /// The number of input events that can be queued while a frame is drawn. It is more than anyone types in the 33 ms of a
 /// frame, and a paste is a single event.
@@ -349,7 +350,7 @@ fn screen_area() -> Rect {
 
 fn set_up_terminal() -> io::Result<()> {
     terminal::enable_raw_mode()?;
-    kadscope_engine::files::set_terminal_in_use(true);
+    files::set_terminal_in_use(true);
     execute!(stdout(), EnterAlternateScreen, EnableBracketedPaste, Hide)
 }
 
@@ -361,7 +362,7 @@ fn restore_terminal() {
     let _ = execute!(stdout(), LeaveAlternateScreen);
     let _ = execute!(stdout(), Show);
     let _ = terminal::disable_raw_mode();
-    kadscope_engine::files::set_terminal_in_use(false);
+    files::set_terminal_in_use(false);
 }
 
 fn enable_mouse_capture() -> io::Result<()> {

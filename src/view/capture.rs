@@ -23,7 +23,7 @@ const FIGURE_HEIGHT: u16 = 32;
 /// The map takes whatever height it gets, so it is limited separately.
 const MAP_HEIGHT: u16 = 20;
 
-/// Renders the screen as it would look in a terminal of this size, or only its diagram.
+/// Renders the whole screen, or only its diagram, at the given terminal size.
 pub fn capture(scene: &Scene, drawing: ScreenFormat, width: u16, height: u16) -> String {
     let render_screen = |scene: &Scene| render(width, height, |frame| _ = draw(frame, scene));
     match drawing {

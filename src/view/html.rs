@@ -8,8 +8,7 @@ mod figure;
 use std::{collections::HashSet, fmt::Write as _};
 
 use super::{Scene, card, lookup::narration, svg, text};
-use crate::ui::guess::GUESS_QUESTION;
-use crate::ui::key_names::describe_notice;
+use crate::ui::{guess::GUESS_QUESTION, key_names::describe_notice};
 use kadscope_engine::{
     dht::{Caption, Timestamp},
     state::{

@@ -1,8 +1,7 @@
 //! The log page: the facts about this node that the header has no room for, and all notices.
 
 use super::{Scene, line, notices, text, writer::PageWriter};
-use crate::ui::Row;
-use crate::ui::key_names::describe_notice;
+use crate::ui::{Row, key_names::describe_notice};
 use kadscope_engine::{
     dht::{MAX_K, Mode},
     state::notices::NoticeKind,

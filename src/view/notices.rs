@@ -12,7 +12,9 @@ use ratatui::{
 use super::{
     Scene,
     canvas::{Canvas, to_u16},
-    line, text,
+    line,
+    notice_summary::summarize_notices,
+    text,
     theme::Theme,
 };
 use kadscope_engine::state::notices::{NoticeKind, Tone};
@@ -47,7 +49,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (String, Tone)> + 'a {
     let is_memory_address = |address: &Multiaddr| matches!(address.iter().next(), Some(Protocol::Memory(_)));
     let notices = scene.ui.visible_notices(scene.state, scene.demo);
-    super::notice_summary::summarize_notices(
+    summarize_notices(
         notices.filter(
             move |notice| !matches!(&notice.kind, NoticeKind::Listening(address) if is_memory_address(address)),
         ),

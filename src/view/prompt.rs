@@ -15,7 +15,7 @@ use super::{
     canvas::{Canvas, to_u16},
     card, text,
 };
-use crate::ui::{Focus, Script};
+use crate::ui::{Focus, Script, key_names::describe_command};
 use kadscope_engine::{command, dht::Mode};
 
 /// Draws the input line.
@@ -164,9 +164,8 @@ fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
         (_, true) => "put KEY VALUE, get KEY, provide KEY, providers KEY, help".to_owned(),
         (_, false) => match scene.ui.prompt().interpretation() {
             Some(meaning) => format!("  {meaning}"),
-            None => command::command_for_line(line).map(|spec| {
-                format!("  {} {} · {}", spec.name, spec.arguments, crate::ui::key_names::describe_command(spec))
-            })?,
+            None => command::command_for_line(line)
+                .map(|spec| format!("  {} {} · {}", spec.name, spec.arguments, describe_command(spec)))?,
         },
     };
     let width = width.checked_sub(2).filter(|width| *width >= 8)?;

@@ -415,7 +415,7 @@ impl<'a> ArgumentReader<'a> {
 
         // A term that is only mentioned somewhere is rejected if it looks like a mistyped command.
         let is_mentioned = !glossary::search(&term).is_empty() || spec::commands_mentioning(&term).next().is_some();
-        if glossary::has_term(&term) || is_key_name(&term) || (is_mentioned && spec::suggest(&term).is_none()) {
+        if glossary::has_term(&term) || is_function_key(&term) || (is_mentioned && spec::suggest(&term).is_none()) {
             Ok(Some(term))
         } else {
             Err(ParseError::unknown_command(first.unquoted(), first.span.clone()))
@@ -555,7 +555,7 @@ pub fn parse_node_index(name: &str) -> Option<NodeIndex> {
     digits.parse().ok().map(NodeIndex)
 }
 
-/// Returns whether a help topic has the form of a key's name. The user interface explains those.
-fn is_key_name(topic: &str) -> bool {
+/// Returns whether a help topic names a function key. The user interface explains those.
+fn is_function_key(topic: &str) -> bool {
     matches!(topic.as_bytes(), [b'f' | b'F', b'2'..=b'8'])
 }

@@ -217,7 +217,7 @@ mod tests {
     use super::*;
     use crate::dht::{Direction, Failure, Key, MAX_K};
 
-    const QUERY: u8 = 1;
+    const QUERY_ID: u8 = 1;
 
     fn peer(number: u32) -> PeerId {
         let multihash = Multihash::wrap(0, &number.to_be_bytes()).expect("four bytes fit into a multihash");
@@ -248,7 +248,7 @@ mod tests {
             late: false,
             reply: None,
         };
-        estimator.on_rpc(QUERY, &rpc);
+        estimator.on_rpc(QUERY_ID, &rpc);
     }
 
     /// Queries all of `closest`, of which the first `responder_count` respond and the others fail.
@@ -265,7 +265,7 @@ mod tests {
 
     fn look_up(estimator: &mut SizeEstimator<u8>, key: &str, size: u32) {
         query_peers(estimator, key, &closest_peers(key, size), MAX_K);
-        estimator.on_query_finished(&QUERY);
+        estimator.on_query_finished(&QUERY_ID);
     }
 
     fn estimate(estimator: &SizeEstimator<u8>, key: &str) -> SizeEstimate {
@@ -331,7 +331,7 @@ mod tests {
         for key in ["a", "b", "c"] {
             query_peers(&mut estimator, key, &closest_peers(key, 2_000), MAX_K / 2);
         }
-        estimator.on_query_finished(&QUERY);
+        estimator.on_query_finished(&QUERY_ID);
 
         assert_roughly(estimate(&estimator, "d"), 1_000);
     }
@@ -346,7 +346,7 @@ mod tests {
             }
             send(&mut estimator, key, closer[0], Phase::Answered { closer, unroutable: 0 });
         }
-        estimator.on_query_finished(&QUERY);
+        estimator.on_query_finished(&QUERY_ID);
 
         assert_roughly(estimate(&estimator, "d"), 2_000);
     }
@@ -358,7 +358,7 @@ mod tests {
         send(&mut estimator, "a", closer[0], Phase::Dialing);
         send(&mut estimator, "a", closer[0], Phase::Answered { closer, unroutable: 0 });
 
-        assert_eq!(estimator.on_query_finished(&QUERY), Some(Key::new("a").position()));
+        assert_eq!(estimator.on_query_finished(&QUERY_ID), Some(Key::new("a").position()));
         assert_eq!(estimate(&estimator, "b").lookups, 0);
     }
 

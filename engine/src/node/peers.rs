@@ -31,6 +31,7 @@ use super::{
     statistics::Statistic,
     timing::await_if_some,
     transport,
+    transport::Diagnostics,
 };
 use crate::dht::{ChangeCause, CommandReply, Direction, Failure, NodeEvent, PeerId, short_id};
 use addresses::AddressBook;
@@ -56,7 +57,7 @@ pub(super) struct Peers {
     /// The mDNS listener, or `None` if mDNS is disabled.
     mdns: Option<Box<Mdns>>,
     warnings: WarningState,
-    diagnostics: super::transport::Diagnostics,
+    diagnostics: Diagnostics,
 }
 
 /// A reason to call [`Peers::on_event`].

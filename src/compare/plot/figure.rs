@@ -16,7 +16,7 @@ const PLOT_HEIGHT: f64 = 270.0;
 /// The space between the ends of the y axis and the rates 0% and 100%, which keeps markers off the x axis.
 const Y_PADDING: f64 = 10.0;
 /// The space around the whole figure.
-const MARGIN: f64 = 12.0;
+const OUTER_MARGIN: f64 = 12.0;
 /// The space for the labels and the title of the y axis.
 const Y_LABELS_WIDTH: f64 = 54.0;
 const TICK_LENGTH: f64 = 5.0;
@@ -85,7 +85,7 @@ struct Layout {
 
 impl Layout {
     /// The y coordinate of the x axis.
-    const BOTTOM: f64 = MARGIN + PLOT_HEIGHT;
+    const PLOT_BOTTOM: f64 = OUTER_MARGIN + PLOT_HEIGHT;
 
     fn new(figure: &Figure) -> Self {
         let axis = &figure.x_axis;
@@ -101,12 +101,12 @@ impl Layout {
         let slanted_extent = if has_slanted_labels { label_width * FRAC_1_SQRT_2 } else { 0.0 };
 
         Self {
-            left: MARGIN + Y_LABELS_WIDTH.max(slanted_extent - first_position * plot_width),
+            left: OUTER_MARGIN + Y_LABELS_WIDTH.max(slanted_extent - first_position * plot_width),
             plot_width,
             series_spacing,
             has_slanted_labels,
             label_spacing: LABEL_GAP + if has_slanted_labels { FONT_SIZE } else { label_width },
-            x_title_y: Self::BOTTOM + TICK_LENGTH + slanted_extent + 2.0 * LINE_HEIGHT,
+            x_title_y: Self::PLOT_BOTTOM + TICK_LENGTH + slanted_extent + 2.0 * LINE_HEIGHT,
         }
     }
 
@@ -119,7 +119,7 @@ impl Layout {
     }
 
     fn y(rate: f64) -> f64 {
-        Self::BOTTOM - Y_PADDING - rate * (PLOT_HEIGHT - 2.0 * Y_PADDING)
+        Self::PLOT_BOTTOM - Y_PADDING - rate * (PLOT_HEIGHT - 2.0 * Y_PADDING)
     }
 
     fn legend_label_x(&self) -> f64 {
@@ -139,7 +139,7 @@ impl Figure {
     pub(super) fn render(&self) -> String {
         let layout = Layout::new(self);
         let width = self.width(&layout).ceil();
-        let height = (layout.caption_y(self.caption.len().saturating_sub(1)) + MARGIN).ceil();
+        let height = (layout.caption_y(self.caption.len().saturating_sub(1)) + OUTER_MARGIN).ceil();
         let size = format!(r#"width="{width}" height="{height}""#);
         let font = format!(r#"font-family="Helvetica, Arial, sans-serif" font-size="{FONT_SIZE}""#);
 
@@ -172,7 +172,7 @@ impl Figure {
             let labels = self.series.iter().map(|series| &series.label);
             end = end.max(layout.legend_label_x() + widest(labels, FONT_SIZE));
         }
-        end + MARGIN
+        end + OUTER_MARGIN
     }
 
     fn draw_y_axis(&self, layout: &Layout, elements: &mut Vec<String>) {
@@ -192,8 +192,8 @@ impl Figure {
     }
 
     fn draw_x_axis(&self, layout: &Layout, elements: &mut Vec<String>) {
-        let bottom = Layout::BOTTOM;
-        let axes = format!("M{:.1} {MARGIN}V{bottom}H{:.1}", layout.left, layout.right());
+        let bottom = Layout::PLOT_BOTTOM;
+        let axes = format!("M{:.1} {OUTER_MARGIN}V{bottom}H{:.1}", layout.left, layout.right());
         elements.push(format!(r#"<path d="{axes}" fill="none" stroke="black"/>"#));
 
         let mut next_label_x = f64::NEG_INFINITY;

@@ -8,7 +8,7 @@ use super::network::{Id, Network};
 
 const ALPHA: usize = 3;
 /// The index of the node that runs the lookups.
-const LOCAL: usize = 0;
+const LOCAL_INDEX: usize = 0;
 
 /// When a lookup sends its next requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -185,17 +185,17 @@ impl<'a> Node<'a> {
 
     fn choose_first_round(&mut self, search: &mut Search, key: Id) -> Vec<usize> {
         let network = self.network;
-        let table = &network.tables[LOCAL];
+        let table = &network.tables[LOCAL_INDEX];
         if self.style.counts_itself {
-            search.set_status(LOCAL, Status::Responded);
+            search.set_status(LOCAL_INDEX, Status::Responded);
         }
         if !self.style.starts_from_bucket {
             self.add_routing_table(search);
             return search.closest_of(table, ALPHA);
         }
 
-        let bucket_of = |node: &usize| network.ids[LOCAL].bucket_of(network.ids[*node]);
-        let key_bucket = network.ids[LOCAL].bucket_of(key);
+        let bucket_of = |node: &usize| network.ids[LOCAL_INDEX].bucket_of(network.ids[*node]);
+        let key_bucket = network.ids[LOCAL_INDEX].bucket_of(key);
         let closest_bucket = table.iter().map(bucket_of).min_by_key(|bucket| bucket.abs_diff(key_bucket));
         let mut peers: Vec<usize> =
             table.iter().copied().filter(|node| Some(bucket_of(node)) == closest_bucket).take(ALPHA).collect();
@@ -209,7 +209,7 @@ impl<'a> Node<'a> {
     }
 
     fn add_routing_table(&self, search: &mut Search) {
-        for node in &self.network.tables[LOCAL] {
+        for node in &self.network.tables[LOCAL_INDEX] {
             search.add(*node);
         }
     }
@@ -285,7 +285,7 @@ impl<'a> Node<'a> {
 
         let closer = search.closest_of(&self.network.tables[node], self.k);
         self.write_rpc(search.request_kind, "answered", node, &format!(r#","closer":{}"#, format_names(&closer)));
-        for peer in closer.into_iter().filter(|peer| *peer != LOCAL) {
+        for peer in closer.into_iter().filter(|peer| *peer != LOCAL_INDEX) {
             search.add(peer);
         }
     }
@@ -303,7 +303,7 @@ impl<'a> Node<'a> {
     fn choose_recipients(&self, kind: &str, search: &Search) -> Vec<usize> {
         let responders = search.shortlist.values().filter(|contact| contact.status == Status::Responded);
         let mut nodes: Vec<usize> = responders.map(|contact| contact.node).take(self.k).collect();
-        nodes.retain(|node| *node != LOCAL);
+        nodes.retain(|node| *node != LOCAL_INDEX);
 
         if kind == "put" {
             if self.style.mistake == Some(Mistake::StoresTooFew) {
@@ -324,11 +324,11 @@ impl<'a> Node<'a> {
 
     fn write_header(&mut self) {
         let network = self.network;
-        let position = self.format_position(network.ids[LOCAL]);
+        let position = self.format_position(network.ids[LOCAL_INDEX]);
         let bits =
             if self.style.pads_positions { String::new() } else { format!(r#","bits":{}"#, network.scenario.bits) };
         let settings = format!(r#""version":1,"protocol":"/sim","mode":"server","k":{},"alpha":{ALPHA}"#, self.k);
-        self.write_event("session", &format!(r#""peer":"sim{LOCAL}","position":"{position}",{settings}{bits}"#));
+        self.write_event("session", &format!(r#""peer":"sim{LOCAL_INDEX}","position":"{position}",{settings}{bits}"#));
 
         for (node, id) in network.ids.iter().enumerate().skip(1) {
             let position = self.format_position(*id);
@@ -341,7 +341,7 @@ impl<'a> Node<'a> {
         let position = self.format_position(key);
         let mut fields = format!(r#""kind":"{kind}","key":{name},"position":"{position}","cause":"automatic""#);
         if self.style.lists_known_peers {
-            let known = search.closest_of(&self.network.tables[LOCAL], self.k);
+            let known = search.closest_of(&self.network.tables[LOCAL_INDEX], self.k);
             write!(fields, r#","known":{}"#, format_names(&known)).expect("writing to a String cannot fail");
         }
         self.write_query_event("query_started", &fields);
