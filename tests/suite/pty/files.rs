@@ -116,6 +116,19 @@ fn unsupported_formats_are_not_saved() {
     session.quit();
 }
 
+/// Waits until a recording has a routing table with this many connected peers. A node reports its table at most twice
+/// per second, so the report may follow the result of the query that made the connections.
+#[track_caller]
+fn wait_for_connected_table(session: &PtySession, recording: &str, peers: usize) {
+    let is_connected_table = |line: &str| {
+        line.contains(r#""event":"routing_table""#) && line.matches(r#""connected":true"#).count() == peers
+    };
+    wait_until(
+        || read_file(&session.home, recording).lines().any(is_connected_table),
+        || format!("no routing table has {peers} connected peers:\n{}", read_file(&session.home, recording)),
+    );
+}
+
 #[test]
 fn explorer_and_replay_save_files() {
     const NARRATION: &str = "Stored on 11 peers and on this node";
@@ -125,11 +138,13 @@ fn explorer_and_replay_save_files() {
     live.run("record a.jsonl", "recording to a.jsonl");
     live.wait_for(" REC ");
     live.run("put greeting hello", "acknowledged by 11 of 11");
+    wait_for_connected_table(&live, "a.jsonl", 11);
     live.run("export a.json", "export: saved a.json");
-    live.run("screen a.txt", "screen: saved a.txt");
-    live.run("screen /nowhere/a.txt", "screen: cannot write /nowhere/a.txt: No such file or directory");
+    // Idle connections close after ten seconds, which changes the routing table again.
     live.run("record off", "lines to a.jsonl");
     live.wait_until_hidden(" REC ");
+    live.run("screen a.txt", "screen: saved a.txt");
+    live.run("screen /nowhere/a.txt", "screen: cannot write /nowhere/a.txt: No such file or directory");
     let live_screen = read_file(&live.home, "a.txt");
     assert_contains(&live_screen, NARRATION);
     assert_eq!(live_screen.lines().count(), 30, "the file should have one line per row of the window");
