@@ -241,6 +241,29 @@ impl PtySession {
         self.wait_for_screen(&format!("{text:?}"), |screen| screen.contains(text));
     }
 
+    /// Waits until any frame since the start has shown a text. Polling the screen can miss a brief message.
+    #[track_caller]
+    fn wait_for_in_any_frame(&self, text: &str) {
+        let mut terminal = emulator(self.master.get_size().expect("failed to read the size of the terminal"));
+        let mut processed = 0;
+        let deadline = Instant::now() + TEST_TIMEOUT;
+        loop {
+            let bytes = self.bytes();
+            while let Some(offset) =
+                bytes[processed..].windows(END_FRAME.len()).position(|window| window == END_FRAME.as_bytes())
+            {
+                let frame_end = processed + offset + END_FRAME.len();
+                terminal.process(&bytes[processed..frame_end]);
+                processed = frame_end;
+                if terminal.screen().contents().contains(text) {
+                    return;
+                }
+            }
+            assert!(Instant::now() < deadline, "no frame has shown {text:?}. The last one is:\n{}", self.contents());
+            thread::sleep(POLL_INTERVAL);
+        }
+    }
+
     /// Waits for a text that may be wrapped over several lines.
     #[track_caller]
     fn wait_for_wrapped(&self, text: &str) {

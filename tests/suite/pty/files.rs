@@ -83,7 +83,9 @@ fn full_log_leaves_screen_intact() {
 fn explorer_does_not_write_files_to_own_terminal() {
     let mut session = PtySession::start_small_demo_with(&["--log", "/dev/stderr"], &[("KADSCOPE_LOG", "debug")]);
     // An idle network logs nothing.
-    session.run("get a", "the log is incomplete: /dev/stderr: the explorer is using this terminal");
+    session.type_line("get a");
+    // If the start of the network has already caused the warning, the first key dismisses it.
+    session.wait_for_in_any_frame("the log is incomplete: /dev/stderr: the explorer is using this terminal");
     for (command, file) in [("record", "/dev/stdout"), ("export", "/dev/tty"), ("screen", "/dev/fd/2")] {
         session.type_line(&format!("{command} {file}"));
         session.wait_for(&format!("{command}: cannot write {file}: the explorer is using this terminal"));

@@ -97,7 +97,7 @@ fn pasted_lines_about_same_key_run_one_after_another() {
     session.wait_for("demo, 30 nodes");
     session.paste("# my homework\nput a b\n```\nkill holders:2:a\nget a\n");
     session.type_keys(&key::ENTER.repeat(3));
-    session.wait_for("`get a` will run after `kill holders:2:a` finishes");
+    session.wait_for_in_any_frame("`get a` will run after `kill holders:2:a` finishes");
     session.wait_for("get a: b (found here and at 18 ");
     session.wait_until_hidden("will run after");
     session.type_line("# a note");

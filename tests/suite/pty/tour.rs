@@ -137,7 +137,8 @@ fn readme_commands_give_their_results_on_normal_screen() {
         let mut session = PtySession::start(&["demo"]);
         session.wait_for(marker);
         session.type_keys("put greeting hello\rget greeting\r");
-        session.wait_for("put greeting: acknowledged by 4 of 4 peers");
+        // The result of `get` may push this one out of the Command pane.
+        session.wait_for_in_any_frame("put greeting: acknowledged by 4 of 4 peers");
         session.wait_for("get greeting: hello (found here and at ");
 
         session.assert_hides("PAUSED");
