@@ -1,11 +1,8 @@
 //! Colors, character sets, and how output is written to the terminal.
 
-use std::cell::Cell;
-
-use portable_pty::CommandBuilder;
-
-use super::{BEGIN_FRAME, END_FRAME, PROGRAM, PtySession, key, temp_dir, wait_until, write_file};
-use crate::common::terminal::Terminal;
+use super::{
+    BEGIN_FRAME, END_FRAME, PROGRAM, PtySession, assert_contains, assert_lacks, key, temp_dir, wait_until, write_file,
+};
 
 /// Returns the parameters of every SGR sequence (`ESC [ … m`) that sets a color other than the default.
 fn color_sequences(output: &str) -> Vec<&str> {
@@ -96,20 +93,13 @@ fn every_frame_is_one_synchronized_update() {
 
 #[test]
 fn progress_is_shown_only_in_the_foreground() {
-    let foreground = format!("{PROGRAM} run --demo 12 -c 'wait 3s'");
-    let background = format!("set -m; {foreground} & wait");
-    for (line, expects_progress) in [(background, false), (foreground, true)] {
-        let mut command = CommandBuilder::new("bash");
-        command.args(["-c", &format!("{line}; echo done")]);
-        command.env("KADSCOPE_CONFIG", "");
-        let terminal = Terminal::start(command, 80, 24);
-        let saw_progress = Cell::new(false);
-        terminal.wait_until("done", |screen| {
-            if screen.contains("wait 3s: ") {
-                saw_progress.set(true);
-            }
-            screen.contains("done")
-        });
-        assert_eq!(saw_progress.get(), expects_progress, "{line}");
-    }
+    let line = format!("set -m; {PROGRAM} run --demo 12 -c 'wait 3s' & wait");
+    let background = PtySession::start_program("bash", &["-c", &line], &[]).into_raw_output();
+    assert_contains(&background, "waited 3s");
+    assert_lacks(&background, "wait 3s: ");
+
+    // The progress line is erased when the command ends, so the command must outlast the test.
+    let foreground = PtySession::start(&["run", "--demo", "12", "-c", "wait 10m"]);
+    foreground.wait_for("wait 10m: ");
+    foreground.terminate();
 }

@@ -131,8 +131,9 @@ fn escape_followed_at_once_by_command_closes_and_runs_it() {
 fn run_never_rewrites_lines_when_commands_are_typed() {
     let mut session = PtySession::start(&["run", "--demo", "3", "-"]);
     session.wait_for("type a command");
-    session.run("wait 3s", "ok: waited 3s");
-    session.assert_shows("kadscope: wait 3s …");
+    // The progress line appears only if the program gets to run between the first second and the end of the wait.
+    session.run("wait 7s", "ok: waited 7s");
+    session.assert_shows("kadscope: wait 7s …");
     assert!(!session.bytes().contains(&0x1b), "{}", session.contents());
     session.quit();
 }
