@@ -125,7 +125,8 @@ fn replay_keeps_speed_and_stops_at_end() {
 #[test]
 fn replay_at_end_plays_again() {
     let folder = temp_dir();
-    let (mut session, total) = open_at_end(&record_script(&folder, &["put a b", "get a"]));
+    // At the lowest speed, the wait keeps the replay from reaching its end again for eight seconds.
+    let (mut session, total) = open_at_end(&record_script(&folder, &["put a b", "wait 1s", "get a"]));
     assert_eq!(move_with(&mut session, "{"), 1);
     session.type_line(":jump 100%");
     wait_for_event(&session, |event| event == total);
