@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 use super::{
     PtySession, TEST_TIMEOUT, key, path_in,
-    playback::{wait_for_change, wait_until_stable},
+    playback::{ScriptState, wait_for_change, wait_until_stable},
     temp_dir, write_file,
 };
 
@@ -37,6 +37,11 @@ fn press_until(session: &mut PtySession, key: &str, text: &str) {
             return;
         }
         assert!(Instant::now() < deadline, "{text:?} is missing from\n{}", session.contents());
+        // On a busy machine, the screen can stand still in the middle of a step. A recording only moves with a key.
+        let is_live = screen.contains("╭ Script ");
+        if is_live && ScriptState::from_screen(&screen).is_query_busy() {
+            continue;
+        }
         session.type_keys(key);
         wait_for_change(&screen, || read(session));
     }

@@ -62,6 +62,12 @@ impl ScriptState {
     pub(super) fn caption(&self) -> String {
         self.caption_lines.join(" ")
     }
+
+    /// Returns whether the paused query goes on without a key press. It does while responses are outstanding, and once
+    /// it stores its record, because the script makes the last step itself.
+    pub(super) fn is_query_busy(&self) -> bool {
+        self.paused_query.as_ref().is_some_and(|row| row.contains(" waiting") || row.contains(" stored on "))
+    }
 }
 
 /// Waits until the script needs the viewer.
@@ -71,9 +77,7 @@ pub(super) fn wait_for_invitation(session: &PtySession) -> ScriptState {
         let state = ScriptState::from_screen(screen);
         let is_ready = match state.invitation? {
             // The prompt stops waiting for responses after a few seconds, which is too early on a busy machine.
-            Invitation::Step | Invitation::Guess => {
-                state.paused_query.as_ref().is_some_and(|row| !row.contains(" waiting"))
-            }
+            Invitation::Step | Invitation::Guess => state.paused_query.is_some() && !state.is_query_busy(),
             _ => !state.card_title.is_empty(),
         };
         is_ready.then_some(state)
