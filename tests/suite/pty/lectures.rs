@@ -104,6 +104,8 @@ fn recording_of_lecture_shows_answers_but_no_next_step_to_guess() {
     for text in ["How many nodes have it?", "). Now look for it.", GUESS_QUESTION, "The end."] {
         press_until(&mut live, FORWARD, text);
     }
+    // The last caption is recorded only once the last command has started.
+    live.wait_for("✓ stopped n");
     live.quit();
 
     let mut replay = replay_lecture(&recording);
