@@ -75,6 +75,10 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
             Some(Invitation::Guess) => feedback.extend(guess(&mut session, &state, viewer)),
             Some(Invitation::StartNextLesson | Invitation::TypeCommand) => break,
             Some(Invitation::RunCommand) if session.shows(">  kill ") => stop_nodes(&mut session, &state),
+            Some(Invitation::RunCommand) if session.shows(">  be ") => switch_node(&mut session, &state),
+            Some(Invitation::RunCommand) if session.shows(">  sybils ") && !session.shows(">  sybils off") => {
+                start_sybils(&mut session, &state);
+            }
             _ => advance(&mut session, &state),
         }
     }
@@ -94,6 +98,27 @@ fn stop_nodes(session: &mut PtySession, state: &ScriptState) {
     let before = running_nodes(&session.contents());
     advance(session, state);
     session.wait_for_screen("the nodes to stop", |screen| running_nodes(screen) < before);
+}
+
+/// Runs the suggested `be`, and waits until the header names another node. A lesson does not wait for a query that was
+/// entered before the switch.
+fn switch_node(session: &mut PtySession, state: &ScriptState) {
+    let before = session.contents();
+    advance(session, state);
+    session.wait_for_screen("the switch", |screen| selected_node(screen) != selected_node(&before));
+}
+
+/// Reads the name of the selected node from the header.
+fn selected_node(screen: &str) -> &str {
+    let (start, _) = screen.split_once(" · ").unwrap_or_else(|| panic!("the header is missing:\n{screen}"));
+    start.rsplit(' ').next().unwrap_or_default()
+}
+
+/// Runs the suggested `sybils`, and waits for its result. The search for their keys holds up the next query, and a
+/// lesson waits only two seconds for a query to start.
+fn start_sybils(session: &mut PtySession, state: &ScriptState) {
+    advance(session, state);
+    session.wait_for("✓ started n");
 }
 
 /// Reads the number of running nodes from the header.
