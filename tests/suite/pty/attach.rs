@@ -50,6 +50,8 @@ fn windows_share_node_and_survive_its_restart() {
         window.wait_for(" LIVE ");
         window.wait_for("Peers · 1 known · 1 connected");
     }
+    // A peer that has dialed the node enters the routing table only after it has identified itself.
+    direct.wait_for("Routing table · 1 peer");
     direct.type_line("put greeting hello");
     for window in [&direct, &piped] {
         window.wait_for("acknowledged by 1 of 1 peer");
@@ -177,7 +179,10 @@ fn window_jumps_to_any_recorded_time() {
     server.send("put early 1");
     server.wait_for_notice("put early 1");
     let mut window = server.attach();
-    window.run("jump -1s", " PAST ");
+    // Playback continues after a jump, and the window is live again as soon as it has passed the last event. Jumping
+    // back to the start at the lowest speed keeps it in the past for at least eight seconds.
+    window.type_line("speed 1/8");
+    window.run("jump -1h", " PAST ");
     window.run("jump now", " LIVE ");
     window.run("jump 0s", " PAST ");
     window.run("jump 2h", " LIVE ");
@@ -218,7 +223,7 @@ fn queries_resume_when_window_that_paused_them_quits() {
     server.wait_for_notice("paused the queries for everyone");
     window.quit();
     server.wait_for_text("rec", r#""event":"resumed""#);
-    assert_contains(&server.notices(), "has disconnected, so they have resumed");
+    server.wait_for_notice("has disconnected, so they have resumed");
     server.stop();
 }
 
