@@ -57,11 +57,13 @@ fn hangup_reloads_certificate_without_losing_peers() {
     write_file(&server.folder, "privkey.pem", PRIVATE_KEY);
     server.signal("HUP");
     server.wait_for_notice("reloaded the certificates");
-    assert_contains(&dial_securely(&server), "ok: connected to");
 
     server.send("put greeting hello");
     peer.wait_for_text("rec", "greeting");
     assert_lacks(&peer.read("rec"), r#""event":"disconnected""#);
+
+    // This comes last, because the new node may find the peer through the server, and disconnects when it exits.
+    assert_contains(&dial_securely(&server), "ok: connected to");
     server.stop();
 }
 
