@@ -2,7 +2,10 @@
 
 use std::{
     fs::{self, File},
-    os::unix::{fs::MetadataExt as _, net::UnixListener},
+    os::unix::{
+        fs::MetadataExt as _,
+        net::{UnixListener, UnixStream},
+    },
     path::Path,
 };
 
@@ -15,6 +18,7 @@ use super::{
 use crate::common::report_missing_tool;
 
 const SESSION_EVENT: &str = r#""event":"session""#;
+const SOCKET_RECREATED_NOTICE: &str = "socket was deleted and has been recreated";
 const WITH_RECORDING_AND_LOG: [&str; 4] = ["--record", "rec", "--log", "log"];
 
 /// Checks that a recording starts with its node and ends with a complete line.
@@ -62,13 +66,13 @@ fn rotated_files_continue_after_hangup() {
     put_and_wait_for_recording(&server, "after");
     assert_contains(&server.read("rec.1"), "before");
     assert_lacks(&server.read("rec.1"), "after");
-    assert_playable(&server.read("rec"));
 
     // If no file was moved, the recording simply continues.
     server.signal("HUP");
     put_and_wait_for_recording(&server, "again");
     assert_eq!(server.read("rec").matches(SESSION_EVENT).count(), 1);
     server.stop();
+    assert_playable(&server.read("rec"));
 }
 
 /// `logrotate` does this if it is given all files of the data folder.
@@ -77,8 +81,12 @@ fn rotated_records_are_written_again() {
     let mut server = Server::start(&["--data", "data"]);
     server.send("put greeting hello");
     server.wait_for_text("data/records.jsonl", "greeting");
-    server.rename("data/records.jsonl", "data/records.jsonl.1");
-    write_file(&server.folder, "data/records.jsonl", "");
+    // The file is replaced in one step. Otherwise, the node could rewrite it in between and be stopped before it has
+    // noticed the second change.
+    fs::hard_link(server.path("data/records.jsonl"), server.path("data/records.jsonl.1"))
+        .expect("failed to link the records");
+    write_file(&server.folder, "empty", "");
+    server.rename("empty", "data/records.jsonl");
     server.wait_for_notice("The node has rewritten it with all its records");
     server.stop();
 
@@ -166,7 +174,6 @@ fn moved_or_emptied_recording_continues_in_new_file() {
     copy_and_truncate_recording(&server, "rec.2");
     put_and_wait_for_recording(&server, "third");
     window.wait_for("put third");
-    assert_playable(&server.read("rec"));
     let recordings = ["rec.1", "rec.2", "rec"].map(|name| server.read(name)).concat();
     for key in ["first", "second", "third"] {
         assert_contains(&recordings, &format!(r#""line":"put {key} 1""#));
@@ -174,6 +181,7 @@ fn moved_or_emptied_recording_continues_in_new_file() {
     window.type_keys(key::CTRL_C);
     window.wait_for_end();
     server.stop();
+    assert_playable(&server.read("rec"));
     assert_lacks(&server.notices(), "recording stopped");
 }
 
@@ -182,7 +190,7 @@ fn deleted_socket_is_recreated_but_socket_of_another_node_is_kept() {
     let mut server = Server::start(&[]);
     let socket = server.socket();
     fs::remove_file(&socket).expect("failed to remove the socket");
-    server.wait_for_notice("socket was deleted and has been recreated");
+    server.wait_for_notice(SOCKET_RECREATED_NOTICE);
     server.send("put greeting hello");
     server.wait_for_notice("put greeting hello");
 
@@ -196,6 +204,8 @@ fn deleted_socket_is_recreated_but_socket_of_another_node_is_kept() {
 
     // A socket that refuses connections is stale, and may be replaced.
     drop(other_listener);
+    // A process that another test is starting keeps the socket open until it executes its program.
+    wait_until(|| UnixStream::connect(&socket).is_err(), || "the socket still accepts connections".to_owned());
     server.restart(&[]);
     server.stop();
 }
@@ -292,7 +302,8 @@ impl Disruption {
             }
             Self::Socket => {
                 fs::remove_file(server.socket()).expect("failed to remove the socket");
-                wait_until(|| Path::new(&server.socket()).exists(), || server.notices());
+                // The file exists before the node listens on it, but the notice comes afterwards.
+                wait_until(|| server.notices().matches(SOCKET_RECREATED_NOTICE).count() >= round, || server.notices());
             }
             Self::Restart => {
                 server.stop();
