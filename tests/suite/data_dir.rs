@@ -20,9 +20,10 @@ use kadscope_engine::{
 use libp2p::identity::Keypair;
 use parking_lot::Mutex;
 use serde_json::Value;
+use tokio::time::{sleep, timeout};
 
 use crate::common::{
-    NodeHarness,
+    NodeHarness, TEST_TIMEOUT,
     assertions::{assert_contains, assert_not_contains},
     key,
     process::{KADSCOPE_BIN, combined_output, command_args, stdout_text},
@@ -34,6 +35,7 @@ const RECORDS_FILE: &str = "records.jsonl";
 /// The first line of the records file.
 const RECORDS_HEADER: &str = r#"{"event":"data","version":1}"#;
 const ONE_HOUR: Duration = Duration::from_secs(3_600);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 fn kadscope_command(data_dir: &Path, args: &[&str]) -> Command {
     let mut command = Command::new(KADSCOPE_BIN);
@@ -67,10 +69,16 @@ fn open_shared_data(data_dir: &Path) -> SharedDataDir {
     Arc::new(Mutex::new(open_data(data_dir)))
 }
 
-/// Opens a data directory as soon as the node that was using it has stopped.
-async fn reopen_shared_data(data_dir: &Path) -> SharedDataDir {
-    let data_dir = data_dir.to_owned();
-    tokio::task::spawn_blocking(move || open_shared_data(&data_dir)).await.expect("failed to open the data directory")
+/// Stops a node, and closes its data directory once the node has released it.
+async fn stop_publisher(node: NodeHarness, data: SharedDataDir) {
+    drop(node);
+    let released = async {
+        while Arc::strong_count(&data) > 1 {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    timeout(TEST_TIMEOUT, released).await.expect("the node did not release its data directory");
+    drop(data);
 }
 
 /// Writes a records file with the given lines after its header.
@@ -305,26 +313,32 @@ async fn outdated_value_from_restored_backup_is_not_republished() {
     let identity = Keypair::generate_ed25519();
     let mut peer = NodeHarness::start_isolated(|config| config.policy.retries_unsent = false).await;
 
-    // Take a backup, and then update `price`.
-    let mut node = start_publisher(&identity, open_shared_data(dir.path()), &peer, |_| {}).await;
+    // Take a backup, and then update `price`. If this run republished, the old value could arrive after the new one.
+    let data = open_shared_data(dir.path());
+    let mut node = start_publisher(&identity, data.clone(), &peer, |config| config.republish_interval = ONE_HOUR).await;
     for line in ["put price 10", "put rival 1", "put same 1"] {
         node.run_ok(line).await;
     }
     fs::copy(&records_file, &backup_file).expect("failed to create the backup");
     node.run_ok("put price 12").await;
-    drop(node);
+    stop_publisher(node, data).await;
 
     // A different publisher overwrites `rival`. It has no peers at this point, so the result does not matter.
     peer.run("put rival 2").await;
 
-    // Once the node has released its data directory, restore the backup and restart.
-    drop(reopen_shared_data(dir.path()).await);
+    // Restore the backup and restart.
     fs::copy(&backup_file, &records_file).expect("failed to restore the backup");
-    let data = reopen_shared_data(dir.path()).await;
+    let data = open_shared_data(dir.path());
     let mut node = start_publisher(&identity, data, &peer, |_| {}).await;
 
     let is_outdated = |event: &Event| matches!(event, Event::Notice { warning } if warning.code() == "outdated_value");
-    let Event::Notice { warning } = node.wait_for_event(is_outdated).await else { unreachable!("only notices match") };
+    // The warning may precede the report of the routing table, in which case it has already been received.
+    if !node.events.iter().any(is_outdated) {
+        node.wait_for_event(is_outdated).await;
+    }
+    let Some(Event::Notice { warning }) = node.events.iter().find(|event| is_outdated(event)) else {
+        unreachable!("only notices match")
+    };
     assert_contains(
         &warning.to_string(),
         "the data directory has 10, but 1 peer has a newer value from this node (12)",
@@ -355,16 +369,15 @@ async fn older_value_at_a_peer_does_not_prevent_republishing() {
     let mut peer = NodeHarness::start_isolated(|_| {}).await;
 
     // With half the later TTL, this value expires as if it had been stored an hour ago.
-    let data = reopen_shared_data(dir.path()).await;
-    let mut node = start_publisher(&identity, data, &peer, |config| config.record_ttl = ONE_HOUR).await;
+    let data = open_shared_data(dir.path());
+    let mut node = start_publisher(&identity, data.clone(), &peer, |config| config.record_ttl = ONE_HOUR).await;
     node.run_ok("put price 10").await;
-    drop(node);
+    stop_publisher(node, data).await;
 
-    // Once the node has released its data directory, restart it with a value that the peer has not seen.
-    drop(reopen_shared_data(dir.path()).await);
+    // Restart the node with a value that the peer has not seen.
     let local_peer = identity.public().to_peer_id();
     write_records_file(dir.path(), &[put_line("price", "12"), sent_line("published", "price", 0, local_peer)]);
-    let data = reopen_shared_data(dir.path()).await;
+    let data = open_shared_data(dir.path());
     let mut node = start_publisher(&identity, data, &peer, |config| config.record_ttl = 2 * ONE_HOUR).await;
 
     wait_for_value(&mut peer, "price", "12").await;
