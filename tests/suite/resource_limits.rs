@@ -77,37 +77,14 @@ fn crawl_reaches_every_peer_under_low_file_limit() {
     assert_crawl_reaches_every_peer("100", "-n 64", "crawl");
 }
 
-/// Returns the lowest file descriptor that the process does not use.
-///
-/// The kernel always assigns the lowest free descriptor, so with this value as its limit the process cannot open
-/// another file.
-#[cfg(target_os = "linux")]
-fn lowest_free_fd(process: &Child) -> u64 {
-    use std::collections::BTreeSet;
-
-    let list_fds = || -> BTreeSet<u64> {
-        let entries = std::fs::read_dir(format!("/proc/{}/fd", process.id())).expect("the process should be running");
-        entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
-    };
-
-    // Some files are open only briefly, so repeat until two listings agree.
-    let mut open_fds = list_fds();
-    loop {
-        let current = list_fds();
-        if current == open_fds {
-            break;
-        }
-        open_fds = current;
-    }
-
-    (0..=open_fds.len() as u64).find(|fd| !open_fds.contains(fd)).expect("the range is larger than the set")
-}
-
 #[test]
 #[cfg(target_os = "linux")]
 fn crawl_reports_file_limit_when_no_descriptor_is_left() {
     use rustix::process::{Pid, Resource, Rlimit, prlimit};
     use std::io::Write as _;
+
+    // The standard streams occupy all descriptors below this limit, whichever other files the process closes.
+    const MAX_FILES: u64 = 3;
 
     let network = DemoProcess::start("5");
     let (address, peer) = network.address.rsplit_once("/p2p/").expect("the address ends with a peer ID");
@@ -123,8 +100,7 @@ fn crawl_reports_file_limit_when_no_descriptor_is_left() {
     let mut lines = BufReader::new(client.stdout.take().expect("the stream is piped")).lines().map_while(Result::ok);
     lines.find(|line| line.starts_with("listening ")).expect("the server should be listening");
 
-    let max_files = lowest_free_fd(&client);
-    let limit = Rlimit { current: Some(max_files), maximum: Some(max_files) };
+    let limit = Rlimit { current: Some(MAX_FILES), maximum: Some(MAX_FILES) };
     prlimit(Some(Pid::from_child(&client)), Resource::Nofile, limit).expect("failed to lower the limit");
 
     let commands = format!("add {peer} {address}\ncrawl\n");
@@ -133,7 +109,7 @@ fn crawl_reports_file_limit_when_no_descriptor_is_left() {
     let output = lines.collect::<Vec<_>>().join("\n");
     assert!(output.contains("not queried"), "{output}");
     assert!(!output.contains("unreachable"), "{output}");
-    assert!(output.contains(&format!("open file limit of {max_files} reached")), "{output}");
+    assert!(output.contains(&format!("open file limit of {MAX_FILES} reached")), "{output}");
     assert_eq!(client.wait().expect("failed to wait for the process").code(), Some(1), "{output}");
 }
 
