@@ -19,9 +19,10 @@ use kadscope_engine::{
     state::State,
 };
 use libp2p::identity::Keypair;
+use socket2::Socket;
 use tokio::{sync::watch, task::spawn_blocking};
 
-use crate::common::{self, TEST_TIMEOUT, free_port};
+use crate::common::{self, TEST_TIMEOUT, bind_refusing_port};
 
 /// Metric values by series, that is, by metric name and labels.
 type Samples = BTreeMap<String, f64>;
@@ -237,6 +238,15 @@ async fn only_metrics_are_served_and_slow_clients_block_nothing() {
     spawn_blocking(run_clients).await.expect("a client panicked");
 }
 
+/// Returns a port for `--metrics`, which does not accept 0, and a socket that keeps other tests from getting that port.
+///
+/// Only Linux lets kadscope listen on a port to which such a socket is bound, so other systems get no socket.
+fn reserve_port() -> (Option<Socket>, u16) {
+    let (socket, port) = bind_refusing_port();
+    socket.set_reuse_address(true).expect("failed to share the port");
+    (cfg!(target_os = "linux").then_some(socket), port)
+}
+
 /// Starts kadscope with its metrics endpoint on `port`.
 fn spawn_with_metrics(port: u16, arguments: &[&str]) -> Child {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
@@ -251,7 +261,7 @@ fn spawn_with_metrics(port: u16, arguments: &[&str]) -> Child {
 
 #[test]
 fn run_and_serve_expose_metrics() {
-    let port = free_port();
+    let (_run_reservation, port) = reserve_port();
     let mut run = spawn_with_metrics(port, &["run", "--demo", "20", "-"]);
     let stdin = run.stdin.as_mut().expect("stdin is piped");
     stdin.write_all(b"put greeting hello\n").expect("failed to write");
@@ -262,7 +272,7 @@ fn run_and_serve_expose_metrics() {
     run.kill().expect("failed to kill kadscope");
     run.wait().expect("failed to wait for the process");
 
-    let port = free_port();
+    let (_serve_reservation, port) = reserve_port();
     let mut serve = spawn_with_metrics(port, &[&["serve"], &ISOLATED_NODE_ARGS[..]].concat());
     let mut stderr = BufReader::new(serve.stderr.take().expect("stderr is piped")).lines().map_while(Result::ok);
     let mut log = String::new();
@@ -284,7 +294,7 @@ fn run_and_serve_expose_metrics() {
 #[cfg(unix)]
 #[test]
 fn explorer_exposes_metrics() {
-    let port = free_port();
+    let (_reservation, port) = reserve_port();
     let mut command = portable_pty::CommandBuilder::new(env!("CARGO_BIN_EXE_kadscope"));
     command.args(["demo", "20", "--expert", "--metrics", &format!("localhost:{port}")]);
     for (name, value) in [("KADSCOPE_CONFIG", ""), ("KADSCOPE_HISTORY", ""), ("TERM", "xterm-256color")] {
