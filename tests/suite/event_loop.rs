@@ -28,7 +28,7 @@ use ratatui::{Frame, Terminal, backend::TestBackend};
 use tokio::{
     join,
     sync::{mpsc, watch},
-    time::{Instant, sleep},
+    time::{Instant, advance, sleep},
 };
 
 /// The number of commands that the node's inbox holds.
@@ -283,9 +283,15 @@ async fn idle_screen_changes_once_per_minute() {
         sleep(Duration::from_secs(2)).await;
         controls.assert_screen_contains("up 1 min");
 
-        sleep(Duration::from_secs(3_600)).await;
+        sleep(Duration::from_secs(310)).await;
+        controls.assert_screen_contains("up 6 min");
+        assert_eq!(controls.changed_frames(), before + 6, "the screen should change once per minute");
+
+        // Unlike sleeping, advancing the clock does not draw a frame for every second.
+        advance(Duration::from_secs(54 * 60)).await;
+        sleep(Duration::from_secs(2)).await;
         controls.assert_screen_contains("up 1 h");
-        assert_eq!(controls.changed_frames(), before + 60, "the screen should change once per minute");
+        assert_eq!(count_changes(&controls, 50).await, 0, "minutes should not be shown after an hour");
 
         controls.type_line("quit").await;
         controls
