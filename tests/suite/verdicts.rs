@@ -266,8 +266,10 @@ async fn large_response_is_accepted_but_large_request_is_refused() {
 
     let mut network = StaticNetwork::start(4, |_| NodeCondition::Alive, |_| {}).await;
 
-    // A direct request accepts a large response.
-    let addresses: Vec<_> = (1..=10).map(|port| encode_address(&format!("/ip4/10.0.0.9/udp/{port}/quic-v1"))).collect();
+    // A direct request accepts a large response. Decoding counts toward the request's timeout, so each provider has one
+    // long address instead of many short ones.
+    let label = "x".repeat(60);
+    let addresses = [encode_address(&format!("/dns4/{label}.{label}.invalid/tcp/4001"))];
     let providers: Vec<_> = (0..PROVIDER_COUNT)
         .map(|_| encode_field(PROVIDER_PEERS_FIELD, encode_peer(&PeerId::random().to_bytes(), &addresses)))
         .collect();
