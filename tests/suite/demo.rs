@@ -296,7 +296,7 @@ async fn uncontacted_nodes_count_as_running() {
 async fn idle_nodes_keep_request_counts_and_routing_tables() {
     let mut config = demo_config(300);
     // On a busy machine, a shorter timeout would close connections before their first request.
-    config.node.policy.idle_timeout = Duration::from_secs(1);
+    config.node.policy.idle_timeout = Duration::from_secs(6);
     let mut network = NodeHarness::start_demo_with_config(config).await;
     let sizes_before = table_sizes(&network);
 

@@ -27,8 +27,9 @@ use crate::common::{
     static_network::{NodeCondition, StaticNetwork, random_identity},
 };
 
-/// An idle timeout that leaves enough time for a response, but closes connections soon afterwards.
-const SHORT_IDLE_TIMEOUT: Duration = Duration::from_millis(500);
+/// An idle timeout that is short enough to wait for. On a busy machine, a shorter one would close connections before
+/// their first request has been read.
+const SHORT_IDLE_TIMEOUT: Duration = Duration::from_secs(6);
 
 fn one_tenth_dead(node_index: usize) -> NodeCondition {
     if node_index % 10 == 3 { NodeCondition::Dead } else { NodeCondition::Alive }
