@@ -253,10 +253,11 @@ async fn start_half_full_node() -> NodeHarness {
 #[tokio::test(flavor = "multi_thread")]
 async fn paused_node_serves_requests_but_sends_none() {
     let mut node = start_half_full_node().await;
-    // Without a peer in its routing table, the node would have nobody to query anyway.
+    node.run_ok("pause").await;
+    // Without a peer in its routing table, the node would have nobody to query anyway. Adding one schedules a
+    // bootstrap, so the node must already be paused.
     let (_, peer, address) = random_identity();
     node.run_ok(&format!("add {peer} {address}")).await;
-    node.run_ok("pause").await;
     start_query(&mut node, NodeCommand::Get { key: key("not asked for while paused") }).await;
 
     let first_event = node.events.len();
