@@ -265,7 +265,8 @@ async fn copies_fails_without_holders_or_peers() {
     isolated_node.assert_fails("copies a", "No peers to query").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+/// The test shares one thread with the nodes, so that they cannot finish the round while the test is stalled.
+#[tokio::test]
 async fn repeated_copies_pauses_while_another_node_is_selected() {
     let config =
         demo::Config { latency: Duration::from_millis(100), ..demo::Config::new(40, 7, default_node_config()) };

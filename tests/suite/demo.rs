@@ -180,7 +180,8 @@ async fn switching_back_to_a_node_restores_its_state() {
     task.await.expect("the session panicked").expect("the session failed");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+/// All nodes share one thread, so that no recipient of an announcement is stalled while the wait for it times out.
+#[tokio::test]
 async fn truth_lists_closest_nodes_and_holders() {
     let mut network = NodeHarness::start_demo_with_config(demo_config(200)).await;
     let local_peer = network.state.session.peer;
