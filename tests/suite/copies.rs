@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, time::Duration};
 use kadscope_engine::{
     demo,
     dht::{CopyKind, CopyReport, Event, Failure, GroundTruth, NodeEvent, NodeIndex, PeerCopy, PeerId, Position},
-    state::{DemoNetwork, demo::RecordKind},
+    state::DemoNetwork,
 };
 
 use crate::common::{
@@ -61,8 +61,9 @@ async fn provide_and_wait(network: &mut NodeHarness, name: &str) {
     network.run_ok(&format!("provide {name}")).await;
 
     let recipients = network.state.queries.iter().next().expect("the query has just finished").stored_at.clone();
+    let provider = network.state.session.peer;
     let holders = |demo: &DemoNetwork| {
-        demo.holders(RecordKind::Provider, &key(name)).map(|node_index| demo.nodes[node_index].peer).collect()
+        demo.provider_holders(&key(name), &provider).map(|node_index| demo.nodes[node_index].peer).collect()
     };
     network.wait_for_demo(|demo| recipients.is_subset(&holders(demo))).await;
 }
@@ -179,13 +180,7 @@ async fn copies_dials_every_reported_provider() {
     let n5 = network.demo.borrow().nodes[NodeIndex(5)].peer;
     let providers = BTreeSet::from([n0, n5]);
 
-    // The second announcement may still be in transit.
-    let CopiesResult { text, copies, truth } = loop {
-        let result = run_copies(&mut network, "copies --providers a").await;
-        if result.copies.providers.len() == 2 {
-            break result;
-        }
-    };
+    let CopiesResult { text, copies, truth } = run_copies(&mut network, "copies --providers a").await;
 
     let mut holders = closest_holders(&truth);
     holders.remove(&network.state.session.peer);
