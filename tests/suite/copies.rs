@@ -126,18 +126,15 @@ async fn partitioned_holders_time_out() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_mentions_peers_that_joined_after_the_put() {
-    let mut network = NodeHarness::demo(20, |config| config.k = 8).await;
+    let mut network = NodeHarness::demo(20, |_| {}).await;
     network.run_ok("put a v").await;
-    network.run_ok("spawn 10").await;
-    network.wait_for_demo(|demo| demo.running_nodes().count() == 30).await;
-    // Looking up the new nodes makes them known.
-    for node_index in 20..30 {
-        network.run(&format!("closest n{node_index}")).await;
-    }
+    network.run_ok("spawn 2").await;
+    // The network is so small that a joining node contacts all others, and no bucket is full.
+    network.wait_for_table_size(21).await;
 
     let CopiesResult { text, copies, truth } = run_copies(&mut network, "copies a").await;
 
-    assert!(!truth.late_joiners.is_empty(), "a third of all nodes joined later: {text}");
+    assert!(!truth.late_joiners.is_empty(), "at least one of the two new nodes is among the closest: {text}");
     let newcomers = peers_where(&copies, |copy| truth.late_joiners.contains(&copy.peer));
     let without_copy = peers_where(&copies, |copy| !copy.has_record);
     assert!(newcomers.is_subset(&without_copy), "new nodes should not hold the value: {text}");
