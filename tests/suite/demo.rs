@@ -637,7 +637,8 @@ fn selected_node_details(network: &NodeHarness, keys: &[&'static str]) -> NodeDe
 #[tokio::test(flavor = "multi_thread")]
 async fn selecting_an_idle_node_does_not_change_it() {
     let keys = ["a", "b", "c"];
-    let mut network = NodeHarness::start_demo_with_config(demo_config_without_idle_timeout(60)).await;
+    // Every node stores every value and no bucket overflows, so no request or dial outlasts its `put`.
+    let mut network = NodeHarness::start_demo_with_config(demo_config_without_idle_timeout(21)).await;
     for key in keys {
         network.run_ok(&format!("put {key} value")).await;
     }
