@@ -4,6 +4,7 @@ mod slow;
 
 use std::{
     collections::{HashMap, HashSet},
+    net::{Ipv6Addr, SocketAddr, TcpListener, UdpSocket},
     time::Duration,
 };
 
@@ -336,11 +337,9 @@ async fn one_port_serves_ipv4_and_ipv6() {
 
     for (transport, suffix) in [("tcp", ""), ("udp", "/quic-v1")] {
         for hosts in [[IPV4, IPV6], [IPV6, IPV4]] {
-            let Ok(listener) = std::net::TcpListener::bind("[::]:0") else {
+            let Some(port) = find_unassigned_port() else {
                 return report_skipped("this machine does not support IPv6");
             };
-            let port = listener.local_addr().expect("the socket is bound").port();
-            drop(listener);
 
             let addresses =
                 hosts.map(|host| format!("{host}/{transport}/{port}{suffix}").parse().expect("valid multiaddr"));
@@ -350,6 +349,16 @@ async fn one_port_serves_ipv4_and_ipv6() {
             }
         }
     }
+}
+
+/// Returns a port that is free for both TCP and UDP, or `None` without IPv6.
+///
+/// It lies below the ports that the system and demo networks assign, so no other test takes it in the meantime.
+fn find_unassigned_port() -> Option<u16> {
+    (7_100..8_000).find(|&port| {
+        let address = SocketAddr::from((Ipv6Addr::UNSPECIFIED, port));
+        TcpListener::bind(address).is_ok() && UdpSocket::bind(address).is_ok()
+    })
 }
 
 fn listens_on(node: &NodeHarness, host: &str) -> bool {
