@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kadscope_engine::dht::{Change, ChangeCause, Event, NodeEvent, PeerId};
+use kadscope_engine::dht::{Change, ChangeCause, Event, NodeEvent, PeerId, strip_peer_id};
 use libp2p::identity::Keypair;
 
 use crate::common::NodeHarness;
@@ -53,9 +53,13 @@ async fn start_with_value(identity: &Keypair, neighbor: &mut NodeHarness) -> Nod
 
     node.run_ok(&format!("dial {}", neighbor.address())).await;
     let peer_id = node.state.session.peer;
-    neighbor
-        .wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Identified { peer, .. }) if *peer == peer_id))
-        .await;
+    let listen_address = strip_peer_id(node.address());
+    // An earlier node with this identity may have been identified more than once, so the address must match too.
+    let reports_address = |event: &Event| {
+        let Event::Node(NodeEvent::Identified { peer, addresses, .. }) = event else { return false };
+        *peer == peer_id && addresses.iter().any(|address| strip_peer_id(address.clone()) == listen_address)
+    };
+    neighbor.wait_for_event(reports_address).await;
     node
 }
 
