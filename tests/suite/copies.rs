@@ -70,14 +70,17 @@ async fn provide_and_wait(network: &mut NodeHarness, name: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_match_true_holders_after_some_holders_stop() {
+    // The stopped nodes hold the last key. Most of them also hold the second, and none holds the first.
+    const KEY_NUMBERS: [u32; 3] = [0, 45, 99];
+
     let mut network = NodeHarness::demo(200, |_| {}).await;
-    for i in (0..100).step_by(9) {
+    for i in KEY_NUMBERS {
         network.run_ok(&format!("put key{i} v{i}")).await;
     }
     network.run_ok("kill holders:10").await;
 
     let mut unresponsive_count = 0;
-    for i in (0..100).step_by(9) {
+    for i in KEY_NUMBERS {
         let CopiesResult { text, copies, truth } = run_copies(&mut network, &format!("copies key{i}")).await;
 
         // Slow nodes may time out, so only the peers that responded are compared.

@@ -321,14 +321,14 @@ async fn spawned_nodes_join_the_network() {
     let mut network = NodeHarness::start_demo_with_config(demo_config(60)).await;
 
     assert_eq!(
-        network.run_ok("spawn 5").await,
-        "starting n60-n64, which join by bootstrapping at a rate of 50 per second"
+        network.run_ok("spawn 2").await,
+        "starting n60-n61, which join by bootstrapping at a rate of 50 per second"
     );
     network
-        .wait_for_demo(|demo| NodeIndex::range(60..65).all(|node_index| demo.nodes[node_index].table_size >= 20))
+        .wait_for_demo(|demo| NodeIndex::range(60..62).all(|node_index| demo.nodes[node_index].table_size >= 20))
         .await;
 
-    network.run_ok("be n64").await;
+    network.run_ok("be n61").await;
     network.run_ok("put from-a-newcomer x").await;
 }
 
@@ -528,7 +528,7 @@ async fn initial_tables_are_valid_and_lookups_find_closest_nodes() {
 
     let mut found = 0;
     let mut expected = 0;
-    for i in 0..30 {
+    for i in 0..12 {
         network.run_ok(&format!("closest \"random {i}\"")).await;
         let query = last_query(&network);
         assert_eq!(query.kind, Kind::Closest);

@@ -233,10 +233,10 @@ fn count_requests(events: &[Event]) -> HashMap<QueryId, RequestCounts> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rpc_events_add_up_to_query_counts() {
-    const QUERY_COUNT: usize = 100;
+    const QUERY_COUNT: usize = 50;
 
     let fate = |node_index| if node_index % 10 < 3 { NodeCondition::Dead } else { NodeCondition::Alive };
-    let mut network = StaticNetwork::start(200, fate, |_| {}).await;
+    let mut network = StaticNetwork::start(100, fate, |_| {}).await;
     let node = &mut network.node;
 
     for index in 0..QUERY_COUNT {

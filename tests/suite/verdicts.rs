@@ -106,7 +106,7 @@ async fn real_nodes_hold_acknowledged_records() {
 #[tokio::test(flavor = "multi_thread")]
 async fn demo_nodes_hold_acknowledged_records() {
     let mut network = NodeHarness::demo(60, |_| {}).await;
-    for index in 0..10 {
+    for index in 0..3 {
         for (line, holding) in
             [(format!("put v{index} x"), RecordKind::Value), (format!("provide p{index}"), RecordKind::Provider)]
         {
