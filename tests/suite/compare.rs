@@ -201,7 +201,8 @@ fn script_waits_for_region_put_to_finish() {
 
 #[test]
 fn crawl_and_census_detect_sybils_around_a_key() {
-    let commands = ["sybils coffee 25", "get coffee", "crawl", "census coffee", "census tea"];
+    // The crawler and all nodes share one process. On a busy machine, too many handshakes at once would time out.
+    let commands = ["sybils coffee 25", "get coffee", "crawl --parallel 8", "census coffee", "census tea"];
 
     let stdout = run_kadscope("run --demo 200 --seed 8", &commands).stdout;
 
