@@ -128,18 +128,22 @@ async fn crawl_finds_every_peer_and_its_exact_routing_table() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn second_crawl_reports_unreachable_peers_and_changes() {
-    // All nodes share one thread, and the crawler visits them all at once. On a busy machine, a larger network or the
-    // default idle timeout would make connections to running peers time out.
-    let mut network = NodeHarness::demo(50, |config| config.policy.idle_timeout = Duration::from_secs(600)).await;
-    run_crawl(&mut network, "crawl").await;
+    // The crawler and all nodes share one process. On a busy machine, visiting all peers at once or using the default
+    // idle timeout would make connections to running peers time out.
+    let mut config = demo::Config::new(50, 7, default_node_config());
+    config.node.policy.idle_timeout = Duration::from_secs(600);
+    let mut network = NodeHarness::start_demo_with_config(config).await;
+    run_crawl(&mut network, "crawl --parallel 8").await;
     let first_crawl = network.state.crawls.latest.as_ref().expect("the crawl should be stored");
     assert_eq!(first_crawl.changes, None, "the first crawl has nothing to compare with");
 
     network.run_ok("kill random:15").await;
     network.run_ok("spawn 5").await;
     network.wait_for_demo(|demo| demo.running_nodes().count() == 40).await;
+    // A node counts as running before it has bootstrapped, but a crawl finds it only after it has contacted its peers.
+    network.wait_for_demo(|demo| demo.nodes.iter().skip(50).all(|node| node.table_size >= 20)).await;
     network.events.clear();
-    let (result, summary) = crawl_ok(&mut network, "crawl --tables").await;
+    let (result, summary) = crawl_ok(&mut network, "crawl --tables --parallel 8").await;
 
     let dead = demo_peers_with(&network, LifecycleState::Stopped);
     let mut alive = demo_peers_with(&network, LifecycleState::Running);
