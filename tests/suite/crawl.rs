@@ -18,10 +18,9 @@ use kadscope_engine::{
     state::{crawl::census::Census, demo::LifecycleState},
 };
 use serde_json::Value;
-use tokio::time::timeout;
 
 use crate::common::{
-    NodeHarness, TEST_TIMEOUT,
+    NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_not_contains},
     default_node_config, key,
     process::{KADSCOPE_BIN, command_args, stdout_text},
@@ -295,38 +294,18 @@ async fn switching_nodes_stops_crawl_with_partial_results() {
 async fn lookups_are_scored_only_against_a_complete_crawl() {
     const PEER_COUNT: usize = 12;
 
-    let mut peers = Vec::new();
-    for _ in 0..PEER_COUNT {
-        peers.push(NodeHarness::start_isolated(|_| {}).await);
-    }
-    let mut node = NodeHarness::start_isolated(|config| config.k = 4).await;
-    for peer in &peers {
-        node.run_ok(&format!("dial {}", peer.address())).await;
-    }
-
-    // Wait until bootstrapping has put every peer into at least one routing table.
-    let peer_ids: BTreeSet<PeerId> = peers.iter().map(|peer| peer.state.session.peer).collect();
-    let all_discovered = async {
-        loop {
-            let discovered = peers.iter().chain([&node]).flat_map(NodeHarness::routing_table).collect();
-            if peer_ids.is_subset(&discovered) {
-                break;
-            }
-            for peer in peers.iter_mut().chain([&mut node]) {
-                peer.process_events_for(Duration::from_millis(10)).await;
-            }
-        }
-    };
-    timeout(TEST_TIMEOUT, all_discovered).await.expect("timed out waiting for the peers to discover each other");
+    // Unlike a demo network, this one has no ground truth, which would take precedence over a crawl.
+    let mut network = StaticNetwork::start(PEER_COUNT + 1, |_| NodeCondition::Alive, |config| config.k = 4).await;
+    let node = &mut network.node;
 
     let (_, result) = node.run("closest a").await;
     assert_not_contains(&result, "crawl");
 
-    run_crawl(&mut node, "crawl --limit 3").await;
+    run_crawl(node, "crawl --limit 3").await;
     let (_, result) = node.run("closest a").await;
     assert_not_contains(&result, "crawl");
 
-    run_crawl(&mut node, "crawl").await;
+    run_crawl(node, "crawl").await;
     let (_, result) = node.run("closest a").await;
     assert_contains(&result, "Found 4 of the 4 closest peers known from the crawl at ");
     assert_contains(&result, "(12 peers reached)");
