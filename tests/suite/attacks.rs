@@ -322,7 +322,9 @@ async fn start_joined_node(node_count: usize) -> NodeHarness {
     let mut network = NodeHarness::start_demo_with_config(config).await;
     network.run_ok("spawn 1").await;
     network.run_ok(&format!("be n{node_count}")).await;
-    network.wait_for_state(|state| state.buckets.entry_count() > 0).await;
+    // The state is still that of n0 when `be` reports its result.
+    let joined = network.demo.borrow().nodes[NodeIndex(node_count)].peer;
+    network.wait_for_state(|state| state.session.peer == joined && state.buckets.entry_count() > 0).await;
     network
 }
 
@@ -411,8 +413,8 @@ async fn sybil_attack_is_detected_when_most_nodes_are_unreachable() {
 async fn clients_do_not_count_as_true_closest_nodes() {
     let mut network = start_network(NODE_COUNT).await;
     network.assert_succeeds("be closest:1:tea", "switched").await;
-    let client = network.state.session.peer;
     network.assert_succeeds("mode client", "client").await;
+    let client = network.state.session.peer;
 
     network.assert_succeeds("be n0", "switched").await;
     network.assert_succeeds("closest tea", "the 4 closest nodes").await;

@@ -84,6 +84,8 @@ async fn crawl_finds_every_peer_and_its_exact_routing_table() {
     let mut actual_tables = BTreeMap::new();
     for node_index in (0..60).rev() {
         network.run_ok(&format!("be n{node_index}")).await;
+        // Until the switch is complete, a routing table may still come from the previous node.
+        network.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
         network.wait_for_routing_table().await;
         actual_tables.insert(network.state.session.peer, network.routing_table());
     }

@@ -37,6 +37,8 @@ fn tcp_demo_config(node_count: usize, k: usize) -> demo::Config {
 async fn select_node(network: &mut NodeHarness, node_index: NodeIndex) {
     let (switched, result) = network.run(&format!("be {node_index}")).await;
     if switched {
+        // Until the switch is complete, a routing table may still come from the previous node.
+        network.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
         network.wait_for_routing_table().await;
     } else {
         assert_contains(&result, "already");
