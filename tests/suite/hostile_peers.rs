@@ -8,7 +8,7 @@ use std::sync::{
 
 use kadscope_engine::{
     command::NodeCommand,
-    dht::{Event, Failure, Multiaddr, NodeEvent, PeerId, Warning},
+    dht::{Cause, Event, Failure, Multiaddr, NodeEvent, PeerId, Warning},
     state::FoundValue,
     state::{
         Query, State,
@@ -405,9 +405,15 @@ async fn response_of_wrong_type_does_not_acknowledge_a_put() {
     let node = &mut network.node;
     node.run_ok("pause").await;
     node.send_command(NodeCommand::Closest { key: key("elsewhere") }).await;
-    node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::QueryStarted { .. }))).await;
+    // Adding peers triggers a bootstrap, which may start or finish at any time.
+    let started = node
+        .wait_for_event(|event| matches!(event, Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(_), .. })))
+        .await;
+    let Event::Node(NodeEvent::QueryStarted { query: query_id, .. }) = started else {
+        unreachable!("only `QueryStarted` matches the predicate")
+    };
     node.send_command(NodeCommand::Step { steps: 50 }).await;
-    node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
+    node.wait_for_state(|state| state.queries.get(query_id).is_some_and(|query| query.finished.is_some())).await;
     node.run_ok("resume").await;
 
     assert_node_still_works(&mut network, &[pinging_peer, mismatching_peer]).await;
