@@ -437,7 +437,9 @@ proptest! {
     #[test]
     fn random_word_is_not_mistaken_for_name(word in prop_oneof![
         "[a-z]{1,40}", "[A-Z]{1,40}", "[0-9]{1,40}", "[0-9a-f]{1,64}", "[0-9A-F]{1,64}", "[a-zA-Z0-9_-]{1,40}",
-        "(baf|bag|k5|k2|z|f01|F01|m|u|Qm)[a-z0-9]{0,60}", "/[a-z]{1,8}/[a-zA-Z0-9]{1,50}",
+        "(baf|bag|k5|k2|z|f01|F01|m|u)[a-z0-9]{0,60}", "/[a-z]{1,8}/[a-zA-Z0-9]{1,50}",
+        // With exactly 44 characters after `Qm`, about one word in 80 is a valid version 0 CID.
+        "Qm([a-z0-9]{0,43}|[a-z0-9]{45,60})",
     ]) {
         prop_assert_eq!(Name::parse(&word), None, "{}", word);
     }
