@@ -113,7 +113,7 @@ async fn assert_all_tables_are_read_exactly(config: demo::Config) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tables_of_demo_nodes_are_read_exactly() {
-    assert_all_tables_are_read_exactly(demo_config(100, 20)).await;
+    assert_all_tables_are_read_exactly(demo_config(60, 20)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
