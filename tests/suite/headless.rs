@@ -6,6 +6,7 @@ use std::{
     collections::BTreeSet,
     fs,
     io::{BufRead as _, BufReader, Lines, Read as _, Write as _},
+    net::SocketAddr,
     process::{Child, ChildStdout, Command, Output, Stdio},
     thread,
     time::{Duration, Instant, SystemTime},
@@ -14,12 +15,13 @@ use std::{
 use kadscope_engine::recording::line::{DecodedLine, decode_line};
 use libp2p::PeerId;
 use serde_json::Value;
+use socket2::{Domain, Socket, Type};
 use tempfile::TempDir;
 
 use crate::common::{
     TEST_TIMEOUT,
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
-    free_port,
+    bind_refusing_port,
     process::{KADSCOPE_BIN, command_args, stderr_text, stdout_text},
 };
 
@@ -92,6 +94,17 @@ fn read_stderr(child: &mut Child) -> String {
     let mut stderr = String::new();
     child.stderr.take().expect("stderr is piped").read_to_string(&mut stderr).expect("failed to read stderr");
     stderr
+}
+
+/// Returns a TCP port that refuses connections until kadscope listens on it, and a socket that keeps the system from
+/// assigning the port to another test. Only Linux lets kadscope bind such a port, so there is no socket elsewhere.
+fn reserve_port() -> (Option<Socket>, u16) {
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("failed to create a socket");
+    socket.set_reuse_address(true).expect("failed to set SO_REUSEADDR");
+    socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).expect("failed to bind a port");
+    let address = socket.local_addr().expect("the socket should have an address");
+    let port = address.as_socket().expect("the address should be an IP address").port();
+    (cfg!(target_os = "linux").then_some(socket), port)
 }
 
 /// A temporary directory whose paths are strings, so that they can be used as arguments.
@@ -419,7 +432,8 @@ fn peer_with_other_protocol_is_reported_before_commands() {
 
 #[test]
 fn refused_bootstrap_connection_is_reported_immediately() {
-    let address = format!("/ip4/127.0.0.1/tcp/{}", free_port());
+    let (_socket, port) = bind_refusing_port();
+    let address = format!("/ip4/127.0.0.1/tcp/{port}");
 
     let stderr = stderr_text(&run(&loopback_args(&["--peer", &address]), &["bootstrap"]));
 
@@ -430,7 +444,8 @@ fn refused_bootstrap_connection_is_reported_immediately() {
 
 #[test]
 fn ready_waits_for_peer_that_starts_later() {
-    let address = format!("/ip4/127.0.0.1/tcp/{}", free_port());
+    let (_reservation, port) = reserve_port();
+    let address = format!("/ip4/127.0.0.1/tcp/{port}");
     let mut client = kadscope_command(&loopback_args(&["--peer", &address, "--ready", "1h"]), &["put a b"])
         .spawn()
         .expect("failed to start the client");
@@ -446,7 +461,7 @@ fn ready_waits_for_peer_that_starts_later() {
 
 #[test]
 fn bootstrapping_from_own_address_is_reported() {
-    let port = free_port();
+    let (_reservation, port) = reserve_port();
     let own_address = format!("/ip4/127.0.0.1/tcp/{port}");
     let expected =
         format!("kadscope: cannot connect to bootstrap peer {own_address}: the target is this node itself\n");
