@@ -560,15 +560,22 @@ fn full_disk_stops_recording_but_not_script() {
         return;
     }
 
-    let output = run(&["--demo=30", "--json", "--record", "/dev/full"], &["wait 100ms", "put a b"]);
-    assert_exit_code(&output, 0);
-    let stdout = stdout_text(&output);
-    assert_contains(&stdout, WARNING);
-    assert_contains(&stdout, "put a: acknowledged by 20 of 20");
+    // Another thread writes the recording, so the command is sent only after that thread has reported its failure.
+    let mut process = InteractiveProcess::start(&["--demo=30", "--json", "--record", "/dev/full"]);
+    assert_contains(&process.read_until(|line| line.contains("recording stopped")), WARNING);
+    process.send_line("put a b");
+    let result = process.read_until(|line| line.contains("command_finished"));
+    assert_contains(&result, "put a: acknowledged by 20 of 20");
+    assert_eq!(process.finish(), Some(0));
 
-    let output = run(&["--demo=30", "--record", "/dev/full"], &["put a b"]);
-    assert_exit_code(&output, 0);
-    assert_eq!(stderr_text(&output), format!("kadscope: {WARNING}\n"));
+    let mut process = InteractiveProcess::start(&["--demo=30", "--record", "/dev/full"]);
+    let mut stderr = BufReader::new(process.child.stderr.take().expect("stderr is piped"));
+    let mut messages = String::new();
+    stderr.read_line(&mut messages).expect("failed to read stderr");
+    process.send_line("put a b");
+    assert_eq!(process.finish(), Some(0));
+    stderr.read_to_string(&mut messages).expect("failed to read stderr");
+    assert_eq!(messages, format!("kadscope: {WARNING}\n"));
 }
 
 #[cfg(unix)]
