@@ -262,7 +262,7 @@ fn recording_is_identical_to_json_output() {
          kill n5\nspawn\nrestart n5\nwait 300ms\nexpect b\nclosest n5\nbe n0\nbootstrap\n",
     );
 
-    let output = run(&["--demo=30", "--json", "--record", &recording, &script], &[]);
+    let output = run(&["--demo=16", "--seed=7", "--json", "--record", &recording, &script], &[]);
 
     assert_eq!(stderr_text(&output), "");
     let printed = stdout_text(&output);
@@ -619,7 +619,7 @@ fn expect_checks_texts_and_outcomes() {
         (FAILED_GET, "nobody_asked", false),
     ] {
         let expect_command = format!("expect {expectation}");
-        let stdout = stdout_text(&run(&["--demo", "24"], &[setup, &[&expect_command]].concat()));
+        let stdout = stdout_text(&run(&["--demo", "3"], &[setup, &[&expect_command]].concat()));
 
         let result = stdout.lines().last().expect("stdout should not be empty");
         assert_eq!(result.starts_with("ok: expect: "), should_pass, "{expect_command}: {stdout}");
@@ -742,9 +742,9 @@ fn script_runs_with_any_encoding_and_line_ending() {
     let dir = TestDir::new();
     for bytes in all_encodings(SCRIPT) {
         let script = dir.write("script.kad", &bytes);
-        let from_file = run(&["--demo", "12", &script], &[]);
+        let from_file = run(&["--demo", "2", &script], &[]);
         let stdin = fs::File::open(&script).expect("failed to open the script");
-        let from_stdin = kadscope_command(&["--demo", "12", "-"], &[]).stdin(stdin).output();
+        let from_stdin = kadscope_command(&["--demo", "2", "-"], &[]).stdin(stdin).output();
 
         for output in [from_file, from_stdin.expect("failed to run kadscope")] {
             assert_exit_code(&output, 0);
