@@ -8,10 +8,12 @@ use std::{
 };
 
 use kadscope_engine::{
+    command::ModeChoice,
     dht::{
         Change, ChangeCause, Direction, Event, Failure, Key, NodeEvent, NodeIndex, PeerId, Phase, Position,
         RecordOrigin, RemovalReason, Reply, RoutingChange, Rpc, RpcKind, Timestamp,
     },
+    node::Config as NodeConfig,
     state::{DemoNetwork, PeerStatus, State, demo::RecordKind},
 };
 use libp2p::{identity::Keypair, multiaddr::Protocol};
@@ -417,15 +419,17 @@ async fn make_unresponsive(node: NodeHarness) {
     thread::spawn(move || listener.incoming().for_each(drop));
 }
 
+/// Gives each bucket a single slot, and lets idle connections close quickly.
+fn use_small_buckets(config: &mut NodeConfig, pending_timeout: Duration) {
+    config.k = 1;
+    config.policy.max_kept_peers = 0;
+    config.policy.idle_timeout = SHORT_IDLE_TIMEOUT;
+    config.policy.pending_timeout = pending_timeout;
+}
+
 /// Starts a node whose buckets have a single slot.
 async fn start_node_with_small_buckets(pending_timeout: Duration) -> NodeHarness {
-    NodeHarness::start_isolated(|config| {
-        config.k = 1;
-        config.policy.max_kept_peers = 0;
-        config.policy.idle_timeout = SHORT_IDLE_TIMEOUT;
-        config.policy.pending_timeout = pending_timeout;
-    })
-    .await
+    NodeHarness::start_isolated(|config| use_small_buckets(config, pending_timeout)).await
 }
 
 /// Dials a peer. Returns the first routing table change reported for it.
@@ -471,12 +475,20 @@ async fn full_bucket_replaces_unresponsive_peer() {
 
 #[tokio::test]
 async fn full_bucket_keeps_responsive_peer() {
-    let mut node = start_node_with_small_buckets(TEST_TIMEOUT).await;
+    // Any other connection would change the bucket. Peers never dial a client, and this node redials no lost peers.
+    let mut node = NodeHarness::start_isolated(|config| {
+        use_small_buckets(config, TEST_TIMEOUT);
+        config.mode = ModeChoice::Client;
+        config.policy.recovers_connections = false;
+    })
+    .await;
     let local_id = node.state.session.peer;
 
     let incumbent = start_distant_node(&local_id, SHORT_IDLE_TIMEOUT).await;
     let incumbent_id = incumbent.state.session.peer;
     assert_eq!(dial(&mut node, &incumbent).await, (Change::Inserted, ChangeCause::WasDialed));
+    // The insertion triggers a bootstrap, which connects to the incumbent once more.
+    node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
     // The incumbent keeps running. Only its idle connection closes.
     until_disconnected(&mut node, incumbent_id).await;
 
