@@ -273,7 +273,8 @@ async fn replacement_value_expires_by_its_own_ttl() {
     let alice = ScriptedClient::connect(holder.address()).await;
     let bob = ScriptedClient::connect(holder.address()).await;
 
-    for (sender, value, ttl_secs) in [(&alice, b"one", 100), (&bob, b"two", 1)] {
+    // kad discards a record that expires before it is stored, so even the short TTL must outlast a stall.
+    for (sender, value, ttl_secs) in [(&alice, b"one", 100), (&bob, b"two", 6)] {
         let record = with_publisher_and_ttl(&sender.peer_id, ttl_secs, encode_record(b"a", value));
         sender
             .request(encode_message(
