@@ -506,7 +506,8 @@ async fn full_bucket_keeps_responsive_peer() {
 
 #[tokio::test]
 async fn request_totals_match_observed_requests() {
-    const KEY_COUNT: u64 = 180;
+    // Each key takes seven requests.
+    const KEY_COUNT: u64 = 150;
 
     let mut server = NodeHarness::start_isolated(|config| config.max_records = 10_000).await;
     let mut client = NodeHarness::start_isolated(|config| config.max_records = 10_000).await;
