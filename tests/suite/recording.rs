@@ -809,16 +809,10 @@ async fn record_off_does_not_block_while_writing() {
     let status = std::process::Command::new("mkfifo").arg(&pipe).status().expect("failed to run mkfifo");
     assert!(status.success(), "mkfifo failed: {status}");
 
-    // The reader opens the pipe at once, but reads nothing until it is signaled.
-    let (start_reading_tx, start_reading_rx) = std::sync::mpsc::channel();
-    let reader = std::thread::spawn({
-        let pipe = pipe.clone();
-        move || {
-            let mut pipe = fs::File::open(pipe).expect("failed to open the pipe");
-            start_reading_rx.recv().expect("the test sends a signal");
-            std::io::read_to_string(&mut pipe).expect("failed to read the pipe")
-        }
-    });
+    // Opening a pipe for reading blocks until it has a writer, but opening it for both never blocks.
+    let placeholder = fs::OpenOptions::new().read(true).write(true).open(&pipe).expect("failed to open the pipe");
+    let reader = fs::File::open(&pipe).expect("failed to open the pipe");
+    drop(placeholder);
 
     let Session { mut commands, .. } = common::start_session(isolated_config());
     let hub = commands.hub.clone();
@@ -842,12 +836,11 @@ async fn record_off_does_not_block_while_writing() {
     assert_eq!(receipt.answer, None, "the result comes once everything is written");
     assert!(progress.try_recv().is_err());
 
-    start_reading_tx.send(()).expect("the reader waits");
+    let recorded = std::io::read_to_string(reader).expect("failed to read the pipe");
     let Some(Progress::Ended(outcome)) = progress.recv().await else { panic!("`record off` did not finish") };
     assert_eq!(outcome.command_id, receipt.command_id);
     assert_eq!(outcome.code, OutcomeCode::Ok, "{outcome:?}");
 
-    let recorded = reader.join().expect("the reader panicked");
     assert!(recorded.len() > PIPE_OVERFLOW_BYTES, "only {} bytes were written", recorded.len());
     assert!(recorded.ends_with("}\n"), "the last line is incomplete");
 }
