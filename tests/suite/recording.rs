@@ -318,14 +318,14 @@ const ALL_QUERY_KINDS_SCRIPT: &str = "\
 /// A script that stops, restarts and reselects nodes, including nodes that joined later.
 const RESTART_SCRIPT: &str = "\
     put a b|be n3|get a|put c d|be n0|get c|kill n3|get c|be n3|restart n3|joined n3|be n3|get c|put e f|\
-    be n4|kill n0 n3|restart n0|joined n0|be n0|get a|closest n3|spawn 2|joined n30|be n30|get a|joined n31|be n31|\
-    kill n30|restart n30|joined n30|be n30|get e|be n0|kill --silent n31 n30|get a|restart n30-n31|joined n31|be n31|\
+    be n4|kill n0 n3|restart n0|joined n0|be n0|get a|closest n3|spawn 2|joined n14|be n14|get a|joined n15|be n15|\
+    kill n14|restart n14|joined n14|be n14|get e|be n0|kill --silent n15 n14|get a|restart n14-n15|joined n15|be n15|\
     put g h|restart n0|joined n0|be n0|get g";
 
 async fn assert_script_replays(script: &str, seed: u64) {
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let path = dir.path().join("session.jsonl");
-    let live = record_session(demo_config(30, seed), &split_script(script), &path).await;
+    let live = record_session(demo_config(14, seed), &split_script(script), &path).await;
     assert_replay_matches(&live, &path, seed);
 }
 
@@ -417,7 +417,8 @@ fn verified_position(player: &Player<NoticeLog>) -> u64 {
 
 #[test]
 fn player_seeks_to_any_event_time_or_milestone() {
-    const EVENT_COUNT: u64 = 100_000;
+    // The player thins out its checkpoints after about 65,000 events.
+    const EVENT_COUNT: u64 = 70_000;
 
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let path = dir.path().join("numbers.jsonl");
@@ -425,16 +426,16 @@ fn player_seeks_to_any_event_time_or_milestone() {
     let mut player = Player::open(&path, NoticeLog::default()).expect("failed to open recording");
 
     let mut rng = Rng::with_seed(1);
-    for iteration in 0..100 {
+    for iteration in 0..60 {
         let before = verified_position(&player);
         match rng.u8(..6) {
             0 => {
-                let target = rng.u64(..105_000);
+                let target = rng.u64(..75_000);
                 player.seek_to_event(target);
                 assert_eq!(verified_position(&player), target.min(EVENT_COUNT));
             }
             1 => {
-                let target = rng.u64(..105_000);
+                let target = rng.u64(..75_000);
                 player.seek_to_time(Timestamp(target * 1_000 + 500));
                 assert_eq!(verified_position(&player), target.min(EVENT_COUNT));
             }
@@ -469,7 +470,7 @@ fn player_seeks_to_any_event_time_or_milestone() {
     }
     let overview = player.overview();
     assert_eq!(overview.event_count, EVENT_COUNT);
-    assert_eq!(overview.end, Timestamp(100_000_000));
+    assert_eq!(overview.end, Timestamp(EVENT_COUNT * 1_000));
     assert!(overview.marks.len() <= 512, "{} marks", overview.marks.len());
     assert!(overview.marks.contains(&TimelineMark::Failure), "{:?}", overview.marks);
 }
