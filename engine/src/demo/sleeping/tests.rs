@@ -123,8 +123,10 @@ async fn nodes_run_only_while_they_are_needed() {
 
     fixture.run_query("put a b").await;
     fixture.run_query("provide c").await;
-    let running_count = fixture.running_count();
-    assert!((8..100).contains(&running_count), "{running_count} nodes are running");
+    // If the queries were slow, the first nodes that they woke are already asleep again.
+    let mut woken: HashSet<NodeIndex> = fixture.network.supervisor.running_nodes().collect();
+    woken.extend(fixture.network.sleep.saved.keys().copied());
+    assert!((8..100).contains(&woken.len()), "{} nodes have woken up", woken.len());
 
     // The holders fall asleep too, once their records have expired.
     fixture.run_until(|fixture| fixture.running_count() == 1).await;
