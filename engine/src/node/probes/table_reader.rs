@@ -334,7 +334,13 @@ mod tests {
     /// Returns `count` peers whose common prefix length with `position` is in the range `bits`.
     fn peers_with_prefix(position: &Position, bits: std::ops::RangeInclusive<u16>, count: usize) -> Vec<PeerId> {
         let is_in_range = |peer: &PeerId| bits.contains(&position.common_prefix(&Position::from_peer(peer)));
-        std::iter::repeat_with(PeerId::random).filter(is_in_range).take(count).collect()
+        // A long prefix takes many candidates, and counting is faster than generating random IDs.
+        let numbered_peer = |number: u32| {
+            let mut bytes = [0, 4, 0, 0, 0, 0];
+            bytes[2..].copy_from_slice(&number.to_be_bytes());
+            PeerId::from_bytes(&bytes).expect("the bytes are an identity multihash")
+        };
+        (0..u32::MAX).map(numbered_peer).filter(is_in_range).take(count).collect()
     }
 
     #[test]
@@ -376,7 +382,7 @@ mod tests {
         assert!(reader.request_count() < 5, "{} requests", reader.request_count());
 
         let crowd =
-            peers_with_prefix(&Position::from_preimage(b"a"), MAX_PREFIX_BITS..=KEY_BITS, 2 * PEERS_PER_RESPONSE);
+            peers_with_prefix(&Position::from_preimage(b"a"), MAX_PREFIX_BITS..=KEY_BITS, PEERS_PER_RESPONSE + 1);
         let reader = read_table(|key| closest(&crowd, key));
         assert!(!reader.is_exact(), "all peers are so close that no region is complete");
         assert!(reader.request_count() as usize <= MAX_REQUESTS, "{} requests", reader.request_count());
