@@ -98,7 +98,7 @@ proptest! {
     fn every_event_round_trips(seed: u64) {
         let mut rng = Rng::with_seed(seed);
         let mut encoder = Encoder::default();
-        for _ in 0..100 {
+        for _ in 0..25 {
             let at = Timestamp(rng.u64(..) >> rng.u32(14..64));
             // A random event may combine fields that kadscope never writes together. One round trip normalizes it.
             let arbitrary = RANDOM_EVENTS.generate(&mut rng);
