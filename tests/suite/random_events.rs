@@ -96,36 +96,45 @@ fn check_peer_counts(state: &State) -> Result<(), TestCaseError> {
     Ok(())
 }
 
+/// Applies the events, and checks the state and the screen after each one.
+fn check_state_and_screen(events: Vec<Event>) -> Result<(), TestCaseError> {
+    let mut state = State::new(session_info());
+    let mut now = Timestamp(1_000_000);
+    for event in events {
+        now = Timestamp(now.0 + 1_000);
+        let before = state.clone();
+        let changed = state.apply(&event, now);
+
+        let buffers = render_panes(&state, now);
+        if !changed {
+            prop_assert!(render_panes(&before, now) == buffers, "unreported change of the screen: {event:?}");
+        }
+
+        let cells = buffers.iter().flat_map(|buffer| &buffer.content);
+        let mut characters = cells.flat_map(|cell| cell.symbol().chars());
+        prop_assert!(!characters.any(is_unsafe_to_display), "unsafe character on the screen: {event:?}");
+
+        check_peer_counts(&state)?;
+        prop_assert_eq!(state.queries.iter().count(), state.queries.len());
+    }
+    Ok(())
+}
+
+fn seeded_config(cases: u32) -> ProptestConfig {
+    ProptestConfig { cases, failure_persistence: None, rng_seed: RngSeed::Fixed(62), ..ProptestConfig::default() }
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig {
-        cases: 32,
-        failure_persistence: None,
-        rng_seed: RngSeed::Fixed(62),
-        ..ProptestConfig::default()
-    })]
+    #![proptest_config(seeded_config(8))]
 
     #[test]
     fn random_events_keep_state_and_screen_consistent(events in vec(any_event(), 1..60)) {
-        let mut state = State::new(session_info());
-        let mut now = Timestamp(1_000_000);
-        for event in events {
-            now = Timestamp(now.0 + 1_000);
-            let before = state.clone();
-            let changed = state.apply(&event, now);
-
-            let buffers = render_panes(&state, now);
-            if !changed {
-                prop_assert!(render_panes(&before, now) == buffers, "unreported change of the screen: {event:?}");
-            }
-
-            let cells = buffers.iter().flat_map(|buffer| &buffer.content);
-            let mut characters = cells.flat_map(|cell| cell.symbol().chars());
-            prop_assert!(!characters.any(is_unsafe_to_display), "unsafe character on the screen: {event:?}");
-
-            check_peer_counts(&state)?;
-            prop_assert_eq!(state.queries.iter().count(), state.queries.len());
-        }
+        check_state_and_screen(events)?;
     }
+}
+
+proptest! {
+    #![proptest_config(seeded_config(32))]
 
     #[test]
     fn verdict_of_finished_query_is_short_and_safe_to_display(events in vec(any_event(), 1..120)) {
@@ -193,4 +202,18 @@ fn history_of_queries_keys_and_notices_is_bounded() {
     assert_eq!(state.known_keys.len(), 500);
     assert_eq!(state.notices.newest_first().count(), 500);
     assert!(state.queries.iter().all(|query| query.values.len() <= 20));
+}
+
+mod slow {
+    use super::*;
+
+    proptest! {
+        #![proptest_config(seeded_config(32))]
+
+        #[test]
+        #[ignore = "draws thousands of screens: cargo test -- --ignored slow::"]
+        fn many_random_events_keep_state_and_screen_consistent(events in vec(any_event(), 1..60)) {
+            check_state_and_screen(events)?;
+        }
+    }
 }
