@@ -1,6 +1,6 @@
 //! Clicks and the wheel on the screen as it is drawn.
 
-use std::{collections::HashSet, mem::discriminant};
+use std::{collections::HashSet, mem::discriminant, rc::Rc};
 
 use crossterm::event::{Event as TerminalEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use kadscope::{
@@ -9,7 +9,6 @@ use kadscope::{
         action::Effect,
         node_list::{NodeColumn, NodesView},
     },
-    view::FrameInfo,
 };
 use ratatui::layout::Position as ScreenPosition;
 
@@ -24,13 +23,13 @@ struct Window {
     world: World,
     width: u16,
     height: u16,
-    drawn: FrameInfo,
+    frame: Rc<Frame>,
 }
 
 impl Window {
     fn new(world: World, (width, height): Size) -> Self {
-        let drawn = world.drawn(width, height);
-        Self { world, width, height, drawn }
+        let frame = Rc::new(world.draw(width, height, &Theme::color()));
+        Self { world, width, height, frame }
     }
 
     /// Applies mouse input, and draws the next frame. Returns the effect outside the UI.
@@ -38,25 +37,25 @@ impl Window {
         let mouse = MouseEvent { kind, column: position.x, row: position.y, modifiers: KeyModifiers::NONE };
         let action = keymap::action_for_event(&TerminalEvent::Mouse(mouse), &self.world.ui, self.target_at(position))?;
         let effect = self.world.perform(action);
-        self.drawn = self.world.drawn(self.width, self.height);
-        self.world.perform(AppAction::ClampScroll { max_scroll: self.drawn.max_scroll });
+        self.frame = Rc::new(self.world.draw(self.width, self.height, &Theme::color()));
+        self.world.perform(AppAction::ClampScroll { max_scroll: self.frame.drawn.max_scroll });
         effect
     }
 
     fn target_at(&self, position: ScreenPosition) -> Option<ClickTarget> {
-        self.drawn.click_target_at(position.x, position.y).copied()
+        self.frame.drawn.click_target_at(position.x, position.y).copied()
     }
 
     /// Returns the rows of all lists, each with the position of its middle.
     fn list_rows(&self) -> Vec<(ClickTarget, ScreenPosition)> {
-        let rows = self.drawn.click_targets.iter().filter(|(area, target)| {
+        let rows = self.frame.drawn.click_targets.iter().filter(|(area, target)| {
             !area.is_empty() && matches!(target, ClickTarget::Row(_, _, Some(_)) | ClickTarget::PageRow(_, Some(_)))
         });
         rows.map(|(area, target)| (*target, ScreenPosition::new(area.x + area.width / 2, area.y))).collect()
     }
 
     fn screen(&self) -> String {
-        self.world.screen(self.width, self.height)
+        self.frame.text()
     }
 }
 
@@ -179,7 +178,7 @@ fn function_keys_and_footer_can_be_clicked() {
 fn clicked_completion_is_inserted() {
     for size in [(160, 48), (80, 24), (40, 12)] {
         let mut window = Window::new(panes::completion_menu(), size);
-        let second = window.drawn.click_targets.iter().find(|(_, target)| *target == ClickTarget::Candidate(1));
+        let second = window.frame.drawn.click_targets.iter().find(|(_, target)| *target == ClickTarget::Candidate(1));
         let (area, _) = *second.expect("the menu should show two candidates");
 
         window.send(CLICK, ScreenPosition::new(area.x + 3, area.y));
