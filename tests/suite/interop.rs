@@ -12,14 +12,17 @@ use tokio::{
     net::{TcpListener, TcpStream},
 };
 
-use crate::common::{
-    NodeHarness,
-    assertions::{assert_contains, assert_not_contains},
-    bind_refusing_port,
-    scripted::{
-        RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_record,
-        with_publisher_and_ttl,
+use crate::{
+    common::{
+        NodeHarness,
+        assertions::{assert_contains, assert_not_contains},
+        bind_refusing_port,
+        scripted::{
+            RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_record,
+            with_publisher_and_ttl,
+        },
     },
+    reasons::start_node_with_table,
 };
 
 /// A TCP proxy that forwards a limited number of connections to a node, and immediately closes any further ones.
@@ -73,12 +76,11 @@ async fn existing_connection_is_used_if_second_one_is_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn address_is_not_redialed_for_each_stale_peer_id() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
     let server = NodeHarness::start_isolated(|_| {}).await;
     let LimitingProxy { address, connection_count } = LimitingProxy::start(&server, usize::MAX).await;
-    for _ in 0..6 {
-        node.assert_succeeds(&format!("add {} {address}", PeerId::random()), "in the routing table").await;
-    }
+    let stale_entries = (0..6).map(|_| (PeerId::random(), address.parse().expect("valid multiaddr"))).collect();
+    let mut node = start_node_with_table(stale_entries).await;
+    assert_eq!(node.routing_table().len(), 6);
 
     node.assert_fails("closest a", "No response from 6 peers").await;
 

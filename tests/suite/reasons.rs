@@ -7,13 +7,13 @@ use std::{
 };
 
 use kadscope_engine::{
-    dht::{self, Event, Failure, NodeEvent, Verdict, Warning, Way, verdict::OutcomeCode},
+    dht::{self, Event, Failure, Multiaddr, PeerId, Verdict, Warning, Way, verdict::OutcomeCode},
     node,
 };
 use libp2p::{identity::Keypair, multiaddr::Protocol};
 
 use crate::common::{
-    NodeHarness, bind_refusing_port,
+    NodeHarness, bind_refusing_port, default_node_config,
     scripted::{
         FIND_NODE, GET_VALUE, KEY_FIELD, PUT_VALUE, RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field,
         encode_message, encode_record,
@@ -41,6 +41,17 @@ pub(crate) fn spawn_tcp_server(handler: impl Fn(TcpStream) + Send + Sync + 'stat
         });
     });
     port
+}
+
+/// Starts a node on loopback with these entries in its routing table.
+///
+/// Adding a new peer with `add` would make kad bootstrap half a second later. That bootstrap dials the peer, and
+/// removes the addresses that fail.
+pub(crate) async fn start_node_with_table(entries: Vec<(PeerId, Multiaddr)>) -> NodeHarness {
+    let mut config = default_node_config();
+    config.listen = vec!["/ip4/127.0.0.1/tcp/0".parse().expect("valid multiaddr")];
+    config.initial_table = Some(entries);
+    NodeHarness::start_node(config).await
 }
 
 /// Runs a command that finishes without starting a query, and returns its result.
@@ -158,12 +169,10 @@ async fn failed_dial_reports_true_reason() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unsupported_transports_of_peer_are_all_listed() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
-    for address in
-        ["/ip4/127.0.0.1/udp/1/webrtc-direct", &format!("/ip4/127.0.0.1/tcp/1/p2p/{OFFLINE_PEER}/p2p-circuit")]
-    {
-        node.run(&format!("add {OFFLINE_PEER} {address}")).await;
-    }
+    let peer = OFFLINE_PEER.parse().expect("valid peer ID");
+    let webrtc_address = "/ip4/127.0.0.1/udp/1/webrtc-direct".parse().expect("valid multiaddr");
+    let mut node = start_node_with_table(vec![(peer, webrtc_address)]).await;
+    node.run(&format!("add {OFFLINE_PEER} /ip4/127.0.0.1/tcp/1/p2p/{OFFLINE_PEER}/p2p-circuit")).await;
 
     let (failure, output) = failing_dial(&mut node, OFFLINE_PEER).await;
     assert_eq!(failure, Failure::NoTransport(vec![Way::Relay, Way::WebRtc]));
@@ -234,9 +243,8 @@ async fn connect(network: &mut StaticNetwork, ScriptedPeer { peer, address }: Sc
     network.node.run_ok(&format!("add {peer} {address}")).await;
     network.node.run(&format!("dial {peer}")).await;
 
-    let is_identified =
-        |event: &Event| matches!(event, Event::Node(NodeEvent::Identified { peer: other, .. }) if *other == peer);
-    network.node.wait_for_event(is_identified).await;
+    // The bootstrap that `add` triggers may connect first, so the peer may be identified before `dial` finishes.
+    network.node.wait_for_state(|state| state.peers.get(&peer).is_some_and(|peer| peer.identified_at.is_some())).await;
 }
 
 /// Runs a `put` and waits until its unconfirmed stores have been checked. Returns the verdict and the full output.
