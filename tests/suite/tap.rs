@@ -35,7 +35,17 @@ async fn every_message_of_this_libp2p_is_read() {
     let requester_file = dir.path().join("requester");
     let responder_file = dir.path().join("responder");
     let responder = Program::tapped(&[], |tap| tap.record(&responder_file).expect("failed to record")).await;
-    let requester = Program::tapped(&[&responder], |tap| tap.record(&requester_file).expect("failed to record")).await;
+    let requester = Program::tapped(&[], |tap| tap.record(&requester_file).expect("failed to record")).await;
+
+    // Adding a peer schedules a bootstrap, which could still be running at the end. An explicit one replaces it.
+    let responder_id = responder.peer_id;
+    let responder_address = responder.address.clone();
+    requester
+        .query(move |kad| {
+            kad.add_address(&responder_id, responder_address);
+            kad.bootstrap().expect("the routing table is empty")
+        })
+        .await;
 
     // The put reveals the responder's peer ID to its tap, which starts the recording.
     responder.put_greeting().await;

@@ -19,7 +19,7 @@ use kadscope_tap::{Tap, short_id};
 use libp2p::{
     Multiaddr, PeerId, StreamProtocol, Swarm,
     kad::{
-        self, Record, RecordKey,
+        self, Quorum, Record, RecordKey,
         store::{MemoryStore, RecordStore as _},
     },
     swarm::SwarmEvent,
@@ -28,7 +28,8 @@ use serde_json::Value;
 
 use super::{
     support::{
-        Program, default_config, greeting_key, kad_server, listening_swarm, multiaddr, read_recording, temp_dir,
+        Program, default_config, greeting_key, greeting_record, kad_server, listening_swarm, multiaddr, read_recording,
+        temp_dir,
     },
     viewer::{OPEN_PEER_DETAILS, OPEN_QUERY_DETAILS, SocketClient, attach, spawn_swarm, swarm_with_identify},
 };
@@ -231,6 +232,8 @@ async fn unresponsive_peer_is_blamed_only_if_the_whole_lookup_was_observed() {
     swarm.behaviour_mut().add_address(&unresponsive_id, unresponsive_address.clone());
     swarm.behaviour_mut().add_address(&responsive_peer.peer_id, responsive_peer.address.clone());
     swarm.behaviour_mut().get_providers(room_key());
+    // The lookup starts only when the swarm is polled.
+    while !matches!(swarm.select_next_some().await, SwarmEvent::ConnectionEstablished { .. }) {}
     spawn_swarm(swarm);
     let late_viewer = attach(&socket);
 
@@ -372,10 +375,19 @@ async fn recording_is_rotated_private_and_includes_query_summaries() {
 
     let far_peer = Program::plain(&[]).await;
     let near_peer = Program::plain(&[&far_peer]).await;
-    let program = Program::tapped(&[&near_peer], |tap| {
-        tap.peer_id(PeerId::random()).record_max(&file, 40_000).expect("failed to record")
-    })
-    .await;
+    let program =
+        Program::tapped(&[], |tap| tap.peer_id(PeerId::random()).record_max(&file, 40_000).expect("failed to record"))
+            .await;
+
+    // The first put starts together with the insertion, so that no bootstrap can discover the far peer before it.
+    let near_id = near_peer.peer_id;
+    let near_address = near_peer.address.clone();
+    program
+        .query(move |kad| {
+            kad.add_address(&near_id, near_address);
+            kad.put_record(greeting_record(), Quorum::One).expect("the store rejected the record")
+        })
+        .await;
     while !rotated_file.exists() {
         program.put_greeting().await;
     }
