@@ -3,10 +3,14 @@
 use std::{
     borrow::Cow,
     collections::HashSet,
-    env, iter,
+    env,
+    fs::File,
+    iter,
     os::unix::net::UnixDatagram,
     path::Path,
     process::{self, Command},
+    sync::mpsc,
+    thread,
 };
 
 use futures::StreamExt as _;
@@ -21,6 +25,7 @@ use libp2p::{
     multiaddr::Protocol,
     swarm::SwarmEvent,
 };
+use rustix::fs::{FlockOperation, flock};
 use tokio::sync::oneshot;
 
 use super::{
@@ -221,6 +226,21 @@ fn count_recorded_nodes(file: &Path) -> usize {
     peers.len()
 }
 
+/// Waits until nothing holds the lock on a recording.
+///
+/// A child process that another test is starting shares all open files of this process, and their locks, until it
+/// executes its program. The lock can therefore outlive the tap that took it.
+fn wait_until_unlocked(path: &Path) {
+    let file = File::open(path).expect("failed to open the recording");
+    let (result_tx, result_rx) = mpsc::channel();
+    thread::spawn(move || {
+        // Closing the file would not be enough to release this lock, for the same reason.
+        let result = flock(&file, FlockOperation::LockShared).and_then(|()| flock(&file, FlockOperation::Unlock));
+        let _ = result_tx.send(result);
+    });
+    result_rx.recv_timeout(TEST_TIMEOUT).expect("the recording is still locked").expect("failed to lock the recording");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn each_instance_records_to_its_own_file() {
     let dir = temp_dir();
@@ -240,6 +260,7 @@ async fn each_instance_records_to_its_own_file() {
     assert_eq!(count_recorded_nodes(&file), 1);
     assert_eq!(count_recorded_nodes(&dir.path().join(second_file_name)), 1);
 
+    wait_until_unlocked(&file);
     let third = Program::recording(&[], &file).await;
     third.shut_down().await;
     assert_eq!(count_recorded_nodes(&file), 2, "a later instance should append to the file once it is free");
