@@ -2,6 +2,7 @@
 
 use super::{
     create_lan,
+    laptop::Laptop,
     net::{Lan, LineProcess},
 };
 
@@ -12,15 +13,31 @@ fn install_docker(lan: &Lan, host: usize) {
     lan.run_ip(host, &["link", "set", "docker0", "up"]);
 }
 
-/// Starts a server on port 4001 of every interface. Returns the process and its LAN address.
-fn start_server(lan: &Lan, host: usize, peers: &[&str]) -> (LineProcess, String) {
-    let mut command = lan.kadscope_command(host);
-    command.args(["run", "--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001"]);
-    command.args(peers.iter().flat_map(|peer| ["--peer", peer])).arg("-");
-    let server = LineProcess::start(command);
-    let id = server.wait_for("peer ").split(' ').nth(1).expect("the line contains the peer ID").to_owned();
-    server.wait_for("listening ");
-    (server, format!("/ip4/10.99.0.{host}/tcp/4001/p2p/{id}"))
+/// A server on port 4001 of every interface.
+struct Server {
+    process: Laptop,
+    id: String,
+    /// The LAN address, including the peer ID.
+    address: String,
+}
+
+impl Server {
+    /// Starts a server, and waits until it is listening and has identified `peer`.
+    fn start(lan: &Lan, host: usize, peer: Option<&Self>) -> Self {
+        let mut options = vec!["--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001"];
+        let mut awaited = vec![r#""event":"listening""#];
+        if let Some(peer) = peer {
+            options.extend(["--peer", peer.address.as_str()]);
+            awaited.push(r#""event":"identified""#);
+        }
+
+        let process = Laptop::start(lan, host, &options);
+        let session = process.wait_for("session");
+        let id = session["peer"].as_str().expect("the peer ID is a string").to_owned();
+        process.wait_for_all(&awaited);
+        let address = format!("/ip4/10.99.0.{host}/tcp/4001/p2p/{id}");
+        Self { process, id, address }
+    }
 }
 
 #[test]
@@ -29,13 +46,15 @@ fn peers_with_an_address_of_this_machine_are_reached() {
     for host in 1..=3 {
         install_docker(&lan, host);
     }
-    let (_first, first_address) = start_server(&lan, 1, &[]);
-    let (_second, second_address) = start_server(&lan, 2, &[&first_address]);
-    let (_third, _) = start_server(&lan, 3, &[&second_address]);
+    let first = Server::start(&lan, 1, None);
+    let second = Server::start(&lan, 2, Some(&first));
+    let third = Server::start(&lan, 3, Some(&second));
+    // The client learns of the third server from the second, which adds it only after identifying it.
+    second.process.wait_for_line(&format!(r#""event":"identified","peer":"{}""#, third.id));
 
     // The client runs on the same host as the first server, which therefore receives every dial to 172.17.0.1.
     let mut command = lan.kadscope_command(1);
-    command.args(["run", "--no-mdns", "--mode", "client", "--listen", "/ip4/0.0.0.0/tcp/0", "--peer", &second_address]);
+    command.args(["run", "--no-mdns", "--mode", "client", "--listen", "/ip4/0.0.0.0/tcp/0", "--peer", &second.address]);
     command.args(["-c", "crawl", "-c", "put greeting hello", "-c", "copies greeting", "-c", "get greeting"]);
     let client = LineProcess::start(command);
     client.wait_for("3 peers found, 3 reached. ");
