@@ -15,15 +15,26 @@ Promise.withResolvers ??= () => {
   return parts
 }
 
+// By default, js-libp2p gives up on a request or a ping after five seconds, which a busy machine can exceed.
+const timeout = { minTimeout: 60_000 }
+
 export const start = (options, stack) => createLibp2p({
   addresses: { listen: ['/ip4/127.0.0.1/tcp/0/ws'] },
   transports: [webSockets()],
   connectionEncrypters: [noise()],
   streamMuxers: [yamux()],
+  connectionMonitor: { pingTimeout: timeout },
   services: {
     identify: identify(),
     ping: ping(),
-    dht: kadDHT({ clientMode: false, protocol: '/ipfs/kad/1.0.0', peerInfoMapper: passthroughMapper, ...options })
+    dht: kadDHT({
+      clientMode: false,
+      protocol: '/ipfs/kad/1.0.0',
+      peerInfoMapper: passthroughMapper,
+      networkDialTimeout: timeout,
+      pingNewContactTimeout: timeout,
+      ...options
+    })
   },
   ...stack
 })
