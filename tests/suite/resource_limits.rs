@@ -13,10 +13,6 @@ const KADSCOPE: &str = env!("CARGO_BIN_EXE_kadscope");
 /// `ulimit` options that do not affect these tests: they only disable core dumps.
 const NO_FILE_LIMIT: &str = "-c 0";
 
-/// With this seed, no quarter of the keyspace has more than 20 of the first 70 nodes. A crawl asks each peer for its 20
-/// neighbors, so it may never get from a fuller quarter to the adjacent one.
-const DEMO_SEED: &str = "5";
-
 /// Builds a `kadscope run` command that runs under the given `ulimit` options.
 fn kadscope_with_ulimit(ulimit: &str, arguments: &[&str]) -> Command {
     let mut command = Command::new("sh");
@@ -41,7 +37,7 @@ struct DemoProcess {
 
 impl DemoProcess {
     fn start(node_count: &str) -> Self {
-        let arguments = ["--demo", node_count, "--seed", DEMO_SEED, "--tcp=127.0.0.1", "--latency", "0", "-"];
+        let arguments = ["--demo", node_count, "--tcp=127.0.0.1", "--latency", "0", "-"];
         let mut process = kadscope_with_ulimit(NO_FILE_LIMIT, &arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -19,7 +19,7 @@ use crate::dht::{Key, Multiaddr, PeerId, Position};
 /// The maximum number of requests per table. An honest peer with a thousand entries takes a few dozen.
 const MAX_REQUESTS: usize = 200;
 /// The prefix length of the smallest region, and of the precomputed keys. Ten thousand entries need nine bits.
-const MAX_PREFIX_BITS: u16 = 14;
+pub(super) const MAX_PREFIX_BITS: u16 = 14;
 /// The maximum number of entries to store, which is more than any real table has.
 const MAX_ENTRIES: usize = 10_000;
 
@@ -103,8 +103,7 @@ impl TableReader {
         }
     }
 
-    /// Creates a reader that first requests the entries closest to `peer` itself. A crawl that does this at every
-    /// peer discovers the whole network.
+    /// Creates a reader that first requests the entries closest to `peer` itself.
     pub(super) fn starting_near_peer(peer: PeerId) -> Self {
         Self { starts_near_peer: true, ..Self::new(peer) }
     }
@@ -168,6 +167,14 @@ impl TableReader {
         &self.entries
     }
 
+    /// Returns the bucket of the farthest entry in the first response. If the reader started near the peer, the buckets
+    /// with a shorter shared prefix are those that the response did not reach.
+    pub(super) fn farthest_neighbor_bucket(&self) -> Option<u16> {
+        let own_position = Position::from_peer(&self.peer);
+        let neighbors = &self.responses.first()?.peers;
+        neighbors.iter().map(|neighbor| own_position.common_prefix(&Position::from_peer(neighbor))).min()
+    }
+
     /// Returns the number of requests that received a response.
     pub(super) fn request_count(&self) -> u32 {
         u32::try_from(self.responses.len()).unwrap_or(u32::MAX)
@@ -200,13 +207,18 @@ impl TableReader {
             && !self.responses.is_empty()
     }
 
-    /// Selects a key that shares `prefix_len` leading bits (at most [`MAX_PREFIX_BITS`]) with `target`.
+    /// Selects the key of the next request.
     fn select_key(&mut self, target: &Position, prefix_len: u16) -> Key {
-        let prefix = usize::from(target.leading_bits(prefix_len)) << (MAX_PREFIX_BITS - prefix_len);
-        let key = key_from_seed(seeds_by_prefix()[prefix]);
+        let key = key_near(target, prefix_len);
         self.current_position = key.position();
         key
     }
+}
+
+/// Returns a key that shares `prefix_len` leading bits (at most [`MAX_PREFIX_BITS`]) with `target`.
+pub(super) fn key_near(target: &Position, prefix_len: u16) -> Key {
+    let prefix = usize::from(target.leading_bits(prefix_len)) << (MAX_PREFIX_BITS - prefix_len);
+    key_from_seed(seeds_by_prefix()[prefix])
 }
 
 /// Returns an eight-byte key. Kubo treats peer IDs specially, and py-libp2p only accepts keys of 2 to 50 bytes.

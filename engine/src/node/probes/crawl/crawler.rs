@@ -11,11 +11,17 @@ use tokio::{
 
 use super::frontier::{Frontier, PendingVisit};
 use crate::{
-    dht::{AddressScope, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, Failure, RpcKind, VisitedPeer},
+    dht::{
+        AddressScope, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, Failure, Key, Multiaddr, PeerId, Position,
+        RpcKind, VisitedPeer,
+    },
     node::{
         open_files,
         peers::IdentifyInfo,
-        probes::{Client, ClientConfig, PingSupport, QueryTarget, table_reader::TableReader},
+        probes::{
+            Client, ClientConfig, PingSupport, QueryTarget,
+            table_reader::{MAX_PREFIX_BITS, TableReader, key_near},
+        },
         timing::{delaying_interval, lenient_timeout},
     },
 };
@@ -26,9 +32,16 @@ const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 const REQUESTS_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for identify after the last response.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
-/// The maximum number of requests per peer when the crawl only discovers peers and does not read whole tables.
+/// The maximum number of requests per peer, apart from those for empty regions, unless the crawl reads whole tables.
 const MAX_DISCOVERY_REQUESTS: u32 = 4;
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The peers in one response.
+struct Discovery {
+    peers: Vec<(PeerId, Vec<Multiaddr>)>,
+    /// How many of the peers the crawl did not know yet.
+    new_count: usize,
+}
 
 /// Runs a crawl, and holds the state that its visits share.
 pub(super) struct Crawler {
@@ -143,25 +156,51 @@ impl Crawler {
         Client::connect(&self.client_config, &target, PingSupport::Disabled, DIAL_TIMEOUT).await
     }
 
-    /// Reads a peer's routing table. Unless the plan asks for whole tables, stops once a response has no new peers.
+    /// Reads a peer's routing table. Unless the plan asks for whole tables, stops once a response has no new peers, and
+    /// then requests only the buckets that no discovered peer belongs to.
     async fn read_table(&self, client: &mut Client, reader: &mut TableReader) -> Result<(), Failure> {
-        // A DNS name has no scope, and could resolve to anything.
-        let scope = AddressScope::from_address(&client.address).unwrap_or(AddressScope::Public);
-
         while let Some(key) = reader.next_key() {
-            let closer = client.send_request(RpcKind::FindNode, key).await?.closer;
+            let Discovery { peers, new_count } = self.find_node(client, key).await?;
+            reader.add_response(peers);
 
-            let mut frontier = self.frontier.lock();
-            let new_peers = frontier.add_peers(scope, &closer);
-            frontier.counts.requests += 1;
-            self.peers_added.notify_one();
-            reader.add_response(closer);
-
-            if !self.plan.read_tables && (new_peers == 0 || reader.request_count() >= MAX_DISCOVERY_REQUESTS) {
-                break;
+            if !self.plan.read_tables && (new_count == 0 || reader.request_count() >= MAX_DISCOVERY_REQUESTS) {
+                return self.explore_empty_regions(client, reader).await;
             }
         }
         Ok(())
+    }
+
+    /// Requests each bucket beyond the peer's closest neighbors, if no peer has been discovered in its region.
+    ///
+    /// The peers of a crowded region have only each other as neighbors, so nothing else leads to the region beside it.
+    async fn explore_empty_regions(&self, client: &mut Client, reader: &TableReader) -> Result<(), Failure> {
+        if reader.is_exact() {
+            return Ok(());
+        }
+
+        let position = Position::from_peer(&client.peer);
+        let bucket_count = reader.farthest_neighbor_bucket().unwrap_or(0).min(MAX_PREFIX_BITS);
+        for bucket in 0..bucket_count {
+            let region = position.flipped(bucket);
+            let is_known = self.frontier.lock().has_peer_near(&region, bucket + 1);
+            if !is_known {
+                self.find_node(client, key_near(&region, bucket + 1)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Requests the peers closest to `key`, and adds them to the frontier.
+    async fn find_node(&self, client: &mut Client, key: Key) -> Result<Discovery, Failure> {
+        // A DNS name has no scope, and could resolve to anything.
+        let scope = AddressScope::from_address(&client.address).unwrap_or(AddressScope::Public);
+        let peers = client.send_request(RpcKind::FindNode, key).await?.closer;
+
+        let mut frontier = self.frontier.lock();
+        let new_count = frontier.add_peers(scope, &peers);
+        frontier.counts.requests += 1;
+        self.peers_added.notify_one();
+        Ok(Discovery { peers, new_count })
     }
 }
 

@@ -1,11 +1,14 @@
 //! Tracks the peers that a crawl has discovered, and decides which one to visit next. This module does no I/O.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 
 use crate::{
-    dht::{AddressScope, CrawlCounts, Failure, Multiaddr, PeerId},
+    dht::{AddressScope, CrawlCounts, Failure, Multiaddr, PeerId, Position},
     node::{probes::DialCandidates, transport::QuicSupport},
 };
+
+/// The number of leading bits by which the frontier tells regions of the keyspace apart.
+const PREFIX_BITS: u16 = 16;
 
 /// The peers discovered so far, and the queue of those that are still to be visited.
 #[derive(Debug)]
@@ -15,6 +18,8 @@ pub(super) struct Frontier {
     quic: QuicSupport,
     /// All discovered peers. The value becomes `None` once the peer has been reached.
     peers: HashMap<PeerId, Option<Box<UnreachedPeer>>>,
+    /// The first [`PREFIX_BITS`] bits of the positions of all discovered peers.
+    prefixes: BTreeSet<u16>,
     /// The peers to visit, in order of discovery.
     queue: VecDeque<PeerId>,
     is_truncated: bool,
@@ -50,6 +55,7 @@ impl Frontier {
             max_peers,
             quic: QuicSupport::default(),
             peers: HashMap::new(),
+            prefixes: BTreeSet::new(),
             queue: VecDeque::new(),
             is_truncated: false,
             counts: CrawlCounts::default(),
@@ -86,6 +92,7 @@ impl Frontier {
                 }
                 let unreached = UnreachedPeer { candidates: DialCandidates::new(self.quic), state: VisitState::Queued };
                 self.peers.insert(*peer, Some(Box::new(unreached)));
+                self.prefixes.insert(Position::from_peer(peer).leading_bits(PREFIX_BITS));
                 self.queue.push_back(*peer);
             }
 
@@ -99,6 +106,13 @@ impl Frontier {
 
         self.counts.discovered = self.peers.len();
         self.peers.len() - previous_len
+    }
+
+    /// Returns whether any discovered peer shares `prefix_len` leading bits (at most 16) with `position`.
+    pub(super) fn has_peer_near(&self, position: &Position, prefix_len: u16) -> bool {
+        let free_bits = u16::MAX.checked_shr(u32::from(prefix_len)).unwrap_or(0);
+        let prefix = position.leading_bits(PREFIX_BITS);
+        self.prefixes.range(prefix & !free_bits..=prefix | free_bits).next().is_some()
     }
 
     /// Takes the next peer from the queue, skipping those that have been reached since they were queued.

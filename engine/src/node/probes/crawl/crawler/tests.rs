@@ -1,10 +1,11 @@
-//! Tests the limit on concurrent visits.
+//! Tests the limit on concurrent visits, and that a crawl finds every peer.
 
 use std::{
+    iter,
     pin::Pin,
     sync::{
         Arc,
-        atomic::{AtomicUsize, Ordering::Relaxed},
+        atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed},
     },
     task::{Context, Poll},
 };
@@ -18,19 +19,20 @@ use tokio::sync::mpsc;
 
 use super::*;
 use crate::{
-    dht::{Multiaddr, NodeEvent, PeerId},
+    dht::NodeEvent,
     node::{self, probes::lending::Loans, transport},
 };
 
-/// The first memory port of these tests, chosen to be far from the ports of other tests.
-const FIRST_PORT: u64 = 1 << 51;
+/// The next memory port for these tests, chosen to be far from the ports of other tests.
+static NEXT_PORT: AtomicU64 = AtomicU64::new(1 << 51);
 
-/// Starts `count` nodes that all know each other, and returns their IDs and addresses.
-async fn start_nodes(count: u64) -> Vec<(PeerId, Vec<Multiaddr>)> {
-    let nodes: Vec<_> = (0..count)
-        .map(|index| {
-            let address: Multiaddr = format!("/memory/{}", FIRST_PORT + index).parse().expect("valid multiaddr");
-            (Keypair::generate_ed25519(), address)
+/// Starts a node for each identity, and returns their IDs and addresses. Each node fills its buckets with the first 20
+/// others that belong there.
+async fn start_nodes(identities: impl Iterator<Item = Keypair>) -> Vec<(PeerId, Vec<Multiaddr>)> {
+    let nodes: Vec<(Keypair, Multiaddr)> = identities
+        .map(|identity| {
+            let port = NEXT_PORT.fetch_add(1, Relaxed);
+            (identity, format!("/memory/{port}").parse().expect("valid multiaddr"))
         })
         .collect();
     let table: Vec<_> =
@@ -117,7 +119,7 @@ fn counting_client_config(token: &Arc<()>, max_open: Arc<AtomicUsize>) -> Client
 
 #[tokio::test]
 async fn open_connections_stay_within_limit() {
-    let peers = start_nodes(30).await;
+    let peers = start_nodes(iter::repeat_with(Keypair::generate_ed25519).take(30)).await;
     for parallel in [1, 4] {
         let mut frontier = Frontier::new(PeerId::random(), 100);
         frontier.add_peers(AddressScope::Process, &peers[..1]);
@@ -138,4 +140,31 @@ async fn open_connections_stay_within_limit() {
         let has_answered = |event: &&Event| matches!(event, Event::Crawled(visit) if visit.has_responded());
         assert_eq!(events.iter().filter(has_answered).count(), 30);
     }
+}
+
+/// Returns `count` identities whose positions start with the two bits of `quarter`.
+fn identities_in_quarter(quarter: u16, count: usize) -> impl Iterator<Item = Keypair> {
+    iter::repeat_with(Keypair::generate_ed25519)
+        .filter(move |identity| Position::from_peer(&identity.public().to_peer_id()).leading_bits(2) == quarter)
+        .take(count)
+}
+
+/// The last node is not among the closest peers of any other, and only its neighboring quarter has it in a bucket.
+#[tokio::test]
+async fn peer_beside_a_crowded_region_is_found() {
+    let identities =
+        identities_in_quarter(0b00, 21).chain(identities_in_quarter(0b11, 21)).chain(identities_in_quarter(0b01, 1));
+    let peers = start_nodes(identities).await;
+    let mut frontier = Frontier::new(PeerId::random(), 100);
+    frontier.add_peers(AddressScope::Process, &peers[..1]);
+    let token = Arc::new(());
+    let crawler = Crawler::new(counting_client_config(&token, Arc::default()), CrawlPlan::default(), frontier);
+
+    let events = Mutex::new(Vec::new());
+    let (_stop_tx, stop_rx) = oneshot::channel();
+    crawler.run(stop_rx, |event| events.lock().push(event)).await;
+
+    let events = events.into_inner();
+    let Some(Event::CrawlFinished(summary)) = events.last() else { panic!("the last event should be the summary") };
+    assert_eq!(summary.counts.reachable, peers.len());
 }
