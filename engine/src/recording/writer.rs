@@ -175,20 +175,23 @@ impl RecordingWriter {
 }
 
 /// Joins a thread, but gives up and returns `None` if `progress` does not change for `stall_timeout`.
+///
+/// Time during which the whole process was not running does not count, since the thread could not make progress then.
 pub(crate) fn join_writer<T>(
     thread: JoinHandle<T>,
     progress: &AtomicU64,
     stall_timeout: Duration,
 ) -> Option<thread::Result<T>> {
     let mut last_progress = progress.load(Relaxed);
-    let mut last_change = Instant::now();
+    let mut stalled_for = Duration::ZERO;
 
-    while !thread.is_finished() && last_change.elapsed() < stall_timeout {
+    while !thread.is_finished() && stalled_for < stall_timeout {
         thread::sleep(JOIN_POLL_INTERVAL);
+        stalled_for += JOIN_POLL_INTERVAL;
         let current = progress.load(Relaxed);
         if current != last_progress {
             last_progress = current;
-            last_change = Instant::now();
+            stalled_for = Duration::ZERO;
         }
     }
     thread.is_finished().then(|| thread.join())
