@@ -225,10 +225,14 @@ impl Shared {
     fn receive_events(&self, mut connection: Connection, mut feed: Feed) {
         loop {
             let copy_result = feed.copy_from(&mut connection.reader);
+            let needs_new_file = copy_result.is_err() || feed.is_full();
+
+            // A child process that is only stopped to switch files restarts without the user's request. This is set
+            // before the user learns of the disconnect, so that it cannot overwrite a request.
+            self.restart_requested.store(needs_new_file, Relaxed);
             self.is_connected.store(false, Relaxed);
             let reason = connection.close();
 
-            let needs_new_file = copy_result.is_err() || feed.is_full();
             if needs_new_file {
                 let Some(new_feed) = self.wait_for_new_feed() else { return };
                 feed = new_feed;
@@ -240,8 +244,6 @@ impl Shared {
                 let _ = feed.warn(warning);
             }
 
-            // A child process that was only stopped to switch files restarts without the user's request.
-            self.restart_requested.store(needs_new_file, Relaxed);
             let Some(new_connection) = self.reconnect(&mut feed) else { return };
             connection = new_connection;
         }
