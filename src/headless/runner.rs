@@ -175,13 +175,15 @@ impl Runner {
             wait_for(&mut self.demo, |demo| !demo.is_starting(), None, status).await;
         }
 
+        // A real node may have no address to listen on. A demo node always has one, but may be slow to report it.
+        let listen_timeout = if is_demo { LISTEN_TIMEOUT.max(ready_timeout) } else { LISTEN_TIMEOUT };
         let started_at = Instant::now();
         let mut state = self.observed.current();
         let peer_status = |_: &Arc<State>| "waiting for a peer".to_owned();
         wait_for(
             &mut state,
             |state| !state.listen_addresses.is_empty(),
-            Some(started_at + LISTEN_TIMEOUT),
+            Some(started_at + listen_timeout),
             peer_status,
         )
         .await;
@@ -190,7 +192,7 @@ impl Runner {
             let is_only_node = self.demo.borrow().initial_size <= 1;
             let has_table = |state: &Arc<State>| is_only_node || state.buckets.entry_count() > 0;
             let status = |_: &Arc<State>| "waiting for the routing table".to_owned();
-            wait_for(&mut state, has_table, Some(Instant::now() + LISTEN_TIMEOUT), status).await;
+            wait_for(&mut state, has_table, Some(Instant::now() + listen_timeout), status).await;
             return;
         }
 
