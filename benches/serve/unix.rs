@@ -1,13 +1,4 @@
-//! Measures the memory use of `kadscope serve` while it handles a million requests, and how far an attached viewer lags
-//! behind.
-//!
-//! Run it with `cargo bench --bench serve`, or with `cargo bench --bench serve -- 10000` for fewer requests.
-
-#![cfg(unix)]
-#![expect(clippy::print_stdout, reason = "benchmarks print their results")]
-
-#[path = "../tests/suite/common/mod.rs"]
-mod common;
+//! The benchmark itself, which attaches its viewer through a Unix socket.
 
 use std::{
     env, fs,
@@ -23,11 +14,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use common::{
+use futures::{StreamExt as _, stream};
+
+use crate::common::{
     memory::process_resident_memory_kb,
+    reserve_port,
     scripted::{FIND_NODE, KEY_FIELD, ScriptedClient, encode_field, encode_message},
 };
-use futures::{StreamExt as _, stream};
 
 /// The number of requests that are sent if no argument is given.
 const DEFAULT_REQUEST_COUNT: u64 = 1_000_000;
@@ -44,12 +37,11 @@ struct ViewerStats {
     max_lag_micros: AtomicU64,
 }
 
-#[tokio::main]
-async fn main() {
+pub(crate) async fn run() {
     let request_count = env::args().skip(1).find_map(|argument| argument.parse().ok()).unwrap_or(DEFAULT_REQUEST_COUNT);
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let socket_path = dir.path().join("socket");
-    let port = common::free_port();
+    let (_reservation, port) = reserve_port();
     let address = format!("/ip4/127.0.0.1/tcp/{port}");
 
     let mut server = Command::new(env!("CARGO_BIN_EXE_kadscope"))

@@ -6,7 +6,6 @@ use std::{
     collections::BTreeSet,
     fs,
     io::{BufRead as _, BufReader, Lines, Read as _, Write as _},
-    net::SocketAddr,
     process::{Child, ChildStdout, Command, Output, Stdio},
     thread,
     time::{Duration, Instant, SystemTime},
@@ -15,7 +14,6 @@ use std::{
 use kadscope_engine::recording::line::{DecodedLine, decode_line};
 use libp2p::PeerId;
 use serde_json::Value;
-use socket2::{Domain, Socket, Type};
 use tempfile::TempDir;
 
 use crate::common::{
@@ -23,6 +21,7 @@ use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
     bind_refusing_port,
     process::{KADSCOPE_BIN, command_args, stderr_text, stdout_text},
+    reserve_port,
 };
 
 /// Arguments that keep a real node off the local network.
@@ -94,17 +93,6 @@ fn read_stderr(child: &mut Child) -> String {
     let mut stderr = String::new();
     child.stderr.take().expect("stderr is piped").read_to_string(&mut stderr).expect("failed to read stderr");
     stderr
-}
-
-/// Returns a TCP port that refuses connections until kadscope listens on it, and a socket that keeps the system from
-/// assigning the port to another test. Only Linux lets kadscope bind such a port, so there is no socket elsewhere.
-fn reserve_port() -> (Option<Socket>, u16) {
-    let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("failed to create a socket");
-    socket.set_reuse_address(true).expect("failed to set SO_REUSEADDR");
-    socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).expect("failed to bind a port");
-    let address = socket.local_addr().expect("the socket should have an address");
-    let port = address.as_socket().expect("the address should be an IP address").port();
-    (cfg!(target_os = "linux").then_some(socket), port)
 }
 
 /// A temporary directory whose paths are strings, so that they can be used as arguments.

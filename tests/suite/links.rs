@@ -6,7 +6,7 @@ use std::{
 };
 
 use crate::common::{
-    NodeHarness, free_port,
+    NodeHarness, reserve_port,
     scripted::{
         KEY_FIELD, PUT_VALUE, RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_record,
     },
@@ -27,9 +27,8 @@ struct LinkedNode {
 }
 
 /// Starts two nodes that are connected by `paths` and have each other in their routing tables.
-async fn start_pair(paths: &Paths, new_address: impl Fn() -> Multiaddr) -> (LinkedNode, LinkedNode) {
+async fn start_pair(paths: &Paths, addresses: [Multiaddr; 2]) -> (LinkedNode, LinkedNode) {
     let identities = [Keypair::generate_ed25519(), Keypair::generate_ed25519()];
-    let addresses = [new_address(), new_address()];
 
     let config_for = |local: usize, remote: usize| {
         let mut config = node::Config::new(identities[local].clone());
@@ -51,21 +50,25 @@ fn memory_address() -> Multiaddr {
     format!("/memory/{}", NEXT_PORT.fetch_add(1, Ordering::Relaxed)).parse().expect("valid multiaddr")
 }
 
-fn tcp_address() -> Multiaddr {
-    format!("/ip4/127.0.0.1/tcp/{}", free_port()).parse().expect("valid multiaddr")
+fn memory_addresses() -> [Multiaddr; 2] {
+    [memory_address(), memory_address()]
+}
+
+fn tcp_address(port: u16) -> Multiaddr {
+    format!("/ip4/127.0.0.1/tcp/{port}").parse().expect("valid multiaddr")
 }
 
 fn is_disconnect(event: &Event) -> bool {
     matches!(event, Event::Node(NodeEvent::Disconnected { .. }))
 }
 
-async fn assert_recovery_after_partition(new_address: impl Fn() -> Multiaddr) {
+async fn assert_recovery_after_partition(addresses: [Multiaddr; 2]) {
     let paths = Paths::new(1);
     paths.set_latency(Duration::from_millis(20));
     // The settings of another network must not affect this one.
     let unrelated_paths = Paths::new(1);
     unrelated_paths.set_loss(100);
-    let (mut alice, mut bob) = start_pair(&paths, new_address).await;
+    let (mut alice, mut bob) = start_pair(&paths, addresses).await;
 
     let start = alice.node.now();
     assert_eq!(alice.node.run_ok("put a b c").await, "put a: acknowledged by 1 of 1 peer");
@@ -84,24 +87,26 @@ async fn assert_recovery_after_partition(new_address: impl Fn() -> Multiaddr) {
 
 #[tokio::test]
 async fn queries_recover_after_partition() {
-    assert_recovery_after_partition(memory_address).await;
+    assert_recovery_after_partition(memory_addresses()).await;
 }
 
 #[tokio::test]
 async fn queries_over_tcp_recover_after_partition() {
-    assert_recovery_after_partition(tcp_address).await;
+    let (_first_reservation, first_port) = reserve_port();
+    let (_second_reservation, second_port) = reserve_port();
+    assert_recovery_after_partition([tcp_address(first_port), tcp_address(second_port)]).await;
 }
 
 #[tokio::test]
 async fn killed_node_disconnects_but_muted_node_stays_connected() {
     let paths = Paths::new(1);
 
-    let (mut observer, killed) = start_pair(&paths, memory_address).await;
+    let (mut observer, killed) = start_pair(&paths, memory_addresses()).await;
     observer.node.run_ok("put a b").await;
     drop(killed);
     observer.node.wait_for_event(is_disconnect).await;
 
-    let (mut observer, mut muted) = start_pair(&paths, memory_address).await;
+    let (mut observer, mut muted) = start_pair(&paths, memory_addresses()).await;
     observer.node.run_ok("put a b").await;
     muted.node.run_ok("put c d").await;
     paths.mute(&muted.address);

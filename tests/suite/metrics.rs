@@ -19,10 +19,9 @@ use kadscope_engine::{
     state::State,
 };
 use libp2p::identity::Keypair;
-use socket2::Socket;
 use tokio::{sync::watch, task::spawn_blocking};
 
-use crate::common::{self, TEST_TIMEOUT, bind_refusing_port};
+use crate::common::{self, TEST_TIMEOUT, reserve_port};
 
 /// Metric values by series, that is, by metric name and labels.
 type Samples = BTreeMap<String, f64>;
@@ -236,15 +235,6 @@ async fn only_metrics_are_served_and_slow_clients_block_nothing() {
         drop(slow_clients);
     };
     spawn_blocking(run_clients).await.expect("a client panicked");
-}
-
-/// Returns a port for `--metrics`, which does not accept 0, and a socket that keeps other tests from getting that port.
-///
-/// Only Linux lets kadscope listen on a port to which such a socket is bound, so other systems get no socket.
-fn reserve_port() -> (Option<Socket>, u16) {
-    let (socket, port) = bind_refusing_port();
-    socket.set_reuse_address(true).expect("failed to share the port");
-    (cfg!(target_os = "linux").then_some(socket), port)
 }
 
 /// Starts kadscope with its metrics endpoint on `port`.

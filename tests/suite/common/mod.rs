@@ -17,7 +17,7 @@ use std::{
     convert::Infallible,
     io::{self, Write as _},
     mem,
-    net::{SocketAddr, TcpListener},
+    net::SocketAddr,
     sync::{Arc, Mutex},
     time::{Duration, Instant},
 };
@@ -97,12 +97,6 @@ pub(crate) fn start_session(config: session::Config) -> Session {
     session
 }
 
-/// Returns a TCP port that nothing listens on.
-pub(crate) fn free_port() -> u16 {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
-    listener.local_addr().expect("the listener should have an address").port()
-}
-
 /// Returns a socket that is bound but does not listen, and its TCP port. The port refuses connections until the socket
 /// is dropped.
 pub(crate) fn bind_refusing_port() -> (Socket, u16) {
@@ -111,6 +105,14 @@ pub(crate) fn bind_refusing_port() -> (Socket, u16) {
     let address = socket.local_addr().expect("the socket should have an address");
     let port = address.as_socket().expect("the address should be an IP address").port();
     (socket, port)
+}
+
+/// Returns a TCP port that refuses connections until kadscope listens on it, and a socket that keeps the system from
+/// assigning the port to another test. Only Linux lets kadscope bind such a port, so there is no socket elsewhere.
+pub(crate) fn reserve_port() -> (Option<Socket>, u16) {
+    let (socket, port) = bind_refusing_port();
+    socket.set_reuse_address(true).expect("failed to set SO_REUSEADDR");
+    (cfg!(target_os = "linux").then_some(socket), port)
 }
 
 /// Returns the configuration of a node with default settings and a new identity.
