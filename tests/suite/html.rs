@@ -345,9 +345,22 @@ fn diagram_is_saved_alone_and_cropped() {
     assert_lacks(&text, "acknowledged");
     assert_lacks(&text, "\n\n\n");
 
-    let columns = lines.iter().map(|line| line.chars().count()).max().expect("the diagram should have lines");
-    let view_box = format!("viewBox=\"0 0 {} {}\"", columns * 9 + 18, lines.len() * 18 + 18);
-    assert_contains(&lecture.read("x.svg"), &view_box);
+    // A late response may change the diagram between two commands, so the image is measured against its own text.
+    let svg = lecture.read("x.svg");
+    assert_contains(&svg, "hash of");
+    assert_lacks(&svg, "acknowledged");
+    let texts: Vec<&str> = svg.lines().filter(|line| line.starts_with("<text ")).collect();
+    let right_edges = texts.iter().map(|text| number_attribute(text, "x") + number_attribute(text, "textLength"));
+    let right_edge = right_edges.max().expect("the image should have text");
+    let last_baseline = number_attribute(texts[texts.len() - 1], "y");
+    assert_contains(&svg, &format!("viewBox=\"0 0 {} {}\"", right_edge + 9, last_baseline + 13));
+}
+
+/// Returns the value of a numeric attribute of an SVG element.
+fn number_attribute(element: &str, name: &str) -> usize {
+    let (_, rest) = element.split_once(&format!(" {name}=\"")).unwrap_or_else(|| panic!("no {name} in {element}"));
+    let (value, _) = rest.split_once('"').expect("the attribute should end with a quote");
+    value.parse().expect("the attribute should be a number")
 }
 
 /// Uses the page as a reader would, and reports the results in the document's title.
