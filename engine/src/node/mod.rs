@@ -74,7 +74,11 @@ pub use transport::{CertificateError, Certificates, Security, ServerCertificate,
 use std::{collections::HashSet, ops::ControlFlow, pin::pin, sync::Arc, time::Duration};
 
 use futures::{FutureExt as _, StreamExt as _};
-use libp2p::{identity::KeyType, swarm::SwarmEvent};
+use libp2p::{
+    identity::KeyType,
+    kad::{K_VALUE, RoutingUpdate},
+    swarm::SwarmEvent,
+};
 use tokio::{
     sync::{mpsc, oneshot},
     time::{Instant, sleep_until, timeout},
@@ -330,18 +334,29 @@ impl Node {
         self.wait_for_listeners().await;
 
         self.routing.set_initial_peers(entries.iter().map(|(peer, _)| peer));
+        // kad also schedules a bootstrap for each insertion into a nearly empty table. Suppressing one takes longer the
+        // more buckets are filled, so this happens as soon as no further insertion can schedule another.
+        let mut first_peers = HashSet::new();
         for (index, (peer, address)) in entries.into_iter().enumerate() {
-            self.ctx.kad().add_address(&peer, address);
+            let is_inserted = self.ctx.kad().add_address(&peer, address) == RoutingUpdate::Success;
             if index == 0 {
                 // This cancels the bootstrap that the listen addresses have scheduled.
                 self.ctx.kademlia_mut().suppress_bootstrap();
+            }
+            if is_inserted && first_peers.len() < K_VALUE.get() {
+                first_peers.insert(peer);
+                if first_peers.len() == K_VALUE.get() {
+                    self.ctx.kademlia_mut().suppress_bootstrap();
+                }
             }
             if index % INSERTIONS_PER_DRAIN == 0 {
                 self.drain_swarm_events();
             }
         }
 
-        self.ctx.kademlia_mut().suppress_bootstrap();
+        if first_peers.len() < K_VALUE.get() {
+            self.ctx.kademlia_mut().suppress_bootstrap();
+        }
         self.drain_swarm_events();
         self.routing.report(&mut self.ctx);
     }
