@@ -359,13 +359,13 @@ async fn network_forms_by_bootstrapping() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_with_plain_policy_join_and_find_values() {
-    let mut config = demo_config(24);
+    let mut config = demo_config(10);
     config.node.policy = Policy::REGULAR;
     let mut network = NodeHarness::start_demo_with_config(config).await;
-    network.wait_for_demo(|demo| !demo.is_starting() && all_nodes_know_k_peers(demo)).await;
+    network.wait_for_demo(|demo| !demo.is_starting() && demo.nodes.iter().all(|node| node.table_size == 9)).await;
 
     network.run_ok("put a 1").await;
-    network.run_ok("be n23").await;
+    network.run_ok("be n9").await;
     network.run_ok("get a").await;
 }
 

@@ -265,21 +265,6 @@ async fn rpc_events_add_up_to_query_counts() {
     assert!(total_failures > 100, "too few dead nodes were queried: {total_failures} failures");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn at_least_half_of_demo_lookups_discover_closer_peers() {
-    let mut network = NodeHarness::demo(200, |_| {}).await;
-    let mut discoveries = 0;
-    for index in 0..40 {
-        network.run(&format!("closest \"random {index}\"")).await;
-        let query = network.state.queries.iter().next().expect("the query has just ended");
-        let lookup = query.lookup().expect("a query has a lookup");
-        if lookup.closest_responders().any(|hop| hop.referrer.is_some()) {
-            discoveries += 1;
-        }
-    }
-    assert!(discoveries >= 20, "{discoveries} of 40 discovered one of the closest peers");
-}
-
 #[tokio::test]
 async fn largest_value_is_stored_and_larger_one_refused() {
     let mut network = NodeHarness::demo(30, |_| {}).await;

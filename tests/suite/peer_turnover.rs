@@ -12,9 +12,13 @@ use crate::common::NodeHarness;
 const CLUSTER_SIZE: usize = 12;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lookups_find_all_peers_after_seven_redeployments() {
+async fn lookups_find_all_peers_after_three_deployments() {
+    assert_lookups_follow_deployments(3).await;
+}
+
+async fn assert_lookups_follow_deployments(deployment_count: usize) {
     let mut node = NodeHarness::start_isolated(|_| {}).await;
-    for deployment in 1..=7 {
+    for deployment in 1..=deployment_count {
         let mut cluster = Vec::new();
         for _ in 0..CLUSTER_SIZE {
             let address = node.address();
@@ -33,7 +37,7 @@ async fn lookups_find_all_peers_after_seven_redeployments() {
     }
 
     let removals = node.events.iter().filter(|event| is_removal_of_stopped_peer(event)).count();
-    assert!(removals >= 5 * CLUSTER_SIZE, "only {removals} peers were reported as stopped");
+    assert!(removals >= (deployment_count - 2) * CLUSTER_SIZE, "only {removals} peers were reported as stopped");
 }
 
 fn is_removal_of_stopped_peer(event: &Event) -> bool {
@@ -112,4 +116,12 @@ async fn dial_succeeds_when_another_program_shares_listen_port() {
         std::net::TcpListener::bind(("127.0.0.2", port)).expect("the port should be free on 127.0.0.2");
 
     node.run_ok(&format!("dial {}", peer.address())).await;
+}
+
+mod slow {
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "starts 84 nodes: cargo test -- --ignored slow::"]
+    async fn lookups_find_all_peers_after_seven_deployments() {
+        super::assert_lookups_follow_deployments(7).await;
+    }
 }

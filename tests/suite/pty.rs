@@ -86,9 +86,11 @@ impl Output {
     fn append(&mut self, chunk: &[u8]) {
         self.bytes.extend_from_slice(chunk);
         let pending = &self.bytes[self.processed..];
-        let find_last = |marker: &str| pending.windows(marker.len()).rposition(|window| window == marker.as_bytes());
-        let complete = match find_last(BEGIN_FRAME) {
-            Some(begin) if find_last(END_FRAME).is_none_or(|end| end < begin) => begin,
+        let is_marker = |window: &[u8]| window == BEGIN_FRAME.as_bytes() || window == END_FRAME.as_bytes();
+        let last_marker =
+            pending.windows(BEGIN_FRAME.len()).rposition(|window| window[0] == b'\x1b' && is_marker(window));
+        let complete = match last_marker {
+            Some(start) if pending[start..].starts_with(BEGIN_FRAME.as_bytes()) => start,
             _ => pending.len(),
         };
         self.terminal.process(&pending[..complete]);

@@ -117,11 +117,11 @@ fn is_finished(node: &NodeHarness, query: QueryId) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_step_queries_exactly_the_announced_peers() {
-    assert_steps_query_announced_peers(&[(20, 3), (4, 10)]).await;
+    assert_steps_query_announced_peers(&[(20, 3), (4, 10)], 5).await;
 }
 
 /// Steps through lookups with each pair of k and α.
-async fn assert_steps_query_announced_peers(settings: &[(usize, usize)]) {
+async fn assert_steps_query_announced_peers(settings: &[(usize, usize)], lookup_count: usize) {
     for &(k, alpha) in settings {
         let configure = |config: &mut node::Config| {
             config.k = k;
@@ -131,7 +131,7 @@ async fn assert_steps_query_announced_peers(settings: &[(usize, usize)]) {
         let node = &mut network.node;
         node.run_ok("pause").await;
 
-        for index in 0..17 {
+        for index in 0..lookup_count {
             let query = start_query(node, NodeCommand::Closest { key: key(&format!("key {index}")) }).await;
             let mut steps = 0;
             while !is_finished(node, query) {

@@ -1,4 +1,4 @@
-//! Node tests that wait for kad's real timeouts.
+//! Node tests that wait for kad's real timeouts, or that need many lookups.
 
 use super::*;
 
@@ -39,4 +39,20 @@ async fn request_is_not_sent_if_dial_outlasts_lookup() {
 
     let has_unsent_request = query_rpcs(&network.events).any(|rpc| rpc.phase == Phase::NotSent);
     assert!(has_unsent_request, "no dial outlasted its lookup, so nothing was tested");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "runs 40 lookups: cargo test -- --ignored slow::"]
+async fn at_least_half_of_demo_lookups_discover_closer_peers() {
+    let mut network = NodeHarness::demo(200, |_| {}).await;
+    let mut discoveries = 0;
+    for index in 0..40 {
+        network.run(&format!("closest \"random {index}\"")).await;
+        let query = network.state.queries.iter().next().expect("the query has just ended");
+        let lookup = query.lookup().expect("a query has a lookup");
+        if lookup.closest_responders().any(|hop| hop.referrer.is_some()) {
+            discoveries += 1;
+        }
+    }
+    assert!(discoveries >= 20, "{discoveries} of 40 discovered one of the closest peers");
 }

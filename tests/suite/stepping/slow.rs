@@ -127,6 +127,6 @@ async fn step_does_not_wait_for_silent_peers() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "takes minutes: cargo test -- --ignored slow::"]
-async fn each_step_queries_the_announced_peers_with_other_settings() {
-    super::assert_steps_query_announced_peers(&[(20, 1), (20, 10), (4, 1), (4, 3)]).await;
+async fn each_step_queries_the_announced_peers_with_many_settings() {
+    super::assert_steps_query_announced_peers(&[(20, 3), (4, 10), (20, 1), (20, 10), (4, 1), (4, 3)], 17).await;
 }
