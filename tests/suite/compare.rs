@@ -176,7 +176,8 @@ fn crawl_reports_routing_table_health() {
 #[tokio::test(flavor = "multi_thread")]
 async fn lookup_delay_is_attributed_to_silent_nodes() {
     let mut network = NodeHarness::demo(200, |config| config.k = 4).await;
-    for line in ["latency 150ms", "kill --silent closest:2:a", "be far:1:a", "closest a"] {
+    // The node starts next to the key, so it finds the closest running nodes first, whatever the order of responses.
+    for line in ["latency 150ms", "kill --silent closest:2:a", "be closest:1:a", "closest a"] {
         network.run_ok(line).await;
     }
 
@@ -185,6 +186,7 @@ async fn lookup_delay_is_attributed_to_silent_nodes() {
     let demo = network.demo.borrow();
     let is_silent =
         |peer| demo.index_of(peer).is_some_and(|node_index| demo.nodes[node_index].state == LifecycleState::Silent);
+    assert!(query.responses > 4, "only {} peers responded, so none was queried during the wait", query.responses);
     assert!(!time_spent.unresponsive_peers.is_empty(), "{time_spent:?}");
     assert!(time_spent.unresponsive_peers.iter().all(is_silent), "{time_spent:?}");
 }
