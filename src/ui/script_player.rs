@@ -108,6 +108,13 @@ impl Ui {
         self.navigation.reveal_queries_pane();
         self.navigation.unfreeze();
 
+        // Enter may follow the key that closed a guess before the next tick has handled it.
+        if self.has_closed_script_guess()
+            && let Some(effect) = self.finish_script_guess(demo)
+        {
+            return Some(effect);
+        }
+
         let is_presenting = self.is_presenting();
         let script = self.script.as_mut()?;
         if script.is_suspended {
@@ -213,14 +220,21 @@ impl Ui {
         None
     }
 
+    /// Returns whether the script still waits for a guess whose page is no longer open.
+    fn has_closed_script_guess(&self) -> bool {
+        self.script.as_ref().is_some_and(Script::is_guessing) && self.guess().is_none()
+    }
+
     /// Shows the result of a guess whose page was closed, and moves on to the next guess. If the guess was incomplete,
     /// the step has not run yet, so this triggers it.
     fn finish_script_guess(&mut self, demo: &DemoNetwork) -> Option<Effect> {
-        let guess = self.stepping.guess.take()?;
         let script = self.script.as_mut()?;
-        script.feedback = format!("{}.", guess.format_result(demo));
         script.active_query.as_mut()?.is_guessing = false;
         script.advance_to_next_guess();
+
+        // A command that the user typed in the meantime has discarded the guess.
+        let guess = self.stepping.guess.take()?;
+        script.feedback = format!("{}.", guess.format_result(demo));
         guess.is_incomplete().then(|| node_command_effect(NodeCommand::Step { steps: 1 }))
     }
 
@@ -354,12 +368,11 @@ impl Ui {
     /// Advances the script without user input. It starts a pending query once the node is paused, and resumes the node
     /// when that query has finished.
     pub(super) fn tick_script(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let is_guess_page_open = self.guess().is_some();
-        let script = self.script.as_ref()?;
-        if script.is_guessing() && !is_guess_page_open {
+        if self.has_closed_script_guess() {
             return self.finish_script_guess(demo);
         }
 
+        let script = self.script.as_ref()?;
         let has_pending_query =
             script.active_query.as_ref().is_some_and(|active_query| active_query.started_at.is_none());
         let is_waiting_for_pause = script.has_paused && state.paused.is_none();

@@ -343,6 +343,35 @@ fn steps_after_the_last_guess_have_a_caption() {
 }
 
 #[test]
+fn enter_right_after_closing_a_guess_does_not_stall_the_script() {
+    let mut harness = Harness::playing(Script::new(&["closest a", "guess", "# The end."]));
+    harness.press_enter();
+    harness.start_query(1, Kind::Closest);
+    harness.press_enter();
+
+    // Both keys arrive before the next tick.
+    harness.update(Action::Back);
+    assert_eq!(harness.press_enter(), ["step"]);
+
+    let script = harness.ui.active_script().expect("its query runs");
+    assert!(!script.is_guessing(), "{:?}", script.caption());
+}
+
+#[test]
+fn command_during_a_guess_does_not_stall_the_script() {
+    let mut harness = Harness::playing(Script::new(&["closest a", "guess", "# The end."]));
+    harness.press_enter();
+    harness.start_query(1, Kind::Closest);
+    harness.press_enter();
+
+    harness.perform(Action::Paste("step".to_owned()));
+    assert_eq!(harness.perform(Action::Submit), ["step"]);
+
+    let script = harness.ui.active_script().expect("its query runs");
+    assert!(!script.is_guessing(), "{:?}", script.caption());
+}
+
+#[test]
 fn presenter_key_ends_guess_and_makes_step() {
     let next = Action::MovePage(1);
     let mut harness = Harness::presenting(Some(Script::new(&["closest a", "guess"])));
