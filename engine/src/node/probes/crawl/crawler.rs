@@ -30,6 +30,8 @@ use crate::{
 const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout for all requests to one peer together.
 const REQUESTS_TIMEOUT: Duration = Duration::from_secs(60);
+/// The time after which no more empty regions are requested from a peer. A slow peer has not failed by then.
+const EXPLORATION_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long to wait for identify after the last response.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of requests per peer, apart from those for empty regions, unless the crawl reads whole tables.
@@ -164,7 +166,8 @@ impl Crawler {
             reader.add_response(peers);
 
             if !self.plan.read_tables && (new_count == 0 || reader.request_count() >= MAX_DISCOVERY_REQUESTS) {
-                return self.explore_empty_regions(client, reader).await;
+                let result = lenient_timeout(EXPLORATION_TIMEOUT, self.explore_empty_regions(client, reader)).await;
+                return result.unwrap_or(Ok(()));
             }
         }
         Ok(())
@@ -172,7 +175,7 @@ impl Crawler {
 
     /// Requests each bucket beyond the peer's closest neighbors, if no peer has been discovered in its region.
     ///
-    /// The peers of a crowded region have only each other as neighbors, so nothing else leads to the region beside it.
+    /// Peers in a crowded region return only each other as neighbors, so the crawl would miss the adjacent region.
     async fn explore_empty_regions(&self, client: &mut Client, reader: &TableReader) -> Result<(), Failure> {
         if reader.is_exact() {
             return Ok(());
@@ -182,8 +185,8 @@ impl Crawler {
         let bucket_count = reader.farthest_neighbor_bucket().unwrap_or(0).min(MAX_PREFIX_BITS);
         for bucket in 0..bucket_count {
             let region = position.flipped(bucket);
-            let is_known = self.frontier.lock().has_peer_near(&region, bucket + 1);
-            if !is_known {
+            let is_wanted = self.frontier.lock().wants_peers_near(&region, bucket + 1);
+            if is_wanted {
                 self.find_node(client, key_near(&region, bucket + 1)).await?;
             }
         }

@@ -108,11 +108,16 @@ impl Frontier {
         self.peers.len() - previous_len
     }
 
-    /// Returns whether any discovered peer shares `prefix_len` leading bits (at most 16) with `position`.
-    pub(super) fn has_peer_near(&self, position: &Position, prefix_len: u16) -> bool {
+    /// Returns whether there is room for more peers, and none so far shares `prefix_len` leading bits (at most 16) with
+    /// `position`.
+    pub(super) fn wants_peers_near(&self, position: &Position, prefix_len: u16) -> bool {
+        if self.is_truncated {
+            return false;
+        }
+
         let free_bits = u16::MAX.checked_shr(u32::from(prefix_len)).unwrap_or(0);
         let prefix = position.leading_bits(PREFIX_BITS);
-        self.prefixes.range(prefix & !free_bits..=prefix | free_bits).next().is_some()
+        self.prefixes.range(prefix & !free_bits..=prefix | free_bits).next().is_none()
     }
 
     /// Takes the next peer from the queue, skipping those that have been reached since they were queued.
