@@ -334,8 +334,9 @@ impl Node {
         self.wait_for_listeners().await;
 
         self.routing.set_initial_peers(entries.iter().map(|(peer, _)| peer));
-        // kad also schedules a bootstrap for each insertion into a nearly empty table. Suppressing one takes longer the
-        // more buckets are filled, so this happens as soon as no further insertion can schedule another.
+        // kad also schedules a bootstrap for each insertion into a nearly empty table. Suppressing a bootstrap takes
+        // longer in a fuller table, so it is done right after the 20th peer, when insertions stop scheduling them.
+        let listener_count = self.ctx.swarm.listeners().count();
         let mut first_peers = HashSet::new();
         for (index, (peer, address)) in entries.into_iter().enumerate() {
             let is_inserted = self.ctx.kad().add_address(&peer, address) == RoutingUpdate::Success;
@@ -354,7 +355,8 @@ impl Node {
             }
         }
 
-        if first_peers.len() < K_VALUE.get() {
+        let has_new_listener = self.ctx.swarm.listeners().count() > listener_count;
+        if first_peers.len() < K_VALUE.get() || has_new_listener {
             self.ctx.kademlia_mut().suppress_bootstrap();
         }
         self.drain_swarm_events();
