@@ -16,7 +16,10 @@ use std::{
     path::{Path, PathBuf},
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering::Relaxed},
+        atomic::{
+            AtomicBool,
+            Ordering::{Acquire, Relaxed, Release},
+        },
         mpsc::{Receiver, Sender, channel},
     },
     thread,
@@ -152,7 +155,7 @@ impl RemoteNode {
     }
 
     pub fn is_connected(&self) -> bool {
-        self.0.is_connected.load(Relaxed)
+        self.0.is_connected.load(Acquire)
     }
 
     /// Restarts the child process if it has exited. Sockets reconnect without this.
@@ -230,7 +233,7 @@ impl Shared {
             // A child process that is only stopped to switch files restarts without the user's request. This is set
             // before the user learns of the disconnect, so that it cannot overwrite a request.
             self.restart_requested.store(needs_new_file, Relaxed);
-            self.is_connected.store(false, Relaxed);
+            self.is_connected.store(false, Release);
             let reason = connection.close();
 
             if needs_new_file {
