@@ -51,6 +51,8 @@ use kadscope_engine::{
 
 /// How long a crawl may take to stop after it has timed out.
 const CRAWL_STOP_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long to wait for the selected demo node to report its address, and then its routing table.
+const DEMO_LISTEN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How often the state is polled while waiting for a node switch or for outstanding responses.
 const STATE_POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -176,7 +178,7 @@ impl Runner {
         }
 
         // A real node may have no address to listen on. A demo node always has one, but may be slow to report it.
-        let listen_timeout = if is_demo { LISTEN_TIMEOUT.max(ready_timeout) } else { LISTEN_TIMEOUT };
+        let listen_timeout = if is_demo { DEMO_LISTEN_TIMEOUT } else { LISTEN_TIMEOUT };
         let started_at = Instant::now();
         let mut state = self.observed.current();
         let peer_status = |_: &Arc<State>| "waiting for a peer".to_owned();
