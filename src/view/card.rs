@@ -218,7 +218,8 @@ pub(super) fn prompt_hint(scene: &Scene) -> Option<String> {
     } else if let Some(remaining) = script.remaining_wait(scene.now) {
         return Some(format!("continuing in {} s", remaining.as_secs() + 1));
     } else if script.has_query() && scene.state.paused.is_some() {
-        let query = scene.ui.followed_query(scene.state).filter(|query| query.pending_stores() == 0);
+        // Once a query stores its record, it finishes without another key press.
+        let query = scene.ui.followed_query(scene.state).filter(|query| query.store_requests == 0);
         if query.and_then(Query::lookup).is_none_or(|lookup| lookup.awaited_responses(scene.now) > 0) {
             "waiting for responses"
         } else if script.wants_guess() {

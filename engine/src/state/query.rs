@@ -185,7 +185,7 @@ impl Query {
     }
 
     /// Returns the number of store requests that have no result yet.
-    pub fn pending_stores(&self) -> usize {
+    pub(super) fn pending_stores(&self) -> usize {
         let completed = self.stored_at.len() + (self.failed_stores + self.unsent_stores) as usize;
         (self.store_requests as usize).saturating_sub(completed)
     }
