@@ -366,7 +366,7 @@ async fn nodes_with_plain_policy_join_and_find_values() {
 
     network.run_ok("put a 1").await;
     network.run_ok("be n9").await;
-    network.run_ok("get a").await;
+    network.assert_succeeds("get a", "found here and at 9 peers").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

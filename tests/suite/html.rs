@@ -307,7 +307,8 @@ fn sybils_are_marked_in_diagram_and_header() {
     // Without `--html`, `screen` saves the whole screen.
     lecture.run_successfully(&["run", "lecture.kad"]);
     let screen = lecture.read("put.txt");
-    assert_contains(&screen, "▲n60");
+    // The keys of sybils are random, and the diagram leaves out the names that do not fit.
+    assert!((60..64).any(|number| screen.contains(&format!("▲n{number}"))), "no sybil is named in:\n{screen}");
     assert_contains(&screen.lines().take(2).collect::<String>(), "4 sybils");
 }
 

@@ -8,7 +8,7 @@ use libp2p::identity::Keypair;
 use crate::common::NodeHarness;
 
 /// The number of nodes per deployment. With 20 slots per bucket, the dead nodes of four deployments would fill the
-/// first bucket.
+/// first bucket, which only the slow test gets to.
 const CLUSTER_SIZE: usize = 12;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -28,6 +28,11 @@ async fn assert_lookups_follow_deployments(deployment_count: usize) {
         let peers: BTreeSet<PeerId> = cluster.iter().map(|member| member.state.session.peer).collect();
         while node.routing_table() != peers {
             node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
+        }
+
+        // On a busy machine, a request could time out while all members are bootstrapping.
+        for member in &mut cluster {
+            member.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
         }
 
         let output = node.run_ok(&format!("closest deployment{deployment}")).await;

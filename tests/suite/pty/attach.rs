@@ -174,7 +174,7 @@ fn idle_window_draws_few_frames() {
 }
 
 #[test]
-fn window_jumps_to_any_recorded_time() {
+fn window_jumps_between_the_past_and_the_present() {
     let mut server = Server::start(&[]);
     server.send("put early 1");
     server.wait_for_notice("put early 1");
