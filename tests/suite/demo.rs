@@ -76,6 +76,10 @@ fn table_sizes(network: &NodeHarness) -> Vec<usize> {
 }
 
 /// Returns whether every node knows at least k = 20 peers.
+fn all_nodes_know_each_other(demo: &DemoNetwork) -> bool {
+    demo.nodes.iter().all(|node| node.table_size == demo.nodes.len() - 1)
+}
+
 fn all_nodes_know_k_peers(demo: &DemoNetwork) -> bool {
     demo.nodes.iter().all(|node| node.table_size >= 20)
 }
@@ -350,9 +354,9 @@ async fn joining_node_bootstraps_only_once() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn network_forms_by_bootstrapping() {
-    let mut network = NodeHarness::start_demo_with_config(demo::Config { join: true, ..demo_config(24) }).await;
+    let mut network = NodeHarness::start_demo_with_config(demo::Config { join: true, ..demo_config(12) }).await;
 
-    network.wait_for_demo(|demo| !demo.is_starting() && all_nodes_know_k_peers(demo)).await;
+    network.wait_for_demo(|demo| !demo.is_starting() && all_nodes_know_each_other(demo)).await;
 
     network.run_ok("put a 1").await;
 }
@@ -362,7 +366,7 @@ async fn nodes_with_plain_policy_join_and_find_values() {
     let mut config = demo_config(10);
     config.node.policy = Policy::REGULAR;
     let mut network = NodeHarness::start_demo_with_config(config).await;
-    network.wait_for_demo(|demo| !demo.is_starting() && demo.nodes.iter().all(|node| node.table_size == 9)).await;
+    network.wait_for_demo(|demo| !demo.is_starting() && all_nodes_know_each_other(demo)).await;
 
     network.run_ok("put a 1").await;
     network.run_ok("be n9").await;

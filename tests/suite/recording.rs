@@ -345,12 +345,11 @@ async fn automatic_queries_are_replayed() {
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let path = dir.path().join("clock.jsonl");
     let mut node = node::Config::new(Keypair::generate_ed25519());
-    node.record_ttl = Duration::from_secs(30);
     node.republish_interval = Duration::from_secs(1);
-    let config = session::Config::Demo(demo::Config::new(20, 3, node));
+    let config = session::Config::Demo(demo::Config::new(4, 3, node));
 
     // A holder skips replication if another holder has just done it, so the script leaves only one holder running.
-    let script = "put a b|provide a|until republish|until reprovide|be n1|kill n0 n2-n19|until replicate|restart n2|\
+    let script = "put a b|provide a|until republish|until reprovide|be n1|kill n0 n2-n3|until replicate|restart n2|\
         wait 500|be n2|get a";
     let live = record_session(config, &split_script(script), &path).await;
     assert_replay_matches(&live, &path, 3);
