@@ -231,6 +231,7 @@ impl Ui {
         let script = self.script.as_mut()?;
         script.active_query.as_mut()?.is_guessing = false;
         script.advance_to_next_guess();
+        script.feedback.clear();
 
         // A command that the user typed in the meantime has discarded the guess.
         let guess = self.stepping.guess.take()?;
