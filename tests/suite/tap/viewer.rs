@@ -1,9 +1,12 @@
 //! Helpers for the tests that attach a viewer to a tap. These need Unix sockets and a pseudo-terminal.
 
 use std::{
+    fs,
     io::{BufRead as _, BufReader},
     os::unix::net::UnixStream,
     path::Path,
+    thread,
+    time::{Duration, Instant},
 };
 
 use futures::StreamExt as _;
@@ -27,6 +30,13 @@ pub(super) const OPEN_QUERY_DETAILS: &str = "\x1bOS\x1b[B\r";
 
 /// Runs `kadscope attach PATH` in a pseudo-terminal.
 pub(super) fn attach(path: &Path) -> Terminal {
+    // A tap writes its recording on another thread, and kadscope refuses an empty file.
+    let start = Instant::now();
+    while fs::metadata(path).is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0) {
+        assert!(start.elapsed() < TEST_TIMEOUT, "nothing was recorded to {}", path.display());
+        thread::sleep(Duration::from_millis(10));
+    }
+
     let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_kadscope"));
     command.arg("attach");
     command.arg(path);
