@@ -70,7 +70,7 @@ async fn provide_and_wait(network: &mut NodeHarness, name: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_match_true_holders_after_some_holders_stop() {
-    // The stopped nodes hold the last key. Most of them also hold the second, and none holds the first.
+    // The stopped nodes hold `key99`. Most of them also hold `key45`, and none holds `key0`.
     const KEY_NUMBERS: [u32; 3] = [0, 45, 99];
 
     let mut network = NodeHarness::demo(200, |_| {}).await;

@@ -8,7 +8,7 @@ use libp2p::identity::Keypair;
 use crate::common::NodeHarness;
 
 /// The number of nodes per deployment. With 20 slots per bucket, the dead nodes of four deployments would fill the
-/// first bucket, which only the slow test gets to.
+/// first bucket. Only the slow test runs that many.
 const CLUSTER_SIZE: usize = 12;
 
 #[tokio::test(flavor = "multi_thread")]

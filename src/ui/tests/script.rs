@@ -342,12 +342,18 @@ fn steps_after_the_last_guess_have_a_caption() {
     assert_ne!(script.caption().joined(), "");
 }
 
-#[test]
-fn enter_right_after_closing_a_guess_does_not_stall_the_script() {
+/// Plays a script until the page of its guess is open.
+fn harness_with_open_guess() -> Harness {
     let mut harness = Harness::playing(Script::new(&["closest a", "guess", "# The end."]));
     harness.press_enter();
     harness.start_query(1, Kind::Closest);
     harness.press_enter();
+    harness
+}
+
+#[test]
+fn enter_right_after_closing_a_guess_does_not_stall_the_script() {
+    let mut harness = harness_with_open_guess();
 
     // Both keys arrive before the next tick.
     harness.update(Action::Back);
@@ -359,10 +365,7 @@ fn enter_right_after_closing_a_guess_does_not_stall_the_script() {
 
 #[test]
 fn command_during_a_guess_does_not_stall_the_script() {
-    let mut harness = Harness::playing(Script::new(&["closest a", "guess", "# The end."]));
-    harness.press_enter();
-    harness.start_query(1, Kind::Closest);
-    harness.press_enter();
+    let mut harness = harness_with_open_guess();
 
     harness.perform(Action::Paste("step".to_owned()));
     assert_eq!(harness.perform(Action::Submit), ["step"]);

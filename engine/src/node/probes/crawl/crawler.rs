@@ -30,11 +30,12 @@ use crate::{
 const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout for all requests to one peer together.
 const REQUESTS_TIMEOUT: Duration = Duration::from_secs(60);
-/// The time after which no more empty regions are requested from a peer. A slow peer has not failed by then.
+/// How long to spend asking one peer about empty regions. Running out of time does not count as a failure.
 const EXPLORATION_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long to wait for identify after the last response.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
-/// The maximum number of requests per peer, apart from those for empty regions, unless the crawl reads whole tables.
+/// The maximum number of requests per peer when the crawl does not read whole tables. Requests for empty regions are
+/// not counted.
 const MAX_DISCOVERY_REQUESTS: u32 = 4;
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 

@@ -108,8 +108,8 @@ impl Frontier {
         self.peers.len() - previous_len
     }
 
-    /// Returns whether there is room for more peers, and none so far shares `prefix_len` leading bits (at most 16) with
-    /// `position`.
+    /// Returns `true` if the frontier has room for more peers, and no discovered peer shares `prefix_len` leading bits
+    /// with `position`. `prefix_len` must not exceed [`PREFIX_BITS`].
     pub(super) fn wants_peers_near(&self, position: &Position, prefix_len: u16) -> bool {
         if self.is_truncated {
             return false;
