@@ -11,12 +11,14 @@
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
-#[path = "../tests/suite/common/mod.rs"]
-mod common;
+#[path = "../tests/suite"]
+mod suite {
+    pub(crate) mod common;
+}
 
 use std::{env, time::Duration};
 
-use common::churn::{ChurnConfig, ResourceUsage, run_churn_test};
+use suite::common::churn::{ChurnConfig, ResourceUsage, run_churn_test};
 
 const DEFAULT_DURATION_SECS: u64 = 600;
 

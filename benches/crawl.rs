@@ -5,15 +5,16 @@
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
-#[path = "../tests/suite/common/mod.rs"]
-mod common;
+#[path = "../tests/suite"]
+mod suite {
+    pub(crate) mod common;
+}
 
 use std::{
     env,
     time::{Duration, Instant},
 };
 
-use common::{NodeHarness, memory::resident_memory_kb};
 use kadscope::{
     ui::{
         ClickTarget, Page, Pane, Ui,
@@ -29,6 +30,7 @@ use kadscope_engine::{
 };
 use libp2p::identity::Keypair;
 use ratatui::{Terminal, backend::TestBackend};
+use suite::common::{NodeHarness, memory::resident_memory_kb};
 
 /// The number of frames over which the drawing time is averaged.
 const FRAME_COUNT: u32 = 20;

@@ -8,12 +8,13 @@
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
-#[path = "../tests/suite/common/mod.rs"]
-mod common;
+#[path = "../tests/suite"]
+mod suite {
+    pub(crate) mod common;
+}
 
 use std::{env, time::Duration};
 
-use common::NodeHarness;
 use kadscope_engine::{
     demo,
     dht::{Event, Kind, NodeEvent},
@@ -21,6 +22,7 @@ use kadscope_engine::{
     state::{Query, demo::RecordKind},
 };
 use libp2p::identity::Keypair;
+use suite::common::NodeHarness;
 
 /// The number of values, and of provider records, that each run stores.
 const RECORD_COUNT: usize = 50;

@@ -6,8 +6,10 @@
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
 #[cfg(unix)]
-#[path = "../../tests/suite/common/mod.rs"]
-mod common;
+#[path = "../../tests/suite"]
+mod suite {
+    pub(crate) mod common;
+}
 #[cfg(unix)]
 mod unix;
 

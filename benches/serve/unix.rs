@@ -16,7 +16,7 @@ use std::{
 
 use futures::{StreamExt as _, stream};
 
-use crate::common::{
+use crate::suite::common::{
     memory::process_resident_memory_kb,
     reserve_port,
     scripted::{FIND_NODE, KEY_FIELD, ScriptedClient, encode_field, encode_message},

@@ -30,7 +30,7 @@ fn item_bodies<'a>(source: &'a str, header: &'a str) -> impl Iterator<Item = &'a
 fn exported_mutating_methods(source: &str) -> Vec<&str> {
     let mut names = Vec::new();
     for body in item_bodies(source, "impl Ui {") {
-        // In `src/ui/mod.rs`, even `pub(super)` would reach the whole crate, but its private methods need no `pub`.
+        // In `src/ui.rs`, even `pub(super)` would reach the whole crate, but its private methods need no `pub`.
         let is_root_module = source.contains("pub struct Ui {");
         for item in body.split("\n    pub").skip(1) {
             let signature = item.split('{').next().unwrap_or_default();

@@ -1,15 +1,16 @@
-//! Checks that calls between the parts of a node go one way, in the order of the tables in `engine/src/node/mod.rs`.
+//! Checks that calls between the parts of a node go one way, in the order of the tables in `engine/src/node.rs`.
 
 use std::collections::{BTreeSet, HashMap};
 
 use super::{
     SourceFile, assert_no_violations, contains_identifier, is_identifier_char, leading_identifier, read_sources,
+    repo_root,
 };
 
 const NODE_DIR: &str = "engine/src/node";
 
-/// The files that may name `Node`. All other code gets only the parts that it needs.
-const FILES_WITH_NODE: [&str; 3] = ["commands.rs", "mod.rs", "swarm_events.rs"];
+/// The files below `node.rs` that may name `Node`. All other code gets only the parts that it needs.
+const FILES_WITH_NODE: [&str; 3] = ["commands.rs", "swarm_events.rs"];
 
 /// Returns the path of a file within [`NODE_DIR`].
 fn relative_path(source: &SourceFile) -> &str {
@@ -92,7 +93,7 @@ fn names_used_from_root(code: &str, module: &[&str]) -> BTreeSet<String> {
     names
 }
 
-/// Maps each name that `mod.rs` imports or re-exports to the module or crate that it comes from.
+/// Maps each name that `node.rs` imports or re-exports to the module or crate that it comes from.
 fn origins_of_names(root: &SourceFile) -> HashMap<String, String> {
     let code = root.code();
     let mut paths = Vec::new();
@@ -114,7 +115,7 @@ fn paths_are_resolved_from_the_module() {
 #[test]
 fn modules_use_only_those_listed_above_them() {
     let sources = read_sources(&[NODE_DIR]);
-    let root = sources.iter().find(|source| relative_path(source) == "mod.rs").expect("mod.rs should exist");
+    let root = &SourceFile::read(&repo_root().join(NODE_DIR).with_extension("rs"));
     let modules = listed_modules(root);
     let origins = origins_of_names(root);
     let rank = |name: &str| modules.iter().position(|module| *module == name);
@@ -123,11 +124,11 @@ fn modules_use_only_those_listed_above_them() {
     for source in &sources {
         let module: Vec<_> = relative_path(source).trim_end_matches(".rs").split('/').collect();
         let top_module = module[0];
-        if ["mod", "tests"].contains(&top_module) {
+        if top_module == "tests" {
             continue;
         }
         let Some(own_rank) = rank(top_module) else {
-            violations.push(format!("{}: `{top_module}` is missing from the tables in mod.rs", source.path));
+            violations.push(format!("{}: `{top_module}` is missing from the tables in node.rs", source.path));
             continue;
         };
 

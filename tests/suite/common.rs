@@ -4,7 +4,7 @@
 
 pub(crate) mod assertions;
 pub(crate) mod churn;
-#[path = "../../../engine/src/recording/line/tests/random.rs"]
+#[path = "../../engine/src/recording/line/tests/random.rs"]
 pub(crate) mod events;
 pub(crate) mod memory;
 pub(crate) mod process;
