@@ -20,7 +20,7 @@ use kadscope::{
         ClickTarget, Page, Pane, Ui,
         action::{Action, AppAction},
     },
-    view::{Scene, Theme, draw},
+    view::{Theme, draw, scene::Scene},
 };
 use kadscope_engine::{
     demo,

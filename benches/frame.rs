@@ -18,7 +18,7 @@ use kadscope::{
         action::{Action, AppAction},
         node_list::{NodeColumn, NodeList, NodesView},
     },
-    view::{self, Scene, Theme},
+    view::{self, Theme, scene::Scene},
 };
 use kadscope_engine::{
     dht::{

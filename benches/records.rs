@@ -15,7 +15,7 @@ use std::{
 
 use kadscope::{
     ui::{ClickTarget, Pane, Row, Ui, action::Action},
-    view::{Scene, Theme, draw},
+    view::{Theme, draw, scene::Scene},
 };
 use kadscope_engine::{
     dht::{

@@ -16,7 +16,7 @@ use crate::{
     metrics, script, stderr,
     terminal::{self, MouseCapture, Screen, Tty},
     ui::{ScreenMode, Script, Source, Ui, UiOptions},
-    view::{self, Charset, Colors, Scene, Theme, Themes},
+    view::{self, Charset, Colors, Theme, Themes, scene::Scene},
 };
 pub use backend::Backend;
 pub use event_loop::{Channels, run};

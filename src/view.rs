@@ -45,23 +45,29 @@ mod mdns;
 mod menu;
 mod names;
 mod nodes;
+mod notice;
 mod notice_summary;
 mod notices;
 mod page;
 mod pane;
 mod panes;
 mod peer_page;
+mod peer_status;
 mod peers;
 mod presentation;
 mod prompt;
 mod pulse;
 mod queries;
+mod query_status;
 mod records;
 mod remote_table;
 mod replay;
 mod requests;
+mod routing_changes;
+mod scene;
 mod scroll;
 mod svg;
+mod tabs;
 mod text;
 mod theme;
 mod writer;
@@ -70,6 +76,7 @@ mod xor;
 pub use canvas::FrameInfo;
 pub use capture::capture;
 pub use card::{caption, recorded_caption};
+pub use scene::Scene;
 pub(crate) use svg::escape as escape_xml;
 pub use svg::{Palette, render_svg};
 pub(crate) use text::width as display_width;
@@ -80,62 +87,11 @@ use ratatui::{Frame, layout::Rect};
 use crate::ui::{ClickTarget, Ui};
 use canvas::{Canvas, padded, split_top};
 use kadscope_engine::{
-    command::ScriptVariable,
     dht::{PeerId, Timestamp},
-    state::{DemoNetwork, State, demo::LifecycleState},
+    state::DemoNetwork,
 };
 use layout::{Areas, Heights};
-
-/// Everything that a frame is drawn from.
-#[derive(Clone, Copy)]
-pub struct Scene<'a> {
-    pub state: &'a State,
-    pub demo: &'a DemoNetwork,
-    pub ui: &'a Ui,
-    pub theme: &'a Theme,
-    pub now: Timestamp,
-}
-
-impl Scene<'_> {
-    /// Returns whether a peer is a demo node that has stopped.
-    fn is_stopped(&self, peer: &PeerId) -> bool {
-        self.demo.index_of(peer).is_some_and(|index| self.demo.nodes[index].state == LifecycleState::Stopped)
-    }
-
-    /// Returns the number that a quiz is asking for. The screen must not show it.
-    fn quiz(&self) -> Option<ScriptVariable> {
-        self.ui.quiz(self.demo)
-    }
-
-    /// Returns whether a quiz asks how many nodes or peers there are, which the panes and the map would give away.
-    fn hides_peer_counts(&self) -> bool {
-        matches!(
-            self.quiz(),
-            Some(
-                ScriptVariable::Nodes
-                    | ScriptVariable::K
-                    | ScriptVariable::Peers
-                    | ScriptVariable::Far
-                    | ScriptVariable::FarPeers
-            )
-        )
-    }
-
-    /// Returns whether a quiz asks how many nodes hold a record.
-    fn hides_holders(&self) -> bool {
-        self.quiz() == Some(ScriptVariable::Holders)
-    }
-
-    /// Returns a hint about keys, or nothing on a web page, where the keys do not work.
-    fn key_hint(&self, hint: &'static str) -> &'static str {
-        if self.ui.is_web_page() { "" } else { hint }
-    }
-
-    /// Returns whether the viewer is to guess the next step of a lookup.
-    fn hides_next_step(&self) -> bool {
-        self.ui.hides_next_step() || self.ui.playback().is_some() && self.demo.caption.guess
-    }
-}
+use tabs;
 
 /// Draws the whole screen.
 pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {
@@ -165,7 +121,7 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     let shows_all_panes = layout::shows_all_panes(window);
 
     header::draw(canvas, areas.header, scene);
-    panes::draw_tabs(canvas, areas.tabs, scene);
+    tabs::draw_tabs(canvas, areas.tabs, scene);
     card::draw(canvas, areas.card, scene);
     if shows_all_panes && !is_body_covered(scene.ui) {
         panes::draw_all(canvas, areas.body, scene);
@@ -186,7 +142,7 @@ fn draw_console_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     let inside = pane::draw_frame(canvas, area, scene, scene.ui.focus().is_at_prompt().into(), title);
     canvas.add_click_target(area, ClickTarget::Prompt);
     if !header::has_page_keys(area.width) {
-        panes::draw_page_keys(canvas, padded(area), scene);
+        tabs::draw_page_keys(canvas, padded(area), scene);
     }
     inside
 }

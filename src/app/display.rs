@@ -11,7 +11,7 @@ use crate::{
         ClickTarget, Ui,
         action::{Action, AppAction, Effect},
     },
-    view::{self, FrameInfo, Scene, Theme},
+    view::{self, FrameInfo, Theme, scene::Scene},
 };
 use kadscope_engine::{
     dht::{PeerId, Timestamp},

@@ -24,7 +24,7 @@ use crate::{
         action::{Action, AppAction, Effect},
         status_message::StatusMessage,
     },
-    view::{self, Scene, Theme, Themes},
+    view::{self, Theme, Themes, scene::Scene},
 };
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand},

@@ -27,8 +27,9 @@ use crate::{
         action::{Action, AppAction, Effect},
     },
     view::{
-        Scene, Theme,
+        Theme,
         html::{MAX_STEPS, Page},
+        scene::Scene,
     },
 };
 use kadscope_engine::{

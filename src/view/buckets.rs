@@ -19,8 +19,9 @@ use super::{
     list::{self, Overflow},
     map, names,
     pane::{self, Legend, Searched},
+    peer_status,
     peers::{self, PeerRow},
-    text,
+    routing_changes, text,
 };
 use crate::ui::{ClickTarget, Pane, Row, RowAnchor};
 use kadscope_engine::{
@@ -120,7 +121,7 @@ fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     {
         draw_members(canvas, members, scene, cpl);
     }
-    changes::draw(canvas, changes, scene);
+    routing_changes::draw(canvas, changes, scene);
 }
 
 /// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it.
@@ -307,7 +308,7 @@ fn slots(scene: &Scene, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<
                 (false, true) => PeerStatus::Unreachable,
                 (false, false) => PeerStatus::Known,
             };
-            let label = peers::StatusLabel::new(scene, status);
+            let label = peer_status::StatusLabel::new(scene, status);
             Span::styled(label.glyph, if inserted.contains(&entry.peer) { highlight } else { label.style })
         })
         .collect();
@@ -373,7 +374,7 @@ fn table_problem(scene: &Scene) -> Option<String> {
 fn has_eligible_peer(scene: &Scene) -> bool {
     let peers = &scene.state.peers;
     let mut connected = peers.iter().take(peers.connected_count());
-    connected.any(|peer| peer.is_server == Some(true) && super::peers::dialable_address(peer).is_some())
+    connected.any(|peer| peer.is_server == Some(true) && super::peer_status::dialable_address(peer).is_some())
 }
 
 /// Returns the facts about one bucket in a line.

@@ -1,14 +1,16 @@
 //! The drawing surface: a ratatui frame that also collects click targets.
 
 use ratatui::{
-    Frame,
+    Frame, Terminal,
+    backend::TestBackend,
+    buffer::{Buffer, Cell},
     layout::{Position, Rect},
     style::Style,
     text::{Line, Span},
     widgets::{Paragraph, Widget},
 };
 
-use super::Theme;
+use super::{Theme, draw};
 use crate::ui::ClickTarget;
 
 /// What the event loop needs to know about a frame after drawing it.
@@ -117,4 +119,17 @@ pub(super) fn split_left(area: Rect, width: u16) -> (Rect, Rect) {
 /// Returns an area without its first and last column.
 pub(super) fn padded(area: Rect) -> Rect {
     if area.width < 4 { area } else { Rect { x: area.x + 1, width: area.width - 2, ..area } }
+}
+
+pub(super) fn render(width: u16, height: u16, draw: impl FnOnce(&mut Frame)) -> Buffer {
+    let Ok(mut terminal) = Terminal::new(TestBackend::new(width, height));
+    let Ok(frame) = terminal.draw(draw);
+    frame.buffer.clone()
+}
+
+/// Renders a drawing as lines, so that it can be scrolled as a part of a page.
+pub(super) fn render_lines(width: u16, height: u16, draw: impl FnOnce(&mut Canvas, Rect)) -> Vec<Line<'static>> {
+    let buffer = render(width, height, |frame| draw(&mut Canvas::new(frame), Rect::new(0, 0, width, height)));
+    let to_span = |cell: &Cell| Span::styled(cell.symbol().to_owned(), cell.style());
+    buffer.content.chunks(usize::from(width.max(1))).map(|row| row.iter().map(to_span).collect()).collect()
 }

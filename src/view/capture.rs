@@ -1,16 +1,13 @@
 //! Renders the screen, or one part of it, without a terminal: as text or as SVG.
 
 use ratatui::{
-    Frame, Terminal,
-    backend::TestBackend,
     buffer::{Buffer, Cell},
     layout::{Rect, Size},
-    text::{Line, Span},
 };
 
 use super::{
     Palette, Scene, Theme, ascii,
-    canvas::{Canvas, split_top, to_u16},
+    canvas::{Canvas, render, split_top, to_u16},
     draw, lookup, map,
     pane::Legend,
     queries, svg, text,
@@ -56,19 +53,6 @@ fn to_text(buffer: &Buffer) -> String {
         text.push('\n');
     }
     text
-}
-
-fn render(width: u16, height: u16, draw: impl FnOnce(&mut Frame)) -> Buffer {
-    let Ok(mut terminal) = Terminal::new(TestBackend::new(width, height));
-    let Ok(frame) = terminal.draw(draw);
-    frame.buffer.clone()
-}
-
-/// Renders a drawing as lines, so that it can be scrolled as a part of a page.
-pub(super) fn render_lines(width: u16, height: u16, draw: impl FnOnce(&mut Canvas, Rect)) -> Vec<Line<'static>> {
-    let buffer = render(width, height, |frame| draw(&mut Canvas::new(frame), Rect::new(0, 0, width, height)));
-    let to_span = |cell: &Cell| Span::styled(cell.symbol().to_owned(), cell.style());
-    buffer.content.chunks(usize::from(width.max(1))).map(|row| row.iter().map(to_span).collect()).collect()
 }
 
 /// Draws only the diagram of the followed lookup, or else the map of the routing table. Returns its legend.

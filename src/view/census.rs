@@ -4,7 +4,7 @@ use ratatui::text::{Line, Span};
 
 use super::{
     Scene, names,
-    nodes::crawl::{format_crawl_progress, reach_label},
+    nodes::crawl::{format_crawl_progress, no_crawl_message, reach_label},
     text,
     writer::PageWriter,
 };
@@ -13,7 +13,7 @@ use kadscope_engine::{
     dht::{PeerId, count_to_f64},
     state::crawl::{
         Crawl, CrawlChanges,
-        census::{Census, NO_CRAWL_MESSAGE, PARTIAL_CRAWL_MESSAGE, format_size_estimate, format_table_summary},
+        census::{Census, PARTIAL_CRAWL_MESSAGE, format_size_estimate, format_table_summary},
         format_crawl_title,
     },
 };
@@ -24,14 +24,6 @@ const COUNT_WIDTH: usize = 7;
 const BAR_WIDTH: usize = 24;
 /// The maximum number of peers that a list on a peer's page shows by name.
 const MAX_NAMED_PEERS: usize = 20;
-
-/// Returns the text to show if there is no crawl.
-pub(super) fn no_crawl_message(scene: &Scene) -> &'static str {
-    if scene.state.session.program.is_some() {
-        return "This program cannot crawl. Start a separate kadscope node and run `crawl` there.";
-    }
-    if scene.ui.is_replay() { "No crawl up to this point in the recording." } else { NO_CRAWL_MESSAGE }
-}
 
 pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
     let Some(crawl) = scene.state.crawls.latest.as_deref() else {

@@ -1,12 +1,10 @@
-//! Shows routing table changes and their causes, on a page of their own and below the buckets.
+//! The page of routing table changes and their causes.
 
 use std::time::Duration;
 
-use ratatui::{layout::Rect, text::Line};
-
-use super::{Scene, canvas::Canvas, line, names, text, writer::PageWriter};
+use super::{Scene, line, routing_changes::describe_change, text, writer::PageWriter};
 use kadscope_engine::{
-    dht::{ChangeCause, RoutingChange, Timestamp, describe_routing_change},
+    dht::{ChangeCause, RoutingChange},
     state::changes::NO_CHANGES_MESSAGE,
 };
 
@@ -46,25 +44,4 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, within: Option<Duratio
         1 => page.paragraph("1 older change was discarded"),
         count => page.paragraph(&format!("{count} older changes were discarded")),
     }
-}
-
-/// Draws the latest changes below a title.
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let title = Line::styled(" Routing table changes", scene.theme.strong);
-    let width = usize::from(area.width).saturating_sub(10);
-    let change_lines = |(at, change): &(Timestamp, RoutingChange)| {
-        let lines = describe_change(scene, change, width);
-        line::hanging_indent(&format!(" {:>6}  ", text::format_session_time(*at)), 9, scene.theme.quiet, lines)
-    };
-
-    let height = usize::from(area.height);
-    let body = scene.state.routing_changes.newest_first(scene.now, None).take(height).flat_map(change_lines);
-    let lines: Vec<Line> = std::iter::once(title).chain(body).take(height).collect();
-    canvas.write_lines(area, lines);
-}
-
-fn describe_change(scene: &Scene, change: &RoutingChange, width: usize) -> Vec<Line<'static>> {
-    let other = change.other().map(|peer| names::short(scene, &peer));
-    let description = describe_routing_change(change, &names::short(scene, &change.peer), other.as_deref());
-    text::wrap(&description, width).into_iter().map(Line::from).collect()
 }

@@ -2,7 +2,6 @@
 //!
 //! It has one line. Badges that do not fit get a line of their own, and so does the playback bar.
 
-use libp2p::multiaddr::Protocol;
 use ratatui::{
     layout::Rect,
     style::Style,
@@ -13,11 +12,13 @@ use super::{
     Scene,
     canvas::{Canvas, padded, split_left, split_top},
     line::{self, Part, part},
-    names, panes, replay, text,
+    names,
+    peer_status::is_reachable_from_outside,
+    replay, tabs, text,
 };
 use kadscope_engine::{
     command::ScriptVariable,
-    dht::{Mode, Multiaddr, Quorum, RECORD_TTL, pluralize, short_id},
+    dht::{Mode, Quorum, RECORD_TTL, pluralize, short_id},
     replay::{LinkState, PlaybackState},
     state::demo::LifecycleState,
 };
@@ -36,7 +37,7 @@ pub(super) fn has_page_keys(width: u16) -> bool {
 
 /// Returns the columns of the first line that are left of the function keys.
 fn text_width(width: u16) -> u16 {
-    if has_page_keys(width) { width - panes::PAGE_KEYS_WIDTH } else { width }
+    if has_page_keys(width) { width - tabs::PAGE_KEYS_WIDTH } else { width }
 }
 
 fn total_width(badges: &[Part]) -> usize {
@@ -65,7 +66,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let (first_line, second_line) = split_top(area, 1);
     let (text_area, keys_area) = split_left(first_line, text_width(area.width));
     if !keys_area.is_empty() {
-        panes::draw_page_keys(canvas, keys_area, scene);
+        tabs::draw_page_keys(canvas, keys_area, scene);
     }
 
     let gap = Span::raw(" ");
@@ -240,16 +241,6 @@ fn simulated_faults(scene: &Scene) -> Vec<String> {
         }
     }
     faults
-}
-
-/// Returns whether another machine might be able to dial an address.
-pub(super) fn is_reachable_from_outside(address: &Multiaddr) -> bool {
-    match address.iter().next() {
-        Some(Protocol::Memory(_)) | None => false,
-        Some(Protocol::Ip4(ip)) => !ip.is_loopback(),
-        Some(Protocol::Ip6(ip)) => !ip.is_loopback(),
-        Some(_) => true,
-    }
 }
 
 /// Asks for a larger window, in the longest wording that fits.

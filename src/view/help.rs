@@ -5,8 +5,10 @@ use ratatui::text::Line;
 use super::{Scene, writer::PageWriter};
 use crate::{
     keymap::{BINDINGS, Scope},
-    ui::key_names::{command_for_key, describe_command, expand_page_references},
-    ui::{LookupView, Pane, Topic},
+    ui::{
+        LookupView, Pane, Topic,
+        key_names::{command_for_key, describe_command, expand_page_references},
+    },
 };
 use kadscope_engine::{
     command::{COMMANDS, CandidateKind, CommandSpec, commands_mentioning},

@@ -1,6 +1,6 @@
 //! The log page: the facts about this node that the header has no room for, and all notices.
 
-use super::{Scene, line, notices, text, writer::PageWriter};
+use super::{Scene, line, notice, text, writer::PageWriter};
 use crate::ui::{Row, key_names::describe_notice};
 use kadscope_engine::{
     dht::{MAX_K, Mode},
@@ -18,7 +18,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
     for notice in scene.ui.visible_notices(state, scene.demo) {
         let wall_clock = state.wall_clock_at(notice.at).map(time_of_day::format_time).unwrap_or_default();
         let time = format!("{wall_clock}{:>1$}  ", text::format_session_time(notice.at), time_width - wall_clock.len());
-        let lines = notices::notice_lines(
+        let lines = notice::notice_lines(
             scene.theme,
             &describe_notice(&notice.kind),
             notice.kind.tone(),
@@ -72,7 +72,7 @@ pub(super) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
         page.field("about", &format!("query {query}, {} {called} (press Enter to open it)", kind.word()));
     }
     page.blank_line();
-    page.lines.extend(notices::notice_lines(
+    page.lines.extend(notice::notice_lines(
         scene.theme,
         &describe_notice(&notice.kind),
         notice.kind.tone(),

@@ -135,16 +135,6 @@ fn sentence_lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16, max
     lines
 }
 
-/// Returns the peers that the next step of a paused query contacts, closest first.
-///
-/// They are unknown with disjoint paths, and until all responses of the last step have arrived.
-pub(super) fn next_peers(scene: &Scene, query: &Query) -> Vec<PeerId> {
-    let is_predictable = !scene.state.session.disjoint_paths && !scene.hides_next_step();
-    let is_paused = scene.state.paused.is_some() && query.finished.is_none();
-    let has_all_responses = query.lookup().is_some_and(|lookup| lookup.awaited_responses(scene.now) == 0);
-    if is_predictable && is_paused && has_all_responses { query.next_recipients(scene.now) } else { Vec::new() }
-}
-
 /// Returns the chain of referrals that led to a peer, starting with a peer from this node's routing table.
 pub(super) fn referral_path<'a>(lookup: &'a Lookup, end: &'a LookupPeer) -> Vec<&'a LookupPeer> {
     let mut path = vec![end];

@@ -2,7 +2,7 @@
 
 use ratatui::text::Line;
 
-use super::{Scene, line, names, text, writer::PageWriter};
+use super::{Scene, line, names, peer_status::format_time_left, text, writer::PageWriter};
 use crate::ui::Row;
 use kadscope_engine::{
     dht::{PeerId, format_mdns_counts},
@@ -61,15 +61,6 @@ pub(super) fn format_announcement(scene: &Scene, heard: &ReceivedAnnouncement) -
     };
     let reason = heard.unusable.map_or_else(String::new, |reason| format!(": {reason}"));
     format!("from {}, {ago}, {expires}{reason}", heard.sender)
-}
-
-/// Returns the time until an announcement expires, in at most six columns.
-pub(super) fn format_time_left(scene: &Scene, heard: &ReceivedAnnouncement) -> String {
-    match text::format_age(scene.now, heard.expires_at) {
-        Some(remaining) => remaining,
-        None if heard.expires_at > scene.now => "now".to_owned(),
-        None => "stale".to_owned(),
-    }
 }
 
 fn announcement_lines(

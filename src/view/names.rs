@@ -26,3 +26,8 @@ pub(super) fn short(scene: &Scene, peer: &PeerId) -> String {
 pub(super) fn format_list(scene: &Scene, peers: &[PeerId], limit: usize) -> String {
     list_names(peers.iter().map(|peer| short(scene, peer)), limit, 0)
 }
+
+/// Returns the width of the longest name of a demo node, or of the title "peer".
+pub(super) fn demo_name_width(scene: &Scene) -> usize {
+    format!("n{}", scene.demo.nodes.len().saturating_sub(1)).len().max("peer".len())
+}

@@ -13,7 +13,7 @@ use super::{
     list::Overflow,
     map, names,
     pane::{self, Legend, Searched},
-    peers, text,
+    text,
 };
 use crate::ui::{
     Pane, Row,
@@ -181,7 +181,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
     let closest = demo.closest(center, state.session.k, target.is_none().then_some(&state.session.peer));
 
     let width_if = |is_shown: bool, width: usize| if is_shown { [width, width] } else { [0, 0] };
-    let name_width = peers::demo_name_width(scene).max(5);
+    let name_width = names::demo_name_width(scene).max(5);
     let shows_holders =
         target.as_ref().is_some_and(|target| are_holders_known(scene, target)) && !scene.hides_holders();
     let shows_stats = are_stats_known(scene) && scene.quiz().is_none();

@@ -4,8 +4,8 @@ use ratatui::text::{Line, Span};
 
 use super::{
     Scene, census, mdns, names,
-    peers::{self, StatusLabel},
-    records, requests, text,
+    peer_status::StatusLabel,
+    peers, records, requests, text,
     writer::PageWriter,
     xor::{self, Operand},
 };

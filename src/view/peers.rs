@@ -3,28 +3,23 @@
 use std::time::Duration;
 
 use libp2p::multiaddr::Protocol;
-use ratatui::{
-    layout::Rect,
-    style::Style,
-    text::{Line, Span},
-    widgets::LineGauge,
-};
+use ratatui::{layout::Rect, style::Style, text::Line, widgets::LineGauge};
 
 use super::{
     Scene, bits,
     canvas::{Canvas, padded, split_top, to_u16},
     columns::Columns,
-    header,
     line::{Part, part},
-    mdns,
+    names::demo_name_width,
     pane::{self, Legend, Searched},
+    peer_status::{self, StatusLabel, dialable_address},
     queries::incoming,
     text,
 };
 use crate::ui::{Pane, Row};
 use kadscope_engine::{
     dht::{
-        Entry, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, Warning, Way,
+        Entry, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, Warning,
         count_to_f64, short_id,
     },
     state::{
@@ -133,7 +128,8 @@ fn title(scene: &Scene) -> Vec<Part> {
 /// Shows the address at which other machines can reach this node, if there are spare lines at the bottom of `area`.
 fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, theme, .. } = *scene;
-    let Some(address) = state.listen_addresses.iter().find(|address| header::is_reachable_from_outside(address)) else {
+    let Some(address) = state.listen_addresses.iter().find(|address| peer_status::is_reachable_from_outside(address))
+    else {
         return;
     };
     let area = padded(area);
@@ -175,39 +171,6 @@ impl<'a> PeerRow<'a> {
             || StatusLabel::new(scene, self.status),
             |peer| StatusLabel::for_peer(scene, peer, self.status),
         )
-    }
-}
-
-/// The glyph and the word for a peer's connection status.
-#[derive(Clone, Copy)]
-pub(super) struct StatusLabel {
-    pub(super) glyph: &'static str,
-    word: &'static str,
-    pub(super) style: Style,
-}
-
-impl StatusLabel {
-    pub(super) fn new(scene: &Scene, status: PeerStatus) -> Self {
-        let theme = scene.theme;
-        match status {
-            PeerStatus::Connected => Self { glyph: "●", word: "connected", style: theme.good },
-            PeerStatus::Known => Self { glyph: "○", word: "known", style: theme.quiet },
-            PeerStatus::Unreachable => Self { glyph: "×", word: "failed", style: theme.bad },
-        }
-    }
-
-    pub(super) fn for_peer(scene: &Scene, peer: &Peer, status: PeerStatus) -> Self {
-        if peer.is_foreign_server && status == PeerStatus::Connected {
-            Self { glyph: "≠", word: "other DHT", style: scene.theme.active }
-        } else if peer.is_silent() {
-            Self { glyph: "◌", word: "silent", style: scene.theme.active }
-        } else {
-            Self::new(scene, status)
-        }
-    }
-
-    pub(super) fn to_line(self) -> Line<'static> {
-        Line::from(Span::styled(format!("{} {}", self.glyph, self.word), self.style))
     }
 }
 
@@ -258,7 +221,7 @@ pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             announcement(row).map(|heard| age(heard.received_at))
         })
         .number("TTL", width_if(has_announcements, [6, 6]), 10, |row, _| {
-            announcement(row).map(|heard| mdns::format_time_left(scene, heard))
+            announcement(row).map(|heard| peer_status::format_time_left(scene, heard))
         })
         .text("last minute", width_if(is_detailed, [PING_CHART_WIDTH; 2]), 11, |row, width| {
             row.peer.map(|peer| text::duration_sparkline(peer.rtt_history.recent(now, width)))
@@ -272,11 +235,6 @@ pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         )
         .number("since", width_if(is_detailed, [6, 6]), 13, |row, _| row.peer.map(|peer| age(peer.discovered_at)))
         .draw(canvas, area, scene, pane, rows);
-}
-
-/// Returns the width of the longest name of a demo node, or of the title "peer".
-pub(super) fn demo_name_width(scene: &Scene) -> usize {
-    format!("n{}", scene.demo.nodes.len().saturating_sub(1)).len().max("peer".len())
 }
 
 /// Returns whether one of the newest running queries is waiting for a response from a peer.
@@ -297,15 +255,6 @@ fn bucket(scene: &Scene, row: &PeerRow) -> Line<'static> {
     let entries = scene.state.buckets.get(row.cpl).map_or(&[][..], |bucket| &bucket.entries);
     let is_in_table = entries.iter().any(|entry| entry.peer == row.id);
     Line::styled(if is_in_table { format!("#{}", row.cpl) } else { "–".to_owned() }, scene.theme.quiet)
-}
-
-/// Returns the status of a peer according to this node or the demo network, or `None` if neither knows it.
-pub(super) fn known_status(scene: &Scene, peer: &PeerId) -> Option<PeerStatus> {
-    if scene.is_stopped(peer) {
-        Some(PeerStatus::Unreachable)
-    } else {
-        scene.state.peers.get(peer).map(|known| known.status)
-    }
 }
 
 fn found_by(scene: &Scene, peer: &Peer) -> Line<'static> {
@@ -366,10 +315,6 @@ fn why_undialable(scene: &Scene, peer: &Peer) -> Option<String> {
         return None;
     }
     Some(scene.state.mdns.announcements.get(&peer.id)?.unusable?.to_string())
-}
-
-pub(super) fn dialable_address(peer: &Peer) -> Option<&Multiaddr> {
-    peer.addresses.iter().find(|address| Way::from_address(address) == Way::Spoken)
 }
 
 /// Returns a peer's first dialable multiaddr, and how many more it has.

@@ -10,10 +10,10 @@ use ratatui::{
 
 use super::{
     Scene, buckets,
-    canvas::to_u16,
-    capture, map, names,
+    canvas::{self, to_u16},
+    map, names,
     pane::Legend,
-    peers::{self, StatusLabel},
+    peer_status::{self, StatusLabel},
     text,
     writer::PageWriter,
 };
@@ -62,7 +62,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     if map::fits(Rect::new(0, 0, width, MAP_HEIGHT)) && table.entry_count() > 0 {
         let mut legend = Legend::default();
         page.blank_line();
-        page.lines.extend(capture::render_lines(width, MAP_HEIGHT, |canvas, area| {
+        page.lines.extend(canvas::render_lines(width, MAP_HEIGHT, |canvas, area| {
             legend = map::draw_remote_table(canvas, area, scene, owner, &table);
         }));
         page.line(legend.to_line(scene, page.width));
@@ -93,7 +93,8 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, read: &TableSnapshot, add
     let membership = membership.map(|bucket| format!("in bucket #{} of the peer's table", bucket.cpl));
     page.field("this node", &membership.unwrap_or_else(|| "not in the peer's table".to_owned()));
 
-    let known: Vec<_> = read.table.entries().filter_map(|entry| peers::known_status(scene, &entry.peer)).collect();
+    let known: Vec<_> =
+        read.table.entries().filter_map(|entry| peer_status::known_status(scene, &entry.peer)).collect();
     let gone = known.iter().filter(|status| **status == PeerStatus::Unreachable).count();
     let total = read.table.len();
     let known = known.len() - gone;
@@ -116,7 +117,7 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, read: &TableSnapshot, add
 /// not failed to reach them.
 fn to_local_buckets(scene: &Scene, read: &TableSnapshot) -> Buckets {
     let entry = |entry: &RemoteEntry| {
-        let status = peers::known_status(scene, &entry.peer);
+        let status = peer_status::known_status(scene, &entry.peer);
         Entry { peer: entry.peer, connected: status.is_some_and(|status| status != PeerStatus::Unreachable) }
     };
     let buckets = read.table.buckets.iter().map(|bucket| {
@@ -154,7 +155,7 @@ fn bucket_line(scene: &Scene, bucket: &Bucket, max_entries: usize, width: usize)
 }
 
 fn entry_line(scene: &Scene, cpl: u16, entry: &RemoteEntry, is_new: bool, width: usize) -> Line<'static> {
-    let status = match peers::known_status(scene, &entry.peer) {
+    let status = match peer_status::known_status(scene, &entry.peer) {
         _ if entry.peer == scene.state.session.peer => Line::styled("@ this node", scene.theme.strong_accent),
         Some(status) => StatusLabel::new(scene, status).to_line(),
         None => Line::styled("? unknown", scene.theme.quiet),

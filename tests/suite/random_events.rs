@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use fastrand::Rng;
 use kadscope::{
     ui::{ClickTarget, Pane, Ui, action::Action},
-    view::{Scene, Theme, draw},
+    view::{Theme, draw, scene::Scene},
 };
 use kadscope_engine::{
     dht::{Cause, Event, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Timestamp, Via},

@@ -29,7 +29,7 @@ use kadscope::{
         ClickTarget, Focus, LookupView, Page, Pane, Row, Script, Topic, Ui, UiOptions,
         action::{Action, AppAction},
     },
-    view::{self, Charset, Scene, Theme, Themes},
+    view::{self, Charset, Theme, Themes, scene::Scene},
 };
 use kadscope_engine::{
     dht::{

@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use super::{
     closest_responder,
     grid::{ColumnKind, Grid, GridColumn, GridRow, Mark},
-    next_peers,
     peer_state::PeerState,
     referral_path,
 };
 use crate::{
     ui::{Row, guess::Guess},
-    view::{Scene, names},
+    view::{Scene, names, query_status::next_peers},
 };
 use kadscope_engine::{
     dht::{Kind, PeerId, StoreCheck},

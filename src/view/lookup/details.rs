@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use ratatui::text::Line;
 
 use super::{format_oddities, narration};
-use crate::view::{Scene, names, queries, text, writer::PageWriter};
+use crate::view::{Scene, names, query_status, text, writer::PageWriter};
 use kadscope_engine::{
     dht::{
         Cause, Kind, PeerId, SignedValue, format_peer_count, hex, pluralize, preview_value_with_limit, strip_peer_id,
@@ -28,7 +28,7 @@ pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -
     let mut page = PageWriter::new(scene, width);
     page.heading("Details");
     if !scene.hides_holders() {
-        page.field("result", &queries::outcome(scene, query));
+        page.field("result", &query_status::outcome(scene, query));
         write_records(&mut page, scene, query);
     }
     page.optional_field("lookup", narration::progress(scene, query, lookup).map(|sentence| sentence.content));

@@ -5,7 +5,7 @@ use ratatui::text::Span;
 use super::{closest_responder, peer_state::PeerState};
 use crate::{
     ui::Script,
-    view::{Scene, names, queries, text::first_sentence},
+    view::{Scene, names, query_status, text::first_sentence},
 };
 use kadscope_engine::{
     dht::{Kind, PeerId, SignedValue, describe_record_value, format_peer_count, pluralize},
@@ -69,7 +69,7 @@ pub(in crate::view) fn tour_caption(scene: &Scene, query: &Query) -> String {
 
 /// Returns the first sentence of the result, or all of it if the query began before this window opened.
 fn outcome_sentence(scene: &Scene, query: &Query) -> String {
-    let outcome = queries::outcome(scene, query);
+    let outcome = query_status::outcome(scene, query);
     // Such a result ends with what the program got, and there may be no notice that shows it.
     let is_shown_whole = query.finished_before_attach() || query.is_partly_observed();
     as_sentence(if is_shown_whole { &outcome } else { first_sentence(&outcome) })

@@ -21,7 +21,7 @@ use crate::{
         list::Overflow,
         names,
         pane::{self, Legend},
-        queries,
+        query_status,
         scroll::Scrolled,
         text,
         xor::{self, Operand},
@@ -46,8 +46,11 @@ pub(in crate::view) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
     let mut title = vec![part(0, format!("Query {id}"), theme.strong)];
     if let Some(query) = scene.state.queries.get(id) {
         let name = format!(" {} {}", query.kind.word(), text::escape_key(&query.format_target(), 32));
-        title.push(Part { priority: 1, spans: vec![queries::glyph(scene, query), Span::styled(name, theme.strong)] });
-        let summary = queries::summary(scene, query);
+        title.push(Part {
+            priority: 1,
+            spans: vec![query_status::glyph(scene, query), Span::styled(name, theme.strong)],
+        });
+        let summary = query_status::summary(scene, query);
         if !summary.is_empty() {
             title.push(part(3, summary, theme.quiet));
         }
@@ -64,7 +67,7 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scen
         pane::draw_message(canvas, inside, Style::new(), "This query is too old; its details have been discarded.");
         return;
     };
-    queries::animate_if_running(canvas, scene, query);
+    query_status::animate_if_running(canvas, scene, query);
     // The timeline and the details would give away a guess, or the answer to a quiz.
     if ui.is_guessing() || scene.quiz().is_some() || scene.hides_next_step() && query.finished.is_none() {
         let legend = super::draw(canvas, inside, scene, query);

@@ -14,7 +14,7 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{format_oddities, next_peers, peer_state::PeerState, referral_path};
+use super::{format_oddities, peer_state::PeerState, referral_path};
 use crate::{
     ui::{
         ClickTarget,
@@ -26,7 +26,9 @@ use crate::{
         columns::{Columns, title},
         names,
         pane::{self, Legend},
-        peers, text,
+        peers,
+        query_status::next_peers,
+        text,
     },
 };
 use kadscope_engine::{

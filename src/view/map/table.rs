@@ -16,7 +16,7 @@ use crate::{
         canvas::{Canvas, padded, split_top},
         names,
         pane::Legend,
-        peers::{self, StatusLabel},
+        peer_status::{self, StatusLabel},
     },
 };
 use kadscope_engine::{
@@ -109,7 +109,7 @@ pub(in crate::view) fn draw_remote_table(
 
     let mut highlights: BTreeMap<Position, Dot> = BTreeMap::new();
     for entry in buckets.iter().flat_map(|bucket| &bucket.entries) {
-        let glyph = match peers::known_status(scene, &entry.peer) {
+        let glyph = match peer_status::known_status(scene, &entry.peer) {
             _ if entry.peer == state.session.peer => {
                 highlights.insert(state.position, super::own_dot(scene));
                 continue;

@@ -11,7 +11,6 @@ use crate::{
     view::{
         Scene,
         canvas::{Canvas, padded, split_top},
-        census::no_crawl_message,
         columns::{Columns, title},
         line::{Part, part},
         list::Overflow,
@@ -22,7 +21,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{TAIL, Timestamp, count_to_f64, format_short_duration},
-    state::crawl::{Crawl, CrawledPeer, Reachability, format_crawl_title},
+    state::crawl::{Crawl, CrawledPeer, Reachability, census::NO_CRAWL_MESSAGE, format_crawl_title},
 };
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option<&Crawl>) {
@@ -174,4 +173,12 @@ pub(in crate::view) fn format_crawl_progress(crawl: &Crawl, now: Timestamp) -> S
         counts.waiting(),
         counts.unreachable
     )
+}
+
+/// Returns the text to show if there is no crawl.
+pub(in crate::view) fn no_crawl_message(scene: &Scene) -> &'static str {
+    if scene.state.session.program.is_some() {
+        return "This program cannot crawl. Start a separate kadscope node and run `crawl` there.";
+    }
+    if scene.ui.is_replay() { "No crawl up to this point in the recording." } else { NO_CRAWL_MESSAGE }
 }

@@ -5,7 +5,6 @@ use ratatui::{
     text::{Line, Text},
 };
 
-use super::{animate_if_running, glyph, outcome};
 use crate::{
     ui::{Pane, Row},
     view::{
@@ -14,6 +13,7 @@ use crate::{
         columns::{Columns, KeyText},
         list::{self, Overflow},
         pane::{self, Searched},
+        query_status::{animate_if_running, glyph, outcome},
         text,
     },
 };

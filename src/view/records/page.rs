@@ -7,7 +7,7 @@ use super::{
     format_value, item_name, record_style,
 };
 use crate::view::{
-    names, queries, text,
+    names, query_status, text,
     writer::{LABEL_WIDTH, PageWriter},
 };
 use kadscope_engine::{
@@ -77,8 +77,8 @@ fn write_queries(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     for query in key_queries {
         let label = format!(" {} {} ", query.id, query.kind.word());
         let max_width = page.width.saturating_sub(label.len() + 2);
-        let outcome = text::truncate(&queries::outcome(scene, query), max_width).into_owned();
-        let mut line = Line::from(queries::glyph(scene, query));
+        let outcome = text::truncate(&query_status::outcome(scene, query), max_width).into_owned();
+        let mut line = Line::from(query_status::glyph(scene, query));
         line.spans.extend([Span::raw(label), Span::raw(outcome)]);
         page.row(Row::Query(query.id), vec![line]);
     }

@@ -7,7 +7,7 @@ use kadscope::{
         Page, Ui,
         action::{Action, AppAction},
     },
-    view::{self, Scene, Theme},
+    view::{self, Theme, scene::Scene},
 };
 use kadscope_engine::{dht::QueryId, recording::Player, replay::ReplayModel};
 use ratatui::{Terminal, backend::TestBackend};

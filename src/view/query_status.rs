@@ -1,0 +1,132 @@
+//! The state of a query as a glyph, a few words or a whole result.
+
+use super::{Scene, canvas::Canvas, names, text};
+use kadscope_engine::{
+    command::ScriptVariable,
+    dht::{Kind, PeerId, SignedValue, describe_record_value, format_peer_count, pluralize},
+    state::Query,
+};
+use ratatui::text::Span;
+use std::time::Duration;
+
+const MAX_VALUE_WIDTH: usize = 24;
+const SPINNER: [&str; 8] = ["⠋", "⠙", "⠹", "⠸", "⠼", "⠴", "⠦", "⠧"];
+
+const SPINNER_INTERVAL: Duration = Duration::from_millis(100);
+
+/// A row names at most this many peers of the next step.
+const MAX_NAMED_NEXT: usize = 4;
+
+/// Returns a spinner for a running query, and otherwise a glyph for its state.
+pub(super) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
+    let theme = scene.theme;
+    match (&query.finished, &query.verdict) {
+        (None, _) if scene.state.paused.is_some() => Span::styled("‖", theme.active),
+        (None, _) => {
+            let frame = query.elapsed(scene.now).as_millis() / SPINNER_INTERVAL.as_millis() % SPINNER.len() as u128;
+            Span::styled(SPINNER[usize::try_from(frame).unwrap_or(0)], theme.active)
+        }
+        (Some(_), Some(verdict)) if !verdict.is_ok() => Span::styled("✗", theme.bad),
+        (Some(_), _) if !scene.state.visible_violations(query).is_empty() => Span::styled("✗", theme.bad),
+        (Some(_), _) => Span::styled("✓", theme.good),
+    }
+}
+
+/// Returns the complete result of a query, or its progress while it runs.
+pub(super) fn outcome(scene: &Scene, query: &Query) -> String {
+    match &query.verdict {
+        Some(verdict) => text::escape(&format!("{}{}", verdict.text, query.late_responses_suffix())).into_owned(),
+        None if query.requests == 0 && query.finished.is_none() => "starting…".to_owned(),
+        None => summary(scene, query),
+    }
+}
+
+/// Returns a query's progress or result in a few words.
+pub(super) fn summary(scene: &Scene, query: &Query) -> String {
+    if matches!(scene.quiz(), Some(ScriptVariable::Holders | ScriptVariable::Asked | ScriptVariable::K)) {
+        return String::new();
+    }
+    let counts = query.counts(scene.now);
+    let mut parts = Vec::new();
+    if !scene.state.visible_violations(query).is_empty() {
+        parts.push("breaks a rule".to_owned());
+    }
+
+    if query.finished.is_some() {
+        parts.push(short_result(scene, query));
+    } else if query.store_requests > 0 {
+        parts.push(format!("stored on {} of {}", query.stored_at.len(), query.store_requests));
+    } else if counts.requests > 0 {
+        parts.push(format!("{} responded", counts.responses));
+        if counts.pending > 0 {
+            parts.push(format!("{} waiting", counts.pending));
+        }
+    }
+    if query.failed_stores > 0 {
+        parts.push(format!("{} failed", pluralize(query.failed_stores as usize, "store")));
+    }
+    let lookup_failures = counts.failures + counts.timed_out;
+    if lookup_failures > 0 {
+        // After a number of stores, a bare count would read as stores that failed.
+        let phase = if query.store_requests > 0 { " in lookup" } else { "" };
+        parts.push(format!("{lookup_failures} failed{phase}"));
+    }
+
+    // The diagram shows the next peers of only one query.
+    if scene.state.queries.running_count() > 1 {
+        let next = next_peers(scene, query);
+        if !next.is_empty() {
+            parts.push(format!("next: {}", names::format_list(scene, &next, MAX_NAMED_NEXT)));
+        }
+    }
+    text::escape(&parts.join(", ")).into_owned()
+}
+
+fn short_result(scene: &Scene, query: &Query) -> String {
+    let Some(verdict) = &query.verdict else { return "ended".to_owned() };
+    let opening_clause = || verdict.text.split(['.', ';', '(']).next().unwrap_or_default().trim_end().to_owned();
+    if !verdict.is_ok() || query.finished_before_attach() || query.is_partly_observed() {
+        return opening_clause();
+    }
+    match (query.kind, query.best_value()) {
+        (Kind::Get, Some((value, _))) => {
+            let holders = query.values.iter().find(|found| found.value == value).map(|found| &found.holders);
+            let source = match holders.into_iter().flatten().flatten().count() {
+                0 => "this node".to_owned(),
+                count => format_peer_count(count),
+            };
+            if SignedValue::decode(&query.key, value).is_some() {
+                return format!("IPNS record from {source}");
+            }
+            let value = describe_record_value(&query.key, value, query.wall_clock_start);
+            format!("“{}” from {source}", text::truncate(&value, MAX_VALUE_WIDTH))
+        }
+        (Kind::Put | Kind::Republish | Kind::Replicate, _) => {
+            format!("stored on {}", format_peer_count(query.stored_at.len()))
+        }
+        (Kind::Provide | Kind::Reprovide, _) => format!("announced to {}", format_peer_count(query.stored_at.len())),
+        (Kind::Providers, _) => pluralize(query.providers.len() + query.dropped_providers, "provider"),
+        (Kind::Closest, _) => {
+            format!("{} responded", format_peer_count(query.counts(scene.now).responses as usize))
+        }
+        // A bootstrap runs several lookups, so the same peer may respond more than once.
+        (Kind::Bootstrap, _) => pluralize(query.counts(scene.now).responses as usize, "response"),
+        (Kind::Get | Kind::Copies | Kind::ProviderCopies, _) => opening_clause(),
+    }
+}
+
+/// Requests further frames if a query's spinner is turning.
+pub(super) fn animate_if_running(canvas: &mut Canvas, scene: &Scene, query: &Query) {
+    let is_time_passing = scene.ui.playback().is_none_or(|replay| replay.is_playing);
+    canvas.drawn.is_animated |= query.finished.is_none() && scene.state.paused.is_none() && is_time_passing;
+}
+
+/// Returns the peers that the next step of a paused query contacts, closest first.
+///
+/// They are unknown with disjoint paths, and until all responses of the last step have arrived.
+pub(super) fn next_peers(scene: &Scene, query: &Query) -> Vec<PeerId> {
+    let is_predictable = !scene.state.session.disjoint_paths && !scene.hides_next_step();
+    let is_paused = scene.state.paused.is_some() && query.finished.is_none();
+    let has_all_responses = query.lookup().is_some_and(|lookup| lookup.awaited_responses(scene.now) == 0);
+    if is_predictable && is_paused && has_all_responses { query.next_recipients(scene.now) } else { Vec::new() }
+}
