@@ -20,78 +20,62 @@
 //!
 //! A page or a zoomed pane fills the whole body. Windows smaller than 80×20 show one pane at a time.
 
-mod ascii;
-mod bits;
 mod buckets;
-mod canvas;
 mod capture;
 mod card;
 mod census;
 mod changes;
-mod columns;
 mod copies;
 mod footer;
 mod header;
 mod help;
 pub mod html;
-mod layout;
-mod line;
-mod list;
 mod log;
 mod lookup;
 mod map;
-mod markup;
 mod mdns;
 mod menu;
-mod names;
 mod nodes;
-mod notice;
 mod notice_summary;
 mod notices;
 mod page;
-mod pane;
 mod panes;
 mod peer_page;
-mod peer_status;
 mod peers;
 mod presentation;
 mod prompt;
-mod pulse;
 mod queries;
-mod query_status;
 mod records;
 mod remote_table;
 mod replay;
 mod requests;
 mod routing_changes;
 mod scene;
-mod scroll;
 mod svg;
 mod tabs;
-mod text;
-mod theme;
-mod writer;
-mod xor;
+mod widgets;
 
-pub use canvas::FrameInfo;
 pub use capture::capture;
 pub use card::{caption, recorded_caption};
 pub use scene::Scene;
 pub(crate) use svg::escape as escape_xml;
 pub use svg::{Palette, render_svg};
-pub(crate) use text::width as display_width;
-pub use theme::{Charset, Colors, Theme, Themes};
+pub use widgets::canvas::FrameInfo;
+pub(crate) use widgets::text::width as display_width;
+pub use widgets::theme::{Charset, Colors, Theme, Themes};
 
 use ratatui::{Frame, layout::Rect};
 
 use crate::ui::{ClickTarget, Ui};
-use canvas::{Canvas, padded, split_top};
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
     state::DemoNetwork,
 };
-use layout::{Areas, Heights};
 use tabs;
+use widgets::{
+    canvas::{Canvas, padded, split_top},
+    layout::{Areas, Heights},
+};
 
 /// Draws the whole screen.
 pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {

@@ -11,17 +11,18 @@ use ratatui::{
 };
 
 use super::{
-    Scene, bits,
-    canvas::{Canvas, padded, split_left, split_top, to_u16},
-    changes,
-    layout::TABLE_OVERHEAD,
-    line::{self, Part, part},
-    list::{self, Overflow},
-    map, names,
-    pane::{self, Legend, Searched},
-    peer_status,
+    Scene, changes, map,
     peers::{self, PeerRow},
-    routing_changes, text,
+    routing_changes,
+    widgets::{
+        bits,
+        canvas::{Canvas, padded, split_left, split_top, to_u16},
+        frame::{self, Legend, Searched},
+        layout::TABLE_OVERHEAD,
+        line::{self, Part, part},
+        list::{self, Overflow},
+        names, peer_status, text,
+    },
 };
 use crate::ui::{ClickTarget, Pane, Row, RowAnchor};
 use kadscope_engine::{
@@ -56,7 +57,7 @@ pub(super) fn preferred_height(scene: &Scene, width: u16) -> u16 {
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, .. } = *scene;
-    let inside = pane::draw(canvas, area, scene, Pane::Buckets, title(scene));
+    let inside = frame::draw(canvas, area, scene, Pane::Buckets, title(scene));
     let shows_map = ui.is_zoomed() && state.buckets.entry_count() > 0 && map::fits(inside);
 
     let (legend, overflow) = if shows_map && inside.width >= MIN_WIDTH_FOR_DETAILS {
@@ -65,7 +66,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         (map::draw_own_table(canvas, map_area, scene, Pane::Buckets), Overflow::default())
     } else if let Some(cpl) = ui.open_bucket() {
         (Legend::default(), draw_members(canvas, inside, scene, cpl))
-    } else if shows_map && pane::filter(scene, Pane::Buckets).is_none() {
+    } else if shows_map && frame::filter(scene, Pane::Buckets).is_none() {
         let (summary, map_area) = split_top(inside, u16::from(ui.selected_bucket(state).is_some()));
         if let Some(cpl) = ui.selected_bucket(state) {
             canvas.render_widget(summary_line(scene, cpl, summary.width), padded(summary));
@@ -74,7 +75,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     } else {
         (legend(scene), draw_table(canvas, inside, scene))
     };
-    pane::draw_legend(canvas, area, scene, &legend, overflow);
+    frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
 fn title(scene: &Scene) -> Vec<Part> {
@@ -187,12 +188,12 @@ fn slots_width(k: usize) -> usize {
 fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let Scene { state, demo, ui, theme, .. } = *scene;
     if state.buckets.entry_count() == 0 {
-        pane::draw_message(canvas, area, theme.quiet, &table_problem(scene).unwrap_or_default());
+        frame::draw_message(canvas, area, theme.quiet, &table_problem(scene).unwrap_or_default());
         return Overflow::default();
     }
     let mut cpls: Vec<u16> = ui.bucket_rows(RowAnchor::Top, state, demo).below.map(|(_, cpl)| cpl).collect();
     if cpls.is_empty() {
-        pane::draw_no_match(canvas, area, scene, "bucket", Searched::All);
+        frame::draw_no_match(canvas, area, scene, "bucket", Searched::All);
         return Overflow::default();
     }
 
@@ -206,7 +207,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let selected = selected.filter(|cpl| cpls.contains(cpl));
     let above = cpls.iter().copied().filter(|cpl| Some(*cpl) < selected).rev();
     let below = cpls.iter().copied().filter(|cpl| Some(*cpl) > selected);
-    let clicked_line = if ui.open_bucket().is_none() { pane::clicked_line(scene, Pane::Buckets) } else { None };
+    let clicked_line = if ui.open_bucket().is_none() { frame::clicked_line(scene, Pane::Buckets) } else { None };
     let window = list::window(above, selected, below, (height, clicked_line), |_| 1);
 
     let layout = TableLayout::new(scene, area.width);
@@ -215,7 +216,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
         let (row_area, below) = split_top(rest, 1);
         canvas.render_widget(bucket_line(scene, &layout, cpl), row_area);
         canvas.add_click_target(row_area, ClickTarget::Row(Pane::Buckets, Row::Bucket(cpl), Some(line_index)));
-        if let Some(style) = pane::selection_style(scene, Pane::Buckets, Row::Bucket(cpl)) {
+        if let Some(style) = frame::selection_style(scene, Pane::Buckets, Row::Bucket(cpl)) {
             canvas.print(row_area, row_area.x, row_area.y, &[Span::styled("›", theme.strong_accent)]);
             if style == theme.selected {
                 canvas.replace_style(split_left(row_area, 1).1, style);
@@ -226,7 +227,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
 
     let rest = canvas.write_above(rest, vec![own_line(scene, &layout, area.width)]);
     if let Some(note) = table_problem(scene) {
-        pane::draw_message(canvas, rest, theme.active, &note);
+        frame::draw_message(canvas, rest, theme.active, &note);
     }
     Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow }
 }
@@ -374,7 +375,7 @@ fn table_problem(scene: &Scene) -> Option<String> {
 fn has_eligible_peer(scene: &Scene) -> bool {
     let peers = &scene.state.peers;
     let mut connected = peers.iter().take(peers.connected_count());
-    connected.any(|peer| peer.is_server == Some(true) && super::peer_status::dialable_address(peer).is_some())
+    connected.any(|peer| peer.is_server == Some(true) && super::widgets::peer_status::dialable_address(peer).is_some())
 }
 
 /// Returns the facts about one bucket in a line.
@@ -402,12 +403,12 @@ fn draw_members(canvas: &mut Canvas, area: Rect, scene: &Scene, cpl: u16) -> Ove
     canvas.render_widget(summary_line(scene, cpl, area.width), padded(summary));
     if state.buckets.get(cpl).is_none() {
         let message = "No known peer has this prefix. A lookup or `bootstrap` may find such peers.";
-        pane::draw_message(canvas, list, theme.quiet, message);
+        frame::draw_message(canvas, list, theme.quiet, message);
         return Overflow::default();
     }
 
     let rows = ui.bucket_peer_rows(cpl, ui.anchor_for(Pane::Buckets), state, demo);
-    let window = pane::visible_rows(scene, Pane::Buckets, list, rows);
+    let window = frame::visible_rows(scene, Pane::Buckets, list, rows);
     let rows = window.rows.into_iter();
     let rows = rows.map(|(row, entry)| (row, PeerRow::from_entry(entry, cpl, state.peers.get(&entry.peer))));
     peers::draw_table(canvas, list, scene, Pane::Buckets, rows.collect());

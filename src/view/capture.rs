@@ -6,11 +6,13 @@ use ratatui::{
 };
 
 use super::{
-    Palette, Scene, Theme, ascii,
-    canvas::{Canvas, render, split_top, to_u16},
-    draw, lookup, map,
-    pane::Legend,
-    queries, svg, text,
+    Palette, Scene, Theme, draw, lookup, map, queries, svg,
+    widgets::{
+        ascii,
+        canvas::{Canvas, render, split_top, to_u16},
+        frame::Legend,
+        text,
+    },
 };
 use crate::ui::Pane;
 use kadscope_engine::command::ScreenFormat;

@@ -6,13 +6,14 @@ use ratatui::{
 };
 
 use super::{
-    Scene,
-    canvas::{Canvas, padded, to_u16},
-    layout,
-    line::{Part, part},
-    lookup, markup,
-    pane::{self, Emphasis},
-    text,
+    Scene, lookup,
+    widgets::{
+        canvas::{Canvas, padded, to_u16},
+        frame::{self, Emphasis},
+        layout,
+        line::{Part, part},
+        markup, text,
+    },
 };
 use crate::ui::{Cue, CuePosition, Focus, Progress, Script, variables};
 use kadscope_engine::{dht::Caption, state::Query};
@@ -139,7 +140,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Some(card) = Card::new(scene) else { return };
     let theme = scene.theme;
     if !layout::shows_all_panes(canvas.frame.area()) {
-        pane::draw_message(canvas, area, theme.strong, &card.text);
+        frame::draw_message(canvas, area, theme.strong, &card.text);
         return;
     }
 
@@ -150,13 +151,13 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         let bar_width = area.width.saturating_sub(to_u16(title.width()) + TITLE_MARGIN);
         title.spans.extend(progress_bar(scene, progress, bar_width));
     }
-    let inside = pane::draw_frame(canvas, area, scene, Emphasis::Normal, vec![title]);
-    pane::draw_message(canvas, inside, theme.strong, &card.text);
+    let inside = frame::draw_frame(canvas, area, scene, Emphasis::Normal, vec![title]);
+    frame::draw_message(canvas, inside, theme.strong, &card.text);
 
     let hints = key_hints(scene);
     if !hints.spans.is_empty() {
         let x = area.right().saturating_sub(to_u16(hints.width()) + 3);
-        pane::print_on_border(canvas, area, x, area.bottom() - 1, hints.spans);
+        frame::print_on_border(canvas, area, x, area.bottom() - 1, hints.spans);
     }
 }
 

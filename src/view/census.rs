@@ -3,10 +3,9 @@
 use ratatui::text::{Line, Span};
 
 use super::{
-    Scene, names,
+    Scene,
     nodes::crawl::{format_crawl_progress, no_crawl_message, reach_label},
-    text,
-    writer::PageWriter,
+    widgets::{names, page_writer::PageWriter, text},
 };
 use crate::ui::{MAX_LISTED_CHANGES, Row};
 use kadscope_engine::{

@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-use super::{Scene, line, routing_changes::describe_change, text, writer::PageWriter};
+use super::{
+    Scene,
+    routing_changes::describe_change,
+    widgets::{line, page_writer::PageWriter, text},
+};
 use kadscope_engine::{
     dht::{ChangeCause, RoutingChange},
     state::changes::NO_CHANGES_MESSAGE,

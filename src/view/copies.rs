@@ -2,7 +2,10 @@
 
 use ratatui::text::{Line, Span};
 
-use super::{Scene, canvas::to_u16, columns::Columns, names, records, text, writer::PageWriter};
+use super::{
+    Scene, records,
+    widgets::{canvas::to_u16, columns::Columns, names, page_writer::PageWriter, text},
+};
 use crate::ui::Row;
 use kadscope_engine::{
     command::format_key,

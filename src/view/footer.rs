@@ -4,7 +4,7 @@ use ratatui::{layout::Rect, text::Span};
 
 use super::{
     Scene,
-    canvas::{Canvas, padded},
+    widgets::canvas::{Canvas, padded},
 };
 use crate::{keymap, ui::ClickTarget};
 

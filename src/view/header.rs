@@ -9,12 +9,14 @@ use ratatui::{
 };
 
 use super::{
-    Scene,
-    canvas::{Canvas, padded, split_left, split_top},
-    line::{self, Part, part},
-    names,
-    peer_status::is_reachable_from_outside,
-    replay, tabs, text,
+    Scene, replay, tabs,
+    widgets::{
+        canvas::{Canvas, padded, split_left, split_top},
+        line::{self, Part, part},
+        names,
+        peer_status::is_reachable_from_outside,
+        text,
+    },
 };
 use kadscope_engine::{
     command::ScriptVariable,

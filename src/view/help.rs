@@ -2,7 +2,7 @@
 
 use ratatui::text::Line;
 
-use super::{Scene, writer::PageWriter};
+use super::{Scene, widgets::page_writer::PageWriter};
 use crate::{
     keymap::{BINDINGS, Scope},
     ui::{

@@ -1,6 +1,9 @@
 //! The log page: the facts about this node that the header has no room for, and all notices.
 
-use super::{Scene, line, notice, text, writer::PageWriter};
+use super::{
+    Scene,
+    widgets::{line, notice, page_writer::PageWriter, text},
+};
 use crate::ui::{Row, key_names::describe_notice};
 use kadscope_engine::{
     dht::{MAX_K, Mode},

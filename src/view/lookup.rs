@@ -18,9 +18,11 @@ use ratatui::{
 
 use super::{
     Scene,
-    canvas::{Canvas, padded, split_top, to_u16},
-    pane::Legend,
-    text,
+    widgets::{
+        canvas::{Canvas, padded, split_top, to_u16},
+        frame::Legend,
+        text,
+    },
 };
 use crate::ui::{ClickTarget, LookupView};
 use kadscope_engine::{

@@ -31,9 +31,12 @@ use ratatui::{
 };
 
 use super::{
-    Scene, bits,
-    canvas::{Canvas, padded, to_u16},
-    line, pane, text,
+    Scene,
+    widgets::{
+        bits,
+        canvas::{Canvas, padded, to_u16},
+        frame, line, text,
+    },
 };
 use crate::ui::{ClickTarget, Row};
 use crowd::Crowd;
@@ -131,10 +134,10 @@ impl Map<'_> {
         canvas.render_widget(block, area);
 
         let room = usize::from(area.width).saturating_sub(4);
-        pane::print_on_border(canvas, area, area.x + 1, area.y, line::truncate(labels.title.into(), room).spans);
+        frame::print_on_border(canvas, area, area.x + 1, area.y, line::truncate(labels.title.into(), room).spans);
         if let Some(count) = labels.counts.into_iter().find(|count| text::width(count) <= room) {
             let x = area.right() - to_u16(text::width(&count)) - 3;
-            pane::print_on_border(canvas, area, x, area.bottom() - 1, vec![Span::styled(count, theme.quiet)]);
+            frame::print_on_border(canvas, area, x, area.bottom() - 1, vec![Span::styled(count, theme.quiet)]);
         }
 
         let is_in_box = |dot: &&Dot| map_box.cpls.contains(&dot.position.common_prefix(&self.center));

@@ -2,7 +2,10 @@
 
 use ratatui::text::Line;
 
-use super::{Scene, line, names, peer_status::format_time_left, text, writer::PageWriter};
+use super::{
+    Scene,
+    widgets::{line, names, page_writer::PageWriter, peer_status::format_time_left, text},
+};
 use crate::ui::Row;
 use kadscope_engine::{
     dht::{PeerId, format_mdns_counts},

@@ -8,9 +8,11 @@ use ratatui::{
 };
 
 use super::{
-    Scene,
-    canvas::{Canvas, to_u16},
-    prompt, text,
+    Scene, prompt,
+    widgets::{
+        canvas::{Canvas, to_u16},
+        text,
+    },
 };
 use crate::ui::{ClickTarget, key_names::describe_command};
 use kadscope_engine::command::{Candidate, CandidateKind};

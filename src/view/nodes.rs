@@ -6,14 +6,15 @@ mod guests;
 use ratatui::{layout::Rect, style::Style, text::Line};
 
 use super::{
-    Scene,
-    canvas::{Canvas, split_left},
-    columns::{Columns, title},
-    line::{Part, part},
-    list::Overflow,
-    map, names,
-    pane::{self, Legend, Searched},
-    text,
+    Scene, map,
+    widgets::{
+        canvas::{Canvas, split_left},
+        columns::{Columns, title},
+        frame::{self, Legend, Searched},
+        line::{Part, part},
+        list::Overflow,
+        names, text,
+    },
 };
 use crate::ui::{
     Pane, Row,
@@ -36,24 +37,24 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return;
     }
     let node_list = NodeList::new(ui, state, demo);
-    let inside = pane::draw(canvas, area, scene, Pane::Nodes, title(scene, &node_list));
+    let inside = frame::draw(canvas, area, scene, Pane::Nodes, title(scene, &node_list));
     if demo.nodes.is_empty() {
-        pane::draw_message(canvas, inside, scene.theme.quiet, &text::format_startup_progress(demo));
+        frame::draw_message(canvas, inside, scene.theme.quiet, &text::format_startup_progress(demo));
         return;
     }
 
     let rest = canvas.write_above(inside, guests::lines(scene, inside.width.into(), inside.height));
     let (legend, overflow) = draw_map_and_list(canvas, rest, scene, |canvas, area| {
         if node_list.is_empty() {
-            pane::draw_no_match(canvas, area, scene, "node", Searched::All);
+            frame::draw_no_match(canvas, area, scene, "node", Searched::All);
             return Overflow::default();
         }
-        let window = pane::visible_rows(scene, Pane::Nodes, area, node_list.rows(ui.anchor_for(Pane::Nodes)));
+        let window = frame::visible_rows(scene, Pane::Nodes, area, node_list.rows(ui.anchor_for(Pane::Nodes)));
         let hidden = Some(node_list.len().saturating_sub(window.rows.len()));
         draw_table(canvas, area, scene, &node_list, window.rows);
         Overflow { hidden, ..window.overflow }
     });
-    pane::draw_legend(canvas, area, scene, &legend, overflow);
+    frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
 /// Draws the map, the list, or both, depending on the chosen view and the room.
@@ -67,7 +68,7 @@ fn draw_map_and_list(
     if wants_map && area.width >= MIN_WIDTH_FOR_BOTH {
         let (map_area, list_area) = split_left(area, area.width - (area.width * 2 / 5).min(86));
         (map::draw_network(canvas, map_area, scene), draw_list(canvas, list_area))
-    } else if wants_map && pane::filter(scene, Pane::Nodes).is_none() {
+    } else if wants_map && frame::filter(scene, Pane::Nodes).is_none() {
         (map::draw_network(canvas, area, scene), Overflow::default())
     } else {
         (Legend::default(), draw_list(canvas, area))

@@ -11,10 +11,12 @@ use ratatui::{
 
 use super::{
     Scene,
-    canvas::{Canvas, to_u16},
-    notice::{marked_lines, notice_lines},
     notice_summary::summarize_notices,
-    text,
+    widgets::{
+        canvas::{Canvas, to_u16},
+        notice::{marked_lines, notice_lines},
+        text,
+    },
 };
 use kadscope_engine::state::notices::{NoticeKind, Tone};
 

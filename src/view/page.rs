@@ -3,16 +3,16 @@
 use ratatui::{layout::Rect, text::Line};
 
 use super::{
-    Scene,
-    canvas::{Canvas, padded, split_left},
-    census, changes, copies, help,
-    line::{Part, part},
-    log, lookup, mdns, names,
-    pane::{self, Legend},
-    peer_page, records, remote_table,
-    scroll::Scrolled,
-    text,
-    writer::PageWriter,
+    Scene, census, changes, copies, help, log, lookup, mdns, peer_page, records, remote_table,
+    widgets::{
+        canvas::{Canvas, padded, split_left},
+        frame::{self, Legend},
+        line::{Part, part},
+        names,
+        page_writer::PageWriter,
+        scroll::Scrolled,
+        text,
+    },
 };
 use crate::ui::{ClickTarget, Page};
 use kadscope_engine::dht::{CopyKind, name::display_key};
@@ -23,7 +23,7 @@ const MAX_KEY_WIDTH: usize = 60;
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) {
     canvas.add_click_target(area, ClickTarget::Page);
     let has_focus = !scene.ui.focus().is_at_prompt();
-    let inside = pane::draw_frame(canvas, area, scene, has_focus.into(), title(scene, page));
+    let inside = frame::draw_frame(canvas, area, scene, has_focus.into(), title(scene, page));
 
     let mut writer = PageWriter::new(scene, padded(inside).width);
     match page {
@@ -112,5 +112,5 @@ fn draw_scrolled(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene, 
     }
     let (_, scrollbar) = split_left(inside, area.right() - inside.x);
     let overflow = scrolled.finish(canvas, scrollbar, scene);
-    pane::draw_legend(canvas, frame, scene, &Legend::default(), overflow);
+    frame::draw_legend(canvas, frame, scene, &Legend::default(), overflow);
 }

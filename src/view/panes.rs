@@ -3,7 +3,10 @@
 use ratatui::layout::Rect;
 use strum::VariantArray;
 
-use super::{Scene, buckets, canvas::Canvas, layout::PaneAreas, nodes, peers, queries, records, requests};
+use super::{
+    Scene, buckets, nodes, peers, queries, records, requests,
+    widgets::{canvas::Canvas, layout::PaneAreas},
+};
 use crate::ui::{Pane, Spotlight};
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {

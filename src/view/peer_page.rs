@@ -3,11 +3,14 @@
 use ratatui::text::{Line, Span};
 
 use super::{
-    Scene, census, mdns, names,
-    peer_status::StatusLabel,
-    peers, records, requests, text,
-    writer::PageWriter,
-    xor::{self, Operand},
+    Scene, census, mdns, peers, records, requests,
+    widgets::{
+        names,
+        page_writer::PageWriter,
+        peer_status::StatusLabel,
+        text,
+        xor::{self, Operand},
+    },
 };
 use crate::ui::Row;
 use kadscope_engine::{

@@ -6,15 +6,18 @@ use libp2p::multiaddr::Protocol;
 use ratatui::{layout::Rect, style::Style, text::Line, widgets::LineGauge};
 
 use super::{
-    Scene, bits,
-    canvas::{Canvas, padded, split_top, to_u16},
-    columns::Columns,
-    line::{Part, part},
-    names::demo_name_width,
-    pane::{self, Legend, Searched},
-    peer_status::{self, StatusLabel, dialable_address},
+    Scene,
     queries::incoming,
-    text,
+    widgets::{
+        bits,
+        canvas::{Canvas, padded, split_top, to_u16},
+        columns::Columns,
+        frame::{self, Legend, Searched},
+        line::{Part, part},
+        names::demo_name_width,
+        peer_status::{self, StatusLabel, dialable_address},
+        text,
+    },
 };
 use crate::ui::{Pane, Row};
 use kadscope_engine::{
@@ -44,22 +47,22 @@ pub(super) fn preferred_rows(scene: &Scene) -> u16 {
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = *scene;
-    let inside = pane::draw(canvas, area, scene, Pane::Peers, title(scene));
+    let inside = frame::draw(canvas, area, scene, Pane::Peers, title(scene));
     if scene.hides_peer_counts() {
-        pane::draw_message(canvas, inside, scene.theme.quiet, "Hidden until you answer.");
+        frame::draw_message(canvas, inside, scene.theme.quiet, "Hidden until you answer.");
         return;
     }
     if demo.is_starting() && state.peers.is_empty() {
         return draw_startup_progress(canvas, inside, scene);
     }
     if state.peers.is_empty() {
-        let used = pane::draw_message(canvas, inside, Style::new(), &text::escape(&why_empty(scene)));
+        let used = frame::draw_message(canvas, inside, Style::new(), &text::escape(&why_empty(scene)));
         return draw_own_address(canvas, split_top(inside, used).1, scene);
     }
 
-    let window = pane::visible_rows(scene, Pane::Peers, inside, ui.peer_rows(ui.anchor_for(Pane::Peers), state, demo));
+    let window = frame::visible_rows(scene, Pane::Peers, inside, ui.peer_rows(ui.anchor_for(Pane::Peers), state, demo));
     if window.rows.is_empty() {
-        return pane::draw_no_match(
+        return frame::draw_no_match(
             canvas,
             inside,
             scene,
@@ -74,16 +77,16 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let (_, mut spare) = split_top(inside, to_u16(shown + 1));
     if let Some(diagnosis) = state.firewall_diagnosis() {
         spare = split_top(spare, 1).1;
-        let used = pane::draw_message(canvas, spare, scene.theme.bad, &format!("{diagnosis}."));
+        let used = frame::draw_message(canvas, spare, scene.theme.bad, &format!("{diagnosis}."));
         spare = split_top(spare, used).1;
     }
     draw_own_address(canvas, spare, scene);
 
     let mut overflow = window.overflow;
-    if pane::filter(scene, Pane::Peers).is_none() {
+    if frame::filter(scene, Pane::Peers).is_none() {
         overflow.hidden = Some(state.peers.len() - shown);
     }
-    pane::draw_legend(canvas, area, scene, &legend, overflow);
+    frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
 /// Explains the unusual glyphs among the visible peers. The legend of the routing table has the usual ones.
@@ -199,7 +202,7 @@ pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         .text("peer", [name_width, name_width + 1], 0, |row, _| {
             let is_active = active_peers.contains(&row.id) || has_request_in_flight(scene, &row.id);
             let style = if is_active { theme.active.patch(theme.strong) } else { Style::new() };
-            Line::styled(super::names::short(scene, &row.id), style)
+            Line::styled(super::widgets::names::short(scene, &row.id), style)
         })
         .text("ID", width_if(is_demo && is_detailed, [TAIL, TAIL + 1]), 6, |row, _| quiet(short_id(&row.id)))
         .text("hash", width_if(is_demo, [9, if area.width >= 50 { 20 } else { 15 }]), 1, |row, width| {
@@ -375,7 +378,7 @@ fn is_announced_by_mdns(address: &Multiaddr) -> bool {
 
 fn draw_startup_progress(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { demo, theme, .. } = *scene;
-    let used = pane::draw_message(canvas, area, theme.strong, &text::format_startup_progress(demo));
+    let used = frame::draw_message(canvas, area, theme.strong, &text::format_startup_progress(demo));
     let (bar, _) = split_top(split_top(area, used).1, 1);
     let ratio = (count_to_f64(demo.started_count) / count_to_f64(demo.initial_size)).clamp(0.0, 1.0);
     let gauge = LineGauge::default().ratio(ratio).filled_style(theme.accent).unfilled_style(theme.frame).label("");

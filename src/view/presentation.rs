@@ -5,9 +5,8 @@
 use ratatui::layout::Rect;
 
 use super::{
-    Scene,
-    canvas::{Canvas, padded, split_top},
-    card, draw_console, draw_page_or_pane, is_body_covered, queries,
+    Scene, card, draw_console, draw_page_or_pane, is_body_covered, queries,
+    widgets::canvas::{Canvas, padded, split_top},
 };
 use crate::ui::{Focus, Ui};
 

@@ -11,9 +11,11 @@ use ratatui::{
 use unicode_segmentation::UnicodeSegmentation;
 
 use super::{
-    Scene,
-    canvas::{Canvas, to_u16},
-    card, text,
+    Scene, card,
+    widgets::{
+        canvas::{Canvas, to_u16},
+        text,
+    },
 };
 use crate::ui::{Focus, Script, key_names::describe_command};
 use kadscope_engine::{command, dht::Mode};

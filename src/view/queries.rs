@@ -11,15 +11,16 @@ use ratatui::{
 };
 
 use super::{
-    Scene,
-    canvas::{Canvas, padded, split_left, split_top, to_u16},
-    line::{self, Part, part},
-    list::{self, Overflow},
-    lookup,
-    pane::{self, Legend, Searched},
-    pulse,
-    query_status::{animate_if_running, glyph, summary},
-    text,
+    Scene, lookup,
+    widgets::{
+        canvas::{Canvas, padded, split_left, split_top, to_u16},
+        frame::{self, Legend, Searched},
+        line::{self, Part, part},
+        list::{self, Overflow},
+        pulse,
+        query_status::{animate_if_running, glyph, summary},
+        text,
+    },
 };
 use crate::ui::{ClickTarget, LookupView, Pane, Row, RowAnchor};
 use kadscope_engine::{
@@ -32,9 +33,9 @@ const MIN_HEIGHT_FOR_CHARTS: u16 = 48;
 /// A key in a row is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 24;
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let inside = pane::draw(canvas, area, scene, Pane::Queries, title(scene));
+    let inside = frame::draw(canvas, area, scene, Pane::Queries, title(scene));
     let (legend, overflow) = draw_contents(canvas, inside, scene);
-    pane::draw_legend(canvas, area, scene, &legend, overflow);
+    frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
 fn title(scene: &Scene) -> Vec<Part> {
@@ -74,7 +75,7 @@ pub(super) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
     let mut rest = draw_list(canvas, area, scene, followed);
     rest = incoming::draw(canvas, rest, scene, if area.height < 20 && followed.is_some() { 2 } else { 3 });
     if rest.height < area.height && area.height >= 12 {
-        pane::draw_divider(canvas, rest, scene, Vec::new());
+        frame::draw_divider(canvas, rest, scene, Vec::new());
         rest = split_top(rest, 1).1;
     }
     let legend = match followed {
@@ -87,8 +88,8 @@ pub(super) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
 /// Draws one row per query, for as many as fit above a diagram. Returns the area below them.
 fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Query>) -> Rect {
     let Scene { state, ui, theme, .. } = *scene;
-    let is_filtered = pane::filter(scene, Pane::Queries).is_some();
-    let height = if pane::has_focus(scene, Pane::Queries) || is_filtered {
+    let is_filtered = frame::filter(scene, Pane::Queries).is_some();
+    let height = if frame::has_focus(scene, Pane::Queries) || is_filtered {
         area.height / 3
     } else if ui.is_presenting() || ui.spotlight(state).is_some() {
         1
@@ -97,11 +98,11 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Q
     };
 
     let rows = ui.query_rows(RowAnchor::from(followed.map(|query| Row::Query(query.id))), state);
-    let size = (usize::from(height.max(1)), pane::clicked_line(scene, Pane::Queries));
+    let size = (usize::from(height.max(1)), frame::clicked_line(scene, Pane::Queries));
     let window = list::window(rows.above, rows.current, rows.below, size, |_| 1);
     if window.rows.is_empty() && is_filtered {
         let (message, rest) = split_top(area, 1);
-        pane::draw_no_match(canvas, message, scene, "query", Searched::All);
+        frame::draw_no_match(canvas, message, scene, "query", Searched::All);
         return rest;
     }
 
@@ -115,7 +116,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Q
         canvas.add_click_target(row_area, ClickTarget::Row(Pane::Queries, *row, Some(line_index)));
         animate_if_running(canvas, scene, query);
 
-        if let Some(style) = pane::selection_style(scene, Pane::Queries, *row) {
+        if let Some(style) = frame::selection_style(scene, Pane::Queries, *row) {
             canvas.print(row_area, row_area.x, row_area.y, &[Span::styled("›", theme.strong_accent)]);
             if style == theme.selected {
                 canvas.replace_style(split_left(row_area, 1).1, style);

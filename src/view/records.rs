@@ -14,12 +14,13 @@ use ratatui::{
 
 use super::{
     Scene,
-    canvas::{Canvas, to_u16},
-    columns::{Columns, KeyText},
-    line::{Part, part},
-    names,
-    pane::{self, Legend, Searched},
-    text,
+    widgets::{
+        canvas::{Canvas, to_u16},
+        columns::{Columns, KeyText},
+        frame::{self, Legend, Searched},
+        line::{Part, part},
+        names, text,
+    },
 };
 use crate::ui::{MAX_FILTERED_RECORDS, Pane, Row};
 use kadscope_engine::{
@@ -58,7 +59,7 @@ const BAR_EMPTY: &str = "·";
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, theme, .. } = *scene;
-    let inside = pane::draw(canvas, area, scene, Pane::Records, title(scene));
+    let inside = frame::draw(canvas, area, scene, Pane::Records, title(scene));
     let list_area = draw_history(canvas, inside, scene);
     if state.records.is_empty() {
         let message = if state.program.is_store_unreadable {
@@ -72,14 +73,14 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
             "The store is empty. Use `put KEY VALUE` or `provide KEY` to add a record. Other peers also store \
              records here when this node is among the closest to the key."
         };
-        pane::draw_message(canvas, list_area, Style::new(), message);
+        frame::draw_message(canvas, list_area, Style::new(), message);
         return;
     }
 
     let rows = ui.record_rows(ui.anchor_for(Pane::Records), state, scene.demo);
-    let window = pane::visible_rows(scene, Pane::Records, list_area, rows);
+    let window = frame::visible_rows(scene, Pane::Records, list_area, rows);
     if window.rows.is_empty() {
-        pane::draw_no_match(
+        frame::draw_no_match(
             canvas,
             list_area,
             scene,
@@ -93,7 +94,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         .with(BAR_FILLED, theme.good, "TTL left")
         .with(BAR_EMPTY, theme.quiet, "elapsed")
         .with("~", theme.quiet, "estimated");
-    pane::draw_legend(canvas, area, scene, &legend, window.overflow);
+    frame::draw_legend(canvas, area, scene, &legend, window.overflow);
 }
 
 /// Draws the store of the node in `scene` within the frame of a page. Also sets how far the page can be scrolled.
@@ -101,7 +102,7 @@ pub(super) fn draw_node_store(canvas: &mut Canvas, inside: Rect, scene: &Scene) 
     let records = &scene.state.records;
     let list_area = draw_history(canvas, inside, scene);
     if records.is_empty() {
-        pane::draw_message(canvas, list_area, Style::new(), "Its store is empty.");
+        frame::draw_message(canvas, list_area, Style::new(), "Its store is empty.");
         return;
     }
 

@@ -9,13 +9,15 @@ use ratatui::{
 };
 
 use super::{
-    Scene, buckets,
-    canvas::{self, to_u16},
-    map, names,
-    pane::Legend,
-    peer_status::{self, StatusLabel},
-    text,
-    writer::PageWriter,
+    Scene, buckets, map,
+    widgets::{
+        canvas::{self, to_u16},
+        frame::Legend,
+        names,
+        page_writer::PageWriter,
+        peer_status::{self, StatusLabel},
+        text,
+    },
 };
 use crate::ui::Row;
 use kadscope_engine::{

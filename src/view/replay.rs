@@ -5,7 +5,10 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{Scene, canvas::Canvas, text};
+use super::{
+    Scene,
+    widgets::{canvas::Canvas, text},
+};
 use crate::ui::ClickTarget;
 use kadscope_engine::{
     dht::{Timestamp, format_session_time},

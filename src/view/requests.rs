@@ -11,14 +11,16 @@ use ratatui::{
 
 use super::{
     Scene,
-    canvas::Canvas,
-    columns::{Columns, KeyText},
-    line::{Part, part},
-    list::Overflow,
-    names,
-    pane::{self, Legend, Searched},
-    text,
-    writer::PageWriter,
+    widgets::{
+        canvas::Canvas,
+        columns::{Columns, KeyText},
+        frame::{self, Legend, Searched},
+        line::{Part, part},
+        list::Overflow,
+        names,
+        page_writer::PageWriter,
+        text,
+    },
 };
 use crate::ui::Pane;
 use kadscope_engine::{
@@ -39,7 +41,7 @@ const RANKING_LEN: usize = 8;
 const MAX_LISTED_REQUESTS: usize = 12;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let inside = pane::draw(canvas, area, scene, Pane::Requests, title(scene));
+    let inside = frame::draw(canvas, area, scene, Pane::Requests, title(scene));
     let has_requests = scene.state.requests.newest_first().len() > 0;
     let min_height = if has_requests { MIN_HEIGHT_FOR_STATS } else { STATS_HEIGHT };
     let stats_height = if inside.height >= min_height { STATS_HEIGHT } else { 0 };
@@ -61,7 +63,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         legend.push("▒", Style::new(), "connect");
         legend.push("░", Style::new(), "identify (in parallel)");
     }
-    pane::draw_legend(canvas, area, scene, &legend, overflow);
+    frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
 fn title(scene: &Scene) -> Vec<Part> {
@@ -119,14 +121,14 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
             "No incoming requests yet. Other peers send requests once this node is in their routing tables. Clients \
              never receive requests."
         };
-        pane::draw_message(canvas, area, Style::new(), message);
+        frame::draw_message(canvas, area, Style::new(), message);
         return Overflow::default();
     }
 
     let rows = ui.request_rows(ui.anchor_for(Pane::Requests), state, demo);
-    let window = pane::visible_rows(scene, Pane::Requests, area, rows);
+    let window = frame::visible_rows(scene, Pane::Requests, area, rows);
     if window.rows.is_empty() {
-        pane::draw_no_match(canvas, area, scene, "listed request", Searched::All);
+        frame::draw_no_match(canvas, area, scene, "listed request", Searched::All);
         return Overflow::default();
     }
     Columns::<&ReceivedRequest>::new()

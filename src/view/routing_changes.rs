@@ -1,6 +1,9 @@
 //! The latest changes to the routing table, below the buckets.
 
-use super::{Scene, canvas::Canvas, line, names, text};
+use super::{
+    Scene,
+    widgets::{canvas::Canvas, line, names, text},
+};
 use kadscope_engine::dht::{RoutingChange, Timestamp, describe_routing_change};
 use ratatui::{layout::Rect, text::Line};
 

@@ -10,7 +10,7 @@ use ratatui::{
     style::{Color, Modifier, Style},
 };
 
-use super::{Colors, text};
+use super::{Colors, widgets::text};
 
 // These lengths are in pixels.
 const CELL_WIDTH: usize = 9;

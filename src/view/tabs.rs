@@ -2,7 +2,7 @@
 
 use super::{
     Scene,
-    canvas::{Canvas, to_u16},
+    widgets::canvas::{Canvas, to_u16},
 };
 use crate::ui::{ClickTarget, FUNCTION_KEY_VIEWS, Page, Pane, Ui};
 use ratatui::{layout::Rect, text::Span};

@@ -5,7 +5,10 @@
 //! Slides, questions, answers and the closing caption describe the current diagram, so they do not move.
 
 use super::{MAX_PARAGRAPH_WIDTH, Step, paragraph};
-use crate::view::{card, markup, svg, text};
+use crate::view::{
+    card, svg,
+    widgets::{markup, text},
+};
 use kadscope_engine::dht::{Caption, CaptionSpan};
 
 /// Returns the steps to show, each after the HTML of its captions.

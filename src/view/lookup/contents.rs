@@ -10,7 +10,10 @@ use super::{
 };
 use crate::{
     ui::{Row, guess::Guess},
-    view::{Scene, names, query_status::next_peers},
+    view::{
+        Scene,
+        widgets::{names, query_status::next_peers},
+    },
 };
 use kadscope_engine::{
     dht::{Kind, PeerId, StoreCheck},

@@ -6,7 +6,10 @@ use std::collections::BTreeMap;
 use ratatui::text::Line;
 
 use super::{format_oddities, narration};
-use crate::view::{Scene, names, query_status, text, writer::PageWriter};
+use crate::view::{
+    Scene,
+    widgets::{names, page_writer::PageWriter, query_status, text},
+};
 use kadscope_engine::{
     dht::{
         Cause, Kind, PeerId, SignedValue, format_peer_count, hex, pluralize, preview_value_with_limit, strip_peer_id,

@@ -25,10 +25,13 @@ use super::{
 use crate::{
     ui::{ClickTarget, Row},
     view::{
-        Scene, bits,
-        canvas::{Canvas, split_top, to_u16},
-        pane::Legend,
-        text,
+        Scene,
+        widgets::{
+            bits,
+            canvas::{Canvas, split_top, to_u16},
+            frame::Legend,
+            text,
+        },
     },
 };
 use kadscope_engine::{

@@ -11,7 +11,7 @@
 use std::ops::RangeInclusive;
 
 use super::peer_state::PeerState;
-use crate::view::text;
+use crate::view::widgets::text;
 use kadscope_engine::dht::PeerId;
 
 /// The columns before each grid column: a blank, the vertical line, and its branch.

@@ -7,10 +7,13 @@ use super::{
     grid::{Grid, GridRow},
 };
 use crate::view::{
-    Scene, bits,
-    canvas::{Canvas, split_top, to_u16},
-    pane::Legend,
-    text,
+    Scene,
+    widgets::{
+        bits,
+        canvas::{Canvas, split_top, to_u16},
+        frame::Legend,
+        text,
+    },
 };
 use kadscope_engine::dht::{KEY_BITS, Key, NodeIndex, Position, name};
 

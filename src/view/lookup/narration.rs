@@ -5,7 +5,10 @@ use ratatui::text::Span;
 use super::{closest_responder, peer_state::PeerState};
 use crate::{
     ui::Script,
-    view::{Scene, names, query_status, text::first_sentence},
+    view::{
+        Scene,
+        widgets::{names, query_status, text::first_sentence},
+    },
 };
 use kadscope_engine::{
     dht::{Kind, PeerId, SignedValue, describe_record_value, format_peer_count, pluralize},

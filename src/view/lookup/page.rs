@@ -16,15 +16,16 @@ use crate::{
     ui::{LookupView, Row, timeline::TimelineColumn},
     view::{
         Scene,
-        canvas::{Canvas, padded, split_top, to_u16},
-        line::{Part, part},
-        list::Overflow,
-        names,
-        pane::{self, Legend},
-        query_status,
-        scroll::Scrolled,
-        text,
-        xor::{self, Operand},
+        widgets::{
+            canvas::{Canvas, padded, split_top, to_u16},
+            frame::{self, Legend},
+            line::{Part, part},
+            list::Overflow,
+            names, query_status,
+            scroll::Scrolled,
+            text,
+            xor::{self, Operand},
+        },
     },
 };
 use kadscope_engine::{
@@ -64,14 +65,14 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scen
     let ui = scene.ui;
     let query = scene.state.queries.get(id);
     let (Some(query), Some(lookup)) = (query, query.and_then(Query::lookup)) else {
-        pane::draw_message(canvas, inside, Style::new(), "This query is too old; its details have been discarded.");
+        frame::draw_message(canvas, inside, Style::new(), "This query is too old; its details have been discarded.");
         return;
     };
     query_status::animate_if_running(canvas, scene, query);
     // The timeline and the details would give away a guess, or the answer to a quiz.
     if ui.is_guessing() || scene.quiz().is_some() || scene.hides_next_step() && query.finished.is_none() {
         let legend = super::draw(canvas, inside, scene, query);
-        return pane::draw_legend(canvas, frame, scene, &legend, Overflow::default());
+        return frame::draw_legend(canvas, frame, scene, &legend, Overflow::default());
     }
 
     let mut rest = inside;
@@ -106,7 +107,7 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scen
     if ui.lookup_view() != LookupView::Diagram {
         overflow = draw_timeline_and_details(canvas, rest, scene, query, lookup);
     }
-    pane::draw_legend(canvas, frame, scene, &legend, overflow);
+    frame::draw_legend(canvas, frame, scene, &legend, overflow);
 }
 
 /// One line of the scrolled part of the page. Rows are formatted only if they are visible.

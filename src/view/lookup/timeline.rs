@@ -21,14 +21,15 @@ use crate::{
         timeline::{self, TimelineColumn},
     },
     view::{
-        Scene,
-        canvas::{Canvas, padded, split_top},
-        columns::{Columns, title},
-        names,
-        pane::{self, Legend},
-        peers,
-        query_status::next_peers,
-        text,
+        Scene, peers,
+        widgets::{
+            canvas::{Canvas, padded, split_top},
+            columns::{Columns, title},
+            frame::{self, Legend},
+            names,
+            query_status::next_peers,
+            text,
+        },
     },
 };
 use kadscope_engine::{
@@ -127,7 +128,7 @@ impl<'a> Timeline<'a> {
         let bars = Legend::default().with("─", theme.quiet, "connecting").with("━", theme.good, "request and response");
         title.push(Span::raw(" "));
         title.extend(bars.to_line(self.scene, usize::from(area.width).saturating_sub(11)).spans);
-        pane::draw_divider(canvas, area, self.scene, title);
+        frame::draw_divider(canvas, area, self.scene, title);
 
         let titles = self.columns().titles(self.width, theme.quiet, |title, width| {
             if title != BARS {

@@ -2,7 +2,7 @@
 
 use ratatui::layout::Rect;
 
-use crate::view::canvas::{split_left, split_top, to_u16};
+use crate::view::widgets::canvas::{split_left, split_top, to_u16};
 use kadscope_engine::dht::Position;
 
 /// The parameters of the polynomial hash that scatters nodes over a box. Both are prime.

@@ -7,7 +7,7 @@ use ratatui::text::Span;
 use super::Dot;
 use crate::{
     ui::{ClickTarget, Pane, Row},
-    view::{Scene, peer_status::StatusLabel},
+    view::{Scene, widgets::peer_status::StatusLabel},
 };
 use kadscope_engine::{
     dht::{PeerId, Position},

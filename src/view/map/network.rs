@@ -12,10 +12,12 @@ use super::{
 use crate::{
     ui::{Pane, Row, node_list::SortTarget},
     view::{
-        Scene,
-        canvas::{Canvas, padded, split_top},
-        lookup, names,
-        pane::Legend,
+        Scene, lookup,
+        widgets::{
+            canvas::{Canvas, padded, split_top},
+            frame::Legend,
+            names,
+        },
     },
 };
 use kadscope_engine::{
@@ -104,7 +106,7 @@ fn choose_depth(map: &Map, area: Rect, has_key: bool) -> (u16, u16) {
     // A demo network contains this node, which is the center if there is no key.
     let min_innermost = if !has_key && map.scene.demo.exists() { 2 } else { 1 };
     let areas = boxes::split(area, KEY_BITS.into());
-    let max_depth = crate::view::canvas::to_u16(areas.len() - 1);
+    let max_depth = crate::view::widgets::canvas::to_u16(areas.len() - 1);
     let depth = (1..=max_depth).take_while(|cpl| closer_than(*cpl) >= min_innermost).last().unwrap_or(1);
     if depth < max_depth || max_depth == 0 {
         return (depth, 0);

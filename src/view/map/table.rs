@@ -13,10 +13,12 @@ use crate::{
     ui::{ClickTarget, Pane, Row},
     view::{
         Scene,
-        canvas::{Canvas, padded, split_top},
-        names,
-        pane::Legend,
-        peer_status::{self, StatusLabel},
+        widgets::{
+            canvas::{Canvas, padded, split_top},
+            frame::Legend,
+            names,
+            peer_status::{self, StatusLabel},
+        },
     },
 };
 use kadscope_engine::{

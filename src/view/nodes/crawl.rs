@@ -9,14 +9,15 @@ use crate::{
         crawl_list::{CrawlColumn, CrawlList},
     },
     view::{
-        Scene,
-        canvas::{Canvas, padded, split_top},
-        columns::{Columns, title},
-        line::{Part, part},
-        list::Overflow,
-        map, names,
-        pane::{self, Searched},
-        text,
+        Scene, map,
+        widgets::{
+            canvas::{Canvas, padded, split_top},
+            columns::{Columns, title},
+            frame::{self, Searched},
+            line::{Part, part},
+            list::Overflow,
+            names, text,
+        },
     },
 };
 use kadscope_engine::{
@@ -31,7 +32,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option
         return;
     };
     let crawl_list = CrawlList::new(crawl, ui, state, demo);
-    let inside = pane::draw(canvas, area, scene, Pane::Nodes, title(scene, crawl, &crawl_list));
+    let inside = frame::draw(canvas, area, scene, Pane::Nodes, title(scene, crawl, &crawl_list));
 
     let gauge_height = u16::from(crawl.finished.is_none());
     let (gauge_area, rest) = split_top(inside, gauge_height);
@@ -39,35 +40,35 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option
     let (mut legend, overflow) =
         draw_map_and_list(canvas, rest, scene, |canvas, area| draw_list(canvas, area, scene, crawl, &crawl_list));
     legend.push("census", theme.accent, "shows totals");
-    pane::draw_legend(canvas, area, scene, &legend, overflow);
+    frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
 /// Says how to crawl, above the map of the peers that this node already knows.
 fn draw_known_peers(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, theme, .. } = *scene;
     let title = vec![part(0, "Network", theme.strong), center_part(scene, 1, ui.sort_target(state).as_ref())];
-    let inside = pane::draw(canvas, area, scene, Pane::Nodes, title);
+    let inside = frame::draw(canvas, area, scene, Pane::Nodes, title);
 
-    let used = pane::draw_message(canvas, inside, Style::new(), no_crawl_message(scene));
+    let used = frame::draw_message(canvas, inside, Style::new(), no_crawl_message(scene));
     let (_, rest) = split_top(inside, used);
     if !state.peers.is_empty() && map::fits(rest) {
         let legend = map::draw_network(canvas, rest, scene);
-        pane::draw_legend(canvas, area, scene, &legend, Overflow::default());
+        frame::draw_legend(canvas, area, scene, &legend, Overflow::default());
     }
 }
 
 fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Overflow {
     let Scene { state, demo, ui, .. } = *scene;
     if crawl_list.is_empty() && ui.filter().is_empty() {
-        pane::draw_message(canvas, area, scene.theme.quiet, "No responses yet.");
+        frame::draw_message(canvas, area, scene.theme.quiet, "No responses yet.");
         return Overflow::default();
     }
     if crawl_list.is_empty() {
-        pane::draw_no_match(canvas, area, scene, "node", Searched::All);
+        frame::draw_no_match(canvas, area, scene, "node", Searched::All);
         return Overflow::default();
     }
     let closest = crawl.closest(&crawl_list.origin, state.session.k);
-    let window = pane::visible_rows(scene, Pane::Nodes, area, crawl_list.rows(ui.anchor_for(Pane::Nodes)));
+    let window = frame::visible_rows(scene, Pane::Nodes, area, crawl_list.rows(ui.anchor_for(Pane::Nodes)));
     let overflow = Overflow { hidden: Some(crawl_list.len() - window.rows.len()), ..window.overflow };
 
     let sort = ui.crawl_sort();

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use ratatui::text::{Line, Span};
 
 use super::{Scene, are_stats_known};
-use crate::view::text;
+use crate::view::widgets::text;
 use kadscope_engine::{
     dht::{PeerId, pluralize, short_id},
     state::guests::Guest,

@@ -9,12 +9,13 @@ use ratatui::{
 use crate::{
     ui::{Pane, Script, Spotlight},
     view::{
-        Scene,
-        canvas::{Canvas, padded, split_top},
-        lookup, map, names,
-        pane::{self, Legend},
-        text,
-        xor::{self, Operand},
+        Scene, lookup, map,
+        widgets::{
+            canvas::{Canvas, padded, split_top},
+            frame::{self, Legend},
+            names, text,
+            xor::{self, Operand},
+        },
     },
 };
 use kadscope_engine::{dht::Mode, state::demo::LifecycleState};
@@ -39,7 +40,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let mut rest = area;
     if !hint.is_empty() {
         let max_height = if has_map { (area.height / 4).max(2) } else { area.height };
-        let used = pane::draw_message(canvas, split_top(area, max_height).0, Style::new(), &hint);
+        let used = frame::draw_message(canvas, split_top(area, max_height).0, Style::new(), &hint);
         rest = split_top(area, used).1;
     }
     if has_map && map::fits(rest) { map::draw_own_table(canvas, rest, scene, Pane::Peers) } else { Legend::default() }

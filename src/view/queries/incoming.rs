@@ -14,8 +14,10 @@ use crate::{
     ui::{ClickTarget, Pane, Row},
     view::{
         Scene,
-        canvas::{Canvas, padded, split_top},
-        line, names, text,
+        widgets::{
+            canvas::{Canvas, padded, split_top},
+            line, names, text,
+        },
     },
 };
 use kadscope_engine::{

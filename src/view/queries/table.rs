@@ -9,12 +9,14 @@ use crate::{
     ui::{Pane, Row},
     view::{
         Scene,
-        canvas::Canvas,
-        columns::{Columns, KeyText},
-        list::{self, Overflow},
-        pane::{self, Searched},
-        query_status::{animate_if_running, glyph, outcome},
-        text,
+        widgets::{
+            canvas::Canvas,
+            columns::{Columns, KeyText},
+            frame::{self, Searched},
+            list::{self, Overflow},
+            query_status::{animate_if_running, glyph, outcome},
+            text,
+        },
     },
 };
 use kadscope_engine::{dht::Cause, state::Query};
@@ -54,14 +56,14 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
         (row, QueryRow { query, result: text::wrap_limited(&labeled_outcome(scene, query), result_width, max_lines) })
     };
     let rows = ui.query_rows(ui.anchor_for(Pane::Queries), state);
-    let size = (area.height.saturating_sub(1).into(), pane::clicked_line(scene, Pane::Queries));
+    let size = (area.height.saturating_sub(1).into(), frame::clicked_line(scene, Pane::Queries));
     let window =
         list::window(rows.above.map(to_row), rows.current.map(to_row), rows.below.map(to_row), size, |(_, row)| {
             row.result.len()
         });
 
     if window.rows.is_empty() {
-        pane::draw_no_match(canvas, area, scene, "query", Searched::All);
+        frame::draw_no_match(canvas, area, scene, "query", Searched::All);
         return Overflow::default();
     }
     for (_, row) in &window.rows {

@@ -6,9 +6,10 @@ use super::{
     EXPIRED_LABEL, Neighbors, Row, Scene, expired_copies, format_expiry, format_remaining, format_removal,
     format_value, item_name, record_style,
 };
-use crate::view::{
-    names, query_status, text,
-    writer::{LABEL_WIDTH, PageWriter},
+use crate::view::widgets::{
+    names,
+    page_writer::{LABEL_WIDTH, PageWriter},
+    query_status, text,
 };
 use kadscope_engine::{
     dht::{RecordOrigin, SignedValue, hex, name, pluralize, value_as_text},

@@ -8,31 +8,33 @@ use ratatui::{
 };
 
 use super::{
-    Scene,
     canvas::{Canvas, to_u16},
-    line, pane, text,
+    frame, line, text,
 };
-use crate::ui::{ClickTarget, Pane, Row};
+use crate::{
+    ui::{ClickTarget, Pane, Row},
+    view::Scene,
+};
 
 /// Marks the selected row.
 const POINTER: &str = "›";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Column {
-    pub(super) title: &'static str,
+pub(crate) struct Column {
+    pub(crate) title: &'static str,
     /// The column is hidden if less than this width is available.
-    pub(super) min_width: u16,
+    pub(crate) min_width: u16,
     /// With `u16::MAX`, the column takes all remaining space.
-    pub(super) max_width: u16,
+    pub(crate) max_width: u16,
     /// The column with the highest number is hidden first.
-    pub(super) priority: u8,
-    pub(super) alignment: Alignment,
+    pub(crate) priority: u8,
+    pub(crate) alignment: Alignment,
 }
 
 /// Returns the width of each column, or 0 for a column that is hidden.
 ///
 /// Columns first get their minimum widths in order of priority, and then share the remaining space in the same order.
-pub(super) fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
+pub(crate) fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
     let mut by_priority: Vec<usize> = (0..columns.len()).filter(|&index| columns[index].max_width > 0).collect();
     by_priority.sort_by_key(|&index| columns[index].priority);
 
@@ -63,7 +65,7 @@ pub(super) fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
 ///
 /// Plain text takes the style of its row, and is truncated; a `String` is also escaped.
 /// Styled text is used as it is.
-pub(super) trait Cell {
+pub(crate) trait Cell {
     fn into_text(self, style: Style, width: usize) -> Text<'static>;
 }
 
@@ -98,7 +100,7 @@ impl<C: Cell> Cell for Option<C> {
 }
 
 /// A key, which is truncated in the middle if it does not fit.
-pub(super) struct KeyText(pub(super) String);
+pub(crate) struct KeyText(pub(crate) String);
 
 impl Cell for KeyText {
     fn into_text(self, style: Style, width: usize) -> Text<'static> {
@@ -109,26 +111,26 @@ impl Cell for KeyText {
 type CellRenderer<'a, T> = Box<dyn Fn(&T, usize, Style) -> Text<'static> + 'a>;
 
 /// The columns of a table from left to right, each with what it shows of a row `T`.
-pub(super) struct Columns<'a, T> {
+pub(crate) struct Columns<'a, T> {
     style: Box<dyn Fn(&T) -> Style + 'a>,
     specs: Vec<Column>,
     cells: Vec<CellRenderer<'a, T>>,
 }
 
 impl<'a, T> Columns<'a, T> {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self::styled(|_| Style::new())
     }
 
     /// Starts a table whose rows have styles.
-    pub(super) fn styled(style: impl Fn(&T) -> Style + 'a) -> Self {
+    pub(crate) fn styled(style: impl Fn(&T) -> Style + 'a) -> Self {
         Self { style: Box::new(style), specs: Vec::new(), cells: Vec::new() }
     }
 
     /// Adds a column with its minimum and maximum width. A width of 0 hides the column.
     ///
     /// `cell` is called with a row and the actual width of the column.
-    pub(super) fn text<C: Cell>(
+    pub(crate) fn text<C: Cell>(
         mut self,
         title: &'static str,
         widths: [usize; 2],
@@ -142,7 +144,7 @@ impl<'a, T> Columns<'a, T> {
     }
 
     /// Adds a right-aligned column. See [`Self::text`] for the parameters.
-    pub(super) fn number<C: Cell>(
+    pub(crate) fn number<C: Cell>(
         self,
         title: &'static str,
         widths: [usize; 2],
@@ -155,13 +157,13 @@ impl<'a, T> Columns<'a, T> {
     }
 
     /// Returns the width of a column in an area, 0 if it is left out.
-    pub(super) fn width(&self, title: &str, area: Rect) -> usize {
+    pub(crate) fn width(&self, title: &str, area: Rect) -> usize {
         let widths = fit(&self.specs, area.width.saturating_sub(2));
         self.specs.iter().zip(widths).find(|(column, _)| column.title == title).map_or(0, |(_, width)| width.into())
     }
 
     /// Returns the titles as a line. `replace` gets each title and its width, and may return another text for it.
-    pub(super) fn titles(
+    pub(crate) fn titles(
         &self,
         total_width: u16,
         style: Style,
@@ -174,7 +176,7 @@ impl<'a, T> Columns<'a, T> {
     }
 
     /// Returns a row as a line.
-    pub(super) fn line(&self, total_width: u16, item: &T) -> Line<'static> {
+    pub(crate) fn line(&self, total_width: u16, item: &T) -> Line<'static> {
         let style = (self.style)(item);
         self.join_cells(total_width, |index, width| self.cells[index](item, width, style))
     }
@@ -201,7 +203,7 @@ impl<'a, T> Columns<'a, T> {
     }
 
     /// Draws rows of a pane below the column titles, with a pointer at the selected one.
-    pub(super) fn draw(&self, canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, T)>) {
+    pub(crate) fn draw(&self, canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, T)>) {
         let theme = scene.theme;
         let widths = fit(&self.specs, area.width.saturating_sub(2));
         let [pointer_area, table_area] = Layout::horizontal([Constraint::Length(1), Constraint::Fill(1)]).areas(area);
@@ -224,7 +226,7 @@ impl<'a, T> Columns<'a, T> {
             let row_area = Rect { y, height, ..area }.intersection(area);
             canvas.add_click_target(row_area, ClickTarget::Row(pane, row, Some(offset)));
 
-            let selection = pane::selection_style(scene, pane, row);
+            let selection = frame::selection_style(scene, pane, row);
             pointer_lines.push(Line::styled(if selection.is_some() { POINTER } else { " " }, theme.strong_accent));
             pointer_lines.extend((1..height).map(|_| Line::default()));
             if selection == Some(theme.selected) {
@@ -261,7 +263,7 @@ macro_rules! title {
         }
     };
 }
-pub(super) use title;
+pub(crate) use title;
 
 #[cfg(test)]
 mod tests {

@@ -7,7 +7,8 @@ use ratatui::{
     widgets::Sparkline,
 };
 
-use super::{Scene, canvas::Canvas, text};
+use super::{canvas::Canvas, text};
+use crate::view::Scene;
 use kadscope_engine::state::requests::ActivitySample;
 
 const MIN_CHART_WIDTH: u16 = 12;
@@ -34,7 +35,7 @@ enum MetricKind {
 }
 
 /// Draws as many charts as fit next to each other, in one line.
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
     let chart = |name, kind, style, sample| Chart { name, sample, kind, style };
     let charts = [

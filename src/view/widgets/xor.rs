@@ -9,7 +9,8 @@
 
 use ratatui::text::{Line, Span};
 
-use super::{Theme, bits, text};
+use super::{bits, text};
+use crate::view::Theme;
 use kadscope_engine::dht::{KEY_BITS, Position, pluralize};
 
 /// Bits shown at most: enough to tell the nodes of any real network apart.
@@ -17,13 +18,13 @@ const MAX_BITS: u16 = 32;
 
 /// A hash, and the name of the node or key that it belongs to.
 #[derive(Clone, Copy)]
-pub(super) struct Operand<'a> {
-    pub(super) name: &'a str,
-    pub(super) position: Position,
+pub(crate) struct Operand<'a> {
+    pub(crate) name: &'a str,
+    pub(crate) position: Position,
 }
 
 /// Returns both hashes, their XOR, and a last line that points to the first differing bit and ends with `conclusion`.
-pub(super) fn lines(theme: &Theme, operands: [Operand; 2], conclusion: &str, width: usize) -> Vec<Line<'static>> {
+pub(crate) fn lines(theme: &Theme, operands: [Operand; 2], conclusion: &str, width: usize) -> Vec<Line<'static>> {
     let [first, second] = operands;
     let label_width = text::width(first.name).max(text::width(second.name)).max("XOR".len()) + 2;
     let room = width.saturating_sub(label_width + 1);

@@ -1,16 +1,16 @@
 //! The names of peers on the screen.
 
-use super::Scene;
+use crate::view::Scene;
 use kadscope_engine::dht::{PeerId, list_names, short_id};
 
 /// Returns a peer's demo node name, if any, and the end of its peer ID. The local node is marked as such.
-pub(super) fn full(scene: &Scene, peer: &PeerId) -> String {
+pub(crate) fn full(scene: &Scene, peer: &PeerId) -> String {
     let name = full_unmarked(scene, peer);
     if *peer == scene.state.session.peer { format!("{name} (this node)") } else { name }
 }
 
 /// Returns a peer's demo node name, if any, and the end of its peer ID.
-pub(super) fn full_unmarked(scene: &Scene, peer: &PeerId) -> String {
+pub(crate) fn full_unmarked(scene: &Scene, peer: &PeerId) -> String {
     match scene.demo.name(peer) {
         Some(name) => format!("{name} {}", short_id(peer)),
         None => short_id(peer),
@@ -18,16 +18,16 @@ pub(super) fn full_unmarked(scene: &Scene, peer: &PeerId) -> String {
 }
 
 /// Returns the shortest name of a peer: that of its demo node, or else the end of its peer ID.
-pub(super) fn short(scene: &Scene, peer: &PeerId) -> String {
+pub(crate) fn short(scene: &Scene, peer: &PeerId) -> String {
     scene.demo.name(peer).unwrap_or_else(|| short_id(peer))
 }
 
 /// Returns the short names of up to `limit` peers, and the number of the others.
-pub(super) fn format_list(scene: &Scene, peers: &[PeerId], limit: usize) -> String {
+pub(crate) fn format_list(scene: &Scene, peers: &[PeerId], limit: usize) -> String {
     list_names(peers.iter().map(|peer| short(scene, peer)), limit, 0)
 }
 
 /// Returns the width of the longest name of a demo node, or of the title "peer".
-pub(super) fn demo_name_width(scene: &Scene) -> usize {
+pub(crate) fn demo_name_width(scene: &Scene) -> usize {
     format!("n{}", scene.demo.nodes.len().saturating_sub(1)).len().max("peer".len())
 }

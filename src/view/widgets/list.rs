@@ -8,24 +8,24 @@ use kadscope_engine::dht::pluralize;
 
 /// The visible rows.
 #[derive(PartialEq, Eq, Debug)]
-pub(super) struct RowWindow<T> {
+pub(crate) struct RowWindow<T> {
     /// The rows, ordered from top to bottom.
-    pub(super) rows: Vec<T>,
-    pub(super) overflow: Overflow,
+    pub(crate) rows: Vec<T>,
+    pub(crate) overflow: Overflow,
 }
 
 /// Where a list has rows that are not visible.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct Overflow {
-    pub(super) above: bool,
-    pub(super) below: bool,
+pub(crate) struct Overflow {
+    pub(crate) above: bool,
+    pub(crate) below: bool,
     /// The number of those rows, if it is known without walking the list.
-    pub(super) hidden: Option<usize>,
+    pub(crate) hidden: Option<usize>,
 }
 
 impl Overflow {
     /// Returns a hint such as `↓ 92 more`, unless all rows are visible.
-    pub(super) fn hint(self) -> Option<String> {
+    pub(crate) fn hint(self) -> Option<String> {
         let arrows = match (self.above, self.below) {
             (false, false) => return None,
             (true, false) => "↑",
@@ -36,7 +36,7 @@ impl Overflow {
     }
 
     /// Returns a note such as `92 rows omitted` for a list that cannot be scrolled, unless all rows are visible.
-    pub(super) fn omission_note(self) -> Option<String> {
+    pub(crate) fn omission_note(self) -> Option<String> {
         if !self.above && !self.below {
             return None;
         }
@@ -52,7 +52,7 @@ impl Overflow {
 /// the selected row or the first one.
 ///
 /// `before` must start next to the selected row and move away from it. `height_of` returns a row's number of lines.
-pub(super) fn window<T>(
+pub(crate) fn window<T>(
     before: impl Iterator<Item = T>,
     selected: Option<T>,
     after: impl Iterator<Item = T>,

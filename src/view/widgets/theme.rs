@@ -272,31 +272,31 @@ fn is_dark(color: Color) -> bool {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Theme {
     /// This node, the focus, and the path of a lookup.
-    pub(super) accent: Style,
+    pub(crate) accent: Style,
     /// The accent in bold: key names and the prompt.
-    pub(super) strong_accent: Style,
+    pub(crate) strong_accent: Style,
     /// Connected, responded, succeeded.
-    pub(super) good: Style,
+    pub(crate) good: Style,
     /// In flight, next, pending.
-    pub(super) active: Style,
+    pub(crate) active: Style,
     /// The key, and the peers that hold its value.
-    pub(super) mark: Style,
+    pub(crate) mark: Style,
     /// Failed, stopped.
-    pub(super) bad: Style,
+    pub(crate) bad: Style,
     /// Secondary text.
-    pub(super) quiet: Style,
+    pub(crate) quiet: Style,
     /// Borders and other lines.
-    pub(super) frame: Style,
+    pub(crate) frame: Style,
     /// Titles and names.
-    pub(super) strong: Style,
+    pub(crate) strong: Style,
     /// The selected row of the focused pane.
-    pub(super) selected: Style,
+    pub(crate) selected: Style,
     /// The selected row of a pane that does not have the focus.
-    pub(super) selected_unfocused: Style,
+    pub(crate) selected_unfocused: Style,
     /// Reversed text that must not be missed. It can be combined with a color.
-    pub(super) badge: Style,
-    pub(super) charset: Charset,
-    pub(super) has_color: bool,
+    pub(crate) badge: Style,
+    pub(crate) charset: Charset,
+    pub(crate) has_color: bool,
     text: Color,
     background: Color,
     /// Whether dimmed text is avoided.
@@ -358,7 +358,7 @@ impl Theme {
     }
 
     /// Returns whether the background is known to be light.
-    pub(super) fn is_light(&self) -> bool {
+    pub(crate) fn is_light(&self) -> bool {
         match self.background {
             Color::Reset => false,
             Color::Indexed(_) | Color::Rgb(..) => !is_dark(self.background),
@@ -389,7 +389,7 @@ impl Theme {
     }
 
     /// Applies the theme's text and background colors to all cells that have none.
-    pub(super) fn apply_default_colors(&self, buffer: &mut Buffer) {
+    pub(crate) fn apply_default_colors(&self, buffer: &mut Buffer) {
         if self.text == Color::Reset && self.background == Color::Reset {
             return;
         }

@@ -8,21 +8,23 @@ use ratatui::{
 };
 
 use super::{
-    Scene,
     canvas::{Canvas, padded, to_u16},
     layout,
     line::{self, Part, part},
     list::{self, Overflow, RowWindow},
     text,
 };
-use crate::ui::{ClickTarget, FUNCTION_KEY_VIEWS, Pane, Row, Rows};
+use crate::{
+    ui::{ClickTarget, FUNCTION_KEY_VIEWS, Pane, Row, Rows},
+    view::Scene,
+};
 
 /// In a small window, a pane that is lower than this has no frame, because its rows matter more.
 const MIN_FRAMED_HEIGHT: u16 = 5;
 
 /// The meanings of the glyphs in a pane, most important first.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Legend(Vec<LegendEntry>);
+pub(crate) struct Legend(Vec<LegendEntry>);
 
 #[derive(Clone, Debug)]
 struct LegendEntry {
@@ -33,34 +35,34 @@ struct LegendEntry {
 }
 
 impl Legend {
-    pub(super) fn push(&mut self, glyph: &'static str, style: Style, meaning: impl Into<String>) {
+    pub(crate) fn push(&mut self, glyph: &'static str, style: Style, meaning: impl Into<String>) {
         self.push_span(Span::styled(glyph, style), meaning);
     }
 
-    pub(super) fn push_span(&mut self, glyph: Span<'static>, meaning: impl Into<String>) {
+    pub(crate) fn push_span(&mut self, glyph: Span<'static>, meaning: impl Into<String>) {
         let meaning = meaning.into();
         self.0.push(LegendEntry { glyph, short_meaning: meaning.clone(), meaning });
     }
 
     /// Adds an entry with a long and a short wording.
-    pub(super) fn push_either(&mut self, glyph: &'static str, style: Style, [long, short]: [&str; 2]) {
+    pub(crate) fn push_either(&mut self, glyph: &'static str, style: Style, [long, short]: [&str; 2]) {
         let glyph = Span::styled(glyph, style);
         self.0.push(LegendEntry { glyph, meaning: long.to_owned(), short_meaning: short.to_owned() });
     }
 
     #[must_use]
-    pub(super) fn with(mut self, glyph: &'static str, style: Style, meaning: impl Into<String>) -> Self {
+    pub(crate) fn with(mut self, glyph: &'static str, style: Style, meaning: impl Into<String>) -> Self {
         self.push(glyph, style, meaning);
         self
     }
 
     /// Returns each glyph with its meaning.
-    pub(super) fn entries(&self) -> impl Iterator<Item = (&Span<'static>, &str)> {
+    pub(crate) fn entries(&self) -> impl Iterator<Item = (&Span<'static>, &str)> {
         self.0.iter().map(|entry| (&entry.glyph, entry.meaning.as_str()))
     }
 
     /// Returns as many entries as fit into `width` columns.
-    pub(super) fn to_line(&self, scene: &Scene, width: usize) -> Line<'static> {
+    pub(crate) fn to_line(&self, scene: &Scene, width: usize) -> Line<'static> {
         let entry_width = |meaning: &str| text::width(meaning) + 4;
         let is_short = self.0.iter().map(|entry| entry_width(&entry.meaning)).sum::<usize>() > width;
 
@@ -81,22 +83,22 @@ impl Legend {
 }
 
 /// Returns whether the arrow keys move the selection in this pane.
-pub(super) fn has_focus(scene: &Scene, pane: Pane) -> bool {
+pub(crate) fn has_focus(scene: &Scene, pane: Pane) -> bool {
     !scene.ui.focus().is_at_prompt() && scene.ui.pane() == pane && scene.ui.top_page().is_none()
 }
 
 /// Returns the line of the pane in which its selected row was clicked. The row stays in that line.
-pub(super) fn clicked_line(scene: &Scene, pane: Pane) -> Option<u16> {
+pub(crate) fn clicked_line(scene: &Scene, pane: Pane) -> Option<u16> {
     if scene.ui.pane() == pane { scene.ui.clicked_line() } else { None }
 }
 
 /// Returns the pane's filter, unless it is empty.
-pub(super) fn filter<'a>(scene: &Scene<'a>, pane: Pane) -> Option<&'a str> {
+pub(crate) fn filter<'a>(scene: &Scene<'a>, pane: Pane) -> Option<&'a str> {
     Some(scene.ui.filter_for(pane)).filter(|filter| !filter.is_empty())
 }
 
 /// Returns the style of a row if it is selected. An open bucket counts as selected, along with one of its peers.
-pub(super) fn selection_style(scene: &Scene, pane: Pane, row: Row) -> Option<Style> {
+pub(crate) fn selection_style(scene: &Scene, pane: Pane, row: Row) -> Option<Style> {
     let Scene { ui, theme, .. } = *scene;
     let is_selected = ui.selected_row(pane) == Some(row);
     let is_open_bucket = pane == Pane::Buckets && ui.open_bucket().map(Row::Bucket) == Some(row);
@@ -112,7 +114,7 @@ pub(super) fn selection_style(scene: &Scene, pane: Pane, row: Row) -> Option<Sty
 }
 
 /// Returns the rows that fit into an area below a line of column titles.
-pub(super) fn visible_rows<T>(scene: &Scene, pane: Pane, area: Rect, rows: Rows<T>) -> RowWindow<(Row, T)> {
+pub(crate) fn visible_rows<T>(scene: &Scene, pane: Pane, area: Rect, rows: Rows<T>) -> RowWindow<(Row, T)> {
     let is_at_selection = rows.current.as_ref().map(|(row, _)| *row) == scene.ui.selected_row(pane);
     let line = if is_at_selection { clicked_line(scene, pane) } else { None };
     let height = usize::from(area.height.saturating_sub(1));
@@ -120,7 +122,7 @@ pub(super) fn visible_rows<T>(scene: &Scene, pane: Pane, area: Rect, rows: Rows<
 }
 
 /// Draws the frame of a pane, and returns the area inside. The pane's function key is put in front of the title.
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, mut title: Vec<Part>) -> Rect {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, mut title: Vec<Part>) -> Rect {
     if let Some(filter) = filter(scene, pane) {
         title.insert(title.len().min(1), part(1, format!("/{}", text::escape(filter)), scene.theme.active));
     }
@@ -139,7 +141,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, m
 
 /// Whether a frame has the keyboard focus.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Emphasis {
+pub(crate) enum Emphasis {
     Normal,
     Focused,
 }
@@ -155,7 +157,7 @@ fn is_framed(canvas: &Canvas, area: Rect) -> bool {
 }
 
 /// Draws a frame with a title, unless the window is too small for one, and returns the area inside.
-pub(super) fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene, emphasis: Emphasis, title: Vec<Part>) -> Rect {
+pub(crate) fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene, emphasis: Emphasis, title: Vec<Part>) -> Rect {
     if !is_framed(canvas, area) {
         return area;
     }
@@ -175,14 +177,14 @@ pub(super) fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene, emphasi
 }
 
 /// Writes text with a blank on each side into the top or bottom border of a frame.
-pub(super) fn print_on_border(canvas: &mut Canvas, frame: Rect, x: u16, y: u16, mut spans: Vec<Span>) {
+pub(crate) fn print_on_border(canvas: &mut Canvas, frame: Rect, x: u16, y: u16, mut spans: Vec<Span>) {
     spans.insert(0, Span::raw(" "));
     spans.push(Span::raw(" "));
     canvas.print(padded(frame), x, y, &spans);
 }
 
 /// Writes a legend and a scroll hint into the bottom border of a frame.
-pub(super) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend: &Legend, overflow: Overflow) {
+pub(crate) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend: &Legend, overflow: Overflow) {
     if !is_framed(canvas, area) || area.width < 20 {
         return;
     }
@@ -198,7 +200,7 @@ pub(super) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend
 }
 
 /// Draws a horizontal rule with an optional title in the first line of `area`. In a frame, it joins both sides.
-pub(super) fn draw_divider(canvas: &mut Canvas, area: Rect, scene: &Scene, title: Vec<Span>) {
+pub(crate) fn draw_divider(canvas: &mut Canvas, area: Rect, scene: &Scene, title: Vec<Span>) {
     if area.is_empty() {
         return;
     }
@@ -223,20 +225,20 @@ pub(super) fn draw_divider(canvas: &mut Canvas, area: Rect, scene: &Scene, title
 
 /// How much of a list a filter has searched.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Searched {
+pub(crate) enum Searched {
     All,
     /// The list is too long to be searched for every frame.
     AroundSelection,
 }
 
 impl Searched {
-    pub(super) fn new(rows: usize, limit: usize) -> Self {
+    pub(crate) fn new(rows: usize, limit: usize) -> Self {
         if rows > limit { Self::AroundSelection } else { Self::All }
     }
 }
 
 /// Says that no row matches the filter. `noun` names one row.
-pub(super) fn draw_no_match(canvas: &mut Canvas, area: Rect, scene: &Scene, noun: &str, searched: Searched) {
+pub(crate) fn draw_no_match(canvas: &mut Canvas, area: Rect, scene: &Scene, noun: &str, searched: Searched) {
     let scope = match searched {
         Searched::All => "",
         Searched::AroundSelection => " near the selected row",
@@ -247,7 +249,7 @@ pub(super) fn draw_no_match(canvas: &mut Canvas, area: Rect, scene: &Scene, noun
 }
 
 /// Writes a wrapped message, such as the reason why a pane is empty. Returns the number of its lines.
-pub(super) fn draw_message(canvas: &mut Canvas, area: Rect, style: Style, message: &str) -> u16 {
+pub(crate) fn draw_message(canvas: &mut Canvas, area: Rect, style: Style, message: &str) -> u16 {
     let area = padded(area);
     let lines = text::wrap_limited(message, area.width.into(), area.height.into());
     let height = to_u16(lines.len());

@@ -10,8 +10,10 @@ use ratatui::{
     widgets::{Paragraph, Widget},
 };
 
-use super::{Theme, draw};
-use crate::ui::ClickTarget;
+use crate::{
+    ui::ClickTarget,
+    view::{Theme, draw},
+};
 
 /// What the event loop needs to know about a frame after drawing it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -31,26 +33,26 @@ impl FrameInfo {
     }
 }
 
-pub(super) struct Canvas<'a, 'b> {
-    pub(super) frame: &'a mut Frame<'b>,
-    pub(super) drawn: FrameInfo,
+pub(crate) struct Canvas<'a, 'b> {
+    pub(crate) frame: &'a mut Frame<'b>,
+    pub(crate) drawn: FrameInfo,
 }
 
 impl<'a, 'b> Canvas<'a, 'b> {
-    pub(super) fn new(frame: &'a mut Frame<'b>) -> Self {
+    pub(crate) fn new(frame: &'a mut Frame<'b>) -> Self {
         Self { frame, drawn: FrameInfo::default() }
     }
 
-    pub(super) fn render_widget(&mut self, widget: impl Widget, area: Rect) {
+    pub(crate) fn render_widget(&mut self, widget: impl Widget, area: Rect) {
         self.frame.render_widget(widget, area);
     }
 
-    pub(super) fn write_lines(&mut self, area: Rect, lines: Vec<Line>) {
+    pub(crate) fn write_lines(&mut self, area: Rect, lines: Vec<Line>) {
         self.render_widget(Paragraph::new(lines), area);
     }
 
     /// Writes lines at the top of an area, and returns the area below them.
-    pub(super) fn write_above(&mut self, area: Rect, lines: Vec<Line>) -> Rect {
+    pub(crate) fn write_above(&mut self, area: Rect, lines: Vec<Line>) -> Rect {
         let (top, rest) = split_top(area, to_u16(lines.len()));
         self.write_lines(top, lines);
         rest
@@ -59,7 +61,7 @@ impl<'a, 'b> Canvas<'a, 'b> {
     /// Writes spans from a cell to the right, replacing the styles there. Nothing is written outside of `clip`.
     ///
     /// Returns the area of the text.
-    pub(super) fn print(&mut self, clip: Rect, x: u16, y: u16, spans: &[Span]) -> Rect {
+    pub(crate) fn print(&mut self, clip: Rect, x: u16, y: u16, spans: &[Span]) -> Rect {
         let clip = clip.intersection(self.frame.area());
         let mut end = x;
         if clip.contains(Position::new(x, y)) {
@@ -73,12 +75,12 @@ impl<'a, 'b> Canvas<'a, 'b> {
     }
 
     /// Replaces all styles in an area. Reversing several colors instead would produce stripes.
-    pub(super) fn replace_style(&mut self, area: Rect, style: Style) {
+    pub(crate) fn replace_style(&mut self, area: Rect, style: Style) {
         self.frame.buffer_mut().set_style(area, Style::reset().patch(style));
     }
 
     /// Turns everything in an area into secondary text, which is less prominent but still readable.
-    pub(super) fn dim(&mut self, area: Rect, theme: &Theme) {
+    pub(crate) fn dim(&mut self, area: Rect, theme: &Theme) {
         let area = area.intersection(self.frame.area());
         let buffer = self.frame.buffer_mut();
         for position in area.positions() {
@@ -90,18 +92,18 @@ impl<'a, 'b> Canvas<'a, 'b> {
     }
 
     /// Adds a click target on top of the earlier ones.
-    pub(super) fn add_click_target(&mut self, area: Rect, target: ClickTarget) {
+    pub(crate) fn add_click_target(&mut self, area: Rect, target: ClickTarget) {
         self.drawn.click_targets.push((area, target));
     }
 }
 
 /// Converts a length to screen coordinates, saturating at their maximum.
-pub(super) fn to_u16(length: usize) -> u16 {
+pub(crate) fn to_u16(length: usize) -> u16 {
     u16::try_from(length).unwrap_or(u16::MAX)
 }
 
 /// Splits an area into its first `height` lines and the rest.
-pub(super) fn split_top(area: Rect, height: u16) -> (Rect, Rect) {
+pub(crate) fn split_top(area: Rect, height: u16) -> (Rect, Rect) {
     let height = height.min(area.height);
     let top = Rect { height, ..area };
     let rest = Rect { y: area.y + height, height: area.height - height, ..area };
@@ -109,7 +111,7 @@ pub(super) fn split_top(area: Rect, height: u16) -> (Rect, Rect) {
 }
 
 /// Splits an area into its first `width` columns and the rest.
-pub(super) fn split_left(area: Rect, width: u16) -> (Rect, Rect) {
+pub(crate) fn split_left(area: Rect, width: u16) -> (Rect, Rect) {
     let width = width.min(area.width);
     let left = Rect { width, ..area };
     let rest = Rect { x: area.x + width, width: area.width - width, ..area };
@@ -117,18 +119,18 @@ pub(super) fn split_left(area: Rect, width: u16) -> (Rect, Rect) {
 }
 
 /// Returns an area without its first and last column.
-pub(super) fn padded(area: Rect) -> Rect {
+pub(crate) fn padded(area: Rect) -> Rect {
     if area.width < 4 { area } else { Rect { x: area.x + 1, width: area.width - 2, ..area } }
 }
 
-pub(super) fn render(width: u16, height: u16, draw: impl FnOnce(&mut Frame)) -> Buffer {
+pub(crate) fn render(width: u16, height: u16, draw: impl FnOnce(&mut Frame)) -> Buffer {
     let Ok(mut terminal) = Terminal::new(TestBackend::new(width, height));
     let Ok(frame) = terminal.draw(draw);
     frame.buffer.clone()
 }
 
 /// Renders a drawing as lines, so that it can be scrolled as a part of a page.
-pub(super) fn render_lines(width: u16, height: u16, draw: impl FnOnce(&mut Canvas, Rect)) -> Vec<Line<'static>> {
+pub(crate) fn render_lines(width: u16, height: u16, draw: impl FnOnce(&mut Canvas, Rect)) -> Vec<Line<'static>> {
     let buffer = render(width, height, |frame| draw(&mut Canvas::new(frame), Rect::new(0, 0, width, height)));
     let to_span = |cell: &Cell| Span::styled(cell.symbol().to_owned(), cell.style());
     buffer.content.chunks(usize::from(width.max(1))).map(|row| row.iter().map(to_span).collect()).collect()

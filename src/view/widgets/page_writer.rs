@@ -7,43 +7,46 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{Scene, Theme, text};
-use crate::ui::Row;
+use super::text;
+use crate::{
+    ui::Row,
+    view::{Scene, Theme},
+};
 
 /// The width of the labels of facts, unless the page is very narrow.
-pub(super) const LABEL_WIDTH: usize = 22;
+pub(crate) const LABEL_WIDTH: usize = 22;
 
-pub(super) struct PageWriter {
-    pub(super) lines: Vec<Line<'static>>,
+pub(crate) struct PageWriter {
+    pub(crate) lines: Vec<Line<'static>>,
     /// The selectable rows, each with the range of its lines.
-    pub(super) rows: Vec<(Row, Range<usize>)>,
-    pub(super) width: usize,
+    pub(crate) rows: Vec<(Row, Range<usize>)>,
+    pub(crate) width: usize,
     theme: Theme,
 }
 
 impl PageWriter {
-    pub(super) fn new(scene: &Scene, width: u16) -> Self {
+    pub(crate) fn new(scene: &Scene, width: u16) -> Self {
         Self { lines: Vec::new(), rows: Vec::new(), width: width.into(), theme: *scene.theme }
     }
 
     /// Adds a selectable row. Its lines are not wrapped.
-    pub(super) fn row(&mut self, row: Row, lines: Vec<Line<'static>>) {
+    pub(crate) fn row(&mut self, row: Row, lines: Vec<Line<'static>>) {
         let start = self.lines.len();
         self.lines.extend(lines);
         self.rows.push((row, start..self.lines.len()));
     }
 
     /// Adds a line without wrapping it.
-    pub(super) fn line(&mut self, line: Line<'static>) {
+    pub(crate) fn line(&mut self, line: Line<'static>) {
         self.lines.push(line);
     }
 
-    pub(super) fn blank_line(&mut self) {
+    pub(crate) fn blank_line(&mut self) {
         self.lines.push(Line::default());
     }
 
     /// Starts a section: a blank line, and the title followed by a rule.
-    pub(super) fn heading(&mut self, title: &str) {
+    pub(crate) fn heading(&mut self, title: &str) {
         if !self.lines.is_empty() {
             self.blank_line();
         }
@@ -55,29 +58,29 @@ impl PageWriter {
     }
 
     /// Adds a paragraph, wrapped to the width of the page.
-    pub(super) fn paragraph(&mut self, paragraph: &str) {
+    pub(crate) fn paragraph(&mut self, paragraph: &str) {
         self.lines.extend(text::wrap_escaped(paragraph, self.width));
     }
 
     /// Adds a label, and a wrapped text beside it.
-    pub(super) fn field(&mut self, label: &str, value: &str) {
+    pub(crate) fn field(&mut self, label: &str, value: &str) {
         self.field_lines(label, text::wrap_escaped(value, self.value_width()));
     }
 
     /// Adds a command, key or term, and its explanation beside it.
-    pub(super) fn definition(&mut self, term: &str, explanation: &str) {
+    pub(crate) fn definition(&mut self, term: &str, explanation: &str) {
         self.labeled(term, self.theme.accent, text::wrap_escaped(explanation, self.value_width()));
     }
 
     /// Adds a fact if there is a value.
-    pub(super) fn optional_field(&mut self, label: &str, value: Option<impl Display>) {
+    pub(crate) fn optional_field(&mut self, label: &str, value: Option<impl Display>) {
         if let Some(value) = value {
             self.field(label, &value.to_string());
         }
     }
 
     /// Adds a label, and one item per line beside it.
-    pub(super) fn list(&mut self, label: &str, items: &[impl Display]) {
+    pub(crate) fn list(&mut self, label: &str, items: &[impl Display]) {
         if items.is_empty() {
             self.field(label, "none");
         }
@@ -87,7 +90,7 @@ impl PageWriter {
     }
 
     /// Adds a label, and lines beside it that are not wrapped.
-    pub(super) fn field_lines(&mut self, label: &str, lines: Vec<Line<'static>>) {
+    pub(crate) fn field_lines(&mut self, label: &str, lines: Vec<Line<'static>>) {
         self.labeled(label, self.theme.quiet, lines);
     }
 

@@ -12,7 +12,7 @@ use kadscope_engine::dht::CaptionSpan;
 const PARAGRAPH_PREFIX: &str = "p ";
 
 /// Splits a paragraph, which must be a single line, into styled spans.
-pub(super) fn parse(paragraph: &str) -> Vec<CaptionSpan> {
+pub(crate) fn parse(paragraph: &str) -> Vec<CaptionSpan> {
     let source = format!("{PARAGRAPH_PREFIX}{paragraph}");
     let mut builder = SpanBuilder {
         source: &source,
@@ -59,7 +59,7 @@ pub(super) fn parse(paragraph: &str) -> Vec<CaptionSpan> {
 }
 
 /// Returns whether a URL may be the target of a link. Other schemes could run scripts or open local files.
-pub(super) fn is_web_url(url: &str) -> bool {
+pub(crate) fn is_web_url(url: &str) -> bool {
     url.split_once("://").is_some_and(|(scheme, _)| matches!(&*scheme.to_ascii_lowercase(), "http" | "https"))
 }
 

@@ -7,25 +7,25 @@ use ratatui::{
 
 use super::text;
 
-pub(super) struct Part {
+pub(crate) struct Part {
     /// The part with the highest number is dropped first.
-    pub(super) priority: u8,
-    pub(super) spans: Vec<Span<'static>>,
+    pub(crate) priority: u8,
+    pub(crate) spans: Vec<Span<'static>>,
 }
 
 impl Part {
-    pub(super) fn width(&self) -> usize {
+    pub(crate) fn width(&self) -> usize {
         self.spans.iter().map(Span::width).sum()
     }
 }
 
 /// Returns a part with a single style.
-pub(super) fn part(priority: u8, text: impl Into<String>, style: Style) -> Part {
+pub(crate) fn part(priority: u8, text: impl Into<String>, style: Style) -> Part {
     Part { priority, spans: vec![Span::styled(text.into(), style)] }
 }
 
 /// Joins as many parts as fit into `width` columns, in their order. The last remaining part is truncated if necessary.
-pub(super) fn fit(mut parts: Vec<Part>, separator: &Span<'static>, width: usize) -> Line<'static> {
+pub(crate) fn fit(mut parts: Vec<Part>, separator: &Span<'static>, width: usize) -> Line<'static> {
     let mut used: usize = parts.iter().map(|part| part.width() + separator.width()).sum();
     while used > width + separator.width() && parts.len() > 1 {
         let least_important = (0..parts.len()).max_by_key(|index| parts[*index].priority).unwrap_or(0);
@@ -43,7 +43,7 @@ pub(super) fn fit(mut parts: Vec<Part>, separator: &Span<'static>, width: usize)
 }
 
 /// Shortens a line to `width` columns. It ends with an ellipsis if anything was removed.
-pub(super) fn truncate(mut line: Line<'static>, width: usize) -> Line<'static> {
+pub(crate) fn truncate(mut line: Line<'static>, width: usize) -> Line<'static> {
     if line.width() <= width {
         return line;
     }
@@ -63,7 +63,7 @@ pub(super) fn truncate(mut line: Line<'static>, width: usize) -> Line<'static> {
 }
 
 /// Puts a label in front of the first line, and indents the other lines by `indent` columns.
-pub(super) fn hanging_indent(
+pub(crate) fn hanging_indent(
     label: &str,
     indent: usize,
     style: Style,

@@ -8,7 +8,7 @@ use ratatui::{
 };
 
 /// Wraps a notice into at most `max_lines` lines, after the glyph for its tone.
-pub(super) fn notice_lines(
+pub(crate) fn notice_lines(
     theme: &Theme,
     message: &str,
     tone: Tone,
@@ -23,7 +23,7 @@ pub(super) fn notice_lines(
     marked_lines(&Span::styled(tone.symbol(), glyph_style), message, style, width, max_lines)
 }
 
-pub(super) fn marked_lines(
+pub(crate) fn marked_lines(
     glyph: &Span,
     message: &str,
     style: Style,

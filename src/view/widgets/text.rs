@@ -10,17 +10,17 @@ use kadscope_engine::{
     state::DemoNetwork,
 };
 
-pub(super) use kadscope_engine::dht::{format_long_duration, format_session_time, format_short_duration};
+pub(crate) use kadscope_engine::dht::{format_long_duration, format_session_time, format_short_duration};
 
 /// Returns the first of several sentences, without its period.
-pub(super) fn first_sentence(text: &str) -> &str {
+pub(crate) fn first_sentence(text: &str) -> &str {
     let end = text.as_bytes().windows(2).position(|pair| pair == b". ");
     &text[..end.unwrap_or(text.len())]
 }
 
 /// Escapes control, bidirectional and invisible characters (`\n`, `\u{202e}`): text from other peers must neither control
 /// the terminal nor hide anything.
-pub(super) fn escape(text: &str) -> Cow<'_, str> {
+pub(crate) fn escape(text: &str) -> Cow<'_, str> {
     if text.bytes().all(|byte| (b' '..=b'~').contains(&byte)) || !text.chars().any(needs_escaping) {
         return Cow::Borrowed(text);
     }
@@ -51,7 +51,7 @@ pub(crate) fn width(text: &str) -> usize {
 }
 
 /// Truncates a text to `max_width` columns, ending it with an ellipsis. The rest of the text is never examined.
-pub(super) fn truncate(text: &str, max_width: usize) -> Cow<'_, str> {
+pub(crate) fn truncate(text: &str, max_width: usize) -> Cow<'_, str> {
     let end = prefix_len(text, max_width);
     if end == text.len() {
         return Cow::Borrowed(text);
@@ -61,17 +61,17 @@ pub(super) fn truncate(text: &str, max_width: usize) -> Cow<'_, str> {
 }
 
 /// Escapes a text and truncates it at the end.
-pub(super) fn escape_truncated(text: &str, max_width: usize) -> String {
+pub(crate) fn escape_truncated(text: &str, max_width: usize) -> String {
     truncate(&escape(text), max_width).into_owned()
 }
 
 /// Escapes a key and truncates it in the middle.
-pub(super) fn escape_key(key: &str, max_width: usize) -> String {
+pub(crate) fn escape_key(key: &str, max_width: usize) -> String {
     truncate_middle(&escape(key), max_width).into_owned()
 }
 
 /// Replaces the middle of a long text with an ellipsis, so that keys with a common prefix remain distinguishable.
-pub(super) fn truncate_middle(text: &str, max_width: usize) -> Cow<'_, str> {
+pub(crate) fn truncate_middle(text: &str, max_width: usize) -> Cow<'_, str> {
     if max_width < 5 || prefix_len(text, max_width) == text.len() {
         return truncate(text, max_width);
     }
@@ -90,7 +90,7 @@ pub(super) fn truncate_middle(text: &str, max_width: usize) -> Cow<'_, str> {
 }
 
 /// Returns one bar per column, scaled to the greatest value, and a blank where there is none.
-pub(super) fn sparkline(columns: impl Iterator<Item = Option<u64>>) -> String {
+pub(crate) fn sparkline(columns: impl Iterator<Item = Option<u64>>) -> String {
     const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let columns: Vec<_> = columns.collect();
     let max_value = columns.iter().flatten().max().copied().unwrap_or(0).max(1);
@@ -103,13 +103,13 @@ pub(super) fn sparkline(columns: impl Iterator<Item = Option<u64>>) -> String {
 }
 
 /// Returns a [`sparkline`] of durations.
-pub(super) fn duration_sparkline<'a>(times: impl Iterator<Item = Option<&'a Duration>>) -> String {
+pub(crate) fn duration_sparkline<'a>(times: impl Iterator<Item = Option<&'a Duration>>) -> String {
     sparkline(times.map(|time| time.map(|time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX))))
 }
 
 /// Converts the length of a bar, which is already rounded, to columns.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a few columns")]
-pub(super) fn bar_columns(length: f64) -> usize {
+pub(crate) fn bar_columns(length: f64) -> usize {
     length as usize
 }
 
@@ -146,7 +146,7 @@ fn fitting_prefix(text: &str, max_width: usize) -> FittingPrefix {
 }
 
 /// Breaks a text into lines of at most `max_width` columns, between words; a word that is longer is broken too.
-pub(super) fn wrap(text: &str, max_width: usize) -> Vec<String> {
+pub(crate) fn wrap(text: &str, max_width: usize) -> Vec<String> {
     let max_width = max_width.max(1);
     let mut lines = Vec::new();
     let mut line = String::new();
@@ -185,12 +185,12 @@ pub(super) fn wrap(text: &str, max_width: usize) -> Vec<String> {
 }
 
 /// Escapes a text and wraps it into lines of at most `max_width` columns.
-pub(super) fn wrap_escaped(text: &str, max_width: usize) -> Vec<Line<'static>> {
+pub(crate) fn wrap_escaped(text: &str, max_width: usize) -> Vec<Line<'static>> {
     wrap(&escape(text), max_width).into_iter().map(Line::from).collect()
 }
 
 /// Breaks a text into at most `max_lines` lines, with an ellipsis if it is longer.
-pub(super) fn wrap_limited(text: &str, max_width: usize, max_lines: usize) -> Vec<String> {
+pub(crate) fn wrap_limited(text: &str, max_width: usize, max_lines: usize) -> Vec<String> {
     let mut lines = wrap(text, max_width);
     if lines.len() > max_lines {
         lines.truncate(max_lines);
@@ -203,13 +203,13 @@ pub(super) fn wrap_limited(text: &str, max_width: usize, max_lines: usize) -> Ve
 
 /// Returns at least as much of a text as fits into `lines` lines, with some reserve for combining marks, which take no
 /// column. A result that exceeds these lines shows that the text continues.
-pub(super) fn visible_prefix(text: &str, max_width: usize, lines: usize) -> &str {
+pub(crate) fn visible_prefix(text: &str, max_width: usize, lines: usize) -> &str {
     let max_chars = (max_width + 1).saturating_mul(lines + 1).saturating_mul(2);
     text.char_indices().nth(max_chars).map_or(text, |(end, _)| &text[..end])
 }
 
 /// Returns how long ago something was, rounded, so that an idle screen rarely changes. `None` means just now.
-pub(super) fn format_age(then: Timestamp, now: Timestamp) -> Option<String> {
+pub(crate) fn format_age(then: Timestamp, now: Timestamp) -> Option<String> {
     match now.since(then).as_secs() {
         0..5 => None,
         seconds @ 5..60 => Some(format!("{} s", seconds / 5 * 5)),
@@ -218,7 +218,7 @@ pub(super) fn format_age(then: Timestamp, now: Timestamp) -> Option<String> {
 }
 
 /// Formats a configured interval without rounding it, such as `2 days` or `1 min 30 s`.
-pub(super) fn format_interval(interval: Duration) -> String {
+pub(crate) fn format_interval(interval: Duration) -> String {
     let compact = humantime::format_duration(interval).to_string();
     let parts = compact.split(' ').map(|part| {
         let (number, unit) = part.split_at(part.find(char::is_alphabetic).unwrap_or(part.len()));
@@ -228,18 +228,18 @@ pub(super) fn format_interval(interval: Duration) -> String {
 }
 
 /// Formats an age as `40 s ago` or `just now`.
-pub(super) fn format_ago(then: Timestamp, now: Timestamp) -> String {
+pub(crate) fn format_ago(then: Timestamp, now: Timestamp) -> String {
     format_age(then, now).map_or_else(|| "just now".to_owned(), |age| format!("{age} ago"))
 }
 
 /// Returns how long the session has lasted, rounded to minutes or more. `None` means less than a minute.
-pub(super) fn format_uptime(now: Timestamp) -> Option<String> {
+pub(crate) fn format_uptime(now: Timestamp) -> Option<String> {
     let seconds = now.since(Timestamp::default()).as_secs();
     (seconds >= 60).then(|| format_long_duration(seconds))
 }
 
 /// Returns the share of the keyspace that a bucket covers: half of it for bucket 0, and half as much for each next one.
-pub(super) fn format_keyspace_share(cpl: u16) -> String {
+pub(crate) fn format_keyspace_share(cpl: u16) -> String {
     match cpl {
         0 => "50%".to_owned(),
         1 => "25%".to_owned(),
@@ -250,7 +250,7 @@ pub(super) fn format_keyspace_share(cpl: u16) -> String {
 }
 
 /// Returns how many demo nodes have been started.
-pub(super) fn format_startup_progress(demo: &DemoNetwork) -> String {
+pub(crate) fn format_startup_progress(demo: &DemoNetwork) -> String {
     format!("starting node {} of {}", (demo.started_count + 1).min(demo.initial_size), demo.initial_size)
 }
 

@@ -9,15 +9,17 @@ use ratatui::{
 };
 
 use super::{
-    Scene,
     canvas::{Canvas, to_u16},
     list::Overflow,
 };
-use crate::ui::{ClickTarget, Row};
+use crate::{
+    ui::{ClickTarget, Row},
+    view::Scene,
+};
 
 #[derive(Clone, Copy)]
-pub(super) struct Scrolled {
-    pub(super) first_line: usize,
+pub(crate) struct Scrolled {
+    pub(crate) first_line: usize,
     /// The first line when the page is scrolled to its end.
     max_first_line: usize,
     /// The first line that the selected row alone would lead to.
@@ -27,7 +29,7 @@ pub(super) struct Scrolled {
 
 impl Scrolled {
     /// Returns the position of a page with `line_count` lines, of which `selected` belong to the selected row.
-    pub(super) fn new(scene: &Scene, line_count: usize, selected: Option<Range<usize>>, height: u16) -> Self {
+    pub(crate) fn new(scene: &Scene, line_count: usize, selected: Option<Range<usize>>, height: u16) -> Self {
         let height = usize::from(height);
         let max_first_line = line_count.saturating_sub(height);
         let clicked_line = scene.ui.pages().last().and_then(|page| page.clicked_line);
@@ -42,7 +44,7 @@ impl Scrolled {
     }
 
     /// Makes the lines of a row clickable, and highlights them if the row is selected.
-    pub(super) fn add_row(&self, canvas: &mut Canvas, area: Rect, scene: &Scene, row: Row, lines: Range<usize>) {
+    pub(crate) fn add_row(&self, canvas: &mut Canvas, area: Rect, scene: &Scene, row: Row, lines: Range<usize>) {
         let visible = lines.start.max(self.first_line)..lines.end.min(self.first_line + self.height);
         if visible.is_empty() {
             return;
@@ -63,7 +65,7 @@ impl Scrolled {
     }
 
     /// Draws the scrollbar if one is needed, and reports the scroll limit. Returns where lines are hidden.
-    pub(super) fn finish(&self, canvas: &mut Canvas, scrollbar_area: Rect, scene: &Scene) -> Overflow {
+    pub(crate) fn finish(&self, canvas: &mut Canvas, scrollbar_area: Rect, scene: &Scene) -> Overflow {
         canvas.drawn.max_scroll = to_u16(self.max_first_line - self.anchor);
 
         let area = scrollbar_area.intersection(canvas.frame.area());

@@ -1,6 +1,7 @@
 //! The state of a query as a glyph, a few words or a whole result.
 
-use super::{Scene, canvas::Canvas, names, text};
+use super::{canvas::Canvas, names, text};
+use crate::view::Scene;
 use kadscope_engine::{
     command::ScriptVariable,
     dht::{Kind, PeerId, SignedValue, describe_record_value, format_peer_count, pluralize},
@@ -18,7 +19,7 @@ const SPINNER_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_NAMED_NEXT: usize = 4;
 
 /// Returns a spinner for a running query, and otherwise a glyph for its state.
-pub(super) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
+pub(crate) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
     let theme = scene.theme;
     match (&query.finished, &query.verdict) {
         (None, _) if scene.state.paused.is_some() => Span::styled("‖", theme.active),
@@ -33,7 +34,7 @@ pub(super) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
 }
 
 /// Returns the complete result of a query, or its progress while it runs.
-pub(super) fn outcome(scene: &Scene, query: &Query) -> String {
+pub(crate) fn outcome(scene: &Scene, query: &Query) -> String {
     match &query.verdict {
         Some(verdict) => text::escape(&format!("{}{}", verdict.text, query.late_responses_suffix())).into_owned(),
         None if query.requests == 0 && query.finished.is_none() => "starting…".to_owned(),
@@ -42,7 +43,7 @@ pub(super) fn outcome(scene: &Scene, query: &Query) -> String {
 }
 
 /// Returns a query's progress or result in a few words.
-pub(super) fn summary(scene: &Scene, query: &Query) -> String {
+pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
     if matches!(scene.quiz(), Some(ScriptVariable::Holders | ScriptVariable::Asked | ScriptVariable::K)) {
         return String::new();
     }
@@ -116,7 +117,7 @@ fn short_result(scene: &Scene, query: &Query) -> String {
 }
 
 /// Requests further frames if a query's spinner is turning.
-pub(super) fn animate_if_running(canvas: &mut Canvas, scene: &Scene, query: &Query) {
+pub(crate) fn animate_if_running(canvas: &mut Canvas, scene: &Scene, query: &Query) {
     let is_time_passing = scene.ui.playback().is_none_or(|replay| replay.is_playing);
     canvas.drawn.is_animated |= query.finished.is_none() && scene.state.paused.is_none() && is_time_passing;
 }
@@ -124,7 +125,7 @@ pub(super) fn animate_if_running(canvas: &mut Canvas, scene: &Scene, query: &Que
 /// Returns the peers that the next step of a paused query contacts, closest first.
 ///
 /// They are unknown with disjoint paths, and until all responses of the last step have arrived.
-pub(super) fn next_peers(scene: &Scene, query: &Query) -> Vec<PeerId> {
+pub(crate) fn next_peers(scene: &Scene, query: &Query) -> Vec<PeerId> {
     let is_predictable = !scene.state.session.disjoint_paths && !scene.hides_next_step();
     let is_paused = scene.state.paused.is_some() && query.finished.is_none();
     let has_all_responses = query.lookup().is_some_and(|lookup| lookup.awaited_responses(scene.now) == 0);

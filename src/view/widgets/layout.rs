@@ -9,7 +9,7 @@ const MIN_SIZE_FOR_ALL_PANES: Size = Size::new(80, 20);
 /// The smallest window that shows anything but a request to enlarge it.
 const MIN_SIZE: Size = Size::new(20, 5);
 /// The two borders of a pane, and its column titles.
-pub(super) const TABLE_OVERHEAD: u16 = 3;
+pub(crate) const TABLE_OVERHEAD: u16 = 3;
 /// The routing table never pushes the Peers pane below this number of peers.
 const MIN_VISIBLE_PEERS: u16 = 3;
 /// Below this height, a script's card takes the lines of the footer and of the notices.
@@ -17,46 +17,46 @@ const MIN_HEIGHT_FOR_CARD_AND_FOOTER: u16 = 30;
 
 /// The heights that depend on what is shown, in lines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct Heights {
-    pub(super) header: u16,
+pub(crate) struct Heights {
+    pub(crate) header: u16,
     /// The card with a script's caption, or 0 if there is none.
-    pub(super) card: u16,
+    pub(crate) card: u16,
     /// The newest notice, which must not be cut off.
-    pub(super) notice: u16,
+    pub(crate) notice: u16,
 }
 
 /// The areas of the screen, from top to bottom. An area that is not shown is empty.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct Areas {
-    pub(super) header: Rect,
+pub(crate) struct Areas {
+    pub(crate) header: Rect,
     /// The row of tabs in a window that shows one pane at a time.
-    pub(super) tabs: Rect,
-    pub(super) card: Rect,
+    pub(crate) tabs: Rect,
+    pub(crate) card: Rect,
     /// The panes, or the page that covers them.
-    pub(super) body: Rect,
+    pub(crate) body: Rect,
     /// The notices and the prompt. If the window shows all panes, this includes a frame.
-    pub(super) console: Rect,
-    pub(super) footer: Rect,
+    pub(crate) console: Rect,
+    pub(crate) footer: Rect,
 }
 
 /// The three panes above the command line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct PaneAreas {
-    pub(super) peers: Rect,
-    pub(super) buckets: Rect,
-    pub(super) queries: Rect,
+pub(crate) struct PaneAreas {
+    pub(crate) peers: Rect,
+    pub(crate) buckets: Rect,
+    pub(crate) queries: Rect,
 }
 
-pub(super) fn is_too_small(window: Rect) -> bool {
+pub(crate) fn is_too_small(window: Rect) -> bool {
     window.width < MIN_SIZE.width || window.height < MIN_SIZE.height
 }
 
-pub(super) fn shows_all_panes(window: Rect) -> bool {
+pub(crate) fn shows_all_panes(window: Rect) -> bool {
     window.width >= MIN_SIZE_FOR_ALL_PANES.width && window.height >= MIN_SIZE_FOR_ALL_PANES.height
 }
 
 impl Areas {
-    pub(super) fn new(window: Rect, heights: Heights) -> Self {
+    pub(crate) fn new(window: Rect, heights: Heights) -> Self {
         if shows_all_panes(window) { Self::large(window, heights) } else { Self::small(window, heights) }
     }
 
@@ -104,12 +104,12 @@ impl Areas {
 
 impl PaneAreas {
     /// Returns the width of the left column.
-    pub(super) fn left_width(body: Rect) -> u16 {
+    pub(crate) fn left_width(body: Rect) -> u16 {
         (body.width.saturating_mul(77) / 200).clamp(30, 56)
     }
 
     /// Gives the routing table the `table_height` that it needs, and the Peers pane the rest of the left column.
-    pub(super) fn new(body: Rect, peer_rows: u16, table_height: u16) -> Self {
+    pub(crate) fn new(body: Rect, peer_rows: u16, table_height: u16) -> Self {
         let (left, queries) = split_left(body, Self::left_width(body));
         let min_peers_height = (TABLE_OVERHEAD + peer_rows.min(MIN_VISIBLE_PEERS)).min(body.height / 2);
         let peers_height = body.height.saturating_sub(table_height).max(min_peers_height);

@@ -1,6 +1,7 @@
 //! The connection status of a peer, as every list and map shows it.
 
-use super::{Scene, text};
+use super::text;
+use crate::view::Scene;
 use kadscope_engine::{
     dht::{Multiaddr, PeerId, Way},
     state::{Peer, PeerStatus, mdns::ReceivedAnnouncement},
@@ -13,14 +14,14 @@ use ratatui::{
 
 /// The glyph and the word for a peer's connection status.
 #[derive(Clone, Copy)]
-pub(super) struct StatusLabel {
-    pub(super) glyph: &'static str,
-    pub(super) word: &'static str,
-    pub(super) style: Style,
+pub(crate) struct StatusLabel {
+    pub(crate) glyph: &'static str,
+    pub(crate) word: &'static str,
+    pub(crate) style: Style,
 }
 
 impl StatusLabel {
-    pub(super) fn new(scene: &Scene, status: PeerStatus) -> Self {
+    pub(crate) fn new(scene: &Scene, status: PeerStatus) -> Self {
         let theme = scene.theme;
         match status {
             PeerStatus::Connected => Self { glyph: "●", word: "connected", style: theme.good },
@@ -29,7 +30,7 @@ impl StatusLabel {
         }
     }
 
-    pub(super) fn for_peer(scene: &Scene, peer: &Peer, status: PeerStatus) -> Self {
+    pub(crate) fn for_peer(scene: &Scene, peer: &Peer, status: PeerStatus) -> Self {
         if peer.is_foreign_server && status == PeerStatus::Connected {
             Self { glyph: "≠", word: "other DHT", style: scene.theme.active }
         } else if peer.is_silent() {
@@ -39,13 +40,13 @@ impl StatusLabel {
         }
     }
 
-    pub(super) fn to_line(self) -> Line<'static> {
+    pub(crate) fn to_line(self) -> Line<'static> {
         Line::from(Span::styled(format!("{} {}", self.glyph, self.word), self.style))
     }
 }
 
 /// Returns the status of a peer according to this node or the demo network, or `None` if neither knows it.
-pub(super) fn known_status(scene: &Scene, peer: &PeerId) -> Option<PeerStatus> {
+pub(crate) fn known_status(scene: &Scene, peer: &PeerId) -> Option<PeerStatus> {
     if scene.is_stopped(peer) {
         Some(PeerStatus::Unreachable)
     } else {
@@ -53,12 +54,12 @@ pub(super) fn known_status(scene: &Scene, peer: &PeerId) -> Option<PeerStatus> {
     }
 }
 
-pub(super) fn dialable_address(peer: &Peer) -> Option<&Multiaddr> {
+pub(crate) fn dialable_address(peer: &Peer) -> Option<&Multiaddr> {
     peer.addresses.iter().find(|address| Way::from_address(address) == Way::Spoken)
 }
 
 /// Returns whether another machine might be able to dial an address.
-pub(super) fn is_reachable_from_outside(address: &Multiaddr) -> bool {
+pub(crate) fn is_reachable_from_outside(address: &Multiaddr) -> bool {
     match address.iter().next() {
         Some(Protocol::Memory(_)) | None => false,
         Some(Protocol::Ip4(ip)) => !ip.is_loopback(),
@@ -68,7 +69,7 @@ pub(super) fn is_reachable_from_outside(address: &Multiaddr) -> bool {
 }
 
 /// Returns the time until an announcement expires, in at most six columns.
-pub(super) fn format_time_left(scene: &Scene, heard: &ReceivedAnnouncement) -> String {
+pub(crate) fn format_time_left(scene: &Scene, heard: &ReceivedAnnouncement) -> String {
     match text::format_age(scene.now, heard.expires_at) {
         Some(remaining) => remaining,
         None if heard.expires_at > scene.now => "now".to_owned(),

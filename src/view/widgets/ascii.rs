@@ -2,10 +2,10 @@
 
 use ratatui::buffer::Buffer;
 
-use super::Charset;
+use crate::view::Charset;
 
 /// Replaces lines and marks, and all other characters that the terminal cannot show.
-pub(super) fn replace(buffer: &mut Buffer, charset: Charset) {
+pub(crate) fn replace(buffer: &mut Buffer, charset: Charset) {
     if charset == Charset::Unicode {
         return;
     }

@@ -4,11 +4,11 @@ use std::ops::RangeInclusive;
 
 use ratatui::{style::Style, text::Span};
 
-use super::Theme;
+use crate::view::Theme;
 use kadscope_engine::dht::{KEY_BITS, Position};
 
 /// Formats the first `count` bits of a hash in groups of four.
-pub(super) fn format_bits(hash: &[u8; 32], count: u16) -> String {
+pub(crate) fn format_bits(hash: &[u8; 32], count: u16) -> String {
     let mut text = String::new();
     for index in 0..count.min(KEY_BITS) {
         if index > 0 && index % 4 == 0 {
@@ -21,24 +21,24 @@ pub(super) fn format_bits(hash: &[u8; 32], count: u16) -> String {
 }
 
 /// Returns the number of columns that [`format_bits`] needs for `count` bits.
-pub(super) fn width(count: u16) -> usize {
+pub(crate) fn width(count: u16) -> usize {
     usize::from(count + count.saturating_sub(1) / 4)
 }
 
 /// Returns the first `count` bits of a position. The first `shared` of them are bright, and the rest are quiet.
-pub(super) fn with_shared_prefix(theme: &Theme, position: &Position, shared: u16, count: u16) -> Vec<Span<'static>> {
+pub(crate) fn with_shared_prefix(theme: &Theme, position: &Position, shared: u16, count: u16) -> Vec<Span<'static>> {
     let mut bright = format_bits(position.bytes(), count);
     let rest = bright.split_off(width(shared.min(count)));
     vec![Span::raw(bright), Span::styled(rest, theme.quiet)]
 }
 
 /// Returns the prefix of all positions that share exactly `cpl` bits with `center`: those bits, and one that differs.
-pub(super) fn subtree_prefix(theme: &Theme, center: &Position, cpl: u16) -> Vec<Span<'static>> {
+pub(crate) fn subtree_prefix(theme: &Theme, center: &Position, cpl: u16) -> Vec<Span<'static>> {
     with_shared_prefix(theme, &center.flipped(cpl), cpl, cpl + 1)
 }
 
 /// Returns a label for the positions whose common prefix length with `center` is in a range.
-pub(super) fn range_prefix(theme: &Theme, center: &Position, cpls: &RangeInclusive<u16>) -> Vec<Span<'static>> {
+pub(crate) fn range_prefix(theme: &Theme, center: &Position, cpls: &RangeInclusive<u16>) -> Vec<Span<'static>> {
     match (*cpls.start(), *cpls.end()) {
         (KEY_BITS, _) => vec![Span::styled("exact match", Style::new())],
         (first, last) if first == last => subtree_prefix(theme, center, first),
