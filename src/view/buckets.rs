@@ -11,7 +11,8 @@ use ratatui::{
 };
 
 use super::{
-    Scene, changes, map,
+    Scene, changes,
+    diagrams::map,
     peers::{self, PeerRow},
     routing_changes,
     widgets::{

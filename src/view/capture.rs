@@ -6,7 +6,9 @@ use ratatui::{
 };
 
 use super::{
-    Palette, Scene, Theme, draw, lookup, map, queries, svg,
+    Palette, Scene, Theme,
+    diagrams::{lookup, map},
+    draw, queries, svg,
     widgets::{
         ascii,
         canvas::{Canvas, render, split_top, to_u16},

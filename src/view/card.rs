@@ -6,7 +6,8 @@ use ratatui::{
 };
 
 use super::{
-    Scene, lookup,
+    Scene,
+    diagrams::lookup,
     widgets::{
         canvas::{Canvas, padded, to_u16},
         frame::{self, Emphasis},

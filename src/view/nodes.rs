@@ -6,7 +6,8 @@ mod guests;
 use ratatui::{layout::Rect, style::Style, text::Line};
 
 use super::{
-    Scene, map,
+    Scene,
+    diagrams::map,
     widgets::{
         canvas::{Canvas, split_left},
         columns::{Columns, title},

@@ -3,7 +3,9 @@
 use ratatui::{layout::Rect, text::Line};
 
 use super::{
-    Scene, census, changes, copies, help, log, lookup, mdns, peer_page, records, remote_table,
+    Scene, census, changes, copies,
+    diagrams::lookup,
+    help, log, mdns, peer_page, records, remote_table,
     widgets::{
         canvas::{Canvas, padded, split_left},
         frame::{self, Legend},

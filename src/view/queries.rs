@@ -11,7 +11,8 @@ use ratatui::{
 };
 
 use super::{
-    Scene, lookup,
+    Scene,
+    diagrams::lookup,
     widgets::{
         canvas::{Canvas, padded, split_left, split_top, to_u16},
         frame::{self, Legend, Searched},

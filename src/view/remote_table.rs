@@ -9,7 +9,8 @@ use ratatui::{
 };
 
 use super::{
-    Scene, buckets, map,
+    Scene, buckets,
+    diagrams::map,
     widgets::{
         canvas::{self, to_u16},
         frame::Legend,

@@ -6,7 +6,7 @@ use ratatui::layout::Size;
 
 use crate::{
     ui::{Pane, Spotlight},
-    view::{Scene, capture, draw_page_or_pane, is_body_covered, lookup, svg, widgets::frame::Legend},
+    view::{Scene, capture, diagrams::lookup, draw_page_or_pane, is_body_covered, svg, widgets::frame::Legend},
 };
 
 const WIDE_COLUMNS: u16 = 92;

@@ -9,7 +9,8 @@ use crate::{
         crawl_list::{CrawlColumn, CrawlList},
     },
     view::{
-        Scene, map,
+        Scene,
+        diagrams::map,
         widgets::{
             canvas::{Canvas, padded, split_top},
             columns::{Columns, title},

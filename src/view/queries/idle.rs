@@ -9,7 +9,8 @@ use ratatui::{
 use crate::{
     ui::{Pane, Script, Spotlight},
     view::{
-        Scene, lookup, map,
+        Scene,
+        diagrams::{lookup, map},
         widgets::{
             canvas::{Canvas, padded, split_top},
             frame::{self, Legend},

@@ -12,7 +12,8 @@ use super::{
 use crate::{
     ui::{Pane, Row, node_list::SortTarget},
     view::{
-        Scene, lookup,
+        Scene,
+        diagrams::lookup,
         widgets::{
             canvas::{Canvas, padded, split_top},
             frame::Legend,

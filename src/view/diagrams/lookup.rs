@@ -4,9 +4,9 @@ mod contents;
 mod details;
 mod diagram;
 mod grid;
-pub(super) mod keyspace;
-pub(super) mod narration;
-pub(super) mod page;
+pub(crate) mod keyspace;
+pub(crate) mod narration;
+pub(crate) mod page;
 mod peer_state;
 mod referrals;
 mod timeline;
@@ -16,15 +16,17 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{
-    Scene,
-    widgets::{
-        canvas::{Canvas, padded, split_top, to_u16},
-        frame::Legend,
-        text,
+use crate::{
+    ui::{ClickTarget, LookupView},
+    view::{
+        Scene,
+        widgets::{
+            canvas::{Canvas, padded, split_top, to_u16},
+            frame::Legend,
+            text,
+        },
     },
 };
-use crate::ui::{ClickTarget, LookupView};
 use kadscope_engine::{
     command::ScriptVariable,
     dht::{MAX_K, PeerId, format_peer_count},
@@ -35,8 +37,8 @@ use kadscope_engine::{
 };
 use timeline::Timeline;
 
-pub(super) use diagram::Diagram;
-pub(super) use narration::tour_caption;
+pub(crate) use diagram::Diagram;
+pub(crate) use narration::tour_caption;
 
 const MIN_SENTENCE_LINES: u16 = 2;
 /// If there is room, the sentences always get this many lines, so that the diagram does not move as they change.
@@ -48,7 +50,7 @@ const MIN_SPACIOUS_HEIGHT: u16 = 15;
 const MIN_TIMELINE_ROWS: usize = 4;
 
 /// Draws a query's current lookup, and returns the legend. `area` reaches from one side of the frame to the other.
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
     let ui = scene.ui;
     let Some(lookup) = query.lookup() else { return Legend::default() };
     canvas.add_click_target(area, ClickTarget::Lookup(query.id, None));
@@ -84,7 +86,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
 }
 
 /// Draws only the diagram, and returns its legend.
-pub(super) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
+pub(crate) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
     let Some(lookup) = query.lookup() else { return Legend::default() };
     let diagram = Diagram::new(scene, query, lookup, area.as_size());
     diagram.draw(canvas, area);
@@ -138,7 +140,7 @@ fn sentence_lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16, max
 }
 
 /// Returns the chain of referrals that led to a peer, starting with a peer from this node's routing table.
-pub(super) fn referral_path<'a>(lookup: &'a Lookup, end: &'a LookupPeer) -> Vec<&'a LookupPeer> {
+pub(crate) fn referral_path<'a>(lookup: &'a Lookup, end: &'a LookupPeer) -> Vec<&'a LookupPeer> {
     let mut path = vec![end];
     let mut current = end;
     // A referrer always has a lower hop number, so the check also guards against cycles in a damaged recording.
@@ -152,7 +154,7 @@ pub(super) fn referral_path<'a>(lookup: &'a Lookup, end: &'a LookupPeer) -> Vec<
     path
 }
 
-pub(super) fn closest_responder(lookup: &Lookup) -> Option<&LookupPeer> {
+pub(crate) fn closest_responder(lookup: &Lookup) -> Option<&LookupPeer> {
     lookup.peers.values().find(|hop| hop.stage == PeerStage::Responded)
 }
 

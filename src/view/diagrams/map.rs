@@ -18,8 +18,8 @@ mod crowd;
 mod network;
 mod table;
 
-pub(super) use network::draw_network;
-pub(super) use table::{draw_own_table, draw_remote_table};
+pub(crate) use network::draw_network;
+pub(crate) use table::{draw_own_table, draw_remote_table};
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
@@ -30,20 +30,22 @@ use ratatui::{
     widgets::{Block, BorderType},
 };
 
-use super::{
-    Scene,
-    widgets::{
-        bits,
-        canvas::{Canvas, padded, to_u16},
-        frame, line, text,
+use crate::{
+    ui::{ClickTarget, Row},
+    view::{
+        Scene,
+        widgets::{
+            bits,
+            canvas::{Canvas, padded, to_u16},
+            frame, line, text,
+        },
     },
 };
-use crate::ui::{ClickTarget, Row};
 use crowd::Crowd;
 use kadscope_engine::dht::{KEY_BITS, PeerId, Position};
 
 /// Returns whether an area is large enough for a map.
-pub(super) fn fits(area: Rect) -> bool {
+pub(crate) fn fits(area: Rect) -> bool {
     boxes::split(area, 2).len() == 2
 }
 
