@@ -20,7 +20,6 @@
 //!
 //! A page or a zoomed pane fills the whole body. Windows smaller than 80×20 show one pane at a time.
 
-mod buckets;
 mod capture;
 mod card;
 mod census;
@@ -34,21 +33,15 @@ pub mod html;
 mod log;
 mod mdns;
 mod menu;
-mod nodes;
 mod notice_summary;
 mod notices;
 mod page;
 mod panes;
 mod peer_page;
-mod peers;
 mod presentation;
 mod prompt;
-mod queries;
-mod records;
 mod remote_table;
 mod replay;
-mod requests;
-mod routing_changes;
 mod scene;
 mod svg;
 mod tabs;

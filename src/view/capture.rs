@@ -8,7 +8,9 @@ use ratatui::{
 use super::{
     Palette, Scene, Theme,
     diagrams::{lookup, map},
-    draw, queries, svg,
+    draw,
+    panes::queries,
+    svg,
     widgets::{
         ascii,
         canvas::{Canvas, render, split_top, to_u16},

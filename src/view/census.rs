@@ -4,7 +4,7 @@ use ratatui::text::{Line, Span};
 
 use super::{
     Scene,
-    nodes::crawl::{format_crawl_progress, no_crawl_message, reach_label},
+    panes::nodes::crawl::{format_crawl_progress, no_crawl_message, reach_label},
     widgets::{names, page_writer::PageWriter, text},
 };
 use crate::ui::{MAX_LISTED_CHANGES, Row};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{
     Scene,
-    routing_changes::describe_change,
+    panes::routing_changes::describe_change,
     widgets::{line, page_writer::PageWriter, text},
 };
 use kadscope_engine::{

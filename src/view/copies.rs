@@ -3,7 +3,8 @@
 use ratatui::text::{Line, Span};
 
 use super::{
-    Scene, records,
+    Scene,
+    panes::records,
     widgets::{canvas::to_u16, columns::Columns, names, page_writer::PageWriter, text},
 };
 use crate::ui::Row;

@@ -5,7 +5,9 @@ use ratatui::{layout::Rect, text::Line};
 use super::{
     Scene, census, changes, copies,
     diagrams::lookup,
-    help, log, mdns, peer_page, records, remote_table,
+    help, log, mdns,
+    panes::records,
+    peer_page, remote_table,
     widgets::{
         canvas::{Canvas, padded, split_left},
         frame::{self, Legend},

@@ -1,13 +1,27 @@
 //! The panes of the main screen. They may use widgets and diagrams.
 
+pub(super) mod buckets;
+pub(super) mod nodes;
+pub(super) mod peers;
+pub(super) mod queries;
+pub(super) mod records;
+pub(super) mod requests;
+pub(super) mod routing_changes;
+
 use ratatui::layout::Rect;
 use strum::VariantArray;
 
 use super::{
-    Scene, buckets, nodes, peers, queries, records, requests,
+    Scene,
     widgets::{canvas::Canvas, layout::PaneAreas},
 };
 use crate::ui::{Pane, Spotlight};
+use buckets;
+use nodes;
+use peers;
+use queries;
+use records;
+use requests;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
     match pane {

@@ -3,7 +3,8 @@
 use ratatui::text::{Line, Span};
 
 use super::{
-    Scene, census, mdns, peers, records, requests,
+    Scene, census, mdns,
+    panes::{peers, records, requests},
     widgets::{
         names,
         page_writer::PageWriter,

@@ -5,7 +5,8 @@
 use ratatui::layout::Rect;
 
 use super::{
-    Scene, card, draw_console, draw_page_or_pane, is_body_covered, queries,
+    Scene, card, draw_console, draw_page_or_pane, is_body_covered,
+    panes::queries,
     widgets::canvas::{Canvas, padded, split_top},
 };
 use crate::ui::{Focus, Ui};

@@ -9,8 +9,9 @@ use ratatui::{
 };
 
 use super::{
-    Scene, buckets,
+    Scene,
     diagrams::map,
+    panes::buckets,
     widgets::{
         canvas::{self, to_u16},
         frame::Legend,

@@ -21,7 +21,8 @@ use crate::{
         timeline::{self, TimelineColumn},
     },
     view::{
-        Scene, peers,
+        Scene,
+        panes::peers,
         widgets::{
             canvas::{Canvas, padded, split_top},
             columns::{Columns, title},

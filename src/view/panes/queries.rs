@@ -1,7 +1,7 @@
 //! The Queries pane: the list of queries and incoming requests, and below it one lookup or the map.
 
-pub(super) mod idle;
-pub(super) mod incoming;
+pub(crate) mod idle;
+pub(crate) mod incoming;
 mod table;
 
 use ratatui::{
@@ -10,20 +10,22 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{
-    Scene,
-    diagrams::lookup,
-    widgets::{
-        canvas::{Canvas, padded, split_left, split_top, to_u16},
-        frame::{self, Legend, Searched},
-        line::{self, Part, part},
-        list::{self, Overflow},
-        pulse,
-        query_status::{animate_if_running, glyph, summary},
-        text,
+use crate::{
+    ui::{ClickTarget, LookupView, Pane, Row, RowAnchor},
+    view::{
+        Scene,
+        diagrams::lookup,
+        widgets::{
+            canvas::{Canvas, padded, split_left, split_top, to_u16},
+            frame::{self, Legend, Searched},
+            line::{self, Part, part},
+            list::{self, Overflow},
+            pulse,
+            query_status::{animate_if_running, glyph, summary},
+            text,
+        },
     },
 };
-use crate::ui::{ClickTarget, LookupView, Pane, Row, RowAnchor};
 use kadscope_engine::{
     dht::{Cause, Kind},
     state::Query,
@@ -33,7 +35,7 @@ use kadscope_engine::{
 const MIN_HEIGHT_FOR_CHARTS: u16 = 48;
 /// A key in a row is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 24;
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let inside = frame::draw(canvas, area, scene, Pane::Queries, title(scene));
     let (legend, overflow) = draw_contents(canvas, inside, scene);
     frame::draw_legend(canvas, area, scene, &legend, overflow);
@@ -56,7 +58,7 @@ fn title(scene: &Scene) -> Vec<Part> {
 }
 
 /// Draws everything inside the frame. Returns the legend, and whether queries are hidden.
-pub(super) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
+pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
     let Scene { state, ui, .. } = *scene;
     let has_charts = !ui.is_presenting()
         && ui.active_script().is_none()

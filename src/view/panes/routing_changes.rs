@@ -1,6 +1,6 @@
 //! The latest changes to the routing table, below the buckets.
 
-use super::{
+use crate::view::{
     Scene,
     widgets::{canvas::Canvas, line, names, text},
 };
@@ -8,7 +8,7 @@ use kadscope_engine::dht::{RoutingChange, Timestamp, describe_routing_change};
 use ratatui::{layout::Rect, text::Line};
 
 /// Draws the latest changes below a title.
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let title = Line::styled(" Routing table changes", scene.theme.strong);
     let width = usize::from(area.width).saturating_sub(10);
     let change_lines = |(at, change): &(Timestamp, RoutingChange)| {
@@ -22,7 +22,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     canvas.write_lines(area, lines);
 }
 
-pub(super) fn describe_change(scene: &Scene, change: &RoutingChange, width: usize) -> Vec<Line<'static>> {
+pub(crate) fn describe_change(scene: &Scene, change: &RoutingChange, width: usize) -> Vec<Line<'static>> {
     let other = change.other().map(|peer| names::short(scene, &peer));
     let description = describe_routing_change(change, &names::short(scene, &change.peer), other.as_deref());
     text::wrap(&description, width).into_iter().map(Line::from).collect()

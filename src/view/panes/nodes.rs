@@ -1,25 +1,27 @@
 //! The Network pane: the map of all nodes around a key, and the list of the demo network's nodes or of a crawl.
 
-pub(super) mod crawl;
+pub(crate) mod crawl;
 mod guests;
 
 use ratatui::{layout::Rect, style::Style, text::Line};
 
-use super::{
-    Scene,
-    diagrams::map,
-    widgets::{
-        canvas::{Canvas, split_left},
-        columns::{Columns, title},
-        frame::{self, Legend, Searched},
-        line::{Part, part},
-        list::Overflow,
-        names, text,
+use crate::{
+    ui::{
+        Pane, Row,
+        node_list::{NodeColumn, NodeList, NodesView, SortTarget},
     },
-};
-use crate::ui::{
-    Pane, Row,
-    node_list::{NodeColumn, NodeList, NodesView, SortTarget},
+    view::{
+        Scene,
+        diagrams::map,
+        widgets::{
+            canvas::{Canvas, split_left},
+            columns::{Columns, title},
+            frame::{self, Legend, Searched},
+            line::{Part, part},
+            list::Overflow,
+            names, text,
+        },
+    },
 };
 use kadscope_engine::{
     dht::{NodeIndex, TAIL, name, pluralize, short_id},
@@ -31,7 +33,7 @@ const MAX_KEY_WIDTH: usize = 24;
 /// From this width on, the list stands beside the map.
 const MIN_WIDTH_FOR_BOTH: u16 = 140;
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = *scene;
     if let Some(crawl) = ui.visible_crawl(state, demo) {
         crawl::draw(canvas, area, scene, crawl);

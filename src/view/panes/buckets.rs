@@ -11,21 +11,25 @@ use ratatui::{
 };
 
 use super::{
-    Scene, changes,
-    diagrams::map,
     peers::{self, PeerRow},
     routing_changes,
-    widgets::{
-        bits,
-        canvas::{Canvas, padded, split_left, split_top, to_u16},
-        frame::{self, Legend, Searched},
-        layout::TABLE_OVERHEAD,
-        line::{self, Part, part},
-        list::{self, Overflow},
-        names, peer_status, text,
+};
+use crate::{
+    ui::{ClickTarget, Pane, Row, RowAnchor},
+    view::{
+        Scene, changes,
+        diagrams::map,
+        widgets::{
+            bits,
+            canvas::{Canvas, padded, split_left, split_top, to_u16},
+            frame::{self, Legend, Searched},
+            layout::TABLE_OVERHEAD,
+            line::{self, Part, part},
+            list::{self, Overflow},
+            names, peer_status, text,
+        },
     },
 };
-use crate::ui::{ClickTarget, Pane, Row, RowAnchor};
 use kadscope_engine::{
     dht::{Bucket, Change, PeerId, kad_index, pluralize},
     state::{PeerStatus, Query},
@@ -45,7 +49,7 @@ const EXTRA_COLUMNS_WIDTH: usize = 13;
 const CHANGES_HEIGHT: u16 = 6;
 
 /// Returns the height at which the pane, including its frame, shows everything.
-pub(super) fn preferred_height(scene: &Scene, width: u16) -> u16 {
+pub(crate) fn preferred_height(scene: &Scene, width: u16) -> u16 {
     let buckets = &scene.state.buckets;
     if let Some(cpl) = scene.ui.open_bucket() {
         let entries = buckets.get(cpl).map_or(1, |bucket| bucket.entries.len());
@@ -56,7 +60,7 @@ pub(super) fn preferred_height(scene: &Scene, width: u16) -> u16 {
     table_height + to_u16(note_height)
 }
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, .. } = *scene;
     let inside = frame::draw(canvas, area, scene, Pane::Buckets, title(scene));
     let shows_map = ui.is_zoomed() && state.buckets.entry_count() > 0 && map::fits(inside);
@@ -323,7 +327,7 @@ fn slots(scene: &Scene, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<
 ///
 /// If the slots do not fit, each column stands for several. A bucket that has any peers shows at least one, and a bucket
 /// that has any free slots shows at least one of those.
-pub(super) fn fit_slots(scene: &Scene, glyphs: &[Span<'static>], capacity: usize, width: usize) -> Vec<Span<'static>> {
+pub(crate) fn fit_slots(scene: &Scene, glyphs: &[Span<'static>], capacity: usize, width: usize) -> Vec<Span<'static>> {
     let free = Span::styled("·", scene.theme.frame);
     let capacity = capacity.max(glyphs.len()).max(1);
     if width >= capacity {
@@ -376,7 +380,8 @@ fn table_problem(scene: &Scene) -> Option<String> {
 fn has_eligible_peer(scene: &Scene) -> bool {
     let peers = &scene.state.peers;
     let mut connected = peers.iter().take(peers.connected_count());
-    connected.any(|peer| peer.is_server == Some(true) && super::widgets::peer_status::dialable_address(peer).is_some())
+    connected
+        .any(|peer| peer.is_server == Some(true) && crate::view::widgets::peer_status::dialable_address(peer).is_some())
 }
 
 /// Returns the facts about one bucket in a line.

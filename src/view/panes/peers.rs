@@ -5,21 +5,23 @@ use std::time::Duration;
 use libp2p::multiaddr::Protocol;
 use ratatui::{layout::Rect, style::Style, text::Line, widgets::LineGauge};
 
-use super::{
-    Scene,
-    queries::incoming,
-    widgets::{
-        bits,
-        canvas::{Canvas, padded, split_top, to_u16},
-        columns::Columns,
-        frame::{self, Legend, Searched},
-        line::{Part, part},
-        names::demo_name_width,
-        peer_status::{self, StatusLabel, dialable_address},
-        text,
+use super::queries::incoming;
+use crate::{
+    ui::{Pane, Row},
+    view::{
+        Scene,
+        widgets::{
+            bits,
+            canvas::{Canvas, padded, split_top, to_u16},
+            columns::Columns,
+            frame::{self, Legend, Searched},
+            line::{Part, part},
+            names::demo_name_width,
+            peer_status::{self, StatusLabel, dialable_address},
+            text,
+        },
     },
 };
-use crate::ui::{Pane, Row};
 use kadscope_engine::{
     dht::{
         Entry, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, Warning,
@@ -40,12 +42,12 @@ const PING_CHART_WIDTH: usize = 12;
 const MIN_DETAILED_WIDTH: u16 = 70;
 
 /// Returns how many rows the pane could fill.
-pub(super) fn preferred_rows(scene: &Scene) -> u16 {
+pub(crate) fn preferred_rows(scene: &Scene) -> u16 {
     // Without peers, the pane explains why it is empty.
     if scene.state.peers.is_empty() { u16::MAX } else { to_u16(scene.state.peers.len()) }
 }
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = *scene;
     let inside = frame::draw(canvas, area, scene, Pane::Peers, title(scene));
     if scene.hides_peer_counts() {
@@ -146,7 +148,7 @@ fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
 /// A peer in a table. Of a routing table entry, only the ID may be known.
 #[derive(Clone, Copy)]
-pub(super) struct PeerRow<'a> {
+pub(crate) struct PeerRow<'a> {
     id: PeerId,
     status: PeerStatus,
     cpl: u16,
@@ -160,7 +162,7 @@ impl<'a> From<&'a Peer> for PeerRow<'a> {
 }
 
 impl<'a> PeerRow<'a> {
-    pub(super) fn from_entry(entry: &Entry, cpl: u16, peer: Option<&'a Peer>) -> Self {
+    pub(crate) fn from_entry(entry: &Entry, cpl: u16, peer: Option<&'a Peer>) -> Self {
         let status = match peer {
             _ if entry.connected => PeerStatus::Connected,
             Some(peer) if peer.status != PeerStatus::Connected => peer.status,
@@ -178,7 +180,7 @@ impl<'a> PeerRow<'a> {
 }
 
 /// Draws peers as a table. A wider area gets more columns.
-pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, PeerRow)>) {
+pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, PeerRow)>) {
     let Scene { state, demo, ui, theme, now } = *scene;
     let is_demo = demo.exists();
     let is_detailed = area.width >= MIN_DETAILED_WIDTH;
@@ -202,7 +204,7 @@ pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         .text("peer", [name_width, name_width + 1], 0, |row, _| {
             let is_active = active_peers.contains(&row.id) || has_request_in_flight(scene, &row.id);
             let style = if is_active { theme.active.patch(theme.strong) } else { Style::new() };
-            Line::styled(super::widgets::names::short(scene, &row.id), style)
+            Line::styled(crate::view::widgets::names::short(scene, &row.id), style)
         })
         .text("ID", width_if(is_demo && is_detailed, [TAIL, TAIL + 1]), 6, |row, _| quiet(short_id(&row.id)))
         .text("hash", width_if(is_demo, [9, if area.width >= 50 { 20 } else { 15 }]), 1, |row, width| {
@@ -294,12 +296,12 @@ fn agent(scene: &Scene, peer: &Peer) -> String {
 }
 
 /// Returns whether a peer's agent is unknown because the tap sees only Kademlia, and not the program's identify.
-pub(super) fn is_agent_hidden(scene: &Scene, peer: &Peer) -> bool {
+pub(crate) fn is_agent_hidden(scene: &Scene, peer: &Peer) -> bool {
     scene.state.session.program.is_some() && peer.agent.as_deref().is_none_or(str::is_empty)
 }
 
 /// Returns whether a connected peer has not identified itself, although it had enough time while this node was watched.
-pub(super) fn is_unidentified(scene: &Scene, peer: &Peer) -> bool {
+pub(crate) fn is_unidentified(scene: &Scene, peer: &Peer) -> bool {
     let watched_since = scene.state.selected_at.after(SNAPSHOT_DELAY);
     let had_enough_time =
         |connected: Timestamp| connected > watched_since && scene.now.since(connected) > IDENTIFY_TIMEOUT;

@@ -9,20 +9,22 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{
-    Scene,
-    widgets::{
-        canvas::Canvas,
-        columns::{Columns, KeyText},
-        frame::{self, Legend, Searched},
-        line::{Part, part},
-        list::Overflow,
-        names,
-        page_writer::PageWriter,
-        text,
+use crate::{
+    ui::Pane,
+    view::{
+        Scene,
+        widgets::{
+            canvas::Canvas,
+            columns::{Columns, KeyText},
+            frame::{self, Legend, Searched},
+            line::{Part, part},
+            list::Overflow,
+            names,
+            page_writer::PageWriter,
+            text,
+        },
     },
 };
-use crate::ui::Pane;
 use kadscope_engine::{
     dht::{Direction, Key, Mode, PeerId, Reply, RpcKind, name, pluralize},
     state::requests::ReceivedRequest,
@@ -40,7 +42,7 @@ const RANKING_LEN: usize = 8;
 /// The maximum number of requests on a peer's page.
 const MAX_LISTED_REQUESTS: usize = 12;
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let inside = frame::draw(canvas, area, scene, Pane::Requests, title(scene));
     let has_requests = scene.state.requests.newest_first().len() > 0;
     let min_height = if has_requests { MIN_HEIGHT_FOR_STATS } else { STATS_HEIGHT };
@@ -153,7 +155,7 @@ fn format_key(scene: &Scene, key: &Key) -> String {
 }
 
 /// Writes the latest requests of a peer, for its page.
-pub(super) fn write_peer_requests(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
+pub(crate) fn write_peer_requests(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
     let is_from_peer = |request: &&ReceivedRequest| request.peer == *peer;
     let log = &scene.state.requests;
     let count = log.newest_first().filter(is_from_peer).count();
@@ -164,7 +166,7 @@ pub(super) fn write_peer_requests(page: &mut PageWriter, scene: &Scene, peer: &P
 }
 
 /// Writes the requests of the node in `scene`, for its page.
-pub(super) fn write_node_requests(page: &mut PageWriter, scene: &Scene) {
+pub(crate) fn write_node_requests(page: &mut PageWriter, scene: &Scene) {
     let log = &scene.state.requests;
     for kind in RpcKind::ALL {
         let incoming = log.total(Direction::In, kind);

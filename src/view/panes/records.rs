@@ -2,7 +2,7 @@
 
 mod page;
 
-pub(super) use page::{write, write_node_store};
+pub(crate) use page::{write, write_node_store};
 
 use std::{cmp::Reverse, time::Duration};
 
@@ -12,17 +12,19 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{
-    Scene,
-    widgets::{
-        canvas::{Canvas, to_u16},
-        columns::{Columns, KeyText},
-        frame::{self, Legend, Searched},
-        line::{Part, part},
-        names, text,
+use crate::{
+    ui::{MAX_FILTERED_RECORDS, Pane, Row},
+    view::{
+        Scene,
+        widgets::{
+            canvas::{Canvas, to_u16},
+            columns::{Columns, KeyText},
+            frame::{self, Legend, Searched},
+            line::{Part, part},
+            names, text,
+        },
     },
 };
-use crate::ui::{MAX_FILTERED_RECORDS, Pane, Row};
 use kadscope_engine::{
     dht::{Key, PeerId, Position, RemovalReason, SignedValue, Timestamp, count_to_f64, hex, name, value_as_text},
     state::{
@@ -57,7 +59,7 @@ const COARSE_STEP_SECS: u64 = 5;
 const BAR_FILLED: &str = "━";
 const BAR_EMPTY: &str = "·";
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, theme, .. } = *scene;
     let inside = frame::draw(canvas, area, scene, Pane::Records, title(scene));
     let list_area = draw_history(canvas, inside, scene);
@@ -98,7 +100,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 }
 
 /// Draws the store of the node in `scene` within the frame of a page. Also sets how far the page can be scrolled.
-pub(super) fn draw_node_store(canvas: &mut Canvas, inside: Rect, scene: &Scene) {
+pub(crate) fn draw_node_store(canvas: &mut Canvas, inside: Rect, scene: &Scene) {
     let records = &scene.state.records;
     let list_area = draw_history(canvas, inside, scene);
     if records.is_empty() {
@@ -283,7 +285,7 @@ fn round_up_remaining(remaining: Duration) -> Duration {
 }
 
 /// Returns a remaining time as `0:42` or `1:25`, and from an hour on as `47 h`.
-pub(super) fn format_remaining(remaining: Duration) -> String {
+pub(crate) fn format_remaining(remaining: Duration) -> String {
     let seconds = round_up_remaining(remaining).as_secs();
     if seconds >= 3_600 { text::format_long_duration(seconds) } else { format!("{}:{:02}", seconds / 60, seconds % 60) }
 }
