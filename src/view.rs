@@ -22,25 +22,17 @@
 
 mod capture;
 mod card;
-mod census;
-mod changes;
-mod copies;
 mod diagrams;
 mod footer;
 mod header;
-mod help;
 pub mod html;
-mod log;
-mod mdns;
 mod menu;
 mod notice_summary;
 mod notices;
-mod page;
+pub(super) mod pages;
 mod panes;
-mod peer_page;
 mod presentation;
 mod prompt;
-mod remote_table;
 mod replay;
 mod scene;
 mod svg;

@@ -1,12 +1,10 @@
 //! A lookup, as the Queries pane shows it: a sentence or two, the diagram, and the timeline of its requests.
 
 mod contents;
-mod details;
 mod diagram;
 mod grid;
 pub(crate) mod keyspace;
 pub(crate) mod narration;
-pub(crate) mod page;
 mod peer_state;
 mod referrals;
 mod timeline;

@@ -17,8 +17,9 @@ use super::{
 use crate::{
     ui::{ClickTarget, Pane, Row, RowAnchor},
     view::{
-        Scene, changes,
+        Scene,
         diagrams::map,
+        pages::changes,
         widgets::{
             bits,
             canvas::{Canvas, padded, split_left, split_top, to_u16},

@@ -1,8 +1,6 @@
 //! The node's store: one row per record, the latest first. Below it are the records removed or refused lately.
 
-mod page;
-
-pub(crate) use page::{write, write_node_store};
+pub(crate) use crate::view::pages::record::{write, write_node_store};
 
 use std::{cmp::Reverse, time::Duration};
 

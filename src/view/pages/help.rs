@@ -2,13 +2,13 @@
 
 use ratatui::text::Line;
 
-use super::{Scene, widgets::page_writer::PageWriter};
 use crate::{
     keymap::{BINDINGS, Scope},
     ui::{
         LookupView, Pane, Topic,
         key_names::{command_for_key, describe_command, expand_page_references},
     },
+    view::{Scene, widgets::page_writer::PageWriter},
 };
 use kadscope_engine::{
     command::{COMMANDS, CandidateKind, CommandSpec, commands_mentioning},
@@ -69,7 +69,7 @@ const MOUSE_ACTIONS: &[(&str, &str)] = &[
 ];
 
 /// Writes the help on a command or a term, or else on everything.
-pub(super) fn write(page: &mut PageWriter, scene: &Scene, topic: Option<&str>) {
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene, topic: Option<&str>) {
     let Some(topic) = topic else { return write_everything(page, scene) };
     let topic = command_for_key(topic).unwrap_or(topic);
     match COMMANDS.iter().find(|spec| spec.name == topic) {
@@ -156,12 +156,12 @@ fn write_whole_glossary(page: &mut PageWriter, scene: &Scene) {
     }
 }
 
-pub(super) fn glossary_title(topic: Topic) -> &'static str {
+pub(crate) fn glossary_title(topic: Topic) -> &'static str {
     if topic == Topic::Screen { "Help" } else { &section_for(topic).title }
 }
 
 /// Writes the glossary of a topic. For the whole screen, it explains the largest view, and all other help follows.
-pub(super) fn write_glossary(page: &mut PageWriter, scene: &Scene, topic: Topic) {
+pub(crate) fn write_glossary(page: &mut PageWriter, scene: &Scene, topic: Topic) {
     if topic == Topic::Screen {
         if scene.ui.active_filter().is_empty() {
             write_glossary_section(page, scene, section_for_main_view(scene));

@@ -2,12 +2,14 @@
 
 use ratatui::text::{Line, Span};
 
-use super::{
-    Scene,
-    panes::nodes::crawl::{format_crawl_progress, no_crawl_message, reach_label},
-    widgets::{names, page_writer::PageWriter, text},
+use crate::{
+    ui::{MAX_LISTED_CHANGES, Row},
+    view::{
+        Scene,
+        panes::nodes::crawl::{format_crawl_progress, no_crawl_message, reach_label},
+        widgets::{names, page_writer::PageWriter, text},
+    },
 };
-use crate::ui::{MAX_LISTED_CHANGES, Row};
 use kadscope_engine::{
     dht::{PeerId, count_to_f64},
     state::crawl::{
@@ -24,7 +26,7 @@ const BAR_WIDTH: usize = 24;
 /// The maximum number of peers that a list on a peer's page shows by name.
 const MAX_NAMED_PEERS: usize = 20;
 
-pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
     let Some(crawl) = scene.state.crawls.latest.as_deref() else {
         page.paragraph(no_crawl_message(scene));
         return;
@@ -146,7 +148,7 @@ fn write_density(page: &mut PageWriter, scene: &Scene, census: &Census) {
 }
 
 /// Writes what the last crawl found about a peer, for that peer's page.
-pub(super) fn write_peer_section(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
+pub(crate) fn write_peer_section(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
     let Some(crawl) = scene.state.crawls.latest.as_deref() else { return };
     let Some(crawled_peer) = crawl.get(peer) else { return };
     let Some(number) = crawl.index_of(peer) else { return };

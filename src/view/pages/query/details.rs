@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use ratatui::text::Line;
 
-use super::{format_oddities, narration};
 use crate::view::{
     Scene,
+    diagrams::lookup::{format_oddities, narration},
     widgets::{names, page_writer::PageWriter, query_status, text},
 };
 use kadscope_engine::{
@@ -27,7 +27,7 @@ const MAX_LISTED_FAILURES: usize = 60;
 /// The number of missed peers that are listed by name for each reason.
 const MAX_NAMED_MISSES: usize = 6;
 
-pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -> Vec<Line<'static>> {
+pub(crate) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -> Vec<Line<'static>> {
     let mut page = PageWriter::new(scene, width);
     page.heading("Details");
     if !scene.hides_holders() {

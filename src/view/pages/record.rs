@@ -2,14 +2,16 @@
 
 use ratatui::text::{Line, Span};
 
-use super::{
-    EXPIRED_LABEL, Neighbors, Row, Scene, expired_copies, format_expiry, format_remaining, format_removal,
-    format_value, item_name, record_style,
-};
-use crate::view::widgets::{
-    names,
-    page_writer::{LABEL_WIDTH, PageWriter},
-    query_status, text,
+use crate::view::{
+    panes::records::{
+        EXPIRED_LABEL, Neighbors, Row, Scene, expired_copies, format_expiry, format_remaining, format_removal,
+        format_value, item_name, record_style,
+    },
+    widgets::{
+        names,
+        page_writer::{LABEL_WIDTH, PageWriter},
+        query_status, text,
+    },
 };
 use kadscope_engine::{
     dht::{RecordOrigin, SignedValue, hex, name, pluralize, value_as_text},

@@ -1,17 +1,19 @@
 //! The log page: the facts about this node that the header has no room for, and all notices.
 
-use super::{
-    Scene,
-    widgets::{line, notice, page_writer::PageWriter, text},
+use crate::{
+    ui::{Row, key_names::describe_notice},
+    view::{
+        Scene,
+        widgets::{line, notice, page_writer::PageWriter, text},
+    },
 };
-use crate::ui::{Row, key_names::describe_notice};
 use kadscope_engine::{
     dht::{MAX_K, Mode},
     state::notices::NoticeKind,
     time_of_day,
 };
 
-pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
     write_node_facts(page, scene);
     page.heading("Notices, newest first");
 
@@ -62,7 +64,7 @@ fn write_node_facts(page: &mut PageWriter, scene: &Scene) {
     }
 }
 
-pub(super) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
+pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
     let Some(notice) = scene.state.notices.get(number) else {
         return page.paragraph("This notice is too old and has been discarded.");
     };

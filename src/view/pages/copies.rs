@@ -2,12 +2,14 @@
 
 use ratatui::text::{Line, Span};
 
-use super::{
-    Scene,
-    panes::records,
-    widgets::{canvas::to_u16, columns::Columns, names, page_writer::PageWriter, text},
+use crate::{
+    ui::Row,
+    view::{
+        Scene,
+        panes::records,
+        widgets::{canvas::to_u16, columns::Columns, names, page_writer::PageWriter, text},
+    },
 };
-use crate::ui::Row;
 use kadscope_engine::{
     command::format_key,
     dht::{CopyKind, CopyStatus, Key, PeerCopy, SignedValue, Timestamp, preview_value_with_limit},
@@ -26,7 +28,7 @@ const FIRST_MINUTE: Timestamp = Timestamp(60_000_000);
 const MAX_KEY_WIDTH: usize = 40;
 const MAX_VALUE_CHARS: usize = 200;
 
-pub(super) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyKind) {
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyKind) {
     let Some(rounds) = scene.state.copy_history.get(key, kind) else {
         page.paragraph(if scene.ui.is_replay() {
             "This key has not been checked yet at this point in the recording."

@@ -1,13 +1,22 @@
 //! The pages that cover the panes. Most are a list of lines that can be scrolled.
 
+pub(super) mod census;
+pub(super) mod changes;
+pub(super) mod copies;
+pub(super) mod help;
+pub(super) mod log;
+pub(super) mod mdns;
+pub(super) mod peer;
+pub(crate) mod query;
+pub(super) mod record;
+mod remote_table;
+
 use ratatui::{layout::Rect, text::Line};
 
 use super::{
-    Scene, census, changes, copies,
+    Scene,
     diagrams::lookup,
-    help, log, mdns,
     panes::records,
-    peer_page, remote_table,
     widgets::{
         canvas::{Canvas, padded, split_left},
         frame::{self, Legend},
@@ -19,7 +28,15 @@ use super::{
     },
 };
 use crate::ui::{ClickTarget, Page};
+use census;
+use changes;
+use copies;
+use help;
 use kadscope_engine::dht::{CopyKind, name::display_key};
+use log;
+use mdns;
+use peer as peer_page;
+use remote_table;
 
 /// A key in a title is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 60;

@@ -2,18 +2,21 @@
 
 use ratatui::text::{Line, Span};
 
-use super::{
-    Scene, census, mdns,
-    panes::{peers, records, requests},
-    widgets::{
-        names,
-        page_writer::PageWriter,
-        peer_status::StatusLabel,
-        text,
-        xor::{self, Operand},
+use super::{census, mdns};
+use crate::{
+    ui::Row,
+    view::{
+        Scene,
+        panes::{peers, records, requests},
+        widgets::{
+            names,
+            page_writer::PageWriter,
+            peer_status::StatusLabel,
+            text,
+            xor::{self, Operand},
+        },
     },
 };
-use crate::ui::Row;
 use kadscope_engine::{
     dht::{Direction, PeerId, Position, hex, kad_index, pluralize, short_id},
     state::{Peer, PeerStatus, State, peers::source_label},
@@ -22,7 +25,7 @@ use kadscope_engine::{
 /// A list of peers has at most this many names.
 const MAX_NAMED: usize = 20;
 
-pub(super) fn write(page: &mut PageWriter, scene: &Scene, id: PeerId) {
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     let state = scene.state;
     let is_this_node = id == state.session.peer;
     write_actions(page, scene, id);
@@ -55,7 +58,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, id: PeerId) {
 }
 
 /// Returns the state of this node, or of another demo node that reports it while its page is open.
-pub(super) fn state_of<'a>(scene: &Scene<'a>, peer: &PeerId) -> Option<&'a State> {
+pub(crate) fn state_of<'a>(scene: &Scene<'a>, peer: &PeerId) -> Option<&'a State> {
     if scene.state.session.peer == *peer {
         return Some(scene.state);
     }

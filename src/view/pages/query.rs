@@ -1,21 +1,22 @@
 //! The page of a query: its diagram, the timeline of all its peers, and below that everything else that is known.
 
+pub(crate) mod details;
+
 use ratatui::{
     layout::{Rect, Size},
     style::Style,
     text::{Line, Span},
 };
 
-use super::{
-    details,
-    diagram::Diagram,
-    sentence_lines,
-    timeline::{Request, Scope, Timeline},
-};
 use crate::{
     ui::{LookupView, Row, timeline::TimelineColumn},
     view::{
         Scene,
+        diagrams::lookup::{
+            diagram::Diagram,
+            sentence_lines,
+            timeline::{Request, Scope, Timeline},
+        },
         widgets::{
             canvas::{Canvas, padded, split_top, to_u16},
             frame::{self, Legend},
@@ -28,6 +29,7 @@ use crate::{
         },
     },
 };
+use details;
 use kadscope_engine::{
     dht::QueryId,
     state::{Lookup, Query, lookup::PeerStage},
@@ -71,7 +73,7 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scen
     query_status::animate_if_running(canvas, scene, query);
     // The timeline and the details would give away a guess, or the answer to a quiz.
     if ui.is_guessing() || scene.quiz().is_some() || scene.hides_next_step() && query.finished.is_none() {
-        let legend = super::draw(canvas, inside, scene, query);
+        let legend = crate::view::diagrams::lookup::draw(canvas, inside, scene, query);
         return frame::draw_legend(canvas, frame, scene, &legend, Overflow::default());
     }
 

@@ -8,20 +8,22 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{
-    Scene,
-    diagrams::map,
-    panes::buckets,
-    widgets::{
-        canvas::{self, to_u16},
-        frame::Legend,
-        names,
-        page_writer::PageWriter,
-        peer_status::{self, StatusLabel},
-        text,
+use crate::{
+    ui::Row,
+    view::{
+        Scene,
+        diagrams::map,
+        panes::buckets,
+        widgets::{
+            canvas::{self, to_u16},
+            frame::Legend,
+            names,
+            page_writer::PageWriter,
+            peer_status::{self, StatusLabel},
+            text,
+        },
     },
 };
-use crate::ui::Row;
 use kadscope_engine::{
     dht::{Bucket, Entry, PeerId, RemoteEntry},
     state::{Buckets, PeerStatus, tables::TableSnapshot},
@@ -33,7 +35,7 @@ const STATUS_WIDTH: usize = 13;
 const MAX_NAMED_PEERS: usize = 6;
 const MAP_HEIGHT: u16 = 14;
 
-pub(super) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     let read = scene.state.remote_tables.get(owner);
     if let Some((at, reason)) = scene.state.remote_tables.failed_read(owner) {
         let at = text::format_session_time(*at);

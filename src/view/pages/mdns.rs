@@ -2,17 +2,19 @@
 
 use ratatui::text::Line;
 
-use super::{
-    Scene,
-    widgets::{line, names, page_writer::PageWriter, peer_status::format_time_left, text},
+use crate::{
+    ui::Row,
+    view::{
+        Scene,
+        widgets::{line, names, page_writer::PageWriter, peer_status::format_time_left, text},
+    },
 };
-use crate::ui::Row;
 use kadscope_engine::{
     dht::{PeerId, format_mdns_counts},
     state::mdns::{MDNS_INACTIVE_MESSAGE, MDNS_OFF_MESSAGE, ReceivedAnnouncement},
 };
 
-pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
     let Scene { state, now, .. } = *scene;
     if !state.session.mdns {
         page.paragraph(MDNS_OFF_MESSAGE);
@@ -54,7 +56,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
 }
 
 /// Returns when a peer announced itself, and when that expires.
-pub(super) fn format_announcement(scene: &Scene, heard: &ReceivedAnnouncement) -> String {
+pub(crate) fn format_announcement(scene: &Scene, heard: &ReceivedAnnouncement) -> String {
     let now = scene.now;
     let ago = text::format_ago(heard.received_at, now);
     let expires = if heard.expires_at > now {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{
+use crate::view::{
     Scene,
     panes::routing_changes::describe_change,
     widgets::{line, page_writer::PageWriter, text},
@@ -14,7 +14,7 @@ use kadscope_engine::{
 
 const MAX_LISTED_CHANGES: usize = 500;
 
-pub(super) fn write(page: &mut PageWriter, scene: &Scene, within: Option<Duration>) {
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene, within: Option<Duration>) {
     let Scene { state, now, .. } = *scene;
     let mut changes = state.routing_changes.newest_first(now, within).take(MAX_LISTED_CHANGES).peekable();
     if let Some(reason) = state.explain_excluded_servers() {
