@@ -21,26 +21,17 @@
 //! A page or a zoomed pane fills the whole body. Windows smaller than 80×20 show one pane at a time.
 
 mod capture;
-mod card;
+mod chrome;
 mod diagrams;
-mod footer;
-mod header;
 pub mod html;
-mod menu;
-mod notice_summary;
-mod notices;
 pub(super) mod pages;
 mod panes;
-mod presentation;
-mod prompt;
-mod replay;
 mod scene;
 mod svg;
-mod tabs;
 mod widgets;
 
 pub use capture::capture;
-pub use card::{caption, recorded_caption};
+pub use chrome::card::{caption, recorded_caption};
 pub use scene::Scene;
 pub(crate) use svg::escape as escape_xml;
 pub use svg::{Palette, render_svg};
@@ -51,11 +42,11 @@ pub use widgets::theme::{Charset, Colors, Theme, Themes};
 use ratatui::{Frame, layout::Rect};
 
 use crate::ui::{ClickTarget, Ui};
+use chrome::tabs;
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
     state::DemoNetwork,
 };
-use tabs;
 use widgets::{
     canvas::{Canvas, padded, split_top},
     layout::{Areas, Heights},

@@ -7,7 +7,7 @@ mod figure;
 
 use std::{collections::HashSet, fmt::Write as _};
 
-use super::{Scene, card, diagrams::lookup::narration, svg, widgets::text};
+use super::{Scene, chrome::card, diagrams::lookup::narration, svg, widgets::text};
 use crate::ui::{guess::GUESS_QUESTION, key_names::describe_notice};
 use kadscope_engine::{
     dht::{Caption, Timestamp},

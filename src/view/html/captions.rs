@@ -6,7 +6,8 @@
 
 use super::{MAX_PARAGRAPH_WIDTH, Step, paragraph};
 use crate::view::{
-    card, svg,
+    chrome::card,
+    svg,
     widgets::{markup, text},
 };
 use kadscope_engine::dht::{Caption, CaptionSpan};

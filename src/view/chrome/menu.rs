@@ -7,21 +7,24 @@ use ratatui::{
     widgets::{Block, BorderType, Clear, Padding, Paragraph},
 };
 
-use super::{
-    Scene, prompt,
-    widgets::{
-        canvas::{Canvas, to_u16},
-        text,
+use super::prompt;
+use crate::{
+    ui::{ClickTarget, key_names::describe_command},
+    view::{
+        Scene,
+        widgets::{
+            canvas::{Canvas, to_u16},
+            text,
+        },
     },
 };
-use crate::ui::{ClickTarget, key_names::describe_command};
 use kadscope_engine::command::{Candidate, CandidateKind};
 
 const MAX_VISIBLE_CANDIDATES: usize = 10;
 const MAX_CANDIDATE_WIDTH: usize = 30;
 
 /// Draws the menu above the typed line, over whatever is there.
-pub(super) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
     let candidates = &scene.ui.prompt().candidates;
     let available_height = usize::from(prompt_area.y.saturating_sub(canvas.frame.area().y)).saturating_sub(2);
     let visible_count = candidates.len().min(MAX_VISIBLE_CANDIDATES).min(available_height);

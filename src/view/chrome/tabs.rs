@@ -1,14 +1,16 @@
 //! The tabs that switch between panes, and the function keys of the full-screen views.
 
-use super::{
-    Scene,
-    widgets::canvas::{Canvas, to_u16},
+use crate::{
+    ui::{ClickTarget, FUNCTION_KEY_VIEWS, Page, Pane, Ui},
+    view::{
+        Scene,
+        widgets::canvas::{Canvas, to_u16},
+    },
 };
-use crate::ui::{ClickTarget, FUNCTION_KEY_VIEWS, Page, Pane, Ui};
 use ratatui::{layout::Rect, text::Span};
 
 /// The width of `F5 Log  F6 Network  F7 Records  F8 Requests`, with a blank on each side.
-pub(super) const PAGE_KEYS_WIDTH: u16 = 45;
+pub(crate) const PAGE_KEYS_WIDTH: u16 = 45;
 
 fn name(pane: Pane) -> &'static str {
     match pane {
@@ -43,7 +45,7 @@ fn item_count(scene: &Scene, pane: Pane) -> usize {
 }
 
 /// Draws the tabs of a window that shows one pane at a time.
-pub(super) fn draw_tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw_tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { ui, theme, .. } = *scene;
     let has_room_for_counts = area.width >= if ui.pane().is_full_screen() { 56 } else { 40 };
 
@@ -67,7 +69,7 @@ pub(super) fn draw_tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 }
 
 /// Draws the function keys of the views that cover the main screen, at the right end of a line.
-pub(super) fn draw_page_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw_page_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
     let mut x = area.right().saturating_sub(PAGE_KEYS_WIDTH);
     for (view, pane) in (1..).zip(FUNCTION_KEY_VIEWS).filter(|(_, pane)| pane.is_none_or(Pane::is_full_screen)) {

@@ -5,18 +5,20 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{
-    Scene,
-    diagrams::lookup,
-    widgets::{
-        canvas::{Canvas, padded, to_u16},
-        frame::{self, Emphasis},
-        layout,
-        line::{Part, part},
-        markup, text,
+use crate::{
+    ui::{Cue, CuePosition, Focus, Progress, Script, variables},
+    view::{
+        Scene,
+        diagrams::lookup,
+        widgets::{
+            canvas::{Canvas, padded, to_u16},
+            frame::{self, Emphasis},
+            layout,
+            line::{Part, part},
+            markup, text,
+        },
     },
 };
-use crate::ui::{Cue, CuePosition, Focus, Progress, Script, variables};
 use kadscope_engine::{dht::Caption, state::Query};
 
 /// The longest caption of the tour, in columns. The card has room for this much, so that it keeps its height.
@@ -67,7 +69,7 @@ pub fn recorded_caption(scene: &Scene) -> Caption {
 }
 
 /// Splits a caption from [`caption`] into its position, if it has one, and its text.
-pub(super) fn split_caption(caption: &str) -> (Option<Progress>, &str) {
+pub(crate) fn split_caption(caption: &str) -> (Option<Progress>, &str) {
     let parse = || {
         let (position, text) = caption.split_once(TEXT_SEPARATOR)?;
         let (done, total) = position.split_once(POSITION_SEPARATOR)?;
@@ -115,7 +117,7 @@ fn is_suspended(scene: &Scene) -> bool {
 }
 
 /// Returns the number of lines that the card takes in a window, or 0 if there is no card.
-pub(super) fn height(scene: &Scene, window: Rect) -> u16 {
+pub(crate) fn height(scene: &Scene, window: Rect) -> u16 {
     if is_suspended(scene) {
         return 1;
     }
@@ -131,7 +133,7 @@ pub(super) fn height(scene: &Scene, window: Rect) -> u16 {
     (needed.max(usual) + 2).min(window.height - remaining)
 }
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if area.is_empty() {
         return;
     }
@@ -205,7 +207,7 @@ fn key_hints(scene: &Scene) -> Part {
 }
 
 /// Returns what the empty prompt says while a script plays: the next command, or what Enter does.
-pub(super) fn prompt_hint(scene: &Scene) -> Option<String> {
+pub(crate) fn prompt_hint(scene: &Scene) -> Option<String> {
     let script = scene.ui.active_script()?;
     let hint = if script.is_reviewing() {
         "press Enter for the next caption"

@@ -4,19 +4,22 @@
 
 use ratatui::layout::Rect;
 
-use super::{
-    Scene, card, draw_console, draw_page_or_pane, is_body_covered,
-    panes::queries,
-    widgets::canvas::{Canvas, padded, split_top},
+use super::card;
+use crate::{
+    ui::{Focus, Ui},
+    view::{
+        Scene, draw_console, draw_page_or_pane, is_body_covered,
+        panes::queries,
+        widgets::canvas::{Canvas, padded, split_top},
+    },
 };
-use crate::ui::{Focus, Ui};
 
 /// Returns whether this screen replaces the main one. It does not while the presenter looks around in a pane or page.
-pub(super) fn is_shown(ui: &Ui) -> bool {
+pub(crate) fn is_shown(ui: &Ui) -> bool {
     ui.is_presenting() && (ui.focus().is_at_prompt() || ui.is_guessing())
 }
 
-pub(super) fn draw(canvas: &mut Canvas, window: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     let ui = scene.ui;
     let has_prompt = !ui.prompt().is_empty() || ui.focus() == Focus::Search;
     let (above, console) = split_top(window, window.height - 1 - u16::from(has_prompt));

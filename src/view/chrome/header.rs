@@ -8,8 +8,9 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{
-    Scene, replay, tabs,
+use super::{replay, tabs};
+use crate::view::{
+    Scene,
     widgets::{
         canvas::{Canvas, padded, split_left, split_top},
         line::{self, Part, part},
@@ -33,7 +34,7 @@ const MIN_IDENTITY_WIDTH: usize = 36;
 /// The number of digits shown of a swarm key's fingerprint, which is enough to tell keys apart by eye.
 const FINGERPRINT_DIGITS: usize = 8;
 
-pub(super) fn has_page_keys(width: u16) -> bool {
+pub(crate) fn has_page_keys(width: u16) -> bool {
     width >= MIN_WIDTH_FOR_PAGE_KEYS
 }
 
@@ -50,11 +51,11 @@ fn badges_need_own_line(badges: &[Part], width: u16) -> bool {
     !badges.is_empty() && MIN_IDENTITY_WIDTH + total_width(badges) > text_width(width).into()
 }
 
-pub(super) fn height(scene: &Scene, width: u16) -> u16 {
+pub(crate) fn height(scene: &Scene, width: u16) -> u16 {
     1 + u16::from(badges_need_own_line(&badges(scene), width)) + u16::from(scene.ui.playback().is_some())
 }
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let (area, playback_line) = split_top(area, area.height.saturating_sub(u16::from(scene.ui.playback().is_some())));
     if let Some(replay) = scene.ui.playback()
         && !playback_line.is_empty()
@@ -246,7 +247,7 @@ fn simulated_faults(scene: &Scene) -> Vec<String> {
 }
 
 /// Asks for a larger window, in the longest wording that fits.
-pub(super) fn draw_too_small(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw_too_small(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let message = match area.width {
         0..12 => "min. 20×5".to_owned(),
         12..34 => "kadscope needs 20×5".to_owned(),

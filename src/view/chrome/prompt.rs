@@ -10,21 +10,24 @@ use ratatui::{
 };
 use unicode_segmentation::UnicodeSegmentation;
 
-use super::{
-    Scene, card,
-    widgets::{
-        canvas::{Canvas, to_u16},
-        text,
+use super::card;
+use crate::{
+    ui::{Focus, Script, key_names::describe_command},
+    view::{
+        Scene,
+        widgets::{
+            canvas::{Canvas, to_u16},
+            text,
+        },
     },
 };
-use crate::ui::{Focus, Script, key_names::describe_command};
 use kadscope_engine::{command, dht::Mode};
 
 /// Draws the input line.
 ///
 /// The terminal's cursor is placed at the insertion point even if a pane has the focus, because input methods show
 /// their candidates there.
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if area.height == 0 {
         return;
     }
@@ -60,7 +63,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 }
 
 /// Returns the screen column of a byte of the line, or the left edge if the line is scrolled.
-pub(super) fn screen_column(scene: &Scene, area: Rect, byte_offset: usize) -> u16 {
+pub(crate) fn screen_column(scene: &Scene, area: Rect, byte_offset: usize) -> u16 {
     let prefix_width = text::width(&prompt_text(scene)) + 1;
     let before = scene.ui.prompt().line().get(..byte_offset).map_or(0, |before| text::width(&text::escape(before)));
     let column = prefix_width + before;

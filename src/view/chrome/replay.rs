@@ -5,11 +5,13 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{
-    Scene,
-    widgets::{canvas::Canvas, text},
+use crate::{
+    ui::ClickTarget,
+    view::{
+        Scene,
+        widgets::{canvas::Canvas, text},
+    },
 };
-use crate::ui::ClickTarget;
 use kadscope_engine::{
     dht::{Timestamp, format_session_time},
     recording::TimelineMark,
@@ -19,7 +21,7 @@ use kadscope_engine::{
 /// A timeline narrower than this is not useful, and is omitted.
 const MIN_TIMELINE_WIDTH: usize = 8;
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, replay: &PlaybackState) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, replay: &PlaybackState) {
     let Scene { theme, .. } = scene;
     let speed = match replay.speed_exponent {
         speed @ 0.. => format!("{}×", 1_u32 << speed.min(30)),

@@ -9,9 +9,9 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{
+use super::notice_summary::summarize_notices;
+use crate::view::{
     Scene,
-    notice_summary::summarize_notices,
     widgets::{
         canvas::{Canvas, to_u16},
         notice::{marked_lines, notice_lines},
@@ -20,7 +20,7 @@ use super::{
 };
 use kadscope_engine::state::notices::{NoticeKind, Tone};
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let width = usize::from(area.width);
     let height = usize::from(area.height);
     if height == 0 {
@@ -58,7 +58,7 @@ fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (String, Tone)> + 'a 
 }
 
 /// Returns how many lines the bottom message needs, up to `max_lines`.
-pub(super) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
+pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     let width = usize::from(width);
     let max_lines = usize::from(max_lines);
     let mut lines = feedback(scene, width, max_lines);

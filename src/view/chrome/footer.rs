@@ -2,13 +2,16 @@
 
 use ratatui::{layout::Rect, text::Span};
 
-use super::{
-    Scene,
-    widgets::canvas::{Canvas, padded},
+use crate::{
+    keymap,
+    ui::ClickTarget,
+    view::{
+        Scene,
+        widgets::canvas::{Canvas, padded},
+    },
 };
-use crate::{keymap, ui::ClickTarget};
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if area.is_empty() {
         return;
     }

@@ -9,7 +9,7 @@ use kadscope_engine::state::{
 };
 
 /// Returns the text and tone of each line, given the notices newest first.
-pub(super) fn summarize_notices<'a>(notices: impl Iterator<Item = &'a Notice>) -> impl Iterator<Item = (String, Tone)> {
+pub(crate) fn summarize_notices<'a>(notices: impl Iterator<Item = &'a Notice>) -> impl Iterator<Item = (String, Tone)> {
     let mut notices = notices.map(|notice| &notice.kind).peekable();
     iter::from_fn(move || {
         let notice = notices.next()?;
