@@ -20,21 +20,19 @@
 //!
 //! A page or a zoomed pane fills the whole body. Windows smaller than 80×20 show one pane at a time.
 
-mod capture;
 mod chrome;
 mod diagrams;
-pub mod html;
+mod export;
 pub(super) mod pages;
 mod panes;
 mod scene;
-mod svg;
 mod widgets;
 
-pub use capture::capture;
 pub use chrome::card::{caption, recorded_caption};
+pub use export::capture::capture;
+pub(crate) use export::svg::escape as escape_xml;
+pub use export::svg::{Palette, render_svg};
 pub use scene::Scene;
-pub(crate) use svg::escape as escape_xml;
-pub use svg::{Palette, render_svg};
 pub use widgets::canvas::FrameInfo;
 pub(crate) use widgets::text::width as display_width;
 pub use widgets::theme::{Charset, Colors, Theme, Themes};

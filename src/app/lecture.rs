@@ -28,7 +28,7 @@ use crate::{
     },
     view::{
         Theme,
-        html::{MAX_STEPS, Page},
+        export::html::{MAX_STEPS, Page},
         scene::Scene,
     },
 };

@@ -5,20 +5,22 @@ use ratatui::{
     layout::{Rect, Size},
 };
 
-use super::{
-    Palette, Scene, Theme,
-    diagrams::{lookup, map},
-    draw,
-    panes::queries,
-    svg,
-    widgets::{
-        ascii,
-        canvas::{Canvas, render, split_top, to_u16},
-        frame::Legend,
-        text,
+use super::svg;
+use crate::{
+    ui::Pane,
+    view::{
+        Palette, Scene, Theme,
+        diagrams::{lookup, map},
+        draw,
+        panes::queries,
+        widgets::{
+            ascii,
+            canvas::{Canvas, render, split_top, to_u16},
+            frame::Legend,
+            text,
+        },
     },
 };
-use crate::ui::Pane;
 use kadscope_engine::command::ScreenFormat;
 
 /// The height available to a diagram without the screen around it.
@@ -62,7 +64,7 @@ fn to_text(buffer: &Buffer) -> String {
 }
 
 /// Draws only the diagram of the followed lookup, or else the map of the routing table. Returns its legend.
-pub(super) fn draw_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
+pub(crate) fn draw_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let (compact_area, _) = split_top(area, MAP_HEIGHT);
     if let Some(legend) = queries::idle::draw_lesson_figure(canvas, compact_area, scene) {
         return legend;
@@ -79,7 +81,7 @@ pub(super) fn draw_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Leg
 /// Renders a drawing without the blank space to its right and below it.
 ///
 /// Several blank lines in a row are reduced to one, even inside a frame.
-pub(super) fn render_cropped(Size { width, height }: Size, draw: impl FnOnce(&mut Canvas, Rect)) -> Buffer {
+pub(crate) fn render_cropped(Size { width, height }: Size, draw: impl FnOnce(&mut Canvas, Rect)) -> Buffer {
     let area = Rect::new(0, 0, width, height);
     let buffer = render(width, height, |frame| draw(&mut Canvas::new(frame), area));
 

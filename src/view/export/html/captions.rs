@@ -7,7 +7,7 @@
 use super::{MAX_PARAGRAPH_WIDTH, Step, paragraph};
 use crate::view::{
     chrome::card,
-    svg,
+    export::svg,
     widgets::{markup, text},
 };
 use kadscope_engine::dht::{Caption, CaptionSpan};

@@ -7,8 +7,11 @@ mod figure;
 
 use std::{collections::HashSet, fmt::Write as _};
 
-use super::{Scene, chrome::card, diagrams::lookup::narration, svg, widgets::text};
-use crate::ui::{guess::GUESS_QUESTION, key_names::describe_notice};
+use super::svg;
+use crate::{
+    ui::{guess::GUESS_QUESTION, key_names::describe_notice},
+    view::{Scene, chrome::card, diagrams::lookup::narration, widgets::text},
+};
 use kadscope_engine::{
     dht::{Caption, Timestamp},
     state::{
@@ -17,7 +20,7 @@ use kadscope_engine::{
     },
 };
 
-const TEMPLATE: &str = include_str!("../../assets/page.html");
+const TEMPLATE: &str = include_str!("../../../assets/page.html");
 /// A page with this many steps has several megabytes, and is longer than anybody will read.
 pub const MAX_STEPS: usize = 2_000;
 /// A paragraph is cut to this many columns, because a value can be kilobytes long.

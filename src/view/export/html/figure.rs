@@ -6,7 +6,14 @@ use ratatui::layout::Size;
 
 use crate::{
     ui::{Pane, Spotlight},
-    view::{Scene, capture, diagrams::lookup, draw_page_or_pane, is_body_covered, svg, widgets::frame::Legend},
+    view::{
+        Scene,
+        diagrams::lookup,
+        draw_page_or_pane,
+        export::{capture, svg},
+        is_body_covered,
+        widgets::frame::Legend,
+    },
 };
 
 const WIDE_COLUMNS: u16 = 92;

@@ -10,7 +10,7 @@ use ratatui::{
     style::{Color, Modifier, Style},
 };
 
-use super::{Colors, widgets::text};
+use crate::view::{Colors, widgets::text};
 
 // These lengths are in pixels.
 const CELL_WIDTH: usize = 9;
@@ -108,7 +108,7 @@ pub fn render_svg(buffer: &Buffer, palette: &Palette) -> String {
 }
 
 /// Renders a screen as an element of a web page, whose style sheet sets its colors and size.
-pub(super) fn render_inline(buffer: &Buffer) -> String {
+pub(crate) fn render_inline(buffer: &Buffer) -> String {
     let columns = usize::from(buffer.area.width);
     let width = columns * CELL_WIDTH;
     let height = usize::from(buffer.area.height) * CELL_HEIGHT;
@@ -120,7 +120,7 @@ pub(super) fn render_inline(buffer: &Buffer) -> String {
 }
 
 /// Returns the class that gives an element of a web page the color of a style.
-pub(super) fn color_class(style: Style) -> &'static str {
+pub(crate) fn color_class(style: Style) -> &'static str {
     CLASSES.color(style)
 }
 
