@@ -16,7 +16,7 @@ use kadscope::{
     ui::{
         ClickTarget, Page, Pane, Row, Ui,
         action::{Action, AppAction},
-        node_list::{NodeColumn, NodeList, NodesView},
+        lists::node_list::{NodeColumn, NodeList, NodesView},
     },
     view::{self, Theme, scene::Scene},
 };

@@ -7,56 +7,45 @@
 //! The `typing` module handles text input, `lists` provides the rows of each pane, and `selection` moves through them.
 
 pub mod action;
-pub(crate) mod crawl_list;
-pub mod guess;
-pub(crate) mod key_names;
 mod lists;
-mod mouse;
 mod navigation;
-pub mod node_list;
-mod pages;
+mod page;
 mod panes;
+pub(super) mod player;
 pub mod prompt;
-mod rows;
 mod script;
-mod script_player;
-mod selection;
-mod sort;
 mod source;
 mod spotlight;
 mod status;
 pub mod status_message;
-mod stepping;
-pub(crate) mod timeline;
-mod typing;
 pub mod variables;
 
+pub use action::ClickTarget;
 pub use lists::MAX_FILTERED_RECORDS;
-pub use mouse::ClickTarget;
+pub use lists::rows::{Row, RowAnchor, Rows};
+pub use lists::sort::Sort;
 pub use navigation::Focus;
-pub use pages::{MAX_LISTED_CHANGES, OpenPage, Page, Topic};
+pub use navigation::page_stack::MAX_LISTED_CHANGES;
+pub use page::{OpenPage, Page, Topic};
 pub use panes::{FUNCTION_KEY_VIEWS, LookupView, Pane};
 pub use prompt::Prompt;
-pub use rows::{Row, RowAnchor, Rows};
 pub use script::{CaptionParts, Cue, CuePosition, Progress, Script};
-pub use sort::Sort;
 pub use source::Source;
 pub use spotlight::Spotlight;
 
 use std::mem;
 
 use action::{Action, AppAction, Effect};
-use kadscope_engine::replay::SeekDirection;
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable, interpret},
     dht::Timestamp,
+    replay::SeekDirection,
     state::{DemoNetwork, State, resolve_peer_name},
 };
+use lists::{movement::Movement, sort::SortChange};
 use navigation::Navigation;
-use selection::Movement;
-use sort::SortChange;
+use player::stepping::Stepping;
 use status::{Confirmation, Status};
-use stepping::Stepping;
 use tui_input::InputRequest;
 
 /// How many rows Page Up and Page Down move. In a large window every pane shows more rows, so none is skipped.

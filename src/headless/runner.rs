@@ -25,9 +25,9 @@ use super::{
 };
 use crate::{
     stderr::{self, PROGRESS_DELAY, ProgressLine, print_message},
-    ui::key_names::{command_for_key, describe_command, expand_page_references},
     ui::{
-        guess::{Guess, GuessError},
+        player::guess::{Guess, GuessError},
+        prompt::key_names::{command_for_key, describe_command, expand_page_references},
         status_message::REPLAY_ONLY_MESSAGE,
         variables::{self, RecordTarget, record_target},
     },

@@ -7,13 +7,12 @@ use crate::{
     keymap::HintLabel,
     ui::{
         ClickTarget, FUNCTION_KEY_VIEWS, Page, Pane, ScreenMode, Script, Source, UiOptions, action::AppAction,
-        node_list::NodeList,
+        lists::node_list::NodeList,
     },
 };
 use kadscope_engine::{
     command::COMMANDS,
-    dht::Timestamp,
-    dht::{Bucket, Entry, NodeEvent, NodeIndex, PeerId, QueryId, SessionInfo},
+    dht::{Bucket, Entry, NodeEvent, NodeIndex, PeerId, QueryId, SessionInfo, Timestamp},
     replay::{PlaybackState, PlayerCommand},
     state::{DemoNetwork, State, demo::LifecycleState},
 };

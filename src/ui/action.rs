@@ -3,8 +3,12 @@
 
 use tui_input::InputRequest;
 
-use super::{ClickTarget, Page, Script, Source, status_message::StatusMessage};
-use kadscope_engine::{command::Command, replay::PlayerCommand};
+use super::{Page, Pane, Row, Script, Source, status_message::StatusMessage};
+use kadscope_engine::{
+    command::Command,
+    dht::{PeerId, QueryId, Timestamp},
+    replay::PlayerCommand,
+};
 
 /// A user input, timer tick or report from the app that changes the UI state.
 #[derive(Clone, PartialEq, Debug)]
@@ -149,4 +153,31 @@ impl Effect {
     pub(super) fn from_command(command: Command) -> Self {
         Self::Run { line: command.to_string(), command }
     }
+}
+
+/// A clickable element. The view records the area of each target while drawing, and a click looks it up.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum ClickTarget {
+    Prompt,
+    /// The completion candidate with this index.
+    Candidate(usize),
+    /// The completion menu, outside of any candidate.
+    Menu,
+    Notices,
+    /// An entry in the function key bar, identified by the number of its view.
+    View(u8),
+    /// A hint in the footer, identified by its key.
+    FooterHint(&'static str),
+    /// A point on the timeline of a recording.
+    SeekBar(Timestamp),
+    /// A pane, outside of any row.
+    Pane(Pane),
+    /// A row of a pane, with its screen line if the row is part of a list.
+    Row(Pane, Row, Option<u16>),
+    /// The diagram of a lookup, or a peer in it. A click opens the query's page and selects that peer.
+    Lookup(QueryId, Option<PeerId>),
+    /// The open page, outside of any row.
+    Page,
+    /// A row of the open page, with its screen line if the row is part of a list.
+    PageRow(Row, Option<u16>),
 }

@@ -1,8 +1,16 @@
 //! The rows of each pane. The selection moves among these rows, and the view draws the ones around it.
 
+pub(crate) mod crawl_list;
+pub(super) mod movement;
+pub mod node_list;
+pub(super) mod rows;
+pub(super) mod sort;
+pub(crate) mod timeline;
+
 use std::{cell::RefCell, collections::HashMap, iter};
 
-use super::{Pane, Row, RowAnchor, Rows, Ui, crawl_list::CrawlList, node_list::NodeList};
+use super::{Pane, Row, RowAnchor, Rows, Ui};
+use crawl_list::CrawlList;
 use kadscope_engine::{
     dht::{Entry, PeerId, QueryId, hex, short_id},
     state::{
@@ -10,6 +18,7 @@ use kadscope_engine::{
         requests::ReceivedRequest,
     },
 };
+use node_list::NodeList;
 
 /// The number of records that a filter checks on each side of the selection. The limit keeps the time to draw a frame
 /// below one millisecond.

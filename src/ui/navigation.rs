@@ -1,12 +1,18 @@
 //! Where the user is and what is shown there: the focus, selections, open pages, filter and sort orders.
 
+pub(super) mod mouse;
+pub(super) mod page_stack;
+pub(super) mod selection;
+
 use std::collections::HashMap;
 
 use super::{
     LookupView, OpenPage, Page, Pane, Row, Sort, Ui,
-    crawl_list::CrawlColumn,
-    node_list::{NodeListState, NodesView},
-    timeline::TimelineColumn,
+    lists::{
+        crawl_list::CrawlColumn,
+        node_list::{NodeListState, NodesView},
+        timeline::TimelineColumn,
+    },
 };
 
 /// Where typed keys go.

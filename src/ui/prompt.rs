@@ -2,7 +2,9 @@
 //!
 //! Editing is delegated to `tui-input`. This module does no file I/O.
 
+pub(crate) mod key_names;
 mod search;
+mod typing;
 
 pub use search::HistorySearch;
 
@@ -201,7 +203,7 @@ impl Prompt {
     /// Typing a letter then starts a new line, since every command begins with one. Any other input edits this line.
     pub(super) fn reject(&mut self, mut error: ParseError) {
         if error.recommends_pages {
-            error.message.push_str(super::key_names::PAGE_KEYS_HINT);
+            error.message.push_str(key_names::PAGE_KEYS_HINT);
         }
         self.dismiss_completion();
         let cursor = self.line().get(..error.span.end).map_or(usize::MAX, |before| before.chars().count());

@@ -1,7 +1,7 @@
 //! Selection in the list of demo nodes.
 
 use super::*;
-use crate::ui::node_list::NodeList;
+use crate::ui::lists::node_list::NodeList;
 
 /// Performs actions in a demo network, and returns the effect of the last one.
 fn perform_in_demo(ui: &mut Ui, demo: &DemoNetwork, actions: impl IntoIterator<Item = Action>) -> Option<Effect> {

@@ -9,7 +9,7 @@ use ratatui::{
 
 use super::prompt;
 use crate::{
-    ui::{ClickTarget, key_names::describe_command},
+    ui::{ClickTarget, prompt::key_names::describe_command},
     view::{
         Scene,
         widgets::{

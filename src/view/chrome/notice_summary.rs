@@ -2,7 +2,7 @@
 
 use std::iter;
 
-use crate::ui::key_names::describe_notice;
+use crate::ui::prompt::key_names::describe_notice;
 use kadscope_engine::state::{
     address_sort_key,
     notices::{Notice, NoticeKind, Tone},

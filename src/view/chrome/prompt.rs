@@ -12,7 +12,7 @@ use unicode_segmentation::UnicodeSegmentation;
 
 use super::card;
 use crate::{
-    ui::{Focus, Script, key_names::describe_command},
+    ui::{Focus, Script, prompt::key_names::describe_command},
     view::{
         Scene,
         widgets::{

@@ -9,7 +9,7 @@ use std::{collections::HashSet, fmt::Write as _};
 
 use super::svg;
 use crate::{
-    ui::{guess::GUESS_QUESTION, key_names::describe_notice},
+    ui::{player::guess::GUESS_QUESTION, prompt::key_names::describe_notice},
     view::{Scene, chrome::card, diagrams::lookup::narration, widgets::text},
 };
 use kadscope_engine::{

@@ -6,7 +6,7 @@ use crate::{
     keymap::{BINDINGS, Scope},
     ui::{
         LookupView, Pane, Topic,
-        key_names::{command_for_key, describe_command, expand_page_references},
+        prompt::key_names::{command_for_key, describe_command, expand_page_references},
     },
     view::{Scene, widgets::page_writer::PageWriter},
 };

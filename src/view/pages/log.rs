@@ -1,7 +1,7 @@
 //! The log page: the facts about this node that the header has no room for, and all notices.
 
 use crate::{
-    ui::{Row, key_names::describe_notice},
+    ui::{Row, prompt::key_names::describe_notice},
     view::{
         Scene,
         widgets::{line, notice, page_writer::PageWriter, text},

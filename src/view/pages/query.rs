@@ -9,7 +9,7 @@ use ratatui::{
 };
 
 use crate::{
-    ui::{LookupView, Row, timeline::TimelineColumn},
+    ui::{LookupView, Row, lists::timeline::TimelineColumn},
     view::{
         Scene,
         diagrams::lookup::{

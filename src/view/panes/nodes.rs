@@ -8,7 +8,7 @@ use ratatui::{layout::Rect, style::Style, text::Line};
 use crate::{
     ui::{
         Pane, Row,
-        node_list::{NodeColumn, NodeList, NodesView, SortTarget},
+        lists::node_list::{NodeColumn, NodeList, NodesView, SortTarget},
     },
     view::{
         Scene,

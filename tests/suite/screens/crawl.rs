@@ -1,6 +1,6 @@
 //! Worlds with a crawl, or with the copies of a key.
 
-use kadscope::ui::node_list::NodesView;
+use kadscope::ui::lists::node_list::NodesView;
 use kadscope_engine::dht::{
     CopyKind, CopyReport, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, PeerCopy, VisitedPeer,
 };

@@ -1,6 +1,6 @@
 //! The map of the keyspace: around this node in the zoomed routing table, and around a key on `F6`.
 
-use kadscope::ui::node_list::NodesView;
+use kadscope::ui::lists::node_list::NodesView;
 
 use super::{panes::lan, *};
 use kadscope_engine::dht::NodeIndex;

@@ -7,7 +7,7 @@ use kadscope::{
     keymap,
     ui::{
         action::Effect,
-        node_list::{NodeColumn, NodesView},
+        lists::node_list::{NodeColumn, NodesView},
     },
 };
 use ratatui::layout::Position as ScreenPosition;

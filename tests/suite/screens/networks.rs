@@ -1,6 +1,6 @@
 //! The view of the whole demo network on `F6`, and what the header says about that network.
 
-use kadscope::ui::node_list::{NodeColumn, NodesView};
+use kadscope::ui::lists::node_list::{NodeColumn, NodesView};
 use kadscope_engine::dht::{NodeIndex, NodeRoles};
 
 use super::*;

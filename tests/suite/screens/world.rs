@@ -8,7 +8,7 @@ use kadscope::{
     ui::{
         Sort, Source,
         action::Effect,
-        node_list::{NodeColumn, NodeList, NodesView},
+        lists::node_list::{NodeColumn, NodeList, NodesView},
     },
     view::FrameInfo,
 };

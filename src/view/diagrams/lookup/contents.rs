@@ -9,7 +9,7 @@ use super::{
     referral_path,
 };
 use crate::{
-    ui::{Row, guess::Guess},
+    ui::{Row, player::guess::Guess},
     view::{
         Scene,
         widgets::{names, query_status::next_peers},

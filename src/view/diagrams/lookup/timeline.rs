@@ -18,7 +18,7 @@ use super::{format_oddities, peer_state::PeerState, referral_path};
 use crate::{
     ui::{
         ClickTarget,
-        timeline::{self, TimelineColumn},
+        lists::timeline::{self, TimelineColumn},
     },
     view::{
         Scene,

@@ -10,7 +10,7 @@ use super::{
     lay_out,
 };
 use crate::{
-    ui::{Pane, Row, node_list::SortTarget},
+    ui::{Pane, Row, lists::node_list::SortTarget},
     view::{
         Scene,
         diagrams::lookup,

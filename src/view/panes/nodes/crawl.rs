@@ -6,7 +6,7 @@ use super::{center_part, draw_map_and_list, rank};
 use crate::{
     ui::{
         Pane,
-        crawl_list::{CrawlColumn, CrawlList},
+        lists::crawl_list::{CrawlColumn, CrawlList},
     },
     view::{
         Scene,

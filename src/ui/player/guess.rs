@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Page, Script, Ui, action::Effect, node_command_effect};
+use crate::ui::{Page, Script, Ui, action::Effect, node_command_effect};
 use kadscope_engine::{
     command::NodeCommand,
     dht::{PeerId, QueryId, Timestamp, list_names, pluralize, short_id},
@@ -134,7 +134,7 @@ impl Guess {
     }
 
     /// Describes which peers the step queried and why, and how many of the marked peers were correct.
-    pub(super) fn format_result(&self, demo: &DemoNetwork) -> String {
+    pub(in crate::ui) fn format_result(&self, demo: &DemoNetwork) -> String {
         let peer_name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| short_id(peer));
         let list_peers = |peers: &[PeerId]| list_names(peers.iter().map(peer_name), MAX_LISTED_PEERS, 0);
 
@@ -218,14 +218,14 @@ impl Ui {
     }
 
     /// Closes the page of a guess. An incomplete guess still triggers the step, unless a script will do that itself.
-    pub(super) fn leave_guess(&mut self, state: &State) -> Option<Effect> {
+    pub(in crate::ui) fn leave_guess(&mut self, state: &State) -> Option<Effect> {
         let is_incomplete = self.guess().is_some_and(Guess::is_incomplete);
         self.navigation.close_page();
         if is_incomplete && !self.is_guess_from_script() { self.step_queries(state) } else { None }
     }
 
     /// Starts a guess for the followed query. If `peers` is not empty, it is the complete guess and the step runs.
-    pub(super) fn start_guess(&mut self, peers: &[PeerId], state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub(in crate::ui) fn start_guess(&mut self, peers: &[PeerId], state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let query_id = self.followed_query(state).map(|query| query.id);
         let guess = self.try_create_guess(query_id, state)?;
         self.open_page(Page::Query(guess.query), state, demo);
@@ -239,7 +239,7 @@ impl Ui {
     }
 
     /// Marks or unmarks a peer. If the guess is already complete, starts the next one instead.
-    pub(super) fn toggle_mark(&mut self, peer: PeerId, state: &State) -> Option<Effect> {
+    pub(in crate::ui) fn toggle_mark(&mut self, peer: PeerId, state: &State) -> Option<Effect> {
         let guess = self.stepping.guess.as_mut()?;
         if !guess.is_incomplete() {
             let query_id = guess.query;

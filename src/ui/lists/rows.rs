@@ -5,8 +5,8 @@
 use std::{iter, rc::Rc};
 
 use kadscope_engine::{
-    dht::{PeerId, QueryId},
-    state::records::RecordId,
+    dht::{Key, PeerId, QueryId},
+    state::{State, records::RecordId},
 };
 
 /// A selectable row. It is identified by its content, so the selection follows it when the list changes.
@@ -41,7 +41,7 @@ pub enum RowAnchor {
 
 impl RowAnchor {
     /// Returns the peer if the anchor is a peer's row.
-    pub(super) fn peer(self) -> Option<PeerId> {
+    pub(in crate::ui) fn peer(self) -> Option<PeerId> {
         match self {
             Self::Row(Row::Peer(peer)) => Some(peer),
             _ => None,
@@ -69,7 +69,7 @@ pub struct Rows<'a, T> {
 }
 
 impl<'a, T: 'a> Rows<'a, T> {
-    pub(super) fn new(
+    pub(in crate::ui) fn new(
         above: impl Iterator<Item = (Row, T)> + 'a,
         current: Option<(Row, T)>,
         below: impl Iterator<Item = (Row, T)> + 'a,
@@ -77,12 +77,12 @@ impl<'a, T: 'a> Rows<'a, T> {
         Self { above: Box::new(above), current, below: Box::new(below) }
     }
 
-    pub(super) fn empty() -> Self {
+    pub(in crate::ui) fn empty() -> Self {
         Self::new(iter::empty(), None, iter::empty())
     }
 
     /// Collects all rows and splits them at `anchor`. This is only suitable for short lists.
-    pub(super) fn split_at(rows: impl Iterator<Item = (Row, T)>, anchor: RowAnchor) -> Self {
+    pub(in crate::ui) fn split_at(rows: impl Iterator<Item = (Row, T)>, anchor: RowAnchor) -> Self {
         let mut above: Vec<_> = rows.collect();
         let anchor_index = above.iter().position(|(row, _)| anchor == RowAnchor::Row(*row));
         let split_index = if anchor == RowAnchor::Bottom { above.len() } else { anchor_index.unwrap_or(0) };
@@ -93,7 +93,7 @@ impl<'a, T: 'a> Rows<'a, T> {
     }
 
     /// Keeps the rows whose item satisfies `predicate`, checking at most `limit` rows on each side of the anchor.
-    pub(super) fn filter(self, limit: usize, predicate: impl Fn(&T) -> bool + 'a) -> Self {
+    pub(in crate::ui) fn filter(self, limit: usize, predicate: impl Fn(&T) -> bool + 'a) -> Self {
         let current = self.current.filter(|(_, item)| predicate(item));
 
         let predicate = Rc::new(predicate);
@@ -109,4 +109,10 @@ impl<'a, T: 'a> Rows<'a, T> {
         let drop_item = |(row, _)| (row, ());
         Rows::new(self.above.map(drop_item), self.current.map(drop_item), self.below.map(drop_item))
     }
+}
+
+/// Returns the key of a record, even if the record was recently removed from the store.
+pub(in crate::ui) fn record_key(id: RecordId, state: &State) -> Option<&Key> {
+    let removed_record = || state.records.get_removed(id).map(|past| &past.record);
+    state.records.get(id).or_else(removed_record).map(|record| &record.identity.key)
 }

@@ -7,10 +7,8 @@ use std::{cmp::Reverse, collections::BinaryHeap, iter};
 
 use strum::VariantArray;
 
-use super::{
-    Pane, Row, RowAnchor, Rows, Sort, Ui,
-    sort::{SortColumn, descending_rank, distance_rank},
-};
+use super::sort::{SortColumn, descending_rank, distance_rank};
+use crate::ui::{Pane, Row, RowAnchor, Rows, Sort, Ui};
 use kadscope_engine::{
     dht::Position,
     state::{

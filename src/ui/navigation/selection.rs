@@ -1,24 +1,23 @@
 //! Moves, opens and copies the selection. A list is never iterated further than the selection moves.
 
-use super::{Page, Row, RowAnchor, Rows, Ui, action::Effect, pages::record_key, status_message::StatusMessage};
+use crate::ui::{
+    Page, Row, Ui,
+    action::Effect,
+    lists::{
+        movement::{Movement, row_after_move},
+        rows::record_key,
+    },
+    status_message::StatusMessage,
+};
 use kadscope_engine::{
     command::{Command, DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector, format_key},
     dht::{Key, PeerId, hex, short_id},
     state::{DemoNetwork, Query, State},
 };
 
-/// A movement of the selection.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Movement {
-    /// Moves down by this many rows, or up if negative.
-    By(i32),
-    First,
-    Last,
-}
-
 impl Ui {
     /// Moves the selection on the top page, or in the pane if no page is open.
-    pub(super) fn move_selection(&mut self, movement: Movement, state: &State, demo: &DemoNetwork) {
+    pub(in crate::ui) fn move_selection(&mut self, movement: Movement, state: &State, demo: &DemoNetwork) {
         if !self.navigation.pages.is_empty() {
             self.move_page_selection(movement, state, demo);
             return;
@@ -39,7 +38,7 @@ impl Ui {
     }
 
     /// Opens the selected row of the top page or the pane.
-    pub(super) fn open_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub(in crate::ui) fn open_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         if !self.navigation.pages.is_empty() {
             return self.open_page_selection(state, demo);
         }
@@ -87,7 +86,7 @@ impl Ui {
     }
 
     /// Copies the selection, or the subject of the top page, to the clipboard.
-    pub(super) fn copy_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub(in crate::ui) fn copy_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let item = match (self.top_page(), self.valid_page_selection(state, demo)) {
             (Some(&(Page::Peer(peer) | Page::Records(peer))), _) | (_, Some(Row::Peer(peer))) => {
                 Some(ClipboardItem::from_peer(peer))
@@ -126,27 +125,6 @@ impl Ui {
         self.release_script_query(&command);
         Some(Effect::from_command(command))
     }
-}
-
-/// Returns the row that a movement leads to. If the selected row no longer exists, this is the first row.
-pub(super) fn row_after_move<'a>(
-    movement: Movement,
-    selected: Option<Row>,
-    rows_around: impl Fn(RowAnchor) -> Rows<'a, ()>,
-) -> Option<Row> {
-    let first_row = || rows_around(RowAnchor::Top).below.next();
-    let target = match movement {
-        Movement::First => first_row(),
-        Movement::Last => rows_around(RowAnchor::Bottom).above.next(),
-        Movement::By(delta) => {
-            let rows = rows_around(selected.into());
-            let ahead = if delta < 0 { rows.above } else { rows.below };
-            // If a filter hides the selected row, stop at the nearest visible one.
-            let distance = if rows.current.is_some() { delta.unsigned_abs() } else { 1 };
-            ahead.take(distance as usize).last().or(rows.current).or_else(first_row)
-        }
-    };
-    target.map(|(row, ())| row)
 }
 
 fn direct_query_effect(peer: PeerId, query: DirectQuery) -> Effect {

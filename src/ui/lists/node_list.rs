@@ -5,10 +5,10 @@ use std::{collections::HashSet, iter, sync::Arc, time::Duration};
 use strum::VariantArray;
 
 use super::{
-    Pane, Row, RowAnchor, Rows, Sort, Ui,
     crawl_list::CrawlColumn,
     sort::{SortChange, SortColumn, descending_rank, distance_rank},
 };
+use crate::ui::{Pane, Row, RowAnchor, Rows, Sort, Ui};
 use kadscope_engine::{
     dht::{Key, Kind, NodeIndex, Position, QueryId, Timestamp},
     state::{
@@ -67,18 +67,18 @@ enum RowDirection {
 
 /// The user's settings for the node list.
 #[derive(Clone, Debug, Default)]
-pub(super) struct NodeListState {
+pub(in crate::ui) struct NodeListState {
     /// The sort order that the user chose. By default, nodes are sorted by distance to the target key if there is one,
     /// and otherwise by index.
-    pub(super) sort: Option<Sort<NodeColumn>>,
-    pub(super) view: NodesView,
+    pub(in crate::ui) sort: Option<Sort<NodeColumn>>,
+    pub(in crate::ui) view: NodesView,
     /// The sort order of the peers that a crawl found.
-    pub(super) crawl_sort: Sort<CrawlColumn>,
+    pub(in crate::ui) crawl_sort: Sort<CrawlColumn>,
     /// The key of the latest query. It is remembered because the user may switch to a node that does not know the
     /// query.
-    pub(super) target: Option<SortTarget>,
+    pub(in crate::ui) target: Option<SortTarget>,
     /// The cached order of a large network.
-    pub(super) cached_order: Option<CachedOrder>,
+    pub(in crate::ui) cached_order: Option<CachedOrder>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -175,7 +175,7 @@ impl Ui {
     }
 
     /// Sorts the list of nodes or the timeline by the next column, or reverses its order.
-    pub(super) fn change_sort(&mut self, change: SortChange, state: &State, demo: &DemoNetwork) {
+    pub(in crate::ui) fn change_sort(&mut self, change: SortChange, state: &State, demo: &DemoNetwork) {
         if self.navigation.pane != Pane::Nodes || self.top_page().is_some() {
             self.navigation.timeline_sort = self.navigation.timeline_sort.changed(change);
             return;
@@ -190,7 +190,7 @@ impl Ui {
     }
 
     /// Refreshes the cached order of a large network if it is out of date, so that drawing a frame never has to sort.
-    pub(super) fn refresh_node_order(&mut self, state: &State, demo: &DemoNetwork) {
+    pub(in crate::ui) fn refresh_node_order(&mut self, state: &State, demo: &DemoNetwork) {
         if demo.nodes.len() <= MAX_UNCACHED_NODES || self.navigation.pane != Pane::Nodes {
             self.navigation.nodes.cached_order = None;
             return;

@@ -3,12 +3,12 @@
 use tui_input::InputRequest;
 use unicode_segmentation::UnicodeSegmentation;
 
-use super::{
+use super::{HistorySearch, MAX_PROMPT_BYTES, Prompt};
+use crate::ui::{
     Focus, Page, Pane, Script, Ui,
     action::Effect,
-    node_list::NodesView,
-    prompt::{HistorySearch, MAX_PROMPT_BYTES, Prompt},
-    script_player::CueTrigger,
+    lists::node_list::NodesView,
+    player::CueTrigger,
     status_message::{REPLAY_ONLY_MESSAGE, StatusMessage},
 };
 use kadscope_engine::{
@@ -32,7 +32,7 @@ const MAX_COMPLETION_PEERS: usize = 2_000;
 impl Ui {
     /// Edits the filter or the history search if one is active. Otherwise, focuses and edits the command line without
     /// closing any pages.
-    pub(super) fn edit(&mut self, request: InputRequest) {
+    pub(in crate::ui) fn edit(&mut self, request: InputRequest) {
         match (self.navigation.focus, request) {
             (Focus::Filter, _) => self.edit_filter(request),
             (Focus::Search, InputRequest::InsertChar(character)) => self.prompt.search.push(character),
@@ -46,7 +46,7 @@ impl Ui {
         }
     }
 
-    pub(super) fn paste(&mut self, text: &str) {
+    pub(in crate::ui) fn paste(&mut self, text: &str) {
         if matches!(self.navigation.focus, Focus::Filter | Focus::Search) {
             for character in text.chars() {
                 self.edit(InputRequest::InsertChar(character));
@@ -61,7 +61,7 @@ impl Ui {
     }
 
     /// Starts a history search, or moves to an older match.
-    pub(super) fn search_history(&mut self) {
+    pub(in crate::ui) fn search_history(&mut self) {
         if self.navigation.focus == Focus::Search {
             self.prompt.search.select_older_match(&self.prompt.history);
         } else {
@@ -71,7 +71,7 @@ impl Ui {
     }
 
     /// Focuses the prompt and moves through its history with `navigate`.
-    pub(super) fn browse_history(&mut self, navigate: impl FnOnce(&mut Prompt)) {
+    pub(in crate::ui) fn browse_history(&mut self, navigate: impl FnOnce(&mut Prompt)) {
         self.navigation.focus = Focus::Prompt;
         navigate(&mut self.prompt);
     }
@@ -99,7 +99,7 @@ impl Ui {
     }
 
     /// Runs the command line, confirms the filter, or accepts the result of the history search.
-    pub(super) fn submit(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub(in crate::ui) fn submit(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         match self.navigation.focus {
             Focus::Filter => {
                 self.navigation.focus = Focus::Pane;
@@ -176,7 +176,7 @@ impl Ui {
     }
 
     /// Runs a command in the UI, or returns the effect that makes the app run it.
-    pub(super) fn execute(
+    pub(in crate::ui) fn execute(
         &mut self,
         line: String,
         command: Command,
@@ -333,7 +333,7 @@ impl Ui {
 
     /// Opens the page for a routing table that was requested by address. The peer's ID is only known once the table has
     /// been read.
-    pub(super) fn open_pending_table(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub(in crate::ui) fn open_pending_table(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let last_seen = self.navigation.pending_table_since?;
         let new_notices = state.notices.newest_first().take_while(|notice| notice.number > last_seen);
         // An outcome is the peer whose table was read, or `None` if the address was unreachable.
@@ -358,7 +358,7 @@ impl Ui {
     }
 
     /// Completes the word under the cursor.
-    pub(super) fn complete(&mut self, state: &State, demo: &DemoNetwork) {
+    pub(in crate::ui) fn complete(&mut self, state: &State, demo: &DemoNetwork) {
         self.navigation.focus = Focus::Prompt;
         let node_names = demo.nodes.indices().map(|node_index| node_index.to_string());
         let short_ids = state.peers.iter().take(MAX_COMPLETION_PEERS).map(|peer| short_id(&peer.id));
@@ -369,7 +369,7 @@ impl Ui {
     }
 
     /// Clears the current input. Returns `false` if there was nothing to clear.
-    pub(super) fn clear_input(&mut self) -> bool {
+    pub(in crate::ui) fn clear_input(&mut self) -> bool {
         match self.navigation.focus {
             Focus::Filter if !self.active_filter().is_empty() => self.navigation.active_filter_mut().clear(),
             Focus::Prompt | Focus::Pane if !self.prompt.is_empty() => self.prompt.clear(),

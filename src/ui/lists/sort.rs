@@ -19,7 +19,7 @@ pub struct Sort<C> {
 
 /// A change to a sort order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum SortChange {
+pub(in crate::ui) enum SortChange {
     /// Sort by the next column, in its default direction.
     NextColumn,
     Reverse,
@@ -46,7 +46,7 @@ impl<C: SortColumn> Sort<C> {
 }
 
 /// Returns the variant after `value`, wrapping around at the end.
-pub(super) fn next_variant<T: VariantArray + PartialEq + Copy>(value: T) -> T {
+pub(in crate::ui) fn next_variant<T: VariantArray + PartialEq + Copy>(value: T) -> T {
     T::VARIANTS.iter().copied().cycle().skip_while(|variant| *variant != value).nth(1).unwrap_or(value)
 }
 

@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 
 use strum::VariantArray;
 
-use super::{Sort, sort::SortColumn};
+use super::sort::SortColumn;
+use crate::ui::Sort;
 use kadscope_engine::{
     dht::Timestamp,
     state::{Lookup, lookup::LookupPeer},

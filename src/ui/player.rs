@@ -3,17 +3,16 @@
 //! The player suggests one command at a time in the prompt, shows its caption, and waits for the user. A query advances
 //! by one step each time the user presses Enter.
 
+pub mod guess;
+pub(super) mod stepping;
+
 use std::{mem, time::Duration};
 
 use super::{
-    Focus, Page, Script, Spotlight, Ui,
-    action::Effect,
-    guess::{Guess, GuessError},
-    node_command_effect,
-    script::QUERY_COOLDOWN,
-    status_message::StatusMessage,
-    variables,
+    Focus, Page, Script, Spotlight, Ui, action::Effect, node_command_effect, script::QUERY_COOLDOWN,
+    status_message::StatusMessage, variables,
 };
+use guess::{Guess, GuessError};
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand, parse},
     replay::{PlayerCommand, SeekDirection, UNAVAILABLE_IN_REPLAY_MESSAGE},

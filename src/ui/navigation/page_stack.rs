@@ -1,93 +1,24 @@
 //! The stack of pages that cover the panes, with their selection and scrolling.
 
-use std::{mem, time::Duration};
+use std::mem;
 
-use super::{
+use crate::ui::{
     Pane, Row, Rows, Ui,
     action::Effect,
-    selection::{Movement, row_after_move},
-    timeline,
+    lists::{
+        movement::{Movement, row_after_move},
+        rows::record_key,
+        timeline,
+    },
+    page::{OpenPage, Page, Topic},
 };
 use kadscope_engine::{
-    dht::{CopyKind, Key, PeerId, QueryId},
-    state::{DemoNetwork, State, demo::LifecycleState, notices::NoticeKind, records::RecordId},
+    dht::{PeerId, QueryId},
+    state::{DemoNetwork, State, demo::LifecycleState, notices::NoticeKind},
 };
 
 /// The maximum number of new peers, and of lost peers, that the census lists.
 pub const MAX_LISTED_CHANGES: usize = 50;
-
-/// A detail view that covers the panes.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Page {
-    /// Help on one command or term, or on all keys, commands and terms if there is no topic.
-    Help {
-        topic: Option<String>,
-    },
-    /// The glossary of a topic.
-    Glossary(Topic),
-    Peer(PeerId),
-    Query(QueryId),
-    /// The routing table of a peer, as that peer reports it.
-    RoutingTable(PeerId),
-    Record(RecordId),
-    /// The record store of another demo node.
-    Records(PeerId),
-    /// Shows which of the peers closest to a key hold its record.
-    Copies {
-        key: Key,
-        kind: CopyKind,
-    },
-    /// Statistics of a crawl.
-    Census,
-    /// The output of `census KEY`.
-    Region(Vec<String>),
-    /// Changes to the routing table, optionally limited to a recent period.
-    RoutingChanges(Option<Duration>),
-    Mdns,
-    Notices,
-    /// The full text of the notice with this sequence number.
-    Notice(u64),
-}
-
-/// A topic of the glossary.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Topic {
-    Pane(Pane),
-    /// The main screen as seen from the prompt, which usually means a diagram or map.
-    Screen,
-    Lookup,
-    /// Routing tables of other peers.
-    Table,
-    Copies,
-    Crawl,
-}
-
-/// An open page with its selection and scroll position.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct OpenPage {
-    pub page: Page,
-    /// The selected row, if the page has rows.
-    pub selected_row: Option<Row>,
-    /// The number of lines scrolled past the selected row. The view clamps this to the end of the page.
-    pub scroll: u16,
-    /// The screen line of the selected row if it was clicked. Otherwise the view centers the row.
-    pub clicked_line: Option<u16>,
-    /// The text that lines of the help must contain.
-    pub filter: String,
-}
-
-impl OpenPage {
-    fn scroll_by(&mut self, delta: i32) {
-        let delta = delta.clamp(i16::MIN.into(), i16::MAX.into());
-        self.scroll = self.scroll.saturating_add_signed(i16::try_from(delta).unwrap_or_default());
-    }
-}
-
-impl From<Page> for OpenPage {
-    fn from(page: Page) -> Self {
-        Self { page, selected_row: None, scroll: 0, clicked_line: None, filter: String::new() }
-    }
-}
 
 impl Ui {
     /// Returns the top page.
@@ -120,7 +51,7 @@ impl Ui {
     }
 
     /// Opens and focuses a page. On a peer's page, the first action is selected.
-    pub(super) fn open_page(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
+    pub(in crate::ui) fn open_page(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
         let selected_row = match &page {
             Page::Peer(peer) => self.peer_actions(peer, state, demo).first().copied(),
             _ => None,
@@ -129,7 +60,7 @@ impl Ui {
     }
 
     /// Opens a page, or closes the top page if it is of the same kind.
-    pub(super) fn toggle_page(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
+    pub(in crate::ui) fn toggle_page(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
         let is_same_kind = self.top_page().is_some_and(|top| mem::discriminant(top) == mem::discriminant(&page));
         if is_same_kind {
             self.navigation.close_page();
@@ -140,7 +71,7 @@ impl Ui {
 
     /// Toggles the glossary for the focused element, or the help if it has no glossary. At the prompt, the glossary for
     /// the main screen comes before the help.
-    pub(super) fn toggle_glossary(&mut self, state: &State, demo: &DemoNetwork) {
+    pub(in crate::ui) fn toggle_glossary(&mut self, state: &State, demo: &DemoNetwork) {
         let topic = match self.glossary_topic() {
             Some(Topic::Pane(Pane::Nodes)) if self.visible_crawl(state, demo).is_some() => Some(Topic::Crawl),
             None if self.navigation.pages.is_empty() => Some(Topic::Screen),
@@ -311,12 +242,6 @@ impl Ui {
         }
         None
     }
-}
-
-/// Returns the key of a record, even if the record was recently removed from the store.
-pub(super) fn record_key(id: RecordId, state: &State) -> Option<&Key> {
-    let removed_record = || state.records.get_removed(id).map(|past| &past.record);
-    state.records.get(id).or_else(removed_record).map(|record| &record.identity.key)
 }
 
 /// Returns the query whose result a notice reports.

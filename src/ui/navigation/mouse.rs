@@ -3,42 +3,19 @@
 //! A click focuses and selects, a click on the selected row opens it, and the wheel scrolls. None of these discard
 //! typed text.
 
-use super::{Focus, Page, Pane, Row, Ui, action::Effect, selection::Movement};
+use crate::ui::{
+    Focus, Page, Pane, Row, Ui,
+    action::{ClickTarget, Effect},
+    lists::movement::Movement,
+};
 use kadscope_engine::{
-    dht::{PeerId, QueryId, Timestamp},
+    dht::Timestamp,
     replay::PlayerCommand,
     state::{DemoNetwork, State},
 };
 
-/// A clickable element. The view records the area of each target while drawing, and a click looks it up.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum ClickTarget {
-    Prompt,
-    /// The completion candidate with this index.
-    Candidate(usize),
-    /// The completion menu, outside of any candidate.
-    Menu,
-    Notices,
-    /// An entry in the function key bar, identified by the number of its view.
-    View(u8),
-    /// A hint in the footer, identified by its key.
-    FooterHint(&'static str),
-    /// A point on the timeline of a recording.
-    SeekBar(Timestamp),
-    /// A pane, outside of any row.
-    Pane(Pane),
-    /// A row of a pane, with its screen line if the row is part of a list.
-    Row(Pane, Row, Option<u16>),
-    /// The diagram of a lookup, or a peer in it. A click opens the query's page and selects that peer.
-    Lookup(QueryId, Option<PeerId>),
-    /// The open page, outside of any row.
-    Page,
-    /// A row of the open page, with its screen line if the row is part of a list.
-    PageRow(Row, Option<u16>),
-}
-
 impl Ui {
-    pub(super) fn on_click(&mut self, target: ClickTarget, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub(in crate::ui) fn on_click(&mut self, target: ClickTarget, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let had_focus = !self.navigation.focus.is_at_prompt();
         if !matches!(target, ClickTarget::Candidate(_) | ClickTarget::Menu) {
             self.prompt.dismiss_completion();
@@ -90,7 +67,7 @@ impl Ui {
     }
 
     /// Scrolls the list under the pointer down by `rows`, or up if negative.
-    pub(super) fn on_scroll(&mut self, target: ClickTarget, rows: i32, state: &State, demo: &DemoNetwork) {
+    pub(in crate::ui) fn on_scroll(&mut self, target: ClickTarget, rows: i32, state: &State, demo: &DemoNetwork) {
         match target {
             ClickTarget::Pane(pane) | ClickTarget::Row(pane, _, Some(_)) => self.navigation.focus_pane(pane),
             ClickTarget::Page | ClickTarget::PageRow(..) => self.navigation.focus = Focus::Pane,

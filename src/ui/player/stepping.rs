@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use tui_input::InputRequest;
 
-use super::{Script, Ui, action::Effect, guess::Guess, node_command_effect};
+use super::guess::Guess;
+use crate::ui::{Script, Ui, action::Effect, node_command_effect};
 use kadscope_engine::{
     command::{Command, NodeCommand},
     dht::Timestamp,
@@ -25,19 +26,19 @@ pub(super) struct AmbiguousAltP {
 
 /// What the UI remembers about paused queries. The node itself knows whether they are paused.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Stepping {
+pub(in crate::ui) struct Stepping {
     /// The user's most recent guess, which is kept until the next step.
-    pub(super) guess: Option<Guess>,
+    pub(in crate::ui) guess: Option<Guess>,
     /// Whether the queries must be resumed before the effect of the current action.
-    pub(super) resume_before_effect: bool,
-    pub(super) ambiguous_alt_p: Option<AmbiguousAltP>,
+    pub(in crate::ui) resume_before_effect: bool,
+    pub(in crate::ui) ambiguous_alt_p: Option<AmbiguousAltP>,
     /// When `Alt-P` resumes the queries, unless it turns out to be `Esc` and `p`.
-    pub(super) resumes_at: Option<Timestamp>,
+    pub(in crate::ui) resumes_at: Option<Timestamp>,
 }
 
 impl Ui {
     /// Pauses or resumes the queries, and remembers how to undo this in case the key was really `Esc` and `p`.
-    pub(super) fn toggle_pause(&mut self, state: &State) -> Option<Effect> {
+    pub(in crate::ui) fn toggle_pause(&mut self, state: &State) -> Option<Effect> {
         // A second press cancels a pending resume, so the queries stay paused.
         if self.stepping.resumes_at.take().is_some() {
             return None;
@@ -61,7 +62,11 @@ impl Ui {
 
     /// Handles a letter that follows `Alt-P`. If it arrived quickly, the `Alt-P` is undone and treated as `Esc` and
     /// `p`.
-    pub(super) fn on_letter_after_alt_p(&mut self, letter: InputRequest, alt_p: AmbiguousAltP) -> Option<Effect> {
+    pub(in crate::ui) fn on_letter_after_alt_p(
+        &mut self,
+        letter: InputRequest,
+        alt_p: AmbiguousAltP,
+    ) -> Option<Effect> {
         if self.now.since(alt_p.pressed_at) > ESCAPE_TIMEOUT {
             self.edit(letter);
             return None;
@@ -83,7 +88,7 @@ impl Ui {
     }
 
     /// Resumes the queries if the timeout after `Alt-P` has expired without a letter being typed.
-    pub(super) fn resume_if_due(&mut self, state: &State) -> Option<Effect> {
+    pub(in crate::ui) fn resume_if_due(&mut self, state: &State) -> Option<Effect> {
         let now = self.now;
         let is_due = self.stepping.resumes_at.take_if(|deadline| *deadline <= now).is_some();
         if !is_due || state.paused.is_none() {
@@ -95,7 +100,7 @@ impl Ui {
     }
 
     /// Advances paused queries by one step.
-    pub(super) fn step_queries(&mut self, state: &State) -> Option<Effect> {
+    pub(in crate::ui) fn step_queries(&mut self, state: &State) -> Option<Effect> {
         if state.paused.is_none() {
             return self.show_error("not paused: run `pause` first, then press Space for each step");
         }
