@@ -1,7 +1,7 @@
 //! `kadscope check`: verifies that the lookups in recordings follow the rules of Kademlia.
 //!
 //! The command is meant for courses in which students write their own node, and for authors of other implementations.
-//! The rules themselves are in `engine/src/state/lookup`. This module replays each file once, and prints each lookup
+//! The rules themselves are in `engine/src/state/queries/lookup`. This module replays each file once, and prints each lookup
 //! when it ends.
 
 mod file;
@@ -21,7 +21,7 @@ use judgment::FileOutcome;
 use kadscope_engine::{
     dht::escape_unsafe_chars,
     recording::{OpenError, StreamEntry, stream},
-    state::lookup::RuleSet,
+    state::queries::lookup::RuleSet,
 };
 use print::Printer;
 

@@ -14,7 +14,7 @@ use crate::{
     recording::line::VERSION,
     state::{
         DemoNetwork, FoundValue, Lookup, Peer, Query, RequestLog, State,
-        lookup::LookupPeer,
+        queries::lookup::LookupPeer,
         records::{NextResend, RecordEntry},
         requests::mean,
     },

@@ -5,62 +5,43 @@
 //! the submodules.
 
 mod apply;
-pub mod buckets;
-pub mod changes;
-pub mod copies;
-pub mod copy_expiry;
 pub mod crawl;
 pub mod demo;
-mod density;
+pub mod diagnosis;
 pub mod filter;
 mod find;
-mod firewall;
-pub mod guests;
-pub mod keys;
-pub mod lookup;
-mod losses;
-pub mod mdns;
 pub mod notices;
 pub mod peers;
-pub mod program;
 mod queries;
-mod query;
 pub mod records;
-pub mod reports;
 pub mod requests;
-mod rules;
-pub mod score;
-pub mod tables;
 pub mod time_series;
-mod unsent;
-mod verdict;
 
 pub use apply::address_sort_key;
-pub use buckets::Buckets;
 pub use demo::DemoNetwork;
+pub use diagnosis::firewall::FirewallDiagnosis;
+pub use diagnosis::program::ProgramReport;
 pub use find::resolve_peer_name;
-pub use firewall::FirewallDiagnosis;
-pub use keys::RecentKeys;
-pub use lookup::{Lookup, ResponseAnomaly};
-pub use mdns::MdnsState;
 pub use notices::{Notice, Notices};
+pub use peers::buckets::Buckets;
+pub use peers::mdns::MdnsState;
 pub use peers::{Peer, PeerStatus, Peers};
-pub use program::ProgramReport;
 pub use queries::Queries;
-pub use query::{FoundValue, Query};
+pub use queries::keys::RecentKeys;
+pub use queries::lookup::{Lookup, ResponseAnomaly};
+pub use queries::query::Deferral;
+pub use queries::query::{FoundValue, Query};
 pub use records::Records;
+pub use records::unsent::UnsentRecords;
 pub use requests::RequestLog;
-pub use unsent::{Deferral, UnsentRecords};
 
 use std::{collections::VecDeque, hash::Hash, num::NonZeroUsize, time::SystemTime};
 
 use crate::dht::{Multiaddr, PeerId, Position, QueryId, Quorum, SessionInfo, Timestamp};
-use changes::RoutingChangeLog;
-use copies::CopyHistory;
 use crawl::CrawlHistory;
-use lookup::RuleSet;
-use reports::PeerReports;
-use tables::RemoteTables;
+use peers::{changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables};
+use queries::lookup::RuleSet;
+use records::copies::CopyHistory;
 
 /// A hash map with a fast hasher, for maps that are accessed on every event.
 type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;

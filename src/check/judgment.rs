@@ -6,7 +6,7 @@ use kadscope_tap::field::is_default;
 use serde::Serialize;
 
 use super::{Outcome, lines::Violation};
-use kadscope_engine::state::{DemoNetwork, Query, State, lookup::RuleSet};
+use kadscope_engine::state::{DemoNetwork, Query, State, queries::lookup::RuleSet};
 
 /// Limit on the different rules that a summary lists. Only a file with many unrelated sessions has more.
 const MAX_LISTED_RULES: usize = 4;

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use kadscope_engine::{
     dht::{Event, NodeEvent, PeerId, Phase, Rpc},
-    state::lookup::RuleViolation,
+    state::queries::lookup::RuleViolation,
 };
 
 /// The limit on remembered requests per lookup. No real lookup contacts this many peers.

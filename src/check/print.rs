@@ -15,7 +15,7 @@ use kadscope_engine::{
         Key, Kind, PeerId, QueryId, SessionInfo, Timestamp, escape_unsafe_chars, format_peer_count, pluralize,
         short_id, verdict::OutcomeCode,
     },
-    state::lookup::{PeerStage, RuleViolation},
+    state::queries::lookup::{PeerStage, RuleViolation},
 };
 
 /// The length at which the text of a command is truncated.

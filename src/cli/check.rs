@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 
 use super::{options::Options, values::path_parser};
 use crate::check;
-use kadscope_engine::state::lookup::RuleSet;
+use kadscope_engine::state::queries::lookup::RuleSet;
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Rules {

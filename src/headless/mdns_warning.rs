@@ -4,7 +4,7 @@
 
 use kadscope_engine::{
     dht::{QueryId, Via, short_id},
-    state::{State, lookup::PeerStage},
+    state::{State, queries::lookup::PeerStage},
 };
 
 /// Returns a warning if the query got a response from a peer that mDNS discovered and the user did not dial.

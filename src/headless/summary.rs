@@ -9,13 +9,15 @@ use kadscope_engine::{
     },
     state::{
         DemoNetwork, PeerStatus, State,
-        changes::NO_CHANGES_MESSAGE,
         crawl::{
             CrawlChanges,
             census::{Census, NO_CRAWL_MESSAGE, PARTIAL_CRAWL_MESSAGE, format_size_estimate, format_table_summary},
             format_crawl_title,
         },
-        mdns::{MDNS_INACTIVE_MESSAGE, MDNS_OFF_MESSAGE},
+        peers::{
+            changes::NO_CHANGES_MESSAGE,
+            mdns::{MDNS_INACTIVE_MESSAGE, MDNS_OFF_MESSAGE},
+        },
         records::{RecordEntry, format_record_counts, format_record_name, format_record_origin},
     },
 };

@@ -18,7 +18,7 @@ use flate2::{Compression, write::GzEncoder};
 use kadscope::check::{self, Config, Outcome};
 use kadscope_engine::{
     dht::{Key, PeerId, Position, short_id},
-    state::lookup::RuleSet,
+    state::queries::lookup::RuleSet,
 };
 use serde_json::{Value, json};
 

@@ -9,10 +9,9 @@ use std::sync::{
 use kadscope_engine::{
     command::NodeCommand,
     dht::{Cause, Event, Failure, Multiaddr, NodeEvent, PeerId, Warning},
-    state::FoundValue,
     state::{
-        Query, State,
-        lookup::{LookupEnd, LookupPeer, PeerStage, ResponseAnomaly},
+        FoundValue, Query, State,
+        queries::lookup::{LookupEnd, LookupPeer, PeerStage, ResponseAnomaly},
     },
 };
 use tokio::time::timeout;

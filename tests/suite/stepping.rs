@@ -12,7 +12,7 @@ use kadscope_engine::{
     node,
     state::{
         Lookup,
-        lookup::{PeerStage, StoreStatus},
+        queries::lookup::{PeerStage, StoreStatus},
     },
 };
 use libp2p::identity::Keypair;

@@ -9,8 +9,8 @@ use crate::{
     dht::{CopyStatus, Failure, PeerId, is_unsafe_char, short_id},
     state::{
         DemoNetwork, State,
-        copies::{CopyRounds, RoundResult, RoundSummary},
         crawl::{Crawl, CrawledPeer, Reachability},
+        records::copies::{CopyRounds, RoundResult, RoundSummary},
     },
 };
 

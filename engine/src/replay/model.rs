@@ -15,8 +15,8 @@ use crate::{
     state::{
         DemoNetwork, Query, State,
         demo::{DemoNode, LifecycleState, RecordKind},
-        lookup::RuleSet,
         notices::NoticeKind,
+        queries::lookup::RuleSet,
     },
 };
 

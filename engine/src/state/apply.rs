@@ -5,8 +5,8 @@ use std::{sync::Arc, time::Duration};
 use libp2p::multiaddr::Protocol;
 
 use super::{
-    Deferral, Lookup, ProgramReport, Query, RequestLog, State, notices::NoticeKind, query::RequestTotals,
-    records::ResendSchedule, set_if_changed, verdict,
+    Deferral, Lookup, ProgramReport, Query, RequestLog, State, diagnosis::verdict, notices::NoticeKind,
+    queries::query::RequestTotals, records::ResendSchedule, set_if_changed,
 };
 use crate::dht::{
     Bucket, Cause, CopyReport, Direction, Event, Key, Kind, MdnsReport, Mode, Multiaddr, NodeEvent, Outcome, PeerId,

@@ -2,6 +2,7 @@
 //!
 //! A live demo network updates this state directly. During a replay, the player does.
 
+pub mod guests;
 mod nodes;
 mod position_index;
 
@@ -16,11 +17,12 @@ use std::{
     time::Duration,
 };
 
-use super::{State, filter::matches_filter, guests::Guests};
+use super::{State, filter::matches_filter};
 use crate::{
     command::parse_node_index,
     dht::{Caption, Key, Kind, NodeIndex, NodeRoles, PeerId, Position},
 };
+use guests::Guests;
 
 /// The limit on keys whose holders are retained from a recording.
 const MAX_REPORTED_KEYS: usize = 1_000;

@@ -1,6 +1,11 @@
 //! The peers that the node knows, indexed by ID and sorted for display.
 
+pub mod buckets;
+pub mod changes;
+pub mod mdns;
 mod peer;
+pub mod reports;
+pub mod tables;
 
 pub use peer::{Peer, PeerStatus, source_label};
 

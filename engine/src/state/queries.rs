@@ -1,12 +1,18 @@
 //! The running queries and the most recently finished ones.
 
+pub mod keys;
+pub mod lookup;
+pub(super) mod query;
+pub mod score;
+
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::Arc,
 };
 
-use super::{Peers, Query, query::RequestTotals};
+use super::{Peers, Query};
 use crate::dht::{Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, Timestamp};
+use query::RequestTotals;
 
 /// Limit on the finished queries kept, which is enough to scroll back through a lecture. The oldest is dropped first.
 const MAX_FINISHED_QUERIES: usize = 500;

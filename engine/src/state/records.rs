@@ -5,7 +5,10 @@
 //! or to answer a GET. It drops another peer's expired provider record only when a peer requests the key. Until then,
 //! the record is listed as *expired, not yet dropped*.
 
+pub mod copies;
+pub mod copy_expiry;
 mod schedule;
+pub(super) mod unsent;
 
 pub use schedule::{NextResend, ResendSchedule};
 

@@ -8,7 +8,7 @@ use super::sort::SortColumn;
 use crate::ui::Sort;
 use kadscope_engine::{
     dht::Timestamp,
-    state::{Lookup, lookup::LookupPeer},
+    state::{Lookup, queries::lookup::LookupPeer},
 };
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]

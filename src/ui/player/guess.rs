@@ -11,7 +11,7 @@ use kadscope_engine::{
     dht::{PeerId, QueryId, Timestamp, list_names, pluralize, short_id},
     state::{
         DemoNetwork, Lookup, Query, State,
-        lookup::{LookupPeer, PeerStage, StepReason},
+        queries::lookup::{LookupPeer, PeerStage, StepReason},
     },
 };
 

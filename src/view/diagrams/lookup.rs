@@ -30,7 +30,7 @@ use kadscope_engine::{
     dht::{MAX_K, PeerId, format_peer_count},
     state::{
         Lookup, Query, ResponseAnomaly,
-        lookup::{LookupPeer, PeerStage},
+        queries::lookup::{LookupPeer, PeerStage},
     },
 };
 use timeline::Timeline;

@@ -9,7 +9,7 @@ use crate::view::{
 };
 use kadscope_engine::{
     dht::{ChangeCause, RoutingChange},
-    state::changes::NO_CHANGES_MESSAGE,
+    state::peers::changes::NO_CHANGES_MESSAGE,
 };
 
 const MAX_LISTED_CHANGES: usize = 500;

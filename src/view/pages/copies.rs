@@ -15,7 +15,7 @@ use kadscope_engine::{
     dht::{CopyKind, CopyStatus, Key, PeerCopy, SignedValue, Timestamp, preview_value_with_limit},
     state::{
         Peer, Query,
-        copies::{CopyRounds, RoundResult, RoundSummary},
+        records::copies::{CopyRounds, RoundResult, RoundSummary},
     },
 };
 

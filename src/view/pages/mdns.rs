@@ -11,7 +11,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{PeerId, format_mdns_counts},
-    state::mdns::{MDNS_INACTIVE_MESSAGE, MDNS_OFF_MESSAGE, ReceivedAnnouncement},
+    state::peers::mdns::{MDNS_INACTIVE_MESSAGE, MDNS_OFF_MESSAGE, ReceivedAnnouncement},
 };
 
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {

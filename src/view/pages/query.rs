@@ -32,7 +32,7 @@ use crate::{
 use details;
 use kadscope_engine::{
     dht::QueryId,
-    state::{Lookup, Query, lookup::PeerStage},
+    state::{Lookup, Query, queries::lookup::PeerStage},
 };
 
 /// The lines that the diagram leaves to the timeline, including its titles.

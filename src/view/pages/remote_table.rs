@@ -26,7 +26,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Bucket, Entry, PeerId, RemoteEntry},
-    state::{Buckets, PeerStatus, tables::TableSnapshot},
+    state::{Buckets, PeerStatus, peers::tables::TableSnapshot},
 };
 
 const NAME_WIDTH: usize = 18;

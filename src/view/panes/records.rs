@@ -27,9 +27,9 @@ use kadscope_engine::{
     dht::{Key, PeerId, Position, RemovalReason, SignedValue, Timestamp, count_to_f64, hex, name, value_as_text},
     state::{
         State,
-        copy_expiry::KnownCopies,
         records::{
-            NextResend, RecordEntry, RecordIdentity, format_record_counts, format_record_name, format_record_origin,
+            NextResend, RecordEntry, RecordIdentity, copy_expiry::KnownCopies, format_record_counts,
+            format_record_name, format_record_origin,
         },
     },
 };

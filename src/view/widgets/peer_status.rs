@@ -4,7 +4,7 @@ use super::text;
 use crate::view::Scene;
 use kadscope_engine::{
     dht::{Multiaddr, PeerId, Way},
-    state::{Peer, PeerStatus, mdns::ReceivedAnnouncement},
+    state::{Peer, PeerStatus, peers::mdns::ReceivedAnnouncement},
 };
 use libp2p::multiaddr::Protocol;
 use ratatui::{

@@ -3,7 +3,7 @@
 use kadscope::check::Outcome;
 use kadscope_engine::{
     dht::{Key, PeerId, Position, short_id},
-    state::lookup::RuleSet,
+    state::queries::lookup::RuleSet,
 };
 use serde_json::json;
 

@@ -7,7 +7,7 @@ mod node;
 
 use fastrand::Rng;
 use kadscope::check::Outcome;
-use kadscope_engine::state::lookup::RuleSet;
+use kadscope_engine::state::queries::lookup::RuleSet;
 
 use super::{CheckResult, check_logs, check_logs_with};
 use network::Network;

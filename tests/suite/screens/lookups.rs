@@ -4,7 +4,7 @@ use crossterm::event::KeyCode;
 use kadscope::view::Colors;
 use kadscope_engine::{
     dht::{GroundTruth, NodeIndex, StoreCheck},
-    state::lookup::PeerStage,
+    state::queries::lookup::PeerStage,
 };
 
 use super::{

@@ -19,7 +19,7 @@ use kadscope_engine::{
     dht::{Kind, PeerId, StoreCheck},
     state::{
         FoundValue, Lookup, Query,
-        lookup::{LookupPeer, StoreStatus},
+        queries::lookup::{LookupPeer, StoreStatus},
     },
 };
 

@@ -14,7 +14,7 @@ use kadscope_engine::{
     dht::{Kind, PeerId, SignedValue, describe_record_value, format_peer_count, pluralize},
     state::{
         FoundValue, Lookup, Query,
-        lookup::{LookupEnd, PeerStage, StepReason},
+        queries::lookup::{LookupEnd, PeerStage, StepReason},
     },
 };
 

@@ -8,7 +8,7 @@ use kadscope_engine::{
     state::{
         Lookup, Query,
         demo::NodeRole,
-        lookup::{LookupEnd, LookupPeer, PeerStage},
+        queries::lookup::{LookupEnd, LookupPeer, PeerStage},
     },
 };
 

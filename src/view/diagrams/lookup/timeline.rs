@@ -37,7 +37,7 @@ use kadscope_engine::{
     dht::{Failure, PeerId, Position, StoreCheck, TAIL, Timestamp, pluralize},
     state::{
         Lookup, Query,
-        lookup::{LookupPeer, PeerStage, StoreStatus},
+        queries::lookup::{LookupPeer, PeerStage, StoreStatus},
     },
 };
 

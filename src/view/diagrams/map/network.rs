@@ -26,7 +26,7 @@ use kadscope_engine::{
     state::{
         Query,
         demo::{LifecycleState, RecordKind},
-        lookup::{PeerStage, StoreStatus},
+        queries::lookup::{PeerStage, StoreStatus},
     },
 };
 

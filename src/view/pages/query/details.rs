@@ -16,8 +16,10 @@ use kadscope_engine::{
     },
     state::{
         FoundValue, Lookup, Query,
-        lookup::{LookupEnd, LookupPeer},
-        score::{MissReason, QueryScore, score_query},
+        queries::{
+            lookup::{LookupEnd, LookupPeer},
+            score::{MissReason, QueryScore, score_query},
+        },
     },
 };
 

@@ -8,7 +8,7 @@ use super::{Scene, are_stats_known};
 use crate::view::widgets::text;
 use kadscope_engine::{
     dht::{PeerId, pluralize, short_id},
-    state::guests::Guest,
+    state::demo::guests::Guest,
 };
 
 /// Guests take at most a third of the pane, since the demo nodes matter more.

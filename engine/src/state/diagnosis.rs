@@ -1,0 +1,8 @@
+//! What the state means: the results of queries, and explanations of attacks, outages and mistakes.
+
+mod density;
+pub(super) mod firewall;
+mod losses;
+pub mod program;
+pub(super) mod rules;
+pub(super) mod verdict;

@@ -1,0 +1,134 @@
+//! Recognizes a firewall between this node and a peer on the local network: the peer's mDNS announcements arrive, but
+//! connections to it time out.
+
+use std::{fmt, net::IpAddr, time::Duration};
+
+use libp2p::multiaddr::Protocol;
+
+use crate::{
+    dht::{AddressScope, Failure, Multiaddr, PeerId, pluralize, short_id},
+    state::{Peer, PeerStatus, State, peers::mdns::ReceivedAnnouncement},
+};
+
+/// A peer that has been silent for this long has missed two mDNS queries, and has probably stopped. Its announcement
+/// stays valid for several more minutes.
+const MAX_ANNOUNCEMENT_AGE: Duration = Duration::from_secs(40);
+
+/// The peers that seem to be behind a firewall. The `Display` implementation explains the problem and its remedy.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct FirewallDiagnosis {
+    /// The affected peer with the most recent announcement.
+    pub peer: PeerId,
+    /// The address from which that peer announces itself.
+    pub host: IpAddr,
+    /// The number of other peers with the same symptoms.
+    pub other_peers: usize,
+    remote_port: Option<Port>,
+    local_port: Option<Port>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Port {
+    Tcp(u16),
+    Udp(u16),
+}
+
+impl State {
+    /// Returns a diagnosis if any peer announces itself by mDNS while connections to it time out.
+    pub fn firewall_diagnosis(&self) -> Option<FirewallDiagnosis> {
+        let blocked: Vec<(&Peer, &ReceivedAnnouncement)> = self
+            .mdns
+            .announcements
+            .iter()
+            .filter(|(_, announcement)| self.mdns.reported_at.since(announcement.received_at) <= MAX_ANNOUNCEMENT_AGE)
+            .filter_map(|(id, announcement)| Some((self.peers.get(id)?, announcement)))
+            .filter(|(peer, announcement)| is_blocked(peer, announcement))
+            .collect();
+        let (peer, announcement) = blocked.iter().max_by_key(|(_, announcement)| announcement.received_at)?;
+        Some(FirewallDiagnosis {
+            peer: peer.id,
+            host: announcement.sender,
+            other_peers: blocked.len() - 1,
+            remote_port: port_to_open(&peer.addresses),
+            local_port: port_to_open(&self.listen_addresses),
+        })
+    }
+}
+
+fn is_blocked(peer: &Peer, announcement: &ReceivedAnnouncement) -> bool {
+    let times_out = peer.status == PeerStatus::Unreachable && peer.last_failure == Some(Failure::TimedOut);
+    // Connections to a laptop that has just gone to sleep time out, too. A peer that was connected before therefore
+    // counts only if it has announced itself since it was lost.
+    let is_running = peer.connected_at.is_none() || peer.lost_at.is_some_and(|lost| announcement.received_at > lost);
+    times_out && is_running && !peer.is_mdns_expired
+}
+
+/// Returns the port of an address that other machines can dial, preferring TCP. mDNS finds only IPv4 addresses.
+fn port_to_open(addresses: &[Multiaddr]) -> Option<Port> {
+    let reachable =
+        addresses.iter().filter(|address| AddressScope::from_address(address) != Some(AddressScope::Machine));
+    let ports = reachable.filter_map(|address| {
+        let mut parts = address.iter();
+        match (parts.next()?, parts.next()?) {
+            (Protocol::Ip4(_), Protocol::Tcp(port)) => Some(Port::Tcp(port)),
+            (Protocol::Ip4(_), Protocol::Udp(port)) => Some(Port::Udp(port)),
+            _ => None,
+        }
+    });
+    ports.min()
+}
+
+impl fmt::Display for Port {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Tcp(port) => write!(f, "TCP port {port}"),
+            Self::Udp(port) => write!(f, "UDP port {port}"),
+        }
+    }
+}
+
+impl fmt::Display for FirewallDiagnosis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "cannot connect to {} at {}", short_id(&self.peer), self.host)?;
+        match self.other_peers {
+            0 => f.write_str(". It is visible")?,
+            count => write!(f, " and {}. They are visible", pluralize(count, "other peer"))?,
+        }
+        f.write_str(" via mDNS, but connections time out (probably a firewall)")?;
+        // One open port is enough, because requests travel in both directions over a connection.
+        let local = self.local_port.map(|port| format!("{port} on this machine"));
+        let remote = self.remote_port.map(|port| format!("{port} on {}", self.host));
+        let ports: Vec<String> = local.into_iter().chain(remote).collect();
+        if !ports.is_empty() {
+            write!(f, ". Open {}", ports.join(", or "))?;
+        }
+        f.write_str(". To choose a fixed port, start with --listen /ip4/0.0.0.0/tcp/4001")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::dht::{Announcement, Event, MdnsReport, NodeEvent, SessionInfo, Timestamp, Via};
+
+    #[test]
+    fn diagnosis_ends_when_the_peer_stops_announcing_itself() {
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
+        let peer = PeerId::random();
+        let announcement = Announcement {
+            peer,
+            from: [10, 0, 0, 9].into(),
+            ago: Duration::ZERO,
+            expires_in: Duration::from_secs(360),
+            unusable: None,
+        };
+        let start = Timestamp::default();
+        state.apply(&NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: Vec::new() }.into(), start);
+        state.apply(&Event::Mdns(MdnsReport { announcements: vec![announcement], ..MdnsReport::default() }), start);
+        state.apply(&NodeEvent::DialFailed { peer, failure: Failure::TimedOut }.into(), start);
+        assert_eq!(state.firewall_diagnosis().map(|diagnosis| diagnosis.peer), Some(peer));
+
+        state.apply(&Event::Mdns(MdnsReport::default()), start.after(Duration::from_secs(45)));
+        assert_eq!(state.firewall_diagnosis(), None);
+    }
+}

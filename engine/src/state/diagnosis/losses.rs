@@ -1,0 +1,221 @@
+//! Reports peers that become unreachable, and peers that come back.
+//!
+//! In a demo network, losses are only counted. Dozens of nodes come and go there, and the network view shows them.
+
+use crate::{
+    dht::{Change, Direction, Failure, Multiaddr, PeerId, RoutingChange, Timestamp},
+    state::{PeerStatus, State, notices::NoticeKind},
+};
+
+impl State {
+    pub(in crate::state) fn on_dial_failed(&mut self, peer: PeerId, failure: &Failure, now: Timestamp) -> bool {
+        let is_lost = self.is_loss(&peer, failure);
+        // A firewall is reported only once, however many peers and dials it affects.
+        let may_reveal_firewall = self.mdns.announcements.contains_key(&peer) && self.firewall_diagnosis().is_none();
+        let has_changed = self.peers.on_dial_failed(peer, failure.clone(), is_lost.then_some(now));
+
+        if may_reveal_firewall
+            && self.reports_losses()
+            && let Some(diagnosis) = self.firewall_diagnosis()
+        {
+            self.notices.add(NoticeKind::Problem(diagnosis.to_string()), now);
+        }
+
+        if is_lost {
+            self.requests.activity.current_mut(now).peers_lost += 1;
+            if self.reports_losses() {
+                let address = self.peers.get(&peer).and_then(|peer| peer.addresses.first().cloned());
+                self.notices.add(NoticeKind::PeersLost { peers: vec![(peer, address)], failure: failure.clone() }, now);
+                self.record_reachability_change(peer, Change::Lost, now);
+            }
+        }
+        has_changed
+    }
+
+    pub(in crate::state) fn on_connected(
+        &mut self,
+        peer: PeerId,
+        direction: Direction,
+        address: Multiaddr,
+        now: Timestamp,
+    ) -> bool {
+        let was_lost = self.peers.get(&peer).is_some_and(|peer| peer.lost_at.is_some());
+        // The source port of an inbound connection cannot be dialed, so only the host is shown.
+        let shown_address =
+            if direction == Direction::Out { address.clone() } else { address.iter().take(1).collect() };
+        let has_changed = self.peers.on_connected(peer, direction, address, now);
+
+        if was_lost && self.reports_losses() {
+            self.notices.add(NoticeKind::PeersReconnected { peers: vec![(peer, Some(shown_address))] }, now);
+            self.record_reachability_change(peer, Change::Back, now);
+        }
+        has_changed
+    }
+
+    /// Logs that a peer in the routing table was lost or is back. kad leaves the entry as it is, and reports nothing.
+    fn record_reachability_change(&mut self, peer: PeerId, change: Change, now: Timestamp) {
+        if let Some(bucket) = self.buckets.bucket_containing(&peer) {
+            self.routing_changes.record(&RoutingChange { peer, cpl: bucket.cpl, change, cause: None }, now);
+        }
+    }
+
+    /// Returns whether the loss of `peer` was reported at exactly the time `at`.
+    pub fn reported_loss_at(&self, peer: &PeerId, at: Timestamp) -> bool {
+        self.reports_losses() && self.peers.get(peer).is_some_and(|peer| peer.lost_at == Some(at))
+    }
+
+    fn reports_losses(&self) -> bool {
+        !self.session.is_demo()
+    }
+
+    /// Returns whether a failed dial counts as the loss of a peer. It does if the dial was actually attempted, the peer
+    /// used to be reachable, and other peers rely on it as a server.
+    fn is_loss(&self, peer_id: &PeerId, failure: &Failure) -> bool {
+        let Some(peer) = self.peers.get(peer_id) else { return false };
+        let was_reachable = peer.last_seen.is_some() && peer.lost_at.is_none() && peer.status != PeerStatus::Connected;
+        let is_server = || peer.is_server == Some(true) || self.buckets.bucket_containing(peer_id).is_some();
+        failure.was_tried() && was_reachable && is_server()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::dht::{Bucket, Entry, Event, NodeEvent, PROTOCOL, SessionInfo, Via};
+
+    fn at(seconds: u64) -> Timestamp {
+        Timestamp::from(Duration::from_secs(seconds))
+    }
+
+    /// Creates the state of a node that was once connected to each of `servers`. `demo_nodes` is the size of its demo
+    /// network, or 0 for a node outside of one.
+    fn state_with_servers(demo_nodes: usize, servers: &[PeerId]) -> State {
+        let session = SessionInfo { nodes: demo_nodes, ..SessionInfo::new(PeerId::random()) };
+        let mut state = State::new(session);
+        for &peer in servers {
+            let address: Multiaddr = "/ip4/10.0.0.5/tcp/4001".parse().expect("the address should be valid");
+            let protocols = vec![PROTOCOL.to_owned()];
+            for event in [
+                NodeEvent::Connected { peer, direction: Direction::Out, address },
+                NodeEvent::Identified { peer, agent: String::new(), protocols, addresses: Vec::new() },
+                NodeEvent::Disconnected { peer, failure: Failure::ClosedThere },
+            ] {
+                state.apply(&Event::Node(event), at(1));
+            }
+        }
+        state
+    }
+
+    fn dial_failed(peer: PeerId, failure: Failure) -> Event {
+        Event::Node(NodeEvent::DialFailed { peer, failure })
+    }
+
+    fn inbound_connection(peer: PeerId) -> Event {
+        Event::Node(NodeEvent::Connected { peer, direction: Direction::In, address: Multiaddr::empty() })
+    }
+
+    /// Returns the text of each notice, newest first.
+    fn notice_texts(state: &State) -> Vec<String> {
+        state.notices.newest_first().map(|notice| notice.kind.text()).collect()
+    }
+
+    #[track_caller]
+    fn assert_no_notices(state: &State) {
+        let notices = notice_texts(state);
+        assert!(notices.is_empty(), "unexpected notices: {notices:?}");
+    }
+
+    #[test]
+    fn loss_and_return_are_each_reported_once() {
+        let peer = PeerId::random();
+        let mut state = state_with_servers(0, &[peer]);
+
+        state.apply(&dial_failed(peer, Failure::Refused), at(2));
+        state.apply(&dial_failed(peer, Failure::Refused), at(30));
+        assert!(state.reported_loss_at(&peer, at(2)));
+        let notices = notice_texts(&state);
+        assert_eq!(notices.len(), 1, "{notices:?}");
+        assert!(notices[0].contains("/ip4/10.0.0.5/tcp/4001"), "{notices:?}");
+        assert!(notices[0].contains("refused"), "{notices:?}");
+
+        state.apply(&inbound_connection(peer), at(40));
+        let notices = notice_texts(&state);
+        assert!(notices[0].contains("is back"), "{notices:?}");
+        let loss_count: u32 =
+            state.requests.activity.recent(at(40), 10).flatten().map(|sample| sample.peers_lost).sum();
+        assert_eq!(loss_count, 1);
+    }
+
+    #[test]
+    fn routing_changes_include_lost_entries() {
+        let peer = PeerId::random();
+        let mut state = state_with_servers(0, &[peer]);
+        let entries = vec![Entry { peer, connected: false }];
+        let buckets = vec![Bucket { cpl: 3, entries, pending: false }];
+
+        state.apply(&Event::Node(NodeEvent::RoutingTable { buckets }), at(1));
+        state.apply(&dial_failed(peer, Failure::Refused), at(2));
+        state.apply(&inbound_connection(peer), at(3));
+
+        let changes: Vec<Change> =
+            state.routing_changes.newest_first(at(3), None).map(|(_, entry)| entry.change).collect();
+        assert_eq!(changes, [Change::Back, Change::Lost]);
+    }
+
+    #[test]
+    fn peers_lost_together_share_one_notice() {
+        let peers: Vec<PeerId> = (0..20).map(|_| PeerId::random()).collect();
+        let mut state = state_with_servers(0, &peers);
+
+        for &peer in &peers {
+            state.apply(&dial_failed(peer, Failure::Unreachable), at(2));
+        }
+
+        let notices = notice_texts(&state);
+        assert_eq!(notices.len(), 1, "{notices:?}");
+        assert!(notices[0].contains("20 peers"), "{notices:?}");
+    }
+
+    #[test]
+    fn churn_in_demo_network_is_only_counted() {
+        let peer = PeerId::random();
+        let mut state = state_with_servers(200, &[peer]);
+
+        state.apply(&dial_failed(peer, Failure::NoListener), at(2));
+
+        assert_no_notices(&state);
+        assert!(!state.reported_loss_at(&peer, at(2)));
+        assert_eq!(state.requests.activity.current_mut(at(2)).peers_lost, 1);
+    }
+
+    #[test]
+    fn peer_that_never_responded_is_not_lost() {
+        let client = PeerId::random();
+        let never_connected = PeerId::random();
+        let mut state = state_with_servers(0, &[]);
+        state.apply(&inbound_connection(client), at(1));
+        state.apply(&Event::Node(NodeEvent::Disconnected { peer: client, failure: Failure::ClosedThere }), at(1));
+        let discovered = NodeEvent::PeerDiscovered { peer: never_connected, via: Via::Kad, addresses: Vec::new() };
+        state.apply(&Event::Node(discovered), at(1));
+
+        for peer in [client, never_connected] {
+            state.apply(&dial_failed(peer, Failure::Refused), at(2));
+        }
+
+        assert_no_notices(&state);
+    }
+
+    #[test]
+    fn peer_that_was_not_dialed_is_not_lost() {
+        let peer = PeerId::random();
+        let mut state = state_with_servers(0, &[peer]);
+
+        for failure in [Failure::NameServers, Failure::LinkLocal, Failure::NoTransport(Vec::new())] {
+            state.apply(&dial_failed(peer, failure), at(2));
+        }
+
+        assert_no_notices(&state);
+    }
+}

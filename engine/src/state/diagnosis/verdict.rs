@@ -1,0 +1,262 @@
+//! Builds the verdict on a query, which consists of an outcome code and a description of the result.
+//!
+//! The modules `values`, `providers`, `closest` and `copies` describe the result for each kind of query. The others add
+//! explanations: `no_peers` and `failures` for requests that were impossible or failed, `truth` for what a demo network
+//! or a crawl knows, `causes` for delays and other circumstances, and `hash_hint` for a common mistake with keys.
+
+mod causes;
+mod closest;
+mod copies;
+mod failures;
+mod hash_hint;
+mod no_peers;
+mod providers;
+#[cfg(test)]
+mod tests;
+mod truth;
+mod values;
+
+use std::fmt::Write as _;
+
+use crate::{
+    dht::{
+        CommandReply, Event, Key, Kind, ReplyDetail, SignedValue, Verdict, confusable, describe_record_value,
+        format_peer_count, hex, name, pluralize, sanitize_input, verdict::OutcomeCode,
+    },
+    state::{Query, State, records::unsent::describe_deferral},
+};
+use causes::timeout_suffix;
+use failures::{FailureSummary, explain_no_response};
+
+/// Limit on the length of keys that are compared for visual similarity.
+const MAX_LOOKALIKE_KEY_BYTES: usize = 100;
+
+impl State {
+    /// Explains why there is no peer to query. Returns `None` if the routing table is not empty.
+    pub fn explain_no_peers(&self) -> Option<String> {
+        (self.buckets.entry_count() == 0).then(|| no_peers::explain_empty_table(self))
+    }
+
+    /// Extends the result of a command with facts that only the state has. Other events are returned unchanged.
+    pub fn enrich_event(&self, event: Event) -> Event {
+        let Event::CommandFinished { command_id, mut answer } = event else { return event };
+
+        if let Some(ReplyDetail::NoPeers(command)) = answer.detail {
+            let answer = CommandReply::no_peers(command, self.explain_no_peers().as_deref());
+            return Event::CommandFinished { command_id, answer };
+        }
+
+        match (&answer.detail, self.crawls.latest_finished()) {
+            (Some(ReplyDetail::UnknownKey(key)), _) => append_sentence(&mut answer.text, self.lookalike_key_hint(key)),
+            (Some(ReplyDetail::CrawlFinished), Some(crawl)) => {
+                append_sentence(&mut answer.text, crawl.describe_health(self.session.k));
+                append_sentence(&mut answer.text, self.sybil_warning_for_recent_keys(crawl));
+            }
+            _ => {}
+        }
+        Event::CommandFinished { command_id, answer }
+    }
+
+    /// If a known key looks the same as `key`, describes the difference and how to type the known key.
+    fn lookalike_key_hint(&self, key: &Key) -> Option<String> {
+        let text = as_short_text(key)?;
+        let lookalike =
+            self.known_keys.iter().filter_map(as_short_text).find(|other| confusable::is_confusable(text, other))?;
+        let difference = confusable::describe_difference(text, lookalike);
+        Some(format!("This node knows a lookalike key with {difference}: {}", hex(lookalike.as_bytes())))
+    }
+}
+
+fn as_short_text(key: &Key) -> Option<&str> {
+    std::str::from_utf8(key.bytes()).ok().filter(|text| text.len() <= MAX_LOOKALIKE_KEY_BYTES)
+}
+
+/// The reason why a query failed.
+struct Explanation {
+    code: OutcomeCode,
+    text: String,
+}
+
+impl Explanation {
+    fn new(code: OutcomeCode, text: String) -> Self {
+        Self { code, text }
+    }
+
+    /// Builds a verdict that states `result`, followed by this explanation.
+    fn into_verdict(self, result: &str) -> Verdict {
+        Verdict { code: self.code, text: format!("{result}. {}", self.text) }
+    }
+}
+
+fn success(text: String) -> Verdict {
+    Verdict { code: OutcomeCode::Ok, text }
+}
+
+/// Appends a sentence, if there is one, to a text that does not end with a period.
+fn append_sentence(text: &mut String, sentence: Option<String>) {
+    if let Some(sentence) = sentence {
+        let _ = write!(text, ". {sentence}");
+    }
+}
+
+/// Chooses the wording that agrees with `count`.
+fn by_count<'a>(count: usize, singular: &'a str, plural: &'a str) -> &'a str {
+    if count == 1 { singular } else { plural }
+}
+
+/// Returns the preliminary verdict on a running query, once it has reached its quorum.
+pub(in crate::state) fn early_verdict(query: &Query) -> Option<Verdict> {
+    match query.kind {
+        Kind::Put if query.stored_at.len() >= query.quorum_size => {
+            let mut text = format!("acknowledged by {}", query.stored_at.len());
+            let pending = query.pending_stores();
+            if pending > 0 {
+                let _ = write!(text, ", waiting for {pending} more");
+            }
+            Some(success(text))
+        }
+        Kind::Get => {
+            let (value, holder_count) = query.best_value()?;
+            if holder_count < query.quorum_size || is_invalid_record(query, value) {
+                return None;
+            }
+            let value = describe_record_value(&query.key, value, query.wall_clock_start);
+            Some(success(format!("{value}, still searching")))
+        }
+        _ => None,
+    }
+}
+
+/// Returns whether `value` is a signed record that was not valid when the query started.
+fn is_invalid_record(query: &Query, value: &[u8]) -> bool {
+    SignedValue::decode(&query.key, value).is_some_and(|signed| signed.flaw(query.wall_clock_start).is_some())
+}
+
+/// Returns the verdict on a finished query.
+pub(in crate::state) fn final_verdict(query: &Query, state: &State) -> Verdict {
+    let mut verdict = if query.outcome.unseen || query.is_partly_observed() {
+        unobserved_verdict(query, state)
+    } else {
+        observed_verdict(query, state)
+    };
+
+    causes::append_causes(&mut verdict, query, state);
+    let deferral = describe_deferral(query, &verdict);
+    append_sentence(&mut verdict.text, deferral);
+
+    if let Some(error) = query.returned_error() {
+        let _ = write!(verdict.text, ". The program received `{}`", sanitize_input(error));
+    } else if query.returned.is_some() {
+        // `Ok` is worth a mention only if the result is otherwise unknown, or if the verdict disagrees.
+        let disagrees = !verdict.is_ok() && !query.outcome.unseen;
+        if query.is_partly_observed() || disagrees {
+            verdict.text.push_str(". The program received `Ok`");
+        }
+    }
+    verdict
+}
+
+/// Returns the verdict on a query whose result was observed.
+fn observed_verdict(query: &Query, state: &State) -> Verdict {
+    let mut verdict = match query.kind {
+        Kind::Get => values::get_verdict(query, state),
+        Kind::Put => values::put_verdict(query, state),
+        Kind::Republish | Kind::Replicate => values::republish_verdict(query, state),
+        Kind::Provide | Kind::Reprovide => providers::provide_verdict(query, state),
+        Kind::Providers => providers::providers_verdict(query, state),
+        Kind::Copies | Kind::ProviderCopies => copies::copies_verdict(query, state),
+        Kind::Closest => closest::closest_verdict(query, state),
+        Kind::Bootstrap => bootstrap_verdict(query, state),
+    };
+    let is_not_found = verdict.code == OutcomeCode::NotFound;
+    let text = &mut verdict.text;
+
+    if let Some(liars) = truth::describe_liars(query, state) {
+        text.push_str(&liars);
+    }
+    append_sentence(text, truth::compare_with_truth(query, state));
+    if is_not_found {
+        append_sentence(text, state.lookalike_key_hint(&query.key));
+    }
+    append_sentence(text, truth::describe_competing_publishers(query));
+    if is_not_found {
+        append_sentence(text, hash_hint::suggest_hash(query, state));
+    }
+    append_sentence(text, cid_hint(query));
+    verdict
+}
+
+/// Suggests the right command if a `put` or `get` has a CID as its key.
+fn cid_hint(query: &Query) -> Option<String> {
+    let advice = match query.kind {
+        Kind::Put => "use `provide` to announce that this node has the content",
+        Kind::Get if query.values.is_empty() => "use `providers` to find peers that have the content",
+        _ => return None,
+    };
+    name::is_cid_text(&query.key).then(|| format!("Values are not stored under CIDs; {advice}"))
+}
+
+fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
+    if query.responses == 0 {
+        return explain_no_response(query, state).into_verdict("no answer");
+    }
+    let failures = FailureSummary::from_query(query);
+    success(format!(
+        "{} of {} requests answered{}, {} in the routing table{}{}",
+        query.responses,
+        query.requests,
+        failures.format_suffix(),
+        format_peer_count(state.buckets.entry_count()),
+        failures.cause_suffix(),
+        timeout_suffix(query)
+    ))
+}
+
+/// Returns the verdict on a query of which only the request counts are known.
+///
+/// Such a query started before the viewer attached, or finished while another node was selected or while no events
+/// arrived.
+fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
+    let when = if query.finished_before_attach() {
+        "before this window opened"
+    } else if query.is_partly_observed() {
+        "(started before this viewer attached)"
+    } else if state.session.nodes == 0 {
+        "while no events arrived"
+    } else {
+        "while another node was selected"
+    };
+
+    let requests = pluralize(query.requests as usize, "request");
+    let responses = pluralize(query.responses as usize, "response");
+    let mut text = format!("finished {when}: {requests}, {responses}");
+    if query.failures > 0 {
+        let _ = write!(text, ", {}", pluralize(query.failures as usize, "failure"));
+    }
+    Verdict { code: unobserved_code(query), text }
+}
+
+fn unobserved_code(query: &Query) -> OutcomeCode {
+    let was_ok = query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok());
+    // A response is all that these kinds need. For the others, the counts do not reveal the result.
+    let is_plain_lookup = matches!(query.kind, Kind::Closest | Kind::Bootstrap);
+    let needs_response = query.kind == Kind::Providers || (is_plain_lookup && query.requests > 0);
+    let has_returned = query.returned.is_some();
+
+    match query.returned_error() {
+        Some("QuorumFailed") => OutcomeCode::QuorumMissed,
+        Some("NotFound") => OutcomeCode::NotFound,
+        Some("Timeout") => OutcomeCode::TimedOut,
+        // kad returns `Ok` even if no peer responded.
+        None if needs_response && has_returned && query.responses == 0 => {
+            if query.requests == 0 {
+                OutcomeCode::NoneQueried
+            } else {
+                OutcomeCode::NoResponse
+            }
+        }
+        None if query.is_partly_observed() && has_returned => OutcomeCode::Ok,
+        _ if was_ok || query.finished_before_attach() || (is_plain_lookup && query.responses > 0) => OutcomeCode::Ok,
+        _ => OutcomeCode::Unseen,
+    }
+}

@@ -1,0 +1,109 @@
+//! Adds the circumstances to a verdict: why the query was slow or failed, and whether its key seems to be under attack.
+
+use std::{fmt::Write as _, time::Duration};
+
+use super::{append_sentence, failures::describe_undialable_peer, no_peers::advise_on_joining};
+use crate::{
+    dht::{Kind, RegionPutSummary, Verdict, format_short_duration, list_short_ids, short_id},
+    state::{Query, State, diagnosis::program::ExpiryReport},
+};
+
+/// How long a lookup must have waited for unresponsive peers before the delay is explained.
+const NOTICEABLE_DELAY: Duration = Duration::from_secs(2);
+/// Limit on the unresponsive peers listed.
+const MAX_LISTED_PEERS: usize = 3;
+
+/// Appends a sentence to `verdict` for each circumstance that applies.
+pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State) {
+    let main_cause = if verdict.is_ok() { describe_delay(query, state) } else { describe_expired_copy(query, state) };
+    let sybil_warning = state.density_from_query(query).and_then(|density| density.sybil_warning());
+
+    let text = &mut verdict.text;
+    append_sentence(text, describe_region_store(query));
+    append_sentence(text, describe_stale_entries(query, state));
+    append_sentence(text, main_cause);
+    append_sentence(text, describe_unreachable_peer(query, state));
+    append_sentence(text, advise_on_joining(query, state));
+    append_sentence(text, sybil_warning);
+}
+
+fn describe_region_store(query: &Query) -> Option<String> {
+    let RegionPutSummary { bits, found, acknowledged } = query.region?;
+    let region = format!("the region ({bits}-bit shared prefix)");
+    if found == 0 {
+        return Some(format!("No other peers found in {region}"));
+    }
+
+    let has_liars = query.truth.as_ref().is_some_and(|truth| truth.lying.is_some());
+    let caveat = if has_liars { ", including any dishonest ones" } else { "" };
+    let action = if query.kind.is_provide() { "announced to" } else { "acknowledged by" };
+    let noun = if found == 1 { "peer" } else { "peers" };
+    Some(format!("Also {action} {acknowledged} of {found} other {noun} in {region}{caveat}"))
+}
+
+/// Describes the failed requests of a successful `get` in a demo network. Other verdicts already list their failures.
+fn describe_stale_entries(query: &Query, state: &State) -> Option<String> {
+    if query.kind != Kind::Get || query.values.is_empty() || !state.session.is_demo() {
+        return None;
+    }
+
+    let client_count = query.lookup_peers().filter(|peer| peer.is_client()).count();
+    let stale_count = (query.failures as usize).saturating_sub(client_count);
+    (stale_count > 0)
+        .then(|| format!("{stale_count} of {} requests went to stopped or unreachable nodes", query.requests))
+}
+
+/// Names a peer that could not be reached because it announces only loopback addresses, or is behind a router.
+fn describe_unreachable_peer(query: &Query, state: &State) -> Option<String> {
+    for peer in query.lookup_peers().filter(|peer| peer.failure.is_some() && !peer.is_client()) {
+        if let Some(advice) = state.loopback_only_advice(&peer.id) {
+            return Some(format!("{} {advice}", short_id(&peer.id)));
+        }
+    }
+
+    // If there was only one request, the result itself already mentions the router.
+    if query.requests > 1 { describe_undialable_peer(query, state) } else { None }
+}
+
+fn describe_delay(query: &Query, state: &State) -> Option<String> {
+    let elapsed = query.finished?.since(query.started);
+    if elapsed < NOTICEABLE_DELAY || state.paused.is_some() {
+        return None;
+    }
+
+    let breakdown = query.lookup()?.time_breakdown()?;
+    if breakdown.wasted < NOTICEABLE_DELAY {
+        return None;
+    }
+    let unresponsive = list_short_ids(&breakdown.unresponsive_peers, MAX_LISTED_PEERS, 0);
+    Some(format!("Took {} because {unresponsive} did not respond", format_short_duration(elapsed)))
+}
+
+/// Describes when a tapped program's own copy expired, if its `get` found nothing.
+fn describe_expired_copy(query: &Query, state: &State) -> Option<String> {
+    if query.kind != Kind::Get || !query.values.is_empty() || !state.is_tapped() {
+        return None;
+    }
+
+    let finished_at = query.finished?;
+    let ExpiryReport { reported_at, ago } = match state.program.expired_copies.get(&query.key) {
+        Some(report) => *report,
+        None => ExpiryReport { reported_at: state.records.value_expiry(&query.key)?, ago: Duration::ZERO },
+    };
+    // The report can come before or after the end of the query. `since` saturates, so one of the two terms is zero.
+    let age = (ago + finished_at.since(reported_at)).checked_sub(reported_at.since(finished_at))?;
+
+    let adverb = if query.finished_before_attach() { "earlier" } else { "ago" };
+    Some(format!("This node's copy expired {} {adverb}", format_short_duration(age)))
+}
+
+/// Returns a sentence to append if the query timed out, and an empty string otherwise.
+pub(super) fn timeout_suffix(query: &Query) -> &'static str {
+    if !query.outcome.timed_out {
+        ""
+    } else if query.lookups.len() > 1 || query.store_requests > 0 {
+        ". The query timed out (60 s per phase, 80 s in total)"
+    } else {
+        ". The query timed out after 60 s"
+    }
+}

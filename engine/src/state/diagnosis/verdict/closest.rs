@@ -1,0 +1,73 @@
+//! Verdicts on finding the peers closest to a key, or a single peer.
+
+use super::{
+    causes::timeout_suffix,
+    failures::{FailureSummary, explain_no_response},
+    success,
+};
+use crate::{
+    dht::{Verdict, to_clause},
+    state::{
+        PeerStatus, Query, State,
+        peers::Peer,
+        queries::lookup::{LookupPeer, PeerStage},
+    },
+};
+
+pub(super) fn closest_verdict(query: &Query, state: &State) -> Verdict {
+    if query.responses == 0 {
+        return explain_no_response(query, state).into_verdict("no answer");
+    }
+
+    // Some programs do not report the closest peers in the outcome.
+    let found_count = if query.outcome.closest.is_empty() {
+        query.lookup().map_or(0, |lookup| lookup.closest_responders().count())
+    } else {
+        query.outcome.closest.len()
+    };
+    let failures = FailureSummary::from_query(query);
+    success(format!(
+        "{found_count} found, {} of {} queried peers responded{}{}{}{}",
+        query.responses,
+        query.requests,
+        failures.format_suffix(),
+        failures.cause_suffix(),
+        timeout_suffix(query),
+        target_peer_suffix(query, state, &failures)
+    ))
+}
+
+/// Describes whether the target peer itself was found. The text is empty if the target is a key or this node.
+fn target_peer_suffix(query: &Query, state: &State, failures: &FailureSummary) -> String {
+    let Some(peer_id) = query.target_peer.filter(|peer| *peer != state.session.peer) else { return String::new() };
+    let peer = state.peers.get(&peer_id);
+    let lookup_entry = query.lookup().and_then(|lookup| lookup.peer(&peer_id));
+
+    let is_connected = peer.is_some_and(|peer| peer.status == PeerStatus::Connected);
+    let is_client =
+        peer.is_some_and(|peer| peer.is_server == Some(false)) || lookup_entry.is_some_and(LookupPeer::is_client);
+    let has_responded = lookup_entry.is_some_and(|entry| entry.stage == PeerStage::Responded);
+    let location = peer.map(address_suffix).unwrap_or_default();
+
+    if !has_responded && is_client && (is_connected || lookup_entry.is_some()) {
+        return format!(". Target peer found{location}; it is a DHT client and does not respond to requests");
+    }
+    match lookup_entry {
+        Some(entry) if !has_responded => {
+            let new_failure = entry.failure.as_ref().filter(|failure| !failures.is_only_cause(failure));
+            let reason = new_failure.map(|failure| format!(": {}", to_clause(&failure.to_string())));
+            format!(". The target peer is known but did not respond{}", reason.unwrap_or_default())
+        }
+        None if !is_connected => ". The target peer was not found in any response".to_owned(),
+        _ => format!(". Target peer found{location}"),
+    }
+}
+
+fn address_suffix(peer: &Peer) -> String {
+    match &peer.addresses[..] {
+        [] => String::new(),
+        [only] => format!(" at {only}"),
+        [first, _] => format!(" at {first} and 1 more address"),
+        [first, others @ ..] => format!(" at {first} and {} more addresses", others.len()),
+    }
+}

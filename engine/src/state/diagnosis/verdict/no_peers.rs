@@ -1,0 +1,169 @@
+//! Explains why there was no peer to query, by describing the known peers and why none is in the routing table.
+
+use super::{by_count, causes::timeout_suffix};
+use crate::{
+    dht::{ChangeCause, LAN_PROTOCOL, Timestamp, Warning, format_peer_count, lowercase_first, sanitize_message},
+    state::{Peer, PeerStatus, Query, State, notices::NoticeKind},
+};
+
+/// The remedy for a network whose bootstrap peers are gone.
+const JOIN_ADVICE: &str = "To join through any other running peer, `dial` its address or start with --peer ADDR";
+
+/// Explains why a query sent no requests.
+pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
+    let table_size = state.buckets.entry_count();
+    if table_size == 0 {
+        explain_empty_table(state)
+    } else if query.lookups.first().is_some_and(|lookup| lookup.peers.is_empty()) {
+        format!(
+            "No peers to query: the routing table was empty. It now has {}; try again",
+            format_peer_count(table_size)
+        )
+    } else {
+        format!("The query ended before any request was sent{}", timeout_suffix(query))
+    }
+}
+
+/// Explains why the routing table is empty.
+pub(super) fn explain_empty_table(state: &State) -> String {
+    if let Some(reason) = state.explain_empty_program_table() {
+        return if state.program.has_table {
+            format!("No peers to query: {}", lowercase_first(&reason))
+        } else {
+            "No peers to query".to_owned()
+        };
+    }
+    if let Some(diagnosis) = state.firewall_diagnosis() {
+        return format!("No peers to query: {diagnosis}");
+    }
+
+    if are_bootstrap_peers_down(state) {
+        return format!("No peers to query: no bootstrap peer responded. {JOIN_ADVICE}");
+    }
+
+    let last_change = state.routing_changes.newest_first(Timestamp::default(), None).next();
+    let last_cause = last_change.and_then(|(_, change)| change.cause);
+    if state.session.is_demo() && last_cause == Some(ChangeCause::NoServer) {
+        "No peers to query: all other nodes are clients. Run `unreachable off`, or switch to another node and run \
+         `mode server`"
+            .to_owned()
+    } else if !state.peers.is_empty() {
+        format!("No peers to query: {}", explain_unusable_peers(state))
+    } else if state.session.mdns {
+        "No peers to query. Start another node on the local network, or connect to one with `dial`".to_owned()
+    } else {
+        "No peers to query. Connect to one with `dial`, or start with --peer".to_owned()
+    }
+}
+
+/// Explains how to join if a query had only bootstrap peers to start from, and none of them responded.
+pub(super) fn advise_on_joining(query: &Query, state: &State) -> Option<String> {
+    let has_no_response = query.requests > 0 && query.responses == 0;
+    (has_no_response && are_bootstrap_peers_down(state)).then(|| format!("No bootstrap peer responded. {JOIN_ADVICE}"))
+}
+
+/// Returns whether several bootstrap addresses have failed, and no peer has been reached in any other way.
+///
+/// Every named network has several. A single address is usually the user's own node, for which other advice is better.
+fn are_bootstrap_peers_down(state: &State) -> bool {
+    if state.peers.connected_count() > 0 || state.peers.server_count() > 0 {
+        return false;
+    }
+
+    let mut failed_addresses = state.notices.newest_first().filter_map(|notice| match &notice.kind {
+        NoticeKind::Warning(Warning::PeerNotReached { address, .. }) => Some(address),
+        _ => None,
+    });
+    failed_addresses.next().is_some_and(|first| failed_addresses.any(|other| other != first))
+}
+
+/// Explains why none of the known peers is in the routing table, and what to do about it.
+fn explain_unusable_peers(state: &State) -> String {
+    let total = state.peers.len();
+    let servers = state.peers.server_count();
+    let clients = state.peers.client_count();
+    let in_other_dht = state.peers.foreign_server_count();
+    let unidentified = total.saturating_sub(servers + clients + in_other_dht);
+
+    let protocol = sanitize_message(&state.session.protocol);
+    let other_protocol =
+        state.peers.filter_candidates().filter(|peer| peer.is_foreign_server).find_map(Peer::kademlia_protocol);
+    let subject = if total == 1 { "the only known peer".to_owned() } else { format!("all {total} known peers") };
+
+    if clients == total {
+        let predicate = by_count(total, "is a client or does not support", "are clients or do not support");
+        return format!("{subject} {predicate} {protocol}. Start a server, or run `mode server` on a client");
+    }
+
+    if in_other_dht == total {
+        let verb = by_count(total, "uses", "use");
+        return match other_protocol {
+            Some(other) => format!(
+                "{subject} {verb} another DHT ({}), not {protocol}. To join it, start kadscope with {}",
+                sanitize_message(other),
+                options_to_join(other)
+            ),
+            None => format!("{subject} {verb} another DHT, not {protocol}. All peers must use the same --protocol"),
+        };
+    }
+
+    if unidentified == total {
+        return format!("{subject} {}", describe_unidentified_peers(state));
+    }
+
+    let advice = match (servers, other_protocol) {
+        (0, None) => format!("Wait for a server that supports {protocol}, or `dial` one"),
+        (0, Some(other)) => format!(
+            "Wait for a server that supports {protocol}, or start kadscope with {} to join {}",
+            options_to_join(other),
+            sanitize_message(other)
+        ),
+        _ => "Use `add` to add a server and its address".to_owned(),
+    };
+    let summary = if total == 1 {
+        "the only known peer is not".to_owned()
+    } else {
+        format!("none of the {total} known peers is")
+    };
+    let groups = [
+        (servers, by_count(servers, "server", "servers")),
+        (clients, by_count(clients, "client", "clients")),
+        (in_other_dht, "in another DHT"),
+        (unidentified, "not identified"),
+    ];
+    let breakdown: Vec<String> =
+        groups.into_iter().filter(|(count, _)| *count > 0).map(|(count, label)| format!("{count} {label}")).collect();
+    format!("{summary} in the routing table ({}). {advice}", breakdown.join(", "))
+}
+
+/// Completes a sentence about the known peers for the case that none of them has been identified.
+fn describe_unidentified_peers(state: &State) -> String {
+    let total = state.peers.len();
+
+    // Peers are sorted by status, so if the first one is gone, all of them are.
+    let are_all_gone = state.peers.iter().next().is_some_and(|first| first.status == PeerStatus::Unreachable);
+    if are_all_gone {
+        let text = by_count(
+            total,
+            "is unreachable. Check that it is running, then `dial` it",
+            "are unreachable. Check that they are running, then `dial` one",
+        );
+        return text.to_owned();
+    }
+
+    let verb = by_count(total, "has", "have");
+    let advice = if state.peers.connected_count() == 0 {
+        by_count(total, "Connect to it with `dial`", "Connect to one with `dial`")
+    } else {
+        "Try again in a moment"
+    };
+    format!("{verb} not been identified yet. {advice}")
+}
+
+/// Returns the command-line options that let kadscope join the DHT with this protocol.
+fn options_to_join(protocol: &str) -> String {
+    match protocol {
+        LAN_PROTOCOL => "--network ipfs-lan".to_owned(),
+        protocol => format!("--protocol {}", sanitize_message(protocol)),
+    }
+}

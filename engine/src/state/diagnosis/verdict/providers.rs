@@ -1,0 +1,178 @@
+//! Verdicts on announcing that this node provides a key, and on finding the peers that do.
+
+use std::fmt::Write as _;
+
+use super::{
+    Explanation, by_count,
+    causes::timeout_suffix,
+    failures::{FailureSummary, explain_no_response},
+    success,
+    values::{explain_not_found, explain_nothing_sent, unsent_suffix},
+};
+use crate::{
+    dht::{
+        AgentQuirks, Kind, PeerId, Verdict, format_peer_count, list_short_ids, pluralize, short_id,
+        verdict::OutcomeCode,
+    },
+    state::{Query, State, queries::lookup::StoreStatus},
+};
+
+/// Limit on the providers listed in a verdict.
+const MAX_LISTED_PROVIDERS: usize = 5;
+
+pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
+    let failed_peers = query.lookup_peers().filter(|peer| peer.store_status == Some(StoreStatus::Failed));
+    let failures = FailureSummary::new(query.failed_stores, failed_peers.filter_map(|peer| peer.failure.as_ref()));
+    let is_reprovide = query.kind == Kind::Reprovide;
+
+    let sent_count = query.stored_at.len();
+    if sent_count == 0 {
+        let explanation = if query.store_requests == 0 {
+            explain_nothing_sent(query, state)
+        } else {
+            explain_failed_announcement(query.store_requests as usize, &failures)
+        };
+        let is_noted_here = !is_reprovide && state.holds_own_copy(query);
+        return explanation.into_verdict(if is_noted_here { "noted here only" } else { "sent to none" });
+    }
+
+    let mut text = if is_reprovide {
+        format!("sent to {}", format_peer_count(sent_count))
+    } else {
+        format!("told {} that this node has it (the protocol has no acknowledgment)", format_peer_count(sent_count))
+    };
+    if failures.count > 0 {
+        let _ = write!(text, ", failed to reach {} more{}", failures.count, failures.format_reason());
+    }
+    text.push_str(&unsent_suffix(query.unsent_stores));
+
+    let full_count = count_full_peers(query);
+    if full_count > 0 {
+        let subject = match (full_count, sent_count) {
+            (1, 1) => "that peer".to_owned(),
+            _ if full_count == sent_count => "all of them".to_owned(),
+            _ => format!("{full_count} of them"),
+        };
+        let limit = pluralize(state.session.k, "provider");
+        let _ = write!(text, ", but {subject} discarded the record (limit of {limit} per key reached)");
+    }
+    text.push_str(&ignored_announcement_suffix(query, state));
+    text.push_str(&failures.cause_suffix());
+    text.push_str(timeout_suffix(query));
+
+    let code = if query.outcome.is_unused {
+        OutcomeCode::StoredLocallyOnly
+    } else if full_count == sent_count {
+        OutcomeCode::Refused
+    } else {
+        OutcomeCode::Ok
+    };
+    Verdict { code, text }
+}
+
+/// Counts the peers that dropped the announcement because they keep only the first k providers of a key.
+///
+/// The protocol has no acknowledgment, so this is known only in a demo network.
+pub(super) fn count_full_peers(query: &Query) -> usize {
+    let Some(truth) = &query.truth else { return 0 };
+    let Some(informed_nodes) = &truth.provider_holders else { return 0 };
+    query.stored_at.iter().filter(|peer| truth.holders.contains(peer) && !informed_nodes.contains(peer)).count()
+}
+
+/// Counts the nodes that know this node as the only provider of a key.
+///
+/// They omit the requester from their responses, so this is known only in a demo network.
+pub(super) fn count_nodes_knowing_only_local_provider(query: &Query) -> usize {
+    let Some(truth) = &query.truth else { return 0 };
+    if !query.providers.is_empty() {
+        return 0;
+    }
+    let informed_nodes = truth.provider_holders.as_deref().unwrap_or_default();
+    if truth.holders.iter().all(|holder| informed_nodes.contains(holder)) { informed_nodes.len() } else { 0 }
+}
+
+/// Explains why an announcement reached none of the peers that had responded to the lookup.
+fn explain_failed_announcement(responder_count: usize, failures: &FailureSummary) -> Explanation {
+    let problem = if failures.count > 0 {
+        format!("the announcement could not be delivered{}", failures.format_reason())
+    } else {
+        format!(
+            "{} closed before the announcement was sent",
+            by_count(responder_count, "its connection", "their connections")
+        )
+    };
+    let responders = format_peer_count(responder_count);
+    let text = format!("{responders} responded, but {problem}{}. Run `provide` again", failures.cause_suffix());
+    Explanation::new(OutcomeCode::StoredLocallyOnly, text)
+}
+
+/// Describes the peers that are known to ignore the announcement, which they do without reporting an error. The text is
+/// empty if there are none.
+fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
+    let count_ignoring = |ignores_key: fn(AgentQuirks, &[u8]) -> bool| {
+        query.stored_at.iter().filter(|peer| ignores_key(state.peers.program_traits(peer), query.key.bytes())).count()
+    };
+    let js_count = count_ignoring(AgentQuirks::rejects_non_cid_key);
+    let go_count = count_ignoring(AgentQuirks::rejects_long_key);
+    let total = js_count + go_count;
+
+    let has_no_address = state.program.external_addresses.as_ref().is_some_and(Vec::is_empty);
+    if state.session.program.is_some() && (has_no_address || query.outcome.is_unused) {
+        return ". The announcement included no address, so only recipients that have this node in their routing table \
+                can tell others how to reach it. Call `Swarm::add_external_address` with a reachable address"
+            .to_owned();
+    }
+    if query.outcome.is_unused && total < query.stored_at.len() {
+        return ". The announcement included no externally reachable address. Go, JavaScript and Python peers will \
+                ignore the announcement. Other peers will return it only if this node is in their routing table. Set \
+                an address with --external ADDR"
+            .to_owned();
+    }
+
+    let (implementations, problem) = match (js_count, go_count) {
+        (0, 0) => return String::new(),
+        (0, _) => ("go-libp2p", "longer than 80 bytes"),
+        (_, 0) => ("js-libp2p", "not a sha2-256 multihash"),
+        _ => ("js-libp2p and go-libp2p", "longer than 80 bytes and not a sha2-256 multihash"),
+    };
+    format!(
+        ". {} ({implementations}) will ignore the announcement because the key is {problem}; use hash:TEXT instead",
+        format_peer_count(total)
+    )
+}
+
+pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
+    let local_id = state.session.peer;
+
+    let informed_count = count_nodes_knowing_only_local_provider(query);
+    if informed_count > 0 {
+        return success(format!(
+            "this peer ({}) is the only provider. {} {} the record, but responses never list the requester",
+            short_id(&local_id),
+            pluralize(informed_count, "node"),
+            by_count(informed_count, "holds", "hold")
+        ));
+    }
+    if query.providers.is_empty() {
+        return explain_not_found(query, state, "returned no providers").into_verdict("none known");
+    }
+
+    let is_local_provider = query.providers.contains(&local_id);
+    let remote_providers: Vec<PeerId> = query.providers.iter().copied().filter(|peer| *peer != local_id).collect();
+    let remote_count = remote_providers.len() + query.dropped_providers;
+    let list = list_short_ids(&remote_providers, MAX_LISTED_PROVIDERS, query.dropped_providers);
+    let mut text = match (is_local_provider, remote_count) {
+        (true, 0) => format!("this peer ({})", short_id(&local_id)),
+        (true, _) => format!("this peer and {} ({list})", format_peer_count(remote_count)),
+        (false, _) => format!("{} ({list})", format_peer_count(remote_count)),
+    };
+    if query.responses == 0 && remote_count == 0 && state.session.program.is_some() {
+        return explain_no_response(query, state).into_verdict(&text);
+    }
+
+    let k = state.session.k;
+    if remote_count + usize::from(is_local_provider) >= k {
+        let _ = write!(text, ". There may be more providers, since many peers store only {k} per key");
+    }
+    success(text)
+}

@@ -1,0 +1,379 @@
+//! Verdicts on fetching and storing values.
+
+use std::{collections::HashSet, fmt::Write as _};
+
+use super::{
+    Explanation, by_count,
+    causes::timeout_suffix,
+    failures::{FailureSummary, explain_no_response},
+    is_invalid_record,
+};
+use crate::{
+    dht::{
+        Failure, PeerId, SignedValue, StoreCheck, Verdict, describe_record_value, format_peer_count, list_short_ids,
+        pluralize, preview_value_with_limit, short_id, verdict::OutcomeCode,
+    },
+    state::{
+        FoundValue, Query, State,
+        queries::lookup::{PeerStage, StoreStatus},
+    },
+};
+
+/// Limit on the holders listed for each value.
+const MAX_LISTED_HOLDERS: usize = 3;
+/// Limit on the values listed in addition to the best one.
+const MAX_OTHER_VALUES: usize = 2;
+/// Limit on the characters shown of each of those other values.
+const MAX_OTHER_VALUE_CHARS: usize = 24;
+
+/// The peers that returned a value. `None` stands for the local store.
+type Holders = [Option<PeerId>];
+
+pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
+    let Some((value, holder_count)) = query.best_value() else {
+        return explain_not_found(query, state, "returned no value").into_verdict("not found");
+    };
+    let holders = query.values.iter().find(|found| found.value == value).map_or(&[][..], |found| &found.holders);
+    let has_other_values = query.values.len() > 1;
+    let has_quorum = holder_count >= query.quorum_size;
+
+    let formatted_value = describe_record_value(&query.key, value, query.wall_clock_start);
+    let empty_note = if value.is_empty() { "empty value, " } else { "" };
+    let location = if has_other_values { format_location_with_ids(holders) } else { format_location(holders) };
+    let sender = sender_suffix(query, state, holders);
+    let mut text = format!("{formatted_value} ({empty_note}found {location}{sender})");
+
+    if !has_quorum {
+        let _ = write!(text, ", but the quorum requires {} matching values (got {holder_count})", query.quorum_size);
+    }
+    if has_other_values {
+        let is_signed = SignedValue::decode(&query.key, value).is_some();
+        let label = if is_signed { "Also found" } else { "Peers disagree; also found" };
+        let _ = write!(text, ". {label}: {}", format_other_values(query, value));
+    } else if !has_quorum {
+        text.push_str(". Use `quorum one` to accept this result");
+    }
+    text.push_str(timeout_suffix(query));
+
+    let code = if is_invalid_record(query, value) {
+        OutcomeCode::Invalid
+    } else if has_quorum {
+        OutcomeCode::Ok
+    } else {
+        OutcomeCode::QuorumMissed
+    };
+    Verdict { code, text }
+}
+
+/// Names the peer that stored a value here, if the value was found only in the local store.
+fn sender_suffix(query: &Query, state: &State, holders: &Holders) -> String {
+    if matches!(holders, [None])
+        && let Some(record) = state.records.find_value(&query.key)
+        && let Some(sender) = record.sender()
+    {
+        format!(", stored by {}", short_id(&sender))
+    } else {
+        String::new()
+    }
+}
+
+/// Describes where a value was found, such as `here and at 2 peers`.
+fn format_location(holders: &Holders) -> String {
+    let remote_count = holders.iter().flatten().count();
+    match (holders.contains(&None), remote_count) {
+        (true, 0) => "here".to_owned(),
+        (true, _) => format!("here and at {}", format_peer_count(remote_count)),
+        (false, _) => format!("at {}", format_peer_count(remote_count)),
+    }
+}
+
+/// Like [`format_location`], but also lists the first few peers.
+fn format_location_with_ids(holders: &Holders) -> String {
+    let mut text = format_location(holders);
+    let remote_holders: Vec<PeerId> = holders.iter().flatten().copied().collect();
+    if !remote_holders.is_empty() {
+        let _ = write!(text, ": {}", list_short_ids(&remote_holders, MAX_LISTED_HOLDERS, 0));
+    }
+    text
+}
+
+/// Lists the values that differ from `best_value`, each with its holders.
+fn format_other_values(query: &Query, best_value: &[u8]) -> String {
+    let others: Vec<_> = query.values.iter().filter(|found| found.value != best_value).collect();
+
+    let mut items = Vec::new();
+    for FoundValue { value, holders } in others.iter().take(MAX_OTHER_VALUES) {
+        let value = match SignedValue::decode(&query.key, value) {
+            Some(signed) => signed.describe_briefly(query.wall_clock_start),
+            None => preview_value_with_limit(value, MAX_OTHER_VALUE_CHARS),
+        };
+        items.push(format!("{value} ({})", format_location_with_ids(holders)));
+    }
+
+    let omitted = others.len() - items.len();
+    if omitted > 0 {
+        items.push(pluralize(omitted, "more value"));
+    }
+    items.join(", ")
+}
+
+/// Explains why a query found nothing. `finding` says what the peers that responded were lacking.
+pub(super) fn explain_not_found(query: &Query, state: &State, finding: &str) -> Explanation {
+    if query.responses == 0 {
+        return explain_no_response(query, state);
+    }
+
+    let failures = FailureSummary::from_query(query);
+    let code = if failures.is_open_file_limit() { OutcomeCode::OpenFiles } else { OutcomeCode::NotFound };
+    let responders = format_peer_count(query.responses as usize);
+    let failed = failures.format().map(|summary| format!("; {summary}")).unwrap_or_default();
+    let text =
+        format!("{responders} responded but {finding}{failed}{}{}", failures.cause_suffix(), timeout_suffix(query));
+    Explanation::new(code, text)
+}
+
+/// Explains why a value or a provider record was not sent to any peer.
+pub(super) fn explain_nothing_sent(query: &Query, state: &State) -> Explanation {
+    if query.responses == 0 {
+        return explain_no_response(query, state);
+    }
+
+    let responders = format_peer_count(query.responses as usize);
+    if query.outcome.timed_out {
+        let text = format!("{responders} responded, but nothing was sent within 60 s. Try again");
+        Explanation::new(OutcomeCode::TimedOut, text)
+    } else {
+        let text = format!("{responders} responded, but the query ended before anything was sent. Try again");
+        Explanation::new(OutcomeCode::StoredLocallyOnly, text)
+    }
+}
+
+pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
+    let local_result = if state.holds_own_copy(query) { "kept here only" } else { "not stored on any peer" };
+    if query.store_requests == 0 {
+        return explain_nothing_sent(query, state).into_verdict(local_result);
+    }
+
+    let results = StoreResults::from_query(query);
+    let holder_count = results.holder_count();
+    let code = if holder_count == 0 {
+        results.failure_code()
+    } else if holder_count >= query.quorum_size {
+        OutcomeCode::Ok
+    } else {
+        OutcomeCode::QuorumMissed
+    };
+
+    if holder_count > 0 && query.read_back_count == Some(0) {
+        let text = format!(
+            "acknowledged by {}, but the value is too large to fetch with rust-libp2p's default settings. Responses \
+             are limited to 16 KiB, including the list of closer peers; keep values under about 8 KiB",
+            results.acknowledged
+        );
+        return Verdict { code, text };
+    }
+
+    let mut text = results.format_summary();
+    if holder_count == 0 {
+        let _ = write!(text, "; {local_result}");
+        if !query.outcome.timed_out {
+            text.push_str(results.refusal_hint());
+        }
+    }
+
+    let cause = results.failures.cause_suffix();
+    if code != OutcomeCode::QuorumMissed {
+        text.push_str(&cause);
+        text.push_str(timeout_suffix(query));
+    } else if state.session.program.is_some() {
+        let quorum = query.format_quorum();
+        let servers = pluralize(count_known_servers(query, state), "server");
+        let _ = write!(
+            text,
+            ", but `put_record` needs {quorum}, and this node knows {servers}{cause}. Use `Quorum::One` to accept this \
+             result"
+        );
+    } else {
+        let advice = missed_quorum_advice(query, state, &results);
+        let _ = write!(text, ", but the quorum requires {} (got {holder_count}){cause}. {advice}", query.quorum_size);
+    }
+    Verdict { code, text }
+}
+
+/// Returns the verdict on an automatic republication or replication.
+pub(super) fn republish_verdict(query: &Query, state: &State) -> Verdict {
+    if query.store_requests == 0 {
+        return explain_nothing_sent(query, state).into_verdict("acknowledged by none");
+    }
+
+    let results = StoreResults::from_query(query);
+    let code = if results.holder_count() > 0 { OutcomeCode::Ok } else { results.failure_code() };
+    Verdict {
+        code,
+        text: format!("{}{}{}", results.format_summary(), results.failures.cause_suffix(), timeout_suffix(query)),
+    }
+}
+
+/// Explains why too few peers stored a value, and what to do about it.
+fn missed_quorum_advice(query: &Query, state: &State, results: &StoreResults) -> String {
+    let server_count = count_known_servers(query, state);
+    let servers_known = pluralize(server_count, "server");
+    if server_count >= query.quorum_size {
+        let advice =
+            if results.has_only_refusals() { "use `quorum one` to accept this result" } else { "run `put` again" };
+        return format!("This node knows {servers_known}; {advice}");
+    }
+
+    let k = state.session.k;
+    let assumption =
+        if query.quorum_size > k / 2 { format!(" (the quorum is based on k = {k})") } else { String::new() };
+    format!("This node knows only {servers_known}{assumption}; use `quorum one` to accept this result")
+}
+
+/// Counts the peers that have identified as servers, are in the routing table, or responded to the query.
+fn count_known_servers(query: &Query, state: &State) -> usize {
+    let in_table = state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer);
+    let responders = query.lookup_peers().filter(|peer| peer.stage == PeerStage::Responded).map(|peer| peer.id);
+    let is_identified_server = |id: &PeerId| state.peers.get(id).is_some_and(|peer| peer.is_server == Some(true));
+    let unidentified: HashSet<PeerId> = in_table.chain(responders).filter(|id| !is_identified_server(id)).collect();
+    state.peers.server_count() + unidentified.len()
+}
+
+/// The results of a query's `PUT_VALUE` requests.
+struct StoreResults {
+    requests: usize,
+    acknowledged: usize,
+    /// The peers that acknowledged the value, but did not have it when checked.
+    falsely_acknowledged: usize,
+    unacknowledged: CheckCounts,
+    failures: FailureSummary,
+    unsent: u32,
+    /// The requests without a result.
+    pending: usize,
+    /// Whether the query waited for the pending requests until it timed out. Otherwise, kad's own quorum ended it.
+    timed_out: bool,
+}
+
+/// The peers that closed the stream without acknowledging a value, counted by what they held when checked.
+#[derive(Default)]
+struct CheckCounts {
+    same_value: usize,
+    other_value: usize,
+    no_value: usize,
+    /// The peers that were not checked, or did not respond to the check.
+    unknown: usize,
+}
+
+impl CheckCounts {
+    fn total(&self) -> usize {
+        self.same_value + self.other_value + self.no_value + self.unknown
+    }
+}
+
+impl StoreResults {
+    fn from_query(query: &Query) -> Self {
+        let check_result = |peer: &PeerId| query.store_checks.as_ref().and_then(|checks| checks.get(peer)).copied();
+
+        let mut unacknowledged = CheckCounts::default();
+        let mut failures = Vec::new();
+        for peer in query.lookup_peers().filter(|peer| peer.store_status == Some(StoreStatus::Failed)) {
+            let check = check_result(&peer.id).unwrap_or(StoreCheck::Unknown);
+            // A peer that only closed the stream is still reachable. If the whole connection closed, the value may
+            // never have arrived, so its absence is not a refusal.
+            match (check, peer.failure.as_ref()) {
+                (StoreCheck::Unknown, Some(Failure::Reset)) => unacknowledged.unknown += 1,
+                (StoreCheck::Unknown, failure) | (StoreCheck::Missing, failure @ Some(Failure::Closed)) => {
+                    failures.extend(failure);
+                }
+                (StoreCheck::Same, _) => unacknowledged.same_value += 1,
+                (StoreCheck::Different, _) => unacknowledged.other_value += 1,
+                (StoreCheck::Missing, _) => unacknowledged.no_value += 1,
+            }
+        }
+        let failure_count =
+            query.failed_stores.saturating_sub(u32::try_from(unacknowledged.total()).unwrap_or(u32::MAX));
+
+        let falsely_acknowledged = query
+            .stored_at
+            .iter()
+            .filter_map(check_result)
+            .filter(|check| matches!(check, StoreCheck::Different | StoreCheck::Missing))
+            .count();
+
+        Self {
+            requests: query.store_requests as usize,
+            acknowledged: query.stored_at.len(),
+            falsely_acknowledged,
+            unacknowledged,
+            failures: FailureSummary::new(failure_count, failures.into_iter()),
+            unsent: query.unsent_stores,
+            pending: query.pending_stores(),
+            timed_out: query.outcome.timed_out,
+        }
+    }
+
+    /// Returns the number of peers believed to hold the value. An acknowledgment is trusted unless a check contradicts
+    /// it.
+    fn holder_count(&self) -> usize {
+        self.acknowledged.saturating_sub(self.falsely_acknowledged) + self.unacknowledged.same_value
+    }
+
+    /// Returns the number of peers that a check has shown to have refused the value.
+    fn refusal_count(&self) -> usize {
+        self.falsely_acknowledged + self.unacknowledged.other_value + self.unacknowledged.no_value
+    }
+
+    /// Returns the outcome code for the case that no peer holds the value.
+    fn failure_code(&self) -> OutcomeCode {
+        if self.refusal_count() == self.requests { OutcomeCode::Refused } else { OutcomeCode::StoredLocallyOnly }
+    }
+
+    /// Returns whether some peers refused the value, or seem to have, and nothing else went wrong. More nodes would not
+    /// help in that case.
+    fn has_only_refusals(&self) -> bool {
+        self.refusal_count() + self.unacknowledged.unknown > 0 && self.failures.count == 0
+    }
+
+    /// Explains why peers might have refused the value. The text is empty unless refusals were the only problem.
+    fn refusal_hint(&self) -> &'static str {
+        if !self.has_only_refusals() {
+            ""
+        } else if matches!(self.unacknowledged, CheckCounts { other_value: 1.., no_value: 0, unknown: 0, .. }) {
+            ". Some implementations, such as py-libp2p, never overwrite an existing value"
+        } else {
+            ". Peers refuse a value if their store is full or they cannot validate the key (most accept only \
+             /pk/… and /ipns/…)"
+        }
+    }
+
+    fn format_summary(&self) -> String {
+        let mut text = format!("acknowledged by {} of {}", self.acknowledged, format_peer_count(self.requests));
+
+        let CheckCounts { same_value, other_value, no_value, unknown } = self.unacknowledged;
+        let groups = [
+            (self.falsely_acknowledged, "of which did not actually store it", "of which did not actually store it"),
+            (same_value, "stored it without acknowledging", "stored it without acknowledging"),
+            (other_value, "holds a different value", "hold a different value"),
+            (no_value, "did not store it", "did not store it"),
+            (unknown, "closed the stream without responding", "closed the stream without responding"),
+        ];
+        for (count, singular, plural) in groups {
+            if count > 0 {
+                let _ = write!(text, ", {count} {}", by_count(count, singular, plural));
+            }
+        }
+
+        text.push_str(&self.failures.format_suffix());
+        text.push_str(&unsent_suffix(self.unsent));
+        if self.pending > 0 {
+            let status = if self.timed_out { "did not respond" } else { "had not responded yet" };
+            let _ = write!(text, ", {} {status}", self.pending);
+        }
+        text
+    }
+}
+
+/// Describes the store requests that were never sent. The text is empty if there are none.
+pub(super) fn unsent_suffix(count: u32) -> String {
+    if count == 0 { String::new() } else { format!(", {count} skipped (connection closed)") }
+}

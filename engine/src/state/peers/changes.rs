@@ -1,0 +1,75 @@
+//! The latest changes to the routing table, and their causes.
+
+use std::{collections::VecDeque, time::Duration};
+
+use crate::{
+    dht::{Change, RoutingChange, Timestamp},
+    state::push_bounded,
+};
+
+pub const NO_CHANGES_MESSAGE: &str =
+    "No changes yet. Peers are added to the routing table when a connection is established.";
+
+/// The number of changes to retain. This covers hours on a quiet node, and minutes under churn.
+const MAX_CHANGES: usize = 1_000;
+
+/// A bounded log of routing table changes.
+///
+/// Updates to an entry's addresses or connection status are not logged, because they happen constantly.
+#[derive(Clone, Debug, Default)]
+pub struct RoutingChangeLog {
+    /// The changes, oldest first.
+    entries: VecDeque<(Timestamp, RoutingChange)>,
+    /// The number of older changes that have been evicted.
+    pub evicted_count: u64,
+}
+
+impl RoutingChangeLog {
+    pub(in crate::state) fn record(&mut self, change: &RoutingChange, now: Timestamp) {
+        if change.change == Change::Updated {
+            return;
+        }
+        let evicted = push_bounded(&mut self.entries, (now, *change), MAX_CHANGES);
+        if evicted.is_some() {
+            self.evicted_count += 1;
+        }
+    }
+
+    /// Returns the changes, newest first, skipping those that are older than `max_age`.
+    pub fn newest_first(
+        &self,
+        now: Timestamp,
+        max_age: Option<Duration>,
+    ) -> impl Iterator<Item = &(Timestamp, RoutingChange)> {
+        self.entries.iter().rev().take_while(move |(at, _)| max_age.is_none_or(|max_age| now.since(*at) <= max_age))
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::dht::PeerId;
+
+    #[test]
+    fn latest_changes_are_kept_and_dropped_ones_counted() {
+        let mut changes = RoutingChangeLog::default();
+        let at = |seconds| Timestamp::from(Duration::from_secs(seconds));
+        for seconds in 0..1_010 {
+            let change = if seconds % 101 == 0 { Change::Updated } else { Change::Inserted };
+            changes.record(&RoutingChange { peer: PeerId::random(), cpl: 0, change, cause: None }, at(seconds));
+        }
+        assert_eq!(changes.newest_first(at(1_009), None).count(), 1_000);
+        assert_eq!(changes.evicted_count, 0);
+        let recent = changes.newest_first(at(1_009), Some(Duration::from_secs(100)));
+        assert_eq!(recent.count(), 100, "updates are not logged");
+
+        let bucket_full = RoutingChange { peer: PeerId::random(), cpl: 0, change: Change::Full, cause: None };
+        changes.record(&bucket_full, at(2_000));
+        assert_eq!(changes.newest_first(at(2_000), None).count(), 1_000);
+        assert_eq!(changes.evicted_count, 1);
+    }
+}

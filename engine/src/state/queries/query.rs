@@ -1,0 +1,555 @@
+//! The requests, responses and results of a single query.
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
+
+use super::lookup::{LookupCounts, LookupPeer, RuleViolation};
+use crate::{
+    dht::{
+        Cause, CopyReport, Failure, GroundTruth, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn,
+        RegionPutSummary, Rpc, RpcKind, SignedValue, SizeEstimate, StoreCheck, Timestamp, Verdict, name, short_id,
+        truncate_chars,
+    },
+    state::{Lookup, Peers, crawl::KnownClosest, filter::matches_filter, notices::NoticeKind},
+};
+
+/// Limit on the lookups kept per bootstrap, which runs one for each bucket beyond the closest non-empty one.
+const MAX_LOOKUPS: usize = 24;
+/// Limit on the distinct values kept per query. Two values are a disagreement; many more suggest an attack.
+const MAX_VALUES: usize = 20;
+/// Limit on the providers kept once a query has finished. kad's store keeps 20 per key, but Kubo keeps thousands.
+const MAX_PROVIDERS_AFTER_FINISH: usize = 200;
+/// Limit on the providers kept while a query runs. This allows several full responses, or a few megabytes.
+const MAX_PROVIDERS_WHILE_RUNNING: usize = 50_000;
+/// Limit on the characters of a query's target that are shown in a message.
+const MAX_TARGET_CHARS: usize = 60;
+/// Limit on the rule violations kept per query. Nobody would read more.
+const MAX_VIOLATIONS: usize = 100;
+
+/// The request counts that kad reports when a query finishes.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::state) struct RequestTotals {
+    pub(in crate::state) requests: u32,
+    pub(in crate::state) responses: u32,
+    pub(in crate::state) failures: u32,
+}
+
+/// A value that a `get` has found.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct FoundValue {
+    pub value: Vec<u8>,
+    /// The peers that returned the value. `None` stands for this node's own store.
+    pub holders: Vec<Option<PeerId>>,
+}
+
+/// A running or finished Kademlia query.
+#[derive(Clone, Debug)]
+pub struct Query {
+    pub id: QueryId,
+    pub kind: Kind,
+    pub key: Key,
+    /// The peer that the query looks for, if the key is known to be a peer ID.
+    pub target_peer: Option<PeerId>,
+    pub cause: Cause,
+    /// The number of matching values or acknowledgments that the query needs to succeed.
+    pub quorum_size: usize,
+    pub started: Timestamp,
+    /// The wall-clock start time, if known. It decides whether an IPNS record has expired.
+    pub wall_clock_start: Option<SystemTime>,
+    /// When the query finished, or `None` if it is still running.
+    pub finished: Option<Timestamp>,
+    /// The number of requests that were sent, or for which a peer was dialed.
+    pub requests: u32,
+    /// The number of responses that arrived before the query finished.
+    pub responses: u32,
+    /// The number of requests that failed before the query finished.
+    pub failures: u32,
+    /// The number of responses that arrived after the query finished.
+    pub late_responses: u32,
+    /// The number of store requests (`PUT_VALUE` or `ADD_PROVIDER`) that were started.
+    pub store_requests: u32,
+    /// The peers that acknowledged the value, or that were sent `ADD_PROVIDER`.
+    pub stored_at: BTreeSet<PeerId>,
+    /// The number of store requests that failed or were refused.
+    pub failed_stores: u32,
+    /// The number of store requests that were never sent because the connection had closed.
+    pub unsent_stores: u32,
+    /// How many of the acknowledging peers returned the value on request, or `None` if this was not checked.
+    pub read_back_count: Option<usize>,
+    pub region: Option<RegionPutSummary>,
+    /// The size of the network according to other lookups, if the node reported it for this query.
+    pub size_estimate: Option<SizeEstimate>,
+    /// Set if the query queued its record to be sent later, or sent such a record.
+    pub deferral: Option<Deferral>,
+    /// What each peer with an unconfirmed store turned out to hold, once it has been checked.
+    pub store_checks: Option<HashMap<PeerId, StoreCheck>>,
+    /// The distinct values found, each with its holders. A holder of `None` is the local store.
+    pub values: Vec<FoundValue>,
+    /// The providers found. A long list is truncated when the query finishes.
+    pub providers: BTreeSet<PeerId>,
+    /// The number of providers that were found but not kept.
+    pub dropped_providers: usize,
+    /// The number of providers without an address. kad counts them as queried peers, but no other count here does.
+    pub providers_without_address: u32,
+    /// The query's lookups, oldest first. A bootstrap has several, and every other query has exactly one.
+    pub lookups: Vec<Lookup>,
+    /// The rule violations of the lookups, oldest first.
+    pub violations: Vec<RuleViolation>,
+    /// Whether some messages were missed, in which case the lookups cannot be checked against the rules.
+    pub has_gaps: bool,
+    /// The outcome that kad reported when the query finished.
+    pub outcome: Outcome,
+    /// The demo network's ground truth about the key.
+    pub truth: Option<GroundTruth>,
+    /// What the peers closest to the key hold, once they have been checked.
+    pub copies: Option<Box<CopyReport>>,
+    /// The peers closest to the key according to a crawl. This is `None` if there is no crawl, or if the ground truth
+    /// is known.
+    pub crawl_closest: Option<KnownClosest>,
+    pub verdict: Option<Arc<Verdict>>,
+    /// The call with which an external program started the query.
+    pub call: Option<QueryCall>,
+    /// The result that the external program received.
+    pub returned: Option<QueryReturn>,
+}
+
+impl Query {
+    pub fn new(
+        id: QueryId,
+        kind: Kind,
+        key: Key,
+        cause: Cause,
+        lookup: Lookup,
+        needed: usize,
+        started: Timestamp,
+    ) -> Self {
+        Self {
+            id,
+            kind,
+            key,
+            target_peer: None,
+            cause,
+            quorum_size: needed,
+            started,
+            wall_clock_start: None,
+            finished: None,
+            requests: 0,
+            responses: 0,
+            failures: 0,
+            late_responses: 0,
+            store_requests: 0,
+            stored_at: BTreeSet::new(),
+            failed_stores: 0,
+            unsent_stores: 0,
+            read_back_count: None,
+            region: None,
+            size_estimate: None,
+            deferral: None,
+            store_checks: None,
+            values: Vec::new(),
+            providers: BTreeSet::new(),
+            dropped_providers: 0,
+            providers_without_address: 0,
+            lookups: vec![lookup],
+            violations: Vec::new(),
+            has_gaps: false,
+            outcome: Outcome::default(),
+            truth: None,
+            copies: None,
+            crawl_closest: None,
+            verdict: None,
+            call: None,
+            returned: None,
+        }
+    }
+
+    /// Returns the running lookup, or the most recent one if none is running.
+    pub fn lookup(&self) -> Option<&Lookup> {
+        self.lookups.last()
+    }
+
+    /// Returns the peers of all of the query's lookups.
+    pub fn lookup_peers(&self) -> impl Iterator<Item = &LookupPeer> {
+        self.lookups.iter().flat_map(|lookup| lookup.peers.values())
+    }
+
+    /// Returns the request counts observed so far.
+    pub(in crate::state) fn totals(&self) -> RequestTotals {
+        RequestTotals { requests: self.requests, responses: self.responses, failures: self.failures }
+    }
+
+    /// Returns the number of store requests that have no result yet.
+    pub(in crate::state) fn pending_stores(&self) -> usize {
+        let completed = self.stored_at.len() + (self.failed_stores + self.unsent_stores) as usize;
+        (self.store_requests as usize).saturating_sub(completed)
+    }
+
+    /// Returns whether the query has started store requests and all of them have succeeded or failed.
+    pub fn is_store_phase_done(&self) -> bool {
+        self.store_requests > 0 && self.pending_stores() == 0
+    }
+
+    /// Predicts which peers will receive a request in the next step, based on the current lookup.
+    pub fn next_recipients(&self, now: Timestamp) -> Vec<PeerId> {
+        let Some(lookup) = self.lookup() else { return Vec::new() };
+        if self.store_requests > 0 {
+            // All store requests are sent at once, so no more will follow.
+            Vec::new()
+        } else if self.kind.stores() && lookup.end_condition(now).is_some() {
+            lookup.closest_responders().map(|peer| peer.id).collect()
+        } else {
+            lookup.next_peers(now)
+        }
+    }
+
+    /// Counts the query's requests by result. Store requests are not included.
+    pub fn counts(&self, now: Timestamp) -> LookupCounts {
+        let to_u32 = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
+        let late_responses = to_u32(self.lookups.iter().map(Lookup::late_responses).sum());
+        let late_failures = to_u32(self.lookups.iter().map(Lookup::late_failures).sum());
+
+        let requests = self.requests.saturating_sub(self.store_requests);
+        let responses = self.responses.saturating_sub(to_u32(self.stored_at.len()) + self.unsent_stores);
+        let failures = self.failures.saturating_sub(self.failed_stores) + late_failures;
+        let unresolved = requests.saturating_sub(responses + failures);
+
+        let clients = to_u32(self.lookup_peers().filter(|peer| peer.is_client()).count()).min(failures);
+        let given_up = to_u32(self.lookups.iter().map(|lookup| lookup.timed_out_requests(now)).sum()).min(unresolved);
+
+        LookupCounts {
+            requests,
+            responses,
+            failures: failures - clients,
+            clients,
+            timed_out: given_up,
+            pending: unresolved - given_up,
+            late_responses,
+        }
+    }
+
+    /// Returns whether a user command started the query, in which case its result deserves a notice.
+    pub fn is_from_command(&self) -> bool {
+        matches!(self.cause, Cause::Command(_))
+    }
+
+    /// Returns whether a command started the query, or the query delivered what an earlier command could not send.
+    pub fn is_on_behalf_of_user(&self) -> bool {
+        self.is_from_command() || self.deferral == Some(Deferral::Sent)
+    }
+
+    /// Returns whether follow-up requests about the key to individual peers are still pending.
+    pub fn has_pending_checks(&self) -> bool {
+        !self.outcome.unconfirmed.is_empty() && self.store_checks.is_none() && self.copies.is_none()
+    }
+
+    /// Returns whether `filter` equals the query's ID, or occurs in its kind, target or result.
+    pub fn matches_filter(&self, filter: &str) -> bool {
+        filter.is_empty()
+            || self.id.to_string() == filter
+            || matches_filter(filter, self.kind.word())
+            || matches_filter(filter, &self.format_target())
+            || self.format_result().is_some_and(|result| matches_filter(filter, &result))
+    }
+
+    /// Formats the query's target for display, as either a key or a short peer ID.
+    pub fn format_target(&self) -> String {
+        match &self.target_peer {
+            Some(peer) => format!("peer {}", short_id(peer)),
+            None => name::display_key(&self.key),
+        }
+    }
+
+    /// Formats the query's target for use in a message. The text is truncated, because a key can be 64 KiB long.
+    pub fn format_short_target(&self) -> String {
+        truncate_chars(&self.format_target(), MAX_TARGET_CHARS)
+    }
+
+    /// Returns the notice that reports the query's result, if there is a verdict.
+    pub fn result_notice(&self) -> Option<NoticeKind> {
+        self.verdict.as_ref().map(|verdict| self.notice_with_verdict(verdict))
+    }
+
+    /// Returns the notice that reports `verdict` as the query's result.
+    pub(in crate::state) fn notice_with_verdict(&self, verdict: &Arc<Verdict>) -> NoticeKind {
+        NoticeKind::QueryFinished {
+            query: self.id,
+            kind: self.kind,
+            target_name: self.format_short_target(),
+            verdict: Arc::clone(verdict),
+            breaks_rule: false,
+        }
+    }
+
+    /// Formats the query's result, if there is a verdict.
+    pub fn format_result(&self) -> Option<String> {
+        self.result_notice().map(|notice| notice.text() + &self.late_responses_suffix())
+    }
+
+    /// Describes the responses that arrived after the query had failed. The text is empty if there are none.
+    pub fn late_responses_suffix(&self) -> String {
+        let has_failed = self.finished.is_some() && self.verdict.as_ref().is_some_and(|verdict| !verdict.is_ok());
+        match self.late_responses {
+            1 if has_failed => ". 1 response arrived too late and was ignored".to_owned(),
+            2.. if has_failed => format!(". {} responses arrived too late and were ignored", self.late_responses),
+            _ => String::new(),
+        }
+    }
+
+    /// Returns how long the query ran, or how long it has been running.
+    pub fn elapsed(&self, now: Timestamp) -> Duration {
+        self.finished.unwrap_or(now).since(self.started)
+    }
+
+    /// Returns the best value and the number of its holders.
+    ///
+    /// For IPNS, the best value is the newest valid record. Otherwise it is the value with the most holders.
+    pub fn best_value(&self) -> Option<(&[u8], usize)> {
+        let rank =
+            |value: &[u8]| SignedValue::decode(&self.key, value).map(|signed| signed.rank(self.wall_clock_start));
+        // `max_by_key` returns the last maximum, so reversing makes the first value found win a tie.
+        let FoundValue { value, holders } =
+            self.values.iter().rev().max_by_key(|found| (rank(&found.value), found.holders.len()))?;
+        Some((value, holders.len()))
+    }
+
+    /// Handles an outbound request or its result. `node_step` is the current step if the node is paused.
+    pub(in crate::state) fn on_rpc(&mut self, rpc: &Rpc, peers: &Peers, node_step: Option<u64>, now: Timestamp) {
+        if self.discard_provider_without_address(rpc, peers) {
+            return;
+        }
+        self.forward_to_lookup(rpc, peers, node_step, now);
+
+        if !rpc.late {
+            self.count_rpc(rpc);
+        } else if matches!(rpc.phase, Phase::Answered { .. }) {
+            self.late_responses += 1;
+        }
+    }
+
+    fn count_rpc(&mut self, rpc: &Rpc) {
+        let is_store = matches!(rpc.kind, RpcKind::PutValue | RpcKind::AddProvider);
+
+        // A request that needs a dial is counted when the dial starts.
+        if starts_request(rpc) {
+            self.requests += 1;
+            if is_store {
+                self.store_requests += 1;
+            }
+        }
+
+        match &rpc.phase {
+            Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => {
+                // `ADD_PROVIDER` has no response, so kad counts it as a success once it is sent.
+                self.responses += 1;
+                self.stored_at.insert(rpc.peer);
+            }
+            Phase::Dialing | Phase::Asked { .. } => {}
+            Phase::Answered { .. } => {
+                self.responses += 1;
+                if is_store {
+                    self.stored_at.insert(rpc.peer);
+                }
+            }
+            Phase::Failed { .. } => {
+                self.failures += 1;
+                if is_store {
+                    self.failed_stores += 1;
+                }
+            }
+            Phase::NotSent => {
+                // kad counts an unsent request as a success.
+                self.requests += 1;
+                self.responses += 1;
+                self.store_requests += 1;
+                self.unsent_stores += 1;
+            }
+        }
+    }
+
+    /// Records that `holder` returned a value, where `None` is the local store. Returns whether anything was added.
+    pub(in crate::state) fn add_value(&mut self, holder: Option<PeerId>, value: &[u8]) -> bool {
+        if let Some(FoundValue { holders, .. }) = self.values.iter_mut().find(|found| found.value == value) {
+            let is_new = !holders.contains(&holder);
+            if is_new {
+                holders.push(holder);
+            }
+            return is_new;
+        }
+
+        if self.values.len() == MAX_VALUES {
+            return false;
+        }
+        self.values.push(FoundValue { value: value.to_vec(), holders: vec![holder] });
+        true
+    }
+
+    /// Records a provider. Returns whether it was added.
+    pub(in crate::state) fn add_provider(&mut self, provider: PeerId) -> bool {
+        self.providers.len() < MAX_PROVIDERS_WHILE_RUNNING && self.providers.insert(provider)
+    }
+
+    /// Finishes the query, replacing the observed request counts with those that kad reports.
+    pub(in crate::state) fn finish(
+        &mut self,
+        reported: RequestTotals,
+        outcome: Outcome,
+        local_id: &PeerId,
+        now: Timestamp,
+    ) {
+        let observed = self.totals();
+        self.requests = reported.requests.saturating_sub(self.providers_without_address);
+        self.responses = reported.responses;
+        self.failures = reported.failures.saturating_sub(self.providers_without_address);
+        if self.kind == Kind::Replicate {
+            // For a replication, kad reports only the number of requests.
+            self.responses = self.responses.max(observed.responses);
+            self.failures = self.failures.max(observed.failures);
+        }
+
+        self.finish_lookup(&outcome, local_id, now);
+        self.truncate_providers(local_id);
+        self.outcome = outcome;
+        self.finished = Some(now);
+
+        // A query from a snapshot started and finished before it was reported.
+        if let Some(QueryReturn { ago, took: Some(took), .. }) = self.returned {
+            self.finished = Some(now.before(ago));
+            self.started = now.before(ago + took);
+        }
+    }
+
+    fn finish_lookup(&mut self, outcome: &Outcome, local_id: &PeerId, now: Timestamp) {
+        let may_end_early = self.may_end_early(outcome, local_id);
+        if let Some(lookup) = self.lookups.last_mut() {
+            if !may_end_early {
+                lookup.check_end(now);
+            }
+            // A timeout excuses missing copies only if the query was still waiting for something.
+            if self.kind.stores() && !outcome.unseen && (!outcome.timed_out || lookup.is_complete_and_idle(now)) {
+                lookup.check_copies();
+            }
+            if outcome.timed_out {
+                lookup.time_out(now);
+            } else {
+                lookup.finish(now);
+            }
+        }
+
+        self.collect_violations();
+        if outcome.timed_out {
+            // A timeout excuses an early end that was detected when the store phase began.
+            self.violations.retain(|violation| !matches!(violation, RuleViolation::EndedEarly { .. }));
+        }
+    }
+
+    /// Passes a message to its lookup. In a bootstrap, the first request for a different key starts a new lookup.
+    fn forward_to_lookup(&mut self, rpc: &Rpc, peers: &Peers, node_step: Option<u64>, now: Timestamp) {
+        let is_new_request = starts_request(rpc);
+        if self.kind == Kind::Bootstrap
+            && is_new_request
+            && let Some(key) = &rpc.key
+        {
+            self.start_lookup_if_key_changed(key, peers, now);
+        }
+
+        let mut newest_first = self.lookups.iter_mut().rev();
+        if let Some(lookup) = newest_first.find(|lookup| is_new_request || lookup.has_queried(&rpc.peer, peers)) {
+            lookup.on_rpc(rpc, peers, node_step, now);
+        }
+        self.collect_violations();
+    }
+
+    /// Moves new rule violations from the lookups to the query. If messages were missed, discards all violations.
+    fn collect_violations(&mut self) {
+        if self.has_gaps {
+            for lookup in &mut self.lookups {
+                lookup.take_violations();
+            }
+            self.violations.clear();
+        } else {
+            let remaining = MAX_VIOLATIONS.saturating_sub(self.violations.len());
+            let violations = self.lookups.iter_mut().flat_map(Lookup::take_violations);
+            self.violations.extend(violations.take(remaining));
+        }
+    }
+
+    /// Returns whether the query may end before the closest peers have responded. That is the case if it found what it
+    /// was looking for, timed out, or ended unobserved. Without a request, it can find only what this node stores.
+    fn may_end_early(&self, outcome: &Outcome, local_id: &PeerId) -> bool {
+        let has_queried_any = self.lookup().is_some_and(Lookup::has_queried_any);
+        let has_found = match self.kind {
+            Kind::Get if has_queried_any => !self.values.is_empty(),
+            Kind::Get => self
+                .values
+                .iter()
+                .flat_map(|found| &found.holders)
+                .any(|holder| holder.is_none_or(|peer| peer == *local_id)),
+            Kind::Providers => !self.providers.is_empty(),
+            Kind::Closest => has_queried_any && self.lookup().is_some_and(Lookup::may_end_at_target),
+            _ => false,
+        };
+        has_found || outcome.timed_out || outcome.unseen
+    }
+
+    fn start_lookup_if_key_changed(&mut self, key: &Key, peers: &Peers, now: Timestamp) {
+        let Some(previous) = self.lookups.last_mut() else { return };
+        // Only the first key can have a reported position, so the positions are not compared.
+        if previous.key.bytes() == key.bytes() {
+            return;
+        }
+        previous.check_end(now);
+        previous.finish(now);
+
+        let next = Lookup::new(key.clone(), peers, &[], previous.num_results, previous.alpha, now).following(previous);
+        if self.lookups.len() == MAX_LOOKUPS {
+            self.lookups.remove(0);
+        }
+        self.lookups.push(next);
+    }
+
+    /// Removes a provider from the lookup if `rpc` reports that kad has no address for it, unless a response also
+    /// returned it as a closer peer. Returns whether the provider was removed.
+    fn discard_provider_without_address(&mut self, rpc: &Rpc, peers: &Peers) -> bool {
+        let has_no_address = matches!(rpc.phase, Phase::Failed { failure: Failure::NoAddress });
+        if !has_no_address || !self.providers.contains(&rpc.peer) {
+            return false;
+        }
+        let Some(lookup) = self.lookups.last_mut() else { return false };
+
+        let is_removed = lookup.remove_unless_referred(&rpc.peer, peers);
+        if is_removed {
+            self.requests = self.requests.saturating_sub(1);
+            self.providers_without_address += 1;
+            self.violations.retain(|violation| *violation != RuleViolation::NotNamed(rpc.peer));
+        }
+        is_removed
+    }
+
+    /// Drops the providers beyond [`MAX_PROVIDERS_AFTER_FINISH`], but always keeps the local node.
+    fn truncate_providers(&mut self, local_id: &PeerId) {
+        let is_local_provider = self.providers.remove(local_id);
+        if let Some(first_dropped) = self.providers.iter().nth(MAX_PROVIDERS_AFTER_FINISH).copied() {
+            self.dropped_providers = self.providers.split_off(&first_dropped).len();
+        }
+        if is_local_provider {
+            self.providers.insert(*local_id);
+        }
+    }
+}
+
+/// Returns whether `rpc` is the first event of a request.
+fn starts_request(rpc: &Rpc) -> bool {
+    matches!(rpc.phase, Phase::Dialing | Phase::Asked { after_dial: false })
+}
+
+/// How a query relates to a record that could not be sent immediately.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Deferral {
+    /// The query reached no peer, so its record will be sent later.
+    Queued,
+    /// The query started automatically, and sent a record that had been waiting.
+    Sent,
+}

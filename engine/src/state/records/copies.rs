@@ -1,0 +1,107 @@
+//! The history of the `copies` command: which peers held a key in each round.
+
+use std::{collections::VecDeque, time::SystemTime};
+
+use crate::{
+    dht::{CopyKind, CopyReport, CopyStatus, Key, PeerId, QueryId, Timestamp},
+    state::push_bounded,
+};
+
+/// The number of keys to retain. The key that was checked longest ago is evicted first.
+const MAX_KEYS: usize = 16;
+/// The number of rounds to retain per key. This covers half an hour at one round every 30 seconds.
+const MAX_ROUNDS: usize = 60;
+
+/// The rounds of the most recently checked keys.
+#[derive(Clone, Debug, Default)]
+pub struct CopyHistory {
+    /// The least recently checked key comes first.
+    entries: VecDeque<CopyRounds>,
+}
+
+/// The rounds for one key and kind of record.
+#[derive(Clone, Debug)]
+pub struct CopyRounds {
+    pub key: Key,
+    pub kind: CopyKind,
+    /// The full result of the latest round.
+    pub latest: RoundResult,
+    /// The summaries of all rounds including the latest, oldest first.
+    pub summaries: VecDeque<RoundSummary>,
+}
+
+/// The full result of checking the closest peers once.
+#[derive(Clone, Debug)]
+pub struct RoundResult {
+    /// The query that found the closest peers.
+    pub query: QueryId,
+    /// When the last result arrived.
+    pub at: Timestamp,
+    pub copies: CopyReport,
+}
+
+/// The summary of a round, which omits the values and providers.
+#[derive(Clone, Debug)]
+pub struct RoundSummary {
+    pub at: Timestamp,
+    /// How many of the closest peers held the key.
+    pub holder_count: usize,
+    /// How many of the closest peers responded.
+    pub responder_count: usize,
+    marks: Vec<(PeerId, CopyStatus)>,
+}
+
+impl RoundSummary {
+    fn new(key: &Key, copies: &CopyReport, at: Timestamp, wall_clock: Option<SystemTime>) -> Self {
+        let best_value = copies.best_value(key, wall_clock);
+        let marks = copies.closest.iter().map(|copy| (copy.peer, CopyStatus::classify(copy, best_value))).collect();
+        Self { at, holder_count: copies.holder_count(), responder_count: copies.response_count(), marks }
+    }
+
+    /// Returns what a peer held, or `None` if it was not queried in this round.
+    pub fn get(&self, peer: &PeerId) -> Option<CopyStatus> {
+        self.marks.iter().find(|(queried, _)| queried == peer).map(|(_, mark)| *mark)
+    }
+
+    /// Returns the queried peers and what each of them held, closest first.
+    pub fn iter(&self) -> impl Iterator<Item = &(PeerId, CopyStatus)> {
+        self.marks.iter()
+    }
+}
+
+impl CopyHistory {
+    pub fn get(&self, key: &Key, kind: CopyKind) -> Option<&CopyRounds> {
+        self.entries.iter().find(|rounds| rounds.key == *key && rounds.kind == kind)
+    }
+
+    /// Returns the rounds of all keys, starting with the most recently checked key.
+    pub fn iter(&self) -> impl Iterator<Item = &CopyRounds> {
+        self.entries.iter().rev()
+    }
+
+    /// Adds a round. Returns whether the number of holders differs from the previous round.
+    ///
+    /// `wall_clock` is the time of day that corresponds to `at`, if it is known.
+    pub(in crate::state) fn add_round(
+        &mut self,
+        query: QueryId,
+        key: &Key,
+        copies: &CopyReport,
+        at: Timestamp,
+        wall_clock: Option<SystemTime>,
+    ) -> bool {
+        // An existing entry is removed and appended again, which makes it the most recent one.
+        let index = self.entries.iter().position(|rounds| rounds.key == *key && rounds.kind == copies.kind);
+        let existing = index.and_then(|index| self.entries.remove(index));
+        let mut summaries = existing.map(|rounds| rounds.summaries).unwrap_or_default();
+
+        let summary = RoundSummary::new(key, copies, at, wall_clock);
+        let has_changed = summaries.back().is_some_and(|previous| previous.holder_count != summary.holder_count);
+        push_bounded(&mut summaries, summary, MAX_ROUNDS);
+
+        let round = RoundResult { query, at, copies: copies.clone() };
+        let rounds = CopyRounds { key: key.clone(), kind: copies.kind, latest: round, summaries };
+        push_bounded(&mut self.entries, rounds, MAX_KEYS);
+        has_changed
+    }
+}
