@@ -24,7 +24,8 @@ use kadscope::{
 };
 use kadscope_engine::{
     demo,
-    dht::{CrawlSummary, Event, PeerId},
+    dht::PeerId,
+    event::{CrawlSummary, Event},
     node,
     state::crawl::census::Census,
 };

@@ -21,7 +21,8 @@ use std::{
 use kadscope_engine::{
     command::NodeCommand,
     demo,
-    dht::{CommandId, Event, Key, NodeEvent, SessionInfo, Timestamp},
+    dht::{Key, NodeEvent, SessionInfo, Timestamp},
+    event::{CommandId, Event},
     node::{self, Observer, SubmittedCommand},
     state::DemoNetwork,
 };

@@ -22,9 +22,10 @@ use kadscope::{
 };
 use kadscope_engine::{
     dht::{
-        Bucket, Cause, CrawlPlan, Direction, Entry, Event, Key, Kind, NodeEvent, NodeIndex, Outcome, PeerId, Phase,
-        Position, QueryId, Rpc, RpcKind, SessionInfo, Timestamp, Via, VisitedPeer, Warning,
+        Bucket, Cause, Direction, Entry, Key, Kind, NodeEvent, Outcome, PeerId, Phase, Position, QueryId, Rpc, RpcKind,
+        SessionInfo, Timestamp, Via,
     },
+    event::{CrawlPlan, Event, NodeIndex, VisitedPeer, Warning},
     state::{
         DemoNetwork, Query, State,
         demo::{DemoNode, LifecycleState, RecordKind},

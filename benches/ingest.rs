@@ -19,9 +19,10 @@ use std::{
 use fastrand::Rng;
 use kadscope_engine::{
     dht::{
-        Cause, Change, Direction, Event, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId, Phase, Position,
-        QueryId, RoutingChange, Rpc, RpcKind, SessionInfo, Timestamp, Via,
+        Cause, Change, Direction, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId, Phase, Position, QueryId,
+        RoutingChange, Rpc, RpcKind, SessionInfo, Timestamp, Via,
     },
+    event::Event,
     state::State,
 };
 use memory::resident_memory_kb;

@@ -19,9 +19,10 @@ use kadscope::{
 };
 use kadscope_engine::{
     dht::{
-        Bucket, Direction, Entry, Event, Key, NodeEvent, PeerId, Phase, Position, QueryId, RecordOrigin, Reply, Rpc,
-        RpcKind, SessionInfo, StoredRecord, Timestamp,
+        Bucket, Direction, Entry, Key, NodeEvent, PeerId, Phase, Position, QueryId, RecordOrigin, Reply, Rpc, RpcKind,
+        SessionInfo, StoredRecord, Timestamp,
     },
+    event::Event,
     state::{DemoNetwork, State},
 };
 use memory::resident_memory_kb;

@@ -20,7 +20,8 @@ use std::{
 
 use kadscope::check::{self, Config};
 use kadscope_engine::{
-    dht::{Cause, Event, NodeEvent, Rpc, Timestamp},
+    dht::{Cause, NodeEvent, Rpc, Timestamp},
+    event::Event,
     recording::{
         Player,
         line::{DecodedLine, Derived, Encoder, decode_line},

@@ -17,7 +17,8 @@ use std::{env, time::Duration};
 
 use kadscope_engine::{
     demo,
-    dht::{Event, Kind, NodeEvent},
+    dht::{Kind, NodeEvent},
+    event::Event,
     node::{Config, Policy},
     state::{Query, demo::RecordKind},
 };

@@ -42,7 +42,8 @@ use kadscope::metrics::Listener;
 use kadscope_engine::{
     command::{Command, DialTarget, DirectQuery, ModeChoice, NodeCommand},
     demo::SettledTables,
-    dht::{CommandId, Event, Key, Multiaddr, NodeEvent, NodeIndex, PROTOCOL, PeerId, Position, Timestamp},
+    dht::{Key, Multiaddr, NodeEvent, PROTOCOL, PeerId, Position, Timestamp},
+    event::{CommandId, Event, NodeIndex},
     node::{self, NodeMessage, Policy, SubmittedCommand},
     session::{self, CommandSender, ObservedState, Progress, Session},
     state::State,

@@ -12,9 +12,12 @@ use rustls_pki_types::{
 };
 
 use kadscope_engine::{
-    dht::{Warning, escape_unsafe_chars, plain_error_message},
+    dht::plain_error_message,
+    encoding,
+    event::Warning,
+    format::escape_unsafe_chars,
     node::{CertificateError, Certificates, ServerCertificate},
-    text, time_of_day,
+    time_of_day,
 };
 
 /// The size limit for a certificate file. It is far more than any certificate chain needs.
@@ -147,9 +150,9 @@ struct PemFile {
 impl PemFile {
     fn read(path: &Path) -> Result<Self, String> {
         let bytes = File::open(path)
-            .and_then(|file| text::read_limited(&file, MAX_FILE_BYTES))
+            .and_then(|file| encoding::read_limited(&file, MAX_FILE_BYTES))
             .map_err(|error| format_error(path, plain_error_message(&error)))?;
-        let pem = text::decode(&bytes).unwrap_or_default();
+        let pem = encoding::decode(&bytes).unwrap_or_default();
 
         let certificates = CertificateDer::pem_slice_iter(pem.as_bytes())
             .collect::<Result<Vec<_>, _>>()

@@ -19,7 +19,7 @@ use crate::stderr;
 use file::FileChecker;
 use judgment::FileOutcome;
 use kadscope_engine::{
-    dht::escape_unsafe_chars,
+    format::escape_unsafe_chars,
     recording::{OpenError, StreamEntry, stream},
     state::queries::lookup::RuleSet,
 };

@@ -38,8 +38,9 @@ pub use complete::complete;
 pub use config::ConfigLocation;
 use kadscope_engine::{
     data::LockOwner,
-    dht::{Position, escape_unsafe_chars},
+    dht::Position,
     files::expand_tilde,
+    format::escape_unsafe_chars,
     remote::AttachTarget,
     session::{self, RecordingOptions},
 };

@@ -23,7 +23,8 @@ use condition::{Condition, Setting};
 pub use grid::{Grid, NodeLimit};
 use kadscope_engine::{
     command::parse_node_index,
-    dht::{PeerId, escape_unsafe_chars, pluralize, sanitize_input},
+    dht::PeerId,
+    format::{escape_unsafe_chars, pluralize, sanitize_input},
     session,
 };
 use plot::Plot;

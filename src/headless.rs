@@ -38,7 +38,8 @@ use crate::{
 };
 use kadscope_engine::{
     command::ScreenFormat,
-    dht::{Timestamp, Warning},
+    dht::Timestamp,
+    event::Warning,
     recording::{Preamble, RecordingOutput, RecordingWriter, WriteError},
     session::{self, Hub, RecordingOptions, Session, ShutdownReport},
     state::{DemoNetwork, State},

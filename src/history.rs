@@ -12,8 +12,8 @@ use etcetera::BaseStrategy;
 
 use kadscope_engine::{
     dht::plain_error_message,
+    encoding,
     files::{self, PRIVATE_FILE_MODE, expand_tilde},
-    text,
 };
 
 /// The number of lines that are loaded. It covers months of use, in a few dozen kilobytes.
@@ -119,9 +119,9 @@ fn read_and_compact(path: &Path) -> io::Result<Contents> {
     }
 
     let mut file = File::open(path)?;
-    let bytes = text::read_limited(&file, MAX_FILE_BYTES)?;
-    let needs_conversion = !text::is_normalized(&bytes);
-    let text = match text::decode(&bytes) {
+    let bytes = encoding::read_limited(&file, MAX_FILE_BYTES)?;
+    let needs_conversion = !encoding::is_normalized(&bytes);
+    let text = match encoding::decode(&bytes) {
         Some(text) => text,
         // A lossy conversion would damage the file when it is written back.
         None if needs_conversion => return Err(io::Error::other("not UTF-8 text; save the file as UTF-8")),

@@ -18,7 +18,8 @@ use crate::{
 };
 use kadscope_engine::{
     data,
-    dht::{Failure, Timestamp, describe_io_error, plain_error_message},
+    dht::{Failure, Timestamp, plain_error_message},
+    format::describe_io_error,
     recording::OpenError,
     session::{self, Hub, RecordingOptions, Session, Signal},
 };

@@ -18,7 +18,8 @@ use kadscope::{
     terminal::{self, guard},
 };
 use kadscope_engine::{
-    dht::{escape_unsafe_chars, plain_error_message},
+    dht::plain_error_message,
+    format::escape_unsafe_chars,
     node::open_files,
     remote::{self, AttachTarget},
 };

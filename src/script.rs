@@ -8,9 +8,10 @@ use kadscope_engine::{
         Command, DemoCommand, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, command_for_line, has_command, parse,
         parse_node_index, strip_decorations,
     },
-    dht::{PeerId, name::parse_typed_address, peer_id_from_address, sanitize_input},
+    dht::{PeerId, name::parse_typed_address, peer_id_from_address},
+    encoding::{LineError, Lines},
+    format::sanitize_input,
     recording::is_recording_file,
-    text::{LineError, Lines},
 };
 
 /// The size limit for scripts that are played in the UI, which blocks while the file is read.

@@ -23,7 +23,9 @@ use crate::{
 use certificate::CertificateMonitor;
 use kadscope_engine::{
     command::{Command, NodeCommand, parse},
-    dht::{CommandReply, Event, Warning, escape_unsafe_chars, plain_error_message},
+    dht::plain_error_message,
+    event::{CommandReply, Event, Warning},
+    format::escape_unsafe_chars,
     session::{self, CommandSender, Hub, ObservedState, RecordingOptions, Session, Signal},
     state::{
         DemoNetwork, State,

@@ -7,11 +7,11 @@
 //! The `typing` module handles text input, `lists` provides the rows of each pane, and `selection` moves through them.
 
 pub mod action;
-mod lists;
+pub mod lists;
 mod navigation;
 mod page;
 mod panes;
-pub(super) mod player;
+pub mod player;
 pub mod prompt;
 mod script;
 mod source;
@@ -35,6 +35,7 @@ pub use spotlight::Spotlight;
 
 use std::mem;
 
+use crate::ui::lists::sort;
 use action::{Action, AppAction, Effect};
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable, interpret},

@@ -22,10 +22,11 @@
 
 mod chrome;
 mod diagrams;
-mod export;
-pub(super) mod pages;
+pub mod export;
+mod pages;
 mod panes;
-mod scene;
+pub mod scene;
+mod theme;
 mod widgets;
 
 pub use chrome::card::{caption, recorded_caption};
@@ -33,21 +34,20 @@ pub use export::capture::capture;
 pub(crate) use export::svg::escape as escape_xml;
 pub use export::svg::{Palette, render_svg};
 pub use scene::Scene;
+pub use theme::{Charset, Colors, Theme, Themes};
 pub use widgets::canvas::FrameInfo;
 pub(crate) use widgets::text::width as display_width;
-pub use widgets::theme::{Charset, Colors, Theme, Themes};
 
 use ratatui::{Frame, layout::Rect};
 
 use crate::ui::{ClickTarget, Ui};
-use chrome::tabs;
-use kadscope_engine::{
-    dht::{PeerId, Timestamp},
-    state::DemoNetwork,
-};
+use chrome::{card, footer, header, menu, notices, presentation, prompt, tabs};
 use widgets::{
+    ascii,
     canvas::{Canvas, padded, split_top},
-    layout::{Areas, Heights},
+    frame::draw_frame,
+    layout::{self, Areas, Heights},
+    line,
 };
 
 /// Draws the whole screen.
@@ -96,7 +96,7 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
 /// Draws the frame of the Command pane, and returns the area inside.
 fn draw_console_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     let title = vec![line::part(0, "Command", scene.theme.strong)];
-    let inside = pane::draw_frame(canvas, area, scene, scene.ui.focus().is_at_prompt().into(), title);
+    let inside = draw_frame(canvas, area, scene, scene.ui.focus().is_at_prompt().into(), title);
     canvas.add_click_target(area, ClickTarget::Prompt);
     if !header::has_page_keys(area.width) {
         tabs::draw_page_keys(canvas, padded(area), scene);
@@ -121,7 +121,7 @@ fn is_body_covered(ui: &Ui) -> bool {
 /// Draws the open page, or else the current pane.
 fn draw_page_or_pane(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     match scene.ui.top_page() {
-        Some(page) => page::draw(canvas, area, scene, page),
+        Some(page) => pages::draw(canvas, area, scene, page),
         None => panes::draw(canvas, area, scene, scene.ui.pane()),
     }
 }

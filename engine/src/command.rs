@@ -26,7 +26,10 @@ pub use variable::ScriptVariable;
 
 use std::{path::PathBuf, time::Duration};
 
-use crate::dht::{CopyKind, CrawlPlan, Key, Multiaddr, PeerId, Quorum, peer_id_from_address, verdict::OutcomeCode};
+use crate::{
+    dht::{Key, Multiaddr, PeerId, peer_id_from_address},
+    event::{CopyKind, CrawlPlan, Quorum, verdict::OutcomeCode},
+};
 
 /// A parsed command line, classified by the component that runs it.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -24,9 +24,11 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    dht::{CopyKind, DataWarning, Key, PeerId, Warning, describe_io_error, field},
+    dht::{Key, PeerId, field},
+    encoding::{MAX_LINE_BYTES, NormalizingReader, UTF8_BOM},
+    event::{CopyKind, DataWarning, Warning},
     files::{self, PRIVATE_FILE_MODE, WRITE_TIMEOUT},
-    text::{MAX_LINE_BYTES, NormalizingReader, UTF8_BOM},
+    format::describe_io_error,
     time_of_day,
 };
 pub use lock::LockOwner;

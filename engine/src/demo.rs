@@ -37,7 +37,9 @@ use tokio::{
 
 use crate::{
     command::{DemoCommand, ModeChoice},
-    dht::{CommandId, Event, NodeIndex, PeerId, Position, SessionInfo, Timestamp, Warning, describe_io_error},
+    dht::{PeerId, Position, SessionInfo, Timestamp},
+    event::{CommandId, Event, NodeIndex, Warning},
+    format::describe_io_error,
     node::{self, LiarSet, Observer, Policy, SubmittedCommand},
     state::{
         DemoNetwork,

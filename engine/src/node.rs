@@ -86,10 +86,8 @@ use tokio::{
 
 use crate::{
     command::{ModeChoice, NodeCommand},
-    dht::{
-        CommandId, CommandReply, Event, LISTEN_TIMEOUT, Mode, Multiaddr, NodeEvent, PeerId, Requests, SessionInfo, Via,
-        Warning,
-    },
+    dht::{LISTEN_TIMEOUT, Mode, Multiaddr, NodeEvent, PeerId, Requests, SessionInfo, Via},
+    event::{CommandId, CommandReply, Event, Warning},
 };
 use behaviour::BehaviourEvent;
 use context::Context;

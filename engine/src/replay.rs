@@ -19,11 +19,11 @@ use tokio::{sync::watch, task::JoinHandle};
 use crate::{
     command::{NameMatch, parse},
     dht::Timestamp,
+    encoding::Lines,
     recording::{OpenError, Player},
     remote::{AttachTarget, RemoteNode},
     session::ObservedState,
     state::{DemoNetwork, State},
-    text::Lines,
 };
 use task::{LiveSource, open_remote, spawn_player};
 

@@ -36,7 +36,8 @@ use tokio::{
 use crate::{
     command::parse_node_index,
     demo::{self, ObserverFactory as _},
-    dht::{Event, NodeEvent, PeerId, SessionInfo, Timestamp},
+    dht::{NodeEvent, PeerId, SessionInfo, Timestamp},
+    event::Event,
     node,
     state::DemoNetwork,
 };

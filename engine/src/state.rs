@@ -12,7 +12,7 @@ pub mod filter;
 mod find;
 pub mod notices;
 pub mod peers;
-mod queries;
+pub mod queries;
 pub mod records;
 pub mod requests;
 pub mod time_series;
@@ -37,7 +37,10 @@ pub use requests::RequestLog;
 
 use std::{collections::VecDeque, hash::Hash, num::NonZeroUsize, time::SystemTime};
 
-use crate::dht::{Multiaddr, PeerId, Position, QueryId, Quorum, SessionInfo, Timestamp};
+use crate::{
+    dht::{Multiaddr, PeerId, Position, QueryId, SessionInfo, Timestamp},
+    event::Quorum,
+};
 use crawl::CrawlHistory;
 use peers::{changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables};
 use queries::lookup::RuleSet;

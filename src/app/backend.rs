@@ -2,7 +2,7 @@
 
 use kadscope_engine::{
     command::{Command, SessionCommand},
-    dht::CommandReply,
+    event::CommandReply,
     export::Renderers,
     remote::RemoteNode,
     replay::ReplayControls,

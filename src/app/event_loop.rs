@@ -28,7 +28,7 @@ use crate::{
 };
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand},
-    dht::{self, Caption, CommandReply},
+    event::{self, Caption, CommandReply},
     export::{self, Renderers},
     remote::RemoteNode,
     replay::PlaybackState,
@@ -203,7 +203,7 @@ impl<S: Screen> App<'_, S> {
         let Some(caption) = self.display.with_scene(self.ui, settled_caption) else { return };
         if caption != self.recorded_caption && commands.has_last_command_started() {
             self.recorded_caption.clone_from(&caption);
-            commands.hub.emit(dht::Event::Caption(caption.into()));
+            commands.hub.emit(event::Event::Caption(caption.into()));
         }
     }
 

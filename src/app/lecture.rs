@@ -34,8 +34,10 @@ use crate::{
 };
 use kadscope_engine::{
     command::Command,
-    dht::{CommandId, CommandReply, Event, PeerId, ReplyDetail, pluralize},
+    dht::PeerId,
+    event::{CommandId, CommandReply, Event, ReplyDetail},
     files,
+    format::pluralize,
     replay::{self, LectureStop, PlaybackState},
     session::{self, CommandSender, ObservedState, Progress, RecordingOptions, Session},
     state::notices::NoticeKind,

@@ -14,10 +14,9 @@ use super::{
     warn,
 };
 use kadscope_engine::{
-    dht::{
-        Cause, CommandId, Direction, Event, NodeEvent, QueryId, Rpc, SessionInfo, Timestamp, pluralize, truncate_chars,
-        verdict::OutcomeCode,
-    },
+    dht::{Cause, Direction, NodeEvent, QueryId, Rpc, SessionInfo, Timestamp, truncate_chars},
+    event::{CommandId, Event, verdict::OutcomeCode},
+    format::pluralize,
     recording::{Problem, ProblemKind, ReadItem, RecordedEvent, Replayable as _, StreamEntry},
     replay::ReplayModel,
 };

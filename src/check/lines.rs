@@ -3,7 +3,8 @@
 use std::collections::HashMap;
 
 use kadscope_engine::{
-    dht::{Event, NodeEvent, PeerId, Phase, Rpc},
+    dht::{NodeEvent, PeerId, Phase, Rpc},
+    event::Event,
     state::queries::lookup::RuleViolation,
 };
 

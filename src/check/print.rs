@@ -11,10 +11,9 @@ use super::{
     lines::Violation,
 };
 use kadscope_engine::{
-    dht::{
-        Key, Kind, PeerId, QueryId, SessionInfo, Timestamp, escape_unsafe_chars, format_peer_count, pluralize,
-        short_id, verdict::OutcomeCode,
-    },
+    dht::{Key, Kind, PeerId, QueryId, SessionInfo, Timestamp, short_id},
+    event::verdict::OutcomeCode,
+    format::{escape_unsafe_chars, format_peer_count, pluralize},
     state::queries::lookup::{PeerStage, RuleViolation},
 };
 

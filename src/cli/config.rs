@@ -25,10 +25,7 @@ use toml::{Spanned, Value};
 use super::{Arguments, networks::NamedNetwork, parse_args, swarm_key, values};
 use crate::view::{Colors, Themes};
 use kadscope_engine::{
-    command::ModeChoice,
-    dht::{escape_unsafe_chars, plain_error_message},
-    files::expand_tilde,
-    text,
+    command::ModeChoice, dht::plain_error_message, encoding, files::expand_tilde, format::escape_unsafe_chars,
 };
 
 /// The file that `kadscope config` prints. It lists every setting with its default.
@@ -447,9 +444,9 @@ fn parse_colors(table: &ColorTable) -> Result<Colors, SpanError> {
 /// Reads a text file. The error is the reason why it cannot be read.
 fn read_text(path: &Path) -> Result<String, String> {
     let bytes = File::open(path)
-        .and_then(|file| text::read_limited(&file, MAX_FILE_BYTES))
+        .and_then(|file| encoding::read_limited(&file, MAX_FILE_BYTES))
         .map_err(|error| plain_error_message(&error))?;
-    match text::decode(&bytes) {
+    match encoding::decode(&bytes) {
         Some(text) => Ok(text),
         None if bytes.contains(&0) => Err("not a text file".to_owned()),
         None => Err("not UTF-8 text; save the file as UTF-8".to_owned()),

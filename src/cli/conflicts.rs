@@ -15,7 +15,8 @@ use super::{
 use kadscope_engine::{
     command::ModeChoice,
     demo::{MAX_PLAIN_NODES, MAX_RUNNING_NODES},
-    dht::{Multiaddr, escape_unsafe_chars},
+    dht::Multiaddr,
+    format::escape_unsafe_chars,
     node::lan_address,
 };
 

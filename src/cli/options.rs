@@ -33,7 +33,9 @@ use kadscope_engine::{
     command::ModeChoice,
     data::{DataDir, LockOwner},
     demo,
-    dht::{MAX_K, Multiaddr, Warning, escape_unsafe_chars},
+    dht::{MAX_K, Multiaddr},
+    event::Warning,
+    format::escape_unsafe_chars,
     node, session,
 };
 

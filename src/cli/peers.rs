@@ -9,9 +9,10 @@ use libp2p::multiaddr::Protocol;
 
 use super::values::parse_multiaddr;
 use kadscope_engine::{
-    dht::{Multiaddr, name, peer_id_from_address, pluralize, sanitize_input},
+    dht::{Multiaddr, name, peer_id_from_address},
+    encoding::Lines,
     files::expand_tilde,
-    text::Lines,
+    format::{pluralize, sanitize_input},
 };
 
 /// The prefix that marks a value as the path of a file.

@@ -9,7 +9,7 @@ use clap::{CommandFactory as _, error::ErrorKind};
 
 use super::{Arguments, DEFAULT_NODE_COUNT, Demo, Options, Run, Subcommands, config::error_headline, parse_args};
 use crate::app::StartupScript;
-use kadscope_engine::text::Lines;
+use kadscope_engine::encoding::Lines;
 
 /// The options in a shebang line. The default value has none.
 #[derive(Clone, Default)]

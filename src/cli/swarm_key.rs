@@ -10,8 +10,8 @@ use clap::{CommandFactory as _, error::ErrorKind};
 use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use kadscope_engine::{
     dht::plain_error_message,
+    encoding,
     node::{SwarmKey, SwarmKeyError},
-    text,
 };
 
 use super::Arguments;
@@ -59,11 +59,11 @@ pub(super) fn is_pasted_in_args(args: &[OsString]) -> bool {
 /// Reads a file in the format of Kubo's `swarm.key`. The error never quotes the file.
 pub(super) fn load(path: &Path) -> Result<SwarmKey, String> {
     let bytes = File::open(path)
-        .and_then(|file| text::read_limited(&file, MAX_FILE_BYTES))
+        .and_then(|file| encoding::read_limited(&file, MAX_FILE_BYTES))
         .map_err(|error| plain_error_message(&error))?;
 
     // Decoding lossily lets a file with a binary key fail at its second line, which names the supported encodings.
-    let text = text::decode(&bytes).unwrap_or_else(|| String::from_utf8_lossy(&bytes).into_owned());
+    let text = encoding::decode(&bytes).unwrap_or_else(|| String::from_utf8_lossy(&bytes).into_owned());
     text.parse().map_err(|error: SwarmKeyError| error.to_string())
 }
 

@@ -20,8 +20,9 @@ use crate::{lifecycle::Error, stderr::print_message};
 use axis::Axis;
 use figure::{Figure, Point, Series};
 use kadscope_engine::{
-    dht::{describe_io_error, escape_unsafe_chars, pluralize, truncate_chars},
+    dht::truncate_chars,
     files,
+    format::{describe_io_error, escape_unsafe_chars, pluralize},
 };
 
 /// Limit on the lines of a plot. With more, neither their styles nor their error bars can be told apart.

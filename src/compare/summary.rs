@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::{condition::Condition, trial::Measurement};
-use kadscope_engine::dht::{Kind, count_to_f64};
+use kadscope_engine::{dht::Kind, format::count_to_f64};
 
 /// The z-score for a 95% confidence interval.
 const Z_95: f64 = 1.96;

@@ -10,10 +10,7 @@ use serde_json::Value;
 
 use super::{Format, condition::Setting, summary::Row};
 use crate::view::display_width;
-use kadscope_engine::{
-    dht::{Kind, format_short_duration},
-    export::escape_formulas,
-};
+use kadscope_engine::{dht::Kind, export::escape_formulas, format::format_short_duration};
 
 /// The built-in columns of the CSV output. Each is also a field of the JSON output.
 ///

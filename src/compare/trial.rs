@@ -13,7 +13,7 @@ use tokio::{
 
 use super::{Config, condition::Condition};
 use crate::lifecycle::Error;
-use kadscope_engine::dht::{CommandId, Kind};
+use kadscope_engine::{dht::Kind, event::CommandId};
 
 const NO_QUERY: &str = "nothing to measure; add a query, such as -c \"closest {word}\"";
 const QUERY_TIMED_OUT: &str = "the query did not finish in time; increase --timeout";

@@ -5,7 +5,7 @@ use std::str::FromStr;
 use serde_json::{Number, Value};
 
 use super::{table::CSV_COLUMNS, template};
-use kadscope_engine::dht::{is_unsafe_char, sanitize_input};
+use kadscope_engine::{dht::is_unsafe_char, format::sanitize_input};
 
 /// Limit on the values of a variable, which keeps the search for duplicates cheap.
 const MAX_VALUES: usize = super::grid::MAX_COMBINATIONS;

@@ -1,9 +1,6 @@
 //! The `expect` command, which lets a script make assertions about the previous result.
 
-use kadscope_engine::{
-    command::Expectation,
-    dht::{confusable, verdict::OutcomeCode},
-};
+use kadscope_engine::{command::Expectation, event::verdict::OutcomeCode, format::confusable};
 
 /// Checks an expectation against the previous result, and returns the message to print in either case.
 ///

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use kadscope_engine::{
-    dht::Warning,
+    event::Warning,
     session::Config,
     state::{PeerStatus, State, notices::NoticeKind},
 };

@@ -37,16 +37,15 @@ use kadscope_engine::{
         COMMANDS, CandidateKind, Command, NameMatch, NodeCommand, ScriptVariable, SessionCommand, commands_mentioning,
         free_text_warning, parse,
     },
-    dht::{
-        CommandId, CommandReply, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Multiaddr, NodeIndex, PeerId, QueryId, ReplyDetail,
-        STEP_TIMEOUT, Timestamp, escape_unsafe_chars, short_id, verdict::OutcomeCode,
-    },
+    dht::{LISTEN_TIMEOUT, Multiaddr, PeerId, QueryId, STEP_TIMEOUT, Timestamp, short_id},
+    encoding::LineError,
+    event::{CommandId, CommandReply, IDENTIFY_TIMEOUT, NodeIndex, ReplyDetail, verdict::OutcomeCode},
     export::{self, Renderers},
+    format::escape_unsafe_chars,
     glossary,
     recording::{RecordingEntry, RecordingWriter},
     session::{CommandOutcome, CommandSender, ObservedState, Progress, run_file_command},
     state::{DemoNetwork, Peer, PeerStatus, State, notices::NoticeKind, resolve_peer_name},
-    text::LineError,
 };
 
 /// How long a crawl may take to stop after it has timed out.

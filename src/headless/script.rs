@@ -16,9 +16,9 @@ use crate::{
 };
 use kadscope_engine::{
     command::has_command,
-    dht::escape_unsafe_chars,
+    encoding::{LineError, Lines},
+    format::escape_unsafe_chars,
     session,
-    text::{LineError, Lines},
 };
 
 /// Where the commands of a script come from.

@@ -3,10 +3,9 @@
 use std::{collections::HashSet, time::Duration};
 
 use kadscope_engine::{
-    dht::{
-        CopyStatus, Direction, MdnsReport, PeerId, QueryId, RpcKind, SignedValue, Timestamp, describe_routing_change,
-        escape_unsafe_chars, format_mdns_counts, format_session_time, name::display_key, pluralize, preview_value,
-    },
+    dht::{Direction, PeerId, QueryId, RpcKind, SignedValue, Timestamp, name::display_key},
+    event::{CopyStatus, MdnsReport, format_mdns_counts},
+    format::{describe_routing_change, escape_unsafe_chars, format_session_time, pluralize, preview_value},
     state::{
         DemoNetwork, PeerStatus, State,
         crawl::{

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use kadscope_engine::{
     dht::{PeerId, parse_peer_id},
-    text,
+    encoding,
 };
 
 const ED25519: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.101.112");
@@ -66,7 +66,7 @@ pub(super) fn parse_key(bytes: &[u8]) -> Result<Keypair, KeyError> {
         return result;
     }
 
-    match (text::decode(bytes), parse_raw_ed25519(bytes)) {
+    match (encoding::decode(bytes), parse_raw_ed25519(bytes)) {
         // The random bytes of a raw key can pass for UTF-16, but not for UTF-8 or for ASCII encoded as UTF-16.
         (Some(text), Some(raw_key)) if !text.is_ascii() && std::str::from_utf8(bytes).is_err() => Ok(raw_key),
         (Some(text), _) => parse_text(&text),

@@ -12,7 +12,8 @@ use crate::{
 };
 use kadscope_engine::{
     command::COMMANDS,
-    dht::{Bucket, Entry, NodeEvent, NodeIndex, PeerId, QueryId, SessionInfo, Timestamp},
+    dht::{Bucket, Entry, NodeEvent, PeerId, QueryId, SessionInfo, Timestamp},
+    event::NodeIndex,
     replay::{PlaybackState, PlayerCommand},
     state::{DemoNetwork, State, demo::LifecycleState},
 };

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use crate::{certificate::CertificateFiles, stderr};
-use kadscope_engine::dht::Warning;
+use kadscope_engine::event::Warning;
 
 /// How often the same warning about an expiring certificate is repeated.
 const REMINDER_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);

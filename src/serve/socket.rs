@@ -12,8 +12,8 @@ use tokio::sync::mpsc;
 
 use crate::stderr;
 use kadscope_engine::{
+    encoding::{LineError, Lines},
     session::Hub,
-    text::{LineError, Lines},
 };
 
 /// Something that happened on a connection to the socket.

@@ -2,7 +2,8 @@
 
 use super::{Pane, Row};
 use kadscope_engine::{
-    dht::{CopyKind, Key, PeerId, QueryId},
+    dht::{Key, PeerId, QueryId},
+    event::CopyKind,
     state::records::RecordId,
 };
 use std::time::Duration;

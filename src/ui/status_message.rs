@@ -1,6 +1,6 @@
 //! Status messages, which appear above the prompt. They give feedback that is too minor for a notice.
 
-use kadscope_engine::dht::CommandReply;
+use kadscope_engine::event::CommandReply;
 
 /// The error for `jump` and `speed` outside of a replay.
 pub const REPLAY_ONLY_MESSAGE: &str =

@@ -17,10 +17,8 @@ use super::{
 };
 use kadscope_engine::{
     command::{NameMatch, NodeCommand},
-    dht::{
-        Bucket, Cause, Direction, Entry, Event, Failure, Key, Kind, NodeEvent, NodeIndex, Outcome, PeerId, QueryId,
-        SessionInfo, Via,
-    },
+    dht::{Bucket, Cause, Direction, Entry, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Via},
+    event::{Event, NodeIndex},
     replay::PlaybackState,
     state::{Query, demo::LifecycleState, resolve_peer_name},
 };
@@ -467,7 +465,7 @@ fn clear_hides_only_earlier_notices() {
     let mut ui = Ui::default();
     let mut state = sample_state();
     let warn = |state: &mut State, micros| {
-        let warning = kadscope_engine::dht::Warning::Recorded(format!("warning {micros}"));
+        let warning = kadscope_engine::event::Warning::Recorded(format!("warning {micros}"));
         state.apply(&Event::Notice { warning }, Timestamp(micros));
     };
     warn(&mut state, 1_000_000);

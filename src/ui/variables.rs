@@ -2,7 +2,8 @@
 
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable},
-    dht::{Key, list_names},
+    dht::Key,
+    format::list_names,
     state::{
         DemoNetwork, Query, State,
         demo::{LifecycleState, RecordKind},

@@ -15,7 +15,6 @@ use ratatui::{layout::Rect, text::Line};
 
 use super::{
     Scene,
-    diagrams::lookup,
     panes::records,
     widgets::{
         canvas::{Canvas, padded, split_left},
@@ -28,15 +27,7 @@ use super::{
     },
 };
 use crate::ui::{ClickTarget, Page};
-use census;
-use changes;
-use copies;
-use help;
-use kadscope_engine::dht::{CopyKind, name::display_key};
-use log;
-use mdns;
-use peer as peer_page;
-use remote_table;
+use kadscope_engine::{dht::name::display_key, event::CopyKind};
 
 /// A key in a title is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 60;
@@ -48,8 +39,8 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
 
     let mut writer = PageWriter::new(scene, padded(inside).width);
     match page {
-        Page::Query(query) => return lookup::page::draw(canvas, area, inside, scene, *query),
-        Page::Records(peer) => match peer_page::state_of(scene, peer) {
+        Page::Query(query) => return query::draw(canvas, area, inside, scene, *query),
+        Page::Records(peer) => match peer::state_of(scene, peer) {
             Some(state) => return records::draw_node_store(canvas, inside, &Scene { state, ..*scene }),
             None if scene.ui.is_replay() => {
                 writer.paragraph("A recording contains only the store of the selected node.");
@@ -58,9 +49,9 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         },
         Page::Help { topic } => help::write(&mut writer, scene, topic.as_deref()),
         Page::Glossary(topic) => help::write_glossary(&mut writer, scene, *topic),
-        Page::Peer(peer) => peer_page::write(&mut writer, scene, *peer),
+        Page::Peer(peer) => peer::write(&mut writer, scene, *peer),
         Page::Mdns => mdns::write(&mut writer, scene),
-        Page::Record(id) => records::write(&mut writer, scene, *id),
+        Page::Record(id) => record::write(&mut writer, scene, *id),
         Page::RoutingChanges(period) => changes::write(&mut writer, scene, *period),
         Page::Copies { key, kind } => copies::write(&mut writer, scene, key, *kind),
         Page::Region(lines) => write_preformatted(&mut writer, lines),
@@ -75,7 +66,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
 fn title(scene: &Scene, page: &Page) -> Vec<Part> {
     let theme = scene.theme;
     let title = match page {
-        Page::Query(query) => return lookup::page::title(scene, *query),
+        Page::Query(query) => return query::title(scene, *query),
         Page::Help { topic: None } => return title_with_key(scene, "F1", "Help"),
         Page::Notices => return title_with_key(scene, "F5", "Log"),
         Page::Help { topic: Some(topic) } => format!("Help on {}", text::escape(topic)),

@@ -9,19 +9,12 @@ pub(super) mod requests;
 pub(super) mod routing_changes;
 
 use ratatui::layout::Rect;
-use strum::VariantArray;
 
 use super::{
     Scene,
     widgets::{canvas::Canvas, layout::PaneAreas},
 };
 use crate::ui::{Pane, Spotlight};
-use buckets;
-use nodes;
-use peers;
-use queries;
-use records;
-use requests;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
     match pane {

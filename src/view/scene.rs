@@ -1,6 +1,6 @@
 //! What a frame is drawn from, and what a quiz hides from it.
 
-use super::widgets::theme::Theme;
+use super::theme::Theme;
 use crate::ui::Ui;
 use kadscope_engine::{
     command::ScriptVariable,

@@ -17,5 +17,4 @@ pub(super) mod pulse;
 pub(super) mod query_status;
 pub(super) mod scroll;
 pub(super) mod text;
-pub(super) mod theme;
 pub(super) mod xor;

@@ -6,7 +6,8 @@ use std::{collections::HashSet, fs, process::Command};
 use cid::multibase::Base;
 use kadscope_engine::{
     demo,
-    dht::{Kind, NodeIndex, PeerId, SizeEstimator},
+    dht::{Kind, PeerId, SizeEstimator},
+    event::NodeIndex,
     node,
     state::{Query, demo::NodeRole},
 };

@@ -25,7 +25,8 @@ use std::{
 use kadscope_engine::{
     command::{Command, NameMatch, NodeCommand, parse},
     demo,
-    dht::{Cause, CommandId, Event, Key, Multiaddr, NodeEvent, PeerId, QueryId, SessionInfo, Timestamp},
+    dht::{Cause, Key, Multiaddr, NodeEvent, PeerId, QueryId, SessionInfo, Timestamp},
+    event::{CommandId, Event},
     node::{self, Observer, SubmittedCommand},
     session::{self, CommandTarget, Session},
     state::{DemoNetwork, State, notices::Tone, resolve_peer_name},

@@ -5,7 +5,8 @@ use std::{collections::BTreeSet, time::Duration};
 
 use kadscope_engine::{
     demo,
-    dht::{CopyKind, CopyReport, Event, Failure, GroundTruth, NodeEvent, NodeIndex, PeerCopy, PeerId, Position},
+    dht::{Failure, NodeEvent, PeerId, Position},
+    event::{CopyKind, CopyReport, Event, GroundTruth, NodeIndex, PeerCopy},
     state::DemoNetwork,
 };
 

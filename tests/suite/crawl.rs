@@ -9,13 +9,14 @@ use std::{
 
 use kadscope_engine::{
     demo,
-    dht::{
-        CrawlEnd, CrawlSummary, Direction, Event, Failure, Multiaddr, NodeEvent, PeerId, Position, RpcKind, VisitedPeer,
-    },
+    dht::{Direction, Failure, Multiaddr, NodeEvent, PeerId, Position, RpcKind},
+    event::{CrawlEnd, CrawlSummary, Event, VisitedPeer},
     recording::Player,
     replay::ReplayModel,
-    state::crawl::CrawlChanges,
-    state::{crawl::census::Census, demo::LifecycleState},
+    state::{
+        crawl::{CrawlChanges, census::Census},
+        demo::LifecycleState,
+    },
 };
 use serde_json::Value;
 

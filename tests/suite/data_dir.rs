@@ -13,7 +13,8 @@ use std::{
 
 use kadscope_engine::{
     data::{DataDir, LockOwner, SharedDataDir},
-    dht::{Cause, CopyKind, Event, Kind, PeerId},
+    dht::{Cause, Kind, PeerId},
+    event::{CopyKind, Event},
     node,
     state::{Query, State},
 };

@@ -7,7 +7,8 @@ use kadscope::ui::Script;
 use kadscope_engine::{
     command::{NameMatch, parse},
     demo,
-    dht::{Event, GroundTruth, Kind, NodeEvent, NodeIndex, PeerId, Phase, Position, Rpc, RpcKind, strip_peer_id},
+    dht::{Kind, NodeEvent, PeerId, Phase, Position, Rpc, RpcKind, strip_peer_id},
+    event::{Event, GroundTruth, NodeIndex},
     node::Policy,
     session::{self, Session},
     state::{

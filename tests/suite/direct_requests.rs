@@ -6,7 +6,8 @@ use std::{fs, process::Command, time::Duration};
 use kadscope::ui::{Row, Source, Ui, UiOptions};
 use kadscope_engine::{
     demo,
-    dht::{Event, Failure, NodeIndex, PeerId, Timestamp},
+    dht::{Failure, PeerId, Timestamp},
+    event::{Event, NodeIndex},
     node,
     recording::Player,
     replay::{PlaybackState, ReplayModel},

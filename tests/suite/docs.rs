@@ -17,7 +17,8 @@ use std::{
 use kadscope::cli;
 use kadscope_engine::{
     command::{COMMANDS, NameMatch, parse},
-    dht::{Failure, PeerId, Warning, verdict::OutcomeCode},
+    dht::{Failure, PeerId},
+    event::{Warning, verdict::OutcomeCode},
 };
 use kadscope_tap::{Key, Position};
 

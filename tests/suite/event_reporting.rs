@@ -10,9 +10,10 @@ use std::{
 use kadscope_engine::{
     command::ModeChoice,
     dht::{
-        Change, ChangeCause, Direction, Event, Failure, Key, NodeEvent, NodeIndex, PeerId, Phase, Position,
-        RecordOrigin, RemovalReason, Reply, RoutingChange, Rpc, RpcKind, Timestamp,
+        Change, ChangeCause, Direction, Failure, Key, NodeEvent, PeerId, Phase, Position, RecordOrigin, RemovalReason,
+        Reply, RoutingChange, Rpc, RpcKind, Timestamp,
     },
+    event::{Event, NodeIndex},
     node::Config as NodeConfig,
     state::{DemoNetwork, PeerStatus, State, demo::RecordKind},
 };

@@ -1,7 +1,8 @@
 //! Tests that results and errors explain situations that are easy to misread.
 
 use kadscope_engine::{
-    dht::{Event, PeerId, Warning},
+    dht::PeerId,
+    event::{Event, Warning},
     state::{Notice, notices::NoticeKind},
 };
 use socket2::Socket;

@@ -8,7 +8,8 @@ use std::{
 };
 
 use kadscope_engine::{
-    dht::{Event, Failure, NodeEvent, Warning, Way},
+    dht::{Failure, NodeEvent, Way},
+    event::{Event, Warning},
     node::SwarmKey,
 };
 use libp2p::multiaddr::Protocol;

@@ -8,7 +8,8 @@ use std::sync::{
 
 use kadscope_engine::{
     command::NodeCommand,
-    dht::{Cause, Event, Failure, Multiaddr, NodeEvent, PeerId, Warning},
+    dht::{Cause, Failure, Multiaddr, NodeEvent, PeerId},
+    event::{Event, Warning},
     state::{
         FoundValue, Query, State,
         queries::lookup::{LookupEnd, LookupPeer, PeerStage, ResponseAnomaly},

@@ -5,7 +5,10 @@ use std::sync::{
     atomic::{AtomicUsize, Ordering},
 };
 
-use kadscope_engine::dht::{Direction, Event, Failure, NodeEvent, PeerId, Phase, Rpc, RpcKind, strip_peer_id};
+use kadscope_engine::{
+    dht::{Direction, Failure, NodeEvent, PeerId, Phase, Rpc, RpcKind, strip_peer_id},
+    event::Event,
+};
 use libp2p::{identity::Keypair, multiaddr::Protocol};
 use tokio::{
     io::copy_bidirectional,

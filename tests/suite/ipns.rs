@@ -5,7 +5,8 @@
 use std::time::{Duration, SystemTime};
 
 use kadscope_engine::{
-    dht::{Event, NodeEvent, hex},
+    dht::{NodeEvent, hex},
+    event::Event,
     node::RecordRules,
     state::State,
 };

@@ -4,7 +4,8 @@ use std::time::{Duration, Instant};
 
 use kadscope_engine::{
     command::ModeChoice,
-    dht::{Event, Failure, NodeEvent, PeerId},
+    dht::{Failure, NodeEvent, PeerId},
+    event::Event,
     state::PeerStatus,
 };
 

@@ -9,7 +9,8 @@ use kadscope_engine::{
         ModeChoice, NameMatch, NodeCommand, NodeSelector, PlainKey, SPEED_EXPONENTS, ScreenFormat, ScriptCommand,
         ScriptVariable, SessionCommand, complete, parse,
     },
-    dht::{Key, Multiaddr, NodeIndex, PeerId, Quorum, verdict::OutcomeCode},
+    dht::{Key, Multiaddr, PeerId},
+    event::{NodeIndex, Quorum, verdict::OutcomeCode},
 };
 use proptest::{
     collection::vec,

@@ -12,7 +12,8 @@ use crate::common::{
     },
 };
 use kadscope_engine::{
-    dht::{Event, Multiaddr, NodeEvent},
+    dht::{Multiaddr, NodeEvent},
+    event::Event,
     node::{self, link::Paths},
 };
 use libp2p::identity::Keypair;

@@ -5,10 +5,11 @@ use cid::{CidGeneric, multibase::Base, multihash::Multihash};
 use kadscope_engine::{
     command::{Command, DialTarget, Interpretation, NameMatch, NodeCommand, interpret, parse},
     dht::{
-        Cause, Event, Key, Kind, NodeEvent, Outcome, PeerId, Position, QueryId, SessionInfo, Timestamp, Via,
+        Cause, Key, Kind, NodeEvent, Outcome, PeerId, Position, QueryId, SessionInfo, Timestamp, Via,
         name::{Name, display_key},
         short_id,
     },
+    event::Event,
     glossary,
     state::{Query, State},
 };

@@ -15,7 +15,8 @@ use kadscope::{
 use kadscope_engine::{
     command::NodeCommand,
     demo,
-    dht::{Change, Direction, Event, Failure, NodeEvent, PROTOCOL, PeerId, Phase, QueryId, Rpc, RpcKind, Warning},
+    dht::{Change, Direction, Failure, NodeEvent, PROTOCOL, PeerId, Phase, QueryId, Rpc, RpcKind},
+    event::{Event, Warning},
     node, session,
 };
 use libp2p::identity::Keypair;

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use kadscope_engine::dht::{Change, ChangeCause, Event, NodeEvent, PeerId, strip_peer_id};
+use kadscope_engine::{
+    dht::{Change, ChangeCause, NodeEvent, PeerId, strip_peer_id},
+    event::Event,
+};
 use libp2p::identity::Keypair;
 
 use crate::common::NodeHarness;

@@ -9,7 +9,8 @@ use kadscope::{
     view::{Theme, draw, scene::Scene},
 };
 use kadscope_engine::{
-    dht::{Cause, Event, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Timestamp, Via},
+    dht::{Cause, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Timestamp, Via},
+    event::Event,
     recording::line::{DecodedLine, decode_line},
     state::{DemoNetwork, PeerStatus, State},
 };

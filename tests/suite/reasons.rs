@@ -7,7 +7,8 @@ use std::{
 };
 
 use kadscope_engine::{
-    dht::{self, Event, Failure, Multiaddr, PeerId, Verdict, Warning, Way, verdict::OutcomeCode},
+    dht::{self, Failure, Multiaddr, PeerId, Way},
+    event::{Event, Verdict, Warning, verdict::OutcomeCode},
     node,
 };
 use libp2p::{identity::Keypair, multiaddr::Protocol};

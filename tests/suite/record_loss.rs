@@ -8,7 +8,7 @@ use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     key,
 };
-use kadscope_engine::dht::NodeIndex;
+use kadscope_engine::event::NodeIndex;
 
 async fn start_network() -> NodeHarness {
     NodeHarness::demo(60, |config| config.k = 4).await

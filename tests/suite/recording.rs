@@ -15,16 +15,14 @@ use fastrand::Rng;
 use kadscope_engine::{
     command::{Command, parse, parse_node_index},
     demo,
-    dht::{
-        CommandId, Direction, Event, Failure, Multiaddr, NodeEvent, PeerId, RpcKind, SessionInfo, Timestamp, Warning,
-    },
+    dht::{Direction, Failure, Multiaddr, NodeEvent, PeerId, RpcKind, SessionInfo, Timestamp},
+    event::{CommandId, Event, Warning},
     export, node,
     recording::{
         Milestone, Player, Replayable, TimelineMark,
         line::{Derived, Encoder},
     },
-    replay,
-    replay::ReplayModel,
+    replay::{self, ReplayModel},
     session::{self, Progress, Session},
     state::{DemoNetwork, Query, State, demo::LifecycleState, resolve_peer_name},
 };
@@ -802,7 +800,7 @@ const PIPE_OVERFLOW_BYTES: usize = 200_000;
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread")]
 async fn record_off_does_not_block_while_writing() {
-    use kadscope_engine::{command::SessionCommand, dht::verdict::OutcomeCode};
+    use kadscope_engine::{command::SessionCommand, event::verdict::OutcomeCode};
 
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let pipe = dir.path().join("pipe");
@@ -1179,7 +1177,7 @@ async fn lecture_with_late_caption_waits_for_first_key_press() {
         Event::Node(NodeEvent::Session(SessionInfo { nodes: 1, ..SessionInfo::new(numbered_peer(1)) })),
         Event::Node(NodeEvent::Requests(Box::default())), // This event ends the snapshot.
         Event::Node(NodeEvent::RoutingTable { buckets: Vec::new() }),
-        Event::Caption(kadscope_engine::dht::Caption::plain("1 of 1  Where is it stored?").into()),
+        Event::Caption(kadscope_engine::event::Caption::plain("1 of 1  Where is it stored?").into()),
         Event::Command { command_id: CommandId(1), line: "put greeting hello".to_owned() },
     ];
     write_events(&path, (0..).map(Timestamp).zip(&events));

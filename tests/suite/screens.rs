@@ -33,9 +33,10 @@ use kadscope::{
 };
 use kadscope_engine::{
     dht::{
-        Bucket, Cause, Change, Direction, Entry, Event, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId,
-        Phase, Position, QueryId, Reply, RoutingChange, Rpc, RpcKind, SessionInfo, Timestamp, Via, short_id,
+        Bucket, Cause, Change, Direction, Entry, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId, Phase,
+        Position, QueryId, Reply, RoutingChange, Rpc, RpcKind, SessionInfo, Timestamp, Via, short_id,
     },
+    event::Event,
     replay::PlaybackState,
     state::{
         DemoNetwork, State,

@@ -8,7 +8,8 @@ use std::{collections::BTreeSet, iter, sync::Arc, time::Duration};
 use kadscope_engine::{
     command::NodeCommand,
     demo,
-    dht::{Cause, Direction, Event, NodeEvent, PeerId, Position, QueryId, RpcKind},
+    dht::{Cause, Direction, NodeEvent, PeerId, Position, QueryId, RpcKind},
+    event::Event,
     node,
     state::{
         Lookup,

@@ -19,7 +19,8 @@ use std::{
 };
 
 use kadscope_engine::{
-    dht::{Direction, Event, NodeEvent, Phase, Reply, Rpc, RpcKind, Timestamp},
+    dht::{Direction, NodeEvent, Phase, Reply, Rpc, RpcKind, Timestamp},
+    event::Event,
     state::State,
 };
 use libp2p::{PeerId, kad::RecordKey};

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use kadscope_engine::{
     data::{DataDir, LockOwner},
-    dht::{Event, NodeEvent, hex},
+    dht::{NodeEvent, hex},
+    event::Event,
     node::Policy,
     state::State,
 };

@@ -5,7 +5,8 @@ use std::{collections::BTreeSet, net::TcpListener};
 
 use kadscope_engine::{
     command::ModeChoice,
-    dht::{Event, Multiaddr, NodeEvent, PeerId, Position, Warning, verdict::OutcomeCode},
+    dht::{Multiaddr, NodeEvent, PeerId, Position},
+    event::{Event, Warning, verdict::OutcomeCode},
     state::{Query, demo::RecordKind},
 };
 use libp2p::identity::Keypair;

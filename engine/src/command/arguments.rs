@@ -19,10 +19,11 @@ use super::{
     words::{QuoteError, Word, Words, option_name},
 };
 use crate::{
-    dht::{
-        Key, Multiaddr, NodeIndex, PeerId, Quorum, name, peer_id_from_address, sanitize_input, verdict::OutcomeCode,
-    },
-    files, glossary,
+    dht::{Key, Multiaddr, PeerId, name, peer_id_from_address},
+    event::{NodeIndex, Quorum, verdict::OutcomeCode},
+    files,
+    format::sanitize_input,
+    glossary,
 };
 use names::ambiguous_suffix_message;
 

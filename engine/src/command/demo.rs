@@ -3,9 +3,12 @@
 use std::{fmt, time::Duration};
 
 use super::format::{format_duration, format_key, format_key_avoiding_off, quote_if_needed};
-use crate::dht::{
-    Key, NodeIndex, PeerId, is_plain,
-    name::{self, Name},
+use crate::{
+    dht::{
+        Key, PeerId, is_plain,
+        name::{self, Name},
+    },
+    event::NodeIndex,
 };
 
 /// A command that the demo network runs.

@@ -6,9 +6,12 @@ use super::{
     Command, DialTarget, DirectQuery, Expectation, JumpTarget, NodeCommand, ScreenFormat, ScriptCommand,
     SessionCommand, words::starts_with_quote,
 };
-use crate::dht::{
-    CopyKind, Key, hex, is_plain,
-    name::{self, Name},
+use crate::{
+    dht::{
+        Key, hex, is_plain,
+        name::{self, Name},
+    },
+    event::CopyKind,
 };
 
 impl fmt::Display for Command {

@@ -3,10 +3,12 @@
 use std::{fmt, ops::Range};
 
 use super::{Command, arguments::ArgumentReader, pasted, spec};
-use crate::dht::{
-    Key, PeerId,
-    name::{ContentHash, Name, Namespace, display_key},
-    sanitize_input,
+use crate::{
+    dht::{
+        Key, PeerId,
+        name::{ContentHash, Name, Namespace, display_key},
+    },
+    format::sanitize_input,
 };
 
 /// The characters that macOS produces for Option with a digit or `P` in terminals that do not send Option as Alt, each
@@ -168,7 +170,8 @@ mod tests {
             DemoCommand, DialTarget, Expectation, KeySelector, ModeChoice, NodeCommand, NodeSelector, PlainKey,
             SessionCommand, parse_node_index,
         },
-        dht::{Key, NodeIndex, Quorum, verdict::OutcomeCode},
+        dht::Key,
+        event::{NodeIndex, Quorum, verdict::OutcomeCode},
     };
 
     const PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";

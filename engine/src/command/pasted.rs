@@ -5,7 +5,7 @@
 use std::ops::Range;
 
 use super::{spec, words::Words};
-use crate::dht::sanitize_input;
+use crate::format::sanitize_input;
 
 /// The markers that open and close a Markdown code block.
 const CODE_FENCES: [&str; 2] = ["```", "~~~"];

@@ -11,9 +11,9 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use crate::dht::escape_unsafe_chars;
 #[cfg(unix)]
 use crate::files::{self, PRIVATE_FILE_MODE, WRITE_TIMEOUT};
+use crate::format::escape_unsafe_chars;
 
 /// How long to wait for a process that is shutting down to release the lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(1);

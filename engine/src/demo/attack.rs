@@ -19,7 +19,9 @@ use super::{
 };
 use crate::{
     command::{PlainKey, format_key},
-    dht::{Distance, Event, NodeIndex, NodeRoles, Position, SizeEstimator, pluralize},
+    dht::{Distance, Position, SizeEstimator},
+    event::{Event, NodeIndex, NodeRoles},
+    format::pluralize,
     node,
     state::{
         DemoNetwork,

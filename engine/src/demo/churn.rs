@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::dht::NodeIndex;
+use crate::event::NodeIndex;
 use tokio::time::Instant;
 
 /// The number of departed nodes from which a returning node is chosen. Until that many have left, new nodes join

@@ -12,7 +12,8 @@ use super::{
 };
 use crate::{
     command::{DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector},
-    dht::{CommandId, CommandReply, Event, NodeIndex, ReplyDetail, plain_error_message},
+    dht::plain_error_message,
+    event::{CommandId, CommandReply, Event, NodeIndex, ReplyDetail},
     node,
     state::demo::LifecycleState,
 };

@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, HashMap};
 
 use tokio::time::Instant;
 
-use crate::dht::{Key, NodeIndex, PeerId};
+use crate::{
+    dht::{Key, PeerId},
+    event::NodeIndex,
+};
 
 /// A position in the queue.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -10,7 +10,8 @@ use tokio::{
 
 use super::Network;
 use crate::{
-    dht::{Event, NodeIndex, PeerId},
+    dht::PeerId,
+    event::{Event, NodeIndex},
     node::NodeMessage,
     state::State,
 };

@@ -6,7 +6,10 @@ use curve25519_dalek::{EdwardsPoint, constants::ED25519_BASEPOINT_POINT, scalar:
 use libp2p::identity::Keypair;
 use sha2::{Digest as _, Sha512};
 
-use crate::dht::{NodeIndex, PeerId, Position};
+use crate::{
+    dht::{PeerId, Position},
+    event::NodeIndex,
+};
 
 /// The bytes that precede an Ed25519 public key in a peer ID: the headers of an identity multihash and a protobuf key.
 const PEER_ID_PREFIX: [u8; 6] = [0, 36, 8, 1, 18, 32];

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use crate::dht::pluralize;
+use crate::format::pluralize;
 
 /// With jemalloc, the buckets that libp2p-kad reserves but never writes to take no physical memory.
 const USES_JEMALLOC: bool = cfg!(all(feature = "jemalloc", not(target_env = "msvc")));

@@ -17,9 +17,8 @@ use tokio::{sync::watch, task::JoinSet, time::sleep};
 
 use super::Network;
 use crate::{
-    dht::{
-        Cause, Event, GroundTruth, Key, Kind, LyingPeers, NodeEvent, NodeIndex, PeerId, Phase, QueryId, Rpc, RpcKind,
-    },
+    dht::{Cause, Key, Kind, NodeEvent, PeerId, Phase, QueryId, Rpc, RpcKind},
+    event::{Event, GroundTruth, LyingPeers, NodeIndex},
     node::{CommandSignal, Observer},
     state::{
         DemoNetwork,

@@ -13,7 +13,8 @@ use libp2p::multiaddr::Protocol;
 use super::{Config, keys::identity};
 use crate::{
     command::ModeChoice,
-    dht::{Multiaddr, NodeIndex, PeerId},
+    dht::{Multiaddr, PeerId},
+    event::NodeIndex,
     node::{self, link::Paths},
 };
 

@@ -5,7 +5,8 @@ use std::collections::HashSet;
 use super::{Network, oracle::Target};
 use crate::{
     command::{KeySelector, NodeSelector, format_key},
-    dht::{Key, NodeIndex, short_id, truncate_chars},
+    dht::{Key, short_id, truncate_chars},
+    event::NodeIndex,
     state::demo::{DistanceOrder, LifecycleState, NodeRole, RecordKind},
 };
 

@@ -27,7 +27,8 @@ use super::{
     memory::{self, Footprint},
 };
 use crate::{
-    dht::{Event, Multiaddr, NodeIndex, PeerId, StartedNodes, Warning},
+    dht::{Multiaddr, PeerId},
+    event::{Event, NodeIndex, StartedNodes, Warning},
     node::{self, NodeMessage, SavedState, log_target},
     state::demo::{DemoNode, LifecycleState, NodeRole},
 };

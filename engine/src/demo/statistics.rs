@@ -19,7 +19,8 @@ use tokio::{
 
 use super::expiry::{ExpiryQueue, HeldRecord};
 use crate::{
-    dht::{Event, Key, Mode, NodeEvent, NodeIndex, RemovalReason, strip_peer_id},
+    dht::{Key, Mode, NodeEvent, RemovalReason, strip_peer_id},
+    event::{Event, NodeIndex},
     node::{Statistic, StatisticsSink, link::Paths},
     state::{
         DemoNetwork,

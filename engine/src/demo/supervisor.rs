@@ -16,7 +16,8 @@ use super::{
     statistics::{RunToken, StatisticsCollector},
 };
 use crate::{
-    dht::{Multiaddr, NodeIndex, PeerId},
+    dht::{Multiaddr, PeerId},
+    event::NodeIndex,
     node::{self, LiarSet, NodeMessage, Observer},
 };
 

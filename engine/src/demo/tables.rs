@@ -11,7 +11,8 @@
 use std::{collections::HashSet, ops::Range};
 
 use crate::{
-    dht::{KEY_BITS, NodeIndex, Position},
+    dht::{KEY_BITS, Position},
+    event::NodeIndex,
     state::demo::PositionIndex,
 };
 

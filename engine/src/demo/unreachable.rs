@@ -7,7 +7,8 @@ use std::{collections::HashSet, sync::Arc};
 use super::{Network, SettledTables, commands::CommandResult};
 use crate::{
     command::ModeChoice,
-    dht::{NodeIndex, NodeRoles, PeerId},
+    dht::PeerId,
+    event::{NodeIndex, NodeRoles},
     node::NodeMessage,
     state::demo::{LifecycleState, NodeRole},
 };

@@ -11,7 +11,8 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{Distance, PeerId, Phase, Position, Rpc, RpcKind, count_to_f64};
+use super::{Distance, PeerId, Phase, Position, Rpc, RpcKind};
+use crate::format::count_to_f64;
 
 /// Limit on the samples kept. A bootstrap in a large network yields about 15, and older ones may be outdated.
 const MAX_SAMPLES: usize = 16;

@@ -8,7 +8,8 @@ use std::collections::{HashMap, HashSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Bucket, PeerId, Phase, Position, Rpc, RpcKind, count_to_f64};
+use super::{Bucket, PeerId, Phase, Position, Rpc, RpcKind};
+use crate::format::count_to_f64;
 
 /// The longest prefix that defines a region, which is enough for ten million nodes. The length is limited because keys
 /// within a region are found by brute force.

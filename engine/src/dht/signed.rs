@@ -16,8 +16,8 @@ use prost::Message as _;
 use super::{
     Key,
     name::{Namespace, split_record_key},
-    preview_value, preview_value_with_limit,
 };
+use crate::format::{preview_value, preview_value_with_limit};
 
 /// The bytes that are prepended to a record's data before it is signed.
 const SIGNATURE_PREFIX: &[u8] = b"ipns-signature:";

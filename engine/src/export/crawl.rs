@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use super::{peer_id_string, peer_id_strings, to_seconds};
 use crate::{
-    dht::{CopyStatus, Failure, PeerId, is_unsafe_char, short_id},
+    dht::{Failure, PeerId, is_unsafe_char, short_id},
+    event::CopyStatus,
     state::{
         DemoNetwork, State,
         crawl::{Crawl, CrawledPeer, Reachability},

@@ -10,10 +10,8 @@ use super::{
 };
 use crate::{
     command::{ModeChoice, NodeCommand},
-    dht::{
-        Change, ChangeCause, CommandId, CommandReply, Event, Key, Mode, Multiaddr, NodeEvent, PeerId, Quorum, Via,
-        name::display_key, short_id,
-    },
+    dht::{Change, ChangeCause, Key, Mode, Multiaddr, NodeEvent, PeerId, Via, name::display_key, short_id},
+    event::{CommandId, CommandReply, Event, Quorum},
 };
 
 impl Node {

@@ -9,9 +9,10 @@ use crate::{
     command::ModeChoice,
     data::SharedDataDir,
     dht::{
-        ALPHA, Event, MAX_K, Mode, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, REPUBLISH,
-        SessionInfo, Warning,
+        ALPHA, MAX_K, Mode, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, REPUBLISH,
+        SessionInfo,
     },
+    event::{Event, Warning},
 };
 
 /// Which records the nodes of a network accept.

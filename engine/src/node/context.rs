@@ -8,7 +8,10 @@ use super::{
     CommandSignal, Config, Error, Observer, behaviour::Behaviour, kademlia::Kademlia, statistics::Statistic,
     store::Store, transport,
 };
-use crate::dht::{CommandId, CommandReply, Event, Mode, NodeEvent, PeerId, Warning};
+use crate::{
+    dht::{Mode, NodeEvent, PeerId},
+    event::{CommandId, CommandReply, Event, Warning},
+};
 
 /// The state that every part of a node may use.
 pub(super) struct Context {

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use crate::dht::{Multiaddr, describe_io_error};
+use crate::{dht::Multiaddr, format::describe_io_error};
 
 /// The reason why a node could not start.
 #[derive(Debug, thiserror::Error)]

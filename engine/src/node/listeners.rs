@@ -28,7 +28,10 @@ use super::{
     timing::{await_if_some, sleep_until_some},
     transport,
 };
-use crate::dht::{Event, Failure, Multiaddr, Warning, plain_error_message};
+use crate::{
+    dht::{Failure, Multiaddr, plain_error_message},
+    event::{Event, Warning},
+};
 use monitor::InterfaceMonitor;
 
 /// How often the node retries listening on a missing address.

@@ -1,6 +1,9 @@
 //! The interface through which a node reports what it does.
 
-use crate::dht::{CommandId, Event, QueryId};
+use crate::{
+    dht::QueryId,
+    event::{CommandId, Event},
+};
 
 /// Receives a node's events. A closure can serve as an observer that ignores signals.
 pub trait Observer: Send {

@@ -30,10 +30,12 @@ use super::{
     routing::{Routing, table},
     statistics::Statistic,
     timing::await_if_some,
-    transport,
-    transport::Diagnostics,
+    transport::{self, Diagnostics},
 };
-use crate::dht::{ChangeCause, CommandReply, Direction, Failure, NodeEvent, PeerId, short_id};
+use crate::{
+    dht::{ChangeCause, Direction, Failure, NodeEvent, PeerId, short_id},
+    event::CommandReply,
+};
 use addresses::AddressBook;
 use connections::{Connections, close_excess_idle_connections};
 use kept_peers::{DialedPeers, release_peer};

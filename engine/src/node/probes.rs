@@ -26,10 +26,8 @@ use super::{
 };
 use crate::{
     command::{DialTarget, DirectQuery},
-    dht::{
-        CLOSED_HANDSHAKE_HINT, CommandId, CommandReply, Event, Failure, Multiaddr, PeerId, QueryId, ReplyDetail,
-        short_id, verdict::OutcomeCode,
-    },
+    dht::{Failure, Multiaddr, PeerId, QueryId, short_id},
+    event::{CLOSED_HANDSHAKE_HINT, CommandId, CommandReply, Event, ReplyDetail, verdict::OutcomeCode},
 };
 use crawl::RunningCrawl;
 use lending::{LoanRequest, Loans};

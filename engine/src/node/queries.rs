@@ -34,9 +34,9 @@ use super::{
     timing::sleep_until_some,
     transport,
 };
-use crate::dht::{
-    CommandId, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind, SizeEstimator,
-    name::display_key,
+use crate::{
+    dht::{Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind, SizeEstimator, name::display_key},
+    event::{CommandId, Event},
 };
 use copies::{CopyChecks, CopyRound, CopyTarget};
 use ipns::IpnsCheck;

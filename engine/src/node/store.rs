@@ -23,9 +23,10 @@ use super::RecordRules;
 use crate::{
     data::{DataDir, SharedDataDir},
     dht::{
-        CopyKind, Failure, Key, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, name::Namespace,
+        Failure, Key, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, name::Namespace,
         plain_error_message,
     },
+    event::CopyKind,
 };
 
 /// The reason why kad must not republish one of this node's values.

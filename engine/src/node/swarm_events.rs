@@ -14,7 +14,10 @@ use super::{
     routing::bootstrap,
     statistics::Statistic,
 };
-use crate::dht::{Change, ChangeCause, Direction, NodeEvent, Rpc, Warning, plain_error_message};
+use crate::{
+    dht::{Change, ChangeCause, Direction, NodeEvent, Rpc, plain_error_message},
+    event::Warning,
+};
 
 impl Node {
     pub(super) fn on_swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {

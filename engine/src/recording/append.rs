@@ -16,8 +16,8 @@ use super::{
     source::{MAX_EVENT_LINE_BYTES, OffsetReader, validate_recording},
 };
 use crate::{
+    encoding,
     files::{self, TimeoutWriter, WRITE_TIMEOUT},
-    text,
 };
 
 /// The bytes with which every line that kadscope writes starts.
@@ -103,7 +103,7 @@ fn inspect_tail(path: &Path, length: u64) -> io::Result<FileTail> {
     if prefix.starts_with(&GZIP_MAGIC) {
         return Err(io::Error::other("this file is compressed with gzip; decompress it first, or use another file"));
     }
-    if !text::is_normalized(&prefix) {
+    if !encoding::is_normalized(&prefix) {
         return Err(io::Error::other("this file is UTF-16 text; save it as UTF-8, or use another file"));
     }
 

@@ -3,7 +3,10 @@
 use std::{collections::BTreeSet, time::SystemTime};
 
 use super::reader::{PositionedItem, ReadItem, Reader, ReaderPosition, RecordedEvent};
-use crate::dht::{Event, LookupDetails, Timestamp};
+use crate::{
+    dht::Timestamp,
+    event::{Event, LookupDetails},
+};
 
 /// Limit on the distinct unknown events that are reported. Further reports would only be noise.
 const MAX_REPORTED_UNKNOWN_EVENTS: usize = 20;

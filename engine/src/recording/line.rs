@@ -31,10 +31,12 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::dht::{
-    CommandId, Key, Kind, PeerId,
-    field::{self, is_default, millis},
-    verdict::OutcomeCode,
+use crate::{
+    dht::{
+        Key, Kind, PeerId,
+        field::{self, is_default, millis},
+    },
+    event::{CommandId, verdict::OutcomeCode},
 };
 
 /// The data that the state derives from an event when it applies it.

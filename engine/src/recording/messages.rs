@@ -2,7 +2,7 @@
 
 use std::{io, path::Path};
 
-use crate::dht::{Warning, plain_error_message, pluralize};
+use crate::{dht::plain_error_message, event::Warning, format::pluralize};
 
 /// The error message for `record off` if there is no recording.
 pub(crate) const NOT_RECORDING_MESSAGE: &str = "record: not recording";

@@ -12,7 +12,11 @@ use super::{
     line::{self, DecodeError, Decoded, DecodedLine, Decoder, VERSION},
     source::{MAX_EVENT_LINE_BYTES, OffsetReader, READ_BUFFER_BYTES, strip_bom, strip_leading_zeros},
 };
-use crate::dht::{Event, LookupDetails, NodeEvent, QueryId, Timestamp, describe_io_error, pluralize};
+use crate::{
+    dht::{NodeEvent, QueryId, Timestamp},
+    event::{Event, LookupDetails},
+    format::{describe_io_error, pluralize},
+};
 
 /// Limit on the items in one batch of [`read_ahead`].
 const MAX_BATCH_ITEMS: usize = 256;

@@ -12,9 +12,9 @@ use super::{
     line::{self, DecodeError},
 };
 use crate::{
-    dht::describe_io_error,
+    encoding::{self, NormalizingReader},
     files,
-    text::{self, NormalizingReader},
+    format::describe_io_error,
 };
 
 /// Limit on the length of a line. It is many times what the largest routing table needs.
@@ -131,7 +131,7 @@ pub(super) fn open(path: &Path, on_progress: &dyn Fn(u64)) -> Result<Arc<File>, 
     check_supported(prefix)?;
 
     let is_gzip = prefix.starts_with(&GZIP_MAGIC);
-    if is_regular_file && !is_gzip && text::is_normalized(prefix) {
+    if is_regular_file && !is_gzip && encoding::is_normalized(prefix) {
         let file = Arc::new(input.into_inner());
         validate_recording(&file)?;
         return Ok(file);
@@ -157,7 +157,7 @@ pub(super) fn open_growing(path: &Path) -> Result<Arc<File>, OpenError> {
     let mut buffer = vec![0; READ_BUFFER_BYTES];
     let bytes_read = if file.metadata()?.is_file() { (&file).read(&mut buffer)? } else { 0 };
     let prefix = &buffer[..bytes_read];
-    if prefix.starts_with(&GZIP_MAGIC) || !text::is_normalized(prefix) {
+    if prefix.starts_with(&GZIP_MAGIC) || !encoding::is_normalized(prefix) {
         return Err(OpenError::CannotFollow);
     }
 
@@ -174,7 +174,7 @@ pub(super) fn decode_stream<'a>(mut input: impl BufRead + Send + 'a) -> Result<B
     if prefix.starts_with(&GZIP_MAGIC) {
         let decompressed = BufReader::with_capacity(READ_BUFFER_BYTES, GzipReader::new(input));
         Ok(Box::new(NormalizingReader::new(decompressed)))
-    } else if text::is_normalized(prefix) {
+    } else if encoding::is_normalized(prefix) {
         Ok(Box::new(input))
     } else {
         Ok(Box::new(NormalizingReader::new(input)))
@@ -300,7 +300,7 @@ fn looks_like_export(line: &[u8]) -> bool {
 
 /// Removes a leading byte order mark. Concatenated files can have one at the start of any line.
 pub(super) fn strip_bom(line: &[u8]) -> &[u8] {
-    line.strip_prefix(text::UTF8_BOM).unwrap_or(line)
+    line.strip_prefix(encoding::UTF8_BOM).unwrap_or(line)
 }
 
 /// Removes leading zero bytes, which a power cut leaves in place of the data that was written last.

@@ -22,7 +22,10 @@ use super::{
     line::{Derived, Encoder},
     recorded_file::{FileStatus, RecordingFile},
 };
-use crate::dht::{Event, NodeIndex, PeerId, StartedNodes, Timestamp, plain_error_message};
+use crate::{
+    dht::{PeerId, Timestamp, plain_error_message},
+    event::{Event, NodeIndex, StartedNodes},
+};
 
 /// The capacity of the queue, which is enough for a few seconds of a busy network.
 const MAX_QUEUED_ENTRIES: usize = 32 * 1024;

@@ -10,7 +10,7 @@ use std::{
 use serde::Deserialize;
 
 use super::{AttachTarget, connection::Connection, write_line};
-use crate::{dht::CommandId, recording::OpenError, text::MAX_LINE_BYTES};
+use crate::{encoding::MAX_LINE_BYTES, event::CommandId, recording::OpenError};
 
 /// How long the node must be silent before its history counts as complete.
 ///

@@ -17,7 +17,9 @@ use parking_lot::Mutex;
 use super::instances::{format_attach_commands, other_instances};
 use super::{AttachTarget, ViewerId, write_line};
 use crate::{
-    dht::{Event, NodeEvent, describe_io_error, escape_unsafe_chars, truncate_chars},
+    dht::{NodeEvent, truncate_chars},
+    event::Event,
+    format::{describe_io_error, escape_unsafe_chars},
     recording::{
         OpenError,
         line::{self, DecodedLine},

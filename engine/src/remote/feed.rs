@@ -11,7 +11,7 @@ use humantime::format_duration;
 
 use super::connection::EventReader;
 use crate::{
-    dht::{CommandId, CommandReply, Event, Warning},
+    event::{CommandId, CommandReply, Event, Warning},
     recording::{
         Continuation, LineStitcher, OpenError, Spool,
         line::{Derived, Encoder},

@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 use super::{PlayerCommand, task::DisplayClock};
 use crate::{
     command::{Command, SessionCommand},
-    dht::CommandReply,
+    event::CommandReply,
     export::Renderers,
     remote::RemoteNode,
     session::{Clock, unavailable_message},

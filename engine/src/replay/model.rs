@@ -6,10 +6,8 @@ use std::{collections::HashMap, sync::Arc};
 use crate::{
     command::parse_node_index,
     demo::MAX_NODES,
-    dht::{
-        Direction, Event, LookupDetails, NodeEvent, NodeIndex, PeerId, QueryId, Rpc, SessionInfo, StartedNodes,
-        Timestamp, Warning,
-    },
+    dht::{Direction, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
+    event::{Event, LookupDetails, NodeIndex, StartedNodes, Warning},
     recording::{Milestone, Replayable},
     session::MAX_OBSERVED,
     state::{
@@ -350,7 +348,10 @@ fn placeholder_peer_id(node_index: NodeIndex) -> PeerId {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dht::{Caption, Cause, CommandId, Key, Kind, Outcome, Phase, RpcKind, Via};
+    use crate::{
+        dht::{Cause, Key, Kind, Outcome, Phase, RpcKind, Via},
+        event::{Caption, CommandId},
+    };
 
     fn started_session() -> ReplayModel {
         let mut past = ReplayModel::default();

@@ -10,7 +10,8 @@ use super::{
 use crate::{
     command::Command,
     demo,
-    dht::{CommandId, CommandReply, Event, PeerId},
+    dht::PeerId,
+    event::{CommandId, CommandReply, Event},
     node::{self, SubmittedCommand},
 };
 

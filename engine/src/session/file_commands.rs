@@ -3,7 +3,7 @@
 use super::CommandSender;
 use crate::{
     command::SessionCommand,
-    dht::{CommandId, CommandReply},
+    event::{CommandId, CommandReply},
     export::Renderers,
 };
 

@@ -28,9 +28,8 @@ use tokio::sync::{mpsc, watch};
 use super::{Clock, snapshot};
 use crate::{
     command::Command,
-    dht::{
-        CommandId, CommandReply, Event, NodeEvent, NodeIndex, PeerId, SessionInfo, StartedNodes, Timestamp, Warning,
-    },
+    dht::{NodeEvent, PeerId, SessionInfo, Timestamp},
+    event::{CommandId, CommandReply, Event, NodeIndex, StartedNodes, Warning},
     node::CommandSignal,
     recording::{Preamble, RecordingEntry, RecordingOutput, RecordingWriter, WriteError, line::Derived},
     state::{

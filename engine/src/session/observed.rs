@@ -7,7 +7,8 @@ use tokio::sync::watch;
 use super::Hub;
 use crate::{
     demo::ObserverFactory,
-    dht::{Event, PeerId, SessionInfo, Timestamp, Warning},
+    dht::{PeerId, SessionInfo, Timestamp},
+    event::{Event, Warning},
     node::{CommandSignal, Observer},
     state::State,
 };

@@ -6,9 +6,9 @@ use std::{sync::Arc, time::Duration};
 
 use crate::{
     dht::{
-        Direction, Event, Failure, Multiaddr, NodeEvent, Quorum, RecordOrigin, RemoteTable, SessionInfo,
-        StoredProvider, StoredRecord, Timestamp,
+        Direction, Failure, Multiaddr, NodeEvent, RecordOrigin, SessionInfo, StoredProvider, StoredRecord, Timestamp,
     },
+    event::{Event, Quorum, RemoteTable},
     state::{Lookup, Peer, PeerStatus, Query, State, records::RecordEntry},
 };
 

@@ -8,10 +8,12 @@ use super::{
     Deferral, Lookup, ProgramReport, Query, RequestLog, State, diagnosis::verdict, notices::NoticeKind,
     queries::query::RequestTotals, records::ResendSchedule, set_if_changed,
 };
-use crate::dht::{
-    Bucket, Cause, CopyReport, Direction, Event, Key, Kind, MdnsReport, Mode, Multiaddr, NodeEvent, Outcome, PeerId,
-    Phase, PingReport, Position, QueryId, Quorum, RegionPutSummary, Rpc, SessionInfo, Timestamp, Verdict, Via, name,
-    short_id, truncate_chars,
+use crate::{
+    dht::{
+        Bucket, Cause, Direction, Key, Kind, Mode, Multiaddr, NodeEvent, Outcome, PeerId, Phase, Position, QueryId,
+        RegionPutSummary, Rpc, SessionInfo, Timestamp, Via, name, short_id, truncate_chars,
+    },
+    event::{CopyReport, Event, MdnsReport, PingReport, Quorum, Verdict},
 };
 
 /// How far two computed start times may differ and still belong to the same run of a node. They are not exact, because

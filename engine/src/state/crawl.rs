@@ -11,9 +11,10 @@ use std::{
 };
 
 use super::HashMap;
-use crate::dht::{
-    CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Distance, Event, Failure, Multiaddr, PeerId, Position, Timestamp,
-    VisitedPeer, format_peer_count,
+use crate::{
+    dht::{Distance, Failure, Multiaddr, PeerId, Position, Timestamp},
+    event::{CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, VisitedPeer},
+    format::format_peer_count,
 };
 
 pub use interner::Interner;

@@ -20,7 +20,8 @@ use std::{
 use super::{State, filter::matches_filter};
 use crate::{
     command::parse_node_index,
-    dht::{Caption, Key, Kind, NodeIndex, NodeRoles, PeerId, Position},
+    dht::{Key, Kind, PeerId, Position},
+    event::{Caption, NodeIndex, NodeRoles},
 };
 use guests::Guests;
 

@@ -1,6 +1,6 @@
 //! Filter matching with smart case: a lowercase filter ignores case, a filter with a capital letter does not.
 
-use crate::dht::confusable;
+use crate::format::confusable;
 
 /// Returns whether `text` contains `filter`, or a string that looks the same.
 pub fn matches_filter(filter: &str, text: &str) -> bool {

@@ -5,10 +5,9 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 use super::push_bounded;
 use crate::{
     command::{Command, NameMatch, NodeCommand, SessionCommand, parse},
-    dht::{
-        CommandId, CommandReply, Failure, Kind, Multiaddr, PeerId, QueryId, ReplyDetail, Timestamp, Verdict, Warning,
-        pluralize, short_id, truncate_chars,
-    },
+    dht::{Failure, Kind, Multiaddr, PeerId, QueryId, Timestamp, short_id, truncate_chars},
+    event::{CommandId, CommandReply, ReplyDetail, Verdict, Warning},
+    format::pluralize,
 };
 
 /// The number of notices to retain. This is enough for a lecture and takes only a few kilobytes.

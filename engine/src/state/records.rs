@@ -21,8 +21,9 @@ use std::{
 };
 
 use super::{HashMap, push_bounded};
-use crate::dht::{
-    Failure, Key, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, Timestamp, pluralize,
+use crate::{
+    dht::{Failure, Key, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, Timestamp},
+    format::pluralize,
 };
 
 /// The limit on listed records. Further records are only counted. By default, a store holds up to 1,024 values.

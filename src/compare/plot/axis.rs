@@ -2,7 +2,7 @@
 
 use std::iter;
 
-use kadscope_engine::dht::count_to_f64;
+use kadscope_engine::format::count_to_f64;
 
 /// The smallest ratio of the largest to the smallest value for which a logarithmic scale is considered.
 const MIN_LOG_RANGE: f64 = 10.0;

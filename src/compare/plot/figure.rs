@@ -6,7 +6,7 @@ use std::f64::consts::FRAC_1_SQRT_2;
 
 use super::{MAX_LABEL_CHARS, axis::Axis, style::Style};
 use crate::view::{display_width, escape_xml};
-use kadscope_engine::dht::{count_to_f64, truncate_chars};
+use kadscope_engine::{dht::truncate_chars, format::count_to_f64};
 
 /// The length of the x axis, unless the error bars need more room.
 const MIN_PLOT_WIDTH: f64 = 420.0;

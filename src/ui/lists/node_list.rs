@@ -10,7 +10,8 @@ use super::{
 };
 use crate::ui::{Pane, Row, RowAnchor, Rows, Sort, Ui};
 use kadscope_engine::{
-    dht::{Key, Kind, NodeIndex, Position, QueryId, Timestamp},
+    dht::{Key, Kind, Position, QueryId, Timestamp},
+    event::NodeIndex,
     state::{
         DemoNetwork, Queries, Query, State,
         crawl::Crawl,
@@ -53,7 +54,7 @@ impl NodeOrder {
 
 /// A `NodeOrder` that is reused across frames.
 #[derive(Clone, Debug)]
-pub(super) struct CachedOrder {
+pub(in crate::ui) struct CachedOrder {
     order: Arc<NodeOrder>,
     expires_at: Timestamp,
 }

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use crate::ui::{Page, Script, Ui, action::Effect, node_command_effect};
 use kadscope_engine::{
     command::NodeCommand,
-    dht::{PeerId, QueryId, Timestamp, list_names, pluralize, short_id},
+    dht::{PeerId, QueryId, Timestamp, short_id},
+    format::{list_names, pluralize},
     state::{
         DemoNetwork, Lookup, Query, State,
         queries::lookup::{LookupPeer, PeerStage, StepReason},

@@ -17,7 +17,7 @@ const ESCAPE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The state needed to undo an `Alt-P`. Terminals send the same bytes for `Esc` followed quickly by `p`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct AmbiguousAltP {
+pub(in crate::ui) struct AmbiguousAltP {
     pressed_at: Timestamp,
     undo_command: NodeCommand,
     /// The state of the script before the key press.

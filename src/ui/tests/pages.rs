@@ -2,7 +2,7 @@
 
 use super::*;
 use kadscope_engine::{
-    dht::{CommandId, CommandReply, ReplyDetail, Warning},
+    event::{CommandId, CommandReply, ReplyDetail, Warning},
     replay::PlayerCommand,
 };
 

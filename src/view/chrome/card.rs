@@ -19,7 +19,7 @@ use crate::{
         },
     },
 };
-use kadscope_engine::{dht::Caption, state::Query};
+use kadscope_engine::{event::Caption, state::Query};
 
 /// The longest caption of the tour, in columns. The card has room for this much, so that it keeps its height.
 const USUAL_CAPTION_WIDTH: usize = 225;

@@ -21,7 +21,9 @@ use crate::view::{
 };
 use kadscope_engine::{
     command::ScriptVariable,
-    dht::{Mode, Quorum, RECORD_TTL, pluralize, short_id},
+    dht::{Mode, RECORD_TTL, short_id},
+    event::Quorum,
+    format::pluralize,
     replay::{LinkState, PlaybackState},
     state::demo::LifecycleState,
 };

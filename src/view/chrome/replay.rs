@@ -12,11 +12,7 @@ use crate::{
         widgets::{canvas::Canvas, text},
     },
 };
-use kadscope_engine::{
-    dht::{Timestamp, format_session_time},
-    recording::TimelineMark,
-    replay::PlaybackState,
-};
+use kadscope_engine::{dht::Timestamp, format::format_session_time, recording::TimelineMark, replay::PlaybackState};
 
 /// A timeline narrower than this is not useful, and is omitted.
 const MIN_TIMELINE_WIDTH: usize = 8;

@@ -8,6 +8,7 @@ use crate::{
     },
 };
 use ratatui::{layout::Rect, text::Span};
+use strum::VariantArray;
 
 /// The width of `F5 Log  F6 Network  F7 Records  F8 Requests`, with a blank on each side.
 pub(crate) const PAGE_KEYS_WIDTH: u16 = 45;

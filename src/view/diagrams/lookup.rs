@@ -1,13 +1,13 @@
 //! A lookup, as the Queries pane shows it: a sentence or two, the diagram, and the timeline of its requests.
 
 mod contents;
-mod diagram;
+pub(crate) mod diagram;
 mod grid;
 pub(crate) mod keyspace;
 pub(crate) mod narration;
 mod peer_state;
 mod referrals;
-mod timeline;
+pub(crate) mod timeline;
 
 use ratatui::{
     layout::Rect,
@@ -27,7 +27,8 @@ use crate::{
 };
 use kadscope_engine::{
     command::ScriptVariable,
-    dht::{MAX_K, PeerId, format_peer_count},
+    dht::MAX_K,
+    format::format_peer_count,
     state::{
         Lookup, Query, ResponseAnomaly,
         queries::lookup::{LookupPeer, PeerStage},
@@ -104,7 +105,13 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
 }
 
 /// Wraps the sentences about a lookup into one paragraph. Later sentences are left out if they do not fit whole.
-fn sentence_lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16, max_lines: u16) -> Vec<Line<'static>> {
+pub(crate) fn sentence_lines(
+    scene: &Scene,
+    query: &Query,
+    lookup: &Lookup,
+    width: u16,
+    max_lines: u16,
+) -> Vec<Line<'static>> {
     // Nearly every sentence mentions k.
     if scene.quiz() == Some(ScriptVariable::K) {
         return Vec::new();
@@ -156,7 +163,7 @@ pub(crate) fn closest_responder(lookup: &Lookup) -> Option<&LookupPeer> {
     lookup.peers.values().find(|hop| hop.stage == PeerStage::Responded)
 }
 
-fn format_oddities(oddities: &[ResponseAnomaly]) -> String {
+pub(crate) fn format_oddities(oddities: &[ResponseAnomaly]) -> String {
     let descriptions = oddities.iter().map(|oddity| match oddity {
         ResponseAnomaly::TooManyPeers(count) => format!("returned {count} peers, more than {MAX_K}"),
         ResponseAnomaly::ContainsSender => "returned itself".to_owned(),

@@ -13,7 +13,8 @@ use crate::{
     view::{Scene, chrome::card, diagrams::lookup::narration, widgets::text},
 };
 use kadscope_engine::{
-    dht::{Caption, Timestamp},
+    dht::Timestamp,
+    event::Caption,
     state::{
         Notice, Query, State,
         notices::{NoticeKind, Tone},

@@ -11,7 +11,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{PeerId, count_to_f64},
+    dht::PeerId,
+    format::count_to_f64,
     state::crawl::{
         Crawl, CrawlChanges,
         census::{Census, PARTIAL_CRAWL_MESSAGE, format_size_estimate, format_table_summary},

@@ -12,7 +12,9 @@ use crate::{
 };
 use kadscope_engine::{
     command::format_key,
-    dht::{CopyKind, CopyStatus, Key, PeerCopy, SignedValue, Timestamp, preview_value_with_limit},
+    dht::{Key, SignedValue, Timestamp},
+    event::{CopyKind, CopyStatus, PeerCopy},
+    format::preview_value_with_limit,
     state::{
         Peer, Query,
         records::copies::{CopyRounds, RoundResult, RoundSummary},

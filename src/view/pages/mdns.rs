@@ -10,7 +10,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{PeerId, format_mdns_counts},
+    dht::PeerId,
+    event::format_mdns_counts,
     state::peers::mdns::{MDNS_INACTIVE_MESSAGE, MDNS_OFF_MESSAGE, ReceivedAnnouncement},
 };
 

@@ -2,12 +2,12 @@
 
 use ratatui::text::{Line, Span};
 
-use super::{census, mdns};
+use super::{census, mdns, record};
 use crate::{
     ui::Row,
     view::{
         Scene,
-        panes::{peers, records, requests},
+        panes::{peers, requests},
         widgets::{
             names,
             page_writer::PageWriter,
@@ -18,7 +18,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Direction, PeerId, Position, hex, kad_index, pluralize, short_id},
+    dht::{Direction, PeerId, Position, hex, kad_index, short_id},
+    format::pluralize,
     state::{Peer, PeerStatus, State, peers::source_label},
 };
 
@@ -194,7 +195,7 @@ fn write_activity(page: &mut PageWriter, scene: &Scene) {
     }
 
     page.heading("Records");
-    records::write_node_store(page, scene);
+    record::write_node_store(page, scene);
     page.heading("Requests");
     requests::write_node_requests(page, scene);
 }

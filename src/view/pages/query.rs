@@ -29,7 +29,6 @@ use crate::{
         },
     },
 };
-use details;
 use kadscope_engine::{
     dht::QueryId,
     state::{Lookup, Query, queries::lookup::PeerStage},
@@ -44,7 +43,7 @@ const MIN_DIAGRAM_HEIGHT: u16 = 4;
 /// From this height on, the result stands above the diagram.
 const MIN_HEIGHT_FOR_SENTENCES: u16 = 22;
 
-pub(in crate::view) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
+pub(crate) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
     let theme = scene.theme;
     let mut title = vec![part(0, format!("Query {id}"), theme.strong)];
     if let Some(query) = scene.state.queries.get(id) {
@@ -63,7 +62,7 @@ pub(in crate::view) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
 }
 
 /// Draws the page. `frame` is the area of its frame, and `inside` the area within that.
-pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene, id: QueryId) {
+pub(crate) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene, id: QueryId) {
     let ui = scene.ui;
     let query = scene.state.queries.get(id);
     let (Some(query), Some(lookup)) = (query, query.and_then(Query::lookup)) else {

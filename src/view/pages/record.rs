@@ -2,19 +2,24 @@
 
 use ratatui::text::{Line, Span};
 
-use crate::view::{
-    panes::records::{
-        EXPIRED_LABEL, Neighbors, Row, Scene, expired_copies, format_expiry, format_remaining, format_removal,
-        format_value, item_name, record_style,
-    },
-    widgets::{
-        names,
-        page_writer::{LABEL_WIDTH, PageWriter},
-        query_status, text,
+use crate::{
+    ui::Row,
+    view::{
+        Scene,
+        panes::records::{
+            EXPIRED_LABEL, Neighbors, expired_copies, format_expiry, format_remaining, format_removal, format_value,
+            item_name, record_style,
+        },
+        widgets::{
+            names,
+            page_writer::{LABEL_WIDTH, PageWriter},
+            query_status, text,
+        },
     },
 };
 use kadscope_engine::{
-    dht::{RecordOrigin, SignedValue, hex, name, pluralize, value_as_text},
+    dht::{RecordOrigin, SignedValue, hex, name},
+    format::{pluralize, value_as_text},
     state::{
         Query,
         records::{NextResend, RecordEntry, RecordId, format_record_origin},
@@ -25,7 +30,7 @@ use kadscope_engine::{
 const MAX_LISTED_RECORDS: usize = 200;
 
 /// Writes the page of a record.
-pub(in crate::view) fn write(page: &mut PageWriter, scene: &Scene, id: RecordId) {
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene, id: RecordId) {
     let Scene { state, now, .. } = *scene;
     let record = match (state.records.get(id), state.records.get_removed(id)) {
         (Some(record), _) => record,
@@ -175,7 +180,7 @@ fn write_value(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
 }
 
 /// Writes the store of the node in `scene`, one line per record.
-pub(in crate::view) fn write_node_store(page: &mut PageWriter, scene: &Scene) {
+pub(crate) fn write_node_store(page: &mut PageWriter, scene: &Scene) {
     let state = scene.state;
     if state.records.is_empty() {
         page.paragraph("Its store is empty.");

@@ -25,7 +25,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Bucket, Entry, PeerId, RemoteEntry},
+    dht::{Bucket, Entry, PeerId},
+    event::RemoteEntry,
     state::{Buckets, PeerStatus, peers::tables::TableSnapshot},
 };
 

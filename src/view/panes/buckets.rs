@@ -19,7 +19,6 @@ use crate::{
     view::{
         Scene,
         diagrams::map,
-        pages::changes,
         widgets::{
             bits,
             canvas::{Canvas, padded, split_left, split_top, to_u16},
@@ -32,7 +31,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Bucket, Change, PeerId, kad_index, pluralize},
+    dht::{Bucket, Change, PeerId, kad_index},
+    format::pluralize,
     state::{PeerStatus, Query},
 };
 

@@ -24,7 +24,9 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{NodeIndex, TAIL, name, pluralize, short_id},
+    dht::{TAIL, name, short_id},
+    event::NodeIndex,
+    format::pluralize,
     state::demo::{DemoNode, LifecycleState, NodeRole, RecordKind},
 };
 

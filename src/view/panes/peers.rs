@@ -23,10 +23,9 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{
-        Entry, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, Warning,
-        count_to_f64, short_id,
-    },
+    dht::{Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, short_id},
+    event::{IDENTIFY_TIMEOUT, Warning},
+    format::count_to_f64,
     state::{
         Peer, PeerStatus, Query,
         notices::NoticeKind,

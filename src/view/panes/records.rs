@@ -1,7 +1,5 @@
 //! The node's store: one row per record, the latest first. Below it are the records removed or refused lately.
 
-pub(crate) use crate::view::pages::record::{write, write_node_store};
-
 use std::{cmp::Reverse, time::Duration};
 
 use ratatui::{
@@ -24,7 +22,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Key, PeerId, Position, RemovalReason, SignedValue, Timestamp, count_to_f64, hex, name, value_as_text},
+    dht::{Key, PeerId, Position, RemovalReason, SignedValue, Timestamp, hex, name},
+    format::{count_to_f64, value_as_text},
     state::{
         State,
         records::{
@@ -34,7 +33,7 @@ use kadscope_engine::{
     },
 };
 
-const EXPIRED_LABEL: &str = "expired, not yet dropped";
+pub(crate) const EXPIRED_LABEL: &str = "expired, not yet dropped";
 const SHORT_EXPIRED_LABEL: &str = "expired";
 /// Shown for a local record that is waiting for a server. It replaces the expiry, since that column is always visible.
 const NOT_SENT: &str = "not sent";
@@ -163,7 +162,7 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
         .draw(canvas, area, scene, Pane::Records, rows);
 }
 
-fn record_style(scene: &Scene, record: &RecordEntry) -> Style {
+pub(crate) fn record_style(scene: &Scene, record: &RecordEntry) -> Style {
     if record.is_highlighted(scene.now) {
         scene.theme.good.patch(scene.theme.strong)
     } else if scene.state.is_unsent(record) {
@@ -193,28 +192,28 @@ fn title(scene: &Scene) -> Vec<Part> {
 }
 
 /// Returns a value as text, or in hex.
-fn format_value(record: &RecordEntry) -> String {
+pub(crate) fn format_value(record: &RecordEntry) -> String {
     let Some(value) = record.value.as_deref() else { return "…".to_owned() };
     let signed = SignedValue::decode(&record.identity.key, value).map(|signed| signed.to_string());
     signed.or_else(|| value_as_text(value)).unwrap_or_else(|| hex(value))
 }
 
 /// The positions of this node and of the peers in its table, computed once per frame.
-struct Neighbors {
+pub(crate) struct Neighbors {
     local: Position,
     others: Vec<Position>,
     k: usize,
 }
 
 impl Neighbors {
-    fn new(state: &State) -> Self {
+    pub(crate) fn new(state: &State) -> Self {
         let entries = state.buckets.iter().flat_map(|bucket| &bucket.entries);
         let others = entries.map(|entry| state.peers.position(&entry.peer)).collect();
         Self { local: state.position, others, k: state.session.k }
     }
 
     /// Returns this node's rank by distance to `key`, where 1 is the closest.
-    fn rank(&self, key: &Key) -> usize {
+    pub(crate) fn rank(&self, key: &Key) -> usize {
         let key = key.position();
         let local_distance = self.local.distance(&key);
         1 + self.others.iter().filter(|other| other.distance(&key) < local_distance).count()
@@ -249,7 +248,7 @@ fn ttl_bar(scene: &Scene, record: &RecordEntry, width: usize) -> Line<'static> {
 }
 
 /// Returns the time until a record expires, in at most `max_width` columns.
-fn format_expiry(scene: &Scene, record: &RecordEntry, max_width: usize) -> String {
+pub(crate) fn format_expiry(scene: &Scene, record: &RecordEntry, max_width: usize) -> String {
     match record.expires_at {
         _ if scene.state.is_unsent(record) => NOT_SENT.to_owned(),
         None => {
@@ -265,7 +264,7 @@ fn format_expiry(scene: &Scene, record: &RecordEntry, max_width: usize) -> Strin
 }
 
 /// Returns how many copies of this node's own value have expired at other peers; `None` if none has.
-fn expired_copies(scene: &Scene, record: &RecordEntry) -> Option<String> {
+pub(crate) fn expired_copies(scene: &Scene, record: &RecordEntry) -> Option<String> {
     remote_copies(scene, record)?.describe_expired(scene.now)
 }
 
@@ -337,13 +336,18 @@ fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
 }
 
 /// Returns the name of a value or a provider record.
-fn item_name(scene: &Scene, item: &RecordIdentity) -> String {
+pub(crate) fn item_name(scene: &Scene, item: &RecordIdentity) -> String {
     let provider = item.provider().map(|peer| names::short(scene, &peer));
     let key = name::display_key(&item.key);
     format_record_name(&text::escape_key(&key, 40), provider.as_deref())
 }
 
-fn format_removal(subject: &str, reason: Option<RemovalReason>, replaced_by: Option<&str>, ago: &str) -> String {
+pub(crate) fn format_removal(
+    subject: &str,
+    reason: Option<RemovalReason>,
+    replaced_by: Option<&str>,
+    ago: &str,
+) -> String {
     let verb = match reason {
         Some(RemovalReason::Expired | RemovalReason::Removed) => "was removed",
         Some(RemovalReason::Replaced) => "was replaced",

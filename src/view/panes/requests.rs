@@ -26,7 +26,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Direction, Key, Mode, PeerId, Reply, RpcKind, name, pluralize},
+    dht::{Direction, Key, Mode, PeerId, Reply, RpcKind, name},
+    format::pluralize,
     state::requests::ReceivedRequest,
 };
 use stats::RequestStatsTable;

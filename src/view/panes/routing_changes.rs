@@ -4,7 +4,10 @@ use crate::view::{
     Scene,
     widgets::{canvas::Canvas, line, names, text},
 };
-use kadscope_engine::dht::{RoutingChange, Timestamp, describe_routing_change};
+use kadscope_engine::{
+    dht::{RoutingChange, Timestamp},
+    format::describe_routing_change,
+};
 use ratatui::{layout::Rect, text::Line};
 
 /// Draws the latest changes below a title.

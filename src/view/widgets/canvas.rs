@@ -10,10 +10,7 @@ use ratatui::{
     widgets::{Paragraph, Widget},
 };
 
-use crate::{
-    ui::ClickTarget,
-    view::{Theme, draw},
-};
+use crate::{ui::ClickTarget, view::Theme};
 
 /// What the event loop needs to know about a frame after drawing it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use kadscope_engine::dht::pluralize;
+use kadscope_engine::format::pluralize;
 
 /// The visible rows.
 #[derive(PartialEq, Eq, Debug)]

@@ -6,7 +6,7 @@
 use linkify::{LinkFinder, LinkKind};
 use pulldown_cmark::{Event, LinkType, Parser, Tag, TagEnd};
 
-use kadscope_engine::dht::CaptionSpan;
+use kadscope_engine::event::CaptionSpan;
 
 /// Put in front of a paragraph, this keeps the parser from reading it as a heading, a list or another kind of block.
 const PARAGRAPH_PREFIX: &str = "p ";

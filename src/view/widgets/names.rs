@@ -1,7 +1,10 @@
 //! The names of peers on the screen.
 
 use crate::view::Scene;
-use kadscope_engine::dht::{PeerId, list_names, short_id};
+use kadscope_engine::{
+    dht::{PeerId, short_id},
+    format::list_names,
+};
 
 /// Returns a peer's demo node name, if any, and the end of its peer ID. The local node is marked as such.
 pub(crate) fn full(scene: &Scene, peer: &PeerId) -> String {

@@ -1,6 +1,7 @@
 //! A notice as wrapped lines after the glyph for its tone.
 
-use super::{line, text, theme::Theme};
+use super::{line, text};
+use crate::view::theme::Theme;
 use kadscope_engine::state::notices::Tone;
 use ratatui::{
     style::Style,

@@ -4,7 +4,8 @@ use super::{canvas::Canvas, names, text};
 use crate::view::Scene;
 use kadscope_engine::{
     command::ScriptVariable,
-    dht::{Kind, PeerId, SignedValue, describe_record_value, format_peer_count, pluralize},
+    dht::{Kind, PeerId, SignedValue, describe_record_value},
+    format::{format_peer_count, pluralize},
     state::Query,
 };
 use ratatui::text::Span;

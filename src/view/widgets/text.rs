@@ -10,7 +10,7 @@ use kadscope_engine::{
     state::DemoNetwork,
 };
 
-pub(crate) use kadscope_engine::dht::{format_long_duration, format_session_time, format_short_duration};
+pub(crate) use kadscope_engine::format::{format_long_duration, format_session_time, format_short_duration};
 
 /// Returns the first of several sentences, without its period.
 pub(crate) fn first_sentence(text: &str) -> &str {

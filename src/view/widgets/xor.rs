@@ -11,7 +11,10 @@ use ratatui::text::{Line, Span};
 
 use super::{bits, text};
 use crate::view::Theme;
-use kadscope_engine::dht::{KEY_BITS, Position, pluralize};
+use kadscope_engine::{
+    dht::{KEY_BITS, Position},
+    format::pluralize,
+};
 
 /// Bits shown at most: enough to tell the nodes of any real network apart.
 const MAX_BITS: u16 = 32;

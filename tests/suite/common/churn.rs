@@ -10,7 +10,8 @@ use std::{
 
 use kadscope_engine::{
     demo,
-    dht::{Event, GroundTruth, Key, Kind, NodeEvent, PeerId, QueryId},
+    dht::{Key, Kind, NodeEvent, PeerId, QueryId},
+    event::{Event, GroundTruth},
     state::Query,
 };
 

@@ -14,7 +14,8 @@ use std::{
 use futures::StreamExt as _;
 use kadscope_engine::{
     demo::SettledTables,
-    dht::{Direction, Event, Key, Multiaddr, NodeEvent, NodeIndex, PeerId, Phase, Position, RpcKind},
+    dht::{Direction, Key, Multiaddr, NodeEvent, PeerId, Phase, Position, RpcKind},
+    event::{Event, NodeIndex},
     node::{self, NodeMessage},
 };
 use libp2p::{

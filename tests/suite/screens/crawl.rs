@@ -1,7 +1,7 @@
 //! Worlds with a crawl, or with the copies of a key.
 
 use kadscope::ui::lists::node_list::NodesView;
-use kadscope_engine::dht::{
+use kadscope_engine::event::{
     CopyKind, CopyReport, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, PeerCopy, VisitedPeer,
 };
 

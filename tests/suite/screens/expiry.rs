@@ -1,6 +1,9 @@
 //! What the screens say about a value whose copies on other nodes have expired.
 
-use kadscope_engine::dht::{CopyKind, CopyReport, NodeIndex, PeerCopy, RecordOrigin, StoredRecord};
+use kadscope_engine::{
+    dht::{RecordOrigin, StoredRecord},
+    event::{CopyKind, CopyReport, NodeIndex, PeerCopy},
+};
 
 use super::*;
 

@@ -3,7 +3,7 @@
 use crossterm::event::KeyCode;
 use kadscope::view::Colors;
 use kadscope_engine::{
-    dht::{GroundTruth, NodeIndex, StoreCheck},
+    event::{GroundTruth, NodeIndex, StoreCheck},
     state::queries::lookup::PeerStage,
 };
 

@@ -8,7 +8,7 @@ use super::{
     simulation::{QUERY, lookup},
     *,
 };
-use kadscope_engine::dht::NodeIndex;
+use kadscope_engine::event::NodeIndex;
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
     vec![

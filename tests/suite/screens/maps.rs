@@ -3,7 +3,7 @@
 use kadscope::ui::lists::node_list::NodesView;
 
 use super::{panes::lan, *};
-use kadscope_engine::dht::NodeIndex;
+use kadscope_engine::event::NodeIndex;
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
     vec![

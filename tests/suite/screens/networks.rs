@@ -1,7 +1,7 @@
 //! The view of the whole demo network on `F6`, and what the header says about that network.
 
 use kadscope::ui::lists::node_list::{NodeColumn, NodesView};
-use kadscope_engine::dht::{NodeIndex, NodeRoles};
+use kadscope_engine::event::{NodeIndex, NodeRoles};
 
 use super::*;
 

@@ -2,9 +2,12 @@
 
 use std::net::IpAddr;
 
-use kadscope_engine::dht::{
-    Announcement, IgnoredResponse, LAN_PROTOCOL, MdnsInterface, MdnsReport, Mode, NodeIndex, PROTOCOL, RemoteEntry,
-    RemoteTable, UnusableReason, Warning, group_into_buckets,
+use kadscope_engine::{
+    dht::{LAN_PROTOCOL, Mode, PROTOCOL},
+    event::{
+        Announcement, IgnoredResponse, MdnsInterface, MdnsReport, NodeIndex, RemoteEntry, RemoteTable, UnusableReason,
+        Warning, group_into_buckets,
+    },
 };
 
 use super::*;

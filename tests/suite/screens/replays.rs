@@ -4,7 +4,7 @@ use std::{fs, path::Path, thread};
 
 use kadscope::ui::Source;
 use kadscope_engine::{
-    dht::CommandId,
+    event::CommandId,
     recording::{
         Overview, Player,
         line::{Derived, Encoder},

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use kadscope_engine::state::{Lookup, Query};
 
 use super::*;
-use kadscope_engine::dht::{CommandId, NodeIndex};
+use kadscope_engine::event::{CommandId, NodeIndex};
 
 pub(super) const NODE_COUNT: u16 = 200;
 /// The ID of the simulated query.

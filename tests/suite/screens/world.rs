@@ -15,7 +15,7 @@ use kadscope::{
 use ratatui::{layout::Position as ScreenPosition, text::Span};
 
 use super::*;
-use kadscope_engine::dht::{CommandId, NodeIndex};
+use kadscope_engine::event::{CommandId, NodeIndex};
 
 /// Deriving a peer ID from a key pair is slow without optimizations, so all worlds share one list.
 static PEER_IDS: LazyLock<Vec<PeerId>> = LazyLock::new(|| (0..320).map(crate::common::fixed_peer_id).collect());

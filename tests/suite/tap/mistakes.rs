@@ -11,7 +11,8 @@ use std::{
 
 use futures::StreamExt as _;
 use kadscope_engine::{
-    dht::{Change, NodeEvent, Obstacle, Position, RemovalReason, Verdict},
+    dht::{Change, NodeEvent, Obstacle, Position, RemovalReason},
+    event::Verdict,
     recording::Player,
     replay::{PlaybackState, ReplayModel},
 };

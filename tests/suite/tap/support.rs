@@ -4,7 +4,8 @@ use std::{fs, mem, path::Path};
 
 use futures::StreamExt as _;
 use kadscope_engine::{
-    dht::{Event, NodeEvent},
+    dht::NodeEvent,
+    event::Event,
     recording::line::{self, DecodedLine},
 };
 use kadscope_tap::Tap;

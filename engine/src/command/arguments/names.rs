@@ -14,8 +14,9 @@ use crate::{
     dht::{
         Key, PeerId,
         name::{self, Name},
-        peer_id_from_address, sanitize_input,
+        peer_id_from_address,
     },
+    format::sanitize_input,
 };
 
 const MALFORMED_ID: &str = "is not a valid CID or peer ID; it may be truncated or mistyped. Quote it to use it as text";

@@ -8,7 +8,8 @@ use crate::{
         DemoCommand, KeySelector, NodeCommand, NodeSelector, ParseError, PlainKey,
         words::{Word, WordForm, option_name},
     },
-    dht::{CopyKind, CrawlPlan, sanitize_input},
+    event::{CopyKind, CrawlPlan},
+    format::sanitize_input,
 };
 
 /// Upper bound for `crawl --parallel`. Few machines allow more open connections.

@@ -7,7 +7,8 @@ use super::*;
 use crate::{
     command::{Command, NameMatch, parse},
     demo::{Config, DemoOrder, ObserverFactory},
-    dht::{CommandId, Failure, NodeEvent, NodeIndex, SessionInfo, Timestamp},
+    dht::{Failure, NodeEvent, SessionInfo, Timestamp},
+    event::{CommandId, NodeIndex},
     node::{Observer, SubmittedCommand},
     state::DemoNetwork,
 };

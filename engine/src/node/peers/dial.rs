@@ -10,10 +10,8 @@ use tracing::{debug, field, info};
 use super::{Peers, pending_dials::AwaitedDial};
 use crate::{
     command::DialTarget,
-    dht::{
-        CommandId, CommandReply, Failure, Multiaddr, NodeEvent, PeerId, Via, describe_dial_failure,
-        peer_id_from_address, short_id,
-    },
+    dht::{Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address, short_id},
+    event::{CommandId, CommandReply, describe_dial_failure},
     node::{
         context::Context, listeners::is_own_address, log_target, routing::Routing, statistics::Statistic, transport,
     },

@@ -30,9 +30,8 @@ use if_watch::Ipv4Net;
 use tokio::{sync::mpsc, time::Instant};
 
 use crate::{
-    dht::{
-        Announcement, IgnoredResponse, MDNS_GRACE_PERIOD, MdnsInterface, MdnsReport, Multiaddr, PeerId, UnusableReason,
-    },
+    dht::{Multiaddr, PeerId},
+    event::{Announcement, IgnoredResponse, MDNS_GRACE_PERIOD, MdnsInterface, MdnsReport, UnusableReason},
     node::{message_size::MAX_REPORTED_ADDRESSES, timing::sleep_until_some, transport},
 };
 use packet::{Packet, PeerRecord};

@@ -1,6 +1,6 @@
 //! The `dial` commands that are waiting for their result.
 
-use crate::dht::CommandId;
+use crate::event::CommandId;
 use libp2p::{PeerId, swarm::ConnectionId};
 
 /// The dial whose result a command reports.

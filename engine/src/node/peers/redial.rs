@@ -24,7 +24,8 @@ use super::{
     dial::{classify_dial_error, dial_options, is_permanent_failure, self_dial_failure},
 };
 use crate::{
-    dht::{ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, Warning, peer_id_from_address},
+    dht::{ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address},
+    event::Warning,
     node::{
         context::Context,
         listeners::Listeners,

@@ -4,7 +4,8 @@ use libp2p::swarm::ListenError;
 
 use super::Peers;
 use crate::{
-    dht::{Direction, Mode, Multiaddr, PeerId, Rpc, Warning},
+    dht::{Direction, Mode, Multiaddr, PeerId, Rpc},
+    event::Warning,
     node::{
         context::Context,
         interfaces,

@@ -23,7 +23,8 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::lending::{ConnectionInfo, Lender};
 use crate::{
-    dht::{Failure, IDENTIFY_TIMEOUT, Key, Multiaddr, PeerId, RpcKind, strip_peer_id},
+    dht::{Failure, Key, Multiaddr, PeerId, RpcKind, strip_peer_id},
+    event::IDENTIFY_TIMEOUT,
     node::{
         behaviour,
         link::PathEnd,

@@ -9,9 +9,10 @@ use tokio::{sync::oneshot, time::Instant};
 
 use super::Probes;
 use crate::{
-    dht::{
-        AddressScope, CommandId, CommandReply, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, Failure,
-        Multiaddr, PeerId, ReplyDetail, peer_id_from_address, verdict::OutcomeCode,
+    dht::{AddressScope, Failure, Multiaddr, PeerId, peer_id_from_address},
+    event::{
+        CommandId, CommandReply, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, ReplyDetail,
+        verdict::OutcomeCode,
     },
     node::{context::Context, open_files, peers::Peers},
 };

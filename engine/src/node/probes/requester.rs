@@ -13,10 +13,10 @@ use super::{
 };
 use crate::{
     command::DirectQuery,
-    dht::{
-        AddressScope, AgentQuirks, CommandReply, Direction, Event, Failure, KEY_REPORT_REQUESTS, Key, KeyReport,
-        NodeEvent, PING_ROUND_TRIPS, PeerId, Phase, PingReport, RemoteEntry, RemoteTable, ReplyDetail, Rpc, RpcKind,
-        StoreCheck, group_into_buckets, verdict::OutcomeCode,
+    dht::{AddressScope, AgentQuirks, Direction, Failure, Key, NodeEvent, PeerId, Phase, Rpc, RpcKind},
+    event::{
+        CommandReply, Event, KEY_REPORT_REQUESTS, KeyReport, PING_ROUND_TRIPS, PingReport, RemoteEntry, RemoteTable,
+        ReplyDetail, StoreCheck, group_into_buckets, verdict::OutcomeCode,
     },
     node::{timing::lenient_timeout, wire},
 };

@@ -8,7 +8,8 @@ use super::{
     region::RegionRecord,
 };
 use crate::{
-    dht::{CommandId, CommandReply, Key, SignedValue, Warning, name::display_key, verdict::OutcomeCode},
+    dht::{Key, SignedValue, name::display_key},
+    event::{CommandId, CommandReply, Warning, verdict::OutcomeCode},
     node::{
         context::Context,
         message_size::{self, MAX_MESSAGE_SIZE},

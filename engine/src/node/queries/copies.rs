@@ -15,9 +15,10 @@ use tracing::info;
 use super::{FollowUp, Queries};
 use crate::{
     dht::{
-        AddressScope, CommandId, CommandReply, CopyKind, CopyReport, Event, Failure, Key, Kind, Multiaddr, PeerCopy,
-        PeerId, Phase, Position, QueryId, Rpc, RpcKind, name::display_key, pluralize,
+        AddressScope, Failure, Key, Kind, Multiaddr, PeerId, Phase, Position, QueryId, Rpc, RpcKind, name::display_key,
     },
+    event::{CommandId, CommandReply, CopyKind, CopyReport, Event, PeerCopy},
+    format::pluralize,
     node::{
         context::Context,
         log_target,

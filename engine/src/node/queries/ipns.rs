@@ -8,10 +8,8 @@ use tracing::info;
 
 use super::{FollowUp, Queries, RecordScope};
 use crate::{
-    dht::{
-        CommandId, CommandReply, CopyKind, Key, SignedValue, Warning, describe_record_value, name::display_key,
-        verdict::OutcomeCode,
-    },
+    dht::{Key, SignedValue, describe_record_value, name::display_key},
+    event::{CommandId, CommandReply, CopyKind, Warning, verdict::OutcomeCode},
     node::{RecordRules, context::Context, log_target, store::record_key},
     time_of_day,
 };

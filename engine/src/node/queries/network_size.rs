@@ -4,7 +4,8 @@ use libp2p::kad;
 
 use super::Queries;
 use crate::{
-    dht::{Event, MAX_K, Position, QueryId, SizeEstimate, SizeEstimator, estimate_network_size},
+    dht::{MAX_K, Position, QueryId, SizeEstimate, SizeEstimator, estimate_network_size},
+    event::Event,
     node::context::Context,
 };
 

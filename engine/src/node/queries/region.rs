@@ -6,7 +6,8 @@ use tracing::info;
 
 use super::{FollowUp, Queries, network_size::estimate_size_from_table};
 use crate::{
-    dht::{Event, Key, PeerId, QueryId, RegionSearch, Rpc, name::display_key},
+    dht::{Key, PeerId, QueryId, RegionSearch, Rpc, name::display_key},
+    event::Event,
     node::{context::Context, log_target, probes::FollowUpResult, store::record_key},
 };
 

@@ -17,7 +17,8 @@ use tracing::info;
 
 use super::{FollowUp, Queries, ipns::CheckTrigger};
 use crate::{
-    dht::{CopyKind, DataWarning, Key, Kind, Warning, name::display_key},
+    dht::{Key, Kind, name::display_key},
+    event::{CopyKind, DataWarning, Warning},
     node::{
         Config,
         context::Context,

@@ -5,7 +5,8 @@ use std::collections::{HashMap, VecDeque};
 use libp2p::kad;
 
 use crate::{
-    dht::{Cause, CommandId, Event, QueryId},
+    dht::{Cause, QueryId},
+    event::{CommandId, Event},
     node::{CommandSignal, context::Context, kademlia::Step},
 };
 

@@ -2,7 +2,7 @@
 
 use super::Queries;
 use crate::{
-    dht::{CommandId, CommandReply, Event},
+    event::{CommandId, CommandReply, Event},
     node::{context::Context, kademlia::Step},
 };
 

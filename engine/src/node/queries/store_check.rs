@@ -4,7 +4,8 @@ use tracing::info;
 
 use super::{Queries, StoredValue};
 use crate::{
-    dht::{Event, PeerId, QueryId, StoreCheck, name::display_key},
+    dht::{PeerId, QueryId, name::display_key},
+    event::{Event, StoreCheck},
     node::{context::Context, log_target, peers::Peers, probes::Probes},
 };
 

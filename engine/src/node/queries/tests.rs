@@ -6,7 +6,8 @@ use libp2p::identity::Keypair;
 
 use super::*;
 use crate::{
-    dht::{CommandId, Direction, Failure},
+    dht::{Direction, Failure},
+    event::CommandId,
     node::{Observer, kademlia::Step},
 };
 

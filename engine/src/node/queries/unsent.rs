@@ -12,7 +12,8 @@ use tracing::info;
 
 use super::{FollowUp, Queries, StoredValue};
 use crate::{
-    dht::{CopyKind, Event, Failure, Key, Kind, NodeEvent, OwnRecord, Phase, Rpc, RpcKind, name::display_key},
+    dht::{Failure, Key, Kind, NodeEvent, Phase, Rpc, RpcKind, name::display_key},
+    event::{CopyKind, Event, OwnRecord},
     node::{context::Context, log_target, routing::table, store::record_key},
 };
 

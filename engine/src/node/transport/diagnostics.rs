@@ -7,7 +7,10 @@ use libp2p::{Multiaddr, TransportError, swarm::ListenError};
 use tokio::time::Instant;
 
 use super::{HandshakeError, ip_address};
-use crate::dht::{Failure, Warning, plain_error_message};
+use crate::{
+    dht::{Failure, plain_error_message},
+    event::Warning,
+};
 
 /// The minimum time between two warnings with the same cause. A misconfigured peer retries every few seconds, and a
 /// public server is visited by port scanners all day.

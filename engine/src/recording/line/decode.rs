@@ -15,7 +15,10 @@ use super::{
     keyspace::{HexNumber, Keyspace, PositionError, parse_bits},
     repair,
 };
-use crate::dht::{Event, LookupDetails, NodeEvent, Position, QueryId, Timestamp, field};
+use crate::{
+    dht::{NodeEvent, Position, QueryId, Timestamp, field},
+    event::{Event, LookupDetails},
+};
 
 /// Lines with more fields than this are not repaired, because a repair may decode the line once per field. No event has
 /// this many fields.

@@ -4,9 +4,9 @@ use kadscope_tap::LineBuffer;
 use serde::Serialize;
 
 use super::{Derived, FinishedQuery};
-use crate::dht::{
-    Change, ChangeCause, CommandId, Event, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, Timestamp, field,
-    verdict::OutcomeCode,
+use crate::{
+    dht::{Change, ChangeCause, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, Timestamp, field},
+    event::{CommandId, Event, verdict::OutcomeCode},
 };
 
 /// Encodes events as lines, reusing a single buffer.

@@ -33,7 +33,7 @@ impl DecodeError {
 
     /// Classifies an error from deserializing `line`. `failed_field` is the field in which it occurred, if known.
     ///
-    /// serde reports missing fields and invalid values only as text, so the message has to be parsed. The path of the
+    /// serde reports missing fields and invalid values only, so the message has to be parsed. The path of the
     /// error does not help with a missing field, because it ends at the enclosing object.
     pub(super) fn from_json_error(error: &serde_json::Error, line: &str, failed_field: Option<&str>) -> Self {
         let message = error.to_string();

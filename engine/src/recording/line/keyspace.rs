@@ -7,7 +7,10 @@ use kadscope_tap::name::{has_reported_position, own_name};
 use serde_json::Value;
 
 use super::DecodeError;
-use crate::dht::{Direction, Event, NodeEvent, PeerId, Phase, Position, field, short_id};
+use crate::{
+    dht::{Direction, NodeEvent, PeerId, Phase, Position, field, short_id},
+    event::Event,
+};
 
 const MAX_BITS: usize = 256;
 const BITS_PER_DIGIT: usize = 4;

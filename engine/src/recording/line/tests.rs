@@ -9,9 +9,9 @@ mod random;
 mod samples;
 
 use super::*;
-use crate::dht::{
-    CommandId, CommandReply, Direction, Event, Failure, NodeEvent, Phase, QueryId, Rpc, RpcKind, Timestamp, Warning,
-    verdict::OutcomeCode,
+use crate::{
+    dht::{Direction, Failure, NodeEvent, Phase, QueryId, Rpc, RpcKind, Timestamp},
+    event::{CommandId, CommandReply, Event, Warning, verdict::OutcomeCode},
 };
 use random::RandomEventGenerator;
 

@@ -5,7 +5,8 @@
 
 use crate::{
     command::{Command, DemoCommand, DirectQuery, NodeCommand, NodeSelector},
-    dht::{CommandId, Key},
+    dht::Key,
+    event::CommandId,
 };
 
 /// Sends a command to the node or demo network that runs it.

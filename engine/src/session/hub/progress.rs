@@ -6,10 +6,8 @@ use tokio::sync::mpsc;
 
 use super::key_queue::KeyQueue;
 use crate::{
-    dht::{
-        Cause, CommandId, CommandReply, Event, Kind, Multiaddr, NodeEvent, PeerId, QueryId, ReplyDetail, Warning,
-        verdict::OutcomeCode,
-    },
+    dht::{Cause, Kind, Multiaddr, NodeEvent, PeerId, QueryId},
+    event::{CommandId, CommandReply, Event, ReplyDetail, Warning, verdict::OutcomeCode},
     node::CommandSignal,
     recording::line::{Derived, FinishedQuery},
     state::{Lookup, PeerStatus, Query, State, notices::NoticeKind},

@@ -6,7 +6,8 @@
 use std::{collections::VecDeque, time::Duration};
 
 use crate::{
-    dht::{Event, NodeEvent, PeerId, Phase, Rpc, Timestamp},
+    dht::{NodeEvent, PeerId, Phase, Rpc, Timestamp},
+    event::Event,
     recording::{RecordingEntry, line::Derived},
 };
 
@@ -161,7 +162,7 @@ fn estimate_size(event: &Event) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dht::CommandId;
+    use crate::event::CommandId;
 
     fn test_peer() -> PeerId {
         PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash")

@@ -15,7 +15,8 @@ use super::{
     recent::snapshot_entries, snapshot,
 };
 use crate::{
-    dht::{NodeRoles, Timestamp, Warning},
+    dht::Timestamp,
+    event::{NodeRoles, Warning},
     recording::{
         RecordingFile, damaged_tail_path,
         messages::{NOT_RECORDING_MESSAGE, already_recording_message, recording_result, write_error_message},

@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use super::*;
 use crate::{
     command::{Command, NodeCommand},
-    dht::{Cause, CommandId, Key, Kind, Outcome, QueryId, SessionInfo},
+    dht::{Cause, Key, Kind, Outcome, QueryId, SessionInfo},
+    event::CommandId,
     session::{CommandSender, CommandTarget},
 };
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{Crawl, Reachability};
 use crate::{
-    dht::{Distance, Failure, Position, count_to_f64, format_entry_count, pluralize},
+    dht::{Distance, Failure, Position},
+    format::{count_to_f64, format_entry_count, pluralize},
     state::rank_by_count,
 };
 

@@ -5,7 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::{
-    dht::{Multiaddr, NodeIndex, PeerId},
+    dht::{Multiaddr, PeerId},
+    event::NodeIndex,
     state::push_bounded,
 };
 

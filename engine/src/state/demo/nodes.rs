@@ -9,7 +9,7 @@ use std::{
 };
 
 use super::DemoNode;
-use crate::dht::NodeIndex;
+use crate::event::NodeIndex;
 
 /// The number of nodes that are cloned together when one of them changes.
 const CHUNK_LEN: usize = 256;

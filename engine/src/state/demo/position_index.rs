@@ -13,7 +13,10 @@ use std::{
     sync::Arc,
 };
 
-use crate::dht::{KEY_BITS, NodeIndex, Position};
+use crate::{
+    dht::{KEY_BITS, Position},
+    event::NodeIndex,
+};
 
 /// Node indices sorted by position. Clones share their data until one of them is modified.
 #[derive(Clone, Debug, Default)]

@@ -4,10 +4,8 @@
 
 use crate::{
     command::format_key,
-    dht::{
-        Distance, Key, Kind, MAX_K, SizeEstimate, Timestamp, count_to_f64, estimate_network_size, format_peer_count,
-        name::display_key, pluralize, region_bits,
-    },
+    dht::{Distance, Key, Kind, MAX_K, SizeEstimate, Timestamp, estimate_network_size, name::display_key, region_bits},
+    format::{count_to_f64, format_peer_count, pluralize},
     state::{Query, State, crawl::Crawl, queries::lookup::PeerStage},
 };
 

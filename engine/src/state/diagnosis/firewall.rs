@@ -6,7 +6,8 @@ use std::{fmt, net::IpAddr, time::Duration};
 use libp2p::multiaddr::Protocol;
 
 use crate::{
-    dht::{AddressScope, Failure, Multiaddr, PeerId, pluralize, short_id},
+    dht::{AddressScope, Failure, Multiaddr, PeerId, short_id},
+    format::pluralize,
     state::{Peer, PeerStatus, State, peers::mdns::ReceivedAnnouncement},
 };
 
@@ -109,7 +110,10 @@ impl fmt::Display for FirewallDiagnosis {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dht::{Announcement, Event, MdnsReport, NodeEvent, SessionInfo, Timestamp, Via};
+    use crate::{
+        dht::{NodeEvent, SessionInfo, Timestamp, Via},
+        event::{Announcement, Event, MdnsReport},
+    };
 
     #[test]
     fn diagnosis_ends_when_the_peer_stops_announcing_itself() {

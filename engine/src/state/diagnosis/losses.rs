@@ -83,7 +83,10 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::dht::{Bucket, Entry, Event, NodeEvent, PROTOCOL, SessionInfo, Via};
+    use crate::{
+        dht::{Bucket, Entry, NodeEvent, PROTOCOL, SessionInfo, Via},
+        event::Event,
+    };
 
     fn at(seconds: u64) -> Timestamp {
         Timestamp::from(Duration::from_secs(seconds))

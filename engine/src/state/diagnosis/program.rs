@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use crate::{
-    dht::{
-        AddressScope, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Timestamp, format_peer_count, sanitize_message,
-    },
+    dht::{AddressScope, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Timestamp, sanitize_message},
+    format::format_peer_count,
     state::{HashMap, Peer, PeerStatus, Query, State, notices::NoticeKind},
 };
 
@@ -31,7 +30,7 @@ pub struct ProgramReport {
 
 /// The time at which a local copy expired. It is relative to the report, because it can precede the session.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct ExpiryReport {
+pub(in crate::state) struct ExpiryReport {
     pub(in crate::state) reported_at: Timestamp,
     /// How long before the report the copy expired.
     pub(in crate::state) ago: Duration,

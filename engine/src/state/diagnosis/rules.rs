@@ -3,7 +3,8 @@
 use kadscope_tap::name::own_name;
 
 use crate::{
-    dht::{Key, Kind, LookupDetails, MAX_K, NodeEvent, PeerId, Rpc, SessionInfo, Timestamp},
+    dht::{Key, Kind, MAX_K, NodeEvent, PeerId, Rpc, SessionInfo, Timestamp},
+    event::LookupDetails,
     state::{
         Lookup, Query, State,
         queries::lookup::{RuleSet, RuleViolation},

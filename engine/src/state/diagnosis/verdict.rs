@@ -19,10 +19,9 @@ mod values;
 use std::fmt::Write as _;
 
 use crate::{
-    dht::{
-        CommandReply, Event, Key, Kind, ReplyDetail, SignedValue, Verdict, confusable, describe_record_value,
-        format_peer_count, hex, name, pluralize, sanitize_input, verdict::OutcomeCode,
-    },
+    dht::{Key, Kind, SignedValue, describe_record_value, hex, name},
+    event::{CommandReply, Event, ReplyDetail, Verdict, verdict::OutcomeCode},
+    format::{confusable, format_peer_count, pluralize, sanitize_input},
     state::{Query, State, records::unsent::describe_deferral},
 };
 use causes::timeout_suffix;

@@ -5,7 +5,10 @@ use std::{
     net::IpAddr,
 };
 
-use crate::dht::{Announcement, IgnoredResponse, MdnsInterface, MdnsReport, PeerId, Timestamp, UnusableReason};
+use crate::{
+    dht::{PeerId, Timestamp},
+    event::{Announcement, IgnoredResponse, MdnsInterface, MdnsReport, UnusableReason},
+};
 
 pub const MDNS_OFF_MESSAGE: &str =
     "mDNS is off: to enable it, start without --no-mdns or run a demo network with --tcp --mdns.";
@@ -85,7 +88,8 @@ mod tests {
 
     use super::*;
     use crate::{
-        dht::{Event, NodeEvent, SessionInfo, Via},
+        dht::{NodeEvent, SessionInfo, Via},
+        event::Event,
         state::State,
     };
 

@@ -3,7 +3,8 @@
 use std::collections::VecDeque;
 
 use crate::{
-    dht::{KeyReport, PeerId, PingReport, Timestamp},
+    dht::{PeerId, Timestamp},
+    event::{KeyReport, PingReport},
     state::push_bounded,
 };
 

@@ -5,7 +5,10 @@ use std::{
     sync::Arc,
 };
 
-use crate::dht::{Failure, PeerId, RemoteTable, Timestamp};
+use crate::{
+    dht::{Failure, PeerId, Timestamp},
+    event::RemoteTable,
+};
 
 /// The number of tables to retain. The table that was read longest ago is evicted first.
 const MAX_TABLES: usize = 16;

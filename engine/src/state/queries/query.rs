@@ -9,10 +9,10 @@ use std::{
 use super::lookup::{LookupCounts, LookupPeer, RuleViolation};
 use crate::{
     dht::{
-        Cause, CopyReport, Failure, GroundTruth, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn,
-        RegionPutSummary, Rpc, RpcKind, SignedValue, SizeEstimate, StoreCheck, Timestamp, Verdict, name, short_id,
-        truncate_chars,
+        Cause, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionPutSummary, Rpc,
+        RpcKind, SignedValue, SizeEstimate, Timestamp, name, short_id, truncate_chars,
     },
+    event::{CopyReport, GroundTruth, StoreCheck, Verdict},
     state::{Lookup, Peers, crawl::KnownClosest, filter::matches_filter, notices::NoticeKind},
 };
 

@@ -2,7 +2,9 @@
 
 use super::lookup::{LookupPeer, PeerStage};
 use crate::{
-    dht::{Failure, GroundTruth, PeerId, Position, pluralize},
+    dht::{Failure, PeerId, Position},
+    event::GroundTruth,
+    format::pluralize,
     state::{Lookup, Query, State},
 };
 

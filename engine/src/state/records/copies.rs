@@ -3,7 +3,8 @@
 use std::{collections::VecDeque, time::SystemTime};
 
 use crate::{
-    dht::{CopyKind, CopyReport, CopyStatus, Key, PeerId, QueryId, Timestamp},
+    dht::{Key, PeerId, QueryId, Timestamp},
+    event::{CopyKind, CopyReport, CopyStatus},
     state::push_bounded,
 };
 

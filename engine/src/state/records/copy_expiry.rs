@@ -6,7 +6,9 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use crate::{
-    dht::{CopyReport, Key, Kind, PeerId, Timestamp, format_long_duration},
+    dht::{Key, Kind, PeerId, Timestamp},
+    event::CopyReport,
+    format::format_long_duration,
     state::{Query, State},
 };
 

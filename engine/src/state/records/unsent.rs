@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use super::{MAX_RECORDS, RecordEntry};
 use crate::{
-    dht::{CopyKind, Key, Kind, OwnRecord, QueryId, Verdict},
+    dht::{Key, Kind, QueryId},
+    event::{CopyKind, OwnRecord, Verdict},
     state::{Query, State, queries::query::Deferral},
 };
 

@@ -5,7 +5,8 @@ use libp2p::identity::Keypair;
 use super::*;
 use crate::ui::{ClickTarget, action::Action};
 use kadscope_engine::{
-    dht::{Cause, Event, NodeEvent, NodeIndex, Outcome, PeerId, SessionInfo, Timestamp},
+    dht::{Cause, NodeEvent, Outcome, PeerId, SessionInfo, Timestamp},
+    event::{Event, NodeIndex},
     state::demo::LifecycleState,
 };
 

@@ -16,7 +16,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Kind, PeerId, StoreCheck},
+    dht::{Kind, PeerId},
+    event::StoreCheck,
     state::{
         FoundValue, Lookup, Query,
         queries::lookup::{LookupPeer, StoreStatus},

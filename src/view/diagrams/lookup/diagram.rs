@@ -51,7 +51,7 @@ const COUNT_WIDTH: usize = 8;
 /// A diagram that keeps all names shows prefixes and node counts only from this width on.
 const MIN_WIDTH_FOR_NAMES_AND_PREFIXES: u16 = 70;
 
-pub(in crate::view) struct Diagram<'a> {
+pub(crate) struct Diagram<'a> {
     scene: &'a Scene<'a>,
     query: &'a Query,
     key: Position,
@@ -68,7 +68,7 @@ pub(in crate::view) struct Diagram<'a> {
 
 impl<'a> Diagram<'a> {
     /// Lays out the diagram so that it fits into `size`.
-    pub(super) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &Lookup, size: Size) -> Self {
+    pub(crate) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &Lookup, size: Size) -> Self {
         let width = usize::from(size.width);
         let height = usize::from(size.height);
         let mut grid = contents::build_grid(scene, query, lookup);
@@ -104,7 +104,7 @@ impl<'a> Diagram<'a> {
     /// Lays out a diagram of any height, in which every peer has its name. Crowded cells take several lines.
     ///
     /// The diagram is wider than `width` if one name per line is still too much.
-    pub(in crate::view) fn with_all_names(scene: &'a Scene<'a>, query: &'a Query, width: u16) -> Option<Self> {
+    pub(crate) fn with_all_names(scene: &'a Scene<'a>, query: &'a Query, width: u16) -> Option<Self> {
         let lookup = query.lookup()?;
         let mut diagram = Self::new(scene, query, lookup, Size::new(width, u16::MAX));
         if width < MIN_WIDTH_FOR_NAMES_AND_PREFIXES {
@@ -121,19 +121,19 @@ impl<'a> Diagram<'a> {
         Some(diagram)
     }
 
-    pub(in crate::view) fn size(&self) -> Size {
+    pub(crate) fn size(&self) -> Size {
         Size::new(to_u16(self.width), self.height())
     }
 
     /// Puts a blank line between the rows if the diagram then still fits into `height` lines.
-    pub(in crate::view) fn spread(&mut self, height: u16) {
+    pub(crate) fn spread(&mut self, height: u16) {
         self.pitch = 2;
         if self.height() > height {
             self.pitch = 1;
         }
     }
 
-    pub(super) fn height(&self) -> u16 {
+    pub(crate) fn height(&self) -> u16 {
         to_u16(usize::from(self.has_key_line) + 2 + self.grid.rows.len().saturating_sub(1) * self.pitch)
     }
 
@@ -146,7 +146,7 @@ impl<'a> Diagram<'a> {
         self.prefix_width() + if self.has_counts { COUNT_WIDTH } else { 0 } + 2
     }
 
-    pub(in crate::view) fn draw(&self, canvas: &mut Canvas, area: Rect) {
+    pub(crate) fn draw(&self, canvas: &mut Canvas, area: Rect) {
         let theme = self.scene.theme;
         let (key_line, rest) = split_top(area, self.has_key_line.into());
         let (titles, body) = split_top(rest, 1);
@@ -250,7 +250,7 @@ impl<'a> Diagram<'a> {
     }
 
     /// Returns the meanings of the glyphs that the diagram contains.
-    pub(in crate::view) fn legend(&self) -> Legend {
+    pub(crate) fn legend(&self) -> Legend {
         let theme = self.scene.theme;
         let marks = self.grid.rows.iter().flat_map(|row| row.cells.iter().flatten());
         let mut states: Vec<PeerState> = marks

@@ -15,11 +15,14 @@ use crate::view::{
         text,
     },
 };
-use kadscope_engine::dht::{KEY_BITS, Key, NodeIndex, Position, name};
+use kadscope_engine::{
+    dht::{KEY_BITS, Key, Position, name},
+    event::NodeIndex,
+};
 
 const COUNT_WIDTH: usize = 8;
 
-pub(in crate::view) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) -> Legend {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) -> Legend {
     let Scene { state, demo, theme, .. } = *scene;
     let target = key.position();
     let closest = demo.closest(&target, state.session.k, Some(&state.session.peer));

@@ -11,7 +11,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Kind, PeerId, SignedValue, describe_record_value, format_peer_count, pluralize},
+    dht::{Kind, PeerId, SignedValue, describe_record_value},
+    format::{format_peer_count, pluralize},
     state::{
         FoundValue, Lookup, Query,
         queries::lookup::{LookupEnd, PeerStage, StepReason},
@@ -22,7 +23,7 @@ use kadscope_engine::{
 const MAX_NAMED: usize = 4;
 
 /// Returns the sentences about a lookup, most important first.
-pub(in crate::view) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<'static>> {
+pub(crate) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<'static>> {
     let Scene { ui, theme, .. } = *scene;
     if let Some(guess) = ui.guess().filter(|guess| guess.query == query.id) {
         let ending = if !guess.is_incomplete() {
@@ -50,7 +51,7 @@ pub(in crate::view) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) 
 }
 
 /// Returns the tour's caption for the current step of its first lookup.
-pub(in crate::view) fn tour_caption(scene: &Scene, query: &Query) -> String {
+pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
     let Some(lookup) = query.lookup() else { return String::new() };
     let explanation = explain(scene, query, lookup).unwrap_or_default();
     if lookup.awaited_responses(scene.now) > 0 {
@@ -204,7 +205,7 @@ fn as_sentence(text: &str) -> String {
 }
 
 /// Returns which rule the lookup breaks, or else why it continues or has ended.
-pub(super) fn progress(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<Span<'static>> {
+pub(crate) fn progress(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<Span<'static>> {
     let broken = scene.state.visible_violations(query);
     let Some(first) = broken.first() else { return explain(scene, query, lookup).map(Span::raw) };
     let opening = if broken.len() > 1 {

@@ -2,7 +2,7 @@
 
 use ratatui::{style::Style, text::Span};
 
-use crate::view::{Scene, widgets::theme::Theme};
+use crate::view::{Scene, theme::Theme};
 use kadscope_engine::{
     dht::PeerId,
     state::{

@@ -22,7 +22,6 @@ use crate::{
     },
     view::{
         Scene,
-        panes::peers,
         widgets::{
             canvas::{Canvas, padded, split_top},
             columns::{Columns, title},
@@ -34,7 +33,9 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Failure, PeerId, Position, StoreCheck, TAIL, Timestamp, pluralize},
+    dht::{Failure, PeerId, Position, TAIL, Timestamp},
+    event::StoreCheck,
+    format::pluralize,
     state::{
         Lookup, Query,
         queries::lookup::{LookupPeer, PeerStage, StoreStatus},
@@ -52,7 +53,7 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Which peers a timeline lists.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Scope {
+pub(crate) enum Scope {
     /// The peers that were queried, and those of the next step.
     Requests,
     /// Every peer that the lookup knows.
@@ -60,18 +61,18 @@ pub(super) enum Scope {
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Request<'a> {
-    pub(super) hop: &'a LookupPeer,
+pub(crate) struct Request<'a> {
+    pub(crate) hop: &'a LookupPeer,
     /// The peer's place by distance among all peers of the lookup, from 1.
-    pub(super) rank: usize,
+    pub(crate) rank: usize,
     is_next: bool,
 }
 
-pub(super) struct Timeline<'a> {
+pub(crate) struct Timeline<'a> {
     scene: &'a Scene<'a>,
     query: &'a Query,
     lookup: &'a Lookup,
-    pub(super) requests: Vec<Request<'a>>,
+    pub(crate) requests: Vec<Request<'a>>,
     axis: Axis,
     /// The ranks of the closest nodes among all running demo nodes.
     true_ranks: HashMap<PeerId, usize>,
@@ -80,7 +81,7 @@ pub(super) struct Timeline<'a> {
 }
 
 impl<'a> Timeline<'a> {
-    pub(super) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, width: u16, scope: Scope) -> Self {
+    pub(crate) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, width: u16, scope: Scope) -> Self {
         let next = next_peers(scene, query);
         let requests = timeline::sorted_hops(lookup, scene.ui.timeline_sort(), scene.now)
             .into_iter()
@@ -123,7 +124,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// Draws the divider and the column titles, and returns the area for the rows.
-    pub(super) fn draw_titles(&self, canvas: &mut Canvas, area: Rect) -> Rect {
+    pub(crate) fn draw_titles(&self, canvas: &mut Canvas, area: Rect) -> Rect {
         let theme = self.scene.theme;
         let mut title = vec![Span::styled("Requests", theme.strong)];
         let bars = Legend::default().with("─", theme.quiet, "connecting").with("━", theme.good, "request and response");
@@ -159,7 +160,7 @@ impl<'a> Timeline<'a> {
         }
     }
 
-    pub(super) fn columns(&self) -> Columns<'_, Request<'a>> {
+    pub(crate) fn columns(&self) -> Columns<'_, Request<'a>> {
         let Scene { state, demo, ui, theme, .. } = *self.scene;
         let sort = ui.timeline_sort();
         let is_detailed = self.width >= MIN_DETAILED_WIDTH;
@@ -167,7 +168,7 @@ impl<'a> Timeline<'a> {
         let width_if = |is_shown: bool, width: usize| if is_shown { [width, width] } else { [0, 0] };
         let quiet = move |text: String| Line::styled(text, theme.quiet);
 
-        let name_width = if demo.exists() { peers::demo_name_width(self.scene) } else { TAIL };
+        let name_width = if demo.exists() { names::demo_name_width(self.scene) } else { TAIL };
         let referrer_width = if state.session.disjoint_paths { 2 * name_width + 4 } else { 0 }.max(12);
 
         Columns::<Request>::new()
@@ -310,7 +311,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// Returns all facts about one request, including those whose columns do not fit.
-    pub(super) fn describe(&self, request: &Request) -> String {
+    pub(crate) fn describe(&self, request: &Request) -> String {
         let hop = request.hop;
         let mut facts = vec![format!("hop {}", u32::from(hop.depth) + 1)];
         facts.push(match hop.referrer {

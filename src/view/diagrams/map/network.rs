@@ -22,7 +22,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{KEY_BITS, PeerId, Position, pluralize},
+    dht::{KEY_BITS, PeerId, Position},
+    format::pluralize,
     state::{
         Query,
         demo::{LifecycleState, RecordKind},
@@ -38,7 +39,7 @@ const MAX_NAMED_PEERS: usize = 12;
 const PATH_NUMBERS: [&str; 9] = ["1", "2", "3", "4", "5", "6", "7", "8", "9"];
 
 /// Draws the map around the key of the last query, or else around this node. Returns the legend.
-pub(in crate::view) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
+pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let Scene { state, demo, ui, theme, .. } = *scene;
     let target = ui.sort_target(state);
     let center = target.as_ref().map_or(state.position, |target| target.position);

@@ -22,7 +22,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{PeerId, Position, pluralize},
+    dht::{PeerId, Position},
+    format::pluralize,
     state::{Buckets, PeerStatus, demo::LifecycleState, peers::MAX_FILTERED_PEERS},
 };
 
@@ -32,7 +33,7 @@ const MAX_NAMED_ENTRIES: usize = 12;
 const MIN_HEIGHT_FOR_EXPLANATION: u16 = 11;
 
 /// Draws the map of this node's routing table, and returns its legend. A click on a peer selects it in `pane`.
-pub(in crate::view) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) -> Legend {
+pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) -> Legend {
     let Scene { state, demo, ui, theme, .. } = *scene;
     let (explanation, area) = split_top(area, u16::from(area.height >= MIN_HEIGHT_FOR_EXPLANATION));
     let wordings = [
@@ -99,7 +100,7 @@ pub(in crate::view) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &S
 }
 
 /// Draws the map of the routing table that another peer returned, and returns its legend.
-pub(in crate::view) fn draw_remote_table(
+pub(crate) fn draw_remote_table(
     canvas: &mut Canvas,
     area: Rect,
     scene: &Scene,

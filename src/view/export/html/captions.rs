@@ -10,7 +10,7 @@ use crate::view::{
     export::svg,
     widgets::{markup, text},
 };
-use kadscope_engine::dht::{Caption, CaptionSpan};
+use kadscope_engine::event::{Caption, CaptionSpan};
 
 /// Returns the steps to show, each after the HTML of its captions.
 pub(super) fn pair(steps: &[Step]) -> Vec<(String, &Step)> {

@@ -11,9 +11,8 @@ use crate::view::{
     widgets::{names, page_writer::PageWriter, query_status, text},
 };
 use kadscope_engine::{
-    dht::{
-        Cause, Kind, PeerId, SignedValue, format_peer_count, hex, pluralize, preview_value_with_limit, strip_peer_id,
-    },
+    dht::{Cause, Kind, PeerId, SignedValue, hex, strip_peer_id},
+    format::{format_peer_count, pluralize, preview_value_with_limit},
     state::{
         FoundValue, Lookup, Query,
         queries::{

@@ -22,7 +22,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{TAIL, Timestamp, count_to_f64, format_short_duration},
+    dht::{TAIL, Timestamp},
+    format::{count_to_f64, format_short_duration},
     state::crawl::{Crawl, CrawledPeer, Reachability, census::NO_CRAWL_MESSAGE, format_crawl_title},
 };
 
@@ -149,7 +150,7 @@ fn agent(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -> Line<'static> {
 }
 
 /// Returns whether a peer was reached, as a glyph and a word.
-pub(in crate::view) fn reach_label(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -> Line<'static> {
+pub(crate) fn reach_label(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -> Line<'static> {
     let theme = scene.theme;
     let (glyph, word, style) = match crawled.reachability {
         _ if crawled.peer == scene.state.session.peer => ("@", "this node", theme.strong_accent),
@@ -162,7 +163,7 @@ pub(in crate::view) fn reach_label(scene: &Scene, crawl: &Crawl, crawled: &Crawl
     Line::styled(format!("{glyph} {word}"), style)
 }
 
-pub(in crate::view) fn format_crawl_progress(crawl: &Crawl, now: Timestamp) -> String {
+pub(crate) fn format_crawl_progress(crawl: &Crawl, now: Timestamp) -> String {
     let counts = crawl.counts;
     let time_left = crawl
         .time_left(now)
@@ -178,7 +179,7 @@ pub(in crate::view) fn format_crawl_progress(crawl: &Crawl, now: Timestamp) -> S
 }
 
 /// Returns the text to show if there is no crawl.
-pub(in crate::view) fn no_crawl_message(scene: &Scene) -> &'static str {
+pub(crate) fn no_crawl_message(scene: &Scene) -> &'static str {
     if scene.state.session.program.is_some() {
         return "This program cannot crawl. Start a separate kadscope node and run `crawl` there.";
     }

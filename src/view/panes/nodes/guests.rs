@@ -7,7 +7,8 @@ use ratatui::text::{Line, Span};
 use super::{Scene, are_stats_known};
 use crate::view::widgets::text;
 use kadscope_engine::{
-    dht::{PeerId, pluralize, short_id},
+    dht::{PeerId, short_id},
+    format::pluralize,
     state::demo::guests::Guest,
 };
 

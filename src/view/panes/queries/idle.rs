@@ -82,7 +82,7 @@ fn is_full_mesh(scene: &Scene) -> bool {
 }
 
 /// Draws the figure that the current caption of a script asks for, if there is one, and returns its legend.
-pub(in crate::view) fn draw_lesson_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Option<Legend> {
+pub(crate) fn draw_lesson_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Option<Legend> {
     if scene.demo.is_starting() {
         return None;
     }

@@ -21,7 +21,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Key, PeerId, Reply, RpcKind, name, pluralize, preview_value_with_limit},
+    dht::{Key, PeerId, Reply, RpcKind, name},
+    format::{pluralize, preview_value_with_limit},
     state::{records::RecordIdentity, requests::ReceivedRequest, time_series::SAMPLE_INTERVAL},
 };
 
@@ -46,7 +47,7 @@ fn is_busy(scene: &Scene) -> bool {
 }
 
 /// Returns the peers to highlight because they have just sent a request.
-pub(in crate::view) fn recent_senders(scene: &Scene) -> Vec<PeerId> {
+pub(crate) fn recent_senders(scene: &Scene) -> Vec<PeerId> {
     if is_busy(scene) { Vec::new() } else { recent(scene, HIGHLIGHTED_FOR).map(|request| request.peer).collect() }
 }
 

@@ -9,7 +9,8 @@ use ratatui::{
 
 use super::{Scene, text};
 use kadscope_engine::{
-    dht::{Direction, RpcKind, count_to_f64},
+    dht::{Direction, RpcKind},
+    format::count_to_f64,
     state::{
         RequestLog,
         requests::{ActivitySample, mean, quantiles},

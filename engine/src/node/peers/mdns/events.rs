@@ -4,7 +4,8 @@
 
 use super::{AnnouncedPeer, Mdns, MdnsEvent};
 use crate::{
-    dht::{ChangeCause, Event, Multiaddr, NodeEvent, PeerId, Via, Warning, plain_error_message},
+    dht::{ChangeCause, Multiaddr, NodeEvent, PeerId, Via, plain_error_message},
+    event::{Event, Warning},
     node::{context::Context, peers::Peers, routing::Routing},
 };
 

@@ -8,7 +8,10 @@ use hickory_proto::{
     rr::{Name, RData, Record},
 };
 
-use crate::dht::{Multiaddr, PeerId, UnusableReason, peer_id_from_address, strip_peer_id};
+use crate::{
+    dht::{Multiaddr, PeerId, peer_id_from_address, strip_peer_id},
+    event::UnusableReason,
+};
 
 /// The DNS-SD service name of libp2p.
 pub(super) const SERVICE_NAME: &str = "_p2p._udp.local.";

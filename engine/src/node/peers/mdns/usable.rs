@@ -5,7 +5,8 @@ use std::net::Ipv4Addr;
 use libp2p::multiaddr::Protocol;
 
 use crate::{
-    dht::{Multiaddr, UnusableReason, Way},
+    dht::{Multiaddr, Way},
+    event::UnusableReason,
     node::transport,
 };
 

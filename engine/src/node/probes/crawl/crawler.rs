@@ -11,10 +11,8 @@ use tokio::{
 
 use super::frontier::{Frontier, PendingVisit};
 use crate::{
-    dht::{
-        AddressScope, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, Failure, Key, Multiaddr, PeerId, Position,
-        RpcKind, VisitedPeer,
-    },
+    dht::{AddressScope, Failure, Key, Multiaddr, PeerId, Position, RpcKind},
+    event::{CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, VisitedPeer},
     node::{
         open_files,
         peers::IdentifyInfo,

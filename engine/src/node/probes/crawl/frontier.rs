@@ -3,7 +3,8 @@
 use std::collections::{BTreeSet, HashMap, VecDeque};
 
 use crate::{
-    dht::{AddressScope, CrawlCounts, Failure, Multiaddr, PeerId, Position},
+    dht::{AddressScope, Failure, Multiaddr, PeerId, Position},
+    event::CrawlCounts,
     node::{probes::DialCandidates, transport::QuicSupport},
 };
 

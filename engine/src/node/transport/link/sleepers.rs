@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
 use super::{Multiaddr, PathEnd, Paths};
-use crate::dht::NodeIndex;
+use crate::event::NodeIndex;
 
 /// The nodes of a network that may sleep.
 pub(super) struct Sleepers {

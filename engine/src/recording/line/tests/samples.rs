@@ -10,14 +10,16 @@ use std::{
 
 use crate::{
     dht::{
-        Announcement, Bucket, Caption, CaptionSpan, Cause, Change, ChangeCause, CommandId, CommandReply, CopyKind,
-        CopyReport, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, DataWarning, Direction, EarlierChange, Entry,
-        Event, Failure, GroundTruth, IgnoredResponse, Key, KeyReport, Kind, LyingPeers, MdnsInterface, MdnsReport,
-        Mode, Multiaddr, NodeEvent, NodeIndex, NodeRoles, Obstacle, Outcome, PeerCopy, PeerId, Phase, PingReport,
-        QueryCall, QueryId, QueryReturn, Quorum, RecordOrigin, RegionPutSummary, RemoteBucket, RemoteEntry,
-        RemoteTable, RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind, SessionInfo, SizeEstimate,
-        StartedNodes, StoreCheck, StoredProvider, StoredRecord, UnusableReason, Via, VisitedPeer, Warning,
-        verdict::OutcomeCode,
+        Bucket, Cause, Change, ChangeCause, Direction, EarlierChange, Entry, Failure, Key, Kind, Mode, Multiaddr,
+        NodeEvent, Obstacle, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RecordOrigin, RegionPutSummary,
+        RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind, SessionInfo, SizeEstimate,
+        StoredProvider, StoredRecord, Via,
+    },
+    event::{
+        Announcement, Caption, CaptionSpan, CommandId, CommandReply, CopyKind, CopyReport, CrawlCounts, CrawlEnd,
+        CrawlPlan, CrawlSummary, DataWarning, Event, GroundTruth, IgnoredResponse, KeyReport, LyingPeers,
+        MdnsInterface, MdnsReport, NodeIndex, NodeRoles, PeerCopy, PingReport, Quorum, RemoteBucket, RemoteEntry,
+        RemoteTable, StartedNodes, StoreCheck, UnusableReason, VisitedPeer, Warning, verdict::OutcomeCode,
     },
     recording::line::{Derived, FinishedQuery},
 };

@@ -1,10 +1,12 @@
 //! Adds the circumstances to a verdict: why the query was slow or failed, and whether its key seems to be under attack.
 
-use std::{fmt::Write as _, time::Duration};
+use std::time::Duration;
 
 use super::{append_sentence, failures::describe_undialable_peer, no_peers::advise_on_joining};
 use crate::{
-    dht::{Kind, RegionPutSummary, Verdict, format_short_duration, list_short_ids, short_id},
+    dht::{Kind, RegionPutSummary, short_id},
+    event::Verdict,
+    format::{format_short_duration, list_short_ids},
     state::{Query, State, diagnosis::program::ExpiryReport},
 };
 

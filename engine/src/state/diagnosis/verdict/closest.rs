@@ -6,7 +6,8 @@ use super::{
     success,
 };
 use crate::{
-    dht::{Verdict, to_clause},
+    event::Verdict,
+    format::to_clause,
     state::{
         PeerStatus, Query, State,
         peers::Peer,

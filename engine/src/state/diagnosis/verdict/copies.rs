@@ -4,10 +4,9 @@ use std::{collections::BTreeMap, fmt::Write as _};
 
 use super::{by_count, failures::explain_no_response, is_invalid_record, success};
 use crate::{
-    dht::{
-        CopyKind, CopyReport, Failure, PeerId, SignedValue, Verdict, Way, describe_record_value, list_short_ids,
-        pluralize, verdict::OutcomeCode,
-    },
+    dht::{Failure, PeerId, SignedValue, Way, describe_record_value},
+    event::{CopyKind, CopyReport, Verdict, verdict::OutcomeCode},
+    format::{list_short_ids, pluralize},
     state::{Query, State},
 };
 

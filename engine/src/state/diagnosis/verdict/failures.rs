@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 
 use super::{Explanation, by_count, causes::timeout_suffix, no_peers};
 use crate::{
-    dht::{Failure, format_peer_count, pluralize, short_id, to_clause, verdict::OutcomeCode},
+    dht::{Failure, short_id},
+    event::verdict::OutcomeCode,
+    format::{format_peer_count, pluralize, to_clause},
     state::{
         PeerStatus, Query, State,
         queries::lookup::{LookupPeer, PeerStage, StoreStatus},

@@ -2,7 +2,9 @@
 
 use super::{by_count, causes::timeout_suffix};
 use crate::{
-    dht::{ChangeCause, LAN_PROTOCOL, Timestamp, Warning, format_peer_count, lowercase_first, sanitize_message},
+    dht::{ChangeCause, LAN_PROTOCOL, Timestamp, sanitize_message},
+    event::Warning,
+    format::{format_peer_count, lowercase_first},
     state::{Peer, PeerStatus, Query, State, notices::NoticeKind},
 };
 

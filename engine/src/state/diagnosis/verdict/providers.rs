@@ -10,10 +10,9 @@ use super::{
     values::{explain_not_found, explain_nothing_sent, unsent_suffix},
 };
 use crate::{
-    dht::{
-        AgentQuirks, Kind, PeerId, Verdict, format_peer_count, list_short_ids, pluralize, short_id,
-        verdict::OutcomeCode,
-    },
+    dht::{AgentQuirks, Kind, PeerId, short_id},
+    event::{Verdict, verdict::OutcomeCode},
+    format::{format_peer_count, list_short_ids, pluralize},
     state::{Query, State, queries::lookup::StoreStatus},
 };
 

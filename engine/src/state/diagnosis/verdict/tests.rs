@@ -11,10 +11,10 @@ use libp2p::identity::Keypair;
 
 use crate::{
     dht::{
-        Bucket, Cause, Direction, Entry, Event, Failure, GroundTruth, Key, Kind, NodeEvent, Outcome, PROTOCOL, PeerId,
-        Phase, QueryId, Quorum, Rpc, RpcKind, SessionInfo, StoreCheck, Timestamp, Verdict, Via, Warning,
-        verdict::OutcomeCode,
+        Bucket, Cause, Direction, Entry, Failure, Key, Kind, NodeEvent, Outcome, PROTOCOL, PeerId, Phase, QueryId, Rpc,
+        RpcKind, SessionInfo, Timestamp, Via,
     },
+    event::{Event, GroundTruth, Quorum, StoreCheck, Verdict, Warning, verdict::OutcomeCode},
     state::{Query, State},
 };
 

@@ -7,10 +7,8 @@ use super::{
     providers::{count_full_peers, count_nodes_knowing_only_local_provider},
 };
 use crate::{
-    dht::{
-        Kind, PeerId, REPLICATION_INTERVAL, format_long_duration, format_peer_count, format_session_time,
-        name::display_key, pluralize, sanitize_input,
-    },
+    dht::{Kind, PeerId, REPLICATION_INTERVAL, name::display_key},
+    format::{format_long_duration, format_peer_count, format_session_time, pluralize, sanitize_input},
     state::{
         Query, State,
         queries::{

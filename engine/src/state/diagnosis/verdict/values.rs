@@ -9,10 +9,9 @@ use super::{
     is_invalid_record,
 };
 use crate::{
-    dht::{
-        Failure, PeerId, SignedValue, StoreCheck, Verdict, describe_record_value, format_peer_count, list_short_ids,
-        pluralize, preview_value_with_limit, short_id, verdict::OutcomeCode,
-    },
+    dht::{Failure, PeerId, SignedValue, describe_record_value, short_id},
+    event::{StoreCheck, Verdict, verdict::OutcomeCode},
+    format::{format_peer_count, list_short_ids, pluralize, preview_value_with_limit},
     state::{
         FoundValue, Query, State,
         queries::lookup::{PeerStage, StoreStatus},

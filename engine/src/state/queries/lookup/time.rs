@@ -3,7 +3,10 @@
 use std::{cmp::Reverse, fmt, time::Duration};
 
 use super::{Lookup, LookupEnd, PeerStage, peer::PEER_TIMEOUT};
-use crate::dht::{PeerId, Timestamp, format_short_duration, pluralize};
+use crate::{
+    dht::{PeerId, Timestamp},
+    format::{format_short_duration, pluralize},
+};
 
 /// Limit on the unresponsive peers examined. This is more than a lookup can wait for in its 60 seconds.
 const MAX_UNRESPONSIVE_PEERS: usize = 200;

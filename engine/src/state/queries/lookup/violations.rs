@@ -1,6 +1,6 @@
 //! The ways in which a lookup can break the rules of Kademlia, and their descriptions.
 
-use crate::dht::{PeerId, pluralize};
+use crate::{dht::PeerId, format::pluralize};
 
 /// Limit on the peers stored in a violation. It equals the usual k.
 pub(super) const MAX_PEERS_PER_VIOLATION: usize = 20;

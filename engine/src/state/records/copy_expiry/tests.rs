@@ -5,8 +5,9 @@ use std::ops::RangeInclusive;
 use libp2p::identity::Keypair;
 
 use super::*;
-use crate::dht::{
-    Cause, CopyKind, Direction, Event, NodeEvent, Outcome, PeerCopy, Phase, QueryId, Rpc, RpcKind, SessionInfo,
+use crate::{
+    dht::{Cause, Direction, NodeEvent, Outcome, Phase, QueryId, Rpc, RpcKind, SessionInfo},
+    event::{CopyKind, Event, PeerCopy},
 };
 
 fn peer(seed: u8) -> PeerId {

@@ -1,7 +1,7 @@
 //! Tests for the verdicts on `copies`.
 
 use super::*;
-use crate::dht::{CopyKind, CopyReport, PeerCopy};
+use crate::event::{CopyKind, CopyReport, PeerCopy};
 
 fn holder(number: u8) -> PeerCopy {
     PeerCopy { has_record: true, value: Some(b"v".to_vec()), ..PeerCopy::empty(peer_id(number)) }

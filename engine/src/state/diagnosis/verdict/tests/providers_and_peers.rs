@@ -1,7 +1,7 @@
 //! Tests for the verdicts on providers and peers, for the truncation of long texts, and for the remembered keys.
 
 use super::*;
-use crate::dht::{CommandId, StoredRecord};
+use crate::{dht::StoredRecord, event::CommandId};
 
 #[test]
 fn provide_counts_peers_that_were_told() {

@@ -4,7 +4,8 @@ use std::cmp::Ordering;
 
 use super::*;
 use crate::{
-    dht::{LyingPeers, Position},
+    dht::Position,
+    event::LyingPeers,
     state::queries::score::{MissReason, score_query},
 };
 

@@ -1,6 +1,6 @@
 //! The result of a query, as a message for users and a code for programs. `state::verdict` computes it.
 
-use super::Kind;
+use crate::dht::Kind;
 
 /// The result of a query.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,6 +1,6 @@
 //! Messages that describe routing table changes.
 
-use super::{Change, ChangeCause, RoutingChange};
+use kadscope_tap::{Change, ChangeCause, RoutingChange};
 
 /// Describes a routing table change in one line.
 ///

@@ -3,7 +3,10 @@
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{DataWarning, Failure, Key, name::display_key, short_id};
+use crate::{
+    dht::{Failure, Key, name::display_key, short_id},
+    event::DataWarning,
+};
 
 /// A problem that is not the result of a command. A warning's code is its variant name in snake case, unless a `strum`
 /// attribute overrides it.

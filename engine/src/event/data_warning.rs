@@ -1,6 +1,9 @@
 //! Warnings about the data directory, which stores the records that a node publishes.
 
-use super::{Key, name::display_key, preview_value};
+use crate::{
+    dht::{Key, name::display_key},
+    format::preview_value,
+};
 
 /// A problem with the directory given by `--data`.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error, strum::IntoStaticStr)]

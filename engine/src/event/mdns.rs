@@ -5,7 +5,7 @@ use std::{fmt, net::IpAddr, time::Duration};
 
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::{
+use crate::dht::{
     PeerId,
     field::{self, deserialize_if_known, seconds},
 };

@@ -3,9 +3,8 @@
 //! Examples are `é` as one code point or two, letters from other alphabets, full-width letters and no-break spaces.
 //! DHT keys are compared as bytes, so each of these spellings is a different key.
 
+use kadscope_tap::is_unsafe_char;
 use unicode_security::skeleton;
-
-use super::is_unsafe_char;
 
 /// The number of characters to examine. No key that a person compares by eye is longer.
 const MAX_EXAMINED_CHARS: usize = 10_000;

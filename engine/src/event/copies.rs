@@ -7,7 +7,7 @@ use std::{
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{
+use crate::dht::{
     Failure, Key, Kind, PeerId, SignedValue,
     field::{self, deserialize_if_known, deserialize_optional_failure, is_default, seconds},
 };

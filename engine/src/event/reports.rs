@@ -4,12 +4,15 @@ use std::{collections::BTreeMap, fmt, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    CONNECTION_LIMIT_HINT, Failure, Key, Multiaddr, PeerId, Position, RpcKind, describe_record_value,
-    field::{self, deserialize_optional_failure, is_default, millis, seconds},
-    format_entry_count, format_peer_count, format_short_duration, list_short_ids,
-    name::display_key,
-    pluralize, short_id,
+use crate::{
+    dht::{
+        Failure, Key, Multiaddr, PeerId, Position, RpcKind, describe_record_value,
+        field::{self, deserialize_optional_failure, is_default, millis, seconds},
+        name::display_key,
+        short_id,
+    },
+    event::CONNECTION_LIMIT_HINT,
+    format::{format_entry_count, format_peer_count, format_short_duration, list_short_ids, pluralize},
 };
 
 /// The maximum number of peers that a message lists.

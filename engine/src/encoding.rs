@@ -10,7 +10,7 @@ use std::{
     path::Path,
 };
 
-use crate::dht::describe_io_error;
+use crate::format::describe_io_error;
 
 /// The byte order mark, encoded as UTF-8.
 pub const UTF8_BOM: &[u8] = "\u{feff}".as_bytes();

@@ -1,6 +1,6 @@
 //! Identifies a record that this node publishes.
 
-use super::{CopyKind, Key};
+use crate::{dht::Key, event::CopyKind};
 
 /// A value that this node has put, or its own provider record for a key.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -4,7 +4,12 @@
 use libp2p::PeerId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Failure, Key, NodeIndex, field::deserialize_if_known, lowercase_first, verdict::OutcomeCode};
+use super::verdict::OutcomeCode;
+use crate::{
+    dht::{Failure, Key, field::deserialize_if_known},
+    event::NodeIndex,
+    format::lowercase_first,
+};
 
 /// The result of a command.
 #[derive(Clone, PartialEq, Eq, Debug)]

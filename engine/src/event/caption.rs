@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::field;
+use crate::dht::field;
 
 /// What a script says at one moment, and what the screen must hide meanwhile.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

@@ -2,9 +2,9 @@
 
 use std::num::NonZeroUsize;
 
-use super::QueryId;
+use crate::dht::QueryId;
 
-/// What a recording says about the start of a lookup, beyond [`NodeEvent::QueryStarted`](super::NodeEvent).
+/// What a recording says about the start of a lookup, beyond [`NodeEvent::QueryStarted`](crate::dht::NodeEvent).
 ///
 /// That event is part of the tap's public API, so it cannot gain fields.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

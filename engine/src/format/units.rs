@@ -1,8 +1,7 @@
 //! Compact formatting of timestamps and durations.
 
+use kadscope_tap::Timestamp;
 use std::time::Duration;
-
-use super::Timestamp;
 
 const SECONDS_PER_HOUR: u64 = 60 * 60;
 const SECONDS_PER_DAY: u64 = 24 * SECONDS_PER_HOUR;

@@ -4,10 +4,12 @@ use std::{fmt, time::Duration};
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::{
-    Failure, Multiaddr, PeerId,
-    field::{self, deserialize_optional_failure, millis},
-    format_peer_count, format_short_duration, pluralize,
+use crate::{
+    dht::{
+        Failure, Multiaddr, PeerId,
+        field::{self, deserialize_optional_failure, millis},
+    },
+    format::{format_peer_count, format_short_duration, pluralize},
 };
 
 /// The default number of peers that a crawl queries in parallel.

@@ -1,8 +1,9 @@
 //! Formatting of untrusted values, counts and error messages for display.
 
+use kadscope_tap::{
+    Failure, PeerId, hex, is_unsafe_char, plain_error_message, sanitize_message, short_id, truncate_chars,
+};
 use std::{fmt::Write as _, io};
-
-use super::{Failure, PeerId, hex, is_unsafe_char, plain_error_message, sanitize_message, short_id, truncate_chars};
 
 /// The number of characters of a value that a message shows.
 const MAX_VALUE_CHARS: usize = 60;

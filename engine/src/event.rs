@@ -3,16 +3,48 @@
 //! The JSON Lines format is derived from both enums, and fields are written in declaration order. A field that older
 //! recordings lack must have a default.
 
+mod caption;
+mod copies;
+mod crawl;
+mod data_warning;
+mod ids;
+mod lookup_details;
+mod mdns;
+mod own_record;
+mod query;
+mod reply;
+mod reports;
+pub mod verdict;
+mod warning;
+
+pub use caption::{Caption, CaptionSpan};
+pub use copies::{CopyKind, CopyReport, CopyStatus, PeerCopy};
+pub use crawl::{
+    CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, DEFAULT_CRAWL_PARALLELISM, DEFAULT_PEER_LIMIT, VisitedPeer,
+};
+pub use data_warning::DataWarning;
+pub use ids::{CommandId, NodeIndex};
+pub use lookup_details::LookupDetails;
+pub use mdns::{
+    Announcement, IgnoredResponse, MDNS_GRACE_PERIOD, MdnsInterface, MdnsReport, UnusableReason, format_mdns_counts,
+};
+pub use own_record::OwnRecord;
+pub use query::{GroundTruth, LyingPeers, Quorum, StoreCheck};
+pub use reply::{CommandReply, ReplyDetail};
+pub use reports::{
+    IDENTIFY_TIMEOUT, KEY_REPORT_REQUESTS, KeyReport, PING_ROUND_TRIPS, PingReport, RemoteBucket, RemoteEntry,
+    RemoteTable, group_into_buckets,
+};
+pub use verdict::Verdict;
+pub use warning::{CLOSED_HANDSHAKE_HINT, CONNECTION_LIMIT_HINT, Warning, describe_dial_failure};
+
 use std::{net::IpAddr, sync::Arc, time::SystemTime};
 
 use libp2p::{Multiaddr, PeerId};
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Caption, CommandId, CommandReply, CopyKind, CopyReport, CrawlCounts, CrawlPlan, CrawlSummary, Failure, GroundTruth,
-    Key, KeyReport, MdnsReport, NodeEvent, NodeIndex, PingReport, QueryId, Quorum, RegionPutSummary, RemoteTable,
-    SizeEstimate, StoreCheck, VisitedPeer, Warning, field, query::store_checks,
-};
+use crate::dht::{Failure, Key, NodeEvent, QueryId, RegionPutSummary, SizeEstimate, field};
+use query::store_checks;
 
 /// Something that happened at a node or in the explorer.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]

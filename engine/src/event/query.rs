@@ -5,7 +5,7 @@ use std::num::NonZeroUsize;
 use libp2p::PeerId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::field;
+use crate::dht::field;
 
 /// The result of asking a peer whether it stored a value.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -121,7 +121,7 @@ impl<'de> Deserialize<'de> for Quorum {
 }
 
 /// Serializes store checks as one list of peers per result.
-pub(super) mod store_checks {
+pub(crate) mod store_checks {
     use super::{Deserialize, Deserializer, PeerId, Serialize, Serializer, StoreCheck, field};
 
     #[derive(Serialize, Deserialize, Default)]
@@ -137,7 +137,7 @@ pub(super) mod store_checks {
         unknown: Vec<PeerId>,
     }
 
-    pub(in crate::dht) fn serialize<S: Serializer>(
+    pub(in crate::event) fn serialize<S: Serializer>(
         checks: &[(PeerId, StoreCheck)],
         serializer: S,
     ) -> Result<S::Ok, S::Error> {
@@ -153,7 +153,7 @@ pub(super) mod store_checks {
         lists.serialize(serializer)
     }
 
-    pub(in crate::dht) fn deserialize<'de, D: Deserializer<'de>>(
+    pub(in crate::event) fn deserialize<'de, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<Vec<(PeerId, StoreCheck)>, D::Error> {
         let PeersByResult { same, other, nothing, unknown } = PeersByResult::deserialize(deserializer)?;
