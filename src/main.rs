@@ -20,7 +20,7 @@ use kadscope::{
 use kadscope_engine::{
     dht::plain_error_message,
     format::escape_unsafe_chars,
-    node::open_files,
+    node::host::open_files,
     remote::{self, AttachTarget},
 };
 use tracing_subscriber::EnvFilter;

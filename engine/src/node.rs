@@ -13,7 +13,7 @@
 //!
 //! | supporting modules | responsibility |
 //! |---|---|
-//! | `timing` `open_files` `interfaces` `log_target` | timers, facts about this machine, and log targets |
+//! | `timing` `host` `log_target` | timers, facts about this machine, and log targets |
 //! | `transport` | connections, and the simulated links of a demo network |
 //! | `policy` `sleep` `statistics` `config` | what a node is started with |
 //! | `error` `observer` | how a node reports to its owner |
@@ -36,14 +36,13 @@ mod commands;
 pub mod config;
 mod context;
 mod error;
-mod interfaces;
+pub mod host;
 mod kademlia;
 mod lies;
 mod listeners;
 pub(crate) mod log_target;
 mod message_size;
 mod observer;
-pub mod open_files;
 mod peers;
 mod policy;
 mod probes;
@@ -88,6 +87,7 @@ use crate::{
     command::{ModeChoice, NodeCommand},
     dht::{LISTEN_TIMEOUT, Mode, Multiaddr, NodeEvent, PeerId, Requests, SessionInfo, Via},
     event::{CommandId, CommandReply, Event, Warning},
+    node::host::interfaces,
 };
 use behaviour::BehaviourEvent;
 use context::Context;

@@ -3,7 +3,7 @@
 //! Each node has a listening socket, and each connection takes two more, because both of its ends are in this process.
 
 use super::memory::Footprint;
-use crate::{format::pluralize, node::open_files};
+use crate::{format::pluralize, node::host::open_files};
 
 /// The files that a node opens while it joins by bootstrapping, as measured with 120 joining nodes.
 const FILES_PER_JOINING_NODE: u64 = 30;

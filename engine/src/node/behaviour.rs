@@ -15,7 +15,7 @@ use libp2p::{
     swarm::{ConnectionId, NetworkBehaviour, behaviour::toggle::Toggle},
 };
 
-use super::{Config, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, open_files, store::Store, wire};
+use super::{Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store, wire};
 use crate::command::ModeChoice;
 use boxed_identify::BoxedIdentify;
 use keep_alive::KeepAlive;

@@ -15,7 +15,7 @@ use tracing::info;
 use super::Peers;
 use crate::{
     dht::{Failure, NodeEvent, PeerId},
-    node::{context::Context, listeners::InterfaceChange, log_target, open_files, transport},
+    node::{context::Context, host::open_files, listeners::InterfaceChange, log_target, transport},
 };
 
 /// Two connections to a peer that open at least this far apart do not belong to the same dial. The second one then

@@ -8,7 +8,7 @@ use crate::{
     event::Warning,
     node::{
         context::Context,
-        interfaces,
+        host::interfaces,
         listeners::{Listeners, is_own_address, listens_on_ip},
         transport,
     },

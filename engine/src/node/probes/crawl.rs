@@ -14,7 +14,7 @@ use crate::{
         CommandId, CommandReply, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, ReplyDetail,
         verdict::OutcomeCode,
     },
-    node::{context::Context, open_files, peers::Peers},
+    node::{context::Context, host::open_files, peers::Peers},
 };
 use crawler::Crawler;
 use frontier::Frontier;

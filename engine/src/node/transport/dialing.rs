@@ -36,7 +36,7 @@ use tokio::{
 use super::{Connection, Transport, ip_address};
 use crate::{
     dht::{Failure, peer_id_from_address, strip_peer_id},
-    node::interfaces,
+    node::host::interfaces,
 };
 
 /// The head start that a peer's remote addresses get over its local ones. It is limited because a peer on this machine

@@ -14,7 +14,7 @@ use crate::{
     dht::{AddressScope, Failure, Key, Multiaddr, PeerId, Position, RpcKind},
     event::{CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, VisitedPeer},
     node::{
-        open_files,
+        host::open_files,
         peers::IdentifyInfo,
         probes::{
             Client, ClientConfig, PingSupport, QueryTarget,

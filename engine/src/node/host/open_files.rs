@@ -44,7 +44,7 @@ pub fn limit() -> u64 {
 }
 
 /// Returns the number of available files divided by `divisor`, clamped to `1..=max`.
-pub(super) fn connection_budget(divisor: u64, max: usize) -> usize {
+pub(in crate::node) fn connection_budget(divisor: u64, max: usize) -> usize {
     let available = limit().saturating_sub(RESERVED_FILES);
     usize::try_from(available / divisor).unwrap_or(usize::MAX).clamp(1, max)
 }

@@ -15,7 +15,7 @@ struct AddressCache {
 
 /// Returns whether `address` belongs to this machine. This includes interfaces that are down or idle, such as Docker's
 /// bridge while no container is running.
-pub(super) fn has_address(address: IpAddr) -> bool {
+pub(in crate::node) fn has_address(address: IpAddr) -> bool {
     static CACHE: Mutex<Option<AddressCache>> = Mutex::new(None);
 
     if address.is_loopback() {
@@ -33,6 +33,6 @@ pub(super) fn has_address(address: IpAddr) -> bool {
 
 /// Returns whether the process runs in the WSL 2 virtual machine, which is behind its own router. The kernel release
 /// is the only way to tell.
-pub(super) fn is_wsl() -> bool {
+pub(in crate::node) fn is_wsl() -> bool {
     std::fs::read_to_string("/proc/sys/kernel/osrelease").is_ok_and(|release| release.contains("microsoft-standard"))
 }
