@@ -1,21 +1,15 @@
 //! Aliases that keep the released names of renamed functions working. They are hidden from the documentation, and new
 //! code should not use them.
 
-use std::{
-    error::Error,
-    time::{Duration, Instant},
-};
+use std::error::Error;
 
-use libp2p::{
-    kad::{self, store::RecordStore},
-    swarm::{ConnectionError, DialError},
-};
-use serde::{Deserialize, Deserializer, Serialize, de};
+use libp2p::kad::{self, store::RecordStore};
+use serde::Serialize;
 
 use crate::{
-    Direction, Distance, Failure, FromHandler, Key, LineBuffer, Mode, Multiaddr, NodeEvent, PeerId, Position, QueryId,
-    QueryIds, RecordOrigin, Reply, Report, Request, Requests, Rpc, RpcKind, SessionInfo, StoredProvider, StoredRecord,
-    Tap, Timestamp, ToHandler, Way, field, name, reason, stored,
+    Direction, Distance, FromHandler, Key, LineBuffer, Mode, Multiaddr, NodeEvent, PeerId, Position, QueryId, QueryIds,
+    RecordOrigin, Reply, Report, Request, Requests, Rpc, RpcKind, SessionInfo, StoredRecord, Tap, Timestamp, ToHandler,
+    Way,
 };
 
 impl Key {
@@ -257,83 +251,4 @@ pub fn quoted(message: &str) -> String {
 #[must_use]
 pub fn tail(peer: &PeerId) -> String {
     crate::short_id(peer)
-}
-
-#[doc(hidden)]
-pub fn failure_if<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Failure>, D::Error> {
-    field::deserialize_optional_failure(deserializer)
-}
-
-#[doc(hidden)]
-pub fn known<'de, T: Deserialize<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
-    field::deserialize_if_known(deserializer)
-}
-
-#[doc(hidden)]
-pub fn place(peer_name: &str, position: &Position) -> Result<(), &'static str> {
-    field::register_position(peer_name, position)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn shown(text: &str) -> String {
-    field::excerpt(text)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn wrong<E: de::Error>(text: &str, expected: &str) -> E {
-    field::invalid_value(text, expected)
-}
-
-#[doc(hidden)]
-pub fn forget_places() {
-    name::clear_positions();
-}
-
-#[doc(hidden)]
-pub fn of_chain(error: &(dyn Error + 'static)) -> Failure {
-    reason::from_error_chain(error)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn of_closing(cause: Option<&ConnectionError>, idle_timeout: Option<Duration>) -> Failure {
-    reason::from_close_cause(cause, idle_timeout)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn of_dial(error: &DialError) -> Failure {
-    reason::from_dial_error(error)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn of_request(error: &dyn Error) -> Failure {
-    reason::from_request_error(error)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn unspoken(address: &Multiaddr) -> Failure {
-    reason::unsupported_address(address)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn in_future(expires: Option<Instant>) -> Option<Duration> {
-    stored::time_until_expiry(expires)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn provider(record: &kad::ProviderRecord, sender: Option<PeerId>) -> StoredProvider {
-    stored::from_provider_record(record, sender)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn record(record: &kad::Record, sender: Option<PeerId>) -> StoredRecord {
-    stored::from_record(record, sender)
 }

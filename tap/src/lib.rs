@@ -13,70 +13,47 @@
 //!
 //! kadscope's own nodes consume the reports directly (see [`Tap::reporting`]) and do not use sinks.
 
-mod address;
-mod calls;
 mod compat;
-mod event;
-mod failure;
 pub mod field;
 mod handler;
-mod instances;
-mod key;
-mod line;
-mod macros;
-pub mod name;
-mod paper_names;
-mod poll_monitor;
-mod program;
-mod query;
-mod query_ids;
-mod query_summary;
+mod model;
+mod output;
 mod reader;
-pub mod reason;
 mod reporter;
-mod requests;
-mod rotating_file;
-mod routing_table;
-mod rpc;
-mod session;
-mod sinks;
-mod socket;
-pub mod stored;
-pub mod table;
 mod tap;
-mod text;
-mod way;
 
 use std::{
     collections::VecDeque,
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-pub use address::{parse_address, parse_peer_id};
 #[doc(hidden)]
 pub use compat::{closest, cut, found, in_words, is_hostile, mode, outbound, quoted, response_in, tail};
-pub use event::{Direction, NodeEvent, Timestamp, Via};
-pub use failure::Failure;
 pub use handler::KadHandler;
-pub use key::{Distance, Key, Position, TAIL, short_id};
 pub use libp2p::{Multiaddr, PeerId};
-pub use line::{LineBuffer, VERSION};
-pub use program::{EarlierChange, Obstacle, QueryCall, QueryReturn};
-pub use query::{Cause, Kind, Outcome, QueryId};
-pub use query_ids::{Counter, QueryIds};
+pub use model::address::{parse_address, parse_peer_id};
+pub use model::event::{NodeEvent, Timestamp, Via};
+pub use model::failure::Failure;
+pub use model::key::{Distance, Key, Position, TAIL, short_id};
+pub use model::program::{EarlierChange, Obstacle, QueryCall, QueryReturn};
+pub use model::query::{Cause, Kind, Outcome, QueryId};
+pub use model::requests::{MAX_LAST, Request, Requests};
+pub use model::routing_table::{Bucket, Change, ChangeCause, Entry, KEY_BITS, MAX_K, RoutingChange, kad_index};
+pub use model::rpc::{Direction, Phase, Reply, Rpc, RpcKind};
+pub use model::session::{ALPHA, Mode, PROTOCOL, RECORD_TTL, REPUBLISH, SessionInfo};
+pub use model::stored::{MAX_SHOWN, RecordOrigin, RemovalReason, StoredProvider, StoredRecord};
+pub use model::text::{hex, is_plain, is_unsafe_char, plain_error_message, sanitize_message, truncate_chars};
+pub use model::way::Way;
+pub use model::{key::name, stored};
+pub use output::line::{LineBuffer, VERSION};
+pub use output::socket::{Socket, Window};
 pub use reader::{
     FromHandler, QueryEnd, Report, ToHandler,
     translate::{closest_peers, convert_mode, inbound_response, outbound_request, progress_events},
 };
-pub use requests::{MAX_LAST, Request, Requests};
-pub use routing_table::{Bucket, Change, ChangeCause, Entry, KEY_BITS, MAX_K, RoutingChange, kad_index};
-pub use rpc::{Phase, Reply, Rpc, RpcKind};
-pub use session::{ALPHA, Mode, PROTOCOL, RECORD_TTL, REPUBLISH, SessionInfo};
-pub use socket::{Socket, Window};
-pub use stored::{MAX_SHOWN, RecordOrigin, RemovalReason, StoredProvider, StoredRecord};
+pub use reader::{reason, table};
+pub use reporter::query_ids::{Counter, QueryIds};
 pub use tap::Tap;
-pub use text::{hex, is_plain, is_unsafe_char, plain_error_message, sanitize_message, truncate_chars};
-pub use way::Way;
 
 /// Appends `item` to a queue that holds at most `capacity` items. If the queue was full, evicts and returns the oldest.
 fn push_bounded<T>(queue: &mut VecDeque<T>, item: T, capacity: usize) -> Option<T> {

@@ -18,6 +18,8 @@ mod candidates;
 mod incoming;
 mod outgoing;
 pub(crate) mod queries;
+pub mod reason;
+pub mod table;
 pub(crate) mod translate;
 
 use std::{
@@ -31,7 +33,7 @@ use libp2p::{
     swarm::{ConnectionHandler, FromSwarm, ToSwarm, dial_opts::DialOpts},
 };
 
-use crate::{Direction, KadHandler, Key, Kind, Phase, Reply, Rpc, RpcKind, push_bounded, query::QueryCounts, reason};
+use crate::{Direction, KadHandler, Key, Kind, Phase, Reply, Rpc, RpcKind, model::query::QueryCounts, push_bounded};
 use candidates::Candidates;
 use outgoing::{PendingRequest, RequestId, RequestState};
 use translate::{IncomingRequest, answered_phase, outbound_request};

@@ -2,6 +2,7 @@
 
 mod filtered;
 mod history;
+pub(crate) mod query_ids;
 mod removals;
 mod snapshot;
 
@@ -29,12 +30,9 @@ use crate::{
     QueryEnd, QueryId, QueryIds, QueryReturn, Reply, Requests, RoutingChange, Rpc, RpcKind, Timestamp, Via,
     handler::ProtocolUpdates,
     lock,
-    query::QueryCounts,
-    reader::{FromHandler, Reader, Report, queries::infer_local_peer, translate},
-    reason,
-    sinks::Sinks,
-    stored,
-    table::routing_table,
+    model::{query::QueryCounts, stored},
+    output::sinks::Sinks,
+    reader::{FromHandler, Reader, Report, queries::infer_local_peer, reason, table::routing_table, translate},
 };
 use filtered::FilteredRecords;
 use history::{FinishedQuery, History};

@@ -1,5 +1,7 @@
 //! A `NetworkBehaviour` that wraps `kad::Behaviour` and observes every event that it forwards.
 
+mod calls;
+
 use std::{
     any::TypeId,
     env, io,

@@ -20,7 +20,7 @@ const DIRS_WITH_MODULE_TABLE: [&str; 2] = ["engine/src", "src"];
 
 /// Files that may match on English text, because it comes from the operating system or from old recordings.
 const MESSAGE_PARSERS: &[&str] =
-    &["tap/src/text.rs", "tap/src/failure/fields.rs", "engine/src/recording/line/fault.rs"];
+    &["tap/src/model/text.rs", "tap/src/model/failure/fields.rs", "engine/src/recording/line/fault.rs"];
 
 /// Methods of `str` that search for a pattern.
 const SEARCH_METHODS: [&str; 12] = [

@@ -6,7 +6,7 @@ use libp2p::{
 };
 
 use super::{ActiveQuery, Reader, Report, UnsentRequest, candidates::Candidates, translate};
-use crate::{Key, Kind, MAX_K, RpcKind, query::QueryCounts};
+use crate::{Key, Kind, MAX_K, RpcKind, model::query::QueryCounts};
 
 impl Reader {
     /// Starts tracking the queries that the program or kad has started since the last call.

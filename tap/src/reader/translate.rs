@@ -14,7 +14,7 @@ use libp2p::{
 };
 
 use super::{FromHandler, ToHandler};
-use crate::{Failure, Key, Kind, Mode, NodeEvent, Phase, Reply, RpcKind, query::QueryCounts, reason};
+use crate::{Failure, Key, Kind, Mode, NodeEvent, Phase, Reply, RpcKind, model::query::QueryCounts, reader::reason};
 
 /// Converts kad's mode to the one that is used in events.
 #[must_use]

@@ -14,7 +14,7 @@ use libp2p::{
 };
 
 use super::provider_added_event;
-use crate::{NodeEvent, push_bounded, stored};
+use crate::{NodeEvent, model::stored, push_bounded};
 
 /// How long the program may take to validate a record before it is assumed to have rejected it.
 const VALIDATION_TIMEOUT: Duration = Duration::from_secs(30);

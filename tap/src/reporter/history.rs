@@ -12,8 +12,8 @@ use libp2p::{PeerId, kad::RecordKey};
 
 use super::query_started_event;
 use crate::{
-    Change, EarlierChange, Key, Kind, NodeEvent, Outcome, QueryCall, QueryId, QueryReturn, RoutingChange, push_bounded,
-    query::QueryCounts,
+    Change, EarlierChange, Key, Kind, NodeEvent, Outcome, QueryCall, QueryId, QueryReturn, RoutingChange,
+    model::query::QueryCounts, push_bounded,
 };
 
 /// This is enough for the changes that one bootstrap causes.

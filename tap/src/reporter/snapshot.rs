@@ -10,8 +10,8 @@ use libp2p::{
 use super::{Reporter, history::Announcement, identified_event, provider_added_event, query_started_event};
 use crate::{
     Key, NodeEvent, RecordOrigin, SessionInfo, Via, convert_mode,
-    reader::{Reader, Report},
-    stored, table,
+    model::stored,
+    reader::{Reader, Report, table},
 };
 
 /// The limit on values, and separately on the node's own provider records, in a snapshot. Reading this many blocks the

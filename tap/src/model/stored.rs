@@ -8,12 +8,8 @@ use libp2p::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Key,
-    field::{self, deserialize_if_known, seconds},
-};
-#[doc(hidden)]
-pub use crate::compat::{in_future, provider, record};
+use super::field::{self, deserialize_if_known, seconds};
+use crate::Key;
 
 /// The size in bytes of the largest value that is reported in full. For larger values, only the size is reported. This
 /// keeps ten thousand values within ten megabytes.
@@ -137,3 +133,7 @@ pub fn from_provider_record(record: &ProviderRecord, sender: Option<PeerId>) -> 
 pub fn time_until_expiry(expires: Option<Instant>) -> Option<Duration> {
     expires.map(|deadline| deadline.saturating_duration_since(Instant::now()))
 }
+
+// The names under which these functions were first released.
+#[doc(hidden)]
+pub use self::{from_provider_record as provider, from_record as record, time_until_expiry as in_future};

@@ -14,8 +14,6 @@ use libp2p::{
 #[cfg(feature = "transports")]
 use libp2p::{dns, noise, quic};
 
-#[doc(hidden)]
-pub use crate::compat::{of_chain, of_closing, of_dial, of_request, unspoken};
 use crate::{Failure, Way, plain_error_message};
 
 /// The [`dial_progress`] of a handshake whose failure the transport has explained, such as an expired certificate.
@@ -575,3 +573,10 @@ mod tests {
         }
     }
 }
+
+// The names under which these functions were first released.
+#[doc(hidden)]
+pub use self::{
+    from_close_cause as of_closing, from_dial_error as of_dial, from_error_chain as of_chain,
+    from_request_error as of_request, unsupported_address as unspoken,
+};

@@ -1,6 +1,6 @@
 //! The reasons why a request, dial or connection can fail.
 //!
-//! [`reason`](crate::reason) derives a [`Failure`] from libp2p's errors, and [`fields`] reads one from a recording.
+//! [`reason`](crate::reader::reason) derives a [`Failure`] from libp2p's errors, and [`fields`] reads one from a recording.
 
 mod fields;
 
@@ -8,7 +8,7 @@ use std::{error::Error, fmt, time::Duration};
 
 use libp2p::PeerId;
 
-use crate::{Way, text::sanitize_message};
+use crate::{Way, model::text::sanitize_message};
 
 pub use fields::deserialize_optional_failure;
 

@@ -20,10 +20,12 @@ use std::{
 
 use crate::{
     LineBuffer, NodeEvent, SessionInfo, Timestamp, lock,
-    poll_monitor::{PollMonitor, forward_lines},
-    query_summary::QuerySummarizer,
-    rotating_file::RotatingFile,
-    socket::Socket,
+    output::{
+        poll_monitor::{PollMonitor, forward_lines},
+        query_summary::QuerySummarizer,
+        rotating_file::RotatingFile,
+        socket::Socket,
+    },
 };
 
 /// The number of messages that can wait for the encoder. A busy node produces this many in a few seconds.

@@ -7,17 +7,15 @@
 //! The common prefix length (CPL) of two positions is the number of leading zero bits in their distance. kad numbers
 //! its buckets in the opposite direction: its bucket index is 255 − CPL.
 
+pub mod name;
+
 use std::{array, fmt};
 
 use data_encoding::HEXLOWER_PERMISSIVE;
 use libp2p::{PeerId, kad::KBucketKey};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{
-    field,
-    name::{self, own_name},
-    text::{hex, is_plain},
-};
+use super::text::{hex, is_plain};
+use name::own_name;
 
 /// The number of trailing characters that [`short_id`] keeps. The leading characters would be useless, because they
 /// are the same for all Ed25519 peers.
@@ -65,19 +63,6 @@ impl Key {
             Some(position) => **position,
             None => Position::from_preimage(&self.bytes),
         }
-    }
-}
-
-impl Serialize for Key {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        field::serialize(&self.bytes, serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for Key {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let bytes: Vec<u8> = field::deserialize(deserializer)?;
-        Ok(Self::new(bytes))
     }
 }
 

@@ -9,10 +9,13 @@ use libp2p::{Multiaddr, PeerId};
 use serde::{Deserialize, Serialize};
 
 use super::{
+    field::{self, deserialize_if_known, is_default, millis, seconds},
+    query::deserialize_query_kind,
+    rpc::Direction,
+};
+use crate::{
     Bucket, Cause, EarlierChange, Failure, Key, Kind, Mode, Obstacle, Outcome, QueryCall, QueryId, QueryReturn,
     RemovalReason, Requests, RoutingChange, Rpc, SessionInfo, StoredProvider, StoredRecord,
-    field::{self, deserialize_if_known, is_default, millis, seconds},
-    paper_names::deserialize_query_kind,
 };
 
 /// A point in time, in microseconds since the start of the session.
@@ -66,16 +69,6 @@ crate::enum_with_words! {
         Kad = "kad" => "kad",
         /// The peer identified itself after connecting, as every peer does.
         Identify = "identify" => "identify",
-    }
-}
-
-crate::enum_with_words! {
-    /// The direction of a connection or a message.
-    pub enum Direction(word) as "a direction" {
-        /// From the remote peer to this node.
-        In = "in",
-        /// From this node to the remote peer.
-        Out = "out",
     }
 }
 

@@ -31,8 +31,8 @@ mod unix {
     use socket2::{Domain, SockAddr, Type};
 
     use crate::{
-        instances::{InstanceFile, find_instance_files, instance_paths},
         lock,
+        output::instances::{InstanceFile, find_instance_files, instance_paths},
     };
 
     /// The connection to a viewer.

@@ -6,11 +6,10 @@ use libp2p::PeerId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{
-    Direction, Key, Phase, Reply, Rpc, RpcKind,
     field::{self, seconds},
-    push_bounded,
     rpc::deserialize_optional_reply,
 };
+use crate::{Direction, Key, Phase, Reply, Rpc, RpcKind, push_bounded};
 
 /// The number of incoming requests that are kept. This is more than fits on a screen, yet takes only a few kilobytes
 /// per node, which matters in a network of ten thousand nodes.

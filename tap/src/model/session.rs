@@ -8,10 +8,8 @@ use std::{
 use libp2p::PeerId;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::{
-    MAX_K,
-    field::{self, is_default, seconds},
-};
+use super::field::{self, is_default, seconds};
+use crate::MAX_K;
 
 /// The default Kademlia protocol name. IPFS and the usual key-value store examples use it.
 pub const PROTOCOL: &str = "/ipfs/kad/1.0.0";

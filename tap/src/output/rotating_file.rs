@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::instances::instance_paths;
+use crate::output::instances::instance_paths;
 
 /// An append-only file that is renamed to `PATH.1` when it reaches half of its size limit.
 ///

@@ -6,11 +6,20 @@ use libp2p::PeerId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
 use super::{
-    Direction, Failure, Key, QueryId,
     failure::deserialize_optional_failure,
-    field::{self, invalid_value, is_default, write_word},
-    paper_names::deserialize_rpc_kind,
+    field::{self, find_by_name, invalid_value, is_default, write_word},
 };
+use crate::{Failure, Key, QueryId};
+
+crate::enum_with_words! {
+    /// The direction of a connection or a message.
+    pub enum Direction(word) as "a direction" {
+        /// From the remote peer to this node.
+        In = "in",
+        /// From this node to the remote peer.
+        Out = "out",
+    }
+}
 
 crate::enum_with_words! {
     /// The message types defined by the libp2p kad-dht specification.
@@ -151,7 +160,7 @@ impl Serialize for Reply {
 
 /// Deserializes the flattened fields of a reply. Returns `None` if they are absent, as in older recordings, or if the
 /// code is from a later version.
-pub(super) fn deserialize_optional_reply<'de, D: Deserializer<'de>>(
+pub(crate) fn deserialize_optional_reply<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Option<Reply>, D::Error> {
     #[derive(Deserialize)]
@@ -258,4 +267,12 @@ impl<'de> Deserialize<'de> for Rpc {
             reply: line.reply,
         })
     }
+}
+
+/// The names from the Kademlia paper, which are read but never written.
+const RPC_KINDS: [(&str, RpcKind); 2] = [("STORE", RpcKind::PutValue), ("FIND_VALUE", RpcKind::GetValue)];
+
+pub(crate) fn deserialize_rpc_kind<'de, D: Deserializer<'de>>(deserializer: D) -> Result<RpcKind, D::Error> {
+    let names = RpcKind::ALL.into_iter().map(|kind| (kind.word(), kind)).chain(RPC_KINDS);
+    field::parse(deserializer, "a kind of message", |text| find_by_name(names, text))
 }

@@ -9,8 +9,10 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
 use crate::{
     Failure, PeerId, Way,
-    address::parse_peer_id,
-    field::{self, seconds},
+    model::{
+        address::parse_peer_id,
+        field::{self, seconds},
+    },
 };
 
 /// The prefix that libp2p-kad gave to every stream error in old recordings.

@@ -4,10 +4,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    QueryId, RoutingChange,
-    field::{is_default, seconds},
-};
+use super::field::{is_default, seconds};
+use crate::{QueryId, RoutingChange};
 
 crate::enum_with_words! {
     /// The reason why a connected peer that serves this node's DHT is not in the routing table.

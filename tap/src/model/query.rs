@@ -5,7 +5,7 @@ use std::{fmt, ops::AddAssign};
 use libp2p::{PeerId, kad::QueryStats};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
-use super::field::{self, invalid_value, is_default, write_word};
+use super::field::{self, find_by_name, invalid_value, is_default, write_word};
 
 /// Identifies a query within a session. IDs increase in the order that queries start, and are displayed like `#7`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -157,4 +157,12 @@ impl<'de> Deserialize<'de> for Cause {
             other => Err(invalid_value(other, "a cause of a query")),
         }
     }
+}
+
+/// The names from the Kademlia paper, which are read but never written.
+const QUERY_KINDS: [(&str, Kind); 3] = [("STORE", Kind::Put), ("FIND_VALUE", Kind::Get), ("FIND_NODE", Kind::Closest)];
+
+pub(crate) fn deserialize_query_kind<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Kind, D::Error> {
+    let names = Kind::ALL.into_iter().map(|kind| (kind.word(), kind)).chain(QUERY_KINDS);
+    field::parse(deserializer, "a kind of query", |text| find_by_name(names, text))
 }

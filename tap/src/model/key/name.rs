@@ -22,9 +22,7 @@ use std::{
 
 use libp2p::{PeerId, multihash::Multihash};
 
-#[doc(hidden)]
-pub use crate::compat::forget_places;
-use crate::{Position, parse_peer_id, text::is_unsafe_char};
+use crate::{Position, model::text::is_unsafe_char, parse_peer_id};
 
 const TAG_FULL_NAME: u8 = 0xf1;
 const TAG_HASHED_NAME: u8 = 0xf2;
@@ -191,6 +189,10 @@ pub(crate) fn position(peer: &PeerId) -> Option<Position> {
         _ => Some(Position::from_prefix(id.position)),
     }
 }
+
+// The names under which these functions were first released.
+#[doc(hidden)]
+pub use self::clear_positions as forget_places;
 
 #[cfg(test)]
 mod tests {

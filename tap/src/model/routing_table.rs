@@ -215,11 +215,11 @@ mod oldest {
         oldest: PeerId,
     }
 
-    pub(super) fn serialize<S: Serializer>(oldest: &PeerId, serializer: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(oldest: &PeerId, serializer: S) -> Result<S::Ok, S::Error> {
         Oldest { oldest: *oldest }.serialize(serializer)
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<PeerId, D::Error> {
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<PeerId, D::Error> {
         Oldest::deserialize(deserializer).map(|fields| fields.oldest)
     }
 }

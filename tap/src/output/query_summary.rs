@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::{
     Cause, Key, Kind, LineBuffer, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, Timestamp,
-    field::{self, millis},
+    model::field::{self, millis},
 };
 
 /// Encodes events, and collects a summary of each running query from the events that pass through.
