@@ -14,7 +14,7 @@
 //! This crate contains the user interface. Everything else, from the DHT types to the demo network, is in the
 //! `kadscope-engine` package, whose modules are listed in `engine/src/lib.rs`.
 //!
-//! The table lists the modules in reading order, with the modules that each may import. `tests/suite/tidy.rs` enforces
+//! The table lists the modules in reading order, with the modules that each may import. `tests/suite/repo/tidy.rs` enforces
 //! it.
 //!
 //! | module | names | what is in it |

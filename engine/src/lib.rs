@@ -13,7 +13,7 @@
 //! Kademlia nodes, along with their JSON Lines format. [`dht`] re-exports its types. The user interface is in the
 //! `kadscope` package (in `src`).
 //!
-//! The table lists the modules in reading order, with the modules that each may import. `tests/suite/tidy.rs` enforces
+//! The table lists the modules in reading order, with the modules that each may import. `tests/suite/repo/tidy.rs` enforces
 //! it.
 //!
 //! | module | names | what is in it |

@@ -9,7 +9,7 @@
 //! their order is visible to users.
 //!
 //! A module may use only the modules listed above it, so calls go one way. Where a part has something to tell one that
-//! is listed below it, it returns a value instead. `tests/suite/tidy.rs` enforces the order of both tables.
+//! is listed below it, it returns a value instead. `tests/suite/repo/tidy.rs` enforces the order of both tables.
 //!
 //! | supporting modules | responsibility |
 //! |---|---|

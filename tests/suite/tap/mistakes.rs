@@ -419,7 +419,7 @@ async fn recording_is_rotated_private_and_includes_query_summaries() {
 
 #[test]
 fn js_libp2p_adapter_reports_correct_counts() {
-    let Some(mut node_js) = crate::websocket::node_js_command() else { return };
+    let Some(mut node_js) = crate::node::websocket::node_js_command() else { return };
     let output = node_js.arg("five.mjs").output().expect("failed to run node");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 

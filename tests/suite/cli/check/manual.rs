@@ -1,0 +1,92 @@
+//! Runs the example and the grading script in docs/courses.md.
+
+use kadscope::check::Outcome;
+
+use super::check_logs;
+
+const PAGE: &str = include_str!("../../../../docs/courses.md");
+
+/// Returns the contents of the page's code blocks in the given language.
+fn code_blocks(language: &str) -> Vec<String> {
+    let page = PAGE.replace("\r\n", "\n");
+    let opening = format!("```{language}\n");
+    page.split(&opening).skip(1).map(|rest| rest.split("```").next().unwrap_or_default().to_owned()).collect()
+}
+
+/// Returns the example log: a `put`, a `get` and a node lookup, all of them correct.
+pub(super) fn example_log() -> String {
+    code_blocks("json").remove(0)
+}
+
+/// Returns `log` without the lines that contain all of the given texts.
+pub(super) fn without_lines(log: &str, texts: &[&str]) -> String {
+    let remaining: String =
+        log.split_inclusive('\n').filter(|line| !texts.iter().all(|text| line.contains(text))).collect();
+    assert_ne!(remaining, log, "no line contains {texts:?}");
+    remaining
+}
+
+pub(super) fn example_with_missing_copy() -> String {
+    without_lines(&example_log(), &["STORE", "node1"])
+}
+
+#[test]
+fn example_has_the_documented_results() {
+    let documented = code_blocks("text");
+
+    let result = check_logs(&[&example_log()]);
+    assert_eq!(result.output, documented[0]);
+    assert_eq!(result.outcome, Outcome::Passed);
+
+    let result = check_logs(&[&example_with_missing_copy()]);
+    assert_eq!(result.output, documented[1]);
+    assert_eq!(result.outcome, Outcome::Failed);
+}
+
+#[cfg(unix)]
+#[test]
+fn grading_script_awards_points_only_for_correct_lookups() {
+    use std::{env, fs, path::Path, process::Command};
+
+    use crate::common::{
+        process::{KADSCOPE_BIN, stderr_text, stdout_text},
+        report_missing_tool,
+    };
+
+    if Command::new("jq").arg("--version").output().is_err() {
+        report_missing_tool("jq");
+        return;
+    }
+
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let submissions = dir.path().join("submissions");
+    fs::create_dir(&submissions).expect("failed to create a directory");
+    for (name, log) in [
+        ("correct", example_log()),
+        ("crashed", example_log().split_once("{\"t\":2.00").expect("the log should have a get").0.to_owned()),
+        ("empty", String::new()),
+        ("idle", without_lines(&example_log(), &["\"rpc\""])),
+        ("missing-copy", example_with_missing_copy()),
+        ("unreadable", example_log().replace("\"FIND_VALUE\"", "\"FETCH\"")),
+    ] {
+        fs::write(submissions.join(format!("{name}.jsonl")), log).expect("failed to write the log");
+    }
+
+    let script = code_blocks("sh").pop().expect("the page should have a script");
+    let bin_dir = Path::new(KADSCOPE_BIN).parent().expect("the binary should be in a directory");
+    let output = Command::new("sh")
+        .args(["-c", &script])
+        .current_dir(dir.path())
+        .env("PATH", format!("{}:{}", bin_dir.display(), env::var("PATH").unwrap_or_default()))
+        .env("KADSCOPE_CONFIG", "")
+        .output()
+        .expect("failed to run the script");
+
+    let expected = "submissions/correct.jsonl\t10\n\
+                    submissions/crashed.jsonl\t3.3\n\
+                    submissions/empty.jsonl\t0\n\
+                    submissions/idle.jsonl\t0\n\
+                    submissions/missing-copy.jsonl\t6.7\n\
+                    submissions/unreadable.jsonl\t6.7\n";
+    assert_eq!(stdout_text(&output), expected, "{}", stderr_text(&output));
+}

@@ -1,0 +1,449 @@
+//! Lectures as web pages, and diagrams that are saved without the screen around them.
+
+use std::{
+    fmt::Write as _,
+    fs,
+    process::{Command, Stdio},
+};
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::common::report_missing_tool;
+
+const SHEBANG: &str = "#!/usr/bin/env -S kadscope run --demo 60 --k 4 --seed 7\n";
+/// A script with HTML in its caption, its key and its value.
+const SCRIPT_WITH_HTML: &str = "# </p><script>alert(1)</script> {steps}\n\
+    put \"<img src=x>\u{202e}'\" </text></svg><script>alert(\"2\")</script>&amp;\n\
+    records\n";
+
+/// A temporary directory that contains the script `lecture.kad`.
+pub(crate) struct Lecture {
+    dir: TempDir,
+}
+
+struct RunResult {
+    exit_code: Option<i32>,
+    /// Standard output, followed by standard error.
+    output: String,
+}
+
+impl Lecture {
+    fn new(script: &str) -> Self {
+        let lecture = Self { dir: tempfile::tempdir().expect("failed to create directory") };
+        lecture.write("lecture.kad", &format!("{SHEBANG}{script}"));
+        lecture
+    }
+
+    /// Creates the example lecture of the manual.
+    pub(crate) fn from_manual() -> Self {
+        let manual = include_str!("../../../docs/learn.md");
+        Self::new(between(manual, SHEBANG, "```"))
+    }
+
+    fn run(&self, args: &[&str]) -> RunResult {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
+        command.args(args).current_dir(&self.dir).env("KADSCOPE_CONFIG", "").stdin(Stdio::null());
+        let output = command.output().expect("failed to start kadscope");
+        RunResult {
+            exit_code: output.status.code(),
+            output: String::from_utf8([output.stdout, output.stderr].concat()).expect("output should be UTF-8"),
+        }
+    }
+
+    #[track_caller]
+    fn run_successfully(&self, args: &[&str]) {
+        let result = self.run(args);
+        assert_eq!(result.exit_code, Some(0), "{args:?} failed: {}", result.output);
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.dir.path().join(file)).unwrap_or_else(|error| panic!("failed to read {file}: {error}"))
+    }
+
+    fn write(&self, file: &str, content: &str) {
+        fs::write(self.dir.path().join(file), content)
+            .unwrap_or_else(|error| panic!("failed to write {file}: {error}"));
+    }
+
+    /// Runs kadscope with `--html`, and returns the page.
+    pub(crate) fn export(&self, args: &[&str]) -> String {
+        self.run_successfully(&[args, &["--html", "lecture.html"]].concat());
+        self.read("lecture.html")
+    }
+
+    /// Returns the page of the script, and records the script to `lecture.jsonl`.
+    fn export_script(&self) -> String {
+        self.export(&["run", "lecture.kad", "--record", "lecture.jsonl"])
+    }
+
+    fn export_recording(&self) -> String {
+        self.export(&["replay", "lecture.jsonl"])
+    }
+
+    /// Removes the fields from the recorded captions that older versions did not write.
+    fn downgrade_recording(&self) {
+        let mut recording = String::new();
+        for line in self.read("lecture.jsonl").lines() {
+            if line.contains(r#""event":"caption""#) {
+                let event: Value = serde_json::from_str(line).expect("a recorded line should be JSON");
+                let _ = write!(recording, r#"{{"t":{},"event":"caption","text":{}}}"#, event["t"], event["text"]);
+            } else {
+                recording += line;
+            }
+            recording.push('\n');
+        }
+        self.write("lecture.jsonl", &recording);
+    }
+}
+
+#[track_caller]
+fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+    let (_, rest) = text.split_once(start).unwrap_or_else(|| panic!("no {start:?} in {text}"));
+    let (inside, _) = rest.split_once(end).unwrap_or_else(|| panic!("no {end:?} in {rest}"));
+    inside
+}
+
+/// Returns the HTML of each step.
+fn sections(page: &str) -> Vec<&str> {
+    between(page, "<main>", "</main>").split("<section ").skip(1).collect()
+}
+
+/// Returns the paragraphs of each step, without its diagram.
+fn step_texts(page: &str) -> Vec<String> {
+    let paragraphs = |section: &str| section.lines().filter(|line| line.starts_with("<p ")).collect();
+    sections(page).into_iter().map(paragraphs).collect()
+}
+
+/// Returns the index of the first step that contains a text.
+#[track_caller]
+fn find_step(page: &str, text: &str) -> usize {
+    let index = sections(page).iter().position(|section| section.contains(text));
+    index.unwrap_or_else(|| panic!("no step has {text:?}: {:#?}", step_texts(page)))
+}
+
+#[track_caller]
+fn assert_contains(text: &str, expected: &str) {
+    assert!(text.contains(expected), "expected {expected:?} in:\n{text}");
+}
+
+#[track_caller]
+fn assert_lacks(text: &str, unexpected: &str) {
+    assert!(!text.contains(unexpected), "unexpected {unexpected:?} in:\n{text}");
+}
+
+#[test]
+fn captions_appear_with_the_effect_of_their_command() {
+    let lecture = Lecture::from_manual();
+    let page = lecture.export_script();
+    let steps = step_texts(&page);
+
+    let put = find_step(&page, "&gt; put greeting hello");
+    let stored = find_step(&page, "✓ put greeting");
+    assert_eq!(find_step(&page, "Each value is stored"), put);
+    for step in &steps[put..=stored] {
+        assert_contains(step, "Each value is stored");
+    }
+    assert_eq!(find_step(&page, "Half of the 5 nodes"), find_step(&page, "&gt; kill holders"));
+    assert_eq!(find_step(&page, "Is it still found?"), find_step(&page, "&gt; get greeting"));
+    assert_eq!(find_step(&page, "One copy is enough"), find_step(&page, "✓ get greeting: hello"));
+
+    let bytes_per_step = page.len() / steps.len();
+    assert!(bytes_per_step < 10_000, "a step has {bytes_per_step} bytes on average");
+
+    assert_eq!(step_texts(&lecture.export_recording()), steps);
+    lecture.downgrade_recording();
+    assert_eq!(step_texts(&lecture.export_recording()), steps);
+}
+
+#[test]
+fn slides_stay_with_the_current_diagram() {
+    let lecture = Lecture::new("# First.\n#! slide\n# Stop one.\nkill n9\n# Last.\n#! slide\n# The end.\n");
+    let page = lecture.export_script();
+    let positions = ["First.", "Stop one.", "&gt; kill n9", "Last.", "The end."].map(|text| find_step(&page, text));
+    assert_eq!(positions, [0, 1, 1, 1, 2]);
+    assert_eq!(step_texts(&lecture.export_recording()), step_texts(&page));
+}
+
+#[test]
+fn answers_appear_in_the_step_after_their_question() {
+    let script = "quiz nodes How many run?\n# Soon.\nwait 300ms\nbe n7\nclosest tea\nguess\n";
+    let page = Lecture::new(script).export_script();
+    let steps = step_texts(&page);
+    assert_contains(&steps[0], "How many run?");
+    assert_lacks(&steps[0], "60");
+    assert_contains(&steps[1], "The answer is 60");
+    assert_contains(&steps[1], "Soon.");
+
+    let question = find_step(&page, "Which peers does the next step query?");
+    assert!(find_step(&page, "▸") > question, "the next peers are marked before the guess");
+    assert_eq!(find_step(&page, "The step asked n"), question + 1);
+    assert_eq!(page.matches("The step asked").count(), 1, "{steps:#?}");
+    assert_contains(&steps.concat(), "✓ closest tea");
+    assert_lacks(&steps.concat(), "Enter");
+}
+
+#[test]
+fn quiz_hides_its_answer_in_scripts_and_recordings() {
+    let lecture = Lecture::new("put a b\nquiz holders How many have it?\nkill n9\nquiz peers How many peers?\n");
+    for page in [lecture.export_script(), lecture.export_recording()] {
+        let sections = sections(&page);
+        let holders = find_step(&page, "How many have it?");
+        for giveaway in ["✓ put a", "Stored on", "■"] {
+            assert_lacks(sections[holders], giveaway);
+            assert_contains(sections[holders + 1], giveaway);
+        }
+        assert_contains(sections[holders + 1], "The answer is 5");
+
+        let peers = find_step(&page, "How many peers?");
+        assert_lacks(sections[peers], "nodes*");
+        assert_contains(sections[peers + 1], "The answer is");
+    }
+}
+
+#[test]
+fn later_liars_do_not_change_an_earlier_diagram() {
+    let page = Lecture::new("put a b\n# Now all lie.\nliars 100\n# The end.\n").export_script();
+    assert_contains(&step_texts(&page).concat(), "nodes lie");
+    assert_lacks(&page, "▲");
+}
+
+#[test]
+fn recording_without_captions_stops_at_each_round() {
+    let lecture = Lecture::new("put a b\nget a\n");
+    lecture.run_successfully(&["run", "lecture.kad", "--record", "lecture.jsonl"]);
+    let steps = step_texts(&lecture.export_recording());
+    assert!(steps.len() > 6, "too few steps: {steps:#?}");
+    assert_contains(&steps.concat(), "✓ get a: b");
+}
+
+#[test]
+fn script_is_not_overwritten_by_its_page() {
+    let lecture = Lecture::new("put a b\n");
+    let result = lecture.run(&["run", "lecture.kad", "--html", "lecture.kad"]);
+    assert_eq!(result.exit_code, Some(2));
+    assert_eq!(result.output, "kadscope: lecture.kad not saved: the file name must end in .html\n");
+    assert_contains(&lecture.read("lecture.kad"), "put a b\n");
+}
+
+#[test]
+fn title_is_an_option_and_defaults_to_the_file_name() {
+    let lecture = Lecture::new("# Hello.\nkill n9\n");
+    assert_contains(&lecture.export_script(), "<title>lecture</title>");
+    for source in [["run", "lecture.kad"], ["replay", "lecture.jsonl"]] {
+        let args = [&source[..], &["--title", "<Keys> & *values*"]].concat();
+        let page = lecture.export(&args);
+        assert_contains(&page, "<title>&lt;Keys&gt; &amp; *values*</title>");
+        assert_contains(&page, "<h1>&lt;Keys&gt; &amp; *values*</h1>");
+
+        let without_html = lecture.run(&args);
+        assert_eq!(without_html.exit_code, Some(2));
+        assert_contains(&without_html.output, "--html");
+    }
+}
+
+#[test]
+fn captions_have_markup_but_keys_and_values_do_not() {
+    let lecture = Lecture::new(
+        "#! no-steps\nput *a* `b`https://b.example\n#! no-steps\nget *a*\n\
+        # Only *{k}* nodes,\n# see [the paper](https://a.example/?x&y).\n#\n# `{verdict}` and {verdict}\n",
+    );
+    for page in [lecture.export_script(), lecture.export_recording()] {
+        let link = r#"<a href="https://a.example/?x&amp;y" rel=noreferrer>the paper</a>"#;
+        assert_contains(
+            &page,
+            &format!("<p class=caption>Only <em>4</em> nodes, see {link}.</p>\n<p class=caption><code>"),
+        );
+        assert_contains(between(&page, "<code>", "</code>"), "*a*: `b`https://b.example");
+        assert_contains(between(&page, "</code>", "</p>"), "*a*: `b`https://b.example");
+        assert_eq!(page.matches("<a href=\"").count(), 1);
+    }
+
+    lecture.downgrade_recording();
+    let page = lecture.export_recording();
+    assert_contains(&page, "Only *4* nodes, see [the paper](https://a.example/?x&amp;y).");
+    assert_lacks(&page, "<code>");
+}
+
+#[test]
+fn pages_and_panes_have_no_terminal_hints() {
+    let script = "#! no-steps\nput a b\npeers\nbuckets\nrecords\nrequests\nnetwork\nlog\ncopies a\n";
+    let page = Lecture::new(script).export_script();
+    let steps = sections(&page).concat();
+    assert_contains(&steps, "Routing table");
+    for hint in ["Esc", "Enter", "↓ ", ">F2", ">F3", ">F5", ">F6", ">F7", ">F8", "▐"] {
+        assert_lacks(&steps, hint);
+    }
+}
+
+#[test]
+fn narrow_diagram_keeps_all_names() {
+    let names = |figure: &str| {
+        let texts = figure.split("</text>").filter_map(|element| element.rsplit('>').next());
+        let is_name = |word: &&str| word.strip_prefix('n').is_some_and(|number| number.parse::<u32>().is_ok());
+        let mut names: Vec<String> = texts.flat_map(str::split_whitespace).filter(is_name).map(str::to_owned).collect();
+        names.sort();
+        names
+    };
+
+    let page = Lecture::from_manual().export_script();
+    let section = sections(&page)[find_step(&page, "✓ put greeting")];
+    let narrow = between(section, "<figure class=narrow>", "</figure>");
+    let wide = between(section, "<figure class=wide>", "</figure>");
+    assert!(names(wide).len() >= 8, "four peers should be named as responders and as holders: {wide}");
+    assert_eq!(names(narrow), names(wide));
+
+    let columns: usize = between(narrow, "--columns:", "\"").parse().expect("the width should be a number");
+    assert!(columns <= 60, "{columns} columns do not fit on a phone");
+}
+
+#[test]
+fn sybils_are_marked_in_diagram_and_header() {
+    let lecture = Lecture::new("sybils milk\nput milk green\nscreen put.txt\nput --region milk green\n");
+    let steps = step_texts(&lecture.export_script());
+    assert_contains(&steps.concat(), "but 4 sybils (▲) discarded it.");
+    assert_contains(steps.last().expect("the page should have steps"), "in the region acknowledged it");
+
+    // Without `--html`, `screen` saves the whole screen.
+    lecture.run_successfully(&["run", "lecture.kad"]);
+    let screen = lecture.read("put.txt");
+    // The keys of sybils are random, and the diagram leaves out the names that do not fit.
+    assert!((60..64).any(|number| screen.contains(&format!("▲n{number}"))), "no sybil is named in:\n{screen}");
+    assert_contains(&screen.lines().take(2).collect::<String>(), "4 sybils");
+}
+
+#[test]
+fn text_from_users_is_escaped() {
+    let page = Lecture::new(SCRIPT_WITH_HTML).export_script();
+    assert_eq!(page.matches("<script").count(), 1, "only the page's own script should be there");
+    assert_lacks(&page, "<img");
+    assert_lacks(&page, "\u{202e}");
+    assert_contains(&page, "&lt;/script&gt; {steps}");
+    assert_contains(&page, "&amp;amp;");
+}
+
+#[test]
+fn refusals_are_shown_and_results_are_not_repeated() {
+    let steps = step_texts(&Lecture::new("census tea\nput --region a x\n").export_script());
+    assert_contains(&steps.concat(), "its region is not known");
+    assert_contains(&steps.concat(), " in the region");
+    for step in steps {
+        assert!(step.matches("✓ put a").count() <= 1, "the result is repeated in {step}");
+    }
+}
+
+#[test]
+fn diagram_is_saved_alone_and_cropped() {
+    let lecture = Lecture::new("put a b\nscreen x.svg --picture\nscreen x.txt --picture\nscreen x.png --picture\n");
+    let output = lecture.run(&["run", "lecture.kad"]).output;
+    assert_contains(&output, "x.png not saved");
+    assert_contains(&output, "`rsvg-convert -o x.png x.svg`");
+
+    let text = lecture.read("x.txt");
+    let lines: Vec<&str> = text.lines().collect();
+    assert_contains(lines[0], "hash of “a”");
+    assert_contains(lines[lines.len() - 1], "● responded");
+    assert_lacks(&text, "acknowledged");
+    assert_lacks(&text, "\n\n\n");
+
+    // A late response may change the diagram between two commands, so the image is measured against its own text.
+    let svg = lecture.read("x.svg");
+    assert_contains(&svg, "hash of");
+    assert_lacks(&svg, "acknowledged");
+    let texts: Vec<&str> = svg.lines().filter(|line| line.starts_with("<text ")).collect();
+    let right_edges = texts.iter().map(|text| number_attribute(text, "x") + number_attribute(text, "textLength"));
+    let right_edge = right_edges.max().expect("the image should have text");
+    let last_baseline = number_attribute(texts[texts.len() - 1], "y");
+    assert_contains(&svg, &format!("viewBox=\"0 0 {} {}\"", right_edge + 9, last_baseline + 13));
+}
+
+/// Returns the value of a numeric attribute of an SVG element.
+fn number_attribute(element: &str, name: &str) -> usize {
+    let (_, rest) = element.split_once(&format!(" {name}=\"")).unwrap_or_else(|| panic!("no {name} in {element}"));
+    let (value, _) = rest.split_once('"').expect("the attribute should end with a quote");
+    value.parse().expect("the attribute should be a number")
+}
+
+/// Uses the page as a reader would, and reports the results in the document's title.
+const READER_SCRIPT: &str = "<script>
+const visibleSteps = () => [...document.querySelectorAll('section')].filter(step => step.offsetHeight)
+const press = key => document.body.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true }))
+const click = label => [...document.querySelectorAll('button')].find(button => button.textContent === label).click()
+function touch(type, clientX) {
+  const touches = [new Touch({ identifier: 1, target: document.body, clientX })]
+  const options = { touches, changedTouches: touches, bubbles: true, cancelable: true }
+  return document.body.dispatchEvent(new TouchEvent(type, options))
+}
+let swipesLeftToBrowser = 0
+function swipe(from, to) {
+  touch('touchstart', from)
+  if (touch('touchmove', to)) swipesLeftToBrowser += 1
+  touch('touchend', to)
+}
+onload = () => {
+  const actions = [
+    () => {},
+    () => click('Next'),
+    () => click('Back'),
+    () => press('ArrowLeft'),
+    () => press('Home'),
+    () => press('PageUp'),
+    () => press(' '),
+    () => swipe(300, 100),
+    () => swipe(100, 300),
+  ]
+  const visited = actions.map(action => {
+    action()
+    return visibleSteps().map(step => step.id).join()
+  })
+  document.title = JSON.stringify({
+    visited: visited.join(' '),
+    link: location.hash,
+    scripts: document.scripts.length,
+    downloads: performance.getEntriesByType('resource').length,
+    announced: document.querySelector('[aria-live]').textContent.slice(0, 6),
+    swipesLeftToBrowser,
+  })
+  console.log('the reader is done')
+}
+</script>";
+
+#[test]
+fn page_works_in_browser() {
+    let is_installed =
+        |name: &&str| Command::new(name).arg("--version").output().is_ok_and(|output| output.status.success());
+    let Some(browser_name) = ["chromium", "google-chrome"].into_iter().find(is_installed) else {
+        return report_missing_tool("Chromium");
+    };
+    let lecture = Lecture::new(SCRIPT_WITH_HTML);
+    lecture.write("test.html", &(lecture.export_script() + READER_SCRIPT));
+
+    let mut browser = Command::new(browser_name);
+    #[cfg(unix)]
+    if rustix::process::geteuid().is_root() {
+        browser.arg("--no-sandbox");
+    }
+    browser.args(["--headless", "--disable-gpu", "--no-first-run", "--dump-dom", "--enable-logging=stderr"]);
+    browser.args(["--disable-background-networking", "--disable-component-update"]);
+    browser.arg("--host-resolver-rules=MAP * ~NOTFOUND");
+    browser.arg(format!("--user-data-dir={}", lecture.dir.path().join("profile").display()));
+    browser.arg(format!("file://{}#3", lecture.dir.path().join("test.html").display()));
+    let output = browser.output().expect("failed to start the browser");
+
+    let log = String::from_utf8_lossy(&output.stderr);
+    let console: Vec<&str> = log.lines().filter(|line| line.contains(":CONSOLE")).collect();
+    assert_eq!(console.len(), 1, "expected one console message in:\n{log}");
+    assert_contains(console[0], "the reader is done");
+
+    let dom = String::from_utf8_lossy(&output.stdout);
+    let report: Value = serde_json::from_str(between(&dom, "<title>", "</title>")).expect("the report should be JSON");
+    let expected = json!({
+        "visited": "3 4 3 2 1 1 2 3 2",
+        "link": "#2",
+        "scripts": 2,
+        "downloads": 0,
+        "announced": "Step 2",
+        "swipesLeftToBrowser": 0,
+    });
+    assert_eq!(report, expected);
+}

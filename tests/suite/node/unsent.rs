@@ -1,0 +1,153 @@
+//! Tests that records which reached no peer are sent as soon as a server is reachable.
+
+use std::sync::Arc;
+
+use kadscope_engine::{
+    data::{DataDir, LockOwner},
+    dht::{NodeEvent, hex},
+    event::Event,
+    node::Policy,
+    state::State,
+};
+use libp2p::identity::Keypair;
+use parking_lot::Mutex;
+
+use crate::common::{NodeHarness, assert_command_result, key};
+
+const WILL_BE_SENT: &str = "will be sent as soon as a server is reachable";
+const IPNS_NAME: &str = "/ipns/12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
+
+async fn start_node() -> NodeHarness {
+    NodeHarness::start_isolated(|_| {}).await
+}
+
+async fn connect(from: &mut NodeHarness, to: &NodeHarness) {
+    assert_command_result(from, &format!("dial {}", to.address()), true, "connected to").await;
+}
+
+async fn wait_for_notice(node: &mut NodeHarness, text: &str) {
+    node.wait_for_state(|state| state.notices.newest_first().any(|notice| notice.kind.text().contains(text))).await;
+}
+
+fn count_unsent_records(state: &State) -> usize {
+    state.records.iter().filter(|(_, record)| state.is_unsent(record)).count()
+}
+
+#[tokio::test]
+async fn value_and_announcement_are_sent_to_the_first_server() {
+    let mut node = start_node().await;
+    assert_command_result(&mut node, "put foo old", false, WILL_BE_SENT).await;
+    assert_command_result(&mut node, "put foo bar", false, WILL_BE_SENT).await;
+    assert_command_result(&mut node, "provide film", false, WILL_BE_SENT).await;
+    assert_eq!(count_unsent_records(&node.state), 2);
+
+    let mut server = start_node().await;
+    connect(&mut server, &node).await;
+    wait_for_notice(&mut node, "put foo: acknowledged by 1 of 1 peer. The value was queued until").await;
+    wait_for_notice(&mut node, "The announcement was queued until").await;
+    assert_eq!(count_unsent_records(&node.state), 0);
+
+    server.wait_for_state(|state| state.records.counts() == [1, 1]).await;
+    let stored = server.state.records.find_value(&key("foo")).expect("the server holds the value");
+    assert_eq!(stored.value.as_deref(), Some(&b"bar"[..]));
+}
+
+#[tokio::test]
+async fn remove_and_unprovide_cancel_the_send() {
+    let mut node = start_node().await;
+    assert_command_result(&mut node, "put canceled 1", false, WILL_BE_SENT).await;
+    assert_command_result(&mut node, "provide canceled", false, WILL_BE_SENT).await;
+    assert_command_result(&mut node, "remove canceled", true, "removed").await;
+    assert_command_result(&mut node, "unprovide canceled", true, "no longer announced").await;
+    assert_command_result(&mut node, "put wanted 2", false, WILL_BE_SENT).await;
+    assert_eq!(node.state.unsent_records.len(), 1);
+
+    let mut server = start_node().await;
+    connect(&mut server, &node).await;
+    wait_for_notice(&mut node, "put wanted: acknowledged").await;
+    server.wait_for_table_size(1).await;
+    assert_command_result(&mut server, "get canceled", false, "not found").await;
+    assert_eq!(server.state.records.counts(), [1, 0]);
+}
+
+#[tokio::test]
+async fn value_is_sent_after_the_only_known_server_has_stopped() {
+    let mut node = start_node().await;
+    let stopped = start_node().await;
+    connect(&mut node, &stopped).await;
+    node.wait_for_table_size(1).await;
+    drop(stopped);
+    node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::DialFailed { .. }))).await;
+    assert_command_result(&mut node, "put foo bar", false, WILL_BE_SENT).await;
+
+    let mut server = start_node().await;
+    connect(&mut server, &node).await;
+    server.wait_for_state(|state| state.records.find_value(&key("foo")).is_some()).await;
+}
+
+#[tokio::test]
+async fn more_records_than_parallel_retries_all_arrive() {
+    let mut node = start_node().await;
+    for index in 0..25 {
+        assert_command_result(&mut node, &format!("put key{index} value"), false, WILL_BE_SENT).await;
+    }
+    let mut server = start_node().await;
+    connect(&mut server, &node).await;
+    server.wait_for_state(|state| state.records.len() == 25).await;
+    node.wait_for_state(|state| state.unsent_records.is_empty()).await;
+}
+
+#[tokio::test]
+async fn refused_value_is_reported_and_not_sent_again() {
+    let mut node = start_node().await;
+    assert_command_result(&mut node, "put foo bar", false, WILL_BE_SENT).await;
+    let mut full_server = NodeHarness::start_isolated(|config| config.max_records = 0).await;
+    connect(&mut full_server, &node).await;
+    wait_for_notice(&mut node, "put foo: acknowledged by 0 of 1 peer").await;
+    assert_eq!(node.state.unsent_records.len(), 0);
+}
+
+#[tokio::test]
+async fn ipns_record_is_sent_unless_a_peer_holds_a_newer_one() {
+    let mut newer = start_node().await;
+    let put_newer = format!("put {IPNS_NAME} {}", hex(include_bytes!("../../../engine/testdata/ipns/sequence-8.ipns")));
+    assert_command_result(&mut newer, &put_newer, false, WILL_BE_SENT).await;
+    let mut server = start_node().await;
+    connect(&mut server, &newer).await;
+    wait_for_notice(&mut newer, "The value was queued until").await;
+
+    let mut older = start_node().await;
+    let put_older = format!("put {IPNS_NAME} {}", hex(include_bytes!("../../../engine/testdata/ipns/sequence-7.ipns")));
+    assert_command_result(&mut older, &put_older, false, WILL_BE_SENT).await;
+    connect(&mut older, &server).await;
+    wait_for_notice(&mut older, "is not republished").await;
+    assert_eq!(older.state.unsent_records.len(), 0);
+}
+
+#[tokio::test]
+async fn unsent_record_of_an_earlier_run_is_marked_and_sent() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    let mut data =
+        DataDir::open(folder.path(), &LockOwner::current_process("a test", None)).expect("the folder is unused");
+    data.put(&key("foo"), b"bar").expect("the folder is writable");
+    let mut node = NodeHarness::start_isolated(|config| config.data = Some(Arc::new(Mutex::new(data)))).await;
+    node.wait_for_state(|state| count_unsent_records(state) == 1).await;
+
+    let mut server = start_node().await;
+    connect(&mut server, &node).await;
+    wait_for_notice(&mut node, "The value was queued until").await;
+    assert_eq!(count_unsent_records(&node.state), 0);
+}
+
+#[tokio::test]
+async fn demo_node_does_not_send_later() {
+    for policy in [Policy::DEMO, Policy::REGULAR] {
+        let node_config = kadscope_engine::node::Config::new(Keypair::generate_ed25519());
+        let mut config = kadscope_engine::demo::Config::new(1, 7, node_config);
+        config.node.policy = policy;
+        let mut demo = NodeHarness::start_demo_with_config(config).await;
+        let (_, result) = demo.run("put foo bar").await;
+        assert!(result.starts_with("put foo: kept here only"), "{result}");
+        assert!(!result.contains(WILL_BE_SENT), "{result}");
+    }
+}
