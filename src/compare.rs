@@ -2,6 +2,7 @@
 
 mod condition;
 mod grid;
+mod limits;
 mod plot;
 mod summary;
 mod table;

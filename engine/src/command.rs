@@ -3,10 +3,11 @@
 //! [`COMMANDS`] defines the syntax of every command. This module only parses a line into a [`Command`]; other modules
 //! run it.
 
-mod arguments;
 mod complete;
 mod demo;
+mod error;
 mod format;
+mod interpretation;
 mod parse;
 mod pasted;
 mod spec;
@@ -14,14 +15,18 @@ mod table;
 mod variable;
 mod words;
 
-pub use arguments::{MAX_CHURN_RATE, MIN_PEER_SUFFIX_LEN, SPEED_EXPONENTS, parse_node_index};
 pub use complete::{Candidate, CandidateKind, Completion, CompletionSources, complete};
 pub use demo::{DemoCommand, KeySelector, NodeSelector, PlainKey};
+pub use error::ParseError;
 pub use format::format_key;
-pub use parse::{Interpretation, NameMatch, ParseError, interpret, parse};
-pub use pasted::{free_text_warning, has_command, strip_decorations};
-pub use spec::{CommandSpec, command_for_line, commands_mentioning};
+pub use interpretation::{Interpretation, NameMatch};
+pub use parse::free_text_warning;
+pub use parse::{interpret, parse};
+pub use pasted::{has_command, strip_decorations};
+pub use spec::CommandSpec;
+pub use spec::arguments::{MAX_CHURN_RATE, MIN_PEER_SUFFIX_LEN, SPEED_EXPONENTS, parse_node_index};
 pub use table::COMMANDS;
+pub use table::{command_for_line, commands_mentioning};
 pub use variable::ScriptVariable;
 
 use std::{path::PathBuf, time::Duration};

@@ -17,6 +17,7 @@ mod keys;
 mod memory;
 mod open_files;
 mod oracle;
+mod parallel;
 mod plan;
 mod selectors;
 mod sleeping;

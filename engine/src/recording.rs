@@ -13,6 +13,7 @@
 
 mod append;
 mod cursor;
+mod error;
 mod gzip;
 pub mod line;
 pub(crate) mod messages;
@@ -27,6 +28,7 @@ mod writer;
 
 pub use append::{AppendTarget, damaged_tail_path, open_for_append};
 pub use cursor::{Milestone, Replayable};
+pub use error::WriteError;
 pub use player::{Overview, Player, PlayerPosition, TimelineMark};
 pub use reader::{Problem, ProblemKind, ReadItem, RecordedEvent};
 pub use recorded_file::RecordingFile;
@@ -35,4 +37,4 @@ pub use spool::Spool;
 pub use stitcher::{Continuation, LineStitcher};
 pub use stream::{StreamEntry, stream};
 pub(crate) use writer::join_writer;
-pub use writer::{Preamble, RecordingEntry, RecordingOutput, RecordingWriter, WriteError};
+pub use writer::{Preamble, RecordingEntry, RecordingOutput, RecordingWriter};

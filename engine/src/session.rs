@@ -16,9 +16,10 @@ mod observed;
 mod signals;
 mod snapshot;
 
+pub use commands::CommandReceipt;
+pub(crate) use commands::unavailable_message;
 pub use commands::{CommandSender, CommandTarget, NEEDS_DEMO_MESSAGE};
-pub(crate) use file_commands::unavailable_message;
-pub use file_commands::{CommandReceipt, run_file_command};
+pub use file_commands::run_file_command;
 pub use hub::{CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport};
 pub(crate) use observed::MAX_OBSERVED;
 pub use observed::{ObservedState, StateReceiver};

@@ -9,7 +9,7 @@ use libp2p::multiaddr::Protocol;
 
 use super::{
     Arguments, DEFAULT_NODE_COUNT, Demo, Inspect, Run, Subcommands,
-    options::{DemoOptions, Options, is_quic},
+    options::{DemoOptions, Options, is_quic, local_ip},
     peers::PeerList,
 };
 use kadscope_engine::{
@@ -17,7 +17,6 @@ use kadscope_engine::{
     demo::{MAX_PLAIN_NODES, MAX_RUNNING_NODES},
     dht::Multiaddr,
     format::escape_unsafe_chars,
-    node::lan_address,
 };
 
 impl Arguments {
@@ -293,11 +292,6 @@ fn find_run_conflict(run: &Run) -> Option<&'static str> {
         return Some("--seed, --latency, --join, --plain and --tcp only apply to a demo network; add --demo");
     }
     None
-}
-
-/// Returns this machine's address as other machines on the local network see it, or `None` if it has none.
-pub(super) fn local_ip() -> Option<IpAddr> {
-    lan_address(default_route_ip())
 }
 
 /// Returns the source address that this machine uses for packets to other networks, or `None` if it has no route.

@@ -7,18 +7,13 @@ use std::{
     time::Duration,
 };
 
-use clap::{
-    Args, CommandFactory as _,
-    builder::{PossibleValuesParser, TypedValueParser},
-    error::ErrorKind,
-};
+use clap::{Args, CommandFactory as _, builder::PossibleValuesParser, error::ErrorKind};
 use libp2p::{identity::Keypair, multiaddr::Protocol};
 use parking_lot::Mutex;
 
 use super::{
     Arguments,
     config::ConfigFile,
-    conflicts::local_ip,
     help,
     networks::NamedNetwork,
     peers::{PeerList, parse_peers},
@@ -36,7 +31,8 @@ use kadscope_engine::{
     dht::{MAX_K, Multiaddr},
     event::Warning,
     format::escape_unsafe_chars,
-    node, session,
+    node::{self, lan_address},
+    session,
 };
 
 /// The default listen addresses: any free port on all IPv4 interfaces.
@@ -477,4 +473,9 @@ fn default_listen_addresses() -> Vec<Multiaddr> {
 
 pub(super) fn parse_static_addresses(addresses: &[&'static str]) -> Vec<Multiaddr> {
     addresses.iter().map(|address| address.parse().expect("built-in addresses are valid")).collect()
+}
+
+/// Returns this machine's address as other machines on the local network see it, or `None` if it has none.
+pub(super) fn local_ip() -> Option<IpAddr> {
+    lan_address(default_route_ip())
 }

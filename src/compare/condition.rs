@@ -4,7 +4,7 @@ use std::{fmt::Write as _, time::Duration};
 
 use serde::{Serialize, Serializer};
 
-use super::{Variable, template, variable::Binding};
+use super::{Variable, limits, template, variable::Binding};
 use kadscope_tap::{ALPHA, field::millis};
 
 /// The network parameters and the values of the variables for one row of the table.
@@ -46,7 +46,7 @@ impl Condition {
         let word = format!("word{seed}");
         // `{word}` is filled last, because the value of a variable may contain it.
         let command = template::fill(template, |name| self.variable(name));
-        template::fill(&command, |name| (name == template::WORD).then_some(word.as_str()))
+        template::fill(&command, |name| (name == limits::WORD).then_some(word.as_str()))
     }
 
     /// Describes a run with everything that is needed to repeat it.

@@ -5,10 +5,8 @@ use std::time::Duration;
 use super::{
     Variable,
     condition::{Condition, default_alpha},
+    limits::MAX_COMBINATIONS,
 };
-
-/// Limit on the combinations. With the default of 20 runs each, this many already take hours.
-pub(super) const MAX_COMBINATIONS: usize = 1_000;
 
 /// The values to compare for each setting.
 pub struct Grid {

@@ -8,30 +8,9 @@ use std::{
 
 use serde_json::Value;
 
-use super::{Format, condition::Setting, summary::Row};
+use super::{Format, condition::Setting, limits::CSV_COLUMNS, summary::Row};
 use crate::view::display_width;
 use kadscope_engine::{dht::Kind, export::escape_formulas, format::format_short_duration};
-
-/// The built-in columns of the CSV output. Each is also a field of the JSON output.
-///
-/// New columns go at the end, because scripts may select columns by position.
-pub(super) const CSV_COLUMNS: [&str; 15] = [
-    "nodes",
-    "k",
-    "alpha",
-    "latency_ms",
-    "runs",
-    "ok",
-    "rate_low",
-    "rate_high",
-    "requests",
-    "failed",
-    "steps",
-    "median_ms",
-    "p90_ms",
-    "disjoint_paths",
-    "own_copy",
-];
 
 /// The width of a full bar in terminal columns.
 const BAR_WIDTH: u8 = 20;

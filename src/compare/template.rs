@@ -2,10 +2,10 @@
 
 use std::{collections::BTreeSet, iter};
 
-use super::Variable;
-
-/// The name of the built-in placeholder, which is a different key in each run.
-pub(super) const WORD: &str = "word";
+use super::{
+    Variable,
+    limits::{WORD, is_valid_name},
+};
 
 /// The largest edit distance at which a known name is suggested for an unknown one.
 const MAX_SUGGESTION_DISTANCE: usize = 2;
@@ -24,10 +24,6 @@ impl Placeholder<'_> {
     fn end(&self) -> usize {
         self.start + self.name.len() + "{}".len()
     }
-}
-
-pub(super) fn is_valid_name(name: &str) -> bool {
-    name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-'))
 }
 
 /// Returns the placeholders in a command. Braces around anything but a name, as in a JSON value, are ordinary text.

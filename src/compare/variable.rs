@@ -4,11 +4,11 @@ use std::str::FromStr;
 
 use serde_json::{Number, Value};
 
-use super::{table::CSV_COLUMNS, template};
+use super::limits::{self, CSV_COLUMNS};
 use kadscope_engine::{dht::is_unsafe_char, format::sanitize_input};
 
 /// Limit on the values of a variable, which keeps the search for duplicates cheap.
-const MAX_VALUES: usize = super::grid::MAX_COMBINATIONS;
+const MAX_VALUES: usize = limits::MAX_COMBINATIONS;
 
 /// The names in the table and in the JSON output that are not also columns of the CSV output.
 const OTHER_COLUMNS: [&str; 4] = ["latency", "found", "hops", "each"];
@@ -80,13 +80,13 @@ fn check_name(name: &str) -> Result<(), String> {
     if name.is_empty() {
         return Err("the name is missing; put it before `=`, as in share=25,50,75".to_owned());
     }
-    if !template::is_valid_name(name) {
+    if !limits::is_valid_name(name) {
         return Err("a name must start with a letter, and contain only letters, digits, `_` and `-`".to_owned());
     }
 
     // Many programs that read CSV ignore the case of column names.
     let lowercase = name.to_lowercase();
-    if lowercase == template::WORD {
+    if lowercase == limits::WORD {
         return Err(format!("{{{lowercase}}} is a built-in placeholder; choose another name"));
     }
     if let Some(option) = option_for_column(&lowercase) {

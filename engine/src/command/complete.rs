@@ -11,7 +11,7 @@ use super::{
     table::COMMANDS,
     words::{QuoteError, Word, Words},
 };
-use crate::dht::Key;
+use crate::{command::table::find, dht::Key};
 
 /// Limit on the number of candidates. It is more than fit on a line, so the user sees that more must be typed.
 const MAX_CANDIDATES: usize = 100;

@@ -1,83 +1,21 @@
 //! Parses a command line. The command name is handled here, and its arguments in `arguments`.
 
-use std::{fmt, ops::Range};
+use std::ops::Range;
 
-use super::{Command, arguments::ArgumentReader, pasted, spec};
+use super::{
+    Command,
+    error::ParseError,
+    interpretation::{Interpretation, NameMatch},
+    pasted,
+    spec::{self, arguments::ArgumentReader},
+    table,
+    words::Words,
+};
 use crate::{
-    dht::{
-        Key, PeerId,
-        name::{ContentHash, Name, Namespace, display_key},
-    },
+    command::{CommandSpec, pasted::command_words},
+    dht::{Key, PeerId},
     format::sanitize_input,
 };
-
-/// The characters that macOS produces for Option with a digit or `P` in terminals that do not send Option as Alt, each
-/// with the command that is equivalent to the Alt shortcut.
-const MAC_OPTION_KEYS: [(char, &str); 9] = [
-    ('¡', "help"),
-    ('™', "peers"),
-    ('£', "buckets"),
-    ('¢', "queries"),
-    ('∞', "log"),
-    ('§', "network"),
-    ('¶', "records"),
-    ('•', "requests"),
-    ('π', "pause"),
-];
-
-/// An error in a command line, with the position of the offending word.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{message}")]
-pub struct ParseError {
-    /// The byte range of the offending word. If a word is missing, this is the empty range at the end of the line.
-    pub span: Range<usize>,
-    /// The complete message. Any user input in it has been passed through [`sanitize_input`].
-    pub message: String,
-    /// Whether the message recommends commands that open pages, for which a user interface may also have keys.
-    pub recommends_pages: bool,
-}
-
-impl ParseError {
-    pub(super) fn new(span: Range<usize>, message: impl Into<String>) -> Self {
-        Self { span, message: message.into(), recommends_pages: false }
-    }
-
-    /// Builds the error for an unknown command, with a suggestion if the intent can be guessed.
-    pub(super) fn unknown_command(name: &str, span: Range<usize>) -> Self {
-        let input = sanitize_input(name);
-        let message = if name == "kadscope" {
-            "this is a shell command; `quit` first, then run it in your shell".to_owned()
-        } else if let Some(commands) = commands_for_option_keys(name) {
-            let message = format!(
-                "this terminal sends {input} for Option shortcuts; type the command instead: {}",
-                commands.join(", ")
-            );
-            return Self { span, message, recommends_pages: !commands.contains(&"pause") };
-        } else if let Some(suggestion) = spec::suggest(name) {
-            format!("unknown command {input}; did you mean {}?", suggestion.name)
-        } else {
-            format!("unknown command {input}; type `help` for a list")
-        };
-        Self::new(span, message)
-    }
-}
-
-/// Returns the equivalent commands if `text` consists entirely of characters in [`MAC_OPTION_KEYS`].
-fn commands_for_option_keys(text: &str) -> Option<Vec<&'static str>> {
-    if text.is_empty() {
-        return None;
-    }
-    text.chars().map(|c| MAC_OPTION_KEYS.iter().find(|(key, _)| *key == c).map(|(_, command)| *command)).collect()
-}
-
-/// The result of looking up a peer by a node name or by a suffix of its ID.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum NameMatch {
-    One(PeerId),
-    None,
-    /// The suffix is ambiguous, and matches this many peer IDs.
-    Many(usize),
-}
 
 /// Parses a command line.
 ///
@@ -98,8 +36,8 @@ pub fn parse(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Comman
         return Ok(command);
     }
 
-    let starts_with_command = spec::command_for_line(line).is_some();
-    if starts_with_command && let Some(span) = pasted::find_second_command(line) {
+    let starts_with_command = table::command_for_line(line).is_some();
+    if starts_with_command && let Some(span) = find_second_command(line) {
         return Err(ParseError::new(span, "type one command per line"));
     }
     Err(error)
@@ -111,8 +49,8 @@ fn parse_strict(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Com
     let Some(name) = words.next() else {
         return Err(ParseError::new(line.len()..line.len(), "type a command, or `help` for a list"));
     };
-    let Some(spec) = spec::find(name.raw) else {
-        return Err(ParseError::unknown_command(name.raw, name.span));
+    let Some(spec) = table::find(name.raw) else {
+        return Err(table::unknown_command(name.raw, name.span));
     };
 
     let mut arguments = ArgumentReader::new(line, words, spec, find_peer);
@@ -121,45 +59,75 @@ fn parse_strict(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Com
     Ok(command)
 }
 
-/// How a key or peer argument was interpreted, in the cases where the user should be told.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Interpretation {
-    /// The argument names some content, a peer or a record.
-    Name(Name),
-    /// The argument is a text that was hashed to produce this key.
-    Hashed(Key),
-    /// The argument is used as text, although it looks like a mistyped name or the name of an unknown node.
-    ResemblesName,
-    /// The argument is a CID, but is used as text because records are not stored under CIDs.
-    CidAsText,
-}
-
-impl fmt::Display for Interpretation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Name(Name::Content(cid)) => write!(f, "CID → {}", ContentHash::from_cid(cid)),
-            Self::Name(Name::Peer(peer)) => write!(f, "peer {peer}"),
-            Self::Name(Name::ContentOrPeer(peer)) => {
-                write!(f, "CID or peer → {}", display_key(&Key::new(peer.to_bytes())))
-            }
-            Self::Name(Name::Record(Namespace::Ipns, peer)) => write!(f, "IPNS record of peer {peer}"),
-            Self::Name(Name::Record(Namespace::Pk, peer)) => write!(f, "public key of peer {peer}"),
-            Self::Hashed(key) => f.write_str(&display_key(key)),
-            Self::ResemblesName => f.write_str("this key is plain text; no CID, peer or node matches"),
-            Self::CidAsText => f.write_str("this CID is treated as text; for CIDs, use provide or providers"),
-        }
-    }
-}
-
 /// Returns how the key or peer in a line is interpreted, even if the line is incomplete or invalid.
 pub fn interpret(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Option<Interpretation> {
     let mut words = pasted::command_words(line);
-    let spec = spec::find(words.next()?.raw)?;
+    let spec = table::find(words.next()?.raw)?;
 
     let mut arguments = ArgumentReader::new(line, words, spec, find_peer);
     // Errors are ignored here because they are reported when the line is run.
     let _ = (spec.parse)(&mut arguments);
     arguments.interpretation
+}
+
+/// Limit on the separators examined when searching for a second command. A long value may contain any number of them.
+const MAX_SEPARATORS: usize = 100;
+
+/// Returns the byte range of the first command name that follows a `;` or `&&`.
+pub(super) fn find_second_command(line: &str) -> Option<Range<usize>> {
+    for (index, separator) in line.match_indices([';', '&']).take(MAX_SEPARATORS) {
+        let after_separator = index + separator.len();
+        if line[after_separator..].starts_with('&') {
+            continue;
+        }
+
+        if let Some(word) = Words::starting_at(line, after_separator).next()
+            && table::find(word.raw).is_some()
+        {
+            return Some(word.span);
+        }
+    }
+    None
+}
+
+/// Returns a warning if the unquoted value or text of a line contains something that was probably not meant to be part
+/// of it: a comment, a second command or a misplaced option.
+pub fn free_text_warning(line: &str) -> Option<String> {
+    let mut words = command_words(line);
+    let spec = table::find(words.next()?.raw)?;
+
+    let is_free_text = |argument: &str| argument == "VALUE" || argument.starts_with("TEXT");
+    let mut leading_words = spec.arguments.split_whitespace().position(is_free_text)?;
+    if words.peek().is_some_and(|word| word.raw == "--region") {
+        leading_words += 1;
+    }
+    for _ in 0..leading_words {
+        words.next();
+    }
+
+    let text = words.take_rest()?;
+    if !text.is_bare() {
+        return None;
+    }
+    if spec.name == "put" && Words::new(text.raw).any(|word| word.raw == "--region") {
+        return Some(
+            "put: `--region` is treated as part of the value; to use it as an option, put it before the key".to_owned(),
+        );
+    }
+
+    let (span, description) = match Words::new(text.raw).find(|word| word.raw == "#") {
+        Some(comment) => (comment.span, "the comment"),
+        None => (find_second_command(text.raw)?, "each command"),
+    };
+    let suspect = sanitize_input(&text.raw[span.start..]);
+    Some(format!("{}: `{suspect}` is treated as part of the text; put {description} on its own line", spec.name))
+}
+
+impl CommandSpec {
+    /// Returns `true` if the command is run by the session rather than by a node or the demo network.
+    pub fn is_session_command(&self) -> bool {
+        matches!(parse(self.example, &|_| NameMatch::None), Ok(Command::Session(_)))
+    }
 }
 
 #[cfg(test)]

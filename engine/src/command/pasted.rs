@@ -4,17 +4,13 @@
 
 use std::ops::Range;
 
-use super::{spec, words::Words};
-use crate::format::sanitize_input;
+use super::{parse::free_text_warning, words::Words};
 
 /// The markers that open and close a Markdown code block.
 const CODE_FENCES: [&str; 2] = ["```", "~~~"];
 const LIST_BULLETS: [&str; 7] = ["-", "*", "+", "•", "–", "—", "·"];
 /// The last characters of common shell prompts, and of kadscope's own prompt.
 const PROMPT_SUFFIXES: [char; 5] = ['$', '>', '%', '❯', '›'];
-/// Limit on the separators examined when searching for a second command. A long value may contain any number of them.
-const MAX_SEPARATORS: usize = 100;
-
 /// Returns `true` unless the line is blank, a comment or a code fence.
 pub fn has_command(line: &str) -> bool {
     let line = line.trim();
@@ -66,56 +62,6 @@ fn is_prompt_or_bullet(word: &str) -> bool {
 pub(super) fn command_words(line: &str) -> Words<'_> {
     let span = command_span(line);
     Words::starting_at(&line[..span.end], span.start)
-}
-
-/// Returns the byte range of the first command name that follows a `;` or `&&`.
-pub(super) fn find_second_command(line: &str) -> Option<Range<usize>> {
-    for (index, separator) in line.match_indices([';', '&']).take(MAX_SEPARATORS) {
-        let after_separator = index + separator.len();
-        if line[after_separator..].starts_with('&') {
-            continue;
-        }
-
-        if let Some(word) = Words::starting_at(line, after_separator).next()
-            && spec::find(word.raw).is_some()
-        {
-            return Some(word.span);
-        }
-    }
-    None
-}
-
-/// Returns a warning if the unquoted value or text of a line contains something that was probably not meant to be part
-/// of it: a comment, a second command or a misplaced option.
-pub fn free_text_warning(line: &str) -> Option<String> {
-    let mut words = command_words(line);
-    let spec = spec::find(words.next()?.raw)?;
-
-    let is_free_text = |argument: &str| argument == "VALUE" || argument.starts_with("TEXT");
-    let mut leading_words = spec.arguments.split_whitespace().position(is_free_text)?;
-    if words.peek().is_some_and(|word| word.raw == "--region") {
-        leading_words += 1;
-    }
-    for _ in 0..leading_words {
-        words.next();
-    }
-
-    let text = words.take_rest()?;
-    if !text.is_bare() {
-        return None;
-    }
-    if spec.name == "put" && Words::new(text.raw).any(|word| word.raw == "--region") {
-        return Some(
-            "put: `--region` is treated as part of the value; to use it as an option, put it before the key".to_owned(),
-        );
-    }
-
-    let (span, description) = match Words::new(text.raw).find(|word| word.raw == "#") {
-        Some(comment) => (comment.span, "the comment"),
-        None => (find_second_command(text.raw)?, "each command"),
-    };
-    let suspect = sanitize_input(&text.raw[span.start..]);
-    Some(format!("{}: `{suspect}` is treated as part of the text; put {description} on its own line", spec.name))
 }
 
 #[cfg(test)]

@@ -1,14 +1,11 @@
-//! Describes a command, and looks commands up by name.
+//! Describes a command: its names, its syntax and its help text.
+
+pub(super) mod arguments;
 
 use std::{fmt, iter};
 
-use super::{Command, NameMatch, ParseError, arguments::ArgumentReader, parse, pasted::command_words, table::COMMANDS};
-use crate::glossary;
-
-/// Length in bytes of the longest command name or alias.
-const MAX_NAME_LEN: usize = "get_closest_peers".len();
-/// Words of at least this many characters may contain two typos. Shorter words may contain only one.
-const MIN_CHARS_FOR_TWO_TYPOS: usize = 6;
+use super::{Command, NameMatch, ParseError, parse, table::COMMANDS};
+use arguments::ArgumentReader;
 
 type ArgumentParser = fn(&mut ArgumentReader<'_>) -> Result<Command, ParseError>;
 
@@ -33,11 +30,6 @@ impl CommandSpec {
         Self { name, aliases: &[], arguments: "", example: name, about, parse }
     }
 
-    /// Returns `true` if the command is run by the session rather than by a node or the demo network.
-    pub fn is_session_command(&self) -> bool {
-        matches!(parse(self.example, &|_| NameMatch::None), Ok(Command::Session(_)))
-    }
-
     /// Returns the name of the command, followed by its argument syntax.
     pub fn usage(&self) -> String {
         format!("{} {}", self.name, self.arguments).trim_end().to_owned()
@@ -52,12 +44,12 @@ impl CommandSpec {
     }
 
     /// Returns the name of the command and all of its aliases.
-    fn names(&self) -> impl Iterator<Item = &'static str> {
+    pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
         iter::once(self.name).chain(self.aliases.iter().copied())
     }
 
     /// Returns the smallest edit distance between `word` and any name of the command.
-    fn edit_distance(&self, word: &str) -> usize {
+    pub(super) fn edit_distance(&self, word: &str) -> usize {
         self.names().map(|name| strsim::osa_distance(name, word)).min().unwrap_or(usize::MAX)
     }
 }
@@ -75,34 +67,3 @@ impl fmt::Debug for CommandSpec {
         f.write_str(self.name)
     }
 }
-
-/// Returns the command that a possibly incomplete line starts with, so that its syntax can be shown as a hint.
-pub fn command_for_line(line: &str) -> Option<&'static CommandSpec> {
-    find(command_words(line).next()?.raw)
-}
-
-/// Finds a command by its name or one of its aliases, ignoring case.
-pub(super) fn find(word: &str) -> Option<&'static CommandSpec> {
-    COMMANDS.iter().find(|spec| spec.names().any(|name| name.eq_ignore_ascii_case(word)))
-}
-
-/// Returns the commands whose summary contains `word`.
-pub fn commands_mentioning(word: &str) -> impl Iterator<Item = &'static CommandSpec> + '_ {
-    COMMANDS.iter().filter(move |spec| glossary::contains_word(spec.about, word))
-}
-
-/// Returns the command that `word` is most likely a misspelling of.
-pub(super) fn suggest(word: &str) -> Option<&'static CommandSpec> {
-    // A word this long cannot be a typo, so the edit distances need not be computed.
-    if word.len() > 2 * MAX_NAME_LEN {
-        return None;
-    }
-
-    let word = word.to_lowercase();
-    let max_typos = if word.chars().count() < MIN_CHARS_FOR_TWO_TYPOS { 1 } else { 2 };
-    let closest = COMMANDS.iter().min_by_key(|spec| spec.edit_distance(&word))?;
-    (closest.edit_distance(&word) <= max_typos).then_some(closest)
-}
-
-#[cfg(test)]
-mod tests;

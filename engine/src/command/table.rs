@@ -2,11 +2,15 @@
 //!
 //! To add a command, add an entry here and a variant to [`NodeCommand`], [`DemoCommand`] or [`SessionCommand`].
 
+use std::ops::Range;
+
 use super::{
     Command::{self, Demo, Node, Session},
     CommandSpec, DemoCommand, DirectQuery, NodeCommand, ParseError, ScreenFormat, ScriptCommand, SessionCommand,
-    arguments::ArgumentReader,
+    pasted::command_words,
+    spec::arguments::ArgumentReader,
 };
+use crate::{format::sanitize_input, glossary};
 
 /// All commands, in the order in which the help lists them.
 pub const COMMANDS: &[CommandSpec] = &[
@@ -427,7 +431,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         arguments: "[COMMAND|TERM]",
         example: "help put",
         about: "list all keys and commands, or explain a command or term (e.g. bucket)",
-        parse: |args| Ok(Session(SessionCommand::Help { topic: args.help_topic()? })),
+        parse: |args| Ok(Session(SessionCommand::Help { topic: help_topic(args)? })),
     },
     CommandSpec {
         aliases: &["q", "exit", "bye"],
@@ -450,4 +454,109 @@ fn parse_screen(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
         ScreenFormat::Text { diagram_only: picture_only }
     };
     Ok(Session(SessionCommand::Screen { file, format }))
+}
+
+/// Length in bytes of the longest command name or alias.
+const MAX_NAME_LEN: usize = "get_closest_peers".len();
+
+/// Words of at least this many characters may contain two typos. Shorter words may contain only one.
+const MIN_CHARS_FOR_TWO_TYPOS: usize = 6;
+
+/// Returns the command that a possibly incomplete line starts with, so that its syntax can be shown as a hint.
+pub fn command_for_line(line: &str) -> Option<&'static CommandSpec> {
+    find(command_words(line).next()?.raw)
+}
+
+/// Finds a command by its name or one of its aliases, ignoring case.
+pub(super) fn find(word: &str) -> Option<&'static CommandSpec> {
+    COMMANDS.iter().find(|spec| spec.names().any(|name| name.eq_ignore_ascii_case(word)))
+}
+
+/// Returns the commands whose summary contains `word`.
+pub fn commands_mentioning(word: &str) -> impl Iterator<Item = &'static CommandSpec> + '_ {
+    COMMANDS.iter().filter(move |spec| glossary::contains_word(spec.about, word))
+}
+
+/// Returns the command that `word` is most likely a misspelling of.
+pub(super) fn suggest(word: &str) -> Option<&'static CommandSpec> {
+    // A word this long cannot be a typo, so the edit distances need not be computed.
+    if word.len() > 2 * MAX_NAME_LEN {
+        return None;
+    }
+
+    let word = word.to_lowercase();
+    let max_typos = if word.chars().count() < MIN_CHARS_FOR_TWO_TYPOS { 1 } else { 2 };
+    let closest = COMMANDS.iter().min_by_key(|spec| spec.edit_distance(&word))?;
+    (closest.edit_distance(&word) <= max_typos).then_some(closest)
+}
+
+/// The characters that macOS produces for Option with a digit or `P` in terminals that do not send Option as Alt, each
+/// with the command that is equivalent to the Alt shortcut.
+const MAC_OPTION_KEYS: [(char, &str); 9] = [
+    ('¡', "help"),
+    ('™', "peers"),
+    ('£', "buckets"),
+    ('¢', "queries"),
+    ('∞', "log"),
+    ('§', "network"),
+    ('¶', "records"),
+    ('•', "requests"),
+    ('π', "pause"),
+];
+
+/// Builds the error for an unknown command, with a suggestion if the intent can be guessed.
+pub(super) fn unknown_command(name: &str, span: Range<usize>) -> ParseError {
+    let input = sanitize_input(name);
+    let message = if name == "kadscope" {
+        "this is a shell command; `quit` first, then run it in your shell".to_owned()
+    } else if let Some(commands) = commands_for_option_keys(name) {
+        let message = format!(
+            "this terminal sends {input} for Option shortcuts; type the command instead: {}",
+            commands.join(", ")
+        );
+        return ParseError { span, message, recommends_pages: !commands.contains(&"pause") };
+    } else if let Some(suggestion) = suggest(name) {
+        format!("unknown command {input}; did you mean {}?", suggestion.name)
+    } else {
+        format!("unknown command {input}; type `help` for a list")
+    };
+    ParseError::new(span, message)
+}
+
+/// Returns the equivalent commands if `text` consists entirely of characters in [`MAC_OPTION_KEYS`].
+fn commands_for_option_keys(text: &str) -> Option<Vec<&'static str>> {
+    if text.is_empty() {
+        return None;
+    }
+    text.chars().map(|c| MAC_OPTION_KEYS.iter().find(|(key, _)| *key == c).map(|(_, command)| *command)).collect()
+}
+
+#[cfg(test)]
+mod tests;
+
+/// Parses the optional topic of `help`: a command, or a glossary term of one or more words.
+fn help_topic(args: &mut ArgumentReader<'_>) -> Result<Option<String>, ParseError> {
+    let Some(first) = args.words.next() else { return Ok(None) };
+    if let Some(spec) = find(first.unquoted()) {
+        return Ok(Some(spec.name.to_owned()));
+    }
+
+    let mut term = first.unquoted().to_owned();
+    for word in &mut args.words {
+        term.push(' ');
+        term.push_str(word.unquoted());
+    }
+
+    // A term that is only mentioned somewhere is rejected if it looks like a mistyped command.
+    let is_mentioned = !glossary::search(&term).is_empty() || commands_mentioning(&term).next().is_some();
+    if glossary::has_term(&term) || is_function_key(&term) || (is_mentioned && suggest(&term).is_none()) {
+        Ok(Some(term))
+    } else {
+        Err(unknown_command(first.unquoted(), first.span.clone()))
+    }
+}
+
+/// Returns whether a help topic names a function key. The user interface explains those.
+fn is_function_key(topic: &str) -> bool {
+    matches!(topic.as_bytes(), [b'f' | b'F', b'2'..=b'8'])
 }

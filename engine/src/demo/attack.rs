@@ -14,8 +14,8 @@ use super::{
     MAX_RUNNING_NODES, Network,
     commands::CommandResult,
     memory::{self, Footprint},
+    parallel::map_in_parallel,
     selectors::format_node_names,
-    sleeping::map_in_parallel,
 };
 use crate::{
     command::{PlainKey, format_key},

@@ -6,10 +6,7 @@
 
 use std::{
     collections::{HashMap, HashSet},
-    num::NonZero,
-    ops::Range,
     sync::Arc,
-    thread,
     time::Duration,
 };
 
@@ -25,6 +22,7 @@ use super::{
     attack::apply_roles_to_table,
     keys,
     memory::{self, Footprint},
+    parallel::map_in_parallel,
 };
 use crate::{
     dht::{Multiaddr, PeerId},
@@ -332,22 +330,6 @@ impl Network {
         nodes.dedup();
         saved.table = Some(SavedTable { nodes: nodes.into(), guests });
     }
-}
-
-/// Splits `range` into one chunk per core, calls `compute` on the chunks in parallel, and concatenates the results.
-pub(super) fn map_in_parallel<T: Send>(range: Range<usize>, compute: impl Fn(Range<usize>) -> Vec<T> + Sync) -> Vec<T> {
-    let core_count = thread::available_parallelism().map_or(1, NonZero::get);
-    let chunk_size = range.len().div_ceil(core_count).max(1);
-    let compute = &compute;
-
-    thread::scope(|scope| {
-        let mut threads = Vec::new();
-        for start in range.clone().step_by(chunk_size) {
-            let end = range.end.min(start + chunk_size);
-            threads.push(scope.spawn(move || compute(start..end)));
-        }
-        threads.into_iter().flat_map(|thread| thread.join().expect("keys are derived without a panic")).collect()
-    })
 }
 
 #[cfg(test)]

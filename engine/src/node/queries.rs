@@ -13,7 +13,8 @@ mod store_check;
 mod tests;
 mod unsent;
 
-pub(super) use commands::{RecordScope, key_too_long_answer, write_error_answer};
+pub(super) use commands::{key_too_long_answer, write_error_answer};
+pub(super) use region::RecordScope;
 pub(super) use steps::pause;
 
 use std::collections::{HashMap, HashSet};

@@ -9,7 +9,7 @@ use std::{
 
 use super::{
     append::{AppendTarget, open_for_append},
-    writer::WriteError,
+    error::WriteError,
 };
 use crate::files::{TimeoutWriter, file_id};
 

@@ -1,12 +1,16 @@
 //! The handle through which the user interface controls a replay, and the node behind it if there is one.
 
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering::Relaxed},
+};
 
 use tokio::sync::mpsc;
 
-use super::{PlayerCommand, task::DisplayClock};
+use super::PlayerCommand;
 use crate::{
     command::{Command, SessionCommand},
+    dht::Timestamp,
     event::CommandReply,
     export::Renderers,
     remote::RemoteNode,
@@ -73,5 +77,25 @@ impl ReplayControls {
             _ => Err(unavailable_message(command)),
         };
         result.into()
+    }
+}
+
+/// The displayed time, which the replay task sets and the user interface reads.
+#[derive(Clone)]
+pub(super) struct DisplayClock {
+    micros: Arc<AtomicU64>,
+}
+
+impl DisplayClock {
+    pub(super) fn new(time: Timestamp) -> Self {
+        Self { micros: Arc::new(AtomicU64::new(time.0)) }
+    }
+
+    pub(super) fn get(&self) -> Timestamp {
+        Timestamp(self.micros.load(Relaxed))
+    }
+
+    pub(super) fn set(&self, time: Timestamp) {
+        self.micros.store(time.0, Relaxed);
     }
 }

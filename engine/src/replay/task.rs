@@ -2,10 +2,7 @@
 
 use std::{
     path::{Path, PathBuf},
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering::Relaxed},
-    },
+    sync::Arc,
     time::Duration,
 };
 
@@ -17,7 +14,10 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::{LinkState, PlaybackState, PlayerCommand, ReplayControls, ReplayModel, ReplaySession, SeekDirection};
+use super::{
+    LinkState, PlaybackState, PlayerCommand, ReplayControls, ReplayModel, ReplaySession, SeekDirection,
+    controls::DisplayClock,
+};
 use crate::{
     command::SPEED_EXPONENTS,
     dht::Timestamp,
@@ -128,26 +128,6 @@ fn follow_replacement(current: &mut Player<ReplayModel>, path: &Path) -> Result<
     let is_continuation =
         session_id(&replacement) == session_id(current) && replacement.position().time >= current.position().time;
     if is_continuation { Player::follow(path, current.state().clone()) } else { Ok(replacement) }
-}
-
-/// The displayed time, which the replay task sets and the user interface reads.
-#[derive(Clone)]
-pub(super) struct DisplayClock {
-    micros: Arc<AtomicU64>,
-}
-
-impl DisplayClock {
-    fn new(time: Timestamp) -> Self {
-        Self { micros: Arc::new(AtomicU64::new(time.0)) }
-    }
-
-    pub(super) fn get(&self) -> Timestamp {
-        Timestamp(self.micros.load(Relaxed))
-    }
-
-    fn set(&self, time: Timestamp) {
-        self.micros.store(time.0, Relaxed);
-    }
 }
 
 /// Plays a recording, and publishes the states and the position.

@@ -3,12 +3,11 @@
 use tokio::sync::mpsc::{self, error::TrySendError};
 
 use super::{
-    CommandReceipt, Hub,
-    file_commands::unavailable_message,
+    Hub,
     hub::{Dispatch, InboxFull, Scheduling},
 };
 use crate::{
-    command::Command,
+    command::{Command, SessionCommand},
     demo,
     dht::PeerId,
     event::{CommandId, CommandReply, Event},
@@ -145,4 +144,15 @@ fn defer_send<T: Send + 'static>(inbox: &mpsc::Sender<T>, order: T) -> Dispatch 
             Ok(()) | Err(TrySendError::Closed(_)) => Ok(()),
         }
     })
+}
+
+/// The ID and result of a command that involves no node.
+pub struct CommandReceipt {
+    pub command_id: CommandId,
+    /// The result, or `None` if it arrives later as an event.
+    pub answer: Option<CommandReply>,
+}
+
+pub(crate) fn unavailable_message(command: &SessionCommand) -> String {
+    format!("{command}: not available here")
 }

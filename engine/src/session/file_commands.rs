@@ -1,18 +1,10 @@
 //! Runs the commands that write files. They involve no node.
 
-use super::CommandSender;
-use crate::{
-    command::SessionCommand,
-    event::{CommandId, CommandReply},
-    export::Renderers,
+use super::{
+    CommandSender,
+    commands::{CommandReceipt, unavailable_message},
 };
-
-/// The ID and result of a command that involves no node.
-pub struct CommandReceipt {
-    pub command_id: CommandId,
-    /// The result, or `None` if it arrives later as an event.
-    pub answer: Option<CommandReply>,
-}
+use crate::{command::SessionCommand, event::CommandReply, export::Renderers};
 
 /// Runs a command that writes a file.
 ///
@@ -53,8 +45,4 @@ fn stop_recording(commands: &mut CommandSender, line: String) -> CommandReceipt 
         Err(message) => Some(commands.hub.finish_command(command_id, CommandReply::failed(message))),
     };
     CommandReceipt { command_id, answer }
-}
-
-pub(crate) fn unavailable_message(command: &SessionCommand) -> String {
-    format!("{command}: not available here")
 }

@@ -5,7 +5,7 @@ use libp2p::kad::{self, QueryId, Quorum, Record};
 use super::{
     FollowUp, Queries, StoredValue,
     ipns::{CheckTrigger, rejection_reason},
-    region::RegionRecord,
+    region::{RecordScope, RegionRecord},
 };
 use crate::{
     dht::{Key, SignedValue, name::display_key},
@@ -20,15 +20,6 @@ use crate::{
 
 /// The limit on concurrent queries, which protects against runaway scripts.
 const MAX_QUERIES: usize = 1_000;
-
-/// The peers to which `put` or `provide` sends its record.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(in crate::node) enum RecordScope {
-    /// The k closest peers.
-    Closest,
-    /// The k closest peers, and all other peers in the region of the key.
-    Region,
-}
 
 impl Queries {
     /// Starts the query for a command. If that fails, the command is finished with an error and `None` is returned.

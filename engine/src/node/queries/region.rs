@@ -174,3 +174,12 @@ impl Queries {
         }
     }
 }
+
+/// The peers to which `put` or `provide` sends its record.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::node) enum RecordScope {
+    /// The k closest peers.
+    Closest,
+    /// The k closest peers, and all other peers in the region of the key.
+    Region,
+}

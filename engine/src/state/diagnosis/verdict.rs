@@ -24,8 +24,8 @@ use crate::{
     format::{confusable, format_peer_count, pluralize, sanitize_input},
     state::{Query, State, records::unsent::describe_deferral},
 };
-use causes::timeout_suffix;
 use failures::{FailureSummary, explain_no_response};
+use no_peers::timeout_suffix;
 
 /// Limit on the length of keys that are compared for visual similarity.
 const MAX_LOOKALIKE_KEY_BYTES: usize = 100;

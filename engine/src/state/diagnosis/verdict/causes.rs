@@ -98,14 +98,3 @@ fn describe_expired_copy(query: &Query, state: &State) -> Option<String> {
     let adverb = if query.finished_before_attach() { "earlier" } else { "ago" };
     Some(format!("This node's copy expired {} {adverb}", format_short_duration(age)))
 }
-
-/// Returns a sentence to append if the query timed out, and an empty string otherwise.
-pub(super) fn timeout_suffix(query: &Query) -> &'static str {
-    if !query.outcome.timed_out {
-        ""
-    } else if query.lookups.len() > 1 || query.store_requests > 0 {
-        ". The query timed out (60 s per phase, 80 s in total)"
-    } else {
-        ". The query timed out after 60 s"
-    }
-}

@@ -1,8 +1,8 @@
 //! Verdicts on finding the peers closest to a key, or a single peer.
 
 use super::{
-    causes::timeout_suffix,
     failures::{FailureSummary, explain_no_response},
+    no_peers::timeout_suffix,
     success,
 };
 use crate::{

@@ -2,7 +2,10 @@
 
 use std::fmt::Write as _;
 
-use super::{Explanation, by_count, causes::timeout_suffix, no_peers};
+use super::{
+    Explanation, by_count,
+    no_peers::{self, timeout_suffix},
+};
 use crate::{
     dht::{Failure, short_id},
     event::verdict::OutcomeCode,

@@ -1,6 +1,6 @@
 //! Explains why there was no peer to query, by describing the known peers and why none is in the routing table.
 
-use super::{by_count, causes::timeout_suffix};
+use super::by_count;
 use crate::{
     dht::{ChangeCause, LAN_PROTOCOL, Timestamp, sanitize_message},
     event::Warning,
@@ -167,5 +167,16 @@ fn options_to_join(protocol: &str) -> String {
     match protocol {
         LAN_PROTOCOL => "--network ipfs-lan".to_owned(),
         protocol => format!("--protocol {}", sanitize_message(protocol)),
+    }
+}
+
+/// Returns a sentence to append if the query timed out, and an empty string otherwise.
+pub(super) fn timeout_suffix(query: &Query) -> &'static str {
+    if !query.outcome.timed_out {
+        ""
+    } else if query.lookups.len() > 1 || query.store_requests > 0 {
+        ". The query timed out (60 s per phase, 80 s in total)"
+    } else {
+        ". The query timed out after 60 s"
     }
 }

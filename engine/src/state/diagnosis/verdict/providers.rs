@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 
 use super::{
     Explanation, by_count,
-    causes::timeout_suffix,
     failures::{FailureSummary, explain_no_response},
+    no_peers::timeout_suffix,
     success,
     values::{explain_not_found, explain_nothing_sent, unsent_suffix},
 };

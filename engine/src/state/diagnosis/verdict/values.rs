@@ -4,9 +4,9 @@ use std::{collections::HashSet, fmt::Write as _};
 
 use super::{
     Explanation, by_count,
-    causes::timeout_suffix,
     failures::{FailureSummary, explain_no_response},
     is_invalid_record,
+    no_peers::timeout_suffix,
 };
 use crate::{
     dht::{Failure, PeerId, SignedValue, describe_record_value, short_id},

@@ -13,17 +13,16 @@ use std::{
 
 use data_encoding::HEXLOWER_PERMISSIVE;
 
-use super::{
-    CommandSpec, Expectation, Interpretation, JumpTarget, KeySelector, ModeChoice, NameMatch, NodeSelector, ParseError,
-    ScriptCommand, ScriptVariable, spec,
-    words::{QuoteError, Word, Words, option_name},
-};
 use crate::{
+    command::{
+        CommandSpec, Expectation, Interpretation, JumpTarget, KeySelector, ModeChoice, NameMatch, NodeSelector,
+        ParseError, ScriptCommand, ScriptVariable, spec,
+        words::{QuoteError, Word, Words, option_name},
+    },
     dht::{Key, Multiaddr, PeerId, name, peer_id_from_address},
     event::{NodeIndex, Quorum, verdict::OutcomeCode},
     files,
     format::sanitize_input,
-    glossary,
 };
 use names::ambiguous_suffix_message;
 
@@ -44,19 +43,19 @@ const INVALID_NODE: &str =
     "is not a valid node selector; use n7, n3-n9, random:10, holders:10, far:1, or the end of a peer ID";
 
 /// Consumes the arguments of a command from left to right.
-pub(super) struct ArgumentReader<'a> {
+pub(in crate::command) struct ArgumentReader<'a> {
     line: &'a str,
     /// The words that have not been consumed yet.
-    words: Words<'a>,
+    pub(in crate::command) words: Words<'a>,
     spec: &'static CommandSpec,
     find_peer: &'a dyn Fn(&str) -> NameMatch,
     /// How the key or peer argument was interpreted, if it is more than plain text.
-    pub(super) interpretation: Option<Interpretation>,
+    pub(in crate::command) interpretation: Option<Interpretation>,
 }
 
 impl<'a> ArgumentReader<'a> {
     /// Creates a reader for `words`, which must start after the name of the command.
-    pub(super) fn new(
+    pub(in crate::command) fn new(
         line: &'a str,
         words: Words<'a>,
         spec: &'static CommandSpec,
@@ -66,7 +65,7 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses the rest of the line as the value of a record: text, or hex digits after an unquoted `0x`.
-    pub(super) fn value(&mut self) -> Result<Vec<u8>, ParseError> {
+    pub(in crate::command) fn value(&mut self) -> Result<Vec<u8>, ParseError> {
         let word = self.rest_of_line("value")?;
         match word.text.strip_prefix("0x") {
             Some(digits) if word.is_bare() => self.decode_hex(&word, digits),
@@ -75,7 +74,7 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses the rest of the line as non-empty text.
-    pub(super) fn text(&mut self) -> Result<String, ParseError> {
+    pub(in crate::command) fn text(&mut self) -> Result<String, ParseError> {
         let word = self.rest_of_line("text")?;
         if word.unquoted().is_empty() {
             return Err(self.error(&word, "the text cannot be empty, because it would match every result"));
@@ -84,7 +83,7 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses the argument of `expect`: an unquoted outcome, optionally preceded by `not`. Anything else is text.
-    pub(super) fn expectation(&mut self) -> Result<Expectation, ParseError> {
+    pub(in crate::command) fn expectation(&mut self) -> Result<Expectation, ParseError> {
         // A third word is enough to rule out both forms of an outcome.
         let words: Vec<_> = self.words.clone().take(3).collect();
         let all_bare = words.iter().all(Word::is_bare);
@@ -101,7 +100,7 @@ impl<'a> ArgumentReader<'a> {
         Ok(outcome.unwrap_or(Expectation::Text(text)))
     }
 
-    pub(super) fn file(&mut self) -> Result<PathBuf, ParseError> {
+    pub(in crate::command) fn file(&mut self) -> Result<PathBuf, ParseError> {
         let word = self.next_word("file")?;
         if word.unquoted().is_empty() {
             return Err(self.error(&word, "the file name is empty"));
@@ -110,33 +109,33 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses a file name, or returns `None` for an unquoted `off`.
-    pub(super) fn file_or_off(&mut self) -> Result<Option<PathBuf>, ParseError> {
+    pub(in crate::command) fn file_or_off(&mut self) -> Result<Option<PathBuf>, ParseError> {
         if self.eat_flag("off") { Ok(None) } else { self.file().map(Some) }
     }
 
     /// Parses the argument of `script`: a file name, or an unquoted `again` or `off`.
-    pub(super) fn script(&mut self) -> Result<ScriptCommand, ParseError> {
+    pub(in crate::command) fn script(&mut self) -> Result<ScriptCommand, ParseError> {
         if self.eat_flag("again") {
             return Ok(ScriptCommand::Restart);
         }
         Ok(self.file_or_off()?.map_or(ScriptCommand::Stop, ScriptCommand::Play))
     }
 
-    pub(super) fn optional_name(&mut self) -> Option<String> {
+    pub(in crate::command) fn optional_name(&mut self) -> Option<String> {
         self.words.next().map(|word| word.unquoted().to_owned())
     }
 
     /// Returns `true` if all arguments have been consumed.
-    pub(super) fn is_at_end(&self) -> bool {
+    pub(in crate::command) fn is_at_end(&self) -> bool {
         self.words.peek().is_none()
     }
 
-    pub(super) fn optional_duration(&mut self) -> Result<Option<Duration>, ParseError> {
+    pub(in crate::command) fn optional_duration(&mut self) -> Result<Option<Duration>, ParseError> {
         if self.is_at_end() { Ok(None) } else { self.duration().map(Some) }
     }
 
     /// Parses the name of a number that a quiz can ask for.
-    pub(super) fn variable(&mut self) -> Result<ScriptVariable, ParseError> {
+    pub(in crate::command) fn variable(&mut self) -> Result<ScriptVariable, ParseError> {
         let word = self.next_word("variable name")?;
         ScriptVariable::from_name(word.unquoted()).ok_or_else(|| {
             let names = ScriptVariable::ALL.map(ScriptVariable::word).join(", ");
@@ -145,7 +144,7 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses zero or more peers, up to the end of the line.
-    pub(super) fn peers(&mut self) -> Result<Vec<PeerId>, ParseError> {
+    pub(in crate::command) fn peers(&mut self) -> Result<Vec<PeerId>, ParseError> {
         let mut peers = Vec::new();
         while !self.is_at_end() {
             peers.push(self.peer()?);
@@ -153,17 +152,17 @@ impl<'a> ArgumentReader<'a> {
         Ok(peers)
     }
 
-    pub(super) fn optional_peer(&mut self) -> Result<Option<PeerId>, ParseError> {
+    pub(in crate::command) fn optional_peer(&mut self) -> Result<Option<PeerId>, ParseError> {
         if self.is_at_end() { Ok(None) } else { self.peer().map(Some) }
     }
 
     /// Parses `--last DUR`, if it is present.
-    pub(super) fn last_option(&mut self) -> Result<Option<Duration>, ParseError> {
+    pub(in crate::command) fn last_option(&mut self) -> Result<Option<Duration>, ParseError> {
         if self.eat_flag("--last") { self.duration().map(Some) } else { Ok(None) }
     }
 
     /// Parses an address of `peer`, and rejects one that contains the ID of a different peer.
-    pub(super) fn address_for(&mut self, peer: &PeerId) -> Result<Multiaddr, ParseError> {
+    pub(in crate::command) fn address_for(&mut self, peer: &PeerId) -> Result<Multiaddr, ParseError> {
         let word = self.next_word("multiaddr")?;
         let Some(address) = name::parse_typed_address(word.unquoted()) else {
             return Err(self.error(&word, invalid_address_message(word.unquoted(), "is not")));
@@ -177,12 +176,12 @@ impl<'a> ArgumentReader<'a> {
         Ok(address)
     }
 
-    pub(super) fn mode(&mut self) -> Result<ModeChoice, ParseError> {
+    pub(in crate::command) fn mode(&mut self) -> Result<ModeChoice, ParseError> {
         let word = self.next_word("mode")?;
         word.unquoted().parse().map_err(|_| self.invalid(&word, "is not a valid mode; use server, client or auto"))
     }
 
-    pub(super) fn on_or_off(&mut self) -> Result<bool, ParseError> {
+    pub(in crate::command) fn on_or_off(&mut self) -> Result<bool, ParseError> {
         let word = self.next_word("`on` or `off`")?;
         match word.unquoted().to_ascii_lowercase().as_str() {
             "on" => Ok(true),
@@ -191,7 +190,7 @@ impl<'a> ArgumentReader<'a> {
         }
     }
 
-    pub(super) fn quorum(&mut self) -> Result<Quorum, ParseError> {
+    pub(in crate::command) fn quorum(&mut self) -> Result<Quorum, ParseError> {
         let word = self.next_word("quorum")?;
         match word.unquoted().to_ascii_lowercase().as_str() {
             "one" => Ok(Quorum::One),
@@ -208,7 +207,7 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses a positive count, if an argument is left. `unit` names what is counted in the error message.
-    pub(super) fn optional_count(&mut self, unit: &str) -> Result<Option<usize>, ParseError> {
+    pub(in crate::command) fn optional_count(&mut self, unit: &str) -> Result<Option<usize>, ParseError> {
         let Some(word) = self.words.next() else { return Ok(None) };
         match word.unquoted().parse() {
             Ok(count @ 1..) => Ok(Some(count)),
@@ -217,7 +216,7 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Consumes the next word and returns `true` if it matches `flag`, ignoring case.
-    pub(super) fn eat_flag(&mut self, flag: &str) -> bool {
+    pub(in crate::command) fn eat_flag(&mut self, flag: &str) -> bool {
         let is_match = self.words.peek().is_some_and(|word| matches_flag(&word, flag));
         if is_match {
             self.words.next();
@@ -226,12 +225,12 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Like [`Self::eat_flag`], but requires the exact spelling, so that all other spellings remain usable as keys.
-    pub(super) fn eat_exact_flag(&mut self, flag: &str) -> bool {
+    pub(in crate::command) fn eat_exact_flag(&mut self, flag: &str) -> bool {
         self.words.peek().is_some_and(|word| word.raw == flag) && self.eat_flag(flag)
     }
 
     /// Parses a key, unless the line ends or a comment starts here.
-    pub(super) fn optional_key(&mut self) -> Result<Option<Key>, ParseError> {
+    pub(in crate::command) fn optional_key(&mut self) -> Result<Option<Key>, ParseError> {
         match self.words.peek() {
             Some(word) if word.raw != "#" => self.key_or_peer().map(Some),
             _ => Ok(None),
@@ -239,7 +238,7 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses a selector that matches exactly one demo node.
-    pub(super) fn node(&mut self) -> Result<NodeSelector, ParseError> {
+    pub(in crate::command) fn node(&mut self) -> Result<NodeSelector, ParseError> {
         let word = self.next_word("node")?;
         let selector = self.parse_selector(&word)?;
         if selector.is_percentage() {
@@ -252,7 +251,7 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses one or more demo node selectors, up to the end of the line.
-    pub(super) fn nodes(&mut self) -> Result<Vec<NodeSelector>, ParseError> {
+    pub(in crate::command) fn nodes(&mut self) -> Result<Vec<NodeSelector>, ParseError> {
         let mut selectors = Vec::new();
         loop {
             let word = self.next_word("node")?;
@@ -325,7 +324,7 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses a churn rate in nodes per minute, or returns `None` for `off` and `0`.
-    pub(super) fn churn_rate(&mut self) -> Result<Option<u32>, ParseError> {
+    pub(in crate::command) fn churn_rate(&mut self) -> Result<Option<u32>, ParseError> {
         let word = self.next_word("rate")?;
         let text = word.unquoted();
         if text == "0" || text.eq_ignore_ascii_case("off") {
@@ -342,7 +341,7 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses a duration of at most [`MAX_DURATION`]. Only `0` may be written without a unit.
-    pub(super) fn duration(&mut self) -> Result<Duration, ParseError> {
+    pub(in crate::command) fn duration(&mut self) -> Result<Duration, ParseError> {
         let word = self.next_word("duration")?;
         match humantime::parse_duration(word.unquoted()) {
             Ok(duration) if duration <= MAX_DURATION => Ok(duration),
@@ -353,7 +352,7 @@ impl<'a> ArgumentReader<'a> {
 
     /// Parses a position in a recording: an absolute time (`1:30`), a percentage (`50%`), a step back (`-5s`), a time
     /// of day (`at 14:05`), or `now`.
-    pub(super) fn jump_target(&mut self) -> Result<JumpTarget, ParseError> {
+    pub(in crate::command) fn jump_target(&mut self) -> Result<JumpTarget, ParseError> {
         if self.words.peek().is_some_and(|word| word.unquoted().ends_with('%')) {
             return self.percent().map(JumpTarget::Percent);
         }
@@ -381,14 +380,14 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses a playback speed, and returns it as an exponent of two.
-    pub(super) fn speed(&mut self) -> Result<i32, ParseError> {
+    pub(in crate::command) fn speed(&mut self) -> Result<i32, ParseError> {
         let word = self.next_word("speed")?;
         parse_speed(word.unquoted())
             .ok_or_else(|| self.invalid(&word, "is not a valid speed; use 1/8, 1/4, 1/2, 1, 2, 4, 8, 16, 32 or 64"))
     }
 
     /// Parses a percentage. The percent sign is optional.
-    pub(super) fn percent(&mut self) -> Result<u8, ParseError> {
+    pub(in crate::command) fn percent(&mut self) -> Result<u8, ParseError> {
         let word = self.next_word("percentage")?;
         match word.unquoted().trim_end_matches('%').parse() {
             Ok(percent @ 0..=100) => Ok(percent),
@@ -397,34 +396,12 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses a percentage, treating `off` as 0.
-    pub(super) fn percent_or_off(&mut self) -> Result<u8, ParseError> {
+    pub(in crate::command) fn percent_or_off(&mut self) -> Result<u8, ParseError> {
         if self.eat_flag("off") { Ok(0) } else { self.percent() }
     }
 
-    /// Parses the optional topic of `help`: a command, or a glossary term of one or more words.
-    pub(super) fn help_topic(&mut self) -> Result<Option<String>, ParseError> {
-        let Some(first) = self.words.next() else { return Ok(None) };
-        if let Some(spec) = spec::find(first.unquoted()) {
-            return Ok(Some(spec.name.to_owned()));
-        }
-
-        let mut term = first.unquoted().to_owned();
-        for word in &mut self.words {
-            term.push(' ');
-            term.push_str(word.unquoted());
-        }
-
-        // A term that is only mentioned somewhere is rejected if it looks like a mistyped command.
-        let is_mentioned = !glossary::search(&term).is_empty() || spec::commands_mentioning(&term).next().is_some();
-        if glossary::has_term(&term) || is_function_key(&term) || (is_mentioned && spec::suggest(&term).is_none()) {
-            Ok(Some(term))
-        } else {
-            Err(ParseError::unknown_command(first.unquoted(), first.span.clone()))
-        }
-    }
-
     /// Returns an error if any argument is left.
-    pub(super) fn expect_end(&mut self) -> Result<(), ParseError> {
+    pub(in crate::command) fn expect_end(&mut self) -> Result<(), ParseError> {
         match self.words.next() {
             Some(word) => Err(self.unexpected(&word)),
             None => Ok(()),
@@ -554,9 +531,4 @@ pub fn parse_node_index(name: &str) -> Option<NodeIndex> {
         return None;
     }
     digits.parse().ok().map(NodeIndex)
-}
-
-/// Returns whether a help topic names a function key. The user interface explains those.
-fn is_function_key(topic: &str) -> bool {
-    matches!(topic.as_bytes(), [b'f' | b'F', b'2'..=b'8'])
 }
