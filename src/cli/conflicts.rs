@@ -1,9 +1,6 @@
 //! Detects combinations of arguments that cannot work, and explains them.
 
-use std::{
-    net::{IpAddr, Ipv4Addr, UdpSocket},
-    path::Path,
-};
+use std::{net::IpAddr, path::Path};
 
 use libp2p::multiaddr::Protocol;
 
@@ -292,18 +289,6 @@ fn find_run_conflict(run: &Run) -> Option<&'static str> {
         return Some("--seed, --latency, --join, --plain and --tcp only apply to a demo network; add --demo");
     }
     None
-}
-
-/// Returns the source address that this machine uses for packets to other networks, or `None` if it has no route.
-///
-/// Connecting a UDP socket selects that address without sending anything.
-fn default_route_ip() -> Option<IpAddr> {
-    // RFC 5737 reserves this address for documentation.
-    let remote = (Ipv4Addr::new(192, 0, 2, 1), 9);
-
-    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
-    socket.connect(remote).ok()?;
-    Some(socket.local_addr().ok()?.ip())
 }
 
 fn is_memory_address(address: &Multiaddr) -> bool {

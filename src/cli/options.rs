@@ -1,13 +1,17 @@
 //! The options for a node or a demo network, and their conversion into a session configuration.
 
 use std::{
-    net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
     path::PathBuf,
     sync::Arc,
     time::Duration,
 };
 
-use clap::{Args, CommandFactory as _, builder::PossibleValuesParser, error::ErrorKind};
+use clap::{
+    Args, CommandFactory as _,
+    builder::{PossibleValuesParser, TypedValueParser},
+    error::ErrorKind,
+};
 use libp2p::{identity::Keypair, multiaddr::Protocol};
 use parking_lot::Mutex;
 
@@ -478,4 +482,16 @@ pub(super) fn parse_static_addresses(addresses: &[&'static str]) -> Vec<Multiadd
 /// Returns this machine's address as other machines on the local network see it, or `None` if it has none.
 pub(super) fn local_ip() -> Option<IpAddr> {
     lan_address(default_route_ip())
+}
+
+/// Returns the source address that this machine uses for packets to other networks, or `None` if it has no route.
+///
+/// Connecting a UDP socket selects that address without sending anything.
+fn default_route_ip() -> Option<IpAddr> {
+    // RFC 5737 reserves this address for documentation.
+    let remote = (Ipv4Addr::new(192, 0, 2, 1), 9);
+
+    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
+    socket.connect(remote).ok()?;
+    Some(socket.local_addr().ok()?.ip())
 }

@@ -1,7 +1,5 @@
 //! The limits and reserved names that variables have to respect.
 
-use std::io::IsTerminal as _;
-
 /// Limit on the combinations. With the default of 20 runs each, this many already take hours.
 pub(super) const MAX_COMBINATIONS: usize = 1_000;
 

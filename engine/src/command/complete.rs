@@ -7,11 +7,10 @@ use super::{
     format::format_lookup_target,
     format_key, parse_node_index,
     pasted::{command_span, command_words},
-    spec,
-    table::COMMANDS,
+    table::{self, COMMANDS},
     words::{QuoteError, Word, Words},
 };
-use crate::{command::table::find, dht::Key};
+use crate::dht::Key;
 
 /// Limit on the number of candidates. It is more than fit on a line, so the user sees that more must be typed.
 const MAX_CANDIDATES: usize = 100;
@@ -139,7 +138,7 @@ impl WordAtCursor {
     /// These are all options if the word starts with a dash, and otherwise at most one positional argument.
     fn expected_arguments(&self, line: &str) -> Vec<&'static str> {
         let mut words = command_words(line);
-        let Some(spec) = words.next().and_then(|name| spec::find(name.raw)) else { return Vec::new() };
+        let Some(spec) = words.next().and_then(|name| table::find(name.raw)) else { return Vec::new() };
         let Some(preceding_arguments) = self.index.checked_sub(1) else { return Vec::new() };
 
         let syntax = spec.arguments.split_whitespace();

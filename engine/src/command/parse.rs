@@ -13,7 +13,6 @@ use super::{
 };
 use crate::{
     command::{CommandSpec, pasted::command_words},
-    dht::{Key, PeerId},
     format::sanitize_input,
 };
 
@@ -502,6 +501,42 @@ mod tests {
 
         for name in ["", "n", "7", "N7", "n+7", "n-7", "n7a", "nXTN", "n99999999999999999999999"] {
             assert_eq!(parse_node_index(name), None, "{name}");
+        }
+    }
+
+    #[test]
+    fn warns_about_option_after_key() {
+        let warning = free_text_warning("put a --region b").expect("a warning");
+        assert!(warning.contains("before the key"), "{warning}");
+
+        assert_eq!(free_text_warning("put --region a b"), None);
+        assert_eq!(free_text_warning("put a '--region b'"), None);
+    }
+
+    #[test]
+    fn warns_about_comment_or_command_in_value() {
+        for (line, suspect) in [
+            ("put greeting hello # stores it", "# stores it"),
+            ("put a b; get a", "get a"),
+            ("put a b && get a", "get a"),
+            ("$ put a b;get a", "get a"),
+            ("expect ok # it is there", "# it is there"),
+        ] {
+            let warning = free_text_warning(line).expect(line);
+            assert!(warning.contains(&format!(": `{suspect}` is treated as part")), "{line}: {warning}");
+        }
+
+        for line in [
+            "put a b",
+            "put a \"b # c\"",
+            "put tweet I like #libp2p",
+            "put css a{color:red; top:0}",
+            "get #",
+            "put a",
+            "put a R&D",
+            "put a b;",
+        ] {
+            assert_eq!(free_text_warning(line), None, "{line}");
         }
     }
 }

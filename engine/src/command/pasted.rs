@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use super::{parse::free_text_warning, words::Words};
+use super::words::Words;
 
 /// The markers that open and close a Markdown code block.
 const CODE_FENCES: [&str; 2] = ["```", "~~~"];
@@ -69,15 +69,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn warns_about_option_after_key() {
-        let warning = free_text_warning("put a --region b").expect("a warning");
-        assert!(warning.contains("before the key"), "{warning}");
-
-        assert_eq!(free_text_warning("put --region a b"), None);
-        assert_eq!(free_text_warning("put a '--region b'"), None);
-    }
-
-    #[test]
     fn decorations_are_stripped() {
         for line in [
             "put a b",
@@ -109,33 +100,6 @@ mod tests {
 
         for line in ["get a", "`get a`", "```get a```", "$ get a"] {
             assert!(has_command(line), "{line}");
-        }
-    }
-
-    #[test]
-    fn warns_about_comment_or_command_in_value() {
-        for (line, suspect) in [
-            ("put greeting hello # stores it", "# stores it"),
-            ("put a b; get a", "get a"),
-            ("put a b && get a", "get a"),
-            ("$ put a b;get a", "get a"),
-            ("expect ok # it is there", "# it is there"),
-        ] {
-            let warning = free_text_warning(line).expect(line);
-            assert!(warning.contains(&format!(": `{suspect}` is treated as part")), "{line}: {warning}");
-        }
-
-        for line in [
-            "put a b",
-            "put a \"b # c\"",
-            "put tweet I like #libp2p",
-            "put css a{color:red; top:0}",
-            "get #",
-            "put a",
-            "put a R&D",
-            "put a b;",
-        ] {
-            assert_eq!(free_text_warning(line), None, "{line}");
         }
     }
 }

@@ -4,7 +4,7 @@ pub(super) mod arguments;
 
 use std::{fmt, iter};
 
-use super::{Command, NameMatch, ParseError, parse, table::COMMANDS};
+use super::{Command, ParseError};
 use arguments::ArgumentReader;
 
 type ArgumentParser = fn(&mut ArgumentReader<'_>) -> Result<Command, ParseError>;

@@ -16,7 +16,7 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 use crate::{
     command::{
         CommandSpec, Expectation, Interpretation, JumpTarget, KeySelector, ModeChoice, NameMatch, NodeSelector,
-        ParseError, ScriptCommand, ScriptVariable, spec,
+        ParseError, ScriptCommand, ScriptVariable,
         words::{QuoteError, Word, Words, option_name},
     },
     dht::{Key, Multiaddr, PeerId, name, peer_id_from_address},
