@@ -7,14 +7,15 @@
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
-#[path = "../tests/suite/common/memory.rs"]
-mod memory;
+#[path = "../tests/suite"]
+mod suite {
+    pub(crate) mod common;
+}
 
 use std::{
     fs::File,
     io::{self, BufWriter, Write as _},
     path::Path,
-    process::Command,
     time::Instant,
 };
 
@@ -29,7 +30,7 @@ use kadscope_engine::{
     },
     replay::ReplayModel,
 };
-use memory::resident_memory_kb;
+use suite::common::{memory::resident_memory_kb, process::kadscope};
 
 /// The number of events in the recording.
 const EVENT_COUNT: u64 = 1_000_000;
@@ -105,7 +106,7 @@ fn measure_check(path: &Path) {
 
 /// Runs kadscope with a mix of queries, and records its events to `path`.
 fn record_session(path: &Path) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
+    let mut command = kadscope();
     command.args(["run", "--demo", "1000", "--json", "--seed", "7"]);
     for index in 0..30 {
         command.args(["-c", &format!("put k{index} value {index}")]);

@@ -5,7 +5,7 @@ use std::{
     io::{BufRead as _, BufReader},
     net::TcpStream,
     os::unix::net::UnixStream,
-    process::{Command, Stdio},
+    process::Stdio,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering::Relaxed},
@@ -18,8 +18,10 @@ use futures::{StreamExt as _, stream};
 
 use crate::suite::common::{
     memory::process_resident_memory_kb,
+    process::kadscope,
     reserve_port,
     scripted::{FIND_NODE, KEY_FIELD, ScriptedClient, encode_field, encode_message},
+    wait::wait_until,
 };
 
 /// The number of requests that are sent if no argument is given.
@@ -44,16 +46,14 @@ pub(crate) async fn run() {
     let (_reservation, port) = reserve_port();
     let address = format!("/ip4/127.0.0.1/tcp/{port}");
 
-    let mut server = Command::new(env!("CARGO_BIN_EXE_kadscope"))
-        .env("KADSCOPE_CONFIG", "")
+    let mut server = kadscope()
         .args(["serve", "--no-mdns", "--listen", &address, "--socket"])
         .arg(&socket_path)
         .stderr(Stdio::null())
         .spawn()
         .expect("failed to start the process");
-    while fs::metadata(&socket_path).is_err() || TcpStream::connect(("127.0.0.1", port)).is_err() {
-        thread::sleep(Duration::from_millis(10));
-    }
+    let is_listening = || fs::metadata(&socket_path).is_ok() && TcpStream::connect(("127.0.0.1", port)).is_ok();
+    wait_until(is_listening, || "the server did not start".to_owned());
 
     let stats = Arc::new(ViewerStats::default());
     let viewer = UnixStream::connect(&socket_path).expect("failed to attach to the server");

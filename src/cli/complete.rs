@@ -49,7 +49,7 @@ struct ScriptPatch {
 
 /// Prints completions and exits the process if a shell has requested them. Otherwise, this does nothing.
 pub fn complete() {
-    CompleteEnv::with_factory(command_with_completers).var(COMPLETE_ENV_VAR).complete();
+    CompleteEnv::with_factory(|| command_with_completers(load_config)).var(COMPLETE_ENV_VAR).complete();
 }
 
 /// Returns the script that registers kadscope's completions with `shell`.
@@ -76,7 +76,9 @@ pub(super) fn registration_script(shell: Shell) -> String {
     script
 }
 
-fn command_with_completers() -> Command {
+/// Returns the command line's definition with completers. `config` is called only to complete a theme or a network.
+fn command_with_completers(config: fn() -> ConfigFile) -> Command {
+    let add_completer = |arg| add_completer(arg, config);
     Arguments::command().mut_args(add_completer).mut_subcommands(|command| command.mut_args(add_completer))
 }
 
@@ -84,18 +86,20 @@ fn command_with_completers() -> Command {
 ///
 /// The remaining arguments take numbers and durations, which cannot be completed, or files, which clap completes
 /// itself.
-fn add_completer(arg: Arg) -> Arg {
-    let completer: fn(&OsStr) -> Vec<CompletionCandidate> = match arg.get_id().as_str() {
-        "theme" => |prefix| matching_names(prefix, load_config().themes.names()),
-        "network" => |prefix| matching_names(prefix, load_config().networks.into_iter().map(|network| network.name)),
-        "lesson" => complete_lesson,
-        "command" if arg.get_short().is_some() => complete_command,
-        "protocol" => |prefix| matching_names(prefix, [PROTOCOL]),
-        "peer" | "bootstrap" | "address" => complete_peer_file,
-        "listen" => |prefix| matching_names(prefix, LISTEN_EXAMPLES),
+fn add_completer(arg: Arg, config: fn() -> ConfigFile) -> Arg {
+    let completer = match arg.get_id().as_str() {
+        "theme" => ArgValueCompleter::new(move |prefix: &OsStr| matching_names(prefix, config().themes.names())),
+        "network" => ArgValueCompleter::new(move |prefix: &OsStr| {
+            matching_names(prefix, config().networks.into_iter().map(|network| network.name))
+        }),
+        "lesson" => ArgValueCompleter::new(complete_lesson),
+        "command" if arg.get_short().is_some() => ArgValueCompleter::new(complete_command),
+        "protocol" => ArgValueCompleter::new(|prefix: &OsStr| matching_names(prefix, [PROTOCOL])),
+        "peer" | "bootstrap" | "address" => ArgValueCompleter::new(complete_peer_file),
+        "listen" => ArgValueCompleter::new(|prefix: &OsStr| matching_names(prefix, LISTEN_EXAMPLES)),
         _ => return arg,
     };
-    arg.add(ArgValueCompleter::new(completer))
+    arg.add(completer)
 }
 
 /// Loads the default configuration file. Falls back to the default settings if the file is invalid.
@@ -146,8 +150,9 @@ mod tests {
     fn completions(args: &[&str]) -> Vec<String> {
         let args: Vec<_> = ["kadscope"].iter().chain(args).map(OsString::from).collect();
         let last_index = args.len() - 1;
-        let candidates = clap_complete::engine::complete(&mut command_with_completers(), args, last_index, None)
-            .expect("completion should succeed");
+        let mut command = command_with_completers(ConfigFile::default);
+        let candidates =
+            clap_complete::engine::complete(&mut command, args, last_index, None).expect("completion should succeed");
         candidates.iter().map(|candidate| candidate.get_value().to_string_lossy().into_owned()).collect()
     }
 

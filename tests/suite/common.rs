@@ -6,11 +6,16 @@ pub(crate) mod assertions;
 pub(crate) mod churn;
 #[path = "../../engine/src/recording/line/tests/random.rs"]
 pub(crate) mod events;
+#[cfg(unix)]
+pub(crate) mod files;
+pub(crate) mod lecture;
 pub(crate) mod memory;
 pub(crate) mod process;
 pub(crate) mod scripted;
 pub(crate) mod static_network;
+#[cfg(unix)]
 pub(crate) mod terminal;
+pub(crate) mod wait;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -33,6 +38,7 @@ use kadscope_engine::{
 };
 use libp2p::identity::Keypair;
 use socket2::{Domain, Socket, Type};
+use tempfile::TempDir;
 use tokio::{
     sync::{mpsc, watch},
     time::{timeout, timeout_at},
@@ -46,6 +52,10 @@ const INBOX_CAPACITY: usize = 16;
 
 pub(crate) fn key(text: &str) -> Key {
     Key::new(text)
+}
+
+pub(crate) fn temp_dir() -> TempDir {
+    tempfile::tempdir().expect("failed to create a temporary folder")
 }
 
 /// Returns this operating system's error message for a missing file.

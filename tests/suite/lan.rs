@@ -26,20 +26,16 @@ mod vpn;
 use std::{env, path::Path};
 
 use libp2p::PeerId;
-use net::{HELPER_ENV_VAR, KADSCOPE_BIN, Lan, LineProcess};
-use portable_pty::CommandBuilder;
+use net::{HELPER_ENV_VAR, Lan, LineProcess};
 
-use crate::common::terminal::Terminal;
+use crate::common::{
+    process::KADSCOPE_BIN,
+    terminal::{Terminal, pty_size},
+};
 
 /// Starts kadscope on a host, in a pseudo-terminal.
 fn start_tui(lan: &Lan, host: usize, arguments: &[&str]) -> Terminal {
-    let mut command = CommandBuilder::new("ip");
-    command.args(["netns", "exec", lan.namespace(host), KADSCOPE_BIN]);
-    command.args(arguments);
-    command.env("TERM", "xterm-256color");
-    command.env("KADSCOPE_HISTORY", "");
-    command.env("KADSCOPE_CONFIG", "");
-    Terminal::start(command, 140, 40)
+    Terminal::spawn(lan.kadscope_command(host).args(arguments), pty_size(40, 140))
 }
 
 /// Creates a network with hosts at 10.99.0.1, 10.99.0.2 and so on. Returns `None` if the test must be skipped.
@@ -56,7 +52,7 @@ fn machine_joins_demo_network_by_mdns() {
     let mut student = start_tui(&lan, 2, &[]);
     teacher.wait_for("seeded keys: anyone can derive them");
     student.wait_for("1 by mDNS");
-    student.wait_until("a peer in its table", |screen| {
+    student.wait_for_screen("a peer in its table", |screen| {
         screen.contains("Routing table · ") && !screen.contains("Routing table · 0 peers")
     });
 

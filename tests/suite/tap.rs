@@ -25,7 +25,8 @@ use kadscope_engine::{
 };
 use libp2p::{PeerId, kad::RecordKey};
 
-use support::{Program, greeting_key, parse_event, read_recording, temp_dir};
+use crate::common::temp_dir;
+use support::{Program, greeting_key, parse_event, read_recording};
 #[cfg(unix)]
 use viewer::attach;
 
@@ -164,7 +165,7 @@ async fn viewer_shows_lookup_live_from_socket_and_from_file() {
     }
     for viewer in [&socket_viewer, &file_viewer] {
         viewer.wait_for("put answer: acknowledged by ");
-        viewer.wait_until("two answered requests", |screen| screen.matches("││ ● ").count() == 2);
+        viewer.wait_for_screen("two answered requests", |screen| screen.matches("││ ● ").count() == 2);
         // The quorum is one, so the second acknowledgment may arrive too late to be shown.
         viewer.wait_for("■ has it");
     }

@@ -11,7 +11,7 @@ use std::{
     fs,
     io::{self, Write},
     path::{MAIN_SEPARATOR, PathBuf},
-    process::{Command, Output, Stdio},
+    process::{Output, Stdio},
 };
 
 use flate2::{Compression, write::GzEncoder};
@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_starts_with},
     file_not_found_message, fixed_peer_id,
-    process::{KADSCOPE_BIN, stderr_text, stdout_text},
+    process::{kadscope, stderr_text, stdout_text},
 };
 
 const LOOKUP_KEY: &str = "moby-dick";
@@ -491,7 +491,7 @@ fn closed_output_does_not_change_the_outcome() {
 
 /// Runs `kadscope check FILE` as a child process, with the given standard input.
 fn run_check_command(file: &str, stdin: &[u8]) -> Output {
-    let mut child = Command::new(KADSCOPE_BIN)
+    let mut child = kadscope()
         .args(["check", file])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

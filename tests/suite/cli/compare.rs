@@ -4,7 +4,7 @@ mod plot;
 mod selectors;
 mod vary;
 
-use std::{fs, process::Command};
+use std::fs;
 
 use kadscope_engine::state::{Lookup, demo::LifecycleState};
 use serde_json::Value;
@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
-    process::{KADSCOPE_BIN, command_args, stderr_text, stdout_text},
+    process::{command_args, kadscope, stderr_text, stdout_text},
 };
 
 #[derive(Debug)]
@@ -24,12 +24,8 @@ struct RunOutput {
 
 /// Runs kadscope with space-separated arguments, followed by the given commands.
 fn run_kadscope(args: &str, commands: &[impl AsRef<str>]) -> RunOutput {
-    let output = Command::new(KADSCOPE_BIN)
-        .args(args.split(' '))
-        .args(command_args(commands))
-        .env("KADSCOPE_CONFIG", "")
-        .output()
-        .expect("failed to run kadscope");
+    let output =
+        kadscope().args(args.split(' ')).args(command_args(commands)).output().expect("failed to run kadscope");
     RunOutput { exit_code: output.status.code(), stdout: stdout_text(&output), stderr: stderr_text(&output) }
 }
 
@@ -258,19 +254,13 @@ fn parallel_lookups_of_region_put_count_once_toward_time_and_rounds() {
 #[cfg(unix)]
 #[test]
 fn terminal_shows_progress_and_prints_results_after_ctrl_c() {
-    use crate::common::terminal::Terminal;
+    use crate::common::terminal::{Terminal, key::CTRL_C, pty_size};
 
-    const CTRL_C: &str = "\x03";
+    let arguments = ["compare", "--demo", "5", "--runs", "1000", "-c", "closest {word}"];
+    let mut terminal = Terminal::spawn(kadscope().args(arguments).env("TERM", "xterm"), pty_size(24, 100));
+    terminal.wait_for_screen("progress", |screen| screen.contains(" of 1000 runs") && !screen.contains("] 0 of"));
 
-    let mut command = portable_pty::CommandBuilder::new(KADSCOPE_BIN);
-    command.args(["compare", "--demo", "5", "--runs", "1000", "-c", "closest {word}"]);
-    command.env("KADSCOPE_CONFIG", "");
-    command.env("LC_ALL", "C.UTF-8");
-    command.env("TERM", "xterm");
-    let mut terminal = Terminal::start(command, 100, 24);
-    terminal.wait_until("progress", |screen| screen.contains(" of 1000 runs") && !screen.contains("] 0 of"));
-
-    terminal.press(CTRL_C);
+    terminal.type_keys(CTRL_C);
 
     terminal.wait_for("95% CI");
     terminal.wait_for("■■■■■■■■■■■■■■■■■■■■");

@@ -10,7 +10,7 @@ use std::{
         fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _, chown, symlink},
         process::CommandExt as _,
     },
-    path::{Path, PathBuf},
+    path::Path,
     process::{Command, Output, Stdio},
     thread,
 };
@@ -19,35 +19,13 @@ use kadscope_engine::files::{self, DEFAULT_FILE_MODE, WRITE_TIMEOUT};
 
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_starts_with},
-    process::{KADSCOPE_BIN, combined_output, command_args},
+    files::{create_named_pipe, create_null_device},
+    process::{KADSCOPE_BIN, clean_command, combined_output, command_args, kadscope},
     report_skipped,
 };
 
 /// The user and group ID of `nobody`.
 const NOBODY_ID: u32 = 65_534;
-
-/// Creates a device like `/dev/null` in `dir`. If that is not permitted, reports the test as skipped and returns
-/// `None`.
-pub(crate) fn create_null_device(dir: &Path) -> Option<PathBuf> {
-    let path = dir.join("null");
-    let mknod = Command::new("mknod").arg(&path).args(["c", "1", "3"]).output();
-    let was_created = mknod.is_ok_and(|output| output.status.success());
-
-    if was_created && fs::write(&path, "").is_ok() {
-        Some(path)
-    } else {
-        report_skipped("creating a device needs root");
-        None
-    }
-}
-
-/// Creates a named pipe in `dir`.
-pub(crate) fn create_named_pipe(dir: &Path) -> PathBuf {
-    let path = dir.join("pipe");
-    let status = Command::new("mkfifo").arg(&path).status().expect("failed to run mkfifo");
-    assert!(status.success(), "mkfifo: {status}");
-    path
-}
 
 fn sorted_file_names(dir: &Path) -> Vec<String> {
     let entries = fs::read_dir(dir).expect("failed to list the directory");
@@ -67,7 +45,7 @@ fn set_mode(path: &Path, mode: u32) {
 }
 
 fn kadscope_command(args: &[&str], commands: &[&str]) -> Command {
-    let mut command = Command::new(KADSCOPE_BIN);
+    let mut command = kadscope();
     command.arg("run").args(args).args(command_args(commands)).stdin(Stdio::null());
     command
 }
@@ -221,7 +199,7 @@ fn full_disk_leaves_old_contents_intact() {
         "$0" run --demo 30 -c 'put a b' -c 'export now.json'
         cat now.json now.txt; ls -A"#;
 
-    let output = match Command::new("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).output()
+    let output = match clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).output()
     {
         Ok(output) if output.status.success() => combined_output(&output),
         failure => {
@@ -243,7 +221,7 @@ fn process_killed_while_writing_leaves_old_contents_intact() {
     // The kernel kills a process that exceeds its file size limit.
     let script =
         format!("ulimit -c 0; ulimit -f 8; exec \"$0\" run --demo 30 -c 'put a b' -c 'export {}'", path.display());
-    let output = Command::new("sh").args(["-c", &script, KADSCOPE_BIN]).output().expect("failed to run sh");
+    let output = clean_command("sh").args(["-c", &script, KADSCOPE_BIN]).output().expect("failed to run sh");
 
     assert_eq!(output.status.code(), None, "a signal should have killed the process: {}", combined_output(&output));
     assert_eq!(read_file(&path), "old");
@@ -309,12 +287,8 @@ fn failure_to_write_stdout_is_reported() {
     ] {
         let full_device = fs::OpenOptions::new().write(true).open("/dev/full").expect("failed to open /dev/full");
 
-        let output = Command::new(KADSCOPE_BIN)
-            .args(args)
-            .stdin(Stdio::null())
-            .stdout(full_device)
-            .output()
-            .expect("failed to run kadscope");
+        let output =
+            kadscope().args(args).stdin(Stdio::null()).stdout(full_device).output().expect("failed to run kadscope");
 
         assert_eq!(output.status.code(), Some(1), "{args:?}");
         let expected = "kadscope: cannot write to standard output: No space left on device\n";

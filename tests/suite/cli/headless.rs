@@ -7,8 +7,7 @@ use std::{
     fs,
     io::{BufRead as _, BufReader, Lines, Read as _, Write as _},
     process::{Child, ChildStdout, Command, Output, Stdio},
-    thread,
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, SystemTime},
 };
 
 use kadscope_engine::recording::line::{DecodedLine, decode_line};
@@ -17,16 +16,19 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::common::{
-    TEST_TIMEOUT,
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
     bind_refusing_port,
-    process::{KADSCOPE_BIN, command_args, stderr_text, stdout_text},
+    process::{command_args, kadscope, stderr_text, stdout_text, wait_for_exit},
     reserve_port,
+};
+#[cfg(unix)]
+use crate::common::{
+    process::{KADSCOPE_BIN, clean_command, send_signal, try_send_signal},
+    wait::wait_until,
 };
 
 /// Arguments that keep a real node off the local network.
 const LOOPBACK_ARGS: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
-const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Returns [`LOOPBACK_ARGS`] followed by `args`.
 fn loopback_args<'a>(args: &[&'a str]) -> Vec<&'a str> {
@@ -35,9 +37,7 @@ fn loopback_args<'a>(args: &[&'a str]) -> Vec<&'a str> {
 
 /// Builds `kadscope run ARGS -c COMMAND...`, with no input and with both outputs piped.
 fn kadscope_command(args: &[&str], commands: &[&str]) -> Command {
-    let mut command = Command::new(KADSCOPE_BIN);
-    // Ignore the configuration file of whoever runs the tests.
-    command.env("KADSCOPE_CONFIG", "");
+    let mut command = kadscope();
     command.arg("run").args(args).args(command_args(commands));
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
@@ -64,28 +64,6 @@ fn result_lines(output: &Output) -> Vec<String> {
 #[track_caller]
 fn assert_exit_code(output: &Output, expected: i32) {
     assert_eq!(output.status.code(), Some(expected), "{output:?}");
-}
-
-/// Waits for a process to exit, and returns its exit code. Kills it and panics after [`TEST_TIMEOUT`].
-fn wait_for_exit(child: &mut Child) -> Option<i32> {
-    let start = Instant::now();
-    loop {
-        if let Some(status) = child.try_wait().expect("failed to get the process status") {
-            return status.code();
-        }
-        if start.elapsed() > TEST_TIMEOUT {
-            let _ = child.kill();
-            panic!("timed out waiting for the process to exit");
-        }
-        thread::sleep(EXIT_POLL_INTERVAL);
-    }
-}
-
-/// Sends a signal such as `TERM` to a child process. Returns whether it was delivered.
-#[cfg(unix)]
-fn send_signal(child: &Child, signal: &str) -> bool {
-    let status = Command::new("kill").arg(format!("-{signal}")).arg(child.id().to_string()).status();
-    status.expect("failed to run kill").success()
 }
 
 #[cfg(unix)]
@@ -165,7 +143,7 @@ impl InteractiveProcess {
     /// Ends the input, and returns the exit code.
     fn finish(mut self) -> Option<i32> {
         self.close_stdin();
-        wait_for_exit(&mut self.child)
+        wait_for_exit(&mut self.child).code()
     }
 }
 
@@ -443,7 +421,7 @@ fn ready_waits_for_peer_that_starts_later() {
 
     let server = InteractiveProcess::start(&["--no-mdns", "--listen", &address]);
 
-    assert_eq!(wait_for_exit(&mut client), Some(0), "the client should find the server and store the value");
+    assert_eq!(wait_for_exit(&mut client).code(), Some(0), "the client should find the server and store the value");
     assert_eq!(server.finish(), Some(0));
 }
 
@@ -505,9 +483,9 @@ fn sigterm_stops_script_cleanly() {
     process.send_line("put a b");
     process.read_line();
 
-    assert!(send_signal(&process.child, "TERM"));
+    send_signal(process.child.id(), "TERM");
 
-    assert_eq!(wait_for_exit(&mut process.child), Some(128 + 15));
+    assert_eq!(wait_for_exit(&mut process.child).code(), Some(128 + 15));
     assert_eq!(read_stderr(&mut process.child), "kadscope: stopped by SIGTERM\n");
 }
 
@@ -520,7 +498,7 @@ fn closed_stdout_stops_script_cleanly() {
 
     drop(stdout);
 
-    let exit_code = wait_for_exit(&mut child);
+    let exit_code = wait_for_exit(&mut child).code();
     assert!(matches!(exit_code, Some(0 | 1)), "{exit_code:?}");
 }
 
@@ -533,7 +511,7 @@ fn unread_output_does_not_block_script() {
 
     let mut child = kadscope_command(&["--demo=30", "--json", &script], &[]).spawn().expect("failed to start kadscope");
 
-    assert_eq!(wait_for_exit(&mut child), Some(1));
+    assert_eq!(wait_for_exit(&mut child).code(), Some(1));
     let mut stdout = Vec::new();
     child.stdout.take().expect("stdout is piped").read_to_end(&mut stdout).expect("failed to read stdout");
     assert!(!stdout.is_empty());
@@ -663,7 +641,7 @@ fn signal_inherited_as_ignored_still_stops_program() {
         format!("trap '' INT TERM QUIT; echo ready; exec {KADSCOPE_BIN} run --demo 5 -c 'wait 1h' -c 'put a b'");
 
     for (signal, signal_number) in [("INT", 2), ("TERM", 15), ("QUIT", 3)] {
-        let mut child = Command::new("sh")
+        let mut child = clean_command("sh")
             .args(["-c", &script])
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
@@ -673,11 +651,11 @@ fn signal_inherited_as_ignored_still_stops_program() {
         stdout.read_line(&mut String::new()).expect("failed to read stdout");
 
         // The signal is ignored until kadscope has installed its handlers, so it must be sent repeatedly.
-        let deadline = Instant::now() + TEST_TIMEOUT;
-        while child.try_wait().expect("failed to get the process status").is_none() && Instant::now() < deadline {
-            send_signal(&child, signal);
-            thread::sleep(EXIT_POLL_INTERVAL);
-        }
+        let has_exited = || {
+            try_send_signal(child.id(), signal);
+            child.try_wait().expect("failed to get the process status").is_some()
+        };
+        wait_until(has_exited, || format!("SIG{signal} did not stop kadscope"));
 
         let status = child.wait().expect("failed to wait for kadscope");
         assert_eq!(status.code(), Some(128 + signal_number), "SIG{signal}");
@@ -688,12 +666,12 @@ fn signal_inherited_as_ignored_still_stops_program() {
 #[cfg(unix)]
 #[test]
 fn sighup_is_ignored_under_nohup() {
-    let mut command = Command::new("nohup");
+    let mut command = clean_command("nohup");
     command.args([KADSCOPE_BIN, "run", "--demo", "5", "-"]).stderr(Stdio::null());
     let mut process = InteractiveProcess::spawn(&mut command);
     process.read_until(|line| line.starts_with("listening "));
 
-    assert!(send_signal(&process.child, "HUP"));
+    send_signal(process.child.id(), "HUP");
 
     process.send_line("put a b");
     process.read_until(|line| line.starts_with("ok: put a: "));

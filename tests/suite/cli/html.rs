@@ -1,77 +1,17 @@
 //! Lectures as web pages, and diagrams that are saved without the screen around them.
 
-use std::{
-    fmt::Write as _,
-    fs,
-    process::{Command, Stdio},
-};
+use std::{fmt::Write as _, process::Command};
 
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
-use crate::common::report_missing_tool;
+use crate::common::{lecture::Lecture, report_missing_tool};
 
-const SHEBANG: &str = "#!/usr/bin/env -S kadscope run --demo 60 --k 4 --seed 7\n";
 /// A script with HTML in its caption, its key and its value.
 const SCRIPT_WITH_HTML: &str = "# </p><script>alert(1)</script> {steps}\n\
     put \"<img src=x>\u{202e}'\" </text></svg><script>alert(\"2\")</script>&amp;\n\
     records\n";
 
-/// A temporary directory that contains the script `lecture.kad`.
-pub(crate) struct Lecture {
-    dir: TempDir,
-}
-
-struct RunResult {
-    exit_code: Option<i32>,
-    /// Standard output, followed by standard error.
-    output: String,
-}
-
 impl Lecture {
-    fn new(script: &str) -> Self {
-        let lecture = Self { dir: tempfile::tempdir().expect("failed to create directory") };
-        lecture.write("lecture.kad", &format!("{SHEBANG}{script}"));
-        lecture
-    }
-
-    /// Creates the example lecture of the manual.
-    pub(crate) fn from_manual() -> Self {
-        let manual = include_str!("../../../docs/learn.md");
-        Self::new(between(manual, SHEBANG, "```"))
-    }
-
-    fn run(&self, args: &[&str]) -> RunResult {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
-        command.args(args).current_dir(&self.dir).env("KADSCOPE_CONFIG", "").stdin(Stdio::null());
-        let output = command.output().expect("failed to start kadscope");
-        RunResult {
-            exit_code: output.status.code(),
-            output: String::from_utf8([output.stdout, output.stderr].concat()).expect("output should be UTF-8"),
-        }
-    }
-
-    #[track_caller]
-    fn run_successfully(&self, args: &[&str]) {
-        let result = self.run(args);
-        assert_eq!(result.exit_code, Some(0), "{args:?} failed: {}", result.output);
-    }
-
-    fn read(&self, file: &str) -> String {
-        fs::read_to_string(self.dir.path().join(file)).unwrap_or_else(|error| panic!("failed to read {file}: {error}"))
-    }
-
-    fn write(&self, file: &str, content: &str) {
-        fs::write(self.dir.path().join(file), content)
-            .unwrap_or_else(|error| panic!("failed to write {file}: {error}"));
-    }
-
-    /// Runs kadscope with `--html`, and returns the page.
-    pub(crate) fn export(&self, args: &[&str]) -> String {
-        self.run_successfully(&[args, &["--html", "lecture.html"]].concat());
-        self.read("lecture.html")
-    }
-
     /// Returns the page of the script, and records the script to `lecture.jsonl`.
     fn export_script(&self) -> String {
         self.export(&["run", "lecture.kad", "--record", "lecture.jsonl"])

@@ -1,23 +1,23 @@
 //! Tests that `--log` shows kadscope's own decisions, and no stored values.
 
-use std::{fs, process::Command};
+use std::fs;
 
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{KADSCOPE_BIN, command_args},
+    process::{command_args, kadscope},
 };
 
 /// Runs commands in a small demo network, and returns the log. Without a `filter`, the default applies.
 fn run_with_log(filter: Option<&str>, commands: &[&str]) -> String {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
-    let mut kadscope = Command::new(KADSCOPE_BIN);
-    kadscope.args(["run", "--demo", "5", "--seed", "8", "--log", "log"]).args(command_args(commands));
-    kadscope.current_dir(&dir).env("KADSCOPE_CONFIG", "").env_remove("KADSCOPE_LOG");
+    let mut command = kadscope();
+    command.args(["run", "--demo", "5", "--seed", "8", "--log", "log"]).args(command_args(commands));
+    command.current_dir(&dir);
     if let Some(filter) = filter {
-        kadscope.env("KADSCOPE_LOG", filter);
+        command.env("KADSCOPE_LOG", filter);
     }
 
-    let output = kadscope.output().expect("failed to run kadscope");
+    let output = command.output().expect("failed to run kadscope");
     assert!(output.status.success(), "{output:?}");
     fs::read_to_string(dir.path().join("log")).expect("failed to read the log")
 }

@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
     io::{BufRead as _, BufReader, Read as _, Write as _},
     net::{SocketAddr, TcpListener, TcpStream},
-    process::{Child, Command, Stdio},
+    process::{Child, Stdio},
     sync::Arc,
 };
 
@@ -21,7 +21,7 @@ use kadscope_engine::{
 use libp2p::identity::Keypair;
 use tokio::{sync::watch, task::spawn_blocking};
 
-use crate::common::{self, TEST_TIMEOUT, reserve_port};
+use crate::common::{self, TEST_TIMEOUT, process::kadscope, reserve_port};
 
 /// Metric values by series, that is, by metric name and labels.
 type Samples = BTreeMap<String, f64>;
@@ -239,8 +239,8 @@ async fn only_metrics_are_served_and_slow_clients_block_nothing() {
 
 /// Starts kadscope with its metrics endpoint on `port`.
 fn spawn_with_metrics(port: u16, arguments: &[&str]) -> Child {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
-    command.env("KADSCOPE_CONFIG", "").args(arguments).args(["--metrics", &port.to_string()]);
+    let mut command = kadscope();
+    command.args(arguments).args(["--metrics", &port.to_string()]);
     command
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -284,14 +284,12 @@ fn run_and_serve_expose_metrics() {
 #[cfg(unix)]
 #[test]
 fn explorer_exposes_metrics() {
-    let (_reservation, port) = reserve_port();
-    let mut command = portable_pty::CommandBuilder::new(env!("CARGO_BIN_EXE_kadscope"));
-    command.args(["demo", "20", "--expert", "--metrics", &format!("localhost:{port}")]);
-    for (name, value) in [("KADSCOPE_CONFIG", ""), ("KADSCOPE_HISTORY", ""), ("TERM", "xterm-256color")] {
-        command.env(name, value);
-    }
+    use crate::common::terminal::{Terminal, pty_size};
 
-    let mut terminal = common::terminal::Terminal::start(command, 120, 40);
+    let (_reservation, port) = reserve_port();
+    let arguments = ["demo", "20", "--expert", "--metrics", &format!("localhost:{port}")];
+
+    let mut terminal = Terminal::spawn(kadscope().args(arguments), pty_size(40, 120));
     terminal.wait_for("Peers");
     assert!(!scrape(([127, 0, 0, 1], port).into()).is_empty());
     terminal.type_line("quit");

@@ -30,12 +30,14 @@ use libp2p::identity::Keypair;
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
-use crate::common::{self, TEST_TIMEOUT};
+use crate::common::{
+    self, TEST_TIMEOUT,
+    process::kadscope,
+    wait::{wait_until, wait_until_async},
+};
 
 const LOCAL_PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
 const REMOTE_PEER: &str = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
-
-const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The commands that random sessions are made of.
 const RANDOM_COMMANDS: [&str; 20] = [
@@ -95,12 +97,6 @@ fn node_liveness(demo: &DemoNetwork) -> Vec<NodeLiveness> {
         .collect()
 }
 
-async fn poll_until(condition: impl Fn() -> bool) {
-    while !condition() {
-        sleep(POLL_INTERVAL).await;
-    }
-}
-
 /// Runs a script in a session that is recorded to `path`, and returns the final state.
 ///
 /// Besides commands, the script may contain these directives:
@@ -118,14 +114,15 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
     .expect("failed to start the writer thread");
 
     let state = || observed.current().borrow().clone();
-    poll_until(|| !demo.borrow().is_starting() && !state().listen_addresses.is_empty()).await;
+    let has_started = || !demo.borrow().is_starting() && !state().listen_addresses.is_empty();
+    wait_until_async(has_started, || "the session did not start".to_owned()).await;
 
     for line in script {
         if let Some(millis) = line.strip_prefix("wait ") {
             sleep(Duration::from_millis(millis.parse().expect("invalid duration"))).await;
         } else if let Some(kind) = line.strip_prefix("until ") {
-            let query_started = poll_until(|| state().queries.iter().any(|query| query.kind.word() == kind));
-            timeout(TEST_TIMEOUT, query_started).await.unwrap_or_else(|_| panic!("`{line}` timed out"));
+            let has_query = || state().queries.iter().any(|query| query.kind.word() == kind);
+            wait_until_async(has_query, || format!("`{line}` found no query")).await;
         } else if let Some(name) = line.strip_prefix("joined ") {
             let node_index = parse_node_index(name).expect("invalid node name");
             let mut demo = demo.clone();
@@ -461,10 +458,7 @@ fn player_seeks_to_any_event_time_or_milestone() {
     assert_eq!(verified_position(&player), EVENT_COUNT);
 
     // The overview is built in the background.
-    let start = Instant::now();
-    while !player.overview().is_complete && start.elapsed() < TEST_TIMEOUT {
-        std::thread::sleep(POLL_INTERVAL);
-    }
+    wait_until(|| player.overview().is_complete, || "the overview is incomplete".to_owned());
     let overview = player.overview();
     assert_eq!(overview.event_count, EVENT_COUNT);
     assert_eq!(overview.end, Timestamp(EVENT_COUNT * 1_000));
@@ -996,7 +990,7 @@ fn export_keeps_its_fields() {
 
 /// Runs a script with `kadscope run` in a demo network of 12 nodes.
 fn run_in_small_demo(script: &[&str]) -> Output {
-    std::process::Command::new(env!("CARGO_BIN_EXE_kadscope"))
+    kadscope()
         .args(["run", "--demo", "12", "--seed", "7"])
         .args(script.iter().flat_map(|line| ["-c", line]))
         .output()
@@ -1078,7 +1072,7 @@ fn start_of_large_network_is_recorded_in_few_lines() {
     let early = dir.path().join("early.jsonl");
     let late = dir.path().join("late.jsonl");
     let record = format!("record {}", late.display());
-    let output = std::process::Command::new(env!("CARGO_BIN_EXE_kadscope"))
+    let output = kadscope()
         .args(["run", "--demo", "12000", "--seed", "7", "-c", "kill n5", "-c", "record off", "-c", &record])
         .args(["-c", "put a b", "--record"])
         .arg(&early)
@@ -1115,7 +1109,7 @@ async fn recording_during_start_lists_each_node_once() {
 
     let read_recording = || fs::read_to_string(&path).expect("failed to read file");
     let count_starts = || read_recording().lines().filter(|line| line.contains(r#""event":"node_started""#)).count();
-    timeout(TEST_TIMEOUT, poll_until(|| count_starts() >= 40)).await.expect("every start should be recorded");
+    wait_until_async(|| count_starts() >= 40, || "every start should be recorded".to_owned()).await;
     task.abort();
     assert_eq!(hub.finish(TEST_TIMEOUT).recording_warning, None);
 

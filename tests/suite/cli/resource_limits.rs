@@ -8,16 +8,16 @@ use std::{
     process::{Child, Command, Output, Stdio},
 };
 
-const KADSCOPE: &str = env!("CARGO_BIN_EXE_kadscope");
+use crate::common::process::{KADSCOPE_BIN, clean_command};
 
 /// `ulimit` options that do not affect these tests: they only disable core dumps.
 const NO_FILE_LIMIT: &str = "-c 0";
 
 /// Builds a `kadscope run` command that runs under the given `ulimit` options.
 fn kadscope_with_ulimit(ulimit: &str, arguments: &[&str]) -> Command {
-    let mut command = Command::new("sh");
-    command.args(["-c", &format!("ulimit {ulimit} && exec \"$@\""), "sh", KADSCOPE, "run"]).args(arguments);
-    command.env("KADSCOPE_CONFIG", "").stdin(Stdio::null());
+    let mut command = clean_command("sh");
+    command.args(["-c", &format!("ulimit {ulimit} && exec \"$@\""), "sh", KADSCOPE_BIN, "run"]).args(arguments);
+    command.stdin(Stdio::null());
     command
 }
 
@@ -134,7 +134,7 @@ fn demo_nodes_wait_until_memory_is_available() {
         "$0" run --demo 30 -c 'put a b' 2>&1 | while read -r line; do
             echo "$line"; echo "MemAvailable: 5000000 kB" > free
         done"#;
-    let output = Command::new("unshare").args(["-rm", "sh", "-c", script, KADSCOPE]).arg(dir.path()).output();
+    let output = clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).output();
 
     let stdout = match output {
         Ok(output) if output.status.success() => String::from_utf8(output.stdout).expect("the output should be UTF-8"),

@@ -1,9 +1,86 @@
 //! Helpers for tests that run kadscope as a child process.
 
-use std::process::Output;
+use std::{
+    env,
+    ffi::OsStr,
+    iter,
+    path::Path,
+    process::{Child, Command, ExitStatus, Output},
+};
 
-/// The path of the kadscope binary under test.
+use super::{TEST_TIMEOUT, report_missing_tool, temp_dir, wait::poll_for};
+
+/// The path of the binary under test, as an argument for a [`clean_command`] that starts it.
 pub(crate) const KADSCOPE_BIN: &str = env!("CARGO_BIN_EXE_kadscope");
+
+/// The variables that a [`clean_command`] inherits, because the system or a coverage tool needs them.
+const INHERITED_VARIABLES: [&str; 6] = ["LD_LIBRARY_PATH", "LLVM_PROFILE_FILE", "SYSTEMROOT", "TEMP", "TMP", "TMPDIR"];
+
+/// Returns a command that runs kadscope in the environment of [`clean_command`].
+pub(crate) fn kadscope() -> Command {
+    clean_command(KADSCOPE_BIN)
+}
+
+/// Returns a command that runs a program without the developer's files and variables. Use it for any program that
+/// starts kadscope, such as `sh` or `setsid`.
+///
+/// The binary under test comes first in `PATH`. The home directory is unique to the command, and does not exist.
+pub(crate) fn clean_command(program: impl AsRef<OsStr>) -> Command {
+    let bin_dir = Path::new(KADSCOPE_BIN).parent().expect("the binary should be in a directory");
+    let inherited_path = env::var_os("PATH").unwrap_or_default();
+    let search_path = env::join_paths(iter::once(bin_dir.to_owned()).chain(env::split_paths(&inherited_path)));
+
+    let mut command = Command::new(program);
+    command
+        .env_clear()
+        .envs(INHERITED_VARIABLES.into_iter().filter_map(|name| Some((name, env::var_os(name)?))))
+        .env("PATH", search_path.expect("the directory of the binary should be valid in PATH"))
+        .env("TERM", "xterm-256color")
+        .env("LC_ALL", "C.UTF-8");
+    set_home(&mut command, temp_dir().path());
+    command
+}
+
+/// Sets the home directory of a [`clean_command`]. The XDG variables are unset, so their directories are inside it.
+pub(super) fn set_home(command: &mut Command, home: &Path) {
+    let names: &[&str] = if cfg!(windows) { &["USERPROFILE", "APPDATA", "LOCALAPPDATA"] } else { &["HOME"] };
+    command.envs(names.iter().map(|name| (name, home)));
+}
+
+/// Returns a command that runs Node.js in `tests/js`, or `None` if Node.js or the npm packages are not installed.
+pub(crate) fn node_js_command() -> Option<Command> {
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/js");
+    if !dir.join("node_modules").exists() || Command::new("node").arg("--version").output().is_err() {
+        report_missing_tool("js-libp2p (Node.js, and `npm install` in tests/js)");
+        return None;
+    }
+
+    let mut command = Command::new("node");
+    command.current_dir(dir);
+    Some(command)
+}
+
+/// Waits until a process exits. Kills it and panics after [`TEST_TIMEOUT`].
+#[track_caller]
+pub(crate) fn wait_for_exit(child: &mut Child) -> ExitStatus {
+    let Some(status) = poll_for(TEST_TIMEOUT, || child.try_wait().expect("failed to get the process status")) else {
+        let _ = child.kill();
+        panic!("timed out waiting for the process to exit");
+    };
+    status
+}
+
+/// Sends a signal such as `TERM` to a process.
+#[track_caller]
+pub(crate) fn send_signal(pid: u32, name: &str) {
+    assert!(try_send_signal(pid, name), "failed to send SIG{name} to {pid}");
+}
+
+/// Sends a signal to a process that may have exited. Returns whether it was delivered.
+pub(crate) fn try_send_signal(pid: u32, name: &str) -> bool {
+    let status = Command::new("kill").arg(format!("-{name}")).arg(pid.to_string()).status();
+    status.expect("failed to run kill").success()
+}
 
 /// Returns the arguments that run these commands: `-c COMMAND` for each one.
 pub(crate) fn command_args(commands: &[impl AsRef<str>]) -> Vec<&str> {

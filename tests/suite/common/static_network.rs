@@ -8,7 +8,6 @@ use std::{
         Arc, Mutex,
         atomic::{AtomicU64, Ordering},
     },
-    time::Duration,
 };
 
 use futures::StreamExt as _;
@@ -23,14 +22,9 @@ use libp2p::{
     core::transport::{ListenerId, MemoryTransport, TransportEvent},
     identity::Keypair,
 };
-use tokio::{
-    sync::mpsc,
-    time::{sleep, timeout},
-};
+use tokio::sync::mpsc;
 
-use super::{NodeHarness, TEST_TIMEOUT};
-
-const REQUEST_POLL_INTERVAL: Duration = Duration::from_millis(10);
+use super::{NodeHarness, wait::wait_until_async};
 
 /// The next unused memory port. It starts far above the ports of demo networks, which count from 1.
 static NEXT_PORT: AtomicU64 = AtomicU64::new(1 << 40);
@@ -100,12 +94,8 @@ impl StaticNetwork {
 
     /// Waits until `count` nodes have received a request for `key`. Requests may still be in transit when a query ends.
     pub(crate) async fn wait_for_requests(&self, kind: RpcKind, key: &Key, count: usize) {
-        let all_received = async {
-            while self.recipient_count(kind, key) < count {
-                sleep(REQUEST_POLL_INTERVAL).await;
-            }
-        };
-        timeout(TEST_TIMEOUT, all_received).await.expect("timed out waiting for requests to arrive");
+        let all_received = || self.recipient_count(kind, key) >= count;
+        wait_until_async(all_received, || format!("fewer than {count} nodes received the request")).await;
     }
 
     /// Returns the number of nodes that have received a request for `key`.

@@ -1,7 +1,7 @@
 //! Tests of simulated attacks on a demo network: what sybils and liars hide, how kadscope reports it, and that they are
 //! confined to the process.
 
-use std::{collections::HashSet, fs, process::Command};
+use std::{collections::HashSet, fs};
 
 use cid::multibase::Base;
 use kadscope_engine::{
@@ -17,7 +17,7 @@ use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
     bind_refusing_port, default_node_config, key,
-    process::{KADSCOPE_BIN, command_args},
+    process::{command_args, kadscope},
     static_network::{NodeCondition, StaticNetwork},
 };
 
@@ -195,11 +195,10 @@ fn split_tokens<'a>(text: &'a str, symbols: &'a str) -> impl Iterator<Item = &'a
 #[test]
 fn sybil_keys_are_never_printed_or_saved() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
-    let output = Command::new(KADSCOPE_BIN)
+    let output = kadscope()
         .args("run --demo 3 --seed 8 --json --record all.jsonl --log all.log".split(' '))
         .args(command_args(&["sybils coffee 1", "put coffee black", "table n3", "export all.json"]))
         .current_dir(&dir)
-        .env("KADSCOPE_CONFIG", "")
         .env("KADSCOPE_LOG", "debug")
         .output()
         .expect("failed to run kadscope");

@@ -37,7 +37,7 @@ fn screen_shows_one_line_for_all_listen_addresses() {
     screen.wait_for("listening on /ip4/10.99.0.1/tcp/4001 and 3 more");
     assert_eq!(screen.contents().matches("✓ listening on").count(), 1, "{}", screen.contents());
 
-    screen.press(F5_KEY);
+    screen.type_keys(F5_KEY);
     for host in ["10.99.0.1", "127.0.0.1"] {
         screen.wait_for(&format!("listening on /ip4/{host}/tcp/4001"));
         screen.wait_for(&format!("listening on /ip4/{host}/udp/4001/quic-v1"));
@@ -51,10 +51,10 @@ fn records_pane_marks_a_value_until_it_is_sent() {
     screen.wait_for("listening on");
     screen.type_line("PUT foo bar");
     screen.wait_for("kept here only");
-    screen.press(F7_KEY);
+    screen.type_keys(F7_KEY);
     screen.wait_for("not sent");
 
     let _second = Laptop::start(&lan, 2, &[]);
     screen.wait_for("put foo: acknowledged by 1 of 1 peer");
-    screen.wait_until("the mark to disappear", |contents| !contents.contains("not sent"));
+    screen.wait_for_screen("the mark to disappear", |contents| !contents.contains("not sent"));
 }

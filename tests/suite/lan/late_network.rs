@@ -1,6 +1,7 @@
 //! Tests of a service that starts before its network is ready, so that addresses, name servers and hosts appear later.
 
-use super::net::{KADSCOPE_BIN, Lan, LineProcess};
+use super::net::{Lan, LineProcess};
+use crate::common::process::KADSCOPE_BIN;
 
 /// Starts kadscope on a host, with stderr redirected to stdout.
 fn start_kadscope(lan: &Lan, host: usize, arguments: &[&str]) -> LineProcess {

@@ -12,9 +12,11 @@ use std::{
     thread,
 };
 
-use crate::common::{TEST_TIMEOUT, report_skipped};
-
-pub(super) const KADSCOPE_BIN: &str = env!("CARGO_BIN_EXE_kadscope");
+use crate::common::{
+    TEST_TIMEOUT,
+    process::{KADSCOPE_BIN, clean_command},
+    report_skipped,
+};
 
 /// The environment variable that selects the helper program that `lan::helper_process` runs.
 pub(super) const HELPER_ENV_VAR: &str = "KADSCOPE_TEST_PART";
@@ -95,8 +97,8 @@ impl Lan {
 
     /// Returns a command that runs a program on a host.
     pub(super) fn command(&self, host: usize, program: &str) -> Command {
-        let mut command = Command::new("ip");
-        command.env("KADSCOPE_CONFIG", "").args(["netns", "exec", self.namespace(host), program]);
+        let mut command = clean_command("ip");
+        command.args(["netns", "exec", self.namespace(host), program]);
         command
     }
 

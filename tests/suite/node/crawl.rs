@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    process::{Command, Output},
+    process::Output,
     time::Duration,
 };
 
@@ -24,7 +24,7 @@ use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_not_contains},
     default_node_config, key,
-    process::{KADSCOPE_BIN, command_args, stdout_text},
+    process::{command_args, kadscope, send_signal, stdout_text},
     scripted::{CLOSER_PEERS_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_peer},
     static_network::{NodeCondition, StaticNetwork},
 };
@@ -70,13 +70,7 @@ fn demo_peers_with(network: &NodeHarness, life: LifecycleState) -> BTreeSet<Peer
 }
 
 fn run_kadscope(args: &[&str], commands: &[&str]) -> Output {
-    Command::new(KADSCOPE_BIN)
-        .env("KADSCOPE_CONFIG", "")
-        .arg("run")
-        .args(args)
-        .args(command_args(commands))
-        .output()
-        .expect("failed to run kadscope")
+    kadscope().arg("run").args(args).args(command_args(commands)).output().expect("failed to run kadscope")
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -457,7 +451,7 @@ fn interrupted_crawl_keeps_partial_results() {
 
     let count_crawled = |lines: &[String]| lines.iter().filter(|line| line.contains(r#""event":"crawled""#)).count();
 
-    let mut child = Command::new(KADSCOPE_BIN)
+    let mut child = kadscope()
         .args(["run", "--demo", "100", "--latency", "200ms", "--json", "-c", "crawl --parallel 2"])
         .stdout(Stdio::piped())
         .spawn()
@@ -470,8 +464,7 @@ fn interrupted_crawl_keeps_partial_results() {
     while count_crawled(&lines) < 3 {
         lines.push(stdout.next().expect("kadscope exited before it had crawled three peers"));
     }
-    let status = Command::new("kill").args(["-INT", &child.id().to_string()]).status().expect("failed to run kill");
-    assert!(status.success(), "kill: {status}");
+    send_signal(child.id(), "INT");
 
     lines.extend(stdout);
     assert_eq!(child.wait().expect("failed to wait for kadscope").code(), Some(130));

@@ -21,13 +21,13 @@ use kadscope_engine::{
 use libp2p::identity::Keypair;
 use parking_lot::Mutex;
 use serde_json::Value;
-use tokio::time::{sleep, timeout};
 
 use crate::common::{
-    NodeHarness, TEST_TIMEOUT,
+    NodeHarness,
     assertions::{assert_contains, assert_not_contains},
     key,
-    process::{KADSCOPE_BIN, combined_output, command_args, stdout_text},
+    process::{KADSCOPE_BIN, clean_command, combined_output, command_args, kadscope, stdout_text},
+    wait::wait_until_async,
 };
 
 /// Arguments that keep a node off the local network.
@@ -36,11 +36,9 @@ const RECORDS_FILE: &str = "records.jsonl";
 /// The first line of the records file.
 const RECORDS_HEADER: &str = r#"{"event":"data","version":1}"#;
 const ONE_HOUR: Duration = Duration::from_secs(3_600);
-const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 fn kadscope_command(data_dir: &Path, args: &[&str]) -> Command {
-    let mut command = Command::new(KADSCOPE_BIN);
-    command.env("KADSCOPE_CONFIG", "");
+    let mut command = kadscope();
     command.arg("run").args(LOOPBACK_ARGS).arg("--data").arg(data_dir).args(args);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
@@ -73,12 +71,8 @@ fn open_shared_data(data_dir: &Path) -> SharedDataDir {
 /// Stops a node, and closes its data directory once the node has released it.
 async fn stop_publisher(node: NodeHarness, data: SharedDataDir) {
     drop(node);
-    let released = async {
-        while Arc::strong_count(&data) > 1 {
-            sleep(POLL_INTERVAL).await;
-        }
-    };
-    timeout(TEST_TIMEOUT, released).await.expect("the node did not release its data directory");
+    wait_until_async(|| Arc::strong_count(&data) == 1, || "the node did not release its data directory".to_owned())
+        .await;
     drop(data);
 }
 
@@ -396,8 +390,7 @@ fn locked_data_directory_error_shows_process_and_socket() {
 
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let socket = dir.path().join("socket");
-    let mut server = Command::new(KADSCOPE_BIN)
-        .env("KADSCOPE_CONFIG", "")
+    let mut server = kadscope()
         .arg("serve")
         .args(LOOPBACK_ARGS)
         .arg("--data")
@@ -440,14 +433,13 @@ fn file_systems_without_locks_or_links_can_be_used() {
 
     // The first run creates the files, and the second one reopens them.
     for _ in 0..2 {
-        let result = Command::new("strace")
+        let result = clean_command("strace")
             .args(["-f", "-o", &path("trace"), "-e", "trace=flock,link,linkat,renameat2"])
             .args(["-e", "inject=flock:error=ENOLCK", "-e", "inject=link,linkat,renameat2:error=EPERM"])
             .args([KADSCOPE_BIN, "run"])
             .args(LOOPBACK_ARGS)
             .args(["--ready", "0", "--data", &path("data"), "--record", &path("recording")])
             .args(command_args(&["put a b", "get a"]))
-            .env("KADSCOPE_CONFIG", "")
             .stdin(Stdio::null())
             .output();
         let output = match result {
@@ -560,11 +552,7 @@ fn put_fails_if_disk_is_full() {
         run -c 'get small'
         cat data/records.jsonl"#;
 
-    let result = Command::new("unshare")
-        .env("KADSCOPE_CONFIG", "")
-        .args(["-rm", "sh", "-c", script, KADSCOPE_BIN])
-        .arg(dir.path())
-        .output();
+    let result = clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).output();
     let output = match result {
         Ok(output) if output.status.success() => combined_output(&output),
         failure => {

@@ -1,7 +1,7 @@
 //! Tests that `table`, `ask` and `ping`, which send requests directly to one peer, report accurate results and leave
 //! the network unchanged.
 
-use std::{fs, process::Command, time::Duration};
+use std::{fs, time::Duration};
 
 use kadscope::ui::{Row, Source, Ui, UiOptions};
 use kadscope_engine::{
@@ -19,7 +19,7 @@ use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with},
     default_node_config, key,
-    process::{KADSCOPE_BIN, command_args, stdout_text},
+    process::{command_args, kadscope, stdout_text},
     scripted::{
         CLOSER_PEERS_FIELD, FIND_NODE, GET_VALUE, RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field,
         encode_message, encode_peer, encode_record,
@@ -154,7 +154,7 @@ async fn table_read_while_nodes_join_has_no_false_or_missing_entries() {
 fn direct_responses_are_recorded_and_replayed() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let path = dir.path().join("asked.jsonl");
-    let output = Command::new(KADSCOPE_BIN)
+    let output = kadscope()
         .args(["run", "--demo", "60", "--seed", "7", "--record"])
         .arg(&path)
         .args(command_args(&["ping n5", "ask n5 a", "table n5"]))

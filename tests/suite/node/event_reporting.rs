@@ -18,7 +18,7 @@ use kadscope_engine::{
     state::{DemoNetwork, PeerStatus, State, demo::RecordKind},
 };
 use libp2p::{identity::Keypair, multiaddr::Protocol};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::common::{
     NodeHarness, TEST_TIMEOUT, key,
@@ -26,6 +26,7 @@ use crate::common::{
         GET_VALUE, KEY_FIELD, PUT_VALUE, RECORD_FIELD, ScriptedClient, encode_field, encode_message, encode_record,
         with_publisher_and_ttl,
     },
+    wait::wait_until_async,
 };
 
 /// An idle timeout that closes connections soon after their last use.
@@ -412,12 +413,13 @@ async fn make_unresponsive(node: NodeHarness) {
     drop(node);
 
     // Binding fails until the node has released the port.
-    let listener = loop {
-        match TcpListener::bind(("127.0.0.1", port)) {
-            Ok(listener) => break listener,
-            Err(_) => sleep(Duration::from_millis(10)).await,
-        }
+    let mut listener = None;
+    let try_bind = || {
+        listener = TcpListener::bind(("127.0.0.1", port)).ok();
+        listener.is_some()
     };
+    wait_until_async(try_bind, || format!("port {port} is still in use")).await;
+    let listener = listener.expect("the port is bound");
     thread::spawn(move || listener.incoming().for_each(drop));
 }
 

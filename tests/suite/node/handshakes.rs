@@ -4,7 +4,7 @@ use std::{
     fs,
     io::{BufRead as _, BufReader, Lines, Write as _},
     net::TcpStream,
-    process::{ChildStdout, Command, Stdio},
+    process::{ChildStdout, Stdio},
 };
 
 use kadscope_engine::{
@@ -19,11 +19,11 @@ use crate::{
         NodeHarness,
         assertions::{assert_contains, assert_not_contains},
         bind_refusing_port,
-        process::{KADSCOPE_BIN, combined_output},
+        process::{combined_output, kadscope, node_js_command},
     },
     node::{
         reasons::{OFFLINE_PEER, drain, failing_dial, spawn_tcp_server},
-        websocket::{ChildGuard, node_js_command},
+        websocket::ChildGuard,
     },
 };
 
@@ -180,7 +180,7 @@ fn key_in_place_of_file_name_is_not_printed() {
     let dir = tempfile::tempdir().expect("failed to create a temporary directory");
     let assert_rejected = |options: &[&str], config: &str, secret: &str| {
         fs::write(dir.path().join("config.toml"), config).expect("the directory is writable");
-        let output = Command::new(KADSCOPE_BIN)
+        let output = kadscope()
             .args(["run", "--no-mdns", "--listen", TCP, "--config", "config.toml", "-c", "peers"])
             .args(options)
             .current_dir(dir.path())
@@ -215,10 +215,10 @@ fn only_the_fingerprint_of_a_swarm_key_is_written() {
     let windows_text = format!("\u{feff}{}", KEY_FILE.replace('\n', "\r\n"));
     fs::write(dir.path().join("swarm.key"), windows_text).expect("the directory is writable");
 
-    let output = Command::new(KADSCOPE_BIN)
+    let output = kadscope()
         .args(["run", "--json", "--no-mdns", "--listen", TCP, "--swarm-key", "swarm.key", "--log", "log"])
         .args(["--record", "first.jsonl", "-c", "export state.json", "-c", "record off", "-c", "record late.jsonl"])
-        .envs([("KADSCOPE_CONFIG", ""), ("KADSCOPE_LOG", "trace")])
+        .env("KADSCOPE_LOG", "trace")
         .current_dir(dir.path())
         .output()
         .expect("failed to run kadscope");

@@ -16,7 +16,7 @@ use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
     key,
-    process::{KADSCOPE_BIN, command_args, stderr_text, stdout_text},
+    process::{command_args, kadscope, stderr_text, stdout_text},
 };
 
 /// The IPNS name whose key signed all records except the forged one.
@@ -184,10 +184,9 @@ async fn paused_put_does_not_block_script_and_is_not_overwritten_by_older_record
     let put_newer = put_command(SEQUENCE_8);
     let put_older = put_command(SEQUENCE_7);
 
-    let output = Command::new(KADSCOPE_BIN)
+    let output = Command::from(kadscope())
         .args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", &holder_address])
         .args(command_args(&["pause", &put_newer, "resume", &put_older]))
-        .env("KADSCOPE_CONFIG", "")
         .output()
         .await
         .expect("failed to run kadscope");

@@ -4,7 +4,6 @@
 use std::{
     io::{BufRead as _, BufReader, Read as _, Write as _},
     net::TcpStream,
-    path::Path,
     process::{Child, Command, Stdio},
 };
 
@@ -13,8 +12,10 @@ use libp2p::multiaddr::Protocol;
 
 use crate::{
     common::{
-        NodeHarness, assertions::assert_contains, bind_refusing_port, key, process::combined_output,
-        report_missing_tool,
+        NodeHarness,
+        assertions::assert_contains,
+        bind_refusing_port, key,
+        process::{combined_output, kadscope, node_js_command},
     },
     node::reasons::{OFFLINE_PEER, drain, failing_dial, spawn_tcp_server},
 };
@@ -32,12 +33,8 @@ async fn start_websocket_node() -> NodeHarness {
 
 /// Builds a `kadscope run` command with the given options that executes `commands`.
 fn kadscope_run(options: &[&str], commands: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
-    command
-        .args(["run", "--no-mdns"])
-        .args(options)
-        .args(commands.iter().flat_map(|line| ["-c", line]))
-        .env("KADSCOPE_CONFIG", "");
+    let mut command = kadscope();
+    command.args(["run", "--no-mdns"]).args(options).args(commands.iter().flat_map(|line| ["-c", line]));
     command
 }
 
@@ -200,10 +197,9 @@ fn certificate_option_replaces_that_of_the_shebang() {
     assert!(output.status.success(), "{}", combined_output(&output));
 
     // These are the arguments that a shell passes for `script --certificate FILE`.
-    let output = Command::new(env!("CARGO_BIN_EXE_kadscope"))
+    let output = kadscope()
         .args(["run", "--demo", "2", "--certificate", "missing.pem", "script"])
         .args(["--certificate", &key_path("localhost.pem")])
-        .env("KADSCOPE_CONFIG", "")
         .current_dir(dir.path())
         .output()
         .expect("failed to run kadscope");
@@ -250,19 +246,6 @@ impl Drop for ChildGuard {
         drop(self.0.stdin.take());
         let _ = self.0.wait();
     }
-}
-
-/// Returns a command that runs Node.js in `tests/js`, or `None` if Node.js or the npm packages are not installed.
-pub(crate) fn node_js_command() -> Option<Command> {
-    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/js");
-    if !dir.join("node_modules").exists() || Command::new("node").arg("--version").output().is_err() {
-        report_missing_tool("js-libp2p (Node.js, and `npm install` in tests/js)");
-        return None;
-    }
-
-    let mut command = Command::new("node");
-    command.current_dir(dir);
-    Some(command)
 }
 
 /// Starts a js-libp2p node. Returns the process and its listen address.

@@ -30,11 +30,10 @@ use serde_json::Value;
 use super::{
     support::{
         Program, default_config, greeting_key, greeting_record, kad_server, listening_swarm, multiaddr, read_recording,
-        temp_dir,
     },
     viewer::{OPEN_PEER_DETAILS, OPEN_QUERY_DETAILS, SocketClient, attach, spawn_swarm, swarm_with_identify},
 };
-use crate::common::bind_refusing_port;
+use crate::common::{bind_refusing_port, process::node_js_command, temp_dir};
 
 fn room_key() -> RecordKey {
     RecordKey::new(&"room")
@@ -114,7 +113,7 @@ async fn server_of_another_dht_is_not_mistaken_for_a_client() {
 
     let mut viewer = attach(&socket);
     viewer.wait_for("other DHT");
-    viewer.press(OPEN_PEER_DETAILS);
+    viewer.type_keys(OPEN_PEER_DETAILS);
     viewer.wait_for("serves another DHT (/chat/kad/2)");
 }
 
@@ -151,7 +150,7 @@ async fn peer_that_announces_only_loopback_is_diagnosed() {
         "{verdict:?}"
     );
 
-    viewer.press(OPEN_QUERY_DETAILS);
+    viewer.type_keys(OPEN_QUERY_DETAILS);
     viewer.wait_for(&format!("Connection refused, at {loopback_address}"));
 }
 
@@ -173,7 +172,7 @@ async fn record_that_expired_before_attaching_is_diagnosed() {
 
     let mut viewer = attach(&socket);
     viewer.wait_for("get room");
-    viewer.press(OPEN_QUERY_DETAILS);
+    viewer.type_keys(OPEN_QUERY_DETAILS);
     viewer.wait_for("This node's copy expired 2");
 }
 
@@ -270,7 +269,7 @@ async fn spawn_peer_in_bucket_zero(local_peer: PeerId) -> (PeerId, Multiaddr) {
 fn snapshot_after_routing_change(socket: &Path, expected: &str) -> Vec<NodeEvent> {
     let mut viewer = attach(socket);
     viewer.wait_for("2 connected");
-    viewer.press("changes\r");
+    viewer.type_keys("changes\r");
     viewer.wait_for(expected);
     SocketClient::connect(socket).read_snapshot()
 }
@@ -419,7 +418,7 @@ async fn recording_is_rotated_private_and_includes_query_summaries() {
 
 #[test]
 fn js_libp2p_adapter_reports_correct_counts() {
-    let Some(mut node_js) = crate::node::websocket::node_js_command() else { return };
+    let Some(mut node_js) = node_js_command() else { return };
     let output = node_js.arg("five.mjs").output().expect("failed to run node");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 

@@ -1,14 +1,15 @@
 //! Tests that the recordings of correct libp2p-kad programs pass `kadscope check`.
 
-use std::{fs, num::NonZeroUsize, path::Path, process::Command};
+use std::{fs, num::NonZeroUsize, path::Path};
 
 use kadscope_tap::Tap;
 use libp2p::kad::{self, store::MemoryStore};
 
-use super::support::{Program, default_config, temp_dir};
+use super::support::{Program, default_config};
 use crate::common::{
     assertions::assert_contains,
-    process::{KADSCOPE_BIN, combined_output},
+    process::{combined_output, kadscope},
+    temp_dir,
 };
 
 /// A lookup for 20 peers queries all of these, which is far more than a lookup for 5 may.
@@ -34,7 +35,7 @@ async fn record_queries(file: &Path, config: kad::Config, declare: fn(Tap<Memory
 /// Runs `kadscope check`, asserts that the recorded queries pass, and returns the output.
 #[track_caller]
 fn assert_passes(file: &Path, args: &[&str]) -> String {
-    let output = Command::new(KADSCOPE_BIN).arg("check").args(args).arg(file).output().expect("failed to run kadscope");
+    let output = kadscope().arg("check").args(args).arg(file).output().expect("failed to run kadscope");
     let text = combined_output(&output);
     assert_eq!(output.status.code(), Some(0), "{text}");
     for query in ["closest default", "closest two", "put greeting"] {

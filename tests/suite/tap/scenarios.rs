@@ -1,16 +1,8 @@
 //! Situations that users of the tap run into. Each test runs a small program and checks what a viewer shows.
 
 use std::{
-    borrow::Cow,
-    collections::HashSet,
-    env,
-    fs::File,
-    iter,
-    os::unix::net::UnixDatagram,
-    path::Path,
-    process::{self, Command},
-    sync::mpsc,
-    thread,
+    borrow::Cow, collections::HashSet, env, fs::File, iter, os::unix::net::UnixDatagram, path::Path, process,
+    sync::mpsc, thread,
 };
 
 use futures::StreamExt as _;
@@ -31,11 +23,10 @@ use tokio::sync::oneshot;
 use super::{
     support::{
         Program, default_config, greeting_key, greeting_record, kad_server, listening_swarm, multiaddr, read_recording,
-        temp_dir,
     },
     viewer::{OPEN_PEER_DETAILS, SocketClient, attach, spawn_swarm, swarm_with_identify},
 };
-use crate::common::TEST_TIMEOUT;
+use crate::common::{TEST_TIMEOUT, process::clean_command, temp_dir};
 
 /// A store for a program that only looks up records. It panics in the methods that kad never calls in such a program.
 struct PartialStore;
@@ -275,7 +266,7 @@ fn env_var_overrides_or_disables_the_socket() {
     let test_name = format!("{module}::serve_with_env_var");
 
     for (value, expects_socket) in [("off", false), ("", false), (override_path.as_str(), true)] {
-        let output = Command::new(env::current_exe().expect("failed to locate the test binary"))
+        let output = clean_command(env::current_exe().expect("failed to locate the test binary"))
             .args(["--ignored", "--exact", &test_name])
             .env("KADSCOPE_SOCKET", value)
             .env("EXPECTED", expects_socket.to_string())
@@ -334,7 +325,7 @@ async fn put_shows_its_call_site_and_result() {
     assert_eq!(call.kad, query_id.to_string());
 
     let late_viewer = attach(&socket);
-    late_viewer.wait_until("the program's result", |screen| {
+    late_viewer.wait_for_screen("the program's result", |screen| {
         // The sentence may be wrapped, but the name of the error stays in one piece.
         screen.contains("received") && screen.contains("`QuorumFailed`")
     });
@@ -409,7 +400,7 @@ async fn value_found_before_attaching_is_not_reported_as_missing() {
     viewer.wait_for("The query began before kadscope attached");
 
     spawn_swarm(slow_peer);
-    viewer.wait_until("the program's result", |screen| screen.contains("received") && screen.contains("`Ok`"));
+    viewer.wait_for_screen("the program's result", |screen| screen.contains("received") && screen.contains("`Ok`"));
     let screen = viewer.contents();
     assert!(!screen.contains("not found"), "{screen}");
 }
@@ -457,7 +448,7 @@ async fn viewer_hides_features_that_a_tapped_program_lacks() {
 
     let mut viewer = attach(&socket);
     viewer.wait_for("1 connected");
-    viewer.press(OPEN_PEER_DETAILS);
+    viewer.type_keys(OPEN_PEER_DETAILS);
     viewer.wait_for("found by");
     let details = viewer.contents();
     for hidden in ["Ping it", "not known yet", "not measured", "agent"] {
@@ -504,7 +495,7 @@ async fn viewer_warns_when_the_swarm_is_not_polled() {
     resume.send(()).expect("the event loop has exited");
     socket_viewer.wait_for(" LIVE ");
     socket_viewer.type_line("log");
-    socket_viewer.wait_until("the external address", |screen| {
+    socket_viewer.wait_for_screen("the external address", |screen| {
         screen.lines().any(|line| line.contains("external addresses") && line.contains("/ip4/192.0.2.7/tcp/4001"))
     });
 }

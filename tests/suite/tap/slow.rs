@@ -2,10 +2,8 @@
 
 use std::{env, path::Path, process::Command};
 
-use super::{
-    assert_all_message_kinds_recorded,
-    support::{read_recording, temp_dir},
-};
+use super::{assert_all_message_kinds_recorded, support::read_recording};
+use crate::common::temp_dir;
 
 /// Returns a cargo command for the test program that uses the given libp2p version.
 fn cargo(subcommand: &str, version: &str) -> Command {

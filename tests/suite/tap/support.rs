@@ -17,7 +17,6 @@ use libp2p::{
     swarm::{NetworkBehaviour, SwarmEvent},
     tcp, yamux,
 };
-use tempfile::TempDir;
 use tokio::{
     sync::{mpsc, oneshot},
     task::JoinHandle,
@@ -198,10 +197,6 @@ pub(super) async fn listening_swarm_with_key<B: NetworkBehaviour>(
 
 pub(super) fn multiaddr(text: &str) -> Multiaddr {
     text.parse().expect("invalid multiaddr")
-}
-
-pub(super) fn temp_dir() -> TempDir {
-    tempfile::tempdir().expect("failed to create a temporary directory")
 }
 
 /// Parses one line of a tap's output, and panics if it is not a node event.

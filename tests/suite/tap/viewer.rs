@@ -5,8 +5,6 @@ use std::{
     io::{BufRead as _, BufReader},
     os::unix::net::UnixStream,
     path::Path,
-    thread,
-    time::{Duration, Instant},
 };
 
 use futures::StreamExt as _;
@@ -17,11 +15,15 @@ use libp2p::{
     kad::{self, store::MemoryStore},
     swarm::NetworkBehaviour,
 };
-use portable_pty::CommandBuilder;
 use tokio::task::JoinHandle;
 
 use super::support::{Program, kad_server, listening_swarm_with_key, parse_event};
-use crate::common::{TEST_TIMEOUT, terminal::Terminal};
+use crate::common::{
+    TEST_TIMEOUT,
+    process::kadscope,
+    terminal::{Terminal, pty_size},
+    wait::wait_until,
+};
 
 /// F2, Down and Enter, which open the details of a peer.
 pub(super) const OPEN_PEER_DETAILS: &str = "\x1bOQ\x1b[B\r";
@@ -31,19 +33,10 @@ pub(super) const OPEN_QUERY_DETAILS: &str = "\x1bOS\x1b[B\r";
 /// Runs `kadscope attach PATH` in a pseudo-terminal.
 pub(super) fn attach(path: &Path) -> Terminal {
     // A tap writes its recording on another thread, and kadscope refuses an empty file.
-    let start = Instant::now();
-    while fs::metadata(path).is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0) {
-        assert!(start.elapsed() < TEST_TIMEOUT, "nothing was recorded to {}", path.display());
-        thread::sleep(Duration::from_millis(10));
-    }
+    let is_empty_file = || fs::metadata(path).is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0);
+    wait_until(|| !is_empty_file(), || format!("nothing was recorded to {}", path.display()));
 
-    let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_kadscope"));
-    command.arg("attach");
-    command.arg(path);
-    command.env("TERM", "xterm-256color");
-    command.env("KADSCOPE_HISTORY", "");
-    command.env("KADSCOPE_CONFIG", "");
-    Terminal::start(command, 120, 40)
+    Terminal::spawn(kadscope().arg("attach").arg(path), pty_size(40, 120))
 }
 
 /// A raw connection to a tap's socket, which receives the same events as a viewer.

@@ -46,10 +46,10 @@ fn example_has_the_documented_results() {
 #[cfg(unix)]
 #[test]
 fn grading_script_awards_points_only_for_correct_lookups() {
-    use std::{env, fs, path::Path, process::Command};
+    use std::{fs, process::Command};
 
     use crate::common::{
-        process::{KADSCOPE_BIN, stderr_text, stdout_text},
+        process::{clean_command, stderr_text, stdout_text},
         report_missing_tool,
     };
 
@@ -73,14 +73,8 @@ fn grading_script_awards_points_only_for_correct_lookups() {
     }
 
     let script = code_blocks("sh").pop().expect("the page should have a script");
-    let bin_dir = Path::new(KADSCOPE_BIN).parent().expect("the binary should be in a directory");
-    let output = Command::new("sh")
-        .args(["-c", &script])
-        .current_dir(dir.path())
-        .env("PATH", format!("{}:{}", bin_dir.display(), env::var("PATH").unwrap_or_default()))
-        .env("KADSCOPE_CONFIG", "")
-        .output()
-        .expect("failed to run the script");
+    let output =
+        clean_command("sh").args(["-c", &script]).current_dir(dir.path()).output().expect("failed to run the script");
 
     let expected = "submissions/correct.jsonl\t10\n\
                     submissions/crashed.jsonl\t3.3\n\

@@ -1,9 +1,6 @@
 //! Runs `kadscope check` on thousands of lookups, of simulated nodes and of real ones.
 
-use std::{
-    io::{self, Write as _},
-    process::Command,
-};
+use std::io::{self, Write as _};
 
 use kadscope::check::{self, Outcome};
 
@@ -11,7 +8,7 @@ use super::{
     default_config,
     simulation::{Detection, Scenario},
 };
-use crate::common::process::{KADSCOPE_BIN, command_args};
+use crate::common::process::{command_args, kadscope};
 
 const SEED_COUNT: u64 = 20;
 /// A mistake may happen to have no effect in one file.
@@ -59,8 +56,7 @@ fn record_and_check(args: &str, setup_command: Option<&str>, lookup_count: usize
         setup_command.map(str::to_owned).into_iter().chain(lookup_commands(lookup_count)).collect();
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let recording = dir.path().join("recording.jsonl");
-    Command::new(KADSCOPE_BIN)
-        .env("KADSCOPE_CONFIG", "")
+    kadscope()
         .arg("run")
         .args(args.split(' '))
         .arg("--record")

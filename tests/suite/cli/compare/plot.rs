@@ -1,16 +1,16 @@
 //! Tests of `compare --svg`.
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, path::Path};
 
 use super::RunOutput;
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{KADSCOPE_BIN, command_args, stderr_text, stdout_text},
+    process::{command_args, kadscope, stderr_text, stdout_text},
 };
 
 /// Runs each combination once, and saves the plot to `path`, which may contain spaces.
 fn run_with_plot(path: &Path, args: &str, commands: &[&str]) -> RunOutput {
-    let output = Command::new(KADSCOPE_BIN)
+    let output = kadscope()
         .args(["compare", "--runs", "1", "--svg"])
         .arg(path)
         .args(args.split(' '))

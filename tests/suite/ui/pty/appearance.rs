@@ -1,7 +1,12 @@
 //! Colors, character sets, and how output is written to the terminal.
 
-use super::{
-    BEGIN_FRAME, END_FRAME, PROGRAM, PtySession, assert_contains, assert_lacks, key, temp_dir, wait_until, write_file,
+use super::write_file;
+use crate::common::{
+    assertions::{assert_contains, assert_not_contains},
+    process::KADSCOPE_BIN,
+    temp_dir,
+    terminal::{BEGIN_FRAME, END_FRAME, Terminal, key},
+    wait::wait_until,
 };
 
 /// Returns the parameters of every SGR sequence (`ESC [ … m`) that sets a color other than the default.
@@ -20,7 +25,7 @@ fn sets_color(parameters: &str) -> bool {
 }
 
 fn assert_has_colors(variables: &[(&str, &str)]) {
-    let session = PtySession::start_small_demo_with(&[], variables);
+    let session = Terminal::start_small_demo_with(&[], variables);
     let has_colors = || !color_sequences(&String::from_utf8_lossy(&session.bytes())).is_empty();
     wait_until(has_colors, || format!("the screen has no colors with {variables:?}"));
     session.quit();
@@ -28,7 +33,7 @@ fn assert_has_colors(variables: &[(&str, &str)]) {
 
 #[test]
 fn no_color_disables_all_colors() {
-    let mut session = PtySession::start_small_demo_with(&[], &[("NO_COLOR", "1")]);
+    let mut session = Terminal::start_small_demo_with(&[], &[("NO_COLOR", "1")]);
     session.run("put greeting hello", "acknowledged by");
     session.type_keys("\t?");
     session.wait_for("Esc close");
@@ -53,7 +58,7 @@ fn empty_no_color_keeps_colors() {
 #[test]
 fn non_utf8_locale_shows_only_ascii() {
     let arguments = ["demo", "60", "--k", "4", "--expert", "--seed", "1", "--latency", "10ms"];
-    let mut session = PtySession::start_with_env(&arguments, &[("LC_ALL", "C")]);
+    let mut session = Terminal::start_with_env(&arguments, &[("LC_ALL", "C")]);
     session.wait_for("Peers");
     session.run("put greeting grün", "acknowledged by 4 of 4");
     open_first_query(&mut session);
@@ -64,7 +69,7 @@ fn non_utf8_locale_shows_only_ascii() {
 
 #[test]
 fn ascii_option_replaces_symbols_but_not_text() {
-    let mut session = PtySession::start_small_demo_with(&["--ascii"], &[]);
+    let mut session = Terminal::start_small_demo_with(&["--ascii"], &[]);
     session.run("put 城市 grün", "put 城市: acknowledged by");
     open_first_query(&mut session);
     session.type_keys("get grün");
@@ -75,14 +80,14 @@ fn ascii_option_replaces_symbols_but_not_text() {
     session.terminate();
 }
 
-fn open_first_query(session: &mut PtySession) {
+fn open_first_query(session: &mut Terminal) {
     session.type_keys(&[key::F4, key::DOWN, key::ENTER].concat());
     session.wait_for("Query #");
 }
 
 #[test]
 fn every_frame_is_one_synchronized_update() {
-    let mut session = PtySession::start_small_demo();
+    let mut session = Terminal::start_small_demo();
     session.type_line("quit");
     let output = session.into_raw_output();
     let begun = output.matches(BEGIN_FRAME).count();
@@ -93,13 +98,13 @@ fn every_frame_is_one_synchronized_update() {
 
 #[test]
 fn progress_is_shown_only_in_the_foreground() {
-    let line = format!("set -m; {PROGRAM} run --demo 12 -c 'wait 3s' & wait");
-    let background = PtySession::start_program("bash", &["-c", &line], &[]).into_raw_output();
+    let line = format!("set -m; {KADSCOPE_BIN} run --demo 12 -c 'wait 3s' & wait");
+    let background = Terminal::start_program("bash", &["-c", &line], &[]).into_raw_output();
     assert_contains(&background, "waited 3s");
-    assert_lacks(&background, "wait 3s: ");
+    assert_not_contains(&background, "wait 3s: ");
 
     // The progress line is erased when the command ends, so the command must outlast the test.
-    let foreground = PtySession::start(&["run", "--demo", "12", "-c", "wait 10m"]);
+    let foreground = Terminal::start(&["run", "--demo", "12", "-c", "wait 10m"]);
     foreground.wait_for("wait 10m: ");
     foreground.terminate();
 }

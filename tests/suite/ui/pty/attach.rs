@@ -1,4 +1,4 @@
-//! `kadscope attach`: windows and scripts that connect to a running node.
+//! `kadscope attach`: viewers and scripts that connect to a running node.
 
 use std::{
     fs::{self, File},
@@ -7,15 +7,17 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use super::{
-    LOOPBACK_ONLY, PROGRAM, PtySession, assert_contains, assert_lacks, headless_command, key, path_in, read_file,
-    send_signal, server::Server, temp_dir, unwrap_lines, wait_for_exit, wait_for_file_text, write_file,
+use super::{LOOPBACK_ONLY, headless_command, path_in, read_file, server::Server, wait_for_file_text, write_file};
+use crate::common::{
+    assertions::{assert_contains, assert_not_contains},
+    process::{KADSCOPE_BIN, send_signal, wait_for_exit},
+    report_skipped, temp_dir,
+    terminal::{Terminal, key, unwrap_lines},
 };
-use crate::common::report_skipped;
 
 /// Prepares `kadscope attach --lines` for a node.
 fn attach_lines(server: &Server) -> Command {
-    let mut command = headless_command(PROGRAM, &["attach", "--lines", &server.socket()]);
+    let mut command = headless_command(KADSCOPE_BIN, &["attach", "--lines", &server.socket()]);
     command.stdout(Stdio::piped());
     command
 }
@@ -41,25 +43,25 @@ fn kill(mut child: Child) {
 }
 
 #[test]
-fn windows_share_node_and_survive_its_restart() {
+fn viewers_share_node_and_survive_its_restart() {
     let mut server = Server::start(&[]);
     let peer = Server::start(&["--peer", &server.address()]);
     let mut direct = server.attach();
-    let mut piped = PtySession::start(&["attach", "--", PROGRAM, "attach", "--lines", &server.socket()]);
-    for window in [&direct, &piped] {
-        window.wait_for(" LIVE ");
-        window.wait_for("Peers · 1 known · 1 connected");
+    let mut piped = Terminal::start(&["attach", "--", KADSCOPE_BIN, "attach", "--lines", &server.socket()]);
+    for viewer in [&direct, &piped] {
+        viewer.wait_for(" LIVE ");
+        viewer.wait_for("Peers · 1 known · 1 connected");
     }
     // A peer that has dialed the node enters the routing table only after it has identified itself.
     direct.wait_for("Routing table · 1 peer");
     direct.type_line("put greeting hello");
-    for window in [&direct, &piped] {
-        window.wait_for("acknowledged by 1 of 1 peer");
-        window.wait_for("stored on 1 peer");
+    for viewer in [&direct, &piped] {
+        viewer.wait_for("acknowledged by 1 of 1 peer");
+        viewer.wait_for("stored on 1 peer");
     }
     direct.run(&format!("record {}", server.path("saved")), " REC ");
 
-    // A stopped window must not block the node or other windows.
+    // A stopped viewer must not block the node or other viewers.
     direct.send_signal("STOP");
     piped.run("get greeting", "found here and at 1 peer");
     direct.send_signal("CONT");
@@ -72,12 +74,12 @@ fn windows_share_node_and_survive_its_restart() {
 
     server.restart(&["--peer", &peer.address()]);
     direct.wait_for(" LIVE ");
-    // A window does not restart its command by itself.
+    // A viewer does not restart its command by itself.
     piped.type_keys(" ");
-    for window in [&direct, &piped] {
-        window.wait_for("the node was restarted");
+    for viewer in [&direct, &piped] {
+        viewer.wait_for("the node was restarted");
         // The only query is the bootstrap, because the new process knows nothing of the earlier ones.
-        window.wait_for("Queries · 1 done");
+        viewer.wait_for("Queries · 1 done");
     }
 
     direct.type_keys(key::CTRL_C);
@@ -86,7 +88,7 @@ fn windows_share_node_and_survive_its_restart() {
     assert_contains(&recording, "acknowledged by 1 of 1");
     assert_contains(&recording, "the node was restarted");
     piped.quit();
-    // This fails if a window has ended the node.
+    // This fails if a viewer has ended the node.
     server.stop();
 }
 
@@ -94,21 +96,21 @@ fn windows_share_node_and_survive_its_restart() {
 fn space_restarts_command_that_ended() {
     let server = Server::start(&["--read-only"]);
     let script = write_file(&server.folder, "pipe", r#"echo $$ > pid; exec "$0" attach --lines "$1""#);
-    let mut window =
-        PtySession::start(&["attach", "--", "sh", "-c", &format!(". {script}"), PROGRAM, &server.socket()]);
-    window.wait_for(" LIVE ");
-    window.run("put greeting hello", "started with --read-only");
+    let mut viewer =
+        Terminal::start(&["attach", "--", "sh", "-c", &format!(". {script}"), KADSCOPE_BIN, &server.socket()]);
+    viewer.wait_for(" LIVE ");
+    viewer.run("put greeting hello", "started with --read-only");
 
-    let pid = read_file(&window.home, "pid");
+    let pid = read_file(&viewer.home, "pid");
     send_signal(pid.trim().parse().expect("the shell should have written the PID"), "TERM");
-    window.wait_for(" NO CONNECTION ");
-    window.wait_for("Press Space to restart it");
-    assert_eq!(read_file(&window.home, "pid"), pid, "the command should not restart by itself");
+    viewer.wait_for(" NO CONNECTION ");
+    viewer.wait_for("Press Space to restart it");
+    assert_eq!(read_file(&viewer.home, "pid"), pid, "the command should not restart by itself");
 
-    window.type_keys(" ");
-    window.wait_for(" LIVE ");
-    window.wait_for("no events were missed");
-    window.quit();
+    viewer.type_keys(" ");
+    viewer.wait_for(" LIVE ");
+    viewer.wait_for("no events were missed");
+    viewer.quit();
 }
 
 #[test]
@@ -116,7 +118,7 @@ fn recording_is_followed_while_it_grows() {
     let folder = temp_dir();
     let start_node = |name: &str, seed: &str, line: &str| {
         let arguments = ["run", "--demo", "12", "--seed", seed, "--record", &path_in(&folder, name), "-"];
-        let mut command = headless_command(PROGRAM, &arguments);
+        let mut command = headless_command(KADSCOPE_BIN, &arguments);
         let node = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().expect("failed to start");
         send_line(&node, line);
         wait_for_file_text(&folder, name, "query_finished");
@@ -124,21 +126,21 @@ fn recording_is_followed_while_it_grows() {
     };
 
     let first = start_node("a.jsonl", "1", "put early 1");
-    let mut window = PtySession::start(&["attach", &path_in(&folder, "a.jsonl")]);
-    window.wait_for(" LIVE ");
-    window.wait_for("early");
+    let mut viewer = Terminal::start(&["attach", &path_in(&folder, "a.jsonl")]);
+    viewer.wait_for(" LIVE ");
+    viewer.wait_for("early");
     send_line(&first, "get later");
-    window.wait_for("later");
-    window.type_keys("{");
-    window.wait_for(" PAST ");
-    window.type_keys("}");
-    window.wait_for(" LIVE ");
+    viewer.wait_for("later");
+    viewer.type_keys("{");
+    viewer.wait_for(" PAST ");
+    viewer.type_keys("}");
+    viewer.wait_for(" LIVE ");
 
     let second = start_node("b.jsonl", "2", "put replaced 1");
     fs::rename(path_in(&folder, "b.jsonl"), path_in(&folder, "a.jsonl")).expect("failed to rename the recording");
-    window.wait_for("replaced");
-    window.type_keys(key::CTRL_C);
-    window.wait_for_end();
+    viewer.wait_for("replaced");
+    viewer.type_keys(key::CTRL_C);
+    viewer.wait_for_end();
 
     for mut node in [first, second] {
         // Waiting closes the node's input, which ends it.
@@ -160,46 +162,46 @@ fn playback_seconds(screen: &str) -> Option<u64> {
 }
 
 #[test]
-fn idle_window_draws_few_frames() {
+fn idle_viewer_draws_few_frames() {
     let mut server = Server::start(&[]);
-    let window = server.attach();
-    let start = window.wait_for_value("the clock", playback_seconds);
-    let bytes_before = window.bytes().len();
-    window.wait_for_screen("four seconds", |screen| playback_seconds(screen).is_some_and(|now| now >= start + 4));
-    let written = window.bytes().len() - bytes_before;
+    let viewer = server.attach();
+    let start = viewer.wait_for_value("the clock", playback_seconds);
+    let bytes_before = viewer.bytes().len();
+    viewer.wait_for_screen("four seconds", |screen| playback_seconds(screen).is_some_and(|now| now >= start + 4));
+    let written = viewer.bytes().len() - bytes_before;
     // Thirty frames per second would be ten times as much.
     assert!(written < 4_000, "{written} bytes in four seconds");
-    window.quit();
+    viewer.quit();
     server.stop();
 }
 
 #[test]
-fn window_jumps_between_the_past_and_the_present() {
+fn viewer_jumps_between_the_past_and_the_present() {
     let mut server = Server::start(&[]);
     server.send("put early 1");
     server.wait_for_notice("put early 1");
-    let mut window = server.attach();
-    // Playback continues after a jump, and the window is live again as soon as it has passed the last event. Jumping
+    let mut viewer = server.attach();
+    // Playback continues after a jump, and the viewer is live again as soon as it has passed the last event. Jumping
     // back to the start at the lowest speed keeps it in the past for at least eight seconds.
-    window.type_line("speed 1/8");
-    window.run("jump -1h", " PAST ");
-    window.run("jump now", " LIVE ");
-    window.run("jump 0s", " PAST ");
-    window.run("jump 2h", " LIVE ");
-    window.run("jump at 00:00", " PAST ");
-    window.wait_for("nothing is recorded before ");
-    window.quit();
+    viewer.type_line("speed 1/8");
+    viewer.run("jump -1h", " PAST ");
+    viewer.run("jump now", " LIVE ");
+    viewer.run("jump 0s", " PAST ");
+    viewer.run("jump 2h", " LIVE ");
+    viewer.run("jump at 00:00", " PAST ");
+    viewer.wait_for("nothing is recorded before ");
+    viewer.quit();
     server.stop();
 }
 
 #[test]
-fn window_reports_that_its_recording_was_deleted() {
+fn viewer_reports_that_its_recording_was_deleted() {
     let mut server = Server::start(&[]);
-    let mut window = server.attach();
-    window.run("record win.jsonl", " REC ");
-    fs::remove_file(window.home.path().join("win.jsonl")).expect("failed to remove the recording");
-    window.wait_for("cannot write win.jsonl: the file was deleted or moved");
-    window.quit();
+    let mut viewer = server.attach();
+    viewer.run("record win.jsonl", " REC ");
+    fs::remove_file(viewer.home.path().join("win.jsonl")).expect("failed to remove the recording");
+    viewer.wait_for("cannot write win.jsonl: the file was deleted or moved");
+    viewer.quit();
     server.stop();
 }
 
@@ -207,7 +209,7 @@ fn window_reports_that_its_recording_was_deleted() {
 fn missing_temporary_folder_is_named_with_its_variable() {
     let mut server = Server::start(&[]);
     let (status, screen) =
-        PtySession::start_with_env(&["attach", &server.socket()], &[("TMPDIR", "/nowhere")]).wait_for_end();
+        Terminal::start_with_env(&["attach", &server.socket()], &[("TMPDIR", "/nowhere")]).wait_for_end();
     let message = unwrap_lines(&screen);
     assert_contains(&message, "cannot buffer events in /nowhere");
     assert_contains(&message, "TMPDIR");
@@ -216,12 +218,12 @@ fn missing_temporary_folder_is_named_with_its_variable() {
 }
 
 #[test]
-fn queries_resume_when_window_that_paused_them_quits() {
+fn queries_resume_when_viewer_that_paused_them_quits() {
     let mut server = Server::start(&["--record", "rec"]);
-    let mut window = server.attach();
-    window.run("pause", " PAUSED ");
+    let mut viewer = server.attach();
+    viewer.run("pause", " PAUSED ");
     server.wait_for_notice("paused the queries for everyone");
-    window.quit();
+    viewer.quit();
     server.wait_for_text("rec", r#""event":"resumed""#);
     server.wait_for_notice("has disconnected, so they have resumed");
     server.stop();
@@ -232,9 +234,9 @@ fn login_banner_is_skipped() {
     let mut server = Server::start(&[]);
     // Like a login shell, the script also sets the terminal's title, which does not end with a line break.
     let script = r#"echo Welcome; echo; printf '\033]0;web\007'; exec "$0" attach --lines "$1""#;
-    let window = PtySession::start(&["attach", "--", "sh", "-c", script, PROGRAM, &server.socket()]);
-    window.wait_for(" LIVE ");
-    window.quit();
+    let viewer = Terminal::start(&["attach", "--", "sh", "-c", script, KADSCOPE_BIN, &server.socket()]);
+    viewer.wait_for(" LIVE ");
+    viewer.quit();
     server.stop();
 }
 
@@ -245,7 +247,7 @@ fn last_output_of_failed_command_is_shown() {
         ("echo This account is closed.", "This account is closed."),
         ("exit 7", "exit status: 7"),
     ] {
-        let (status, screen) = PtySession::start(&["attach", "--", "sh", "-c", script]).wait_for_end();
+        let (status, screen) = Terminal::start(&["attach", "--", "sh", "-c", script]).wait_for_end();
         assert_contains(&screen, expected);
         assert_eq!(status.exit_code(), 2, "{script}");
     }
@@ -255,7 +257,7 @@ fn last_output_of_failed_command_is_shown() {
 fn script_runs_commands_on_node() {
     let mut server = Server::start(&[]);
     let run = |arguments: &[&str], server: &Server| {
-        let mut command = headless_command(PROGRAM, &["attach", "socket"]);
+        let mut command = headless_command(KADSCOPE_BIN, &["attach", "socket"]);
         command.args(arguments).current_dir(server.folder.path()).output().expect("failed to start")
     };
 
@@ -277,7 +279,7 @@ fn lines_end_when_output_is_closed() {
     let server = Server::start(&[]);
     let mut child = attach_lines(&server).spawn().expect("failed to start");
     assert_contains(&read_first_line(child.stdout.take()), r#""event":"session""#);
-    assert!(wait_for_exit(&mut child).is_some(), "the program did not end");
+    wait_for_exit(&mut child);
 }
 
 #[test]
@@ -287,10 +289,10 @@ fn lines_do_not_consume_input_of_shell_loop() {
     let mut server = Server::start(&[]);
     let keys_path = write_file(&server.folder, "keys", KEYS);
     let script = r#"while read key; do "$0" attach --lines socket | head -1 > /dev/null; echo "$key"; done < keys"#;
-    let mut shell = headless_command("sh", &["-c", script, PROGRAM]);
+    let mut shell = headless_command("sh", &["-c", script, KADSCOPE_BIN]);
     let output = shell.current_dir(server.folder.path()).output().expect("failed to start the shell");
     assert_eq!(String::from_utf8_lossy(&output.stdout), KEYS);
-    assert_lacks(&server.notices(), "remove");
+    assert_not_contains(&server.notices(), "remove");
 
     // A file that nobody has begun to read is meant for the node.
     let keys = File::open(keys_path).expect("failed to open the file");
@@ -306,12 +308,12 @@ fn lines_do_not_consume_input_of_shell_loop() {
 }
 
 #[test]
-fn lines_end_with_input_of_window_but_not_of_script() {
+fn lines_end_with_input_of_viewer_but_not_of_script() {
     let mut server = Server::start(&[]);
     let mut script = spawn_with_input(&mut attach_lines(&server), "put of-script 1\n");
-    let mut window = spawn_with_input(&mut attach_lines(&server), " \t \nput of-window 1\n");
-    assert!(wait_for_exit(&mut window).is_some(), "the program did not end");
-    server.wait_for_notice("put of-window 1");
+    let mut viewer = spawn_with_input(&mut attach_lines(&server), " \t \nput of-viewer 1\n");
+    wait_for_exit(&mut viewer);
+    server.wait_for_notice("put of-viewer 1");
     assert_eq!(script.try_wait().expect("failed to wait for the program"), None);
     kill(script);
     server.stop();
@@ -328,7 +330,7 @@ fn socket_is_private_and_wrong_paths_are_explained() {
         (serve_at(&regular_file), "a file with this name already exists"),
         (vec!["attach", "--lines", &regular_file], "cannot connect"),
     ] {
-        let output = headless_command(PROGRAM, &arguments).output().expect("failed to start");
+        let output = headless_command(KADSCOPE_BIN, &arguments).output().expect("failed to start");
         assert_contains(&String::from_utf8_lossy(&output.stderr), expected);
         assert_eq!(output.status.code(), Some(2), "{arguments:?}");
     }
@@ -341,7 +343,8 @@ fn socket_is_private_and_wrong_paths_are_explained() {
 fn events_of_a_command_are_printed_without_a_terminal() {
     let mut server = Server::start(&[]);
     let socket = server.socket();
-    let mut command = headless_command(PROGRAM, &["attach", "--lines", "--", PROGRAM, "attach", "--lines", &socket]);
+    let mut command =
+        headless_command(KADSCOPE_BIN, &["attach", "--lines", "--", KADSCOPE_BIN, "attach", "--lines", &socket]);
     let mut relay = spawn_with_input(command.stdout(Stdio::piped()), "");
     assert_contains(&read_first_line(relay.stdout.take()), r#""event":"session""#);
     assert!(relay.wait().expect("failed to wait for the program").success(), "a closed output is not an error");

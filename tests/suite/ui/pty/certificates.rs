@@ -2,10 +2,12 @@
 
 use std::time::{Duration, SystemTime};
 
-use super::{
-    LOOPBACK_ONLY, PROGRAM, assert_contains, assert_lacks, headless_command, server::Server, temp_dir, write_file,
+use super::{LOOPBACK_ONLY, headless_command, server::Server, write_file};
+use crate::common::{
+    assertions::{assert_contains, assert_not_contains},
+    process::{KADSCOPE_BIN, combined_output},
+    temp_dir,
 };
-use crate::common::process::combined_output;
 
 const EXPIRED: &str = include_str!("../../../keys/expired.pem");
 const CHAIN: &str = include_str!("../../../keys/fullchain.pem");
@@ -32,7 +34,7 @@ fn dial_securely(server: &Server) -> String {
     let dial = format!("dial {}", address.replace("/ip4/127.0.0.1", "/dns4/localhost"));
 
     let trusted = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/fullchain.pem");
-    let mut command = headless_command(PROGRAM, &["run", "--certificate", trusted, "-c", &dial]);
+    let mut command = headless_command(KADSCOPE_BIN, &["run", "--certificate", trusted, "-c", &dial]);
     combined_output(&command.args(LOOPBACK_ONLY).output().expect("failed to run kadscope"))
 }
 
@@ -60,7 +62,7 @@ fn hangup_reloads_certificate_without_losing_peers() {
 
     server.send("put greeting hello");
     peer.wait_for_text("rec", "greeting");
-    assert_lacks(&peer.read("rec"), r#""event":"disconnected""#);
+    assert_not_contains(&peer.read("rec"), r#""event":"disconnected""#);
 
     // This comes last, because the new node may find the peer through the server, and disconnects when it exits.
     assert_contains(&dial_securely(&server), "ok: connected to");
@@ -70,7 +72,7 @@ fn hangup_reloads_certificate_without_losing_peers() {
 #[test]
 fn running_server_warns_a_week_before_its_certificate_expires() {
     let mut server = start_server(CHAIN, PRIVATE_KEY);
-    assert_lacks(&server.notices(), "the certificate in");
+    assert_not_contains(&server.notices(), "the certificate in");
 
     let expiry = humantime::parse_rfc3339(CHAIN_EXPIRY).expect("a valid time");
     let remaining = expiry.duration_since(SystemTime::now()).expect("the sample has not expired");

@@ -2,10 +2,12 @@
 
 use std::{fs, process::Command};
 
-use portable_pty::CommandBuilder;
-
-use super::{key, search_path_with_program, temp_dir, write_file};
-use crate::common::{report_missing_tool, terminal::Terminal};
+use super::write_file;
+use crate::common::{
+    process::clean_command,
+    report_missing_tool, temp_dir,
+    terminal::{Terminal, key, pty_size},
+};
 
 /// Each pair is what the user types, and what Tab completes it to.
 const COMPLETIONS: [(&str, &str); 11] = [
@@ -35,23 +37,18 @@ fn assert_completes(shell: &str, arguments: &[&str], load_command: &str) {
     }
     let config = write_file(&folder, "config.toml", "[themes.sunset]\n[networks.campus]\nprotocol = '/campus/kad'");
 
-    let mut command = CommandBuilder::new(shell);
-    command.args(arguments);
-    command.cwd(folder.path());
-    command.env("PATH", search_path_with_program());
-    command.env("TERM", "xterm");
-    command.env("HOME", folder.path());
-    command.env("KADSCOPE_CONFIG", config);
-    let mut terminal = Terminal::start(command, 200, 50);
+    let mut command = clean_command(shell);
+    command.args(arguments).current_dir(&folder).env("TERM", "xterm").env("KADSCOPE_CONFIG", config);
+    let mut terminal = Terminal::spawn(&mut command, pty_size(50, 200));
     terminal.type_line(&format!("{load_command}; echo lo''aded"));
     terminal.wait_for("\nloaded");
 
     for (typed, completed) in COMPLETIONS {
-        terminal.press(&format!("kadscope {typed}\t"));
+        terminal.type_keys(&format!("kadscope {typed}\t"));
         // The plus sign reveals whether the completion ends with a space.
-        terminal.press("+");
+        terminal.type_keys("+");
         terminal.wait_for(&format!("kadscope {completed}+"));
-        terminal.press(key::CTRL_U);
+        terminal.type_keys(key::CTRL_U);
     }
 }
 

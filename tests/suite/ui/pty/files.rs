@@ -8,17 +8,17 @@ use std::{
 
 use serde_json::Value;
 
-use super::{
-    PtySession, assert_contains, assert_lacks, key, path_in, read_file, replay::open_at_end, temp_dir,
-    wait_for_file_text, wait_until,
-};
-use crate::{
-    cli::files::{create_named_pipe, create_null_device},
-    common::report_skipped,
+use super::{path_in, read_file, replay::open_at_end, wait_for_file_text};
+use crate::common::{
+    assertions::{assert_contains, assert_not_contains},
+    files::{create_named_pipe, create_null_device},
+    report_skipped, temp_dir,
+    terminal::{Terminal, key},
+    wait::wait_until,
 };
 
-fn demo_with_history(path: &Path) -> PtySession {
-    PtySession::start_small_demo_with(&[], &[("KADSCOPE_HISTORY", &path.display().to_string())])
+fn demo_with_history(path: &Path) -> Terminal {
+    Terminal::start_small_demo_with(&[], &[("KADSCOPE_HISTORY", &path.display().to_string())])
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn history_device_is_not_replaced() {
 
 #[test]
 fn log_is_written_to_given_file() {
-    let session = PtySession::start_small_demo_with(&["--log", "log"], &[]);
+    let session = Terminal::start_small_demo_with(&["--log", "log"], &[]);
     assert!(session.home.path().join("log").exists());
     session.quit();
 }
@@ -73,15 +73,15 @@ fn full_log_leaves_screen_intact() {
         report_skipped("there is no /dev/full here");
         return;
     }
-    let session = PtySession::start_small_demo_with(&["--log", "/dev/full"], &[("KADSCOPE_LOG", "debug")]);
+    let session = Terminal::start_small_demo_with(&["--log", "/dev/full"], &[("KADSCOPE_LOG", "debug")]);
     session.wait_for("the log is incomplete: /dev/full: No space left on device");
-    assert_lacks(&String::from_utf8_lossy(&session.bytes()), "tracing");
+    assert_not_contains(&String::from_utf8_lossy(&session.bytes()), "tracing");
     session.terminate();
 }
 
 #[test]
 fn explorer_does_not_write_files_to_own_terminal() {
-    let mut session = PtySession::start_small_demo_with(&["--log", "/dev/stderr"], &[("KADSCOPE_LOG", "debug")]);
+    let mut session = Terminal::start_small_demo_with(&["--log", "/dev/stderr"], &[("KADSCOPE_LOG", "debug")]);
     // An idle network logs nothing.
     session.type_line("get a");
     // If the start of the network has already caused the warning, the first key dismisses it.
@@ -95,7 +95,7 @@ fn explorer_does_not_write_files_to_own_terminal() {
 
 #[test]
 fn pipe_without_reader_does_not_freeze_explorer() {
-    let mut session = PtySession::start_small_demo();
+    let mut session = Terminal::start_small_demo();
     create_named_pipe(session.home.path());
     for command in ["record", "export", "screen"] {
         session.type_line(&format!("{command} pipe"));
@@ -108,7 +108,7 @@ fn pipe_without_reader_does_not_freeze_explorer() {
 
 #[test]
 fn unsupported_formats_are_not_saved() {
-    let mut session = PtySession::start_small_demo();
+    let mut session = Terminal::start_small_demo();
     session.type_line("screen lookup.PNG");
     session.wait_for("lookup.PNG not saved: this format is not supported. Use a name that ends in .svg");
     session.run("export now.json.gz", "now.json.gz not saved");
@@ -121,7 +121,7 @@ fn unsupported_formats_are_not_saved() {
 /// Waits until a recording has a routing table with this many connected peers. A node reports its table at most twice
 /// per second, so the report may follow the result of the query that made the connections.
 #[track_caller]
-fn wait_for_connected_table(session: &PtySession, recording: &str, peers: usize) {
+fn wait_for_connected_table(session: &Terminal, recording: &str, peers: usize) {
     let is_connected_table = |line: &str| {
         line.contains(r#""event":"routing_table""#) && line.matches(r#""connected":true"#).count() == peers
     };
@@ -135,7 +135,7 @@ fn wait_for_connected_table(session: &PtySession, recording: &str, peers: usize)
 fn explorer_and_replay_save_files() {
     const NARRATION: &str = "Stored on 11 peers and on this node";
 
-    let mut live = PtySession::start_small_demo();
+    let mut live = Terminal::start_small_demo();
     live.run("be n0", "n0 is already selected");
     live.run("record a.jsonl", "recording to a.jsonl");
     live.wait_for(" REC ");
@@ -175,7 +175,7 @@ fn explorer_and_replay_save_files() {
 
 #[test]
 fn failed_recording_is_reported_and_explorer_continues() {
-    let mut session = PtySession::start_small_demo_with(&["--record", "gone.jsonl"], &[]);
+    let mut session = Terminal::start_small_demo_with(&["--record", "gone.jsonl"], &[]);
     session.wait_for(" REC ");
     session.type_keys(key::F5);
     session.wait_for("Notices, newest first");

@@ -3,11 +3,15 @@
 use serde_json::Value;
 use vt100::MouseProtocolMode;
 
-use super::{MouseButton, PtySession, key, read_file, wait_until};
+use super::read_file;
+use crate::common::{
+    terminal::{MouseButton, Terminal, key},
+    wait::wait_until,
+};
 
 #[test]
 fn explorer_shows_typed_command_and_result() {
-    let mut session = PtySession::start_small_demo();
+    let mut session = Terminal::start_small_demo();
     session.type_keys("put greeting hello");
     session.wait_for("put greeting hello");
     session.type_keys(key::ENTER);
@@ -19,7 +23,7 @@ fn explorer_shows_typed_command_and_result() {
 fn mouse_selects_opens_scrolls_and_can_be_disabled() {
     const SELECTED_ROW: &str = "›○ n4 ";
 
-    let mut session = PtySession::start_small_demo();
+    let mut session = Terminal::start_small_demo();
     wait_until(|| session.mouse_mode() == MouseProtocolMode::PressRelease, || "mouse input is off".to_owned());
     session.wait_for("11 known");
     session.type_keys("get a");
@@ -44,7 +48,7 @@ fn mouse_selects_opens_scrolls_and_can_be_disabled() {
 
 #[test]
 fn history_search_finds_line_by_substring() {
-    let mut session = PtySession::start_small_demo();
+    let mut session = Terminal::start_small_demo();
     session.run("get needle", "get needle: not found");
     session.type_line("help");
     session.type_keys(key::CTRL_R);
@@ -58,7 +62,7 @@ fn history_search_finds_line_by_substring() {
 
 #[test]
 fn lines_typed_at_once_run_in_order() {
-    let mut session = PtySession::start_small_demo_with(&["--record", "all.jsonl"], &[]);
+    let mut session = Terminal::start_small_demo_with(&["--record", "all.jsonl"], &[]);
     let lines: Vec<String> = (0..400).map(|index| format!("remove key{index}")).collect();
     session.type_line(&lines.join("\r"));
 
@@ -79,7 +83,7 @@ fn lines_typed_at_once_run_in_order() {
 
 #[test]
 fn pasted_lines_run_one_by_one() {
-    let mut session = PtySession::start_small_demo();
+    let mut session = Terminal::start_small_demo();
     session.paste("put a b\nget a\nclosest a\n");
     session.wait_for("pasted 3 lines");
     session.assert_shows("put a b");
@@ -93,7 +97,7 @@ fn pasted_lines_run_one_by_one() {
 
 #[test]
 fn pasted_lines_about_same_key_run_one_after_another() {
-    let mut session = PtySession::start(&["demo", "30", "--expert", "--seed", "7", "--latency", "100ms"]);
+    let mut session = Terminal::start(&["demo", "30", "--expert", "--seed", "7", "--latency", "100ms"]);
     session.wait_for("demo, 30 nodes");
     session.paste("# my homework\nput a b\n```\nkill holders:2:a\nget a\n");
     session.type_keys(&key::ENTER.repeat(3));
@@ -108,7 +112,7 @@ fn pasted_lines_about_same_key_run_one_after_another() {
 #[test]
 fn escape_followed_at_once_by_command_closes_and_runs_it() {
     // Without colors, the focused pane has a thick border.
-    let mut session = PtySession::start_small_demo_with(&[], &[("NO_COLOR", "1")]);
+    let mut session = Terminal::start_small_demo_with(&[], &[("NO_COLOR", "1")]);
     let places = [("?", "Esc close"), (key::F2, "┏ F2 Peers"), ("/n3", "/n3")];
     for (index, (keys, marker)) in places.into_iter().enumerate() {
         let commands = [
@@ -129,7 +133,7 @@ fn escape_followed_at_once_by_command_closes_and_runs_it() {
 /// A screen reader reads every change on a terminal aloud.
 #[test]
 fn run_never_rewrites_lines_when_commands_are_typed() {
-    let mut session = PtySession::start(&["run", "--demo", "3", "-"]);
+    let mut session = Terminal::start(&["run", "--demo", "3", "-"]);
     session.wait_for("type a command");
     // The progress line appears only if the program gets to run between the first second and the end of the wait.
     session.run("wait 7s", "ok: waited 7s");

@@ -1,6 +1,11 @@
 //! What the main screen shows in terminals of different sizes.
 
-use super::{PANE_TITLES, PROGRAM, PtySession, SMALL_DEMO, assert_contains, key, pty_size, unwrap_lines};
+use super::{PANE_TITLES, SMALL_DEMO};
+use crate::common::{
+    assertions::assert_contains,
+    process::KADSCOPE_BIN,
+    terminal::{Terminal, key, pty_size, unwrap_lines},
+};
 
 /// Returns the rows of a pane in the left column, without its borders and its column headings.
 fn left_pane_rows<'a>(screen: &'a str, title: &str) -> Vec<&'a str> {
@@ -20,7 +25,7 @@ pub(super) fn visible_buckets(screen: &str) -> Vec<u8> {
 /// Returns the screen after a `put` in the default demo network.
 fn screen_after_put(rows: u16, columns: u16) -> String {
     let arguments = ["demo", "--seed", "7", "--expert"];
-    let mut session = PtySession::start_with_size(pty_size(rows, columns), PROGRAM, &arguments, &[]);
+    let mut session = Terminal::start_with_size(pty_size(rows, columns), KADSCOPE_BIN, &arguments, &[]);
     session.wait_for("demo, 200 nodes");
     session.run("put greeting hello", "put greeting: acknowledged");
     session.wait_for("1 done");
@@ -49,7 +54,7 @@ fn small_window_shows_three_peers_all_non_empty_buckets_and_whole_result_after_p
 
 #[test]
 fn terminal_without_size_defaults_to_80x24() {
-    let session = PtySession::start_with_size(pty_size(0, 0), PROGRAM, &SMALL_DEMO, &[]);
+    let session = Terminal::start_with_size(pty_size(0, 0), KADSCOPE_BIN, &SMALL_DEMO, &[]);
     for title in PANE_TITLES {
         session.wait_for(title);
     }
@@ -59,7 +64,7 @@ fn terminal_without_size_defaults_to_80x24() {
 
 #[test]
 fn explorer_survives_any_terminal_size() {
-    let mut session = PtySession::start_small_demo();
+    let mut session = Terminal::start_small_demo();
     for (rows, columns) in [(1, 1), (5, 20), (24, 80), (2, 300), (200, 3), (1, 1), (60, 200), (30, 100)] {
         session.resize(rows, columns);
         session.type_keys("x");

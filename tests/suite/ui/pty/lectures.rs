@@ -5,9 +5,13 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 use super::{
-    PtySession, TEST_TIMEOUT, key, path_in,
+    TEST_TIMEOUT, path_in,
     playback::{ScriptState, wait_for_change, wait_until_stable},
-    temp_dir, write_file,
+    write_file,
+};
+use crate::common::{
+    temp_dir,
+    terminal::{Terminal, key},
 };
 
 /// A presenter's remote sends this key to go forward.
@@ -26,10 +30,9 @@ const LECTURE: &str = "\
 
 /// Presses a key until the screen shows `text`. Each press waits for the last, as one too many would run a command.
 #[track_caller]
-fn press_until(session: &mut PtySession, key: &str, text: &str) {
+fn press_until(session: &mut Terminal, key: &str, text: &str) {
     // Digits are ignored, because clocks change without a key press.
-    let read =
-        |session: &PtySession| session.unwrapped_text().replace(|character: char| character.is_ascii_digit(), "");
+    let read = |session: &Terminal| session.unwrapped_text().replace(|character: char| character.is_ascii_digit(), "");
     let deadline = Instant::now() + TEST_TIMEOUT;
     loop {
         let screen = wait_until_stable(PAUSE_BETWEEN_PRESSES, || read(session));
@@ -47,28 +50,28 @@ fn press_until(session: &mut PtySession, key: &str, text: &str) {
     }
 }
 
-fn start_lecture(folder: &TempDir, script: &str, arguments: &[&str]) -> PtySession {
+fn start_lecture(folder: &TempDir, script: &str, arguments: &[&str]) -> Terminal {
     let path = write_file(folder, "lecture.kad", script);
-    let session = PtySession::start(&[&["demo", "--script", &path, "--present", "--latency", "0"], arguments].concat());
+    let session = Terminal::start(&[&["demo", "--script", &path, "--present", "--latency", "0"], arguments].concat());
     session.wait_for("Where is it stored?");
     session
 }
 
-fn replay_lecture(recording: &str) -> PtySession {
-    let session = PtySession::start(&["replay", recording, "--present"]);
+fn replay_lecture(recording: &str) -> Terminal {
+    let session = Terminal::start(&["replay", recording, "--present"]);
     session.wait_for("Where is it stored?");
     session
 }
 
 #[track_caller]
-fn wait_for_paused_query(session: &PtySession, command: &str) {
+fn wait_for_paused_query(session: &Terminal, command: &str) {
     session.wait_for_screen(&format!("{command:?} to be paused"), |screen| {
         screen.lines().any(|line| line.contains(&format!("‖ {command} ")) && line.contains("paused"))
     });
 }
 
 /// Plays [`LECTURE`] from its first command to its end, and checks that each result is shown.
-fn finish_lecture(mut session: PtySession, key: &str) {
+fn finish_lecture(mut session: Terminal, key: &str) {
     session.type_keys(key);
     wait_for_paused_query(&session, "put greeting");
     press_until(&mut session, key, "Now half of them stop.");

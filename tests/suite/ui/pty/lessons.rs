@@ -3,9 +3,13 @@
 use std::{fs, path::Path, thread};
 
 use super::{
-    PROGRAM, PtySession, assert_contains, headless_command, key,
+    headless_command,
     playback::{Invitation, ScriptState, advance, wait_for_invitation},
-    unwrap_lines,
+};
+use crate::common::{
+    assertions::assert_contains,
+    process::KADSCOPE_BIN,
+    terminal::{Terminal, key, unwrap_lines},
 };
 
 const GUESS_PAGE_TITLE: &str = "Query #";
@@ -32,7 +36,7 @@ fn run_headless(lesson: &str, seed: &str) -> String {
     let script = fs::read_to_string(&path).expect("failed to read the lesson");
     let shebang = script.lines().next().unwrap_or_default();
     let (_, options) = shebang.split_once("kadscope run ").expect("the lesson should start with a shebang");
-    let mut command = headless_command(PROGRAM, &["run"]);
+    let mut command = headless_command(KADSCOPE_BIN, &["run"]);
     command.args(options.split(' ')).args(["--seed", seed]).arg(&path);
     let output = command.output().expect("failed to start");
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
@@ -58,8 +62,8 @@ fn right_answer<'a>(caption: &str, headless_output: &'a str, query_row: &'a str)
 /// Plays a lesson to its end, and checks that it judges every answer as the viewer deserves.
 ///
 /// Only a viewer who is always right needs `headless_output`.
-fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) -> PtySession {
-    let mut session = PtySession::start(&["learn", lesson, "--seed", seed, "--latency", "0"]);
+fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) -> Terminal {
+    let mut session = Terminal::start(&["learn", lesson, "--seed", seed, "--latency", "0"]);
     let mut feedback = Vec::new();
     let mut last_paused_query = String::new();
     loop {
@@ -94,7 +98,7 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
 }
 
 /// Runs the suggested `kill`, and waits until the header counts fewer nodes, because the next answer depends on it.
-fn stop_nodes(session: &mut PtySession, state: &ScriptState) {
+fn stop_nodes(session: &mut Terminal, state: &ScriptState) {
     let before = running_nodes(&session.contents());
     advance(session, state);
     session.wait_for_screen("the nodes to stop", |screen| running_nodes(screen) < before);
@@ -102,7 +106,7 @@ fn stop_nodes(session: &mut PtySession, state: &ScriptState) {
 
 /// Runs the suggested `be`, and waits until the header names another node. A lesson does not wait for a query that was
 /// entered before the switch.
-fn switch_node(session: &mut PtySession, state: &ScriptState) {
+fn switch_node(session: &mut Terminal, state: &ScriptState) {
     let before = session.contents();
     advance(session, state);
     session.wait_for_screen("the switch", |screen| selected_node(screen) != selected_node(&before));
@@ -116,7 +120,7 @@ fn selected_node(screen: &str) -> &str {
 
 /// Runs the suggested `sybils`, and waits for its result. The search for their keys holds up the next query, and a
 /// lesson waits only two seconds for a query to start.
-fn start_sybils(session: &mut PtySession, state: &ScriptState) {
+fn start_sybils(session: &mut Terminal, state: &ScriptState) {
     advance(session, state);
     session.wait_for("✓ started n");
 }
@@ -129,7 +133,7 @@ fn running_nodes(screen: &str) -> usize {
 }
 
 fn answer_quiz<'a>(
-    session: &mut PtySession,
+    session: &mut Terminal,
     state: &ScriptState,
     viewer: Viewer,
     right_answer: impl FnOnce() -> &'a str,
@@ -165,7 +169,7 @@ fn guess_page(screen: &str) -> Option<String> {
 /// Guesses the next step: the closest candidates are right, and the farthest are wrong.
 ///
 /// Returns `None` if the lookup has just ended, so that nothing is left to guess.
-fn guess(session: &mut PtySession, state: &ScriptState, viewer: Viewer) -> Option<Feedback> {
+fn guess(session: &mut Terminal, state: &ScriptState, viewer: Viewer) -> Option<Feedback> {
     session.type_keys(key::ENTER);
     session.wait_for_screen("the page of the guess", |screen| {
         guess_page(screen).is_some() || ScriptState::from_screen(screen).invitation != Some(Invitation::Guess)
@@ -190,7 +194,7 @@ fn guess(session: &mut PtySession, state: &ScriptState, viewer: Viewer) -> Optio
 }
 
 /// Selects peers with `first_key` and then with `next_key`, and marks them until the guess is complete.
-fn mark_peers(session: &mut PtySession, first_key: &str, next_key: &str) -> Feedback {
+fn mark_peers(session: &mut Terminal, first_key: &str, next_key: &str) -> Feedback {
     let mut marked = 0;
     loop {
         session.type_line(if marked == 0 { first_key } else { next_key });

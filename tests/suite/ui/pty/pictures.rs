@@ -16,8 +16,12 @@ use ratatui::{
     style::{Color, Modifier},
 };
 
-use super::{PROGRAM, PtySession, pty_size};
-use crate::{cli::html::Lecture, common::TEST_TIMEOUT};
+use crate::common::{
+    TEST_TIMEOUT,
+    lecture::Lecture,
+    process::KADSCOPE_BIN,
+    terminal::{Terminal, pty_size},
+};
 use animation::Animation;
 
 const F3: &str = "\x1bOR";
@@ -40,7 +44,7 @@ const FRAMES_PER_LOOKUP: u32 = 15;
 
 /// A demo network with a fixed seed in a terminal with all colors.
 struct Demo {
-    session: PtySession,
+    session: Terminal,
 }
 
 impl Demo {
@@ -48,7 +52,7 @@ impl Demo {
         let command_line = format!("demo {options} --seed 7 --expert");
         let args: Vec<&str> = command_line.split(' ').collect();
         let session =
-            PtySession::start_with_size(pty_size(rows, columns), PROGRAM, &args, &[("COLORTERM", "truecolor")]);
+            Terminal::start_with_size(pty_size(rows, columns), KADSCOPE_BIN, &args, &[("COLORTERM", "truecolor")]);
         session.wait_for("in your table");
         thread::sleep(SETTLE_TIME);
         Self { session }

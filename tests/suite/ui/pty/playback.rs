@@ -1,11 +1,11 @@
 //! Reads the state of a tour, lesson or script from the screen, and advances it one key press at a time.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
+use std::time::Duration;
 
-use super::{POLL_INTERVAL, PtySession, key, unwrap_lines};
+use crate::common::{
+    terminal::{Terminal, key, unwrap_lines},
+    wait::poll_for,
+};
 
 /// A key press without an effect for this long came too early, and may be repeated.
 const KEY_EFFECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -72,7 +72,7 @@ impl ScriptState {
 
 /// Waits until the script needs the viewer.
 #[track_caller]
-pub(super) fn wait_for_invitation(session: &PtySession) -> ScriptState {
+pub(super) fn wait_for_invitation(session: &Terminal) -> ScriptState {
     session.wait_for_value("the script to need a key", |screen| {
         let state = ScriptState::from_screen(screen);
         let is_ready = match state.invitation? {
@@ -86,7 +86,7 @@ pub(super) fn wait_for_invitation(session: &PtySession) -> ScriptState {
 
 /// Presses Enter and waits until the script has left `state`, because a second Enter could skip something.
 #[track_caller]
-pub(super) fn advance(session: &mut PtySession, state: &ScriptState) {
+pub(super) fn advance(session: &mut Terminal, state: &ScriptState) {
     session.type_keys(key::ENTER);
     session.wait_for_screen("the effect of Enter", |screen| ScriptState::from_screen(screen) != *state);
 }
@@ -106,12 +106,5 @@ pub(super) fn wait_for_change<T: PartialEq>(previous: &T, read: impl Fn() -> T) 
 }
 
 fn changes_within<T: PartialEq>(period: Duration, previous: &T, read: impl Fn() -> T) -> bool {
-    let deadline = Instant::now() + period;
-    while Instant::now() < deadline {
-        thread::sleep(POLL_INTERVAL);
-        if read() != *previous {
-            return true;
-        }
-    }
-    false
+    poll_for(period, || (read() != *previous).then_some(())).is_some()
 }

@@ -4,8 +4,11 @@ use std::{fs, io::Write as _, process::Command};
 
 use flate2::{Compression, write::GzEncoder};
 
-use super::{
-    MouseButton, Position, PtySession, assert_contains, key, path_in, record_script, run_to_error, temp_dir, write_file,
+use super::{path_in, record_script, run_to_error, write_file};
+use crate::common::{
+    assertions::assert_contains,
+    temp_dir,
+    terminal::{MouseButton, Position, Terminal, key},
 };
 
 const GET_RESULT: &str = "get a: b (found here and at 11 peers)";
@@ -27,7 +30,7 @@ impl EventCounter {
 
 /// Waits until the number of the current event matches the predicate, and returns it.
 #[track_caller]
-fn wait_for_event(session: &PtySession, predicate: impl Fn(u64) -> bool) -> u64 {
+fn wait_for_event(session: &Terminal, predicate: impl Fn(u64) -> bool) -> u64 {
     session.wait_for_value("another event", |screen| {
         EventCounter::from_screen(screen).map(|counter| counter.current).filter(|current| predicate(*current))
     })
@@ -35,15 +38,15 @@ fn wait_for_event(session: &PtySession, predicate: impl Fn(u64) -> bool) -> u64 
 
 /// Presses a key that moves in the recording, and returns the number of the event that it moves to.
 #[track_caller]
-fn move_with(session: &mut PtySession, key: &str) -> u64 {
+fn move_with(session: &mut Terminal, key: &str) -> u64 {
     let start = wait_for_event(session, |_| true);
     session.type_keys(key);
     wait_for_event(session, |event| event != start)
 }
 
 /// Opens a recording and moves to its end. Also returns the number of its events.
-pub(super) fn open_at_end(path: &str) -> (PtySession, u64) {
-    let mut session = PtySession::start(&["replay", path]);
+pub(super) fn open_at_end(path: &str) -> (Terminal, u64) {
+    let mut session = Terminal::start(&["replay", path]);
     session.wait_for(" REPLAY ");
     session.type_keys("}");
     let total = session.wait_for_value("the end of the recording", |screen| {
@@ -219,7 +222,7 @@ fn signal_ends_replay_while_recording_opens() {
     let pipe = path_in(&folder, "pipe");
     assert!(Command::new("mkfifo").arg(&pipe).status().expect("failed to run mkfifo").success());
     for (signal, number) in [("SIGTERM", 15), ("SIGINT", 2)] {
-        let mut session = PtySession::start(&["replay", &pipe]);
+        let mut session = Terminal::start(&["replay", &pipe]);
         session.wait_for("opening pipe: ");
         if signal == "SIGINT" {
             // The terminal turns this key into the signal.

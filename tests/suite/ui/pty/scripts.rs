@@ -3,9 +3,15 @@
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 
 use super::{
-    PROGRAM, PtySession, assert_contains, headless_command, key,
+    headless_command,
     playback::{advance, wait_for_invitation},
-    search_path_with_program, temp_dir, tour, write_file,
+    tour, write_file,
+};
+use crate::common::{
+    assertions::assert_contains,
+    process::KADSCOPE_BIN,
+    temp_dir,
+    terminal::{Terminal, key},
 };
 
 /// Each pair is a command that opens a page or a pane, and a text that appears only there.
@@ -45,12 +51,12 @@ fn scripts_of_manual_run_in_each_way_with_an_extra_option() {
     fs::set_permissions(lecture, fs::Permissions::from_mode(0o755)).expect("failed to set permissions");
 
     for (program, arguments, expected) in [
-        (PROGRAM, &["run", survive, "--demo", "100"][..], "acknowledged by 20 of 20 peers"),
-        (PROGRAM, &["run", lecture, "--k", "6"], "acknowledged by 6 of 6 peers"),
+        (KADSCOPE_BIN, &["run", survive, "--demo", "100"][..], "acknowledged by 20 of 20 peers"),
+        (KADSCOPE_BIN, &["run", lecture, "--k", "6"], "acknowledged by 6 of 6 peers"),
         (lecture, &["--k", "6"], "acknowledged by 6 of 6 peers"),
     ] {
         let mut command = headless_command(program, arguments);
-        let output = command.env("PATH", search_path_with_program()).output().expect("failed to start");
+        let output = command.output().expect("failed to start");
         assert!(output.status.success(), "{command:?}: {output:?}");
         assert_contains(&String::from_utf8_lossy(&output.stdout), expected);
     }
@@ -60,7 +66,7 @@ fn scripts_of_manual_run_in_each_way_with_an_extra_option() {
         (&["learn", lecture, "--k", "6"], "60 nodes run here. Each value is stored at the 6 closest."),
         (&["demo", "--script", lecture, "--k", "6"], "60 nodes run here. Each value is stored at the 6 closest."),
     ] {
-        let session = PtySession::start(arguments);
+        let session = Terminal::start(arguments);
         session.wait_for_wrapped(caption);
         session.quit();
     }
@@ -71,7 +77,7 @@ fn script_is_played_and_can_start_over() {
     let folder = temp_dir();
     let script = "#!/usr/bin/env -S kadscope run --demo 12 --k 3\n# {nodes} nodes, k {k}.\nput a b\n";
     let path = write_file(&folder, "lecture.txt", script);
-    let mut session = PtySession::start(&["demo", "--latency", "0", "--script", &path]);
+    let mut session = Terminal::start(&["demo", "--latency", "0", "--script", &path]);
     session.wait_for("12 nodes, k 3.");
     session.type_keys(key::ENTER);
     session.wait_for("press Enter for the next step");
@@ -88,8 +94,7 @@ fn play_pages(seed: &str) {
     let folder = temp_dir();
     let commands = PAGES.map(|(command, _)| format!("# Now {command}.\n{command}\n")).concat();
     let path = write_file(&folder, "pages.kad", format!("# Now put.\nput greeting hello\n{commands}# The end.\n"));
-    let mut session =
-        PtySession::start(&["demo", "60", "--k", "4", "--seed", seed, "--latency", "0", "--script", &path]);
+    let mut session = Terminal::start(&["demo", "60", "--k", "4", "--seed", seed, "--latency", "0", "--script", &path]);
     session.wait_for("demo, 60 nodes");
     loop {
         let state = wait_for_invitation(&session);
@@ -113,8 +118,8 @@ fn pages_opened_by_script_leave_enter_to_it() {
 }
 
 /// Opens a demo network with a paused `closest coffee`.
-fn start_paused_lookup() -> PtySession {
-    let mut session = PtySession::start(&["demo", "60", "--k", "4", "--seed", "7", "--latency", "0", "--expert"]);
+fn start_paused_lookup() -> Terminal {
+    let mut session = Terminal::start(&["demo", "60", "--k", "4", "--seed", "7", "--latency", "0", "--expert"]);
     session.wait_for("demo, 60 nodes");
     session.type_line("pause");
     session.run("closest coffee", "▸ next");

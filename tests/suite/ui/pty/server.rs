@@ -9,9 +9,12 @@ use std::{
 
 use tempfile::TempDir;
 
-use super::{
-    LOOPBACK_ONLY, PROGRAM, PtySession, headless_command, path_in, read_file, send_signal, temp_dir,
-    wait_for_file_text, wait_until,
+use super::{LOOPBACK_ONLY, headless_command, path_in, read_file, wait_for_file_text};
+use crate::common::{
+    process::{KADSCOPE_BIN, send_signal},
+    temp_dir,
+    terminal::Terminal,
+    wait::wait_until,
 };
 
 const STARTED_NOTICE: &str = "listening on";
@@ -104,16 +107,16 @@ impl Server {
         fs::rename(self.path(from), self.path(to)).expect("failed to rename the file");
     }
 
-    /// Opens a window on the node's socket.
-    pub(super) fn attach(&self) -> PtySession {
+    /// Opens a viewer on the node's socket.
+    pub(super) fn attach(&self) -> Terminal {
         self.attach_to("socket")
     }
 
-    /// Opens a window on a socket or a recording in the node's folder.
-    pub(super) fn attach_to(&self, name: &str) -> PtySession {
-        let window = PtySession::start(&["attach", &self.path(name)]);
-        window.wait_for(" LIVE ");
-        window
+    /// Opens a viewer on a socket or a recording in the node's folder.
+    pub(super) fn attach_to(&self, name: &str) -> Terminal {
+        let viewer = Terminal::start(&["attach", &self.path(name)]);
+        viewer.wait_for(" LIVE ");
+        viewer
     }
 }
 
@@ -127,7 +130,7 @@ impl Drop for Server {
 
 fn spawn(folder: &TempDir, arguments: &[&str]) -> Child {
     let notices = OpenOptions::new().create(true).append(true).open(path_in(folder, "notices"));
-    headless_command("setsid", &[PROGRAM, "serve"])
+    headless_command("setsid", &[KADSCOPE_BIN, "serve"])
         .args(LOOPBACK_ONLY)
         .args(["--identity", &path_in(folder, "key"), "--socket", &path_in(folder, "socket")])
         .args(arguments)

@@ -11,11 +11,14 @@ use std::{
 
 use tempfile::TempDir;
 
-use super::{
-    LOOPBACK_ONLY, PROGRAM, PtySession, assert_contains, assert_lacks, headless_command, key, read_file, send_signal,
-    server::Server, temp_dir, wait_for_file_text, wait_until, write_file,
+use super::{LOOPBACK_ONLY, headless_command, read_file, server::Server, wait_for_file_text, write_file};
+use crate::common::{
+    assertions::{assert_contains, assert_not_contains},
+    process::{KADSCOPE_BIN, send_signal},
+    report_missing_tool, temp_dir,
+    terminal::{Terminal, key},
+    wait::wait_until,
 };
-use crate::common::report_missing_tool;
 
 const SESSION_EVENT: &str = r#""event":"session""#;
 const SOCKET_RECREATED_NOTICE: &str = "socket was deleted and has been recreated";
@@ -26,7 +29,7 @@ const WITH_RECORDING_AND_LOG: [&str; 4] = ["--record", "rec", "--log", "log"];
 fn assert_playable(recording: &str) {
     assert_contains(recording.lines().next().unwrap_or_default(), SESSION_EVENT);
     assert!(recording.ends_with('\n'), "{recording}");
-    assert_lacks(recording, "\0");
+    assert_not_contains(recording, "\0");
 }
 
 /// Rotates the recording as `logrotate` does with `copytruncate`.
@@ -45,7 +48,7 @@ fn put_and_wait_for_recording(server: &Server, key: &str) {
 /// Runs `serve` with one environment variable until it listens, and returns its standard error.
 fn startup_notices(folder: &TempDir, name: &str, value: &str) -> String {
     let stderr = File::create(folder.path().join("stderr")).expect("failed to create the file");
-    let mut command = headless_command(PROGRAM, &["serve"]);
+    let mut command = headless_command(KADSCOPE_BIN, &["serve"]);
     let mut node = command.args(LOOPBACK_ONLY).env(name, value).stderr(stderr).spawn().expect("failed to start");
     wait_for_file_text(folder, "stderr", "listening on");
     send_signal(node.id(), "TERM");
@@ -65,7 +68,7 @@ fn rotated_files_continue_after_hangup() {
     server.wait_for_text("rec", SESSION_EVENT);
     put_and_wait_for_recording(&server, "after");
     assert_contains(&server.read("rec.1"), "before");
-    assert_lacks(&server.read("rec.1"), "after");
+    assert_not_contains(&server.read("rec.1"), "after");
 
     // If no file was moved, the recording simply continues.
     server.signal("HUP");
@@ -99,7 +102,7 @@ fn rotated_records_are_written_again() {
 #[test]
 fn hangup_under_nohup_reopens_files() {
     let script = r#"trap '' HUP; exec "$0" serve --no-mdns --listen /ip4/127.0.0.1/tcp/0 --log log 2>notices"#;
-    let session = PtySession::start_program("sh", &["-c", script, PROGRAM], &[("KADSCOPE_LOG", "debug")]);
+    let session = Terminal::start_program("sh", &["-c", script, KADSCOPE_BIN], &[("KADSCOPE_LOG", "debug")]);
     wait_for_file_text(&session.home, "notices", "listening on");
     let log = session.home.path().join("log");
     for extension in ["0", "1"] {
@@ -113,7 +116,7 @@ fn hangup_under_nohup_reopens_files() {
 
 #[test]
 fn hangup_ends_node_that_has_terminal() {
-    let session = PtySession::start(&[&["serve"][..], &LOOPBACK_ONLY].concat());
+    let session = Terminal::start(&[&["serve"][..], &LOOPBACK_ONLY].concat());
     session.wait_for("listening on");
     session.send_signal("HUP");
     let (status, screen) = session.wait_for_end();
@@ -135,7 +138,7 @@ fn notices_use_time_zone_of_tz_and_report_unknown_one() {
     for line in notices.lines() {
         assert_contains(line, " +05:45 ");
     }
-    assert_lacks(&notices, "UTC");
+    assert_not_contains(&notices, "UTC");
 }
 
 #[test]
@@ -164,25 +167,25 @@ fn notices_have_no_time_under_systemd() {
 #[test]
 fn moved_or_emptied_recording_continues_in_new_file() {
     let mut server = Server::start(&["--record", "rec"]);
-    let mut window = server.attach_to("rec");
+    let mut viewer = server.attach_to("rec");
     put_and_wait_for_recording(&server, "first");
     server.rename("rec", "rec.1");
     server.wait_for_text("rec", SESSION_EVENT);
     put_and_wait_for_recording(&server, "second");
-    window.wait_for("put second");
+    viewer.wait_for("put second");
 
     copy_and_truncate_recording(&server, "rec.2");
     put_and_wait_for_recording(&server, "third");
-    window.wait_for("put third");
+    viewer.wait_for("put third");
     let recordings = ["rec.1", "rec.2", "rec"].map(|name| server.read(name)).concat();
     for key in ["first", "second", "third"] {
         assert_contains(&recordings, &format!(r#""line":"put {key} 1""#));
     }
-    window.type_keys(key::CTRL_C);
-    window.wait_for_end();
+    viewer.type_keys(key::CTRL_C);
+    viewer.wait_for_end();
     server.stop();
     assert_playable(&server.read("rec"));
-    assert_lacks(&server.notices(), "recording stopped");
+    assert_not_contains(&server.notices(), "recording stopped");
 }
 
 #[test]
@@ -246,27 +249,27 @@ fn limited_recording_keeps_two_files_within_its_size() {
 }
 
 #[test]
-fn window_shows_time_of_day_that_was_set_after_start() {
+fn viewer_shows_time_of_day_that_was_set_after_start() {
     let folder = temp_dir();
     // A Raspberry Pi has no battery for its clock, so it starts in the 1970s.
     write_file(&folder, "clock", "-1700000000");
     let mut server = Server::start_in(folder, &["--record", "rec"]);
-    let mut window = server.attach();
+    let mut viewer = server.attach();
     assert!(server.notices().starts_with("197"), "{}", server.notices());
 
     write_file(&server.folder, "clock", "0");
     server.wait_for_text("rec", r#""event":"clock""#);
     server.send("put later 1");
-    window.wait_for("put later 1");
-    window.type_keys(key::F5);
-    window.wait_for("Notices, newest first");
+    viewer.wait_for("put later 1");
+    viewer.type_keys(key::F5);
+    viewer.wait_for("Notices, newest first");
     // The first Enter selects the newest notice, and the second opens it.
-    window.type_keys(&key::ENTER.repeat(2));
-    window.wait_for("into the session, at 20");
-    window.assert_hides("expired");
-    window.assert_hides("restarted");
-    window.type_keys(key::CTRL_C);
-    window.quit();
+    viewer.type_keys(&key::ENTER.repeat(2));
+    viewer.wait_for("into the session, at 20");
+    viewer.assert_hides("expired");
+    viewer.assert_hides("restarted");
+    viewer.type_keys(key::CTRL_C);
+    viewer.quit();
     server.stop();
 }
 
@@ -313,10 +316,10 @@ impl Disruption {
     }
 }
 
-/// Applies every disruption in each round, and checks that no event is lost and that both windows stay live.
+/// Applies every disruption in each round, and checks that no event is lost and that both viewers stay live.
 fn assert_survives_disruptions(rounds: usize) {
     let mut server = Server::start(&WITH_RECORDING_AND_LOG);
-    let windows = [server.attach(), server.attach_to("rec")];
+    let viewers = [server.attach(), server.attach_to("rec")];
     let mut files = vec!["rec".to_owned()];
     let mut keys = Vec::new();
     for round in 1..=rounds {
@@ -328,9 +331,9 @@ fn assert_survives_disruptions(rounds: usize) {
                 files.push(backup);
             }
             put_and_wait_for_recording(&server, &key);
-            for window in &windows {
-                window.wait_for(&format!("put {key} 1"));
-                window.wait_for(" LIVE ");
+            for viewer in &viewers {
+                viewer.wait_for(&format!("put {key} 1"));
+                viewer.wait_for(" LIVE ");
             }
             keys.push(key);
         }
@@ -345,22 +348,22 @@ fn assert_survives_disruptions(rounds: usize) {
     for key in keys {
         assert_contains(&all_events, &format!(r#""line":"put {key} 1""#));
     }
-    for mut window in windows {
-        window.type_keys(key::CTRL_C);
-        window.type_line("quit");
-        window.wait_for_end();
+    for mut viewer in viewers {
+        viewer.type_keys(key::CTRL_C);
+        viewer.type_line("quit");
+        viewer.wait_for_end();
     }
 }
 
 #[test]
-fn disruptions_lose_no_event_and_no_window() {
+fn disruptions_lose_no_event_and_no_viewer() {
     assert_survives_disruptions(1);
 }
 
 mod slow {
     #[test]
     #[ignore = "restarts a node several times: cargo test -- --ignored slow::"]
-    fn repeated_disruptions_lose_no_event_and_no_window() {
+    fn repeated_disruptions_lose_no_event_and_no_viewer() {
         super::assert_survives_disruptions(3);
     }
 }

@@ -2,43 +2,26 @@
 //!
 //! The terminal must be restored, files must be complete, and the exit status must contain the signal.
 
-use std::{env, fs, io::Read as _, thread};
+use std::{env, fs, thread};
 
 use kadscope::terminal::{Screen as _, Tty};
-use portable_pty::{ExitStatus, PtyPair};
+use portable_pty::ExitStatus;
 
-use super::{
-    LEAVE_ALTERNATE_SCREEN, PROGRAM, PtySession, SMALL_DEMO, assert_contains, emulator, key, open_pty, path_in,
-    pty_size, read_file, record_script, send_signal, temp_dir, terminal_command, wait_for_exit, wait_until,
+use super::{LEAVE_ALTERNATE_SCREEN, SMALL_DEMO, path_in, read_file, record_script};
+use crate::common::{
+    assertions::assert_contains,
+    process::{KADSCOPE_BIN, send_signal},
+    temp_dir,
+    terminal::{Terminal, exit_on_close, key, lock},
+    wait::wait_until,
 };
 
 /// Setting this variable makes `panicking_program` panic.
 const PANIC_VARIABLE: &str = "KADSCOPE_TEST_TO_PANIC";
 
-/// Closes the terminal as soon as it shows `marker`, and returns the exit status.
-fn exit_on_close(program: &str, arguments: &[&str], marker: &str) -> ExitStatus {
-    let home = temp_dir();
-    let size = pty_size(30, 100);
-    let PtyPair { master, slave } = open_pty(size);
-    let mut child = slave.spawn_command(terminal_command(program, arguments, &[], &home)).expect("failed to start");
-    drop(slave);
-
-    let mut reader = master.try_clone_reader().expect("failed to open the terminal for reading");
-    let mut terminal = emulator(size);
-    let mut chunk = [0; 4096];
-    while !terminal.screen().contents().contains(marker) {
-        let count = reader.read(&mut chunk).expect("failed to read from the terminal");
-        assert_ne!(count, 0, "the program ended early:\n{}", terminal.screen().contents());
-        terminal.process(&chunk[..count]);
-    }
-    drop(reader);
-    drop(master);
-    wait_for_exit(child.as_mut()).expect("the program should end without its terminal")
-}
-
 /// Sends a signal as soon as the terminal shows `marker`, and returns the exit status.
 fn exit_on_signal(signal: &str, arguments: &[&str], marker: &str) -> ExitStatus {
-    let session = PtySession::start(arguments);
+    let session = Terminal::start(arguments);
     session.wait_for(marker);
     session.send_signal(signal);
     let (status, screen) = session.wait_for_end();
@@ -52,7 +35,7 @@ fn end_in_every_way(arguments: &[&str], marker: &str, check_files: impl Fn()) {
         assert_eq!(exit_on_signal(signal, arguments, marker).exit_code(), 128 + number, "SIG{signal}");
         check_files();
     }
-    assert_eq!(exit_on_close(PROGRAM, arguments, marker).exit_code(), 128 + 1);
+    assert_eq!(exit_on_close(KADSCOPE_BIN, arguments, marker).exit_code(), 128 + 1);
     check_files();
 }
 
@@ -90,13 +73,13 @@ fn signals_and_closed_terminal_end_replay_cleanly() {
 
 #[test]
 fn closed_terminal_ends_program_that_ignores_hangup() {
-    let arguments = ["-c", r#"trap '' HUP; exec "$0" demo 12 --expert"#, PROGRAM];
+    let arguments = ["-c", r#"trap '' HUP; exec "$0" demo 12 --expert"#, KADSCOPE_BIN];
     assert_eq!(exit_on_close("sh", &arguments, "Peers").exit_code(), 128 + 1);
 }
 
 #[test]
 fn demo_prints_command_that_restarts_it() {
-    let mut session = PtySession::start(&["demo", "3"]);
+    let mut session = Terminal::start(&["demo", "3"]);
     session.wait_for("press Enter to run it");
     session.type_keys(key::CTRL_C);
     session.wait_for("again to quit");
@@ -109,7 +92,7 @@ fn demo_prints_command_that_restarts_it() {
 fn control_z_suspends_program_started_by_shell() {
     // An inner script starts the program, and the shell stops and resumes both.
     let script = r#"set -m; sh -c '"$0" demo 12 --expert --seed 1; true' "$0"; echo the prompt; read line; fg"#;
-    let mut session = PtySession::start_program("sh", &["-c", script, PROGRAM], &[]);
+    let mut session = Terminal::start_program("sh", &["-c", script, KADSCOPE_BIN], &[]);
     session.wait_for("Peers");
     session.type_keys(key::CTRL_Z);
     session.wait_for("the prompt");
@@ -123,7 +106,7 @@ fn control_z_suspends_program_started_by_shell() {
 fn control_z_without_shell_continues() {
     const ENTER_ALTERNATE_SCREEN: &str = "\x1b[?1049h";
 
-    let mut session = PtySession::start_small_demo();
+    let mut session = Terminal::start_small_demo();
     session.type_keys(key::CTRL_Z);
     wait_until(
         || String::from_utf8_lossy(&session.bytes()).matches(ENTER_ALTERNATE_SCREEN).count() == 2,
@@ -139,7 +122,7 @@ fn crash_restores_terminal() {
     let script =
         r#"ulimit -c 0; sh -c 'echo $$ >pid; exec "$0" demo 12 --expert' "$0"; code=$?; read line; exit $code"#;
     for (signal, number) in [("ABRT", 6), ("KILL", 9)] {
-        let mut session = PtySession::start_program("sh", &["-c", script, PROGRAM], &[]);
+        let mut session = Terminal::start_program("sh", &["-c", script, KADSCOPE_BIN], &[]);
         session.wait_for("Peers");
         let pid = read_file(&session.home, "pid").trim().parse().expect("the shell should have written the PID");
         send_signal(pid, signal);
@@ -153,7 +136,7 @@ fn crash_restores_terminal() {
 #[test]
 fn program_killed_while_suspended_leaves_screen_alone() {
     let script = r#"set -m; "$0" demo 12 --expert; kill -9 %1; wait"#;
-    let mut session = PtySession::start_program("sh", &["-c", script, PROGRAM], &[]);
+    let mut session = Terminal::start_program("sh", &["-c", script, KADSCOPE_BIN], &[]);
     session.wait_for("Peers");
     session.type_keys(key::CTRL_Z);
     assert_eq!(session.into_raw_output().matches(LEAVE_ALTERNATE_SCREEN).count(), 1);
@@ -175,15 +158,15 @@ fn panicking_program() {
 #[test]
 fn panic_is_printed_after_terminal_is_restored() {
     let test_program = env::current_exe().expect("failed to find the test program").display().to_string();
-    let arguments = ["--exact", "pty::shutdown::panicking_program", "--nocapture", "--test-threads=1"];
-    let session = PtySession::start_program(&test_program, &arguments, &[(PANIC_VARIABLE, "1")]);
+    let arguments = ["--exact", "ui::pty::shutdown::panicking_program", "--nocapture", "--test-threads=1"];
+    let session = Terminal::start_program(&test_program, &arguments, &[(PANIC_VARIABLE, "1")]);
     let output = std::sync::Arc::clone(&session.output);
     let (status, screen) = session.wait_for_end();
     assert_ne!(status.exit_code(), 0);
     assert_contains(&screen, "a bug in a task");
     assert_contains(&screen, "a bug in the loop");
 
-    let output = String::from_utf8_lossy(&super::lock(&output).bytes).into_owned();
+    let output = String::from_utf8_lossy(&lock(&output).bytes).into_owned();
     let offsets = ["drawing", LEAVE_ALTERNATE_SCREEN, "thread 'swarm'"].map(|text| output.find(text));
     assert!(offsets[0].is_some(), "{output:?}");
     assert!(offsets.is_sorted(), "{output:?}");

@@ -2,14 +2,12 @@
 
 use std::{fs, net::TcpListener, os::unix::fs::PermissionsExt as _};
 
-use super::{
-    LOOPBACK_ONLY, PROGRAM, PtySession, assert_contains, headless_command, path_in, read_file, run_to_error, temp_dir,
-    write_file,
-};
+use super::{LOOPBACK_ONLY, headless_command, path_in, read_file, run_to_error, write_file};
+use crate::common::{assertions::assert_contains, process::KADSCOPE_BIN, temp_dir, terminal::Terminal};
 
 #[test]
 fn explorer_opens_real_node() {
-    let session = PtySession::start(&[&LOOPBACK_ONLY[..], &["--identity", "key"]].concat());
+    let session = Terminal::start(&[&LOOPBACK_ONLY[..], &["--identity", "key"]].concat());
     session.wait_for("Peers");
     assert!(session.home.path().join("key").exists());
     session.quit();
@@ -17,15 +15,14 @@ fn explorer_opens_real_node() {
 
 #[test]
 fn dumb_terminal_is_refused() {
-    let (status, screen) = PtySession::start_with_env(&["demo", "12"], &[("TERM", "dumb")]).wait_for_end();
+    let (status, screen) = Terminal::start_with_env(&["demo", "12"], &[("TERM", "dumb")]).wait_for_end();
     assert_eq!(status.exit_code(), 2, "{screen}");
     assert_contains(&screen, "kadscope: TERM=dumb does not support the full-screen");
 }
 
 #[test]
 fn missing_terminal_is_reported_in_one_line() {
-    let home = temp_dir();
-    let output = headless_command(PROGRAM, &["demo", "12"]).env("HOME", home.path()).output().expect("failed to start");
+    let output = headless_command(KADSCOPE_BIN, &["demo", "12"]).output().expect("failed to start");
     assert_eq!(output.status.code(), Some(2));
     assert_eq!(output.stdout, b"");
     let stderr = String::from_utf8_lossy(&output.stderr);
@@ -36,7 +33,7 @@ fn missing_terminal_is_reported_in_one_line() {
 #[test]
 fn invalid_arguments_exit_with_status_2() {
     for arguments in [&["--k", "21"][..], &["demo", "0"], &["--nonsense"]] {
-        let output = headless_command(PROGRAM, arguments).output().expect("failed to start");
+        let output = headless_command(KADSCOPE_BIN, arguments).output().expect("failed to start");
         assert_eq!(output.status.code(), Some(2), "{arguments:?}");
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert!(stderr.starts_with("error: "), "{arguments:?}: {stderr}");

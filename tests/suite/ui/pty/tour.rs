@@ -1,10 +1,13 @@
 //! The guided tour of `demo`.
 
 use super::{
-    PANE_TITLES, PROGRAM, PtySession, key,
+    PANE_TITLES,
     layout::{count_visible_peers, visible_buckets},
     playback::{Invitation, ScriptState, advance, wait_for_invitation},
-    pty_size,
+};
+use crate::common::{
+    process::KADSCOPE_BIN,
+    terminal::{Terminal, key, pty_size},
 };
 
 /// A part of each caption of the tour, in order.
@@ -32,10 +35,10 @@ struct TourLog {
 }
 
 /// Starts the tour in a window of 120x36.
-fn start_tour(nodes: &str, seed: &str) -> PtySession {
-    let session = PtySession::start_with_size(
+fn start_tour(nodes: &str, seed: &str) -> Terminal {
+    let session = Terminal::start_with_size(
         pty_size(36, 120),
-        PROGRAM,
+        KADSCOPE_BIN,
         &["demo", nodes, "--seed", seed, "--latency", "0"],
         &[],
     );
@@ -44,7 +47,7 @@ fn start_tour(nodes: &str, seed: &str) -> PtySession {
 }
 
 /// Presses Enter until the last caption appears. `on_caption` is called with the number of each new caption.
-fn play_tour(mut session: PtySession, on_caption: impl Fn(&mut PtySession, usize)) -> TourLog {
+fn play_tour(mut session: Terminal, on_caption: impl Fn(&mut Terminal, usize)) -> TourLog {
     let mut log = TourLog::default();
     loop {
         let state = wait_for_invitation(&session);
@@ -78,14 +81,14 @@ fn assert_tour_is_complete(nodes: &str, seed: &str) {
 }
 
 #[track_caller]
-fn assert_shows_all_panes(session: &PtySession) {
+fn assert_shows_all_panes(session: &Terminal) {
     for title in PANE_TITLES {
         session.assert_shows(title);
     }
 }
 
 /// Runs a command that the tour did not suggest, and checks that the card gives way to one line.
-fn pause_tour(session: &mut PtySession, key: &str) {
+fn pause_tour(session: &mut Terminal, key: &str) {
     session.run(&format!("closest {key}"), &format!("closest {key}: "));
     session.assert_shows(PAUSED_NOTICE);
     session.assert_hides("╭ Tour");
@@ -95,7 +98,7 @@ fn pause_tour(session: &mut PtySession, key: &str) {
 #[test]
 fn first_screen_shows_all_four_panes() {
     for window in [pty_size(24, 80), pty_size(36, 120)] {
-        let session = PtySession::start_with_size(window, PROGRAM, &["demo", "--seed", "7"], &[]);
+        let session = Terminal::start_with_size(window, KADSCOPE_BIN, &["demo", "--seed", "7"], &[]);
         session.wait_for("demo, 200 nodes");
         session.wait_for_wrapped(FIRST_CAPTION);
         assert_shows_all_panes(&session);
@@ -134,7 +137,7 @@ fn suggested_command_continues_paused_tour() {
 #[test]
 fn readme_commands_give_their_results_on_normal_screen() {
     for marker in ["n0>", "hash of “"] {
-        let mut session = PtySession::start(&["demo"]);
+        let mut session = Terminal::start(&["demo"]);
         session.wait_for(marker);
         session.type_keys("put greeting hello\rget greeting\r");
         // The result of `get` may push this one out of the Command pane.
@@ -153,7 +156,7 @@ fn readme_commands_give_their_results_on_normal_screen() {
 
 #[test]
 fn get_typed_during_tour_waits_for_put_of_same_key() {
-    let mut session = PtySession::start(&["demo", "30", "--seed", "7", "--latency", "100ms"]);
+    let mut session = Terminal::start(&["demo", "30", "--seed", "7", "--latency", "100ms"]);
     session.wait_for("put greeting hello   (press Enter to run it");
     session.type_keys("put greeting hello\rget greeting\r");
     session.type_keys(key::F5);

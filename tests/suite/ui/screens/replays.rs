@@ -1,6 +1,6 @@
 //! Worlds in a replay: a short session is recorded, read again, and shown at different times.
 
-use std::{fs, path::Path, thread};
+use std::{fs, path::Path};
 
 use kadscope::ui::Source;
 use kadscope_engine::{
@@ -13,6 +13,7 @@ use kadscope_engine::{
 };
 
 use super::*;
+use crate::common::wait::wait_until;
 
 /// The time of the last event in the session.
 const END_SECONDS: f64 = 95.0;
@@ -67,9 +68,7 @@ fn write_recording(world: &World, to: &Path) {
 /// Opens a recording, and waits until its background thread has read all of it.
 fn open_player(path: &Path) -> Player<ReplayModel> {
     let player = Player::open(path, ReplayModel::default()).expect("the file should be a recording");
-    while !player.overview().is_complete {
-        thread::yield_now();
-    }
+    wait_until(|| player.overview().is_complete, || "the overview is incomplete".to_owned());
     player
 }
 
