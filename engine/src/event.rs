@@ -105,6 +105,19 @@ pub enum Event {
         #[serde(flatten)]
         answer: CommandReply,
     },
+    /// A request of a lookup has become slow. It stays open, and may still succeed.
+    RequestSlow {
+        query: QueryId,
+        #[serde(with = "field")]
+        peer: PeerId,
+    },
+    /// A lookup has a good result, and ends without waiting for its slow requests.
+    PeersLeftBehind {
+        query: QueryId,
+        /// The slow peers among the k closest, closest first.
+        #[serde(with = "field")]
+        peers: Vec<PeerId>,
+    },
     /// The size of the network that the density around a query's key is compared with. A demo node that started with a
     /// complete routing table does not report it.
     SizeEstimated {

@@ -58,7 +58,7 @@ mod timing;
 mod transport;
 mod wire;
 
-pub use config::{Config, RecordRules};
+pub use config::{Config, RecordRules, SlowAfter};
 pub use error::{Error, ListenFailure};
 pub use kadscope_tap::Counter;
 pub(crate) use lies::LiarSet;
@@ -194,7 +194,7 @@ impl Node {
             routing: Routing::default(),
             peers: Peers::default(),
             probes: Probes::new(),
-            queries: Queries::new(&ctx.config, saved.size_estimator),
+            queries: Queries::new(&ctx.config, saved.size_estimator, saved.quorum),
             requests: saved.requests,
             started_at: saved.started_at,
             ctx,
@@ -489,6 +489,7 @@ impl Node {
             requests: std::mem::take(&mut self.requests),
             table,
             size_estimator: self.queries.take_size_estimator(),
+            quorum: self.queries.quorum,
         })
     }
 }

@@ -6,10 +6,13 @@ use clap::{ArgMatches, Args, FromArgMatches, ValueEnum};
 
 use super::{
     Run,
-    values::{parse_bucket_size, parse_duration_or_zero, parse_node_count, path_parser},
+    values::{parse_bucket_size, parse_duration_or_zero, parse_node_count, parse_slow_after, path_parser},
 };
 use crate::compare::{Config, Format, Grid, NodeLimit, Variable};
-use kadscope_engine::demo::{MAX_PLAIN_NODES, MAX_RUNNING_NODES, max_parallel_networks};
+use kadscope_engine::{
+    demo::{MAX_PLAIN_NODES, MAX_RUNNING_NODES, max_parallel_networks},
+    node::SlowAfter,
+};
 
 /// The options of `run` that are forwarded to each run unchanged. The other options would open ports, or make all runs
 /// write to the same file.
@@ -51,6 +54,10 @@ pub(super) struct Compare {
     #[arg(long, value_name = "off,on", value_delimiter = ',', num_args = 0..=1, default_missing_value = "on")]
     #[arg(hide_possible_values = true)]
     disjoint_paths: Vec<Switch>,
+
+    /// When a request counts as slow: auto, a duration or off; pass off,auto to compare both [default: off]
+    #[arg(long, value_name = "WHEN,…", value_delimiter = ',', value_parser = parse_slow_after)]
+    slow_after: Vec<SlowAfter>,
 
     /// Number of runs per combination, using the seeds 1 to N
     #[arg(long, value_name = "N", default_value = "20", value_parser = clap::value_parser!(u16).range(1..))]
@@ -104,6 +111,7 @@ impl Compare {
             bucket_sizes: self.k,
             alphas: self.alpha,
             latencies: self.latency,
+            slow_after: self.slow_after,
             variables: self.vary,
         };
         Config {

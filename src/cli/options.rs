@@ -24,7 +24,7 @@ use super::{
     swarm_key,
     values::{
         MODES, parse_bucket_size, parse_dialable_address, parse_duration, parse_duration_or_zero,
-        parse_metrics_address, parse_multiaddr, parse_protocol, parse_size, path_parser,
+        parse_metrics_address, parse_multiaddr, parse_protocol, parse_size, parse_slow_after, path_parser,
     },
 };
 use crate::{certificate::CertificateFiles, identity, lifecycle::Error, stderr::print_message};
@@ -35,7 +35,7 @@ use kadscope_engine::{
     dht::{MAX_K, Multiaddr},
     event::Warning,
     format::escape_unsafe_chars,
-    node::{self, lan_address},
+    node::{self, SlowAfter, lan_address},
     session,
 };
 
@@ -47,6 +47,10 @@ pub(super) const DEFAULT_LISTEN_IPV6: [&str; 2] = ["/ip6/::/tcp/0", "/ip6/::/udp
 
 /// The value of k in the guided tour. It is small enough that each step of a lookup can show its nodes by name.
 pub(super) const TOUR_K: usize = 4;
+
+/// The value of alpha on the built-in public networks, which is that of the specification and of Kubo. Many of their
+/// peers are unreachable, and each takes up one of a lookup's slots for ten seconds.
+const PUBLIC_ALPHA: usize = 10;
 
 /// How long `inspect` keeps idle connections open.
 ///
@@ -119,12 +123,17 @@ pub(super) struct Options {
     #[arg(long, value_name = "1..20", value_parser = parse_bucket_size)]
     #[arg(help_heading = help::KADEMLIA)]
     pub(super) k: Option<usize>,
-    /// Number of concurrent requests per lookup [default: 3, or k if smaller]
+    /// Number of concurrent requests per lookup [default: 3, or 10 on public networks; at most k]
     #[arg(long, value_name = "N", help_heading = help::KADEMLIA)]
     pub(super) alpha: Option<usize>,
     /// Use disjoint paths for lookups (S/Kademlia)
     #[arg(long, help_heading = help::KADEMLIA)]
     pub(super) disjoint_paths: bool,
+    /// When a request counts as slow. Once they have a good result, get, providers and closest do not wait for slow
+    /// peers [default: auto, or off in demo networks]
+    #[arg(long, value_name = "auto|DUR|off", value_parser = parse_slow_after)]
+    #[arg(help_heading = help::KADEMLIA)]
+    pub(super) slow_after: Option<SlowAfter>,
     /// Time to live for records, e.g. 90s or 5m [default: 48h]
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     #[arg(help_heading = help::KADEMLIA)]
@@ -230,6 +239,7 @@ impl Options {
             k: overrides.k.or(self.k),
             alpha: overrides.alpha.or(self.alpha),
             disjoint_paths: overrides.disjoint_paths || self.disjoint_paths,
+            slow_after: overrides.slow_after.or(self.slow_after),
             record_ttl: overrides.record_ttl.or(self.record_ttl),
             republish: overrides.republish.or(self.republish),
             max_records: overrides.max_records.or(self.max_records),
@@ -369,6 +379,8 @@ impl Options {
             mdns: options.mdns,
             seed: options.seed,
             demo_node_count: node_count,
+            // A demo network teaches how libp2p itself behaves.
+            slow_after: self.slow_after.unwrap_or(SlowAfter::Off),
             ..self.into_node_config(identity)
         };
 
@@ -391,6 +403,8 @@ impl Options {
         let defaults = node::Config::new(identity);
         let network = self.resolved_network;
         let is_public = network.as_ref().is_some_and(|network| network.is_public);
+        // With disjoint paths, alpha is also the number of paths.
+        let default_alpha = if is_public && !self.disjoint_paths { PUBLIC_ALPHA } else { defaults.alpha };
 
         let mut peers = collect_addresses(self.peer);
         let mut bootstrap = match &network {
@@ -422,8 +436,9 @@ impl Options {
             protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(defaults.protocol),
             mdns: !self.no_mdns && !is_public,
             k,
-            alpha: self.alpha.unwrap_or(defaults.alpha.min(k)),
+            alpha: self.alpha.unwrap_or(default_alpha.min(k)),
             disjoint_paths: self.disjoint_paths,
+            slow_after: self.slow_after.unwrap_or(SlowAfter::Auto),
             record_ttl: self.record_ttl.unwrap_or(defaults.record_ttl),
             republish_interval: self.republish.unwrap_or(defaults.republish_interval),
             max_records: self.max_records.map_or(defaults.max_records, |limit| limit as usize),

@@ -1,6 +1,6 @@
 //! Tests for command-line parsing and its error messages.
 
-use std::fs;
+use std::{fs, time::Duration};
 
 use super::{
     options::{DEFAULT_LISTEN_IPV4, DEFAULT_LISTEN_IPV6, parse_static_addresses},
@@ -10,7 +10,7 @@ use kadscope_engine::{
     command::ModeChoice,
     demo,
     dht::PROTOCOL,
-    node::{self, RecordRules},
+    node::{self, RecordRules, SlowAfter},
 };
 
 fn parse_line(line: &str) -> Arguments {
@@ -321,6 +321,30 @@ fn inspect_is_client_without_port() {
     let node = node_config("kadscope --protocol /x/kad inspect /ip4/10.0.0.1/tcp/1 /ip4/10.0.0.2/tcp/1 --k 4");
     assert_eq!((node.mode, node.mdns, node.is_reachable, node.k), (ModeChoice::Client, false, false, 4));
     assert_eq!((node.listen.len(), node.peers.len(), node.protocol.as_str()), (0, 2, "/x/kad"));
+}
+
+#[test]
+fn public_networks_default_to_a_larger_alpha() {
+    for (options, alpha) in
+        [("ipfs", 10), ("polkadot --k 4", 4), ("ipfs --alpha 2", 2), ("ipfs --disjoint-paths", 3), ("ipfs-lan", 3)]
+    {
+        assert_eq!(node_config(&format!("kadscope --network {options}")).alpha, alpha, "{options}");
+    }
+}
+
+#[test]
+fn slow_peers_are_left_behind_by_default_except_in_demo_networks() {
+    for (line, expected) in [
+        ("kadscope", SlowAfter::Auto),
+        ("kadscope inspect /ip4/127.0.0.1/tcp/1", SlowAfter::Auto),
+        ("kadscope --slow-after off", SlowAfter::Off),
+        ("kadscope demo", SlowAfter::Off),
+        ("kadscope demo --plain", SlowAfter::Off),
+        ("kadscope demo --slow-after 2s", SlowAfter::Fixed(Duration::from_secs(2))),
+    ] {
+        assert_eq!(node_config(line).slow_after, expected, "{line}");
+    }
+    assert!(usage_error("kadscope --slow-after 0s").contains("expected auto, off or a duration greater than zero"));
 }
 
 #[test]

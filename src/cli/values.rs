@@ -18,6 +18,7 @@ use kadscope_engine::{
     demo::MAX_NODES,
     dht::{Failure, MAX_K, Multiaddr, Way, name, parse_address, strip_peer_id},
     files::expand_tilde,
+    node::SlowAfter,
 };
 
 /// The values of `--mode`.
@@ -199,6 +200,16 @@ pub(super) fn parse_duration(text: &str) -> Result<Duration, String> {
         Ok(Duration::ZERO) => Err("must be greater than zero".to_owned()),
         Ok(duration) => Ok(duration),
         Err(error) => Err(format!("{error}; expected a duration, e.g. 90s, 5m, 48h")),
+    }
+}
+
+pub(super) fn parse_slow_after(text: &str) -> Result<SlowAfter, String> {
+    match text {
+        "auto" => Ok(SlowAfter::Auto),
+        "off" => Ok(SlowAfter::Off),
+        _ => parse_duration(text)
+            .map(SlowAfter::Fixed)
+            .map_err(|_| "expected auto, off or a duration greater than zero, e.g. 500ms or 2s".to_owned()),
     }
 }
 

@@ -16,6 +16,9 @@ pub(super) struct Condition {
     #[serde(rename = "latency_ms", with = "millis")]
     pub(super) latency: Duration,
     pub(super) disjoint_paths: bool,
+    /// The value of `--slow-after`, if the option is used.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) slow_after: Option<String>,
     #[serde(flatten, serialize_with = "serialize_bindings")]
     pub(super) bindings: Vec<Binding>,
 }
@@ -37,6 +40,9 @@ impl Condition {
         let mut args = format!("--demo {nodes} --k {k} --alpha {alpha} --latency {latency} --seed {seed}");
         if self.disjoint_paths {
             args.push_str(" --disjoint-paths");
+        }
+        if let Some(when) = &self.slow_after {
+            let _ = write!(args, " --slow-after {}", when.replace(' ', ""));
         }
         args.split(' ').map(str::to_owned).collect()
     }
@@ -71,6 +77,7 @@ pub(super) enum Setting<'a> {
     Alpha,
     Latency,
     DisjointPaths,
+    SlowAfter,
     /// The variable with this name.
     Variable(&'a str),
 }
@@ -78,7 +85,7 @@ pub(super) enum Setting<'a> {
 impl<'a> Setting<'a> {
     /// Returns the network parameters, followed by the variables.
     pub(super) fn all(variables: &'a [Variable]) -> Vec<Self> {
-        let mut settings = vec![Self::Nodes, Self::K, Self::Alpha, Self::Latency, Self::DisjointPaths];
+        let mut settings = vec![Self::Nodes, Self::K, Self::Alpha, Self::Latency, Self::DisjointPaths, Self::SlowAfter];
         settings.extend(variables.iter().map(|variable| Self::Variable(variable.name())));
         settings
     }
@@ -99,6 +106,7 @@ impl<'a> Setting<'a> {
             Self::Alpha => "alpha",
             Self::Latency => "latency",
             Self::DisjointPaths => "disjoint paths",
+            Self::SlowAfter => "slow after",
             Self::Variable(name) => name,
         }
     }
@@ -110,6 +118,7 @@ impl<'a> Setting<'a> {
             Self::Alpha => condition.alpha.to_string(),
             Self::Latency => humantime::format_duration(condition.latency).to_string(),
             Self::DisjointPaths => if condition.disjoint_paths { "on" } else { "off" }.to_owned(),
+            Self::SlowAfter => condition.slow_after.as_deref().unwrap_or("off").to_owned(),
             Self::Variable(name) => condition.variable(name).unwrap_or_default().to_owned(),
         }
     }

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use kadscope_engine::node::SlowAfter;
+
 use super::{
     Variable,
     condition::{Condition, default_alpha},
@@ -16,6 +18,8 @@ pub struct Grid {
     pub alphas: Vec<usize>,
     pub latencies: Vec<Duration>,
     pub disjoint_paths: Vec<bool>,
+    /// If this is empty, the runs use their default, and the results have no such column.
+    pub slow_after: Vec<SlowAfter>,
     pub variables: Vec<Variable>,
     pub node_limit: Option<NodeLimit>,
 }
@@ -64,6 +68,7 @@ impl Grid {
             self.alphas.len().max(1),
             self.latencies.len(),
             self.disjoint_paths.len(),
+            self.slow_after.len().max(1),
         ];
         let variable_lengths = self.variables.iter().map(|variable| variable.values().len());
         let count = option_lengths.into_iter().chain(variable_lengths).fold(1, usize::saturating_mul);
@@ -95,6 +100,7 @@ impl Grid {
                     alpha: default_alpha(k),
                     latency: Duration::ZERO,
                     disjoint_paths: false,
+                    slow_after: None,
                     bindings: Vec::new(),
                 });
             }
@@ -105,6 +111,10 @@ impl Grid {
         }
         conditions = cross(&conditions, &self.latencies, |condition, latency| condition.latency = latency);
         conditions = cross(&conditions, &self.disjoint_paths, |condition, is_on| condition.disjoint_paths = is_on);
+        if !self.slow_after.is_empty() {
+            conditions =
+                cross(&conditions, &self.slow_after, |condition, when| condition.slow_after = Some(when.to_string()));
+        }
         for variable in &self.variables {
             conditions =
                 cross(&conditions, &variable.bindings(), |condition, binding| condition.bindings.push(binding));

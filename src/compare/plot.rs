@@ -158,6 +158,7 @@ impl<'a> Plot<'a> {
         settings.retain(|setting| match setting {
             Setting::Latency => !condition.latency.is_zero(),
             Setting::DisjointPaths => condition.disjoint_paths,
+            Setting::SlowAfter => condition.slow_after.is_some(),
             _ => true,
         });
         self.format_settings(&settings, condition)

@@ -31,6 +31,9 @@ pub(super) fn render(rows: &[Row], settings: &[Setting<'_>], format: Format) -> 
 /// Renders the rows as CSV, with a column for each variable after the built-in ones.
 fn render_csv(rows: &[Row]) -> io::Result<String> {
     let mut columns: Vec<&str> = CSV_COLUMNS.to_vec();
+    if rows[0].condition.slow_after.is_some() {
+        columns.push("slow_after");
+    }
     columns.extend(rows[0].condition.bindings.iter().map(|binding| binding.name.as_str()));
 
     let mut writer = csv::Writer::from_writer(Vec::new());

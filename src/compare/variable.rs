@@ -106,6 +106,7 @@ fn option_for_column(column: &str) -> Option<&'static str> {
         "alpha" => Some("--alpha"),
         "latency" | "latency_ms" => Some("--latency"),
         "disjoint_paths" | "disjoint-paths" => Some("--disjoint-paths"),
+        "slow_after" | "slow-after" => Some("--slow-after"),
         _ => None,
     }
 }

@@ -59,7 +59,7 @@ impl Behaviour {
         let mdns = config.mdns.then(|| mdns::tokio::Behaviour::new(mdns_config, me)).transpose()?;
         Ok(Self {
             limits: build_connection_limits(config).into(),
-            kad: Kademlia::new(me, build_kad(config)?),
+            kad: Kademlia::new(me, build_kad(config)?, config.slow_after),
             identify: BoxedIdentify::new(&config.identity),
             ping: ping::Behaviour::new(ping::Config::new()),
             keep_alive: build_keep_alive(config).into(),

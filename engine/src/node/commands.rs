@@ -152,6 +152,7 @@ impl Node {
             self.ctx.finish_command(command_id, CommandReply::failed(text));
             return;
         }
+        self.queries.quorum = quorum;
         self.ctx.emit(Event::QuorumChanged { quorum });
         self.ctx.finish_command(command_id, CommandReply::ok(format!("quorum is now {quorum}")));
     }

@@ -1,6 +1,6 @@
 //! The configuration of a node.
 
-use std::time::Duration;
+use std::{fmt, time::Duration};
 
 use libp2p::{Multiaddr, identity::Keypair};
 
@@ -25,6 +25,26 @@ pub enum RecordRules {
     Signed,
     /// Like `Signed`, but rejects all keys outside `/ipns/` and `/pk/`.
     Ipfs,
+}
+
+/// When a request counts as slow. A lookup that has a good result does not wait for slow requests.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum SlowAfter {
+    /// After much longer than this node's recent successful requests took.
+    Auto,
+    Fixed(Duration),
+    /// Never, as in libp2p-kad.
+    Off,
+}
+
+impl fmt::Display for SlowAfter {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Auto => f.write_str("auto"),
+            Self::Fixed(threshold) => humantime::format_duration(*threshold).fmt(f),
+            Self::Off => f.write_str("off"),
+        }
+    }
 }
 
 /// The settings that a node is started with.
@@ -52,6 +72,7 @@ pub struct Config {
     pub alpha: usize,
     /// Whether lookups take disjoint paths (S/Kademlia).
     pub disjoint_paths: bool,
+    pub slow_after: SlowAfter,
     /// How long other peers store a record. kad's default is 48 hours.
     pub record_ttl: Duration,
     /// How often this node republishes its own records. kad's default is 22 hours.
@@ -107,6 +128,7 @@ impl Config {
             k: MAX_K,
             alpha: ALPHA,
             disjoint_paths: false,
+            slow_after: SlowAfter::Off,
             record_ttl: RECORD_TTL,
             republish_interval: REPUBLISH,
             data: None,

@@ -1,4 +1,4 @@
-//! Wraps kad and its tap in a behaviour that adds query timeouts, pausing and retries.
+//! Wraps kad and its tap in a behaviour that adds query timeouts, early ends, pausing and retries.
 //!
 //! This behaviour redials in two cases where kad would give up on a peer: to deliver what a query stores (`announce`),
 //! and to resend requests that were lost with their connection (`retry`). The tap only sees what kad itself does, so
@@ -8,12 +8,16 @@ mod address_filter;
 mod announce;
 mod behaviour;
 mod connections;
+mod early_end;
 mod handler;
 mod in_flight;
 mod moved;
 mod pause;
 mod retry;
+mod slow;
 mod timeout;
+
+pub(super) use early_end::{EarlyEnd, Goal};
 
 use std::{
     collections::{HashMap, HashSet, VecDeque},
@@ -28,7 +32,7 @@ use libp2p::{
 };
 use tokio::time::{Instant, Interval};
 
-use super::{lies::ResponseForger, message_size, store::Store};
+use super::{SlowAfter, lies::ResponseForger, message_size, store::Store};
 use crate::dht::{Direction, Key, Kind, Phase, Rpc, RpcKind};
 use address_filter::AddressFilter;
 use announce::{LearnedAddresses, PendingAnnouncement};
@@ -38,6 +42,7 @@ use in_flight::{Delivery, InFlightRequest, RequestId};
 use moved::MovedPeers;
 use pause::PauseState;
 use retry::DeferredClose;
+use slow::SlowDetector;
 
 /// An event for the node's event loop.
 #[derive(Debug)]
@@ -52,6 +57,10 @@ pub(super) enum Event {
     ValueReturned { id: QueryId, response_size: usize },
     /// A message was sent or received, or a request failed. `id` identifies the query; `rpc.query` is not set yet.
     Rpc { id: Option<QueryId>, rpc: Rpc },
+    /// A request of a lookup has become slow.
+    RequestSlow { id: QueryId, peer: PeerId },
+    /// A lookup is about to end without these slow peers, which are among the k closest.
+    PeersLeftBehind { id: QueryId, peers: Vec<PeerId> },
     /// The paused queries advanced by one step.
     Stepped(Step),
     /// A query ended.
@@ -86,6 +95,8 @@ struct RunningQuery {
     timed_out: bool,
     /// The addresses that the lookup returned. They are only tracked for queries that store something.
     learned_addresses: Option<LearnedAddresses>,
+    /// This is `None` for a query that waits for its slow peers.
+    early_end: Option<Box<EarlyEnd>>,
 }
 
 pub(super) struct Kademlia {
@@ -112,12 +123,13 @@ pub(super) struct Kademlia {
     /// Bootstrap queries whose lookups are each finished before they can send anything.
     suppressed_bootstraps: HashSet<QueryId>,
     pause: PauseState,
+    slow_detector: SlowDetector,
     /// This is `None` for a node that can never lie.
     forger: Option<ResponseForger>,
 }
 
 impl Kademlia {
-    pub(super) fn new(local_peer_id: PeerId, kad: kad::Behaviour<Store>) -> Self {
+    pub(super) fn new(local_peer_id: PeerId, kad: kad::Behaviour<Store>, slow_after: SlowAfter) -> Self {
         Self {
             local_peer_id,
             tap: Tap::new(kad).peer_id(local_peer_id).reporting(),
@@ -135,6 +147,7 @@ impl Kademlia {
             timeout_interval: None,
             suppressed_bootstraps: HashSet::new(),
             pause: PauseState::default(),
+            slow_detector: SlowDetector::new(slow_after),
             forger: None,
         }
     }
@@ -281,6 +294,7 @@ impl Kademlia {
                         phase_started_at: now,
                         timed_out: false,
                         learned_addresses: kind.stores().then(LearnedAddresses::new),
+                        early_end: None,
                     };
                     self.queries.insert(id, query);
                     self.emit(Event::QueryStarted { id, kind, key, known });
@@ -329,11 +343,21 @@ impl Kademlia {
             }
             Phase::Failed { .. } if is_announcement && !self.has_pending_announcement(id, rpc.peer) => {}
             Phase::Answered { .. } | Phase::Failed { .. } | Phase::NotSent => {
-                if self.requests.remove(&request_id).is_none() {
+                let Some(request) = self.requests.remove(&request_id) else {
                     // This is either an announcement that will still be sent, or a request that was already abandoned.
                     return;
+                };
+                if matches!(rpc.phase, Phase::Answered { .. }) {
+                    self.slow_detector.on_response(&request);
                 }
             }
+        }
+        self.emit_query_rpc(id, rpc);
+    }
+
+    fn emit_query_rpc(&mut self, id: QueryId, rpc: Rpc) {
+        if let Some(early_end) = self.early_end_mut(id) {
+            early_end.on_rpc(&rpc);
         }
         self.emit(Event::Rpc { id: Some(id), rpc });
     }
@@ -344,7 +368,15 @@ impl Kademlia {
             let key = key.unwrap_or_else(|| Key::new([]));
             self.pending_announcements.push(PendingAnnouncement { query: id.query, peer: id.peer, key });
         } else {
-            self.requests.insert(id, InFlightRequest { delivery, key, connections: Vec::new() });
+            let mut request = InFlightRequest::new(delivery, key);
+            // The dial is part of the request.
+            if delivery == Delivery::SentAfterDial
+                && let Some(dialing) = self.requests.get(&id)
+            {
+                request.started_at = dialing.started_at;
+                request.is_slow = dialing.is_slow;
+            }
+            self.requests.insert(id, request);
         }
     }
 
@@ -353,7 +385,7 @@ impl Kademlia {
         let RequestId { query, peer, kind } = id;
         let late = phase == Phase::NotSent || !self.queries.contains_key(&query);
         let rpc = Rpc { direction: Direction::Out, kind, phase, peer, key, query: None, late, reply: None };
-        self.emit(Event::Rpc { id: Some(query), rpc });
+        self.emit_query_rpc(query, rpc);
     }
 
     /// Emits [`Event::QueryFinished`] for each finished query whose announcements have all been sent or have failed.
@@ -369,10 +401,15 @@ impl Kademlia {
     }
 
     /// Inspects an event from a connection handler before it is passed to kad.
-    fn inspect_handler_event(&mut self, event: &FromHandler) {
+    fn inspect_handler_event(&mut self, peer: PeerId, event: &FromHandler) {
         self.pause.on_inbound_message(event);
         self.track_unreported_result(event);
         self.dial_moved_peers(event);
+        if let Some((id, _)) = kadscope_tap::inbound_response(event)
+            && let Some(early_end) = self.early_end_mut(id)
+        {
+            early_end.on_response(peer, event);
+        }
 
         match event {
             FromHandler::FindNodeRes { closer_peers, query_id } => self.learn_addresses(*query_id, closer_peers),

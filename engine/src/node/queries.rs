@@ -7,6 +7,7 @@ mod network_size;
 mod region;
 mod republish;
 mod running_commands;
+mod slow_peers;
 mod steps;
 mod store_check;
 #[cfg(test)]
@@ -37,7 +38,7 @@ use super::{
 };
 use crate::{
     dht::{Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind, SizeEstimator, name::display_key},
-    event::{CommandId, Event},
+    event::{CommandId, Event, Quorum},
 };
 use copies::{CopyChecks, CopyRound, CopyTarget};
 use ipns::IpnsCheck;
@@ -52,6 +53,8 @@ const LARGE_VALUE_THRESHOLD: usize = 8 * 1024;
 
 /// The running queries of a node, and the work that starts new ones.
 pub(super) struct Queries {
+    /// The number of peers that must return a value before a `get` stops waiting for slow peers.
+    pub(super) quorum: Quorum,
     /// Maps kad's query IDs to the IDs used in events.
     ids: QueryIds,
     commands: RunningCommands,
@@ -119,13 +122,18 @@ struct StoredValue {
 
 impl Queries {
     /// `saved_estimator` holds the samples of a node that is waking up.
-    pub(super) fn new(config: &Config, saved_estimator: Option<Box<SizeEstimator<kad::QueryId>>>) -> Self {
+    pub(super) fn new(
+        config: &Config,
+        saved_estimator: Option<Box<SizeEstimator<kad::QueryId>>>,
+        quorum: Quorum,
+    ) -> Self {
         let size_estimator = if config.initial_table.is_some() {
             saved_estimator
         } else {
             Some(Box::new(SizeEstimator::new(config.identity.public().to_peer_id(), config.k)))
         };
         Self {
+            quorum,
             ids: QueryIds::new(config.query_counter.clone()),
             commands: RunningCommands::default(),
             follow_ups: HashMap::new(),
@@ -224,6 +232,7 @@ impl Queries {
             Some(FollowUp::Copies(round)) => round.query_kind(),
             _ => self.republish_queue.query_kind(id).unwrap_or(kind),
         };
+        self.allow_early_end(ctx, id, kind, &key, &known);
         let query = self.ids.assign(id);
         let cause = self.commands.on_query_started(id, query);
         ctx.emit(NodeEvent::QueryStarted { query, kind, key, cause, known });

@@ -3,7 +3,10 @@
 use libp2p::kad;
 use tokio::time::Instant;
 
-use crate::dht::{Multiaddr, PeerId, Requests, SizeEstimator};
+use crate::{
+    dht::{Multiaddr, PeerId, Requests, SizeEstimator},
+    event::Quorum,
+};
 
 /// The state that is saved while a node sleeps.
 #[derive(Clone, Debug)]
@@ -15,11 +18,18 @@ pub struct SavedState {
     pub table: Option<Vec<(PeerId, Multiaddr)>>,
     /// The samples of a node that has joined the network, or `None` if it started with a complete routing table.
     pub size_estimator: Option<Box<SizeEstimator<kad::QueryId>>>,
+    pub quorum: Quorum,
 }
 
 impl Default for SavedState {
     /// Returns the state of a node that is starting for the first time.
     fn default() -> Self {
-        Self { started_at: Instant::now(), requests: Requests::default(), table: None, size_estimator: None }
+        Self {
+            started_at: Instant::now(),
+            requests: Requests::default(),
+            table: None,
+            size_estimator: None,
+            quorum: Quorum::One,
+        }
     }
 }

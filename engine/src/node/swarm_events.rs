@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     dht::{Change, ChangeCause, Direction, NodeEvent, Rpc, plain_error_message},
-    event::Warning,
+    event::{Event, Warning},
 };
 
 impl Node {
@@ -89,6 +89,16 @@ impl Node {
             kademlia::Event::ValueReturned { id, response_size } => self.queries.on_value_returned(id, response_size),
             kademlia::Event::QueryProgressed { id, result } => self.queries.on_query_progressed(ctx, id, &result),
             kademlia::Event::Rpc { id, rpc } => self.on_rpc(id, rpc),
+            kademlia::Event::RequestSlow { id, peer } => {
+                if let Some(query) = self.queries.reported_id(id) {
+                    ctx.emit(Event::RequestSlow { query, peer });
+                }
+            }
+            kademlia::Event::PeersLeftBehind { id, peers } => {
+                if let Some(query) = self.queries.reported_id(id) {
+                    ctx.emit(Event::PeersLeftBehind { query, peers });
+                }
+            }
             kademlia::Event::Stepped(step) => self.queries.on_stepped(ctx, step),
             kademlia::Event::QueryFinished(finished) => {
                 self.queries.on_query_finished(ctx, &mut self.routing, &self.peers, &mut self.probes, finished);

@@ -59,6 +59,10 @@ impl State {
             Event::ReadBack { query, holders } => {
                 self.add_follow_up_result(*query, |query| query.read_back_count = Some(*holders), now)
             }
+            Event::RequestSlow { query, peer } => self.update_lookup(*query, |lookup| lookup.on_slow(peer, now)),
+            Event::PeersLeftBehind { query, peers } => {
+                self.update_lookup(*query, |lookup| lookup.left_behind.clone_from(peers))
+            }
             Event::SizeEstimated { query, estimate } => {
                 self.queries.update(*query, |query| query.size_estimate = Some(*estimate))
             }
@@ -217,6 +221,14 @@ impl State {
             self.records.schedule.on_query_started(kind, now);
         }
         is_new
+    }
+
+    /// Updates the current lookup of a running query. Returns whether there is one.
+    fn update_lookup(&mut self, query_id: QueryId, update: impl FnOnce(&mut Lookup)) -> bool {
+        let query = self.queries.get_mut(query_id).filter(|query| query.finished.is_none());
+        let Some(lookup) = query.and_then(|query| query.lookups.last_mut()) else { return false };
+        update(lookup);
+        true
     }
 
     /// Returns the peer that a query looks for. A sha2-256 multihash counts as a peer ID only if that peer is known.

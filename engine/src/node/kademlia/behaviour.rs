@@ -104,7 +104,7 @@ impl NetworkBehaviour for Kademlia {
         }
 
         self.address_filter.sanitize(&peer, &mut event);
-        self.inspect_handler_event(&event);
+        self.inspect_handler_event(peer, &event);
 
         self.tap.store_mut().sender = Some(peer);
         self.tap.on_connection_handler_event(peer, connection_id, event);
@@ -161,7 +161,12 @@ impl NetworkBehaviour for Kademlia {
             // still queued.
             while self.tap.has_unsent() && self.poll_kad(cx) {}
 
-            if !made_progress && self.pending_events.is_empty() {
+            if made_progress || !self.pending_events.is_empty() {
+                continue;
+            }
+
+            self.poll_slow_requests(cx);
+            if self.pending_events.is_empty() {
                 self.events_since_yield = 0;
                 return Poll::Pending;
             }

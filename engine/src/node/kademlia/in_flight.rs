@@ -6,6 +6,7 @@ use libp2p::{
     kad::QueryId,
     swarm::{ConnectionHandler as _, ConnectionId, ToSwarm},
 };
+use tokio::time::Instant;
 
 use super::{Handler, Kademlia};
 use crate::dht::{Failure, Key, Phase, RpcKind};
@@ -24,6 +25,15 @@ pub(super) struct InFlightRequest {
     pub(super) key: Option<Key>,
     /// The connections on which the request was sent: none if it is still queued, and several if it was resent.
     pub(super) connections: Vec<ConnectionId>,
+    /// When the request began, before any dial.
+    pub(super) started_at: Instant,
+    pub(super) is_slow: bool,
+}
+
+impl InFlightRequest {
+    pub(super) fn new(delivery: Delivery, key: Option<Key>) -> Self {
+        Self { delivery, key, connections: Vec::new(), started_at: Instant::now(), is_slow: false }
+    }
 }
 
 /// The progress of an [`InFlightRequest`].

@@ -116,11 +116,12 @@ impl Kademlia {
         self.pause.steps_remaining = self.pause.steps_remaining.saturating_add(count);
     }
 
-    /// Resumes all queries. The pause does not count toward their timeouts.
+    /// Resumes all queries. The pause does not count toward their timeouts, and they will wait for their slow peers.
     pub(in crate::node) fn resume(&mut self) {
         if let Some(paused_at) = self.pause.paused_at.take() {
             let now = Instant::now();
             for query in self.queries.values_mut() {
+                query.early_end = None;
                 for start in [&mut query.phase_started_at, &mut query.started_at] {
                     let time_paused = now.duration_since(paused_at.max(*start));
                     *start += time_paused;

@@ -36,7 +36,7 @@ impl Fixture {
         let mut config = Config::new(Keypair::generate_ed25519());
         config.listen = vec!["/memory/0".parse().expect("an address")];
         let (signal_tx, signal_rx) = mpsc::channel();
-        let queries = Queries::new(&config, None);
+        let queries = Queries::new(&config, None, Quorum::One);
         let ctx = Context::new(config, Some(Box::new(SignalForwarder(signal_tx)))).expect("a context");
         Self { ctx, queries, signal_rx }
     }

@@ -116,6 +116,8 @@ pub struct Lookup {
     pub end_reason: Option<LookupEnd>,
     /// The times at which the lookup stalled. A stall raises the parallelism to max(k, α).
     pub stalls: Vec<Timestamp>,
+    /// The slow peers among the k closest, if the lookup ended without waiting for them.
+    pub left_behind: Vec<PeerId>,
     pub steps: StepCounter,
     /// The number of peers that were discovered but not kept.
     pub dropped: usize,
@@ -148,6 +150,7 @@ impl Lookup {
             ended: None,
             end_reason: None,
             stalls: Vec::new(),
+            left_behind: Vec::new(),
             steps: StepCounter::default(),
             dropped: 0,
             dropped_by_cpl: BTreeMap::new(),
@@ -346,6 +349,18 @@ impl Lookup {
             }
             Phase::NotSent => {}
         }
+    }
+
+    /// Notes that the request to a peer has become slow.
+    pub(in crate::state) fn on_slow(&mut self, peer: &PeerId, now: Timestamp) {
+        if let Some(peer) = self.peers.get_mut(&Position::from_peer(peer).distance(&self.target)) {
+            peer.slow_at = Some(now);
+        }
+    }
+
+    /// Returns whether the lookup chose to end without a peer's response, because the peer was slow.
+    pub(super) fn has_given_up_on(&self, peer: &LookupPeer) -> bool {
+        !self.left_behind.is_empty() && peer.slow_at.is_some()
     }
 
     /// Removes a peer unless a response returned it. Returns `false` if the peer was kept.

@@ -116,6 +116,8 @@ fn appended_events() -> Vec<Event> {
     for estimate in [SizeEstimate { nodes: Some(9_850), lookups: 12 }, SizeEstimate { nodes: None, lookups: 0 }] {
         events.push(Event::SizeEstimated { query: QUERY_ID, estimate });
     }
+    events.push(Event::RequestSlow { query: QUERY_ID, peer: peer(2) });
+    events.push(Event::PeersLeftBehind { query: QUERY_ID, peers: vec![peer(2)] });
     events
 }
 

@@ -1,12 +1,12 @@
 //! Adds the circumstances to a verdict: why the query was slow or failed, and whether its key seems to be under attack.
 
-use std::time::Duration;
+use std::{fmt::Write as _, time::Duration};
 
 use super::{append_sentence, failures::describe_undialable_peer, no_peers::advise_on_joining};
 use crate::{
-    dht::{Kind, RegionPutSummary, short_id},
+    dht::{Kind, MAX_K, RegionPutSummary, short_id},
     event::Verdict,
-    format::{format_short_duration, list_short_ids},
+    format::{format_short_duration, list_short_ids, pluralize},
     state::{Query, State, diagnosis::program::ExpiryReport},
 };
 
@@ -27,6 +27,20 @@ pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State)
     append_sentence(text, describe_unreachable_peer(query, state));
     append_sentence(text, advise_on_joining(query, state));
     append_sentence(text, sybil_warning);
+}
+
+/// Says how many of the closest peers the lookup did not wait for. They are listed if the result consists of peers.
+pub(super) fn describe_slow_peers(query: &Query) -> Option<String> {
+    let lookup = query.lookup().filter(|lookup| !lookup.left_behind.is_empty())?;
+    let slow_peers = &lookup.left_behind;
+
+    let closest_count = lookup.num_results.min(lookup.closest_responders().count() + slow_peers.len());
+    let mut text =
+        format!("Did not wait for {} among the {closest_count} closest", pluralize(slow_peers.len(), "slow peer"));
+    if query.kind == Kind::Closest {
+        let _ = write!(text, ": {}", list_short_ids(slow_peers, MAX_K, 0));
+    }
+    Some(text)
 }
 
 fn describe_region_store(query: &Query) -> Option<String> {
@@ -73,7 +87,7 @@ fn describe_delay(query: &Query, state: &State) -> Option<String> {
         return None;
     }
 
-    let breakdown = query.lookup()?.time_breakdown()?;
+    let breakdown = query.lookup().filter(|lookup| lookup.left_behind.is_empty())?.time_breakdown()?;
     if breakdown.wasted < NOTICEABLE_DELAY {
         return None;
     }

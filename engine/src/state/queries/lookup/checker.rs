@@ -269,7 +269,7 @@ impl Lookup {
     pub(super) fn may_become_result(&self, peer: &LookupPeer, now: Timestamp) -> bool {
         match peer.stage {
             PeerStage::Discovered => self.is_known_to_all_paths(peer),
-            PeerStage::Dialing | PeerStage::Requested => self.is_waiting_for(peer, now),
+            PeerStage::Dialing | PeerStage::Requested => self.is_waiting_for(peer, now) && !self.has_given_up_on(peer),
             PeerStage::Responded => true,
             PeerStage::Failed => false,
         }

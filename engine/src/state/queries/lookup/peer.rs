@@ -63,6 +63,8 @@ pub struct LookupPeer {
     pub requested_at: Option<Timestamp>,
     /// When the request was sent, after any dial.
     pub sent_at: Option<Timestamp>,
+    /// When the request became slow, if it did.
+    pub slow_at: Option<Timestamp>,
     /// When the peer responded or the request failed.
     pub completed_at: Option<Timestamp>,
     /// The number of peers in the response that were new to the lookup.
@@ -85,7 +87,7 @@ pub struct LookupPeer {
 /// The reason why a lookup ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LookupEnd {
-    /// The required number of closest peers have responded, not counting peers that failed.
+    /// The required number of closest peers have responded, not counting peers that failed or were left behind.
     ClosestResponded,
     /// Every discovered peer has been queried.
     NoPeersLeft,
@@ -106,6 +108,7 @@ impl LookupPeer {
             discovered_at: now,
             requested_at: None,
             sent_at: None,
+            slow_at: None,
             completed_at: None,
             new_peer_count: 0,
             returned_peer_count: 0,

@@ -60,8 +60,10 @@ impl Lookup {
         for peer in self.peers.values() {
             let Some(requested_at) = peer.requested_at else { continue };
             let end = peer.completed_at.unwrap_or(ended_at).min(ended_at);
-            let was_unneeded =
-                is_complete && peer.stage != PeerStage::Failed && ended_at.since(requested_at) < PEER_TIMEOUT / 2;
+            let was_unneeded = is_complete
+                && peer.stage != PeerStage::Failed
+                && !self.left_behind.contains(&peer.id)
+                && ended_at.since(requested_at) < PEER_TIMEOUT / 2;
 
             if peer.stage == PeerStage::Responded {
                 let sent_at = peer.sent_at.unwrap_or(requested_at);

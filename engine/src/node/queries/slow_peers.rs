@@ -1,0 +1,40 @@
+//! Chooses the queries that may end without their slow peers.
+
+use libp2p::kad::{self, store::RecordStore as _};
+
+use super::Queries;
+use crate::{
+    dht::{Key, Kind, PeerId, name},
+    node::{
+        SlowAfter,
+        context::Context,
+        kademlia::{EarlyEnd, Goal},
+        store::record_key,
+    },
+};
+
+impl Queries {
+    /// Lets the query of a `get`, `providers` or `closest` command end as soon as it has a good result.
+    ///
+    /// Disjoint paths defend against peers that lie, and those can respond faster than the honest ones.
+    pub(super) fn allow_early_end(&self, ctx: &mut Context, id: kad::QueryId, kind: Kind, key: &Key, known: &[PeerId]) {
+        if ctx.config.slow_after == SlowAfter::Off || ctx.config.disjoint_paths || !self.commands.has_created(id) {
+            return;
+        }
+
+        let goal = match kind {
+            Kind::Get => Goal::Value {
+                quorum: self.quorum.required_count(ctx.k()).get(),
+                value: ctx.kad().store_mut().get(&record_key(key)).map(|record| record.value.clone()),
+            },
+            Kind::Providers => Goal::Provider,
+            Kind::Closest => match name::unambiguous_peer_id(key) {
+                Some(peer) if peer != ctx.local_peer_id => Goal::TargetPeer,
+                _ => Goal::AnyPeer,
+            },
+            _ => return,
+        };
+        let early_end = EarlyEnd::new(ctx.local_peer_id, key, ctx.config.k, goal, known);
+        ctx.kademlia_mut().allow_early_end(id, early_end);
+    }
+}
