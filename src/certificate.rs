@@ -20,9 +20,6 @@ use kadscope_engine::{
     time_of_day,
 };
 
-/// The size limit for a certificate file. It is far more than any certificate chain needs.
-const MAX_FILE_BYTES: u64 = 1 << 20;
-
 /// The end of the PEM label of any private key, including an encrypted one.
 const PRIVATE_KEY_LABEL_END: &str = "PRIVATE KEY-----";
 
@@ -149,9 +146,7 @@ struct PemFile {
 
 impl PemFile {
     fn read(path: &Path) -> Result<Self, String> {
-        let bytes = File::open(path)
-            .and_then(|file| encoding::read_limited(&file, MAX_FILE_BYTES))
-            .map_err(|error| format_error(path, plain_error_message(&error)))?;
+        let bytes = encoding::read_small_file(path).map_err(|error| format_error(path, plain_error_message(&error)))?;
         let pem = encoding::decode(&bytes).unwrap_or_default();
 
         let certificates = CertificateDer::pem_slice_iter(pem.as_bytes())

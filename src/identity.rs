@@ -16,9 +16,6 @@ use libp2p::identity::Keypair;
 
 use kadscope_engine::{encoding, format::describe_io_error};
 
-/// The size limit for an identity file. It is more than any configuration file with a key needs.
-const MAX_FILE_BYTES: u64 = 1024 * 1024;
-
 /// An error while loading or creating an identity file.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -37,7 +34,7 @@ pub enum Error {
 /// # Errors
 /// Returns an error if the file cannot be read or created, or does not contain a private key.
 pub fn load_or_create(path: &Path) -> Result<Keypair, Error> {
-    let bytes = match File::open(path).and_then(|file| encoding::read_limited(&file, MAX_FILE_BYTES)) {
+    let bytes = match encoding::read_small_file(path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             return create(path).map_err(|source| Error::Create { path: path.to_owned(), source });

@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use kadscope_engine::{
     dht::{Direction, Failure, PeerId, RpcKind},
     session::ObservedState,
-    state::{RequestLog, State},
+    state::{RequestLog, State, records::RecordCounts},
 };
 
 /// The metrics of the node that the session started with.
@@ -85,7 +85,7 @@ fn encode_state(encoder: &mut DescriptorEncoder, state: &State) -> fmt::Result {
     let help = "Peers in the routing table by common prefix length";
     encode_family(encoder, Gauge, "routing_table_peers", help, bucket_sizes)?;
 
-    let [values, providers] = state.records.counts();
+    let RecordCounts { values, providers } = state.records.counts();
     let lost_peers = state.peers.iter().filter(|peer| peer.lost_at.is_some()).count();
     for (name, help, count) in [
         ("records", "Values in the store", values),

@@ -25,11 +25,11 @@ pub use lists::MAX_FILTERED_RECORDS;
 pub use lists::rows::{Row, RowAnchor, Rows};
 pub use lists::sort::Sort;
 pub use navigation::Focus;
-pub use navigation::page_stack::MAX_LISTED_CHANGES;
+pub use navigation::page_stack::MAX_CENSUS_PEERS;
 pub use page::{OpenPage, Page, Topic};
 pub use panes::{FUNCTION_KEY_VIEWS, LookupView, Pane};
 pub use prompt::Prompt;
-pub use script::{CaptionParts, Cue, CuePosition, Progress, Script};
+pub use script::{CaptionParts, Cue, Progress, Script};
 pub use source::Source;
 pub use spotlight::Spotlight;
 

@@ -18,6 +18,9 @@
 //!  Tab next pane  F1 help  Ctrl-C quit                              footer
 //! ```
 //!
+//! The modules form layers, each of which uses only those before it: `theme`, `scene`, `widgets`, `diagrams`, `panes`,
+//! `pages`, `chrome` and `export`.
+//!
 //! A page or a zoomed pane fills the whole body. Windows smaller than 80×20 show one pane at a time.
 
 mod chrome;

@@ -122,7 +122,7 @@ struct Publication {
 }
 
 #[derive(Default, Debug)]
-struct OwnRecord {
+struct SavedRecord {
     /// The value, which is empty for a provider record.
     value: Vec<u8>,
     publication: Option<Publication>,
@@ -130,12 +130,12 @@ struct OwnRecord {
 
 /// This node's own records, which are the result of applying all entries of the journal.
 #[derive(Default, Debug)]
-struct OwnRecords {
-    by_key: BTreeMap<(CopyKind, Key), OwnRecord>,
+struct SavedRecords {
+    by_key: BTreeMap<(CopyKind, Key), SavedRecord>,
 }
 
-impl OwnRecords {
-    fn get(&self, kind: CopyKind, key: &Key) -> Option<&OwnRecord> {
+impl SavedRecords {
+    fn get(&self, kind: CopyKind, key: &Key) -> Option<&SavedRecord> {
         self.by_key.get(&(kind, key.clone()))
     }
 
@@ -147,10 +147,10 @@ impl OwnRecords {
         match entry {
             JournalEntry::Header { .. } => {}
             JournalEntry::Put { key, value } => {
-                self.by_key.insert((CopyKind::Value, key), OwnRecord { value, publication: None });
+                self.by_key.insert((CopyKind::Value, key), SavedRecord { value, publication: None });
             }
             JournalEntry::Provide { key } => {
-                self.by_key.insert((CopyKind::Provider, key), OwnRecord::default());
+                self.by_key.insert((CopyKind::Provider, key), SavedRecord::default());
             }
             JournalEntry::Remove { key } => {
                 self.by_key.remove(&(CopyKind::Value, key));
@@ -193,7 +193,7 @@ pub type SharedDataDir = Arc<Mutex<DataDir>>;
 #[derive(Debug)]
 pub struct DataDir {
     dir: PathBuf,
-    records: OwnRecords,
+    records: SavedRecords,
     journal: JournalFile,
     /// The length above which the journal is compacted.
     compaction_threshold: u64,
@@ -427,7 +427,7 @@ impl DataDir {
     }
 
     /// Adopts the records of another node that shares the directory, so that neither node drops those of the other.
-    fn merge_shared_journal(&mut self, on_disk: OwnRecords, length: u64) -> io::Result<()> {
+    fn merge_shared_journal(&mut self, on_disk: SavedRecords, length: u64) -> io::Result<()> {
         let has_our_records = self.records.by_key.keys().all(|key| on_disk.by_key.contains_key(key));
         self.records.by_key.extend(on_disk.by_key);
 
@@ -470,7 +470,7 @@ impl JournalFile {
     }
 
     /// Atomically replaces the journal with a compact one. `old_file` is the handle of the old journal, if it is open.
-    fn create(dir: &Path, records: &OwnRecords, old_file: Option<&mut File>) -> io::Result<Self> {
+    fn create(dir: &Path, records: &SavedRecords, old_file: Option<&mut File>) -> io::Result<Self> {
         // A process that was killed in this function may have left the temporary file behind.
         let next_path = dir.join(NEXT_JOURNAL_FILE);
         if let Err(error) = fs::remove_file(&next_path)
@@ -535,7 +535,7 @@ impl JournalFile {
 /// The result of reading a journal.
 #[derive(Default)]
 struct JournalContents {
-    records: OwnRecords,
+    records: SavedRecords,
     first_damaged_line: Option<u64>,
     /// The number of bytes read, or `None` if the last line is incomplete.
     length: Option<u64>,

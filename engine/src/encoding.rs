@@ -57,6 +57,16 @@ pub fn is_normalized(prefix: &[u8]) -> bool {
     Encoding::detect(prefix) == Encoding::Utf8 && !has_lone_cr
 }
 
+/// Reads a key, a certificate or a configuration file into memory.
+///
+/// # Errors
+/// Returns an error if the file cannot be read, or if it is far larger than any such file.
+pub fn read_small_file(path: &Path) -> io::Result<Vec<u8>> {
+    const MAX_BYTES: u64 = 1 << 20;
+
+    read_limited(&File::open(path)?, MAX_BYTES)
+}
+
 /// Reads a whole file into memory.
 ///
 /// # Errors

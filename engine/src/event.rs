@@ -17,7 +17,7 @@ mod reports;
 pub mod verdict;
 mod warning;
 
-pub use caption::{Caption, CaptionSpan};
+pub use caption::{Caption, CaptionSpan, CuePosition};
 pub use copies::{CopyKind, CopyReport, CopyStatus, PeerCopy};
 pub use crawl::{
     CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, DEFAULT_CRAWL_PARALLELISM, DEFAULT_PEER_LIMIT, VisitedPeer,

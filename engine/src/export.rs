@@ -211,7 +211,10 @@ fn record_json(record: &RecordEntry, state: &State, now: Timestamp) -> Value {
 
 fn requests_json(log: &RequestLog) -> Value {
     let kind_json = |kind: RpcKind| {
-        let [p50, p90, p99] = log.quantiles(kind).map(|quantile| quantile.map(to_millis));
+        let times = log.percentiles(kind);
+        let p50 = times.map(|times| to_millis(times.p50));
+        let p90 = times.map(|times| to_millis(times.p90));
+        let p99 = times.map(|times| to_millis(times.p99));
         let mean_connect_time = mean(log.timings(kind).map(|timing| timing.connect.unwrap_or_default()));
         json!({
             "kind": kind,

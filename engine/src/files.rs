@@ -82,25 +82,14 @@ pub fn open_append(path: &Path, mode: u32, timeout: Duration) -> io::Result<File
 pub(crate) fn open_append_exclusive(path: &Path, timeout: Duration) -> io::Result<File> {
     #[cfg(windows)]
     if path.metadata().map_or(true, |metadata| metadata.is_file()) {
-        use std::os::windows::fs::OpenOptionsExt as _;
-
-        const FILE_SHARE_READ: u32 = 1;
-        /// Allows other processes to rename and delete the file.
-        const FILE_SHARE_DELETE: u32 = 4;
-        const ERROR_SHARING_VIOLATION: i32 = 32;
-
         // Append mode is not used, because a file in that mode cannot be truncated.
         let mut options = OpenOptions::new();
-        options.create(true).truncate(false).write(true).share_mode(FILE_SHARE_READ | FILE_SHARE_DELETE);
-        return match options.open(path) {
-            Ok(mut file) => {
-                // Seeking fails on a device, which has no end.
-                let _ = file.seek(SeekFrom::End(0));
-                Ok(file)
-            }
-            Err(error) if error.raw_os_error() == Some(ERROR_SHARING_VIOLATION) => Err(io::Error::other(FILE_IN_USE)),
-            Err(error) => Err(error),
-        };
+        options.create(true).truncate(false).write(true);
+        let mut file = kadscope_tap::internal::open_as_only_writer(&mut options, path)?
+            .ok_or_else(|| io::Error::other(FILE_IN_USE))?;
+        // Seeking fails on a device, which has no end.
+        let _ = file.seek(SeekFrom::End(0));
+        return Ok(file);
     }
     open_append(path, DEFAULT_FILE_MODE, timeout)
 }
@@ -178,15 +167,12 @@ pub fn set_terminal_in_use(is_in_use: bool) {
 /// Returns an error if the file is already locked, which means that a recording is being written to it.
 #[cfg(unix)]
 pub fn try_lock(file: &File) -> io::Result<bool> {
-    use rustix::{
-        fs::{FlockOperation, flock},
-        io::Errno,
-    };
+    use kadscope_tap::internal::{FileLock, lock_file};
 
-    match flock(file, FlockOperation::NonBlockingLockExclusive) {
-        Ok(()) => Ok(true),
-        Err(Errno::WOULDBLOCK) => Err(io::Error::other(FILE_IN_USE)),
-        Err(_) => Ok(false),
+    match lock_file(file) {
+        FileLock::Acquired => Ok(true),
+        FileLock::HeldElsewhere => Err(io::Error::other(FILE_IN_USE)),
+        FileLock::Unsupported => Ok(false),
     }
 }
 

@@ -1,14 +1,23 @@
 //! Formats counts, durations, values and untrusted text for display.
 
 pub mod confusable;
+mod counts;
 mod routing_table;
+mod similar;
 mod text;
-mod units;
+mod time;
 
+pub use counts::{count_to_f64, format_omitted, format_peer_count, inflect, list_names, list_with_commas, pluralize};
 pub use routing_table::describe_routing_change;
+pub use similar::find_similar;
 pub use text::{
-    describe_io_error, escape_unsafe_chars, format_peer_count, list_names, pluralize, preview_value,
-    preview_value_with_limit, sanitize_input, value_as_text,
+    describe_io_error, escape, escape_unsafe_chars, preview_value, preview_value_with_limit, sanitize_input,
+    value_as_text,
 };
-pub(crate) use text::{format_entry_count, list_short_ids, lowercase_first, to_clause};
-pub use units::{count_to_f64, format_long_duration, format_session_time, format_short_duration};
+pub use time::{
+    format_age, format_ago, format_countdown, format_exact_duration, format_interval, format_long_duration,
+    format_session_time, format_short_duration,
+};
+
+pub(crate) use counts::list_short_ids;
+pub(crate) use text::{lowercase_first, to_clause};

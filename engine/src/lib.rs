@@ -18,21 +18,23 @@
 //!
 //! | module | names | what is in it |
 //! |---|---|---|
-//! | [`dht`] | | Kademlia data types and their formatting; uses no swarm or clock |
+//! | `format` | | formats counts, durations and untrusted text |
+//! | [`dht`] | format | Kademlia data types; uses no swarm or clock |
+//! | [`event`] | format dht | the events that a node or a session reports, with their payloads |
 //! | [`glossary`] | | definitions of the terms used in the interface |
 //! | [`files`] | | resolves paths, and writes files without overwriting existing data |
-//! | [`command`] | dht glossary files | the command language and its parser, including keys and peer names |
+//! | [`command`] | format dht event glossary files | the command language and its parser, including keys and peer names |
 //! | [`time_of_day`] | | wall-clock time |
-//! | [`text`] | dht | reads text files in the forms that common editors produce |
-//! | [`data`] | dht time_of_day text files | persists the records that a node publishes across restarts |
-//! | [`node`] | dht command time_of_day data | a Kademlia node; the only module that uses a `Swarm` |
-//! | [`recording`] | dht text files | writes and reads event logs in JSON Lines format |
-//! | [`state`] | dht command | a node's knowledge, query history and query results, as plain data |
-//! | [`demo`] | dht command node state | the demo network, which runs many nodes in one process |
-//! | [`export`] | dht files command recording state | saves a state as JSON, CSV or Graphviz |
-//! | [`session`] | dht command time_of_day node recording state demo export | a live session: starts nodes, maintains the state of each observed node, and dispatches commands |
-//! | [`remote`] | dht files command text recording | the client for a node that runs in another process |
-//! | [`replay`] | dht command text recording state demo export session remote | plays a recording, or the events of a remote node |
+//! | [`encoding`] | format dht | reads text files in the forms that common editors produce |
+//! | [`data`] | format dht event time_of_day encoding files | persists the records that a node publishes across restarts |
+//! | [`node`] | format dht event command time_of_day data | a Kademlia node; the only module that uses a `Swarm` |
+//! | [`recording`] | format dht event encoding files | writes and reads event logs in JSON Lines format |
+//! | [`state`] | format dht event command | a node's knowledge, query history and query results, as plain data |
+//! | [`demo`] | format dht event command node state | the demo network, which runs many nodes in one process |
+//! | [`export`] | format dht event files command recording state | saves a state as JSON, CSV or Graphviz |
+//! | [`session`] | format dht event command time_of_day node recording state demo export | a live session: starts nodes, maintains the state of each observed node, and dispatches commands |
+//! | [`remote`] | format dht event files command encoding recording | the client for a node that runs in another process |
+//! | [`replay`] | format dht event command encoding recording state demo export session remote | plays a recording, or the events of a remote node |
 
 #![forbid(unsafe_code)]
 

@@ -1,7 +1,7 @@
 //! Writes and plays recordings of sessions.
 //!
 //! ```text
-//!   writing:  Event ──► tape ──► line (encode) ──► file or standard output
+//!   writing:  Event ──► writer ──► line (encode) ──► file or standard output
 //!   playing:  file ──► source ──► reader ──► line (decode) ──┬─► cursor ──► player: seeks to any position
 //!                                                            └─► stream: yields each event once
 //! ```

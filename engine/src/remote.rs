@@ -72,9 +72,9 @@ impl AttachTarget {
 /// Distinguishes a viewer from other viewers and from scripts, and lets the node recognize it when it reconnects.
 ///
 /// The ID is a line of random spaces and tabs, because every version of kadscope ignores blank lines.
-struct ViewerId(String);
+struct ViewerToken(String);
 
-impl ViewerId {
+impl ViewerToken {
     const CHAR_COUNT: usize = 32;
 
     fn random() -> Self {
@@ -89,7 +89,7 @@ pub struct RemoteNode(Arc<Shared>);
 /// The state that the handles share with the threads that receive events and send commands.
 struct Shared {
     place: AttachTarget,
-    viewer_id: ViewerId,
+    viewer_id: ViewerToken,
     /// The program that embeds the node, if it is not kadscope. Such a program accepts no commands.
     host_program: Option<String>,
     /// The file with the events received so far.
@@ -110,7 +110,7 @@ impl RemoteNode {
     /// # Errors
     /// Returns an error if the connection cannot be established.
     pub(crate) fn connect(place: AttachTarget) -> Result<Self, OpenError> {
-        let viewer_id = ViewerId::random();
+        let viewer_id = ViewerToken::random();
         let mut connection = Connection::open(&place, Some(&viewer_id))?;
         let mut feed = Feed::new()?;
         feed.on_connected(&connection.first_line)?;
@@ -140,7 +140,7 @@ impl RemoteNode {
         let receiver = Arc::clone(&shared);
         thread::Builder::new().name("remote".to_owned()).spawn(move || receiver.receive_events(connection, feed))?;
         let sender = Arc::clone(&shared);
-        thread::Builder::new().name("typed".to_owned()).spawn(move || sender.send_commands(&commands_rx))?;
+        thread::Builder::new().name("commands".to_owned()).spawn(move || sender.send_commands(&commands_rx))?;
         Ok(Self(shared))
     }
 

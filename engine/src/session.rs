@@ -123,17 +123,17 @@ pub fn start<T, E>(
         Config::Node(config) => {
             // The demo network stays empty, but its channel must remain open for the receivers.
             spawn(async move { demo_tx.closed().await });
-            let (orders_tx, orders_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+            let (inbox_tx, inbox_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
             let node_observer = nodes.observer_of(&info);
-            let task = spawn(node::run(config, orders_rx, Some(node_observer)).err_into());
-            (task, CommandTarget::Node(orders_tx))
+            let task = spawn(node::run(config, inbox_rx, Some(node_observer)).err_into());
+            (task, CommandTarget::Node(inbox_tx))
         }
         Config::Demo(config) => {
             // The session event must precede the events of the starting nodes.
             hub.emit(Event::Node(NodeEvent::Session(info)));
-            let (orders_tx, orders_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-            let task = spawn(demo::run(config, demo_tx, orders_rx, Box::new(nodes)).err_into());
-            (task, CommandTarget::Demo(orders_tx))
+            let (inbox_tx, inbox_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+            let task = spawn(demo::run(config, demo_tx, inbox_rx, Box::new(nodes)).err_into());
+            (task, CommandTarget::Demo(inbox_tx))
         }
     };
 

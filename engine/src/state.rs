@@ -42,6 +42,7 @@ use crate::{
     event::Quorum,
 };
 use crawl::CrawlHistory;
+use kadscope_tap::internal::push_bounded;
 use peers::{changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables};
 use queries::lookup::RuleSet;
 use records::copies::CopyHistory;
@@ -184,13 +185,6 @@ fn set_if_changed<T: PartialEq>(slot: &mut T, value: T) -> bool {
     let has_changed = *slot != value;
     *slot = value;
     has_changed
-}
-
-/// Appends an item to a queue of at most `capacity` items. If the queue is full, removes and returns the oldest item.
-fn push_bounded<T>(queue: &mut VecDeque<T>, item: T, capacity: usize) -> Option<T> {
-    let evicted = if queue.len() == capacity { queue.pop_front() } else { None };
-    queue.push_back(item);
-    evicted
 }
 
 /// Sums the counts of equal items, and returns the totals in descending order. Ties are ordered by item.

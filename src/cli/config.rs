@@ -25,7 +25,11 @@ use toml::{Spanned, Value};
 use super::{Arguments, networks::NamedNetwork, parse_args, swarm_key, values};
 use crate::view::{Colors, Themes};
 use kadscope_engine::{
-    command::ModeChoice, dht::plain_error_message, encoding, files::expand_tilde, format::escape_unsafe_chars,
+    command::ModeChoice,
+    dht::plain_error_message,
+    encoding,
+    files::expand_tilde,
+    format::{escape_unsafe_chars, find_similar},
 };
 
 /// The file that `kadscope config` prints. It lists every setting with its default.
@@ -33,9 +37,6 @@ pub(super) const TEMPLATE: &str = include_str!("../../assets/config.toml");
 
 /// The environment variable that overrides the path of the file. An empty value disables the file.
 const CONFIG_ENV_VAR: &str = "KADSCOPE_CONFIG";
-
-/// The size limit for the file. It is far more than all settings need.
-const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// The settings at the top of the file, before the first section.
 const TOP_LEVEL_SETTINGS: [&str; 4] = ["theme", "mouse", "ascii", "present"];
@@ -51,9 +52,6 @@ const PATH_OPTIONS: [&str; 6] = ["certificate", "data", "identity", "log", "reco
 
 /// The setting for the size of a demo network. On the command line, the size is a positional argument.
 const NODES_SETTING: &str = "nodes";
-
-/// The largest edit distance at which a known setting is suggested for an unknown one.
-const MAX_SUGGESTION_DISTANCE: usize = 2;
 
 /// The contents of the file before validation.
 #[derive(Debug, Default, Deserialize)]
@@ -443,9 +441,7 @@ fn parse_colors(table: &ColorTable) -> Result<Colors, SpanError> {
 
 /// Reads a text file. The error is the reason why it cannot be read.
 fn read_text(path: &Path) -> Result<String, String> {
-    let bytes = File::open(path)
-        .and_then(|file| encoding::read_limited(&file, MAX_FILE_BYTES))
-        .map_err(|error| plain_error_message(&error))?;
+    let bytes = encoding::read_small_file(path).map_err(|error| plain_error_message(&error))?;
     match encoding::decode(&bytes) {
         Some(text) => Ok(text),
         None if bytes.contains(&0) => Err("not a text file".to_owned()),
@@ -577,12 +573,9 @@ fn describe_unknown_setting(name: &str, section: SectionName, options: &[Arg]) -
         return format!("{name} belongs in the [demo] section");
     }
 
-    let closest = known_names.iter().map(|known| (strsim::osa_distance(known, name), known)).min();
-    match closest {
-        Some((distance, known)) if distance <= MAX_SUGGESTION_DISTANCE => {
-            format!("unknown setting; did you mean {known}?")
-        }
-        _ => format!("unknown setting; expected one of: {}", known_names.join(", ")),
+    match find_similar(name, known_names.iter().copied()) {
+        Some(known) => format!("unknown setting; did you mean {known}?"),
+        None => format!("unknown setting; expected one of: {}", known_names.join(", ")),
     }
 }
 

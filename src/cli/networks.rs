@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 
-use kadscope_engine::{command::ModeChoice, dht::Multiaddr, node::RecordRules};
+use kadscope_engine::{command::ModeChoice, dht::Multiaddr, format::pluralize, node::RecordRules};
 
 const BUILT_IN_NETWORKS: &str = include_str!("../../assets/networks.toml");
 
@@ -83,8 +83,7 @@ impl NamedNetwork {
         let mdns = if self.is_public { "off" } else { "on" };
         let bootstrap = match self.bootstrap_peer_count() {
             0 => String::new(),
-            1 => ", 1 bootstrap peer".to_owned(),
-            count => format!(", {count} bootstrap peers"),
+            count => format!(", {}", pluralize(count, "bootstrap peer")),
         };
         format!("{name:name_width$}  {description} ({protocol}, {mode} mode, mDNS {mdns}{bootstrap})\n")
     }

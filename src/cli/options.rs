@@ -34,7 +34,7 @@ use kadscope_engine::{
     demo,
     dht::{MAX_K, Multiaddr},
     event::Warning,
-    format::escape_unsafe_chars,
+    format::{escape_unsafe_chars, find_similar},
     node::{self, SlowAfter, lan_address},
     session,
 };
@@ -452,12 +452,8 @@ impl Options {
 fn unknown_network_error(name: &str, networks: &[NamedNetwork]) -> clap::Error {
     let known_names: Vec<&str> = networks.iter().map(|network| network.name.as_str()).collect();
 
-    let max_typos = if name.chars().count() < 6 { 1 } else { 2 };
-    let typos = |known: &str| strsim::osa_distance(known, &name.to_lowercase());
-    let suggestion = match known_names.iter().min_by_key(|known| typos(known)) {
-        Some(closest) if typos(closest) <= max_typos => format!(" (did you mean {closest}?)"),
-        _ => String::new(),
-    };
+    let similar = find_similar(name, known_names.iter().copied());
+    let suggestion = similar.map_or_else(String::new, |known| format!(" (did you mean {known}?)"));
 
     let expected = known_names.join(", ");
     let message =

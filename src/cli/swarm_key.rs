@@ -16,9 +16,6 @@ use kadscope_engine::{
 
 use super::Arguments;
 
-/// The size limit for a key file. A key has about 100 bytes.
-const MAX_FILE_BYTES: u64 = 1 << 20;
-
 /// The first line of a key file.
 const HEADER: &str = "/key/swarm/psk/1.0.0/";
 
@@ -58,9 +55,7 @@ pub(super) fn is_pasted_in_args(args: &[OsString]) -> bool {
 
 /// Reads a file in the format of Kubo's `swarm.key`. The error never quotes the file.
 pub(super) fn load(path: &Path) -> Result<SwarmKey, String> {
-    let bytes = File::open(path)
-        .and_then(|file| encoding::read_limited(&file, MAX_FILE_BYTES))
-        .map_err(|error| plain_error_message(&error))?;
+    let bytes = encoding::read_small_file(path).map_err(|error| plain_error_message(&error))?;
 
     // Decoding lossily lets a file with a binary key fail at its second line, which names the supported encodings.
     let text = encoding::decode(&bytes).unwrap_or_else(|| String::from_utf8_lossy(&bytes).into_owned());

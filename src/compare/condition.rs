@@ -5,6 +5,7 @@ use std::{fmt::Write as _, time::Duration};
 use serde::{Serialize, Serializer};
 
 use super::{Variable, limits, template, variable::Binding};
+use kadscope_engine::format::format_exact_duration;
 use kadscope_tap::{ALPHA, field::millis};
 
 /// The network parameters and the values of the variables for one row of the table.
@@ -116,7 +117,7 @@ impl<'a> Setting<'a> {
             Self::Nodes => condition.nodes.to_string(),
             Self::K => condition.k.to_string(),
             Self::Alpha => condition.alpha.to_string(),
-            Self::Latency => humantime::format_duration(condition.latency).to_string(),
+            Self::Latency => format_exact_duration(condition.latency),
             Self::DisjointPaths => if condition.disjoint_paths { "on" } else { "off" }.to_owned(),
             Self::SlowAfter => condition.slow_after.as_deref().unwrap_or("off").to_owned(),
             Self::Variable(name) => condition.variable(name).unwrap_or_default().to_owned(),

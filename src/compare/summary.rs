@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::{condition::Condition, trial::Measurement};
-use kadscope_engine::{dht::Kind, format::count_to_f64};
+use kadscope_engine::{dht::Kind, format::count_to_f64, state::requests::percentile};
 
 /// The z-score for a 95% confidence interval.
 const Z_95: f64 = 1.96;
@@ -57,8 +57,8 @@ impl Row {
             mean_requests: mean(&measurements, |run| run.asked),
             mean_failed: mean(&measurements, |run| run.failed),
             mean_steps: mean(&measurements, |run| run.rounds.into()),
-            median_ms: percentile(&durations, 50),
-            p90_ms: percentile(&durations, 90),
+            median_ms: percentile(&durations, 50).unwrap_or_default(),
+            p90_ms: percentile(&durations, 90).unwrap_or_default(),
             own_copies: measurements.iter().filter(|run| run.own_copy).count(),
             measurements,
         }
@@ -78,12 +78,6 @@ impl Row {
 fn mean(measurements: &[Measurement], field: fn(&Measurement) -> u32) -> f64 {
     let sum: f64 = measurements.iter().map(field).map(f64::from).sum();
     round_to_thousandths(sum / count_to_f64(measurements.len()))
-}
-
-/// Returns a percentile of sorted values by the nearest-rank method.
-fn percentile(sorted: &[f64], percent: usize) -> f64 {
-    let rank = (sorted.len() * percent).div_ceil(100);
-    sorted[rank - 1]
 }
 
 /// Returns the lower and upper bound of the 95% Wilson score interval for a success rate.

@@ -6,9 +6,7 @@ use super::{
     Variable,
     limits::{WORD, is_valid_name},
 };
-
-/// The largest edit distance at which a known name is suggested for an unknown one.
-const MAX_SUGGESTION_DISTANCE: usize = 2;
+use kadscope_engine::format::find_similar;
 
 const NESTING_ADVICE: &str = "only {word} is filled in the values of --vary";
 
@@ -66,7 +64,7 @@ pub(super) fn find_mistakes(templates: &[String], variables: &[Variable]) -> Vec
     let mut warnings = Vec::new();
     for name in used.union(&nested).filter(|&name| !known.contains(name)) {
         let valid_names: &[&str] = if used.contains(name) { &known } else { &[WORD] };
-        let advice = match find_similar(name, valid_names) {
+        let advice = match find_similar(name, valid_names.iter().copied()) {
             Some(similar) => format!("did you mean {{{similar}}}?"),
             None if used.contains(name) => "use --vary to give it values".to_owned(),
             None => NESTING_ADVICE.to_owned(),
@@ -84,10 +82,4 @@ pub(super) fn find_mistakes(templates: &[String], variables: &[Variable]) -> Vec
 
 fn placeholder_names<'a>(texts: impl IntoIterator<Item = &'a String>) -> BTreeSet<&'a str> {
     texts.into_iter().flat_map(|text| placeholders(text)).map(|placeholder| placeholder.name).collect()
-}
-
-fn find_similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
-    let distance = |other: &str| strsim::damerau_levenshtein(&name.to_lowercase(), &other.to_lowercase());
-    let closest = known.iter().copied().min_by_key(|other| distance(other))?;
-    (distance(closest) <= MAX_SUGGESTION_DISTANCE).then_some(closest)
 }

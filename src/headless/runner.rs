@@ -10,7 +10,6 @@ use std::{
     time::Duration,
 };
 
-use humantime::format_duration;
 use tokio::{
     select,
     sync::{mpsc, watch},
@@ -41,7 +40,7 @@ use kadscope_engine::{
     encoding::LineError,
     event::{CommandId, CommandReply, IDENTIFY_TIMEOUT, NodeIndex, ReplyDetail, verdict::OutcomeCode},
     export::{self, Renderers},
-    format::escape_unsafe_chars,
+    format::{escape_unsafe_chars, format_exact_duration},
     glossary,
     recording::{RecordingEntry, RecordingWriter},
     session::{CommandOutcome, CommandSender, ObservedState, Progress, run_file_command},
@@ -203,7 +202,11 @@ impl Runner {
             return;
         }
 
-        let prefix = if timed_out { format!("no peer found within {ready_timeout:?}; ") } else { String::new() };
+        let prefix = if timed_out {
+            format!("no peer found within {}; ", format_exact_duration(ready_timeout))
+        } else {
+            String::new()
+        };
         // This is a separate statement, so that the state is unlocked before printing, which may block.
         let reason = state.borrow().explain_no_peers().map(|reason| format!(". {reason}")).unwrap_or_default();
         print_message(&format!("{prefix}continuing without peers{reason}"));
@@ -275,14 +278,14 @@ impl Runner {
         let result = match command {
             SessionCommand::Wait { duration } => {
                 sleep_with_progress(duration, &line).await;
-                Ok(format!("waited {}", format_duration(duration)))
+                Ok(format!("waited {}", format_exact_duration(duration)))
             }
             SessionCommand::Expect(expected) => {
                 expect::check(&expected, self.run_state.last_outcome, &self.run_state.last_output)
             }
             SessionCommand::Jump { .. } | SessionCommand::Speed { .. } => Err(REPLAY_ONLY_MESSAGE.to_owned()),
             SessionCommand::Guess { peers } => self.run_guess(&peers).await,
-            SessionCommand::Quiz { variable: figure, text } => Ok(self.run_quiz(figure, &text).await),
+            SessionCommand::Quiz { variable, text } => Ok(self.run_quiz(variable, &text).await),
             SessionCommand::Script(_) => {
                 Err("this command works only in the explorer; use `kadscope run FILE` instead".to_owned())
             }
@@ -455,7 +458,7 @@ impl Runner {
     fn on_timeout(&mut self, command_id: CommandId) {
         let Some(command) = self.run_state.pending.remove(&command_id) else { return };
 
-        let message = format!("{}: not finished within {}", command.line, format_duration(self.command_timeout));
+        let message = format!("{}: not finished within {}", command.line, format_exact_duration(self.command_timeout));
         if command.sets_last_result {
             self.run_state.last_outcome = Some(OutcomeCode::TimedOut);
             self.run_state.last_output.clone_from(&message);
@@ -466,18 +469,18 @@ impl Runner {
     /// Prints the result of a command that has finished, and keeps it for `expect`.
     fn on_progress(&mut self, progress: Option<Progress>) {
         let Some(Progress::Ended(outcome)) = progress else { return };
-        let CommandOutcome { command_id, code, notice: result, values, peers } = *outcome;
+        let CommandOutcome { command_id, code, notice, values, peers } = *outcome;
         // A command that has timed out is no longer pending, and has already been reported.
         let Some(command) = self.run_state.pending.remove(&command_id) else { return };
 
-        let headline = result.text();
+        let headline = notice.text();
         if code == OutcomeCode::Ok {
             self.report_success(&headline);
         } else {
             self.report_failure(&headline);
         }
 
-        match &result {
+        match &notice {
             NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::NodeSelected(node_index)), .. }) => {
                 self.run_state.pending_node_index = Some(*node_index);
             }
@@ -485,7 +488,7 @@ impl Runner {
             _ => {}
         }
 
-        let details = self.format_details(&result, &peers);
+        let details = self.format_details(&notice, &peers);
         self.print(&details.join("\n"));
 
         if command.sets_last_result {

@@ -17,7 +17,7 @@ use kadscope_engine::{
             changes::NO_CHANGES_MESSAGE,
             mdns::{MDNS_INACTIVE_MESSAGE, MDNS_OFF_MESSAGE},
         },
-        records::{RecordEntry, format_record_counts, format_record_name, format_record_origin},
+        records::{RecordCounts, RecordEntry, format_record_counts, format_record_name, format_record_origin},
     },
 };
 
@@ -84,7 +84,7 @@ pub(super) fn format_records(view: SessionView, node: Option<PeerId>) -> Result<
         ));
     }
 
-    let [values, providers] = state.records.counts();
+    let RecordCounts { values, providers } = state.records.counts();
     let mut lines = vec![format_record_counts(values, providers)];
     lines.extend(state.records.iter().map(|(_, record)| format_record(record, demo, now)));
     Ok(lines.join("\n"))

@@ -7,7 +7,7 @@ use std::{
     thread,
 };
 
-use kadscope_tap::{Socket, Window};
+use kadscope_tap::{Socket, ViewerStream};
 use tokio::sync::mpsc;
 
 use crate::stderr;
@@ -50,10 +50,10 @@ pub(super) fn accept_viewers(
     hub: Hub,
     events: mpsc::Sender<ViewerEvent>,
 ) -> io::Result<()> {
-    let on_connection = move |connection: Window| {
+    let on_connection = move |connection: ViewerStream| {
         hub.add_viewer(ClosingWriter(connection.try_clone()?))?;
         let events = events.clone();
-        thread::Builder::new().name("window".to_owned()).spawn(move || read_commands(&connection, &events))?;
+        thread::Builder::new().name("viewer".to_owned()).spawn(move || read_commands(&connection, &events))?;
         Ok(())
     };
 
@@ -73,7 +73,7 @@ pub(super) fn accept_viewers(
 /// Writes to a connection, and shuts it down when dropped.
 ///
 /// The hub drops the writer of a viewer that is too slow. The shutdown makes that viewer reconnect.
-struct ClosingWriter(Window);
+struct ClosingWriter(ViewerStream);
 
 impl Write for ClosingWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
@@ -93,7 +93,7 @@ impl Drop for ClosingWriter {
 }
 
 /// Forwards the commands from a connection until it closes or the service ends.
-fn read_commands(connection: &Window, events: &mpsc::Sender<ViewerEvent>) {
+fn read_commands(connection: &ViewerStream, events: &mpsc::Sender<ViewerEvent>) {
     let mut viewer = None;
 
     for (index, line) in Lines::new(BufReader::new(connection)).enumerate() {
@@ -128,13 +128,13 @@ fn read_commands(connection: &Window, events: &mpsc::Sender<ViewerEvent>) {
 }
 
 #[cfg(any(target_os = "linux", target_os = "android"))]
-fn peer_process_id(connection: &Window) -> Option<i32> {
+fn peer_process_id(connection: &ViewerStream) -> Option<i32> {
     let credentials = rustix::net::sockopt::socket_peercred(connection).ok()?;
     Some(credentials.pid.as_raw_nonzero().get())
 }
 
 #[cfg(not(any(target_os = "linux", target_os = "android")))]
-fn peer_process_id(_: &Window) -> Option<i32> {
+fn peer_process_id(_: &ViewerStream) -> Option<i32> {
     None
 }
 
@@ -146,7 +146,7 @@ mod tests {
 
     #[test]
     fn dropping_the_writer_closes_the_connection() {
-        let (server, mut client) = Window::pair().expect("create a socket pair");
+        let (server, mut client) = ViewerStream::pair().expect("create a socket pair");
         let _read_half = server.try_clone().expect("clone the socket");
 
         let mut writer = ClosingWriter(server);

@@ -11,6 +11,7 @@ use crate::lessons;
 use kadscope_engine::{
     command::{Command, NameMatch, NodeCommand, ScriptVariable, SessionCommand, parse},
     dht::{Key, PeerId, Position, QueryId, Timestamp},
+    event::CuePosition,
     state::{Query, State},
 };
 
@@ -21,10 +22,7 @@ const TOUR_SCRIPT: &str = include_str!("../../assets/tour.txt");
 const TOUR_KEYS: [&str; 2] = ["greeting", "message"];
 /// How many of the nodes that hold the value the tour stops.
 const TOUR_STOPPED_NODES: usize = 2;
-/// The tour's caption after it has stopped those nodes.
-const VALUE_SURVIVED_CAPTION: &str =
-    "The value survived, because the other nodes still hold it. This is why every value is sent to {k} nodes.";
-/// Replaces that caption if the stopped nodes may have held every copy.
+/// Replaces the tour's last slide, which says that the value survived, if those nodes may have held every copy.
 const VALUE_AT_RISK_CAPTION: &str = "{verdict}. More copies would be safer; real networks store 20 copies.";
 /// The caption shown while a query continues after the last guess.
 const NO_GUESS_LEFT_CAPTION: &str = "Press Enter to finish the lookup step by step.";
@@ -58,14 +56,6 @@ pub struct Cue {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Progress {
     pub done: usize,
-    pub total: usize,
-}
-
-/// The place of a cue in its script.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct CuePosition {
-    /// The number of the cue, counted from 1.
-    pub number: usize,
     pub total: usize,
 }
 
@@ -297,12 +287,16 @@ impl Script {
         if !Self::is_default_tour_key_far(position) {
             text = text.replace(default_key, alternative_key);
         }
-        if k <= TOUR_STOPPED_NODES {
-            text = text.replace(VALUE_SURVIVED_CAPTION, VALUE_AT_RISK_CAPTION);
-        }
 
         let lines: Vec<&str> = text.lines().collect();
-        Self { origin: ScriptOrigin::Tour, next_lesson: lessons::names().first().copied(), ..Self::new(&lines) }
+        let mut tour = Self::new(&lines);
+        if k <= TOUR_STOPPED_NODES
+            && let Some(slide) = Arc::make_mut(&mut tour.cues).iter_mut().rfind(|cue| cue.is_slide())
+        {
+            *slide = Cue::new(CueKind::Slide);
+            slide.add_comment(VALUE_AT_RISK_CAPTION);
+        }
+        Self { origin: ScriptOrigin::Tour, next_lesson: lessons::names().first().copied(), ..tour }
     }
 
     /// Returns the script rewound to its start. Queries that it has paused stay paused for now.

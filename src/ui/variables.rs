@@ -3,7 +3,7 @@
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable},
     dht::Key,
-    format::list_names,
+    format::{find_similar, list_names},
     state::{
         DemoNetwork, Query, State,
         demo::{LifecycleState, RecordKind},
@@ -99,11 +99,7 @@ fn closest_variable_name(word: &str) -> Option<&'static str> {
         return None;
     }
 
-    // The command parser tolerates the same number of typos.
-    let max_typos = if word.len() < 6 { 1 } else { 2 };
-    variable_names()
-        .filter(|name| strsim::osa_distance(word, name) <= max_typos)
-        .min_by_key(|name| strsim::osa_distance(word, name))
+    find_similar(word, variable_names())
 }
 
 /// Returns the most recent query that a command started.

@@ -27,7 +27,7 @@ use super::{
     },
 };
 use crate::ui::{ClickTarget, Page};
-use kadscope_engine::{dht::name::display_key, event::CopyKind};
+use kadscope_engine::{dht::name::display_key, event::CopyKind, format::format_exact_duration};
 
 /// A key in a title is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 60;
@@ -82,7 +82,7 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
         Page::Census | Page::Region(_) => "Census".to_owned(),
         Page::RoutingChanges(None) => "Routing table changes".to_owned(),
         Page::RoutingChanges(Some(period)) => {
-            format!("Routing table changes, last {}", humantime::format_duration(*period))
+            format!("Routing table changes, last {}", format_exact_duration(*period))
         }
         Page::RoutingTable(peer) => format!("Routing table of {}", names::full(scene, peer)),
         Page::Notice(_) => "Notice".to_owned(),

@@ -16,20 +16,20 @@
 mod compat;
 pub mod field;
 mod handler;
+#[doc(hidden)]
+pub mod internal;
 mod model;
 mod output;
 mod reader;
 mod reporter;
 mod tap;
 
-use std::{
-    collections::VecDeque,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 #[doc(hidden)]
 pub use compat::{closest, cut, found, in_words, is_hostile, mode, outbound, quoted, response_in, tail};
 pub use handler::KadHandler;
+use internal::push_bounded;
 pub use libp2p::{Multiaddr, PeerId};
 pub use model::address::{parse_address, parse_peer_id};
 pub use model::event::{NodeEvent, Timestamp, Via};
@@ -46,7 +46,9 @@ pub use model::text::{hex, is_plain, is_unsafe_char, plain_error_message, saniti
 pub use model::way::Way;
 pub use model::{key::name, stored};
 pub use output::line::{LineBuffer, VERSION};
-pub use output::socket::{Socket, Window};
+/// The name under which [`ViewerStream`] was first released.
+pub use output::socket::ViewerStream as Window;
+pub use output::socket::{Socket, ViewerStream};
 pub use reader::{
     FromHandler, QueryEnd, Report, ToHandler,
     translate::{closest_peers, convert_mode, inbound_response, outbound_request, progress_events},
@@ -54,13 +56,6 @@ pub use reader::{
 pub use reader::{reason, table};
 pub use reporter::query_ids::{Counter, QueryIds};
 pub use tap::Tap;
-
-/// Appends `item` to a queue that holds at most `capacity` items. If the queue was full, evicts and returns the oldest.
-fn push_bounded<T>(queue: &mut VecDeque<T>, item: T, capacity: usize) -> Option<T> {
-    let evicted = if queue.len() == capacity { queue.pop_front() } else { None };
-    queue.push_back(item);
-    evicted
-}
 
 /// Locks a mutex and ignores poisoning, so that a panic on one of the tap's threads cannot spread to the program.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -180,9 +180,9 @@ impl fmt::Display for NodeSelector {
             Self::Random(count) => write!(f, "random:{count}"),
             Self::RandomHalf => f.write_str("random:half"),
             Self::RandomPercent(percent) => write!(f, "random:{percent}%"),
-            Self::ByKey { selector: which, key: None } => which.fmt(f),
-            Self::ByKey { selector: which, key: Some(key) } => {
-                let selector = format!("{which}:{}", format_key(key));
+            Self::ByKey { selector, key: None } => selector.fmt(f),
+            Self::ByKey { selector: by_key, key: Some(key) } => {
+                let selector = format!("{by_key}:{}", format_key(key));
                 f.write_str(&quote_if_needed(&selector))
             }
             Self::Peer(peer) => peer.fmt(f),

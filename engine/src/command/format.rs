@@ -12,6 +12,7 @@ use crate::{
         name::{self, Name},
     },
     event::CopyKind,
+    format::format_exact_duration,
 };
 
 impl fmt::Display for Command {
@@ -53,13 +54,13 @@ impl fmt::Display for NodeCommand {
             Self::Ask { target, query: DirectQuery::Ping } => write!(f, "ping {target}"),
             Self::Ask { target, query: DirectQuery::Key(key) } => write!(f, "ask {target} {}", format_key(key)),
             Self::Ask { target, query: DirectQuery::Table } => write!(f, "table {target}"),
-            Self::Copies { key, kind: what, interval: every } => {
-                let providers = if *what == CopyKind::Provider { " --providers" } else { "" };
+            Self::Copies { key, kind, interval } => {
+                let providers = if *kind == CopyKind::Provider { " --providers" } else { "" };
                 write!(
                     f,
                     "copies{providers} {}{}",
                     format_key_avoiding_off(key),
-                    format_duration_option("--every", *every)
+                    format_duration_option("--every", *interval)
                 )
             }
             Self::StopCopies => f.write_str("copies off"),
@@ -95,13 +96,13 @@ impl fmt::Display for SessionCommand {
             Self::Export { file, last } => {
                 write!(f, "export {}{}", format_path(file), format_duration_option("--last", *last))
             }
-            Self::Screen { file, format: drawing } => {
+            Self::Screen { file, format } => {
                 write!(f, "screen {}", format_path(file))?;
-                if matches!(drawing, ScreenFormat::Svg { is_light: true, .. }) {
+                if matches!(format, ScreenFormat::Svg { is_light: true, .. }) {
                     f.write_str(" --light")?;
                 }
                 if matches!(
-                    drawing,
+                    format,
                     ScreenFormat::Svg { diagram_only: true, .. } | ScreenFormat::Text { diagram_only: true }
                 ) {
                     f.write_str(" --picture")?;
@@ -115,7 +116,7 @@ impl fmt::Display for SessionCommand {
                 }
                 Ok(())
             }
-            Self::Quiz { variable: figure, text } => write!(f, "quiz {} {}", figure.word(), quote(text)),
+            Self::Quiz { variable, text } => write!(f, "quiz {} {}", variable.word(), quote(text)),
             Self::Script(ScriptCommand::Play(file)) => write!(f, "script {}", format_script_path(file)),
             Self::Script(ScriptCommand::Tour) => f.write_str("tour"),
             Self::Script(ScriptCommand::Restart) => f.write_str("script again"),
@@ -128,7 +129,7 @@ impl fmt::Display for SessionCommand {
             }
             Self::Jump { target: JumpTarget::Now } => f.write_str("jump now"),
             Self::Jump { target: JumpTarget::Percent(percent) } => write!(f, "jump {percent}%"),
-            Self::Speed { exponent: power } => write!(f, "speed {}", format_speed(*power)),
+            Self::Speed { exponent } => write!(f, "speed {}", format_speed(*exponent)),
             Self::Theme { name: None } => f.write_str("theme"),
             Self::Theme { name: Some(name) } => write!(f, "theme {}", quote_if_needed(name)),
             Self::Mouse { on } => f.write_str(if *on { "mouse on" } else { "mouse off" }),
@@ -204,7 +205,7 @@ fn format_value(value: &[u8]) -> String {
 
 /// Formats a duration as a single word, such as `1m30s`.
 pub(super) fn format_duration(duration: Duration) -> String {
-    humantime::format_duration(duration).to_string().replace(' ', "")
+    format_exact_duration(duration).replace(' ', "")
 }
 
 /// Formats an option and its duration with a leading space, or returns an empty string if the option is not set.

@@ -132,6 +132,7 @@ impl CommandSpec {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::dht::PeerId;
     use crate::{
         command::{
             DemoCommand, DialTarget, Expectation, KeySelector, ModeChoice, NodeCommand, NodeSelector, PlainKey,

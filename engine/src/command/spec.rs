@@ -47,11 +47,6 @@ impl CommandSpec {
     pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
         iter::once(self.name).chain(self.aliases.iter().copied())
     }
-
-    /// Returns the smallest edit distance between `word` and any name of the command.
-    pub(super) fn edit_distance(&self, word: &str) -> usize {
-        self.names().map(|name| strsim::osa_distance(name, word)).min().unwrap_or(usize::MAX)
-    }
 }
 
 impl PartialEq for CommandSpec {

@@ -10,7 +10,10 @@ use super::{
     pasted::command_words,
     spec::arguments::ArgumentReader,
 };
-use crate::{format::sanitize_input, glossary};
+use crate::{
+    format::{find_similar, sanitize_input},
+    glossary,
+};
 
 /// All commands, in the order in which the help lists them.
 pub const COMMANDS: &[CommandSpec] = &[
@@ -456,12 +459,6 @@ fn parse_screen(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
     Ok(Session(SessionCommand::Screen { file, format }))
 }
 
-/// Length in bytes of the longest command name or alias.
-const MAX_NAME_LEN: usize = "get_closest_peers".len();
-
-/// Words of at least this many characters may contain two typos. Shorter words may contain only one.
-const MIN_CHARS_FOR_TWO_TYPOS: usize = 6;
-
 /// Returns the command that a possibly incomplete line starts with, so that its syntax can be shown as a hint.
 pub fn command_for_line(line: &str) -> Option<&'static CommandSpec> {
     find(command_words(line).next()?.raw)
@@ -479,15 +476,7 @@ pub fn commands_mentioning(word: &str) -> impl Iterator<Item = &'static CommandS
 
 /// Returns the command that `word` is most likely a misspelling of.
 pub(super) fn suggest(word: &str) -> Option<&'static CommandSpec> {
-    // A word this long cannot be a typo, so the edit distances need not be computed.
-    if word.len() > 2 * MAX_NAME_LEN {
-        return None;
-    }
-
-    let word = word.to_lowercase();
-    let max_typos = if word.chars().count() < MIN_CHARS_FOR_TWO_TYPOS { 1 } else { 2 };
-    let closest = COMMANDS.iter().min_by_key(|spec| spec.edit_distance(&word))?;
-    (closest.edit_distance(&word) <= max_typos).then_some(closest)
+    find_similar(word, COMMANDS.iter().flat_map(CommandSpec::names)).and_then(find)
 }
 
 /// The characters that macOS produces for Option with a digit or `P` in terminals that do not send Option as Alt, each

@@ -14,6 +14,7 @@ use crate::{
     command::{DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector},
     dht::plain_error_message,
     event::{CommandId, CommandReply, Event, NodeIndex, ReplyDetail},
+    format::{format_exact_duration, inflect},
     node,
     state::demo::LifecycleState,
 };
@@ -226,7 +227,7 @@ impl Network {
             node_indices.iter().partition(|node_index| self.life(**node_index) == LifecycleState::Running);
         let skipped = format_node_names(&not_alive);
         if alive.is_empty() {
-            let verb = if not_alive.len() == 1 { "is" } else { "are" };
+            let verb = inflect(not_alive.len(), "is", "are");
             return Err(format!("kill: {skipped} {verb} not running"));
         }
         // Stopping takes a moment per node. A quiz that follows must not count the nodes when only some have stopped.
@@ -342,7 +343,7 @@ impl Network {
         if one_way.is_zero() {
             return "latency is 0; messages between nodes are not delayed".to_owned();
         }
-        format!("latency is {} between nodes (one-way)", humantime::format_duration(one_way))
+        format!("latency is {} between nodes (one-way)", format_exact_duration(one_way))
     }
 
     fn set_loss(&mut self, percent: u8) -> String {
@@ -379,7 +380,7 @@ impl Network {
         });
 
         let names = format_node_names(&node_indices);
-        let verb = if node_indices.len() == 1 { "is" } else { "are" };
+        let verb = inflect(node_indices.len(), "is", "are");
         Ok(format!("{names} {verb} cut off from all other nodes; run `heal` to reconnect"))
     }
 

@@ -7,6 +7,7 @@ use crate::{
     command::{KeySelector, NodeSelector, format_key},
     dht::{Key, short_id, truncate_chars},
     event::NodeIndex,
+    format::list_with_commas,
     state::demo::{DistanceOrder, LifecycleState, NodeRole, RecordKind},
 };
 
@@ -119,14 +120,14 @@ impl Network {
             NodeSelector::Random(count) => self.choose_random(candidates, Amount::Count(*count)),
             NodeSelector::RandomHalf => self.choose_random(candidates, Amount::Percent(50)),
             NodeSelector::RandomPercent(percent) => self.choose_random(candidates, Amount::Percent(*percent)),
-            NodeSelector::ByKey { selector: which, key } => {
+            NodeSelector::ByKey { selector: by_key, key } => {
                 let Target { holding, key } = match key {
                     Some(key) => Target { holding: self.infer_holding(key), key: key.clone() },
                     None => self.last_target.lock().clone().ok_or_else(|| {
                         format!("{selector} selects nodes by the key of the last query; run a query first")
                     })?,
                 };
-                match *which {
+                match *by_key {
                     KeySelector::Holders(count) => self.choose_holders(holding, &key, Amount::Count(count)),
                     KeySelector::HalfOfHolders => self.choose_holders(holding, &key, Amount::Percent(50)),
                     KeySelector::HoldersPercent(percent) => {
@@ -264,12 +265,7 @@ pub(super) fn format_node_names(node_indices: &[NodeIndex]) -> String {
     let ranges: Vec<_> = sorted.chunk_by(|previous, next| previous.0 + 1 == next.0).collect();
     let (listed, omitted) = ranges.split_at(ranges.len().min(MAX_LISTED_RANGES));
 
-    let names: Vec<_> = listed
-        .iter()
-        .map(|range| NodeSelector::Range { first: range[0], last: range[range.len() - 1] }.to_string())
-        .collect();
-    let list = names.join(", ");
-
-    let omitted_count: usize = omitted.iter().map(|range| range.len()).sum();
-    if omitted_count == 0 { list } else { format!("{list} and {omitted_count} more") }
+    let names = listed.iter().map(|range| NodeSelector::Range { first: range[0], last: range[range.len() - 1] });
+    let omitted_count = omitted.iter().map(|range| range.len()).sum();
+    list_with_commas(names.map(|range| range.to_string()), MAX_LISTED_RANGES, omitted_count)
 }

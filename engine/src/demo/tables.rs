@@ -13,7 +13,7 @@ use std::{collections::HashSet, ops::Range};
 use crate::{
     dht::{KEY_BITS, Position},
     event::NodeIndex,
-    state::demo::PositionIndex,
+    state::demo::{Halves, PositionIndex},
 };
 
 /// Spreads consecutive node indices over all 64 bits of a seed. This is 2^64 divided by the golden ratio.
@@ -120,7 +120,7 @@ impl SettledTables {
             if !has_other_nodes {
                 break;
             }
-            let [own_half, bucket] = self.routable.split_toward(same_prefix, bit, &position);
+            let Halves { nearer: own_half, farther: bucket } = self.routable.split_toward(same_prefix, bit, &position);
             entries.extend(sample_range(bucket, k, &mut rng).into_iter().map(|rank| self.routable.node_index(rank)));
             same_prefix = own_half;
         }

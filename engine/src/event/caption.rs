@@ -4,6 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::dht::field;
 
+/// Recordings store captions with these separators, so they must not change.
+const POSITION_SEPARATOR: &str = " of ";
+const TEXT_SEPARATOR: &str = "  ";
+
 /// What a script says at one moment, and what the screen must hide meanwhile.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Caption {
@@ -26,6 +30,31 @@ pub struct Caption {
     /// The markup is stored in parsed form, so that a key or value in `{verdict}` can never be mistaken for markup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub markup: Option<Vec<Vec<CaptionSpan>>>,
+    /// The position that `text` starts with. Older recordings lack it, so use [`Self::position`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cue: Option<CuePosition>,
+}
+
+/// The place of a caption in its script.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct CuePosition {
+    /// The number of the cue, counted from 1.
+    pub number: usize,
+    pub total: usize,
+}
+
+impl CuePosition {
+    /// Returns the prefix of a recorded caption at this position.
+    pub fn prefix(self) -> String {
+        format!("{}{POSITION_SEPARATOR}{}{TEXT_SEPARATOR}", self.number, self.total)
+    }
+
+    /// Reads the prefix of a caption in a recording that has no field for the position.
+    fn from_prefix(text: &str) -> Option<Self> {
+        let (position, _) = text.split_once(TEXT_SEPARATOR)?;
+        let (number, total) = position.split_once(POSITION_SEPARATOR)?;
+        Some(Self { number: number.parse().ok()?, total: total.parse().ok()? })
+    }
 }
 
 impl Caption {
@@ -36,6 +65,23 @@ impl Caption {
 
     pub fn is_empty(&self) -> bool {
         self.text.is_empty()
+    }
+
+    pub fn position(&self) -> Option<CuePosition> {
+        self.cue.or_else(|| CuePosition::from_prefix(&self.text))
+    }
+
+    /// Returns the text without its position.
+    pub fn body(&self) -> &str {
+        self.position().and_then(|position| self.text.strip_prefix(&position.prefix())).unwrap_or(&self.text)
+    }
+
+    /// Returns whether two captions belong to the same cue. Captions without a position are compared by their text.
+    pub fn is_same_cue(&self, other: &Self) -> bool {
+        match (self.position(), other.position()) {
+            (None, None) => self.text == other.text,
+            (position, other_position) => position == other_position,
+        }
     }
 }
 
@@ -50,4 +96,21 @@ pub struct CaptionSpan {
     /// The target of a link. A recording can contain any text here, so it must be checked before use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn position_of_an_old_caption_is_read_from_its_text() {
+        let position = CuePosition { number: 2, total: 5 };
+        let old = Caption::plain("2 of 5  The caption");
+        let new = Caption { cue: Some(position), ..old.clone() };
+        for caption in [old, new] {
+            assert_eq!(caption.position(), Some(position));
+            assert_eq!(caption.body(), "The caption");
+        }
+        assert_eq!(Caption::plain("Two of five  nodes").body(), "Two of five  nodes");
+    }
 }

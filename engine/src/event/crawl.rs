@@ -181,8 +181,8 @@ impl CrawlSummary {
 
 impl fmt::Display for CrawlSummary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let CrawlCounts { discovered: known, reachable, unreachable, requests, .. } = self.counts;
-        write!(f, "{} found, {reachable} reached", format_peer_count(known))?;
+        let CrawlCounts { discovered, reachable, unreachable, requests, .. } = self.counts;
+        write!(f, "{} found, {reachable} reached", format_peer_count(discovered))?;
         if unreachable > 0 {
             write!(f, ", {unreachable} unreachable")?;
         }

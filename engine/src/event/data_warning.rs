@@ -2,7 +2,7 @@
 
 use crate::{
     dht::{Key, name::display_key},
-    format::preview_value,
+    format::{inflect, preview_value},
 };
 
 /// A problem with the directory given by `--data`.
@@ -47,7 +47,7 @@ pub enum DataWarning {
         "{name} is not republished: the data directory has {}, but {peers} {} a newer value from this node ({}). This \
          can happen after restoring a backup. Run `put {name}` with the correct value, or `remove {name}` to delete \
          the local copy",
-        preview_value(.ours), if *.peers == 1 { "peer has" } else { "peers have" }, preview_value(.theirs), name = display_key(.key)
+        preview_value(.ours), inflect(*.peers, "peer has", "peers have"), preview_value(.theirs), name = display_key(.key)
     )]
     #[strum(serialize = "outdated_value")]
     Outdated {

@@ -12,7 +12,7 @@ use crate::{
         short_id,
     },
     event::CONNECTION_LIMIT_HINT,
-    format::{format_entry_count, format_peer_count, format_short_duration, list_short_ids, pluralize},
+    format::{format_peer_count, format_short_duration, list_short_ids, pluralize},
 };
 
 /// The maximum number of peers that a message lists.
@@ -195,7 +195,7 @@ impl RemoteTable {
 
         let requests = pluralize(self.requests as usize, "request");
         let summary =
-            format!("{} returned, {requests}, {}", format_entry_count(self.len()), format_short_duration(self.elapsed));
+            format!("{} returned, {requests}, {}", pluralize(self.len(), "entry"), format_short_duration(self.elapsed));
         if let Some(failure) = &self.failure {
             format!("{summary}, incomplete because a request failed: {failure}")
         } else if !self.is_exact {

@@ -6,6 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::{
     dht::{Failure, Key, name::display_key, short_id},
     event::DataWarning,
+    format::pluralize,
 };
 
 /// A problem that is not the result of a command. A warning's code is its variant name in snake case, unless a `strum`
@@ -115,8 +116,8 @@ pub enum Warning {
     },
     /// Events were dropped because they arrived faster than they could be written.
     #[error(
-        "{file} is missing {lines} event{} that arrived too quickly to be written",
-        if *.lines == 1 { "" } else { "s" }
+        "{file} is missing {} that arrived too quickly to be written",
+        pluralize(usize::try_from(*.lines).unwrap_or(usize::MAX), "event")
     )]
     LinesLost { lines: u64, file: String },
     /// A recording lacks some events.

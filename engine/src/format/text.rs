@@ -1,27 +1,43 @@
-//! Formatting of untrusted values, counts and error messages for display.
+//! Formatting of untrusted values and error messages for display.
 
 use kadscope_tap::{
     Failure, PeerId, hex, is_unsafe_char, plain_error_message, sanitize_message, short_id, truncate_chars,
 };
-use std::{fmt::Write as _, io};
+use std::{borrow::Cow, fmt::Write as _, io};
 
 /// The number of characters of a value that a message shows.
 const MAX_VALUE_CHARS: usize = 60;
 /// The number of characters of user input that a message repeats, which is enough to find it in the command line.
 const MAX_INPUT_CHARS: usize = 40;
 
-/// Escapes characters that could move, hide or reorder other text. Line breaks and tabs become `\n` and `\t`, and all
-/// others become `\u{…}`.
-pub fn escape_unsafe_chars(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
+/// Escapes characters that could control the terminal, or move, hide or reorder other text. Line breaks and tabs become
+/// `\n` and `\t`, and all others become `\u{…}`.
+pub fn escape(text: &str) -> Cow<'_, str> {
+    if text.bytes().all(|byte| (b' '..=b'~').contains(&byte)) || !text.chars().any(needs_escaping) {
+        return Cow::Borrowed(text);
+    }
+
+    let mut escaped = String::with_capacity(text.len() + 16);
     for c in text.chars() {
-        if is_unsafe_char(c) {
+        if needs_escaping(c) {
             escaped.extend(c.escape_default());
         } else {
             escaped.push(c);
         }
     }
-    escaped
+    Cow::Owned(escaped)
+}
+
+/// Like [`escape`], but always returns a new string.
+pub fn escape_unsafe_chars(text: &str) -> String {
+    escape(text).into_owned()
+}
+
+/// Returns whether a character is unsafe, or takes a column but is invisible.
+fn needs_escaping(c: char) -> bool {
+    is_unsafe_char(c)
+        || matches!(c, '\u{34f}' | '\u{115f}' | '\u{1160}' | '\u{17b4}' | '\u{17b5}' | '\u{180b}'..='\u{180f}'
+            | '\u{3164}' | '\u{ffa0}' | '\u{e0000}'..='\u{e0fff}')
 }
 
 /// Returns a value as escaped text. Returns `None` if the value is empty, is not UTF-8, or contains control characters
@@ -33,19 +49,6 @@ pub fn value_as_text(value: &[u8]) -> Option<String> {
         return None;
     }
     Some(escape_unsafe_chars(text))
-}
-
-/// Formats a count followed by a noun with a regular plural, e.g. `1 request` or `2 requests`.
-pub fn pluralize(count: usize, noun: &str) -> String {
-    if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
-}
-
-pub fn format_peer_count(count: usize) -> String {
-    pluralize(count, "peer")
-}
-
-pub(crate) fn format_entry_count(count: usize) -> String {
-    if count == 1 { "1 entry".to_owned() } else { format!("{count} entries") }
 }
 
 /// Formats a value as text if possible, and as hex otherwise. A long value is truncated and followed by its size.
@@ -63,23 +66,6 @@ pub fn preview_value_with_limit(value: &[u8], max_chars: usize) -> String {
     };
     let truncated = truncate_chars(&formatted, max_chars);
     if truncated.ends_with('…') { format!("{truncated} ({} bytes)", value.len()) } else { truncated }
-}
-
-/// Lists the short IDs of up to `limit` peers, followed by the number of remaining peers plus `already_omitted`.
-pub(crate) fn list_short_ids(peer_ids: &[PeerId], limit: usize, already_omitted: usize) -> String {
-    list_names(peer_ids.iter().map(short_id), limit, already_omitted)
-}
-
-/// Lists up to `limit` names, followed by the number of remaining names plus `already_omitted`.
-pub fn list_names(mut names: impl Iterator<Item = String>, limit: usize, already_omitted: usize) -> String {
-    let listed: Vec<String> = names.by_ref().take(limit).collect();
-    let omitted = names.count() + already_omitted;
-
-    let mut text = listed.join(" ");
-    if omitted > 0 {
-        let _ = write!(text, " and {omitted} more");
-    }
-    text
 }
 
 /// Turns a message from another program into a clause, without an initial capital or a final period.
@@ -117,6 +103,7 @@ mod tests {
             ("two\nlines\tand a tab\r\n", "two\\nlines\\tand a tab\\r\\n"),
             ("\u{1b}[31mred", "\\u{1b}[31mred"),
             ("👩\u{200d}🚀 می\u{200c}خواهم", "👩\u{200d}🚀 می\u{200c}خواهم"),
+            ("a\u{3164}b", "a\\u{3164}b"),
             ("abc\u{202e}cba", "abc\\u{202e}cba"),
             ("a\u{feff}b\u{200b}c", "a\\u{feff}b\\u{200b}c"),
         ] {

@@ -12,6 +12,7 @@ use super::{
     error::WriteError,
 };
 use crate::files::{TimeoutWriter, file_id};
+use kadscope_tap::internal::rotated_path;
 
 /// The state of the file on disk, compared with what has been written to it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -123,13 +124,6 @@ impl RecordingFile {
         *self = Self { max_length: self.max_length, ..Self::open(&self.path, None)? };
         Ok(())
     }
-}
-
-/// Returns `FILE.1`, which is the name that log rotation gives to the previous file.
-fn rotated_path(path: &Path) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(".1");
-    name.into()
 }
 
 /// Returns `true` if an open file still has a name in some directory.

@@ -121,7 +121,7 @@ impl RecordingWriter {
         let counters = Arc::new(WriterCounters::default());
         let writer = WriterThread::new(output, Arc::clone(&counters));
 
-        let thread = thread::Builder::new().name("tape".to_owned()).spawn(move || {
+        let thread = thread::Builder::new().name("recording".to_owned()).spawn(move || {
             let result = writer.run(preamble, &receiver, &on_error);
             // Close the queue before reporting an error, so that further entries are rejected.
             drop(receiver);

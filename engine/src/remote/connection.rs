@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 
 #[cfg(unix)]
 use super::instances::{format_attach_commands, other_instances};
-use super::{AttachTarget, ViewerId, write_line};
+use super::{AttachTarget, ViewerToken, write_line};
 use crate::{
     dht::{NodeEvent, truncate_chars},
     event::Event,
@@ -96,7 +96,7 @@ fn wait_briefly_until(mut condition: impl FnMut() -> bool) {
 
 impl Connection {
     /// Connects, sends the viewer's ID if there is one, and waits for the first event.
-    pub(super) fn open(place: &AttachTarget, viewer_id: Option<&ViewerId>) -> Result<Self, OpenError> {
+    pub(super) fn open(place: &AttachTarget, viewer_id: Option<&ViewerToken>) -> Result<Self, OpenError> {
         let mut connection = match place {
             AttachTarget::Socket(path) => connect_socket(path)?,
             AttachTarget::Command(command_line) => spawn_child(command_line)?,

@@ -44,13 +44,13 @@ struct CopyControl {
 impl SpoolCopier {
     /// Starts to append the spooled events to the file at `path`. `current_spool` returns the spool file in use.
     pub(super) fn start(path: &Path, current_spool: impl Fn() -> Arc<File> + Send + 'static) -> io::Result<Self> {
-        let AppendTarget { writer: output, damaged_bytes, .. } = open_for_append(path)?;
+        let AppendTarget { writer, damaged_bytes, .. } = open_for_append(path)?;
         let control = Arc::new(CopyControl::default());
 
         let thread = thread::Builder::new().name("copying".to_owned()).spawn({
             let path = path.to_owned();
             let control = Arc::clone(&control);
-            move || copy_until_stopped(&current_spool, &path, output, &control)
+            move || copy_until_stopped(&current_spool, &path, writer, &control)
         })?;
         Ok(Self { path: path.to_owned(), damaged_bytes, control, thread })
     }

@@ -7,11 +7,10 @@ use std::{
     time::Duration,
 };
 
-use humantime::format_duration;
-
 use super::connection::EventReader;
 use crate::{
     event::{CommandId, CommandReply, Event, Warning},
+    format::format_exact_duration,
     recording::{
         Continuation, LineStitcher, OpenError, Spool,
         line::{Derived, Encoder},
@@ -47,7 +46,7 @@ impl Feed {
             Continuation::First | Continuation::Restarted => {}
             Continuation::Contiguous => self.info("reconnected; no events were missed")?,
             Continuation::Gap(gap) => {
-                let gap = format_duration(Duration::from_secs(gap.as_secs().max(1)));
+                let gap = format_exact_duration(Duration::from_secs(gap.as_secs().max(1)));
                 self.warn(format!("reconnected; missed {gap} of events"))?;
             }
         }

@@ -4,7 +4,7 @@
 use std::{collections::HashMap, sync::Arc};
 
 use crate::{
-    command::parse_node_index,
+    command::{Command, NameMatch, NodeCommand, parse, parse_node_index},
     demo::MAX_NODES,
     dht::{Direction, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
     event::{Event, LookupDetails, NodeIndex, StartedNodes, Warning},
@@ -161,7 +161,7 @@ impl ReplayModel {
         }
     }
 
-    fn set_life(&mut self, name: &str, peer: PeerId, life: LifecycleState) {
+    fn set_lifecycle_state(&mut self, name: &str, peer: PeerId, lifecycle_state: LifecycleState) {
         let Some(node_index) = parse_node_index(name).filter(|index| index.0 < MAX_NODES) else { return };
         let demo = self.demo_mut();
 
@@ -176,7 +176,7 @@ impl ReplayModel {
         }
 
         demo.replace_node(node_index, peer);
-        demo.set_state(node_index, life);
+        demo.set_state(node_index, lifecycle_state);
     }
 
     fn on_network_started(&mut self, started: &StartedNodes) {
@@ -185,13 +185,13 @@ impl ReplayModel {
             demo.extend(started.peers.iter().copied().map(DemoNode::new));
         }
         for (node_index, peer) in (started.first.0..).map(NodeIndex).zip(&started.peers) {
-            self.set_life(&node_index.to_string(), *peer, LifecycleState::Running);
+            self.set_lifecycle_state(&node_index.to_string(), *peer, LifecycleState::Running);
         }
     }
 
     /// Marks a node as stopped, and drops its state unless it is being observed.
     fn on_node_stopped(&mut self, name: &str, peer: PeerId) {
-        self.set_life(name, peer, LifecycleState::Stopped);
+        self.set_lifecycle_state(name, peer, LifecycleState::Stopped);
         if self.observed_peer() != Some(peer) {
             self.visited.retain(|node| node.peer != peer);
         }
@@ -266,11 +266,14 @@ impl Replayable for ReplayModel {
             }
             Event::Command { line, .. } => {
                 self.has_command_since_caption = true;
-                if !matches!(line.as_str(), "pause" | "step" | "resume") {
+                if !matches!(
+                    node_command(line),
+                    Some(NodeCommand::Pause | NodeCommand::Step { steps: 1 } | NodeCommand::Resume)
+                ) {
                     self.command_count += 1;
                 }
             }
-            Event::NodeStarted { name, peer } => self.set_life(name, *peer, LifecycleState::Running),
+            Event::NodeStarted { name, peer } => self.set_lifecycle_state(name, *peer, LifecycleState::Running),
             Event::NodeStopped { name, peer } => self.on_node_stopped(name, *peer),
             Event::NetworkStarted(started) => self.on_network_started(started),
             Event::NodeRoles(roles) => self.demo_mut().set_roles(roles),
@@ -304,17 +307,17 @@ impl Replayable for ReplayModel {
     fn is_before_press(&self, event: &Event) -> bool {
         match event {
             // A script pauses and resumes without a key press, and also makes the step that merely ends a query.
-            Event::Command { line, .. } => match line.as_str() {
-                "pause" => false,
-                "resume" => self.any_running_query(Query::is_from_command),
-                "step" => !self.any_running_query(Query::is_store_phase_done),
+            Event::Command { line, .. } => match node_command(line) {
+                Some(NodeCommand::Pause) => false,
+                Some(NodeCommand::Resume) => self.any_running_query(Query::is_from_command),
+                Some(NodeCommand::Step { steps: 1 }) => !self.any_running_query(Query::is_store_phase_done),
                 _ => true,
             },
             // After a question, a key press shows the next caption without running a command.
             Event::Caption(caption) => {
                 let current = &self.demo.caption;
                 // The closing caption has the same number as the last command, which may be a question or a slide.
-                let has_advanced = caption_number(&caption.text) != caption_number(&current.text)
+                let has_advanced = !caption.is_same_cue(current)
                     || current.quiz.is_some() && caption.quiz.is_none()
                     || current.slide && !caption.slide;
                 !self.has_command_since_caption && !current.is_empty() && has_advanced
@@ -332,9 +335,12 @@ impl Replayable for ReplayModel {
     }
 }
 
-/// Returns the first word of a caption, which is its position in the script.
-fn caption_number(caption: &str) -> Option<&str> {
-    caption.split(' ').next()
+/// Parses a recorded command line, if it is for a node and names no peer by an abbreviation.
+fn node_command(line: &str) -> Option<NodeCommand> {
+    match parse(line, &|_| NameMatch::None) {
+        Ok(Command::Node(command)) => Some(command),
+        _ => None,
+    }
 }
 
 /// Returns a peer ID that no real node has.

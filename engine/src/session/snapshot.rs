@@ -113,13 +113,13 @@ fn push_peer_events(peer: &Peer, events: &mut Vec<Event>) {
 }
 
 fn record_event(record: &RecordEntry, now: Timestamp) -> NodeEvent {
-    let RecordEntry { identity: item, size, value, publisher, expires_at: expires, .. } = record;
-    let key = item.key.clone();
+    let RecordEntry { identity, size, value, publisher, expires_at, .. } = record;
+    let key = identity.key.clone();
     let how = Some(RecordOrigin::Held);
     let from = record.sender();
-    let expires_in = expires.map(|expiry| expiry.since(now));
+    let expires_in = expires_at.map(|expiry| expiry.since(now));
 
-    match item.provider() {
+    match identity.provider() {
         Some(peer) => NodeEvent::ProviderAdded(Box::new(StoredProvider { key, peer, expires_in, how, from })),
         None => NodeEvent::RecordStored(Box::new(StoredRecord {
             key,

@@ -67,14 +67,14 @@ impl State {
                 self.queries.update(*query, |query| query.size_estimate = Some(*estimate))
             }
             Event::RegionStored { query, region } => self.on_region_stored(*query, *region, now),
-            Event::StoreChecked { query, checks: held } => self.add_follow_up_result(
+            Event::StoreChecked { query, checks } => self.add_follow_up_result(
                 *query,
-                |query| query.store_checks = Some(held.iter().copied().collect()),
+                |query| query.store_checks = Some(checks.iter().copied().collect()),
                 now,
             ),
-            Event::RecordUnsent { key, kind: what, query } => self.on_record_unsent(*what, key, *query),
-            Event::RecordSent { key, kind: what, query } => self.on_record_sent(*what, key, *query),
-            Event::SendCanceled { key, kind: what } => self.unsent_records.remove(*what, key),
+            Event::RecordUnsent { key, kind, query } => self.on_record_unsent(*kind, key, *query),
+            Event::RecordSent { key, kind, query } => self.on_record_sent(*kind, key, *query),
+            Event::SendCanceled { key, kind } => self.unsent_records.remove(*kind, key),
             Event::Copies { query, key, copies } => self.on_copies(*query, key, copies, now),
             Event::CrawlStarted(_) | Event::Crawling(_) | Event::Crawled(_) | Event::CrawlFinished(_) => {
                 self.crawls.apply(event, self.session.peer, now);
@@ -87,7 +87,7 @@ impl State {
             }
             Event::RemoteTable(table) => self.remote_tables.add_table(table, now),
             Event::Paused => self.on_paused(),
-            Event::Stepped { step, queried_peers: asks } => self.on_stepped(*step, asks, now),
+            Event::Stepped { step, queried_peers } => self.on_stepped(*step, queried_peers, now),
             Event::Resumed => set_if_changed(&mut self.paused, None),
             Event::Looking { name, .. } => self.on_selected(name.clone(), now),
             Event::Truth { query, truth } => self.queries.update(*query, |query| query.truth = Some(truth.clone())),

@@ -7,7 +7,7 @@ mod nodes;
 mod position_index;
 
 pub use nodes::DemoNodes;
-pub use position_index::{DistanceOrder, PositionIndex};
+pub use position_index::{DistanceOrder, Halves, PositionIndex};
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},

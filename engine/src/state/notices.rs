@@ -7,7 +7,7 @@ use crate::{
     command::{Command, NameMatch, NodeCommand, SessionCommand, parse},
     dht::{Failure, Kind, Multiaddr, PeerId, QueryId, Timestamp, short_id, truncate_chars},
     event::{CommandId, CommandReply, ReplyDetail, Verdict, Warning},
-    format::pluralize,
+    format::{list_with_commas, pluralize},
 };
 
 /// The number of notices to retain. This is enough for a lecture and takes only a few kilobytes.
@@ -111,11 +111,11 @@ impl NoticeKind {
             Self::CommandEntered(line) => return line.clone(),
             // The text was truncated when the notice was added.
             Self::CommandResult(answer) => return answer.text.clone(),
-            Self::QueryFinished { kind, target_name: called, verdict, breaks_rule, .. } => {
+            Self::QueryFinished { kind, target_name, verdict, breaks_rule, .. } => {
                 let suffix = if *breaks_rule { ". The lookup breaks a rule" } else { "" };
-                return verdict.full_message(*kind, called) + suffix;
+                return verdict.full_message(*kind, target_name) + suffix;
             }
-            Self::Stepped { step, request_count: asked } => format_step(*step, *asked),
+            Self::Stepped { step, request_count } => format_step(*step, *request_count),
             Self::NodeSelected(name) => format!("switched to {name}"),
             Self::PeersLost { peers, failure } => format_lost_peers(peers, failure),
             Self::PeersReconnected { peers } => format_reconnected_peers(peers),
@@ -332,12 +332,7 @@ fn format_reconnected_peers(peers: &[PeerWithAddress]) -> String {
 
 /// Lists the first few peers by name and counts the rest.
 fn format_peer_list(peers: &[PeerWithAddress]) -> String {
-    let names: Vec<String> = peers.iter().take(MAX_NAMED_PEERS).map(format_peer).collect();
-    let list = names.join(", ");
-    match peers.len().saturating_sub(MAX_NAMED_PEERS) {
-        0 => list,
-        omitted => format!("{list} and {omitted} more"),
-    }
+    list_with_commas(peers.iter().map(format_peer), MAX_NAMED_PEERS, 0)
 }
 
 fn format_peer((peer, address): &PeerWithAddress) -> String {

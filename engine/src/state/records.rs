@@ -227,6 +227,13 @@ impl RecordEntry {
     }
 }
 
+/// The number of records of each kind in a store.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RecordCounts {
+    pub values: usize,
+    pub providers: usize,
+}
+
 impl Records {
     /// Looks up a record by its key and provider.
     pub fn find(&self, item: &RecordIdentity) -> Option<&RecordEntry> {
@@ -280,9 +287,8 @@ impl Records {
         self.by_id.range(..id).rev().map(|(id, record)| (*id, record))
     }
 
-    /// Returns the number of values and the number of provider records.
-    pub fn counts(&self) -> [usize; 2] {
-        [self.value_count, self.by_id.len() - self.value_count]
+    pub fn counts(&self) -> RecordCounts {
+        RecordCounts { values: self.value_count, providers: self.by_id.len() - self.value_count }
     }
 
     /// Prepares for the snapshot that a node sends whenever it is selected.

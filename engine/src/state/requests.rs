@@ -298,9 +298,9 @@ impl RequestLog {
         self.timing_samples[kind as usize].iter().copied()
     }
 
-    /// Returns the 50th, 90th and 99th percentiles of the recent response times for one kind of request.
-    pub fn quantiles(&self, kind: RpcKind) -> [Option<Duration>; 3] {
-        quantiles(self.timings(kind).map(|timing| timing.request))
+    /// Returns the percentiles of the recent response times for one kind of request, if there are any.
+    pub fn percentiles(&self, kind: RpcKind) -> Option<Percentiles> {
+        Percentiles::from_samples(self.timings(kind).map(|timing| timing.request))
     }
 
     /// Returns how long each of up to 1,000 recent peers took to identify itself.
@@ -318,17 +318,27 @@ fn saturating_sum<'a>(counters: impl IntoIterator<Item = &'a u64>) -> u64 {
     counters.into_iter().copied().fold(0, u64::saturating_add)
 }
 
-/// Returns the 50th, 90th and 99th percentiles.
-pub fn quantiles(samples: impl Iterator<Item = Duration>) -> [Option<Duration>; 3] {
-    let mut sorted: Vec<Duration> = samples.collect();
-    sorted.sort_unstable();
-    [50, 90, 99].map(|percent| percentile(&sorted, percent))
+/// The 50th, 90th and 99th percentiles of some durations.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Percentiles {
+    pub p50: Duration,
+    pub p90: Duration,
+    pub p99: Duration,
+}
+
+impl Percentiles {
+    /// Returns `None` if there are no samples.
+    pub fn from_samples(samples: impl Iterator<Item = Duration>) -> Option<Self> {
+        let mut sorted: Vec<Duration> = samples.collect();
+        sorted.sort_unstable();
+        Some(Self { p50: percentile(&sorted, 50)?, p90: percentile(&sorted, 90)?, p99: percentile(&sorted, 99)? })
+    }
 }
 
 /// Returns a percentile by the nearest-rank method, or `None` if there are no samples.
 ///
 /// The result is the smallest sample that is greater than or equal to at least `percent` percent of the samples.
-fn percentile(sorted: &[Duration], percent: usize) -> Option<Duration> {
+pub fn percentile<T: Copy>(sorted: &[T], percent: usize) -> Option<T> {
     let rank = (sorted.len() * percent).div_ceil(100).max(1);
     sorted.get(rank - 1).copied()
 }

@@ -18,7 +18,7 @@ use kadscope_engine::{
 };
 
 /// The maximum number of new peers, and of lost peers, that the census lists.
-pub const MAX_LISTED_CHANGES: usize = 50;
+pub const MAX_CENSUS_PEERS: usize = 50;
 
 impl Ui {
     /// Returns the top page.
@@ -214,7 +214,7 @@ impl Ui {
             Some(Page::Census) => {
                 let changes = state.crawls.latest.as_ref().and_then(|crawl| crawl.changes.as_ref());
                 let groups = changes.into_iter().flat_map(|changes| [&changes.new_peers, &changes.lost_peers]);
-                let listed = groups.flat_map(|peers| peers.iter().take(MAX_LISTED_CHANGES));
+                let listed = groups.flat_map(|peers| peers.iter().take(MAX_CENSUS_PEERS));
                 listed.map(|peer| Row::Peer(*peer)).collect()
             }
             Some(Page::Mdns) => state.mdns.announcements.keys().map(|peer| Row::Peer(*peer)).collect(),

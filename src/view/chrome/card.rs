@@ -6,7 +6,7 @@ use ratatui::{
 };
 
 use crate::{
-    ui::{Cue, CuePosition, Focus, Progress, Script, variables},
+    ui::{Cue, Focus, Progress, Script, variables},
     view::{
         Scene,
         diagrams::lookup,
@@ -29,10 +29,6 @@ const MIN_REMAINING_HEIGHT: u16 = 14;
 const MIN_REMAINING_HEIGHT_UNFRAMED: u16 = 9;
 /// The columns of the top border that the corners and the padding of the title take.
 const TITLE_MARGIN: u16 = 6;
-/// Recordings store captions with these separators, so they must not change.
-const POSITION_SEPARATOR: &str = " of ";
-const TEXT_SEPARATOR: &str = "  ";
-
 /// Returns the current caption as a recording stores it: after its position, as in `2 of 5  The caption`.
 ///
 /// The result is empty if there is no caption.
@@ -41,8 +37,7 @@ pub fn caption(scene: &Scene) -> String {
         return text::escape(&scene.demo.caption.text).into_owned();
     }
     let Some(script) = scene.ui.active_script() else { return String::new() };
-    let CuePosition { number, total } = script.position();
-    format!("{number}{POSITION_SEPARATOR}{total}{TEXT_SEPARATOR}{}", script_text(scene, script))
+    script.position().prefix() + &script_text(scene, script)
 }
 
 /// Returns the current caption with everything that a recording or a web page needs.
@@ -65,17 +60,8 @@ pub fn recorded_caption(scene: &Scene) -> Caption {
         slide: script.current_cue().is_some_and(Cue::is_slide),
         answer: script.caption().feedback.to_owned(),
         markup: Some(paragraphs),
+        cue: Some(script.position()),
     }
-}
-
-/// Splits a caption from [`caption`] into its position, if it has one, and its text.
-pub(crate) fn split_caption(caption: &str) -> (Option<Progress>, &str) {
-    let parse = || {
-        let (position, text) = caption.split_once(TEXT_SEPARATOR)?;
-        let (done, total) = position.split_once(POSITION_SEPARATOR)?;
-        Some((Progress { done: done.parse().ok()?, total: total.parse().ok()? }, text))
-    };
-    parse().map_or((None, caption), |(progress, text)| (Some(progress), text))
 }
 
 fn script_text(scene: &Scene, script: &Script) -> String {
@@ -97,9 +83,9 @@ struct Card {
 impl Card {
     fn new(scene: &Scene) -> Option<Self> {
         if scene.ui.playback().is_some() {
-            let caption = caption(scene);
-            let (progress, text) = split_caption(&caption);
-            let card = Self { title: "Lecture".to_owned(), progress, text: text.to_owned() };
+            let caption = &scene.demo.caption;
+            let progress = caption.position().map(|position| Progress { done: position.number, total: position.total });
+            let card = Self { title: "Lecture".to_owned(), progress, text: text::escape(caption.body()).into_owned() };
             return (!caption.is_empty()).then_some(card);
         }
 

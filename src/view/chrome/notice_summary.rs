@@ -3,9 +3,12 @@
 use std::iter;
 
 use crate::ui::prompt::key_names::describe_notice;
-use kadscope_engine::state::{
-    address_sort_key,
-    notices::{Notice, NoticeKind, Tone},
+use kadscope_engine::{
+    format::format_omitted,
+    state::{
+        address_sort_key,
+        notices::{Notice, NoticeKind, Tone},
+    },
 };
 
 /// Returns the text and tone of each line, given the notices newest first.
@@ -30,7 +33,7 @@ pub(crate) fn summarize_notices<'a>(notices: impl Iterator<Item = &'a Notice>) -
 
         let text = match other_count {
             0 => notice.text(),
-            _ => format!("listening on {best_address} and {other_count} more (F5 lists all)"),
+            _ => format!("listening on {best_address} {} (F5 lists all)", format_omitted(other_count)),
         };
         Some((text, notice.tone()))
     })

@@ -3,7 +3,7 @@
 use ratatui::text::{Line, Span};
 
 use crate::{
-    ui::{MAX_LISTED_CHANGES, Row},
+    ui::{MAX_CENSUS_PEERS, Row},
     view::{
         Scene,
         panes::nodes::crawl::{format_crawl_progress, no_crawl_message, reach_label},
@@ -12,7 +12,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::PeerId,
-    format::count_to_f64,
+    format::{count_to_f64, format_omitted},
     state::crawl::{
         Crawl, CrawlChanges,
         census::{Census, PARTIAL_CRAWL_MESSAGE, format_size_estimate, format_table_summary},
@@ -85,12 +85,12 @@ fn write_changes(page: &mut PageWriter, scene: &Scene, crawl: &Crawl) {
         page.paragraph("no new or lost peers");
     }
     for (label, style, peers) in [("new", scene.theme.good, new_peers), ("lost", scene.theme.bad, lost_peers)] {
-        for peer in peers.iter().take(MAX_LISTED_CHANGES) {
+        for peer in peers.iter().take(MAX_CENSUS_PEERS) {
             let line = vec![Span::styled(format!(" {label:<6}"), style), Span::raw(names::full(scene, peer))];
             page.row(Row::Peer(*peer), vec![Line::from(line)]);
         }
-        if peers.len() > MAX_LISTED_CHANGES {
-            page.paragraph(&format!("and {} more", peers.len() - MAX_LISTED_CHANGES));
+        if peers.len() > MAX_CENSUS_PEERS {
+            page.paragraph(&format_omitted(peers.len() - MAX_CENSUS_PEERS));
         }
     }
 }
@@ -113,7 +113,7 @@ fn write_histogram(page: &mut PageWriter, scene: &Scene, title: &str, entries: &
     }
     if entries.len() > MAX_HISTOGRAM_LINES {
         let omitted = entries.len() - MAX_HISTOGRAM_LINES;
-        page.paragraph(&format!("{:COUNT_WIDTH$}  and {omitted} more", ""));
+        page.paragraph(&format!("{:COUNT_WIDTH$}  {}", "", format_omitted(omitted)));
     }
 }
 

@@ -73,8 +73,8 @@ pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
         "when",
         &format!("{} into the session{}", text::format_session_time(notice.at), date.unwrap_or_default()),
     );
-    if let NoticeKind::QueryFinished { query, kind, target_name: called, .. } = &notice.kind {
-        page.field("about", &format!("query {query}, {} {called} (press Enter to open it)", kind.word()));
+    if let NoticeKind::QueryFinished { query, kind, target_name, .. } = &notice.kind {
+        page.field("about", &format!("query {query}, {} {target_name} (press Enter to open it)", kind.word()));
     }
     page.blank_line();
     page.lines.extend(notice::notice_lines(

@@ -40,8 +40,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
     if state.mdns.announcements.is_empty() {
         page.paragraph("None yet.");
     }
-    for (peer, heard) in &state.mdns.announcements {
-        let lines = announcement_lines(page, scene, peer, heard);
+    for (peer, announcement) in &state.mdns.announcements {
+        let lines = announcement_lines(page, scene, peer, announcement);
         page.row(Row::Peer(*peer), lines);
     }
 
@@ -57,28 +57,28 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
 }
 
 /// Returns when a peer announced itself, and when that expires.
-pub(crate) fn format_announcement(scene: &Scene, heard: &ReceivedAnnouncement) -> String {
+pub(crate) fn format_announcement(scene: &Scene, announcement: &ReceivedAnnouncement) -> String {
     let now = scene.now;
-    let ago = text::format_ago(heard.received_at, now);
-    let expires = if heard.expires_at > now {
-        format!("expires in {}", format_time_left(scene, heard))
+    let ago = text::format_ago(announcement.received_at, now);
+    let expires = if announcement.expires_at > now {
+        format!("expires in {}", format_time_left(scene, announcement))
     } else {
         "expired".to_owned()
     };
-    let reason = heard.unusable.map_or_else(String::new, |reason| format!(": {reason}"));
-    format!("from {}, {ago}, {expires}{reason}", heard.sender)
+    let reason = announcement.unusable.map_or_else(String::new, |reason| format!(": {reason}"));
+    format!("from {}, {ago}, {expires}{reason}", announcement.sender)
 }
 
 fn announcement_lines(
     page: &PageWriter,
     scene: &Scene,
     peer: &PeerId,
-    heard: &ReceivedAnnouncement,
+    announcement: &ReceivedAnnouncement,
 ) -> Vec<Line<'static>> {
-    let glyph = if heard.expires_at > scene.now { "◆" } else { "◇" };
+    let glyph = if announcement.expires_at > scene.now { "◆" } else { "◇" };
     let known_agent = scene.state.peers.get(peer).and_then(|peer| peer.agent.as_deref());
     let agent = if scene.ui.is_presenting() { "" } else { known_agent.unwrap_or_default() };
-    let description = format!("{}  {}  {agent}", names::full(scene, peer), format_announcement(scene, heard));
+    let description = format!("{}  {}  {agent}", names::full(scene, peer), format_announcement(scene, announcement));
     let lines = text::wrap_escaped(&description, page.width.saturating_sub(4));
     line::hanging_indent(&format!("  {glyph} "), 4, scene.theme.active, lines)
 }

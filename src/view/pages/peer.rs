@@ -174,7 +174,7 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     page.field("found", &text::format_ago(peer.discovered_at, now));
     page.optional_field(
         "announced",
-        state.mdns.announcements.get(&peer.id).map(|heard| mdns::format_announcement(scene, heard)),
+        state.mdns.announcements.get(&peer.id).map(|received| mdns::format_announcement(scene, received)),
     );
 }
 

@@ -19,7 +19,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{RecordOrigin, SignedValue, hex, name},
-    format::{pluralize, value_as_text},
+    format::{format_omitted, pluralize, value_as_text},
     state::{
         Query,
         records::{NextResend, RecordEntry, RecordId, format_record_origin},
@@ -198,6 +198,6 @@ pub(crate) fn write_node_store(page: &mut PageWriter, scene: &Scene) {
         page.line(Line::styled(text::escape_truncated(&label, page.width), record_style(scene, record)));
     }
     if state.records.len() > MAX_LISTED_RECORDS {
-        page.paragraph(&format!("and {} more", state.records.len() - MAX_LISTED_RECORDS));
+        page.paragraph(&format_omitted(state.records.len() - MAX_LISTED_RECORDS));
     }
 }

@@ -182,9 +182,9 @@ fn format_expired(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> O
 
 fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeList, rows: Vec<(Row, NodeIndex)>) {
     let Scene { state, demo, theme, .. } = *scene;
-    let NodeList { sort, target, origin: center, .. } = node_list;
+    let NodeList { sort, target, origin, .. } = node_list;
     // Without a key, distances are measured from this node, which would always be the closest itself.
-    let closest = demo.closest(center, state.session.k, target.is_none().then_some(&state.session.peer));
+    let closest = demo.closest(origin, state.session.k, target.is_none().then_some(&state.session.peer));
 
     let width_if = |is_shown: bool, width: usize| if is_shown { [width, width] } else { [0, 0] };
     let name_width = names::demo_name_width(scene).max(5);
@@ -213,7 +213,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
             side => Line::styled(side.to_string(), theme.active),
         })
         .number(title!(sort, NodeColumn::Distance, "shared"), [7, 7], 6, |index, _| {
-            node(index).position.common_prefix(center).to_string()
+            node(index).position.common_prefix(origin).to_string()
         })
         .number("rank", [4, 4], 7, |index, _| rank(&closest, index))
         .text(title!(sort, NodeColumn::Holder, "key"), width_if(shows_holders, 7), 4, |index, _| {

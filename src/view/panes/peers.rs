@@ -222,10 +222,10 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         })
         .number("seen", width_if(is_detailed, [6, 6]), 5, |row, _| row.peer.and_then(|peer| peer.last_seen).map(age))
         .number("mDNS", width_if(has_announcements, [6, 6]), 9, |row, _| {
-            announcement(row).map(|heard| age(heard.received_at))
+            announcement(row).map(|received| age(received.received_at))
         })
         .number("TTL", width_if(has_announcements, [6, 6]), 10, |row, _| {
-            announcement(row).map(|heard| peer_status::format_time_left(scene, heard))
+            announcement(row).map(|received| peer_status::format_time_left(scene, received))
         })
         .text("last minute", width_if(is_detailed, [PING_CHART_WIDTH; 2]), 11, |row, width| {
             row.peer.map(|peer| text::duration_sparkline(peer.rtt_history.recent(now, width)))

@@ -23,11 +23,11 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Key, PeerId, Position, RemovalReason, SignedValue, Timestamp, hex, name},
-    format::{count_to_f64, value_as_text},
+    format::{count_to_f64, format_countdown, value_as_text},
     state::{
         State,
         records::{
-            NextResend, RecordEntry, RecordIdentity, copy_expiry::KnownCopies, format_record_counts,
+            NextResend, RecordCounts, RecordEntry, RecordIdentity, copy_expiry::KnownCopies, format_record_counts,
             format_record_name, format_record_origin,
         },
     },
@@ -179,7 +179,7 @@ fn title(scene: &Scene) -> Vec<Part> {
     let records = &state.records;
     let mut title = vec![part(0, "Records", theme.strong)];
     if !records.is_empty() {
-        let [values, providers] = records.counts();
+        let RecordCounts { values, providers } = records.counts();
         title.push(part(1, format_record_counts(values, providers), theme.strong));
     }
     if !state.unsent_records.is_empty() {
@@ -283,8 +283,7 @@ fn round_up_remaining(remaining: Duration) -> Duration {
 
 /// Returns a remaining time as `0:42` or `1:25`, and from an hour on as `47 h`.
 pub(crate) fn format_remaining(remaining: Duration) -> String {
-    let seconds = round_up_remaining(remaining).as_secs();
-    if seconds >= 3_600 { text::format_long_duration(seconds) } else { format!("{}:{:02}", seconds / 60, seconds % 60) }
+    format_countdown(round_up_remaining(remaining))
 }
 
 /// A record that was recently removed or refused.

@@ -69,10 +69,10 @@ pub(crate) fn is_reachable_from_outside(address: &Multiaddr) -> bool {
 }
 
 /// Returns the time until an announcement expires, in at most six columns.
-pub(crate) fn format_time_left(scene: &Scene, heard: &ReceivedAnnouncement) -> String {
-    match text::format_age(scene.now, heard.expires_at) {
+pub(crate) fn format_time_left(scene: &Scene, announcement: &ReceivedAnnouncement) -> String {
+    match text::format_age(scene.now, announcement.expires_at) {
         Some(remaining) => remaining,
-        None if heard.expires_at > scene.now => "now".to_owned(),
+        None if announcement.expires_at > scene.now => "now".to_owned(),
         None => "stale".to_owned(),
     }
 }

@@ -10,39 +10,14 @@ use kadscope_engine::{
     state::DemoNetwork,
 };
 
-pub(crate) use kadscope_engine::format::{format_long_duration, format_session_time, format_short_duration};
+pub(crate) use kadscope_engine::format::{
+    escape, format_age, format_ago, format_interval, format_long_duration, format_session_time, format_short_duration,
+};
 
 /// Returns the first of several sentences, without its period.
 pub(crate) fn first_sentence(text: &str) -> &str {
     let end = text.as_bytes().windows(2).position(|pair| pair == b". ");
     &text[..end.unwrap_or(text.len())]
-}
-
-/// Escapes control, bidirectional and invisible characters (`\n`, `\u{202e}`): text from other peers must neither control
-/// the terminal nor hide anything.
-pub(crate) fn escape(text: &str) -> Cow<'_, str> {
-    if text.bytes().all(|byte| (b' '..=b'~').contains(&byte)) || !text.chars().any(needs_escaping) {
-        return Cow::Borrowed(text);
-    }
-    let mut escaped = String::with_capacity(text.len() + 16);
-    for c in text.chars() {
-        if needs_escaping(c) {
-            let _ = write!(escaped, "{}", c.escape_default());
-        } else {
-            escaped.push(c);
-        }
-    }
-    Cow::Owned(escaped)
-}
-
-/// Returns whether a character must be escaped: it is not allowed in a key, or it takes a column but is invisible.
-fn needs_escaping(c: char) -> bool {
-    if c.is_ascii() {
-        return c.is_ascii_control();
-    }
-    !is_plain(c.encode_utf8(&mut [0; 4]))
-        || matches!(c, '\u{34f}' | '\u{115f}' | '\u{1160}' | '\u{17b4}' | '\u{17b5}' | '\u{180b}'..='\u{180f}'
-            | '\u{3164}' | '\u{ffa0}' | '\u{e0000}'..='\u{e0fff}')
 }
 
 /// Returns the number of columns that a text takes.
@@ -206,30 +181,6 @@ pub(crate) fn wrap_limited(text: &str, max_width: usize, max_lines: usize) -> Ve
 pub(crate) fn visible_prefix(text: &str, max_width: usize, lines: usize) -> &str {
     let max_chars = (max_width + 1).saturating_mul(lines + 1).saturating_mul(2);
     text.char_indices().nth(max_chars).map_or(text, |(end, _)| &text[..end])
-}
-
-/// Returns how long ago something was, rounded, so that an idle screen rarely changes. `None` means just now.
-pub(crate) fn format_age(then: Timestamp, now: Timestamp) -> Option<String> {
-    match now.since(then).as_secs() {
-        0..5 => None,
-        seconds @ 5..60 => Some(format!("{} s", seconds / 5 * 5)),
-        seconds => Some(format_long_duration(seconds)),
-    }
-}
-
-/// Formats a configured interval without rounding it, such as `2 days` or `1 min 30 s`.
-pub(crate) fn format_interval(interval: Duration) -> String {
-    let compact = humantime::format_duration(interval).to_string();
-    let parts = compact.split(' ').map(|part| {
-        let (number, unit) = part.split_at(part.find(char::is_alphabetic).unwrap_or(part.len()));
-        format!("{number} {}", if unit == "m" { "min" } else { unit })
-    });
-    parts.collect::<Vec<_>>().join(" ")
-}
-
-/// Formats an age as `40 s ago` or `just now`.
-pub(crate) fn format_ago(then: Timestamp, now: Timestamp) -> String {
-    format_age(then, now).map_or_else(|| "just now".to_owned(), |age| format!("{age} ago"))
 }
 
 /// Returns how long the session has lasted, rounded to minutes or more. `None` means less than a minute.

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::output::instances::instance_paths;
+use crate::{internal::rotated_path, output::instances::instance_paths};
 
 /// An append-only file that is renamed to `PATH.1` when it reaches half of its size limit.
 ///
@@ -37,10 +37,7 @@ impl<F> RotatingFile<F> {
 
     /// Moves the file to `PATH.1` and opens a new one. If the file cannot be moved, it stays in use.
     fn rotate(&mut self) -> io::Result<()> {
-        let mut rotated_path = self.path.clone().into_os_string();
-        rotated_path.push(".1");
-
-        let was_renamed = fs::rename(&self.path, rotated_path).is_ok();
+        let was_renamed = fs::rename(&self.path, rotated_path(&self.path)).is_ok();
         if was_renamed || !self.path.exists() {
             (self.file, self.path) = open_for_append(&self.path)?;
         }
@@ -135,36 +132,21 @@ enum FileOrigin {
 /// Tries to lock a file, and returns whether this node may write to it.
 #[cfg(unix)]
 fn try_claim(file: &File, origin: FileOrigin) -> bool {
-    use rustix::{
-        fs::{FlockOperation, flock},
-        io::Errno,
-    };
+    use crate::internal::{FileLock, lock_file};
 
-    match flock(file, FlockOperation::NonBlockingLockExclusive) {
-        Ok(()) => true,
+    match lock_file(file) {
+        FileLock::Acquired => true,
         // Even if this node created the file, another node may have opened and locked it first.
-        Err(Errno::WOULDBLOCK) => false,
-        // Some network drives do not support locks. There, each node writes only to a file that it created.
-        Err(_) => origin == FileOrigin::Created,
+        FileLock::HeldElsewhere => false,
+        // Without locks, each node writes only to a file that it created.
+        FileLock::Unsupported => origin == FileOrigin::Created,
     }
 }
 
 /// Opens a file without sharing write access. Returns `None` if another node is writing to it.
 #[cfg(windows)]
 fn open_exclusive(path: &Path) -> io::Result<Option<File>> {
-    use std::os::windows::fs::OpenOptionsExt as _;
-
-    const FILE_SHARE_READ: u32 = 1;
-    /// This flag also allows renaming.
-    const FILE_SHARE_DELETE: u32 = 4;
-    const ERROR_SHARING_VIOLATION: i32 = 32;
-
-    let share_mode = FILE_SHARE_READ | FILE_SHARE_DELETE;
-    match OpenOptions::new().create(true).read(true).append(true).share_mode(share_mode).open(path) {
-        Ok(file) => Ok(Some(file)),
-        Err(error) if error.raw_os_error() == Some(ERROR_SHARING_VIOLATION) => Ok(None),
-        Err(error) => Err(error),
-    }
+    crate::internal::open_as_only_writer(OpenOptions::new().create(true).read(true).append(true), path)
 }
 
 /// Opens a file. Other platforms offer no way to detect a second writer.

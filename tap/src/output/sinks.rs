@@ -191,7 +191,7 @@ impl Sinks {
             let (sender, receiver) = sync_channel(VIEWER_QUEUE_LEN);
             let thread_shared = Arc::clone(&shared);
             thread::Builder::new()
-                .name("kadscope-window".to_owned())
+                .name("kadscope-viewer".to_owned())
                 .spawn(move || forward_lines(&receiver, viewer, &thread_shared.monitor))?;
             shared.add_sink(Sink::Viewer { chunks: sender });
             Ok(())

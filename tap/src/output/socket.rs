@@ -1,9 +1,9 @@
 //! The Unix domain socket through which viewers attach to this process.
 
 #[cfg(unix)]
-pub use unix::{Socket, Window};
+pub use unix::{Socket, ViewerStream};
 #[cfg(not(unix))]
-pub use unsupported::{Socket, Window};
+pub use unsupported::{Socket, ViewerStream};
 
 #[cfg(unix)]
 mod unix {
@@ -36,7 +36,7 @@ mod unix {
     };
 
     /// The connection to a viewer.
-    pub type Window = UnixStream;
+    pub type ViewerStream = UnixStream;
 
     /// How long to wait after failing to accept a viewer. The process may have run out of file descriptors.
     const ACCEPT_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -148,7 +148,10 @@ mod unix {
         ///
         /// # Errors
         /// Returns an error if the thread cannot be started.
-        pub fn accept(&self, on_connect: impl FnMut(Window) -> io::Result<()> + Send + 'static) -> io::Result<()> {
+        pub fn accept(
+            &self,
+            on_connect: impl FnMut(ViewerStream) -> io::Result<()> + Send + 'static,
+        ) -> io::Result<()> {
             self.accept_and_report(on_connect, |_| ())
         }
 
@@ -159,7 +162,7 @@ mod unix {
         /// Returns an error if the thread cannot be started.
         pub fn accept_and_report(
             &self,
-            mut on_connect: impl FnMut(Window) -> io::Result<()> + Send + 'static,
+            mut on_connect: impl FnMut(ViewerStream) -> io::Result<()> + Send + 'static,
             on_new_file: impl Fn(&Path) + Send + 'static,
         ) -> io::Result<()> {
             let mut listener = self.listener.try_clone()?;
@@ -167,7 +170,7 @@ mod unix {
             let file = Arc::clone(&self.file);
             let is_closed = Arc::clone(&self.is_closed);
 
-            thread::Builder::new().name("windows".to_owned()).spawn(move || {
+            thread::Builder::new().name("kadscope-socket".to_owned()).spawn(move || {
                 while !is_closed.load(Ordering::Relaxed) {
                     let has_connection = wait_for_connection(&listener);
                     if is_closed.load(Ordering::Relaxed) {
@@ -356,7 +359,7 @@ mod unsupported {
     use std::{io, net::TcpStream, path::Path};
 
     /// A stand-in for the connection to a viewer. No connection is ever made on this platform.
-    pub type Window = TcpStream;
+    pub type ViewerStream = TcpStream;
 
     /// A stand-in for platforms without Unix domain sockets.
     pub struct Socket;
@@ -376,7 +379,7 @@ mod unsupported {
 
         /// # Errors
         /// Never returns an error on this platform.
-        pub fn accept(&self, _: impl FnMut(Window) -> io::Result<()> + Send + 'static) -> io::Result<()> {
+        pub fn accept(&self, _: impl FnMut(ViewerStream) -> io::Result<()> + Send + 'static) -> io::Result<()> {
             Ok(())
         }
 
@@ -384,7 +387,7 @@ mod unsupported {
         /// Never returns an error on this platform.
         pub fn accept_and_report(
             &self,
-            _: impl FnMut(Window) -> io::Result<()> + Send + 'static,
+            _: impl FnMut(ViewerStream) -> io::Result<()> + Send + 'static,
             _: impl Fn(&Path) + Send + 'static,
         ) -> io::Result<()> {
             Ok(())

@@ -10,7 +10,6 @@ fn command_names_are_unique() {
     let mut names = HashSet::new();
     for name in COMMANDS.iter().flat_map(CommandSpec::names) {
         assert!(names.insert(name), "{name} is defined twice");
-        assert!(name.len() <= MAX_NAME_LEN, "{name} is longer than MAX_NAME_LEN");
         assert_eq!(name, name.to_lowercase());
     }
 }

@@ -26,7 +26,7 @@ use super::{BoxedStream, Certificates, HandshakeError, SharedTransport};
 use client::Target;
 
 /// The maximum size of a received frame or message in bytes. libp2p implementations send up to 64 KiB.
-const MAX_MESSAGE_SIZE: usize = 1 << 20;
+const MAX_FRAME_SIZE: usize = 1 << 20;
 
 pub(super) struct WebSocketTransport {
     tcp: SharedTransport<TcpStream>,
@@ -39,7 +39,7 @@ impl WebSocketTransport {
     pub(super) fn new(tcp: Boxed<TcpStream>, certificates: Certificates) -> Self {
         let tcp = SharedTransport::from(tcp);
         let mut listeners = websocket::Config::new(tcp.clone());
-        listeners.set_max_data_size(MAX_MESSAGE_SIZE);
+        listeners.set_max_data_size(MAX_FRAME_SIZE);
         Self { tcp, listeners, certificates }
     }
 

@@ -125,8 +125,8 @@ impl<'a> CommandFinished<'a> {
                 query: Some(*query),
                 step: None,
             }),
-            (Event::Stepped { step, .. }, Derived::Step { command_id: command, verdict }) => Some(Self {
-                command_id: *command,
+            (Event::Stepped { step, .. }, Derived::Step { command_id, verdict }) => Some(Self {
+                command_id: *command_id,
                 ok: true,
                 outcome: OutcomeCode::Ok,
                 verdict,

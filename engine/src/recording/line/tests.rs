@@ -81,8 +81,8 @@ fn golden_lines_are_read_as_their_events() {
             Event::Notice { warning } if warning != Warning::Recorded(FREE_TEXT.to_owned()) => {
                 Event::Notice { warning: Warning::Recorded("…".to_owned()) }
             }
-            Event::CommandFinished { command_id: n, answer: CommandReply { failure: Some(_), .. } } => {
-                Event::CommandFinished { command_id: n, answer: CommandReply::failed("…") }
+            Event::CommandFinished { command_id, answer: CommandReply { failure: Some(_), .. } } => {
+                Event::CommandFinished { command_id, answer: CommandReply::failed("…") }
             }
             event => event,
         };

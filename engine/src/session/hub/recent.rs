@@ -135,7 +135,7 @@ fn estimate_size(event: &Event) -> usize {
             // The estimate includes the derived data.
             ITEM_BYTES * (4 + 2 * outcome.closest.len() + outcome.unconfirmed.len())
         }
-        Event::StoreChecked { checks: held, .. } => ITEM_BYTES * held.len(),
+        Event::StoreChecked { checks, .. } => ITEM_BYTES * checks.len(),
         Event::Node(NodeEvent::RecordFound { value, .. }) => value.len(),
         Event::Truth { truth, .. } => ITEM_BYTES * (truth.closest.len() + truth.holders.len() + truth.guests.len()),
         Event::Mdns(report) => {

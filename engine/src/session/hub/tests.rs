@@ -77,14 +77,14 @@ fn json_output_and_recording_end_with_same_event() {
 
 #[test]
 fn refused_command_gets_no_id() {
-    let (orders_tx, mut orders_rx) = mpsc::channel(1);
-    let mut commands = CommandSender::new(CommandTarget::Node(orders_tx), new_hub());
+    let (inbox_tx, mut inbox_rx) = mpsc::channel(1);
+    let mut commands = CommandSender::new(CommandTarget::Node(inbox_tx), new_hub());
     let mut submit_step = || commands.submit("step".to_owned(), Command::Node(NodeCommand::Step { steps: 1 }));
 
     assert_eq!(submit_step(), Ok(CommandId(1)));
     assert_eq!(submit_step(), Err("the node is busy and did not run this command: step".to_owned()));
 
-    assert!(orders_rx.try_recv().is_ok(), "the first step is in the inbox");
+    assert!(inbox_rx.try_recv().is_ok(), "the first step is in the inbox");
     assert_eq!(submit_step(), Ok(CommandId(2)));
 }
 
@@ -128,8 +128,8 @@ fn command_starts_only_when_node_reports_it() {
     let hub = new_hub();
     let peer = PeerId::random();
     let state = new_state(peer);
-    let (orders_tx, _orders_rx) = mpsc::channel(1);
-    let mut commands = CommandSender::new(CommandTarget::Node(orders_tx), hub.clone());
+    let (inbox_tx, _inbox_rx) = mpsc::channel(1);
+    let mut commands = CommandSender::new(CommandTarget::Node(inbox_tx), hub.clone());
     assert!(commands.has_last_command_started(), "there is no command to wait for");
 
     let command_id =

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Crawl, Reachability};
 use crate::{
     dht::{Distance, Failure, Position},
-    format::{count_to_f64, format_entry_count, pluralize},
+    format::{count_to_f64, pluralize},
     state::rank_by_count,
 };
 
@@ -159,7 +159,7 @@ pub fn format_table_summary(table_count: usize, total_entries: usize, dead_entri
     format!(
         "{} read: {}, {dead_entries} pointing to unreachable peers",
         pluralize(table_count, "table"),
-        format_entry_count(total_entries)
+        pluralize(total_entries, "entry")
     )
 }
 

@@ -43,6 +43,12 @@ pub enum DistanceOrder {
     FarthestFirst,
 }
 
+/// The two halves of a subtree, as seen from some position.
+pub struct Halves {
+    pub nearer: Range<usize>,
+    pub farther: Range<usize>,
+}
+
 impl PositionIndex {
     /// Adds nodes, given as pairs of position and node index.
     pub fn extend(&mut self, nodes: impl IntoIterator<Item = (Position, NodeIndex)>) {
@@ -98,10 +104,14 @@ impl PositionIndex {
         [slots.start..middle, middle..slots.end]
     }
 
-    /// Splits a subtree at `bit`, and returns the half that is closer to `target` first.
-    pub fn split_toward(&self, slots: Range<usize>, bit: u16, target: &Position) -> [Range<usize>; 2] {
+    /// Splits a subtree at `bit` into the half that is nearer to `target` and the one that is farther.
+    pub fn split_toward(&self, slots: Range<usize>, bit: u16, target: &Position) -> Halves {
         let [zeros, ones] = self.split(slots, bit);
-        if is_bit_set(target, bit) { [ones, zeros] } else { [zeros, ones] }
+        if is_bit_set(target, bit) {
+            Halves { nearer: ones, farther: zeros }
+        } else {
+            Halves { nearer: zeros, farther: ones }
+        }
     }
 
     /// Returns the slots of the nodes whose common prefix length with `position` is exactly `cpl`.
@@ -110,8 +120,7 @@ impl PositionIndex {
         if cpl >= KEY_BITS {
             return slots;
         }
-        let [_, farther] = self.split_toward(slots, cpl, position);
-        farther
+        self.split_toward(slots, cpl, position).farther
     }
 
     /// Returns the slots of the nodes that share at least `prefix_len` leading bits with `position`.
@@ -121,8 +130,7 @@ impl PositionIndex {
             if slots.is_empty() {
                 break;
             }
-            let [nearer, _] = self.split_toward(slots, bit, position);
-            slots = nearer;
+            slots = self.split_toward(slots, bit, position).nearer;
         }
         slots
     }
@@ -160,7 +168,8 @@ impl PositionIndex {
             loop {
                 let Subtree { slots, depth } = stack.pop()?;
                 if slots.len() > 1 && depth < KEY_BITS {
-                    let mut halves = self.split_toward(slots, depth, &target);
+                    let Halves { nearer, farther } = self.split_toward(slots, depth, &target);
+                    let mut halves = [nearer, farther];
                     if order == DistanceOrder::ClosestFirst {
                         halves.reverse();
                     }
@@ -177,7 +186,7 @@ impl PositionIndex {
         let mut remaining = Vec::new();
         let mut slots = self.all_slots();
         for bit in 0..KEY_BITS {
-            let [own_half, sibling] = self.split_toward(slots, bit, start);
+            let Halves { nearer: own_half, farther: sibling } = self.split_toward(slots, bit, start);
             let is_sibling_farther = is_bit_set(start, bit) == is_bit_set(target, bit);
             if is_sibling_farther == (order == DistanceOrder::ClosestFirst) {
                 remaining.push(Subtree { slots: sibling, depth: bit + 1 });

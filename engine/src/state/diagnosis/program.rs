@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::{
     dht::{AddressScope, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Timestamp, sanitize_message},
-    format::format_peer_count,
+    format::{format_peer_count, inflect},
     state::{HashMap, Peer, PeerStatus, Query, State, notices::NoticeKind},
 };
 
@@ -153,7 +153,7 @@ impl State {
         let without_address = count_with(Obstacle::NoAddress);
         if without_address > 0 {
             let servers = format_server_count(without_address);
-            let pronoun = if without_address == 1 { "it" } else { "them" };
+            let pronoun = inflect(without_address, "it", "them");
             return Some(format!(
                 "{servers}, but kad has no address for {pronoun}; pass identify's `listen_addrs` to `add_address`"
             ));
@@ -189,7 +189,7 @@ impl State {
 }
 
 fn format_server_count(count: usize) -> String {
-    let verb = if count == 1 { "serves" } else { "serve" };
+    let verb = inflect(count, "serves", "serve");
     format!("{} {verb} this DHT", format_peer_count(count))
 }
 

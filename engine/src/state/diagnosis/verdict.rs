@@ -98,11 +98,6 @@ fn append_sentence(text: &mut String, sentence: Option<String>) {
     }
 }
 
-/// Chooses the wording that agrees with `count`.
-fn by_count<'a>(count: usize, singular: &'a str, plural: &'a str) -> &'a str {
-    if count == 1 { singular } else { plural }
-}
-
 /// Returns the preliminary verdict on a running query, once it has reached its quorum.
 pub(in crate::state) fn early_verdict(query: &Query) -> Option<Verdict> {
     match query.kind {
@@ -218,7 +213,7 @@ fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
 /// arrived.
 fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
     let when = if query.finished_before_attach() {
-        "before this window opened"
+        "before this viewer attached"
     } else if query.is_partly_observed() {
         "(started before this viewer attached)"
     } else if state.session.nodes == 0 {

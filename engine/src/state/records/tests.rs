@@ -89,7 +89,7 @@ fn snapshot_lists_records_once_with_their_history() {
     records.on_provider_added(&provider("b", 3, RecordOrigin::Put), at(2));
     records.on_provider_added(&provider("b", 4, RecordOrigin::Put), at(3));
     assert_eq!(keys(&records), ["b", "b", "a"]);
-    assert_eq!(records.counts(), [1, 2]);
+    assert_eq!(records.counts(), RecordCounts { values: 1, providers: 2 });
 
     // The user selects another node and returns an hour later.
     records.stop_following();
@@ -99,7 +99,7 @@ fn snapshot_lists_records_once_with_their_history() {
     records.on_provider_added(&provider("b", 4, RecordOrigin::Held), at(3_600));
     records.on_provider_added(&provider("c", 4, RecordOrigin::Held), at(3_600));
     assert_eq!(keys(&records), ["c", "b", "a"]);
-    assert_eq!(records.counts(), [1, 2]);
+    assert_eq!(records.counts(), RecordCounts { values: 1, providers: 2 });
     records.finish_snapshot(at(3_600));
 
     let known = records.find_value(&Key::new("a")).expect("the value is listed");

@@ -12,7 +12,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Kind, PeerId, SignedValue, describe_record_value},
-    format::{format_peer_count, pluralize},
+    format::{format_peer_count, inflect, pluralize},
     state::{
         FoundValue, Lookup, Query,
         queries::lookup::{LookupEnd, PeerStage, StepReason},
@@ -71,7 +71,7 @@ pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
     }
 }
 
-/// Returns the first sentence of the result, or all of it if the query began before this window opened.
+/// Returns the first sentence of the result, or all of it if the query began before this viewer attached.
 fn outcome_sentence(scene: &Scene, query: &Query) -> String {
     let outcome = query_status::outcome(scene, query);
     // Such a result ends with what the program got, and there may be no notice that shows it.
@@ -279,22 +279,24 @@ fn final_peers(lookup: &Lookup) -> String {
 
 /// Explains how many requests a running lookup sends at once, and when it will end.
 fn explain_running(query: &Query, lookup: &Lookup) -> String {
-    let Lookup { num_results: wanted, alpha, .. } = *lookup;
-    if lookup.is_stalled() && wanted > alpha {
-        let candidates = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed).take(wanted);
+    let Lookup { num_results, alpha, .. } = *lookup;
+    if lookup.is_stalled() && num_results > alpha {
+        let candidates = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed).take(num_results);
         let responded = candidates.filter(|hop| hop.stage == PeerStage::Responded).count();
         return format!(
-            "The lookup has stalled and now queries up to {wanted} (k) peers at once; {responded} of the closest \
+            "The lookup has stalled and now queries up to {num_results} (k) peers at once; {responded} of the closest \
              peers have responded."
         );
     }
     if query.kind == Kind::Get && query.best_value().is_some() {
         return format!(
-            "The lookup continues until the {wanted} closest peers have responded, in case any of them has a \
+            "The lookup continues until the {num_results} closest peers have responded, in case any of them has a \
              different value."
         );
     }
-    format!("Querying the closest known peers, {alpha} (α) at a time, until the {wanted} closest peers have responded.")
+    format!(
+        "Querying the closest known peers, {alpha} (α) at a time, until the {num_results} closest peers have responded."
+    )
 }
 
 /// Explains which peers the next step of a paused lookup queries, and why.
@@ -340,7 +342,7 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
     let referrer = closer.first()?.referrer?;
 
     let referrals: Vec<PeerId> = closer.iter().filter(|hop| hop.referrer == Some(referrer)).map(|hop| hop.id).collect();
-    let verb = if referrals.len() == 1 { "is" } else { "are" };
+    let verb = inflect(referrals.len(), "is", "are");
     let queried = match next.len() {
         count if count > referrals.len() => format!("the {count} closest new peers"),
         1 => "it".to_owned(),

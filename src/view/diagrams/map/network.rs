@@ -60,9 +60,9 @@ pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Le
 
     let mut markers = Markers { scene, dots: BTreeMap::new(), legend: Legend::default() };
     markers.add_all(target.as_ref(), &crowd);
-    let Markers { dots: highlights, mut legend, .. } = markers;
+    let Markers { dots, mut legend, .. } = markers;
     let selected = ui.selected_row(Pane::Nodes);
-    let map = Map { scene, center, crowd, highlights, selected };
+    let map = Map { scene, center, crowd, highlights: dots, selected };
 
     let (depth, skipped) = choose_depth(&map, area, target.is_some());
     let mut has_shading = false;

@@ -6,7 +6,6 @@
 
 use super::{MAX_PARAGRAPH_WIDTH, Step, paragraph};
 use crate::view::{
-    chrome::card,
     export::svg,
     widgets::{markup, text},
 };
@@ -28,7 +27,7 @@ pub(super) fn pair(steps: &[Step]) -> Vec<(String, &Step)> {
 
         let precedes_command = steps.get(index + 1).is_some_and(|next| next.follows_command);
         let is_same_command = step.has_running_query
-            && command_caption.is_some_and(|caption| position(caption) == position(&step.caption));
+            && command_caption.is_some_and(|caption| caption.position() == step.caption.position());
         let own = if precedes_command || is_same_command { String::new() } else { render(&step.caption) };
         if !own.is_empty() && !step.follows_command {
             command_caption = None;
@@ -55,17 +54,10 @@ fn is_pause(previous: &Step, step: &Step) -> bool {
     !step.follows_command && !previous.has_running_query && previous.caption.quiz.is_none()
 }
 
-/// Returns the number of the script's command that a caption belongs to.
-fn position(caption: &Caption) -> Option<usize> {
-    let (progress, _) = card::split_caption(&caption.text);
-    progress.map(|progress| progress.done)
-}
-
 /// Returns the HTML of a caption, without the answer to an earlier question.
 fn render(caption: &Caption) -> String {
     let Some(paragraphs) = &caption.markup else {
-        let (_, text) = card::split_caption(&caption.text);
-        return paragraph("caption", text);
+        return paragraph("caption", caption.body());
     };
 
     let mut html = String::new();

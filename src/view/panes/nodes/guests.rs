@@ -8,7 +8,7 @@ use super::{Scene, are_stats_known};
 use crate::view::widgets::text;
 use kadscope_engine::{
     dht::{PeerId, short_id},
-    format::pluralize,
+    format::{format_omitted, pluralize},
     state::demo::guests::Guest,
 };
 
@@ -32,7 +32,7 @@ pub(super) fn lines(scene: &Scene, width: usize, height: u16) -> Vec<Line<'stati
     let mut lines: Vec<_> =
         guests.iter().take(max_guests).map(|(peer, guest)| guest_line(scene, peer, guest, width)).collect();
     if omitted > 0 {
-        lines.push(Line::styled(format!(" and {omitted} more"), scene.theme.quiet));
+        lines.push(Line::styled(format!(" {}", format_omitted(omitted)), scene.theme.quiet));
     }
     lines
 }

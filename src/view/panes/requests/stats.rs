@@ -13,7 +13,7 @@ use kadscope_engine::{
     format::count_to_f64,
     state::{
         RequestLog,
-        requests::{ActivitySample, mean, quantiles},
+        requests::{ActivitySample, Percentiles, mean},
     },
 };
 
@@ -91,7 +91,7 @@ impl<'a> RequestStatsTable<'a> {
             Span::styled(self.chart(|pulse| pulse.received[kind as usize]), theme.accent),
             Span::raw(format!(" {outgoing:>8}")),
             Span::styled(self.chart(|pulse| pulse.sent[kind as usize]), theme.good),
-            Span::raw(format_quantiles(log.quantiles(kind))),
+            Span::raw(format_percentiles(log.percentiles(kind))),
         ];
         if kind == RpcKind::AddProvider && outgoing > 0 {
             spans.push(Span::styled("no response", theme.quiet));
@@ -107,7 +107,7 @@ impl<'a> RequestStatsTable<'a> {
         let name = format!(" {:<13} {:>8}{blank} {:>8}{blank}", "identify", "", "");
         let mut spans = vec![
             Span::styled(name, self.scene.theme.quiet),
-            Span::raw(format_quantiles(quantiles(log.identify_delays()))),
+            Span::raw(format_percentiles(Percentiles::from_samples(log.identify_delays()))),
         ];
         let identify = mean(log.identify_delays()).unwrap_or_default();
         spans.extend(self.stacked_bar(PhaseDurations { identify, ..PhaseDurations::default() }));
@@ -173,7 +173,8 @@ fn mean_durations(log: &RequestLog, kind: RpcKind) -> PhaseDurations {
 }
 
 /// Formats the three quantiles, each seven columns wide, followed by a gap.
-fn format_quantiles(times: [Option<Duration>; 3]) -> String {
+fn format_percentiles(times: Option<Percentiles>) -> String {
+    let times = times.map_or([None; 3], |times| [times.p50, times.p90, times.p99].map(Some));
     let short = |time| text::format_short_duration(time).replace(' ', "");
     format!("{}  ", times.map(|time| format!(" {:>6}", time.map(short).unwrap_or_default())).concat())
 }

@@ -12,7 +12,7 @@ use soketto::{
     handshake::{self, ServerResponse},
 };
 
-use super::{MAX_MESSAGE_SIZE, stream::WebSocketStream, tls_cause};
+use super::{MAX_FRAME_SIZE, stream::WebSocketStream, tls_cause};
 use crate::{
     dht::{Failure, strip_peer_id},
     node::transport::{BoxedStream, Certificates, HandshakeError, checked_stream::CheckedStream, ip_address},
@@ -87,8 +87,8 @@ impl Target {
 
         let mut builder = connection::Builder::new(stream, Mode::Client);
         builder.set_buffer(first_frames);
-        builder.set_max_frame_size(MAX_MESSAGE_SIZE);
-        builder.set_max_message_size(MAX_MESSAGE_SIZE);
+        builder.set_max_frame_size(MAX_FRAME_SIZE);
+        builder.set_max_message_size(MAX_FRAME_SIZE);
         Ok(Box::new(WebSocketStream::new(builder)))
     }
 }

@@ -101,7 +101,7 @@ fn convert_error(error: connection::Error) -> io::Error {
         connection::Error::Io(error) => error,
         connection::Error::Closed => io::ErrorKind::BrokenPipe.into(),
         connection::Error::MessageTooLarge { .. } | connection::Error::Codec(base::Error::PayloadTooLarge { .. }) => {
-            let limit = super::MAX_MESSAGE_SIZE >> 20;
+            let limit = super::MAX_FRAME_SIZE >> 20;
             io::Error::other(Failure::Other(format!("the peer sent a WebSocket message of more than {limit} MiB")))
         }
         other => io::Error::other(other),

@@ -17,7 +17,7 @@ use crate::{
     },
     event::{
         Announcement, Caption, CaptionSpan, CommandId, CommandReply, CopyKind, CopyReport, CrawlCounts, CrawlEnd,
-        CrawlPlan, CrawlSummary, DataWarning, Event, GroundTruth, IgnoredResponse, KeyReport, LyingPeers,
+        CrawlPlan, CrawlSummary, CuePosition, DataWarning, Event, GroundTruth, IgnoredResponse, KeyReport, LyingPeers,
         MdnsInterface, MdnsReport, NodeIndex, NodeRoles, PeerCopy, PingReport, Quorum, RemoteBucket, RemoteEntry,
         RemoteTable, StartedNodes, StoreCheck, UnusableReason, VisitedPeer, Warning, verdict::OutcomeCode,
     },
@@ -118,6 +118,8 @@ fn appended_events() -> Vec<Event> {
     }
     events.push(Event::RequestSlow { query: QUERY_ID, peer: peer(2) });
     events.push(Event::PeersLeftBehind { query: QUERY_ID, peers: vec![peer(2)] });
+    let cue = Some(CuePosition { number: 2, total: 5 });
+    events.push(Event::Caption(Caption { cue, ..Caption::plain("2 of 5  The caption") }.into()));
     events
 }
 

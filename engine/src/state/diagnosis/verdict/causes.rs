@@ -6,7 +6,7 @@ use super::{append_sentence, failures::describe_undialable_peer, no_peers::advis
 use crate::{
     dht::{Kind, MAX_K, RegionPutSummary, short_id},
     event::Verdict,
-    format::{format_short_duration, list_short_ids, pluralize},
+    format::{format_short_duration, inflect, list_short_ids, pluralize},
     state::{Query, State, diagnosis::program::ExpiryReport},
 };
 
@@ -53,7 +53,7 @@ fn describe_region_store(query: &Query) -> Option<String> {
     let has_liars = query.truth.as_ref().is_some_and(|truth| truth.lying.is_some());
     let caveat = if has_liars { ", including any dishonest ones" } else { "" };
     let action = if query.kind.is_provide() { "announced to" } else { "acknowledged by" };
-    let noun = if found == 1 { "peer" } else { "peers" };
+    let noun = inflect(found as usize, "peer", "peers");
     Some(format!("Also {action} {acknowledged} of {found} other {noun} in {region}{caveat}"))
 }
 

@@ -2,11 +2,11 @@
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
-use super::{by_count, failures::explain_no_response, is_invalid_record, success};
+use super::{failures::explain_no_response, is_invalid_record, success};
 use crate::{
     dht::{Failure, PeerId, SignedValue, Way, describe_record_value},
     event::{CopyKind, CopyReport, Verdict, verdict::OutcomeCode},
-    format::{list_short_ids, pluralize},
+    format::{inflect, list_short_ids, pluralize},
     state::{Query, State},
 };
 
@@ -74,7 +74,7 @@ fn format_holder_count(copies: &CopyReport) -> String {
         (CopyKind::Provider, 1) => format!("1 {of_closest} knows {providers}"),
         (CopyKind::Provider, count) if copies.peers_with_all_providers() < count => {
             let complete_count = copies.peers_with_all_providers();
-            let verb = by_count(complete_count, "knows", "know");
+            let verb = inflect(complete_count, "knows", "know");
             format!("{count} {of_closest} know at least one of {providers}, and {complete_count} {verb} all of them")
         }
         (CopyKind::Provider, count) => format!("{count} {of_closest} know {providers}"),
@@ -199,11 +199,7 @@ fn append_peers_without_copy(text: &mut String, query: &Query, copies: &CopyRepo
 /// Appends a list of peers and the predicate that describes them, unless the list is empty.
 fn append_group(text: &mut String, peers: &[PeerId], singular: &str, plural: &str) {
     if !peers.is_empty() {
-        let _ = write!(
-            text,
-            "; {} {}",
-            list_short_ids(peers, MAX_LISTED_PEERS, 0),
-            by_count(peers.len(), singular, plural)
-        );
+        let _ =
+            write!(text, "; {} {}", list_short_ids(peers, MAX_LISTED_PEERS, 0), inflect(peers.len(), singular, plural));
     }
 }

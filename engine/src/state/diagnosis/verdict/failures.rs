@@ -3,13 +3,13 @@
 use std::fmt::Write as _;
 
 use super::{
-    Explanation, by_count,
+    Explanation,
     no_peers::{self, timeout_suffix},
 };
 use crate::{
     dht::{Failure, short_id},
     event::verdict::OutcomeCode,
-    format::{format_peer_count, pluralize, to_clause},
+    format::{format_peer_count, inflect, pluralize, to_clause},
     state::{
         PeerStatus, Query, State,
         queries::lookup::{LookupPeer, PeerStage, StoreStatus},
@@ -150,7 +150,7 @@ pub(super) fn explain_no_response(query: &Query, state: &State) -> Explanation {
     if failures.count == query.requests {
         text.push_str(&failures.format_reason());
     } else if failures.client_count == query.requests && query.lookups.len() == 1 {
-        let _ = write!(text, ", which {} not serve this DHT", by_count(query.requests as usize, "does", "do"));
+        let _ = write!(text, ", which {} not serve this DHT", inflect(query.requests as usize, "does", "do"));
     } else if let Some(summary) = failures.format() {
         let _ = write!(text, "; {summary}");
     }
@@ -177,14 +177,14 @@ fn no_response_advice(query: &Query, state: &State, failures: &FailureSummary) -
         Some(Failure::WrongIdentity(_)) => Some("Use the new peer ID, or remove the old one with `forget`".to_owned()),
         Some(Failure::NameServers | Failure::NoSuchName | Failure::NoTransport(_) | Failure::LinkLocal) => None,
         _ if are_queried_peers_connected(query, state) => {
-            let advice = by_count(
+            let advice = inflect(
                 request_count,
                 "The peer is still connected; use `ping` to check whether it responds",
                 "The peers are still connected; use `ping` to check whether they respond",
             );
             Some(advice.to_owned())
         }
-        _ => Some(format!("Use `dial` to check whether {} reachable", by_count(request_count, "it is", "they are"))),
+        _ => Some(format!("Use `dial` to check whether {} reachable", inflect(request_count, "it is", "they are"))),
     }
 }
 

@@ -1,10 +1,9 @@
 //! Explains why there was no peer to query, by describing the known peers and why none is in the routing table.
 
-use super::by_count;
 use crate::{
     dht::{ChangeCause, LAN_PROTOCOL, Timestamp, sanitize_message},
     event::Warning,
-    format::{format_peer_count, lowercase_first},
+    format::{format_peer_count, inflect, lowercase_first},
     state::{Peer, PeerStatus, Query, State, notices::NoticeKind},
 };
 
@@ -93,12 +92,12 @@ fn explain_unusable_peers(state: &State) -> String {
     let subject = if total == 1 { "the only known peer".to_owned() } else { format!("all {total} known peers") };
 
     if clients == total {
-        let predicate = by_count(total, "is a client or does not support", "are clients or do not support");
+        let predicate = inflect(total, "is a client or does not support", "are clients or do not support");
         return format!("{subject} {predicate} {protocol}. Start a server, or run `mode server` on a client");
     }
 
     if in_other_dht == total {
-        let verb = by_count(total, "uses", "use");
+        let verb = inflect(total, "uses", "use");
         return match other_protocol {
             Some(other) => format!(
                 "{subject} {verb} another DHT ({}), not {protocol}. To join it, start kadscope with {}",
@@ -128,8 +127,8 @@ fn explain_unusable_peers(state: &State) -> String {
         format!("none of the {total} known peers is")
     };
     let groups = [
-        (servers, by_count(servers, "server", "servers")),
-        (clients, by_count(clients, "client", "clients")),
+        (servers, inflect(servers, "server", "servers")),
+        (clients, inflect(clients, "client", "clients")),
         (in_other_dht, "in another DHT"),
         (unidentified, "not identified"),
     ];
@@ -145,7 +144,7 @@ fn describe_unidentified_peers(state: &State) -> String {
     // Peers are sorted by status, so if the first one is gone, all of them are.
     let are_all_gone = state.peers.iter().next().is_some_and(|first| first.status == PeerStatus::Unreachable);
     if are_all_gone {
-        let text = by_count(
+        let text = inflect(
             total,
             "is unreachable. Check that it is running, then `dial` it",
             "are unreachable. Check that they are running, then `dial` one",
@@ -153,9 +152,9 @@ fn describe_unidentified_peers(state: &State) -> String {
         return text.to_owned();
     }
 
-    let verb = by_count(total, "has", "have");
+    let verb = inflect(total, "has", "have");
     let advice = if state.peers.connected_count() == 0 {
-        by_count(total, "Connect to it with `dial`", "Connect to one with `dial`")
+        inflect(total, "Connect to it with `dial`", "Connect to one with `dial`")
     } else {
         "Try again in a moment"
     };

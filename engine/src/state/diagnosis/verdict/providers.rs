@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::{
-    Explanation, by_count,
+    Explanation,
     failures::{FailureSummary, explain_no_response},
     no_peers::timeout_suffix,
     success,
@@ -12,7 +12,7 @@ use super::{
 use crate::{
     dht::{AgentQuirks, Kind, PeerId, short_id},
     event::{Verdict, verdict::OutcomeCode},
-    format::{format_peer_count, list_short_ids, pluralize},
+    format::{format_peer_count, inflect, list_short_ids, pluralize},
     state::{Query, State, queries::lookup::StoreStatus},
 };
 
@@ -97,7 +97,7 @@ fn explain_failed_announcement(responder_count: usize, failures: &FailureSummary
     } else {
         format!(
             "{} closed before the announcement was sent",
-            by_count(responder_count, "its connection", "their connections")
+            inflect(responder_count, "its connection", "their connections")
         )
     };
     let responders = format_peer_count(responder_count);
@@ -149,7 +149,7 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
             "this peer ({}) is the only provider. {} {} the record, but responses never list the requester",
             short_id(&local_id),
             pluralize(informed_count, "node"),
-            by_count(informed_count, "holds", "hold")
+            inflect(informed_count, "holds", "hold")
         ));
     }
     if query.providers.is_empty() {

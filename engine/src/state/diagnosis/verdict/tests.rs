@@ -185,8 +185,14 @@ impl Scenario {
 
     /// Finishes the query with the request counts observed so far.
     fn finish_with_outcome(self, outcome: Outcome) -> Self {
-        let Query { requests: asked, responses: answered, failures: failed, .. } = *self.query();
-        self.apply(Event::Node(NodeEvent::QueryFinished { query: QUERY_ID, asked, answered, failed, outcome }))
+        let Query { requests, responses, failures, .. } = *self.query();
+        self.apply(Event::Node(NodeEvent::QueryFinished {
+            query: QUERY_ID,
+            asked: requests,
+            answered: responses,
+            failed: failures,
+            outcome,
+        }))
     }
 
     fn query(&self) -> &Query {

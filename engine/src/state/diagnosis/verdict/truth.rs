@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use super::{
-    by_count,
-    providers::{count_full_peers, count_nodes_knowing_only_local_provider},
-};
+use super::providers::{count_full_peers, count_nodes_knowing_only_local_provider};
 use crate::{
     dht::{Kind, PeerId, REPLICATION_INTERVAL, name::display_key},
-    format::{format_long_duration, format_peer_count, format_session_time, pluralize, sanitize_input},
+    format::{
+        format_exact_duration, format_long_duration, format_peer_count, format_session_time, inflect, pluralize,
+        sanitize_input,
+    },
     state::{
         Query, State,
         queries::{
@@ -158,7 +158,7 @@ fn describe_stopped_providers(query: &Query) -> Option<String> {
             "All of these providers have stopped, but peers will keep returning them until their records expire"
                 .to_owned()
         }
-        _ => format!("{stopped} of these providers {} stopped", by_count(stopped, "has", "have")),
+        _ => format!("{stopped} of these providers {} stopped", inflect(stopped, "has", "have")),
     };
     Some(text)
 }
@@ -197,7 +197,7 @@ fn republish_hint(query: &Query, state: &State) -> String {
     if !is_publisher {
         return String::new();
     }
-    let interval = humantime::format_duration(state.session.republish);
+    let interval = format_exact_duration(state.session.republish);
     format!(". The value is republished every {interval}; run `put` to republish it now")
 }
 
@@ -207,8 +207,8 @@ fn describe_lost_value(state: &State) -> String {
     format!(
         "All nodes that held the value have stopped; run `put` again. New nodes receive a value only when its \
          publisher republishes it (every {}) or a holder replicates it (every {})",
-        humantime::format_duration(republish_interval),
-        humantime::format_duration(republish_interval.min(REPLICATION_INTERVAL))
+        format_exact_duration(republish_interval),
+        format_exact_duration(republish_interval.min(REPLICATION_INTERVAL))
     )
 }
 
@@ -262,6 +262,6 @@ fn describe_missed_holders(score: &QueryScore, singular: &str, plural: &str) -> 
         return format!("No other running node {singular}");
     }
     let holders = pluralize(score.holders, "running node");
-    let predicate = by_count(score.holders, singular, plural);
+    let predicate = inflect(score.holders, singular, plural);
     format!("However, {holders} {predicate}; the lookup found {}", format_share_of_closest(score, score.found))
 }

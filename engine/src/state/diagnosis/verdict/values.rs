@@ -3,7 +3,7 @@
 use std::{collections::HashSet, fmt::Write as _};
 
 use super::{
-    Explanation, by_count,
+    Explanation,
     failures::{FailureSummary, explain_no_response},
     is_invalid_record,
     no_peers::timeout_suffix,
@@ -11,7 +11,7 @@ use super::{
 use crate::{
     dht::{Failure, PeerId, SignedValue, describe_record_value, short_id},
     event::{StoreCheck, Verdict, verdict::OutcomeCode},
-    format::{format_peer_count, list_short_ids, pluralize, preview_value_with_limit},
+    format::{format_peer_count, inflect, list_short_ids, pluralize, preview_value_with_limit},
     state::{
         FoundValue, Query, State,
         queries::lookup::{PeerStage, StoreStatus},
@@ -358,7 +358,7 @@ impl StoreResults {
         ];
         for (count, singular, plural) in groups {
             if count > 0 {
-                let _ = write!(text, ", {count} {}", by_count(count, singular, plural));
+                let _ = write!(text, ", {count} {}", inflect(count, singular, plural));
             }
         }
 

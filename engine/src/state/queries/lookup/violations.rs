@@ -1,6 +1,9 @@
 //! The ways in which a lookup can break the rules of Kademlia, and their descriptions.
 
-use crate::{dht::PeerId, format::pluralize};
+use crate::{
+    dht::PeerId,
+    format::{list_with_commas, pluralize},
+};
 
 /// Limit on the peers stored in a violation. It equals the usual k.
 pub(super) const MAX_PEERS_PER_VIOLATION: usize = 20;
@@ -152,9 +155,5 @@ fn format_closest(count: usize) -> String {
 }
 
 fn format_list(peers: &[PeerId], name: &impl Fn(&PeerId) -> String) -> String {
-    let names: Vec<String> = peers.iter().take(MAX_LISTED_PEERS).map(name).collect();
-    match peers.len() - names.len() {
-        0 => names.join(", "),
-        omitted => format!("{} and {omitted} more", names.join(", ")),
-    }
+    list_with_commas(peers.iter().map(name), MAX_LISTED_PEERS, 0)
 }

@@ -1,0 +1,79 @@
+//! Counts with their nouns, and lists that are cut after a few names.
+
+use kadscope_tap::{PeerId, short_id};
+
+/// Formats a count followed by a noun, e.g. `1 request`, `2 entries` or `3 addresses`.
+pub fn pluralize(count: usize, noun: &str) -> String {
+    match noun.strip_suffix('y') {
+        _ if count == 1 => format!("1 {noun}"),
+        Some(stem) if !stem.ends_with(['a', 'e', 'o']) => format!("{count} {stem}ies"),
+        _ if noun.ends_with('s') => format!("{count} {noun}es"),
+        _ => format!("{count} {noun}s"),
+    }
+}
+
+/// Returns the form of a verb or a pronoun that agrees with a count.
+pub fn inflect<'a>(count: usize, singular: &'a str, plural: &'a str) -> &'a str {
+    if count == 1 { singular } else { plural }
+}
+
+pub fn format_peer_count(count: usize) -> String {
+    pluralize(count, "peer")
+}
+
+/// Lists the short IDs of up to `limit` peers, as [`list_names`] does.
+pub(crate) fn list_short_ids(peer_ids: &[PeerId], limit: usize, already_omitted: usize) -> String {
+    list_names(peer_ids.iter().map(short_id), limit, already_omitted)
+}
+
+/// Lists up to `limit` names with blanks between them, and counts the remaining names plus `already_omitted`.
+pub fn list_names(names: impl Iterator<Item = String>, limit: usize, already_omitted: usize) -> String {
+    join_names(names, " ", limit, already_omitted)
+}
+
+/// Lists names as [`list_names`] does, but with commas.
+pub fn list_with_commas(names: impl Iterator<Item = String>, limit: usize, already_omitted: usize) -> String {
+    join_names(names, ", ", limit, already_omitted)
+}
+
+fn join_names(
+    mut names: impl Iterator<Item = String>,
+    separator: &str,
+    limit: usize,
+    already_omitted: usize,
+) -> String {
+    let listed = names.by_ref().take(limit).collect::<Vec<_>>().join(separator);
+    match names.count() + already_omitted {
+        0 => listed,
+        omitted => format!("{listed} {}", format_omitted(omitted)),
+    }
+}
+
+/// Formats the end of a list that leaves out `count` items.
+pub fn format_omitted(count: usize) -> String {
+    format!("and {count} more")
+}
+
+/// Converts a count to a float. Counts above `u32::MAX` become `f64::MAX`.
+pub fn count_to_f64(count: usize) -> f64 {
+    u32::try_from(count).map_or(f64::MAX, f64::from)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nouns_get_their_plural() {
+        let plurals = ["peer", "key", "entry", "address"].map(|noun| pluralize(2, noun));
+        assert_eq!(plurals, ["2 peers", "2 keys", "2 entries", "2 addresses"]);
+        assert_eq!(pluralize(1, "entry"), "1 entry");
+    }
+
+    #[test]
+    fn long_list_counts_the_rest() {
+        let names = || ["a", "b", "c"].into_iter().map(str::to_owned);
+        assert_eq!(list_names(names(), 3, 0), "a b c");
+        assert_eq!(list_with_commas(names(), 2, 4), "a, b and 5 more");
+    }
+}
