@@ -16,7 +16,7 @@ use kadscope_engine::{
     dht::{Direction, RpcKind},
     node,
     session::{self, CommandSender, ObservedState, Session},
-    state::State,
+    state::{State, records::RecordCounts},
 };
 use libp2p::identity::Keypair;
 use tokio::{sync::watch, task::spawn_blocking};
@@ -134,7 +134,7 @@ fn expected_samples(state: &State) -> Samples {
         samples.insert(format!("kadscope_routing_table_peers{{cpl=\"{cpl}\"}}"), entries as f64);
     }
 
-    let [values, providers] = state.records.counts();
+    let RecordCounts { values, providers } = state.records.counts();
     samples.insert("kadscope_records".to_owned(), values as f64);
     samples.insert("kadscope_provider_records".to_owned(), providers as f64);
     samples.insert("kadscope_connected_peers".to_owned(), state.peers.connected_count() as f64);

@@ -15,7 +15,7 @@ use kadscope_engine::{
     },
     event::{Event, NodeIndex},
     node::Config as NodeConfig,
-    state::{DemoNetwork, PeerStatus, State, demo::RecordKind},
+    state::{DemoNetwork, PeerStatus, State, demo::RecordKind, records::RecordCounts},
 };
 use libp2p::{identity::Keypair, multiaddr::Protocol};
 use tokio::time::timeout;
@@ -356,7 +356,7 @@ async fn refused_records_are_reported_with_sender() {
         };
         assert!(holder.events.iter().any(is_refusal), "no refused {kind:?} request was reported");
     }
-    assert_eq!(holder.state.records.counts(), [1, 1]);
+    assert_eq!(holder.state.records.counts(), RecordCounts { values: 1, providers: 1 });
     assert_eq!(holder.state.records.refused.len(), 2);
 }
 

@@ -7,7 +7,7 @@ use kadscope_engine::{
     dht::{NodeEvent, hex},
     event::Event,
     node::Policy,
-    state::State,
+    state::{State, records::RecordCounts},
 };
 use libp2p::identity::Keypair;
 use parking_lot::Mutex;
@@ -47,7 +47,7 @@ async fn value_and_announcement_are_sent_to_the_first_server() {
     wait_for_notice(&mut node, "The announcement was queued until").await;
     assert_eq!(count_unsent_records(&node.state), 0);
 
-    server.wait_for_state(|state| state.records.counts() == [1, 1]).await;
+    server.wait_for_state(|state| state.records.counts() == RecordCounts { values: 1, providers: 1 }).await;
     let stored = server.state.records.find_value(&key("foo")).expect("the server holds the value");
     assert_eq!(stored.value.as_deref(), Some(&b"bar"[..]));
 }
@@ -67,7 +67,7 @@ async fn remove_and_unprovide_cancel_the_send() {
     wait_for_notice(&mut node, "put wanted: acknowledged").await;
     server.wait_for_table_size(1).await;
     assert_command_result(&mut server, "get canceled", false, "not found").await;
-    assert_eq!(server.state.records.counts(), [1, 0]);
+    assert_eq!(server.state.records.counts(), RecordCounts { values: 1, providers: 0 });
 }
 
 #[tokio::test]

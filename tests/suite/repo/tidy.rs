@@ -1,5 +1,6 @@
 //! Checks of the source tree: module dependencies, file headers, and references between code and documentation.
 
+mod imports;
 mod node_parts;
 
 use std::{

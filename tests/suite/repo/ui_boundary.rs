@@ -17,7 +17,10 @@ fn read_sources(dir: &Path) -> Vec<String> {
 }
 
 fn ui_sources() -> Vec<String> {
-    read_sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/ui"))
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/ui");
+    let mut sources = read_sources(&dir);
+    sources.push(fs::read_to_string(dir.with_extension("rs")).expect("failed to read ui.rs"));
+    sources
 }
 
 /// Returns the bodies of the top-level items that begin with `header`. This relies on rustfmt, which puts the closing
@@ -34,7 +37,8 @@ fn exported_mutating_methods(source: &str) -> Vec<&str> {
         let is_root_module = source.contains("pub struct Ui {");
         for item in body.split("\n    pub").skip(1) {
             let signature = item.split('{').next().unwrap_or_default();
-            let is_exported = is_root_module || !signature.starts_with("(super)");
+            let is_exported =
+                is_root_module || !(signature.starts_with("(super)") || signature.starts_with("(in crate::ui)"));
             if is_exported
                 && signature.contains("mut self")
                 && let Some((_, rest)) = signature.split_once("fn ")
@@ -52,7 +56,7 @@ fn scanner_finds_exported_mutating_methods() {
 impl Ui {
     pub fn reads(&self) {}
     fn private(&mut self) {}
-    pub(crate) fn internal(&mut self) {}
+    pub(super) fn internal(&mut self) {}
     pub(crate) fn in_crate(&mut self) {}
     pub fn wrapped<'a>(
         &'a mut self,

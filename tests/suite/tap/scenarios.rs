@@ -329,7 +329,7 @@ async fn put_shows_its_call_site_and_result() {
         // The sentence may be wrapped, but the name of the error stays in one piece.
         screen.contains("received") && screen.contains("`QuorumFailed`")
     });
-    late_viewer.wait_for("before this window opened");
+    late_viewer.wait_for("before this viewer attached");
     late_viewer.wait_for("client: call set_mode(Some(Mode::Server))");
 
     let snapshot = SocketClient::connect(&socket).read_snapshot();

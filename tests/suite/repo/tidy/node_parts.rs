@@ -3,8 +3,9 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::{
-    SourceFile, assert_no_violations, contains_identifier, is_identifier_char, leading_identifier, read_sources,
-    repo_root,
+    SourceFile, assert_no_violations, contains_identifier,
+    imports::{expand_tree, production_code},
+    is_identifier_char, read_sources, repo_root,
 };
 
 const NODE_DIR: &str = "engine/src/node";
@@ -17,47 +18,11 @@ fn relative_path(source: &SourceFile) -> &str {
     &source.path[NODE_DIR.len() + 1..]
 }
 
-/// Returns the code of a file without comments, strings and tests. Tests may build a whole node.
-fn production_code(source: &SourceFile) -> String {
-    if source.path.ends_with("/tests.rs") || source.path.contains("/tests/") {
-        return String::new();
-    }
-    source.code().split("#[cfg(test)]\nmod tests {").next().unwrap_or_default().to_owned()
-}
-
 /// Returns the modules in the first column of the tables, in order.
 fn listed_modules(root: &SourceFile) -> Vec<&str> {
     let rows = root.text.lines().filter_map(|line| line.strip_prefix("//! | "));
     let first_cells = rows.filter_map(|row| row.split('|').next());
     first_cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect()
-}
-
-/// Expands the path or import tree at the start of `text` into plain paths, and returns the text after it.
-fn expand_tree<'a>(text: &'a str, mut prefix: Vec<String>, paths: &mut Vec<Vec<String>>) -> &'a str {
-    let text = text.trim_start();
-    if let Some(mut rest) = text.strip_prefix('{') {
-        loop {
-            rest = expand_tree(rest, prefix.clone(), paths);
-            // This skips a rename, such as `as _`.
-            let end = rest.find([',', '}']).expect("an import group should be closed");
-            let is_closed = rest[end..].starts_with('}');
-            rest = &rest[end + 1..];
-            if is_closed {
-                return rest;
-            }
-        }
-    }
-
-    let Some(segment) = leading_identifier(text).or_else(|| text.starts_with('*').then(|| "*".to_owned())) else {
-        return text;
-    };
-    let rest = &text[segment.len()..];
-    prefix.push(segment);
-    if let Some(rest) = rest.strip_prefix("::") {
-        return expand_tree(rest, prefix, paths);
-    }
-    paths.push(prefix);
-    rest
 }
 
 /// Returns the names directly below `crate::node::commands` that `code` refers to. `module` is the code's own path below that.
@@ -107,7 +72,7 @@ fn origins_of_names(root: &SourceFile) -> HashMap<String, String> {
 fn paths_are_resolved_from_the_module() {
     let code = "use super::{Peers, super::routing::table};\n\
                 use crate::{dht::Key, node::{Config as _, probes::{self, Probes},}};\n\
-                fn size() -> usize { crate::node::commands::store::size() }";
+                fn size() -> usize { crate::node::store::size() }";
     let names = names_used_from_root(code, &["peers", "dial"]);
     assert_eq!(names, ["Config", "peers", "probes", "routing", "store"].map(str::to_owned).into());
 }
