@@ -5,6 +5,7 @@ mod display;
 mod event_loop;
 pub mod lecture;
 mod source;
+mod transfers;
 
 use std::{future::Future, io, path::PathBuf, pin::pin};
 
@@ -79,7 +80,7 @@ pub async fn start(config: Config) -> Result<ExitReason, Error> {
             Some(Script::tour(&Position::from_peer(&peer), k))
         }
         Some(StartupScript::Lesson(text)) => Some(Script::lesson(text)),
-        Some(StartupScript::File(path)) => Some(script::load(&path, &|name| config.session.peer_by_name(name))?),
+        Some(StartupScript::File(path)) => Some(script::load(&path, &|name| config.session.peer_by_name(name))?.into()),
         None => None,
     };
 

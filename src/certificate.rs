@@ -1,7 +1,6 @@
 //! Loads the certificates for secure WebSocket from PEM files, and warns before this node's own certificate expires.
 
 use std::{
-    fs::File,
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
 };

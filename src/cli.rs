@@ -248,6 +248,12 @@ struct Attach {
     /// Run a command on the node, print the result, and exit with the command's status (repeatable)
     #[arg(short = 'c', long = "command", value_name = "COMMAND", conflicts_with = "lines")]
     run: Vec<String>,
+    /// With -c, print all events as JSON Lines instead of printing results
+    #[arg(long, requires = "run")]
+    json: bool,
+    /// With -c, the time limit for each command [default: none]
+    #[arg(long, value_name = "DUR", value_parser = parse_duration, requires = "run")]
+    timeout: Option<Duration>,
     /// Program to launch, with its arguments. It must write the node's events to standard output
     #[arg(last = true, value_name = "COMMAND", conflicts_with = "place")]
     command: Vec<String>,
@@ -278,7 +284,7 @@ pub enum Task {
     /// Connects standard input and output to a running node.
     Forward(AttachTarget),
     /// Runs commands on a node in another process, and prints their results.
-    RunRemote { place: AttachTarget, commands: Vec<String> },
+    RunRemote(headless::AttachConfig),
     /// Runs a script without a screen.
     Run(headless::Config),
     /// Runs the same commands in many demo networks.
@@ -639,17 +645,24 @@ impl Demo {
 
 impl Attach {
     fn into_task(self, settings: app::Settings) -> Task {
-        match self.place {
-            Some(socket) if self.lines => Task::Forward(AttachTarget::Socket(socket)),
-            None if self.lines => Task::Forward(AttachTarget::Command(self.command)),
-            Some(socket) if !self.run.is_empty() => {
-                Task::RunRemote { place: AttachTarget::Socket(socket), commands: self.run }
-            }
-            None if !self.run.is_empty() => {
-                Task::RunRemote { place: AttachTarget::Command(self.command), commands: self.run }
-            }
-            Some(path) => Task::Show { settings, shown: EventSource::from_path(path) },
-            None => Task::Show { settings, shown: EventSource::Remote(AttachTarget::Command(self.command)) },
+        let Self { place, lines, run: commands, json, timeout, command } = self;
+        let target = place.map_or(AttachTarget::Command(command), AttachTarget::Socket);
+        if lines {
+            return Task::Forward(target);
+        }
+        if !commands.is_empty() {
+            let render_screen = app::headless_screenshot;
+            return Task::RunRemote(headless::AttachConfig {
+                target,
+                commands,
+                json,
+                command_timeout: timeout,
+                render_screen,
+            });
+        }
+        match target {
+            AttachTarget::Socket(path) => Task::Show { settings, shown: EventSource::from_path(path) },
+            AttachTarget::Command(_) => Task::Show { settings, shown: EventSource::Remote(target) },
         }
     }
 }

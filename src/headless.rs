@@ -1,33 +1,36 @@
-//! `kadscope run`: runs a script without a screen, and prints its results as text or as JSON Lines.
+//! `kadscope run` and `kadscope attach -c`: run a script without a screen, and print its results as text or as JSON Lines.
 //!
 //! ```text
-//!   script ──► validate ──► start ──► wait for peers ──► run and print each command ──► exit code
+//!   run:        validate ──► start ──► wait for peers ──┬─► run and print each command ──► exit code
+//!   attach -c:  connect ──► apply the node's history ───┘
 //! ```
 //!
-//! The whole script is validated before the session starts, and each command finishes before the next one begins. While
-//! queries are paused, the runner only waits for a query to start. Its result is printed after `resume`.
+//! Each command finishes before the next one begins. While queries are paused, the runner only waits for a query to
+//! start. Its result is printed when `step` or `resume` lets it finish.
 
+mod details;
 mod expect;
+mod help;
 mod mdns_warning;
+mod output;
+mod printer;
 mod ready;
 mod runner;
 mod script;
-mod summary;
 
 pub use script::ScriptSource;
 
 use std::{
     collections::HashSet,
     io,
-    pin::pin,
-    sync::{Arc, OnceLock},
+    pin::{Pin, pin},
     time::Duration,
 };
 
 use futures::FutureExt as _;
 use tokio::{
     select,
-    sync::{Notify, mpsc::UnboundedReceiver},
+    sync::{mpsc::UnboundedReceiver, watch},
     task::spawn_blocking,
     time::timeout,
 };
@@ -37,19 +40,25 @@ use crate::{
     metrics, stderr,
 };
 use kadscope_engine::{
-    command::ScreenFormat,
+    command::{ScreenFormat, command_for_line},
     dht::Timestamp,
     event::Warning,
-    recording::{Preamble, RecordingOutput, RecordingWriter, WriteError},
-    session::{self, Hub, RecordingOptions, Session, ShutdownReport},
+    format::escape,
+    recording::OpenError,
+    remote::{AttachTarget, ScriptSession},
+    session::{self, Hub, Progress, RecordingOptions, Session, ShutdownReport, Signal},
     state::{DemoNetwork, State},
 };
-use ready::PeerSources;
-use runner::{RunState, RunSummary, Runner};
-use script::spawn_stdin_reader;
+use output::{Output, OutputFailure};
+use printer::{Printer, ResultFormat};
+use ready::{PeerSources, wait_until_ready};
+use runner::{Attachment, RunState, Runner};
+use script::{ScriptLines, spawn_stdin_reader};
 
-/// How long the reader of standard output may stall at the end before the remaining output is dropped.
-const OUTPUT_STALL_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the thread that encodes events may stall at the end. It never waits for the reader of standard output.
+const ENCODER_STALL_TIMEOUT: Duration = Duration::from_secs(5);
+/// After a signal, how long the reader of standard output may stall before the remaining output is dropped.
+const READER_STALL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A function that renders the screen as the explorer would show it.
 pub type RenderScreen = fn(&State, &DemoNetwork, Timestamp, ScreenFormat) -> String;
@@ -72,6 +81,15 @@ pub struct Config {
     pub render_screen: RenderScreen,
 }
 
+/// The settings of `attach -c`.
+pub struct AttachConfig {
+    pub target: AttachTarget,
+    pub commands: Vec<String>,
+    pub json: bool,
+    pub command_timeout: Option<Duration>,
+    pub render_screen: RenderScreen,
+}
+
 /// Runs a script until it ends, a signal arrives, or standard output is closed.
 ///
 /// # Errors
@@ -90,138 +108,194 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
         stderr::print_message(&format!("{script_name} contains no commands"));
     }
 
+    if script.is_stdin() || is_lecture {
+        stderr::disable_redraw();
+    }
+
     let mut stop_signal = pin!(session::shutdown_signal()?);
-    let stdout_status = Arc::new(StdoutStatus::default());
+    let output = Output::spawn(io::stdout())?;
     let peer_sources =
         if config.waits_for_late_peers { PeerSources::UNLIMITED } else { PeerSources::new(&config.session) };
 
     let (session, (progress, mut warnings)) =
-        lifecycle::start_session(config.session, config.record.as_ref(), |hub| {
-            if config.json {
-                hub.start_json_output(io::stdout(), stdout_status.error_handler())?;
-            }
-            Ok((hub.subscribe_progress(), hub.subscribe_warnings()))
-        })?;
+        lifecycle::start_session(config.session, config.record.as_ref(), |hub| subscribe(hub, &output, config.json))?;
     let Session { mut task, observed, demo, commands } = session;
     if let Some(listener) = config.metrics {
         listener.serve(observed.clone())?;
     }
 
     let hub = commands.hub.clone();
-    let output = if config.json { None } else { Some(spawn_text_output(&stdout_status)?) };
+    let format = if config.json { ResultFormat::Json } else { ResultFormat::Prefixed };
     let mut runner = Runner {
-        observed,
-        demo,
+        observed: observed.clone(),
+        demo: demo.clone(),
         commands,
         progress,
-        output,
+        attachment: None,
+        printer: Printer::new(output.clone(), format),
         quiz_answers,
-        command_timeout: config.command_timeout,
+        command_timeout: Some(config.command_timeout),
         render_screen: config.render_screen,
         run_state: RunState::default(),
     };
 
-    let mut warning_printer = WarningPrinter::default();
     let mut signal = None;
     let mut task_result = None;
     select! {
         biased;
         received = &mut stop_signal => signal = Some(received),
-        () = stdout_status.closed.notified() => {}
-        () = warning_printer.print_all(&mut warnings) => {}
+        () = output.failed() => {}
+        () = warnings.print_forever() => {}
         result = &mut task => task_result = Some(result),
-        () = runner.run(script, config.ready_timeout, peer_sources) => {}
+        () = async {
+            wait_until_ready(&observed, demo, config.ready_timeout, peer_sources).await;
+            runner.run(script).await;
+        } => {}
     }
-    while let Ok(warning) = warnings.try_recv() {
-        warning_printer.print_once(&warning);
-    }
+    warnings.print_pending();
 
     // Finishing the runner drops the node's command sender, which stops the node.
-    let RunSummary { all_succeeded, output } = runner.finish();
+    let all_succeeded = runner.finish();
     if task_result.is_none() {
         task_result = timeout(SHUTDOWN_TIMEOUT, task).await.ok();
     }
+    let is_complete = close_events(move || hub.finish(ENCODER_STALL_TIMEOUT), &mut warnings).await;
+    let signal = flush(&output, signal, stop_signal).await;
     if let Some(result) = task_result {
         lifecycle::flatten_task_result(result)?;
     }
-    let is_flushed = spawn_blocking(move || flush_output(&hub, output, warning_printer)).await.unwrap_or(false);
 
-    // After a hangup, writes to the terminal fail at once, but the signal may arrive a little later.
-    if let Some(signal) = signal.or_else(|| stop_signal.now_or_never()) {
-        Ok(ExitReason::Signal(signal))
-    } else if let Some(reason) = stdout_status.error.get() {
-        Err(Error::Stdout(reason.clone()))
-    } else if !all_succeeded {
-        Ok(ExitReason::CommandFailed)
-    } else if !is_flushed {
-        Err(Error::OutputClosed)
-    } else {
-        Ok(ExitReason::Done)
+    match (signal, output.failure()) {
+        (Some(signal), _) => Ok(ExitReason::Signal(signal)),
+        (None, Some(OutputFailure::Failed(reason))) => Err(Error::Stdout(reason)),
+        _ if !all_succeeded => Ok(ExitReason::CommandFailed),
+        (None, None) if is_complete => Ok(ExitReason::Done),
+        _ => Err(Error::OutputClosed),
     }
 }
 
-/// Starts the thread that writes text results to standard output.
-fn spawn_text_output(status: &Arc<StdoutStatus>) -> io::Result<RecordingWriter> {
-    RecordingWriter::new(RecordingOutput::Stream(Box::new(io::stdout())), Preamble::default(), status.error_handler())
+/// Runs commands on a node in another process. They continue even if standard output has been closed.
+///
+/// # Errors
+/// Returns an error if the connection cannot be established, or if it ends before the last result.
+pub async fn attach(config: AttachConfig) -> Result<ExitReason, Error> {
+    let AttachConfig { target, commands: lines, json, command_timeout, render_screen } = config;
+    let name = target.name();
+    let connection_error = |reason| Error::ReadEvents { file: name.clone(), reason };
+
+    let mut stop_signal = pin!(session::shutdown_signal()?);
+    let session = select! {
+        signal = &mut stop_signal => return Ok(ExitReason::Signal(signal)),
+        connected = spawn_blocking(move || ScriptSession::connect(&target)) => {
+            connected.map_err(|_| Error::Panicked)?.map_err(connection_error)?
+        }
+    };
+    let ScriptSession { observed, commands, history_start, host_program, closed } = session;
+
+    let hub = commands.hub.clone();
+    let output = Output::spawn(io::stdout())?;
+    let (progress, mut warnings) = subscribe(&hub, &output, json)?;
+    let is_stepping_command = |name: &str| matches!(name, "pause" | "step" | "resume" | "guess");
+    let controls_pause =
+        lines.iter().filter_map(|line| command_for_line(line)).any(|spec| is_stepping_command(spec.name));
+    let (_, demo) = watch::channel(DemoNetwork::default());
+    let mut runner = Runner {
+        observed,
+        demo,
+        commands,
+        progress,
+        attachment: Some(Attachment { history_start, host_program, controls_pause }),
+        printer: Printer::new(output.clone(), if json { ResultFormat::Json } else { ResultFormat::Plain }),
+        quiz_answers: None,
+        command_timeout,
+        render_screen,
+        run_state: RunState::default(),
+    };
+
+    let mut signal = None;
+    let mut is_disconnected = false;
+    select! {
+        biased;
+        received = &mut stop_signal => signal = Some(received),
+        () = warnings.print_forever() => {}
+        // The results that arrived before the connection ended still count.
+        () = runner.run(ScriptLines::from_commands(lines)) => {}
+        _ = closed => is_disconnected = true,
+    }
+    warnings.print_pending();
+
+    let all_succeeded = runner.finish();
+    let is_complete = close_events(move || hub.close(ENCODER_STALL_TIMEOUT), &mut warnings).await;
+    match (flush(&output, signal, stop_signal).await, output.failure()) {
+        (Some(signal), _) => Ok(ExitReason::Signal(signal)),
+        _ if is_disconnected => Err(connection_error(OpenError::Closed)),
+        (None, Some(OutputFailure::Failed(reason))) => Err(Error::Stdout(reason)),
+        _ if !all_succeeded => Ok(ExitReason::CommandFailed),
+        _ if !is_complete => Err(Error::OutputClosed),
+        _ => Ok(ExitReason::Done),
+    }
 }
 
-/// Blocks until the recording and standard output are written. Returns whether all output reached its reader.
-fn flush_output(hub: &Hub, output: Option<RecordingWriter>, mut warning_printer: WarningPrinter) -> bool {
-    let ShutdownReport { is_output_complete: is_printed, recording_warning: missing } =
-        hub.finish(OUTPUT_STALL_TIMEOUT);
-    if let Some(warning) = missing {
-        warning_printer.print_once(&warning);
+/// Subscribes to the results and warnings of a session. With `json`, all its events are printed too.
+fn subscribe(hub: &Hub, output: &Output, json: bool) -> io::Result<(UnboundedReceiver<Progress>, WarningPrinter)> {
+    if json {
+        // The output keeps its own errors, and lost events are reported at the end.
+        hub.start_json_output(output.clone(), |_| ())?;
     }
-    is_printed && output.is_none_or(|output| output.close(OUTPUT_STALL_TIMEOUT).is_some())
+    Ok((hub.subscribe_progress(), WarningPrinter { warnings: hub.subscribe_warnings(), printed: HashSet::new() }))
+}
+
+/// Waits until `close` has ended the recording and the JSON output. Returns whether the latter has all events.
+async fn close_events(close: impl FnOnce() -> ShutdownReport + Send + 'static, warnings: &mut WarningPrinter) -> bool {
+    let Ok(report) = spawn_blocking(close).await else { return false };
+    if let Some(warning) = &report.recording_warning {
+        warnings.print_once(warning);
+    }
+    report.is_output_complete
+}
+
+/// Waits until the reader has taken all output, or until a signal arrives. Returns the signal, if there was one.
+async fn flush(
+    output: &Output,
+    signal: Option<Signal>,
+    mut stop_signal: Pin<&mut impl Future<Output = Signal>>,
+) -> Option<Signal> {
+    if signal.is_some() {
+        output.flushed_unless_stalled(READER_STALL_TIMEOUT).await;
+        return signal;
+    }
+    select! {
+        // After a hangup, writes to the terminal fail at once, but the signal may arrive a little later.
+        () = output.flushed() => stop_signal.now_or_never(),
+        signal = &mut stop_signal => Some(signal),
+    }
 }
 
 /// Prints warnings to standard error, and suppresses duplicates.
-#[derive(Default)]
 struct WarningPrinter {
+    warnings: UnboundedReceiver<Warning>,
     printed: HashSet<String>,
 }
 
 impl WarningPrinter {
     /// Prints warnings as they arrive. This never returns, not even when the session has ended.
-    async fn print_all(&mut self, warnings: &mut UnboundedReceiver<Warning>) {
-        while let Some(warning) = warnings.recv().await {
+    async fn print_forever(&mut self) {
+        while let Some(warning) = self.warnings.recv().await {
             self.print_once(&warning);
         }
         std::future::pending::<()>().await;
     }
 
+    fn print_pending(&mut self) {
+        while let Ok(warning) = self.warnings.try_recv() {
+            self.print_once(&warning);
+        }
+    }
+
     fn print_once(&mut self, warning: &Warning) {
         let message = warning.to_string();
         if self.printed.insert(message.clone()) {
-            stderr::print_message(&message);
-        }
-    }
-}
-
-/// Lets the writer threads report that standard output can no longer be written.
-#[derive(Default)]
-struct StdoutStatus {
-    closed: Notify,
-    /// The write error. It stays unset if the reader has simply closed the pipe.
-    error: OnceLock<String>,
-}
-
-impl StdoutStatus {
-    fn error_handler(self: &Arc<Self>) -> impl Fn(WriteError) + Send + use<> {
-        let status = Arc::clone(self);
-        move |error| status.on_write_error(error)
-    }
-
-    fn on_write_error(&self, error: WriteError) {
-        match error {
-            WriteError::ReaderClosed | WriteError::FileDeleted => self.closed.notify_one(),
-            WriteError::Failed(reason) => {
-                // Only the first error is kept.
-                let _ = self.error.set(reason);
-                self.closed.notify_one();
-            }
-            // An overflow is reported at the end of the session, and the other errors only occur with files.
-            WriteError::Overflow(_) | WriteError::Damaged(_) | WriteError::NoLocks | WriteError::NeedsSnapshot(_) => {}
+            stderr::print_message(&escape(&message));
         }
     }
 }

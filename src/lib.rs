@@ -21,27 +21,30 @@
 //! |---|---|---|
 //! | `allocator` | | installs jemalloc, if that feature is enabled |
 //! | [`lessons`] | | the lessons of `kadscope learn` |
-//! | [`ui`] | lessons | interface state as plain data: focus, selections, pages, the command line and running scripts |
+//! | [`script`] | | reads and validates scripts, and parses their captions and directives |
+//! | [`report`] | | the commands that list what a node knows |
+//! | [`ui`] | lessons script report | interface state as plain data: focus, selections, pages, the command line and running scripts |
 //! | [`keymap`] | ui | the key bindings |
-//! | [`view`] | ui keymap | renders the state, including titles, columns and hints |
+//! | [`view`] | script report ui keymap | renders the state, including titles, columns and hints |
 //! | [`terminal`] | | sets up and restores the terminal, and reads input |
 //! | [`stderr`] | | messages on standard error |
 //! | [`history`] | | saves the command history between runs |
 //! | [`log`] | | writes the log to a file |
 //! | [`identity`] | | the private key that gives a node the same peer ID in every run |
 //! | [`certificate`] | | loads the certificates for secure WebSocket |
-//! | [`script`] | ui | reads scripts, and validates all commands before running any |
 //! | [`metrics`] | | exports a node's statistics to Prometheus |
 //! | [`check`] | stderr | checks recorded lookups against the Kademlia rules |
 //! | [`lifecycle`] | terminal stderr identity script metrics check | session startup and shutdown, errors and exit statuses |
 //! | [`app`] | ui keymap view terminal stderr history log script metrics lifecycle | the interactive event loop: wait, update, draw |
-//! | [`headless`] | ui stderr script metrics lifecycle | runs commands without the interface, and prints results as text or JSON Lines |
+//! | [`headless`] | report ui stderr script metrics lifecycle | runs commands without the interface, here or on another process's node, and prints results as text or JSON Lines |
 //! | [`serve`] | stderr log certificate metrics lifecycle | runs a long-lived node that logs notices and accepts viewers |
 //! | [`compare`] | view stderr script lifecycle | runs the same commands in several demo networks, and tabulates and plots the results |
 //! | [`cli`] | identity certificate ui view lessons terminal stderr metrics check lifecycle app headless serve compare | turns command-line arguments into a configuration |
 //! | `main` | terminal stderr log check lifecycle app headless serve compare cli | the entry point |
 //!
 //! See `docs/architecture.md` for where to make common changes.
+
+pub mod report;
 
 #[cfg(all(feature = "jemalloc", not(target_env = "msvc")))]
 mod allocator;

@@ -1,12 +1,6 @@
 //! Parses the arguments, starts the program, and reports errors. Everything else is in the library.
 
-use std::{
-    env,
-    ffi::OsString,
-    io::{self, Write},
-    path::Path,
-    process::ExitCode,
-};
+use std::{env, ffi::OsString, io, path::Path, process::ExitCode};
 
 use kadscope::{
     app, check,
@@ -89,7 +83,7 @@ fn run_command(arguments: cli::Arguments) -> Result<ExitReason, Error> {
         Task::ExportScript(config) => runtime.block_on(app::lecture::export_script(config)),
         Task::ExportRecording { recording, page } => app::lecture::export_recording(&recording, &page),
         Task::Forward(target) => forward(&target),
-        Task::RunRemote { place, commands } => run_remote(&place, &commands),
+        Task::RunRemote(config) => runtime.block_on(headless::attach(config)),
         Task::Run(config) => runtime.block_on(headless::run(config)),
         Task::Compare(config) => runtime.block_on(compare::run(config)),
         Task::Serve(config) => runtime.block_on(serve::run(config)).map(ExitReason::ServiceStopped),
@@ -109,17 +103,6 @@ fn forward(target: &AttachTarget) -> Result<ExitReason, Error> {
     remote::relay_stdio(target, |line| print_message(&format!("sent to the node: {}", escape_unsafe_chars(line))))
         .map_err(|reason| Error::ReadEvents { file: target.name(), reason })?;
     Ok(ExitReason::Done)
-}
-
-/// Runs commands on a node in another process, and prints their results.
-fn run_remote(place: &AttachTarget, commands: &[String]) -> Result<ExitReason, Error> {
-    let mut print_result = |result: &str| {
-        // The commands continue even if standard output has been closed.
-        let _ = writeln!(io::stdout(), "{}", escape_unsafe_chars(result));
-    };
-    let all_succeeded = remote::run_remote_commands(place, commands, &mut print_result)
-        .map_err(|reason| Error::ReadEvents { file: place.name(), reason })?;
-    Ok(if all_succeeded { ExitReason::Done } else { ExitReason::CommandFailed })
 }
 
 /// Sends the log to a file. Without this call, logging is off and costs nothing.

@@ -76,6 +76,7 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
     }
 
     stderr::enable_log_format();
+    stderr::log("✓", &format!("peer ID {}", observed.read(|state| state.session.peer)));
     if time_of_day::is_zone_unknown() {
         stderr::print_message(
             "times are in UTC because the local time zone is unknown; install tzdata and set TZ to use local time",
@@ -260,6 +261,9 @@ impl NoticeLogger {
         for notice in &notices {
             for line in self.format_lines(notice) {
                 stderr::log(notice.kind.tone().symbol(), &escape_unsafe_chars(&line));
+            }
+            if let NoticeKind::Listening(address) = &notice.kind {
+                stderr::log("✓", &format!("full address {address}/p2p/{}", observed.read(|state| state.session.peer)));
             }
         }
 

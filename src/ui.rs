@@ -18,8 +18,8 @@ mod source;
 mod spotlight;
 mod status;
 pub mod status_message;
-pub mod variables;
 
+pub use crate::script::{Cue, Spotlight};
 pub use action::ClickTarget;
 pub use lists::MAX_FILTERED_RECORDS;
 pub use lists::rows::{Row, RowAnchor, Rows};
@@ -29,9 +29,8 @@ pub use navigation::page_stack::MAX_CENSUS_PEERS;
 pub use page::{OpenPage, Page, Topic};
 pub use panes::{FUNCTION_KEY_VIEWS, LookupView, Pane};
 pub use prompt::Prompt;
-pub use script::{CaptionParts, Cue, Progress, Script};
+pub use script::{CaptionParts, Progress, Script};
 pub use source::Source;
-pub use spotlight::Spotlight;
 
 use std::mem;
 
@@ -119,7 +118,10 @@ impl Ui {
             // Few commands work in a replay, so the playback keys are more useful than the prompt.
             navigation.focus = Focus::Pane;
         }
-        Self { navigation, prompt: Prompt::with_history(history), script, source, mode, ..Self::default() }
+        let mut ui =
+            Self { navigation, prompt: Prompt::with_history(history), script, source, mode, ..Self::default() };
+        ui.status.message = ui.script.as_ref().and_then(Script::warning);
+        ui
     }
 
     /// Applies an action, and returns the effects that the app must carry out in order.

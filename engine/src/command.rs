@@ -8,6 +8,7 @@ mod demo;
 mod error;
 mod format;
 mod interpretation;
+mod kubo;
 mod parse;
 mod pasted;
 mod spec;
@@ -21,7 +22,7 @@ pub use error::ParseError;
 pub use format::format_key;
 pub use interpretation::{Interpretation, NameMatch};
 pub use parse::free_text_warning;
-pub use parse::{interpret, parse};
+pub use parse::{interpret, parse, typed_cid};
 pub use pasted::{has_command, strip_decorations};
 pub use spec::CommandSpec;
 pub use spec::arguments::{MAX_CHURN_RATE, MIN_PEER_SUFFIX_LEN, SPEED_EXPONENTS, parse_node_index};
@@ -42,6 +43,19 @@ pub enum Command {
     Node(NodeCommand),
     Demo(DemoCommand),
     Session(SessionCommand),
+}
+
+impl Command {
+    /// Returns `true` if the command starts a query, possibly after reading a file.
+    pub fn starts_query(&self) -> bool {
+        match self {
+            Self::Node(command) => command.is_query(),
+            Self::Session(command) => {
+                matches!(command, SessionCommand::PutFile { .. } | SessionCommand::GetToFile { .. })
+            }
+            Self::Demo(_) => false,
+        }
+    }
 }
 
 /// A command that a node runs.
@@ -208,6 +222,10 @@ pub enum SessionCommand {
     Wait { duration: Duration },
     /// Check the result of the last command.
     Expect(Expectation),
+    /// Store the bytes of a file. The session reads the file, and sends a `put` to the node.
+    PutFile { file: PathBuf, key: Key, in_region: bool },
+    /// Fetch a value, and write its bytes.
+    GetToFile { destination: Destination, key: Key },
     /// Start or stop a recording.
     Record {
         /// How far back to include events from before the recording starts.
@@ -248,8 +266,10 @@ pub enum SessionCommand {
     Network,
     /// Show the requests that the node has sent and received.
     Requests,
-    /// Show the changes to the routing table, optionally limited to the period `last`.
-    Changes { last: Option<Duration> },
+    /// Show the changes to the routing table.
+    Changes(ChangeFilter),
+    /// Show this node's peer ID and addresses.
+    Id,
     /// Show the results of a crawl for the network as a whole, or how crowded the region of a key is.
     Census { key: Option<Key> },
     /// Capture the mouse, or leave it to the terminal.
@@ -262,6 +282,22 @@ pub enum SessionCommand {
     Help { topic: Option<String> },
     /// Exit the program.
     Quit,
+}
+
+/// Where `get --output` writes a value.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Destination {
+    File(PathBuf),
+    Stdout,
+}
+
+/// Selects the routing table changes to show.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct ChangeFilter {
+    /// How far back to look.
+    pub period: Option<Duration>,
+    /// The peer that a change must involve.
+    pub peer: Option<PeerId>,
 }
 
 /// A command that controls the script that is played on screen.

@@ -23,6 +23,6 @@ pub use kadscope_tap::{
 pub use network_size::{SizeEstimate, SizeEstimator};
 pub use quirks::AgentQuirks;
 pub use region::{RegionPutSummary, RegionSearch, estimate_network_size, region_bits};
-pub use signed::{Flaw, SignedValue, describe_record_value};
+pub use signed::{Flaw, SignedValue, describe_record_value, format_if_shortened};
 
 pub(crate) use kadscope_tap::{field, sanitize_message};

@@ -38,7 +38,11 @@ pub use reports::{
 pub use verdict::Verdict;
 pub use warning::{CLOSED_HANDSHAKE_HINT, CONNECTION_LIMIT_HINT, Warning, describe_dial_failure};
 
-use std::{net::IpAddr, sync::Arc, time::SystemTime};
+use std::{
+    net::IpAddr,
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
 use libp2p::{Multiaddr, PeerId};
 use serde::{Deserialize, Serialize};
@@ -199,6 +203,11 @@ pub enum Event {
     /// The crawl queried a peer, or could not reach it.
     Crawled(Box<VisitedPeer>),
     CrawlFinished(CrawlSummary),
+    /// A crawl started before the snapshot that contains this event. Its results are not part of the snapshot.
+    EarlierCrawl {
+        #[serde(with = "field::seconds")]
+        ago: Duration,
+    },
     /// This node's queries are paused. It still responds to other peers.
     Paused,
     /// The paused queries advanced by one step.

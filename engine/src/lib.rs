@@ -32,8 +32,8 @@
 //! | [`state`] | format dht event command | a node's knowledge, query history and query results, as plain data |
 //! | [`demo`] | format dht event command node state | the demo network, which runs many nodes in one process |
 //! | [`export`] | format dht event files command recording state | saves a state as JSON, CSV or Graphviz |
-//! | [`session`] | format dht event command time_of_day node recording state demo export | a live session: starts nodes, maintains the state of each observed node, and dispatches commands |
-//! | [`remote`] | format dht event files command encoding recording | the client for a node that runs in another process |
+//! | [`session`] | format dht event files encoding command time_of_day node recording state demo export | a live session: starts nodes, maintains the state of each observed node, and dispatches commands |
+//! | [`remote`] | format dht event files command encoding recording session | the client for a node that runs in another process |
 //! | [`replay`] | format dht event command encoding recording state demo export session remote | plays a recording, or the events of a remote node |
 
 #![forbid(unsafe_code)]

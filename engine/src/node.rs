@@ -86,7 +86,7 @@ use tokio::{
 use crate::{
     command::{ModeChoice, NodeCommand},
     dht::{LISTEN_TIMEOUT, Mode, Multiaddr, NodeEvent, PeerId, Requests, SessionInfo, Via},
-    event::{CommandId, CommandReply, Event, Warning},
+    event::{CommandId, CommandReply, Event, Quorum, Warning},
     node::host::interfaces,
 };
 use behaviour::BehaviourEvent;
@@ -459,7 +459,14 @@ impl Node {
         let now = Instant::now();
         let requests = self.requests.map_time(|time| now.saturating_duration_since(*time));
         events.push(NodeEvent::Requests(Box::new(requests)));
-        events.into_iter().map(Event::Node).chain(self.ctx.config.swarm_key_event()).collect()
+
+        let mut events: Vec<Event> = events.into_iter().map(Event::Node).collect();
+        events.extend(self.ctx.config.swarm_key_event());
+        if self.queries.quorum != Quorum::One {
+            // A script continues once the request counters have arrived, so this must come before them.
+            events.insert(1, Event::QuorumChanged { quorum: self.queries.quorum });
+        }
+        events
     }
 
     fn session(&self) -> SessionInfo {

@@ -3,12 +3,12 @@
 //! The node's events arrive through a socket or from a child process, and are spooled to a temporary file for the
 //! player. Commands travel the other way.
 
-mod batch;
 mod connection;
 mod copier;
 mod feed;
 mod instances;
 mod relay;
+mod script_session;
 
 use std::{
     fs::File,
@@ -29,19 +29,19 @@ use std::{
 use parking_lot::Mutex;
 
 use crate::{
-    command::Command,
+    command::{Command, typed_cid},
     recording::{
         OpenError,
         messages::{NOT_RECORDING_MESSAGE, already_recording_message, write_error_message},
     },
 };
-pub use batch::run_remote_commands;
 use connection::Connection;
 use copier::SpoolCopier;
 use feed::Feed;
 pub use instances::other_instances;
 pub(crate) use instances::other_recordings;
 pub use relay::relay_stdio;
+pub use script_session::ScriptSession;
 
 /// The time between two attempts to connect, or to create a spool file.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -163,11 +163,11 @@ impl RemoteNode {
         self.0.restart_requested.store(true, Relaxed);
     }
 
-    /// Sends a command. Its result arrives as an event.
+    /// Sends a command that was typed as `line`. Its result arrives as an event.
     ///
     /// # Errors
     /// Returns a message if there is no connection, or if the node accepts no commands.
-    pub(crate) fn send(&self, command: &Command) -> Result<(), String> {
+    pub(crate) fn send(&self, line: String, command: &Command) -> Result<(), String> {
         if let Some(program) = &self.0.host_program {
             return Err(format!("{program} takes no commands from this viewer; run them in the program itself"));
         }
@@ -177,7 +177,9 @@ impl RemoteNode {
         if !self.is_connected() {
             return Err(not_connected());
         }
-        self.0.commands_tx.send(command.to_string()).map_err(|_| not_connected())
+        // The command spells out the peers that the line abbreviates, but only the line has the CID of a key.
+        let line = if typed_cid(&line).is_some() { line } else { command.to_string() };
+        self.0.commands_tx.send(line).map_err(|_| not_connected())
     }
 
     /// Starts to save all past and future events to a file, and returns the result of the `record` command.

@@ -3,6 +3,8 @@
 //! ```text
 //!   commands        assigns IDs to commands and sends them to a node or the demo network
 //!   file_commands   runs the commands that write files, which need no node
+//!   value_files     reads and writes the files of `put --file` and `get --output`
+//!   mirror          applies the events of a node in another process
 //!   observed        tracks the nodes observed so far, each with its state
 //!   hub             applies events to states, then forwards them to recordings and scripts
 //!   snapshot        converts a state into the events that a recording begins with
@@ -12,15 +14,18 @@
 mod commands;
 mod file_commands;
 mod hub;
+mod mirror;
 mod observed;
 mod signals;
 mod snapshot;
+pub mod value_files;
 
-pub use commands::CommandReceipt;
 pub(crate) use commands::unavailable_message;
+pub use commands::{CommandReceipt, RemoteCommand};
 pub use commands::{CommandSender, CommandTarget, NEEDS_DEMO_MESSAGE};
 pub use file_commands::run_file_command;
 pub use hub::{CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport};
+pub(crate) use mirror::Mirror;
 pub(crate) use observed::MAX_OBSERVED;
 pub use observed::{ObservedState, StateReceiver};
 pub use signals::{Hangups, Signal, service_shutdown_signal, shutdown_signal};

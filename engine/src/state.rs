@@ -35,7 +35,7 @@ pub use records::Records;
 pub use records::unsent::UnsentRecords;
 pub use requests::RequestLog;
 
-use std::{collections::VecDeque, hash::Hash, num::NonZeroUsize, time::SystemTime};
+use std::{hash::Hash, num::NonZeroUsize, time::SystemTime};
 
 use crate::{
     dht::{Multiaddr, PeerId, Position, QueryId, SessionInfo, Timestamp},
@@ -44,7 +44,7 @@ use crate::{
 use crawl::CrawlHistory;
 use kadscope_tap::internal::push_bounded;
 use peers::{changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables};
-use queries::lookup::RuleSet;
+use queries::{lookup::RuleSet, typed_cids::TypedCids};
 use records::copies::CopyHistory;
 
 /// A hash map with a fast hasher, for maps that are accessed on every event.
@@ -88,6 +88,7 @@ pub struct State {
     pub notices: Notices,
     /// The keys that are offered for completion.
     pub known_keys: RecentKeys,
+    pub typed_cids: TypedCids,
     /// The number of steps since this node's queries were paused, or `None` if they are not paused.
     pub paused: Option<u64>,
     /// The requests that the node has sent and received.
@@ -131,6 +132,7 @@ impl State {
             mdns: MdnsState::default(),
             notices: Notices::default(),
             known_keys: RecentKeys::default(),
+            typed_cids: TypedCids::default(),
             paused: None,
             requests: RequestLog::default(),
             records: Records::default(),

@@ -59,7 +59,7 @@ impl Backend {
     pub(super) fn submit(&mut self, line: String, command: Command) -> Result<Option<String>, String> {
         match self {
             Self::Live(commands) => commands.submit_in_key_order(line, command),
-            Self::Replay(controls) => controls.submit(&command).map(|()| None),
+            Self::Replay(controls) => controls.submit(line, &command).map(|()| None),
         }
     }
 

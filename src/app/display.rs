@@ -46,6 +46,11 @@ impl DisplayState {
         Self { node, demo, frozen: None, theme, clock, drawn: FrameInfo::default() }
     }
 
+    /// Returns the current time, even while the screen is frozen.
+    pub(super) fn now(&self) -> Timestamp {
+        (self.clock)()
+    }
+
     pub(super) fn is_frozen(&self) -> bool {
         self.frozen.is_some()
     }

@@ -12,7 +12,11 @@ use tokio::{
     time::{Instant, Interval, MissedTickBehavior, interval, sleep_until},
 };
 
-use super::{Backend, display::DisplayState};
+use super::{
+    Backend,
+    display::DisplayState,
+    transfers::{self, Downloads},
+};
 use crate::{
     history::History,
     keymap,
@@ -32,7 +36,7 @@ use kadscope_engine::{
     export::{self, Renderers},
     remote::RemoteNode,
     replay::PlaybackState,
-    session::ObservedState,
+    session::{ObservedState, value_files},
     state::DemoNetwork,
 };
 
@@ -84,6 +88,7 @@ pub async fn run(
         backend,
         history,
         themes,
+        downloads: Downloads::default(),
         recorded_caption: Caption::default(),
         needs_redraw: true,
         was_resized: false,
@@ -141,6 +146,7 @@ struct App<'a, S> {
     backend: Backend,
     history: History,
     themes: Themes,
+    downloads: Downloads,
     /// The last caption that was emitted as an event.
     recorded_caption: Caption,
     needs_redraw: bool,
@@ -163,6 +169,7 @@ impl<S: Screen> App<'_, S> {
             self.recorded_caption = Caption::default();
         }
         self.apply(AppAction::SetRecording { is_recording });
+        self.save_downloads();
         self.refresh_status_message();
 
         if mem::take(&mut self.was_resized) {
@@ -178,6 +185,12 @@ impl<S: Screen> App<'_, S> {
         }
         self.needs_redraw = false;
         Ok(())
+    }
+
+    fn save_downloads(&mut self) {
+        for result in self.downloads.poll(&self.display) {
+            self.show_status(result.into());
+        }
     }
 
     fn refresh_status_message(&mut self) {
@@ -251,6 +264,7 @@ impl<S: Screen> App<'_, S> {
     }
 
     fn on_state_changed(&mut self) {
+        self.save_downloads();
         if !self.display.is_frozen() {
             self.needs_redraw = true;
         }
@@ -259,6 +273,7 @@ impl<S: Screen> App<'_, S> {
     /// Performs the side effect of an action. Returns the reason to exit, if there is one.
     fn perform(&mut self, effect: Effect) -> io::Result<Option<ExitReason>> {
         match effect {
+            Effect::Run { line, command } if command.starts_query() => self.submit(line, command),
             Effect::Run { line, command: Command::Session(command) } => {
                 run_session_command(command, self.ui, &self.display, |command, renderers| {
                     self.backend.run_file_command(line, command, renderers)
@@ -292,16 +307,27 @@ impl<S: Screen> App<'_, S> {
 
     /// Sends a command to the node, and tells the user if it was queued or refused.
     fn submit(&mut self, line: String, command: Command) {
-        match self.backend.submit(line, command) {
-            Ok(None) => {}
-            Ok(Some(reason_for_waiting)) => {
-                self.show_status(StatusMessage {
-                    clears_when_command_starts: true,
-                    ..StatusMessage::success(reason_for_waiting)
-                });
-            }
-            Err(refusal) => self.show_status(StatusMessage::error(refusal)),
+        if let Err(refusal) = self.try_submit(line, command) {
+            self.show_status(StatusMessage::error(refusal));
         }
+    }
+
+    fn try_submit(&mut self, line: String, command: Command) -> Result<(), String> {
+        let file_hint = value_files::file_hint(&command);
+        let resolved = transfers::resolve(command)?;
+        let now = self.display.now();
+
+        let reason_for_waiting = self.backend.submit(line, resolved.command.clone())?;
+        // A viewer may be showing the past.
+        let submitted_at = self.ui.playback().map_or(now, |playback| playback.end);
+        self.downloads.on_submitted(resolved, &self.display, submitted_at);
+
+        if let Some(hint) = file_hint {
+            self.show_status(StatusMessage::error(hint));
+        } else if let Some(reason) = reason_for_waiting {
+            self.show_status(StatusMessage { clears_when_command_starts: true, ..StatusMessage::success(reason) });
+        }
+        Ok(())
     }
 
     /// Switches to a theme, or lists the themes if no name is given. Returns the message for the user.
@@ -328,7 +354,7 @@ pub(super) fn run_session_command(
     if let SessionCommand::Script(ScriptCommand::Play(path)) = &command {
         let demo = display.demo.borrow().clone();
         let action = match script::load(path, &|name| demo.peer_by_name(name)) {
-            Ok(script) => AppAction::PlayScript(Box::new(script)),
+            Ok(outline) => AppAction::PlayScript(Box::new(outline.into())),
             Err(error) => AppAction::SetStatus(Some(StatusMessage::error(error.to_string()))),
         };
         display.apply(ui, action);

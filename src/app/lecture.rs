@@ -17,6 +17,7 @@ use super::{
     display::DisplayState,
     event_loop::{run_session_command, settled_caption},
     shutdown_signal,
+    transfers::{self, Downloads},
 };
 use crate::{
     lifecycle::{self, Error, ExitReason},
@@ -128,7 +129,11 @@ pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
     if script.as_os_str() == "-" {
         return Err(options.error("the script must be a file, not standard input"));
     }
-    let script = script::load(&script, &|name| session.peer_by_name(name))?;
+    let outline = script::load(&script, &|name| session.peer_by_name(name))?;
+    for warning in &outline.warnings {
+        print_message(warning);
+    }
+    let script = Script::from(outline);
 
     let stop = shutdown_signal()?;
     let (Session { mut task, observed, demo, commands }, progress) =
@@ -142,6 +147,7 @@ pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
         commands,
         progress,
         pending: HashMap::new(),
+        downloads: Downloads::default(),
         selected_node: None,
     };
 
@@ -179,6 +185,7 @@ struct Presenter {
     progress: UnboundedReceiver<Progress>,
     /// The commands that have not ended, by number.
     pending: HashMap<CommandId, CommandStage>,
+    downloads: Downloads,
     /// The node that `be` last selected.
     selected_node: Option<PeerId>,
 }
@@ -270,6 +277,9 @@ impl Presenter {
                 }
             }
         }
+        for result in self.downloads.poll(&self.display) {
+            print_message(&result.unwrap_or_else(|error| error));
+        }
         self.display.node = self.observed.current();
         self.perform(Action::Tick);
     }
@@ -277,18 +287,30 @@ impl Presenter {
     fn perform(&mut self, action: Action) {
         for effect in self.display.update(&mut self.ui, action) {
             match effect {
+                Effect::Run { line, command } if command.starts_query() => self.submit(line, command),
                 Effect::Run { line, command: Command::Session(command) } => {
                     run_session_command(command, &mut self.ui, &self.display, |command, renderers| {
                         session::run_file_command(&mut self.commands, line, command, renderers).answer
                     });
                 }
-                Effect::Run { line, command } => {
-                    if let Ok(number) = self.commands.submit(line, command) {
-                        self.pending.insert(number, CommandStage::Submitted);
-                    }
-                }
+                Effect::Run { line, command } => self.submit(line, command),
                 // All other effects need a terminal or a user who types commands.
                 _ => {}
+            }
+        }
+    }
+
+    fn submit(&mut self, line: String, command: Command) {
+        let now = self.display.now();
+        match transfers::resolve(command) {
+            Ok(resolved) => {
+                if let Ok(number) = self.commands.submit(line, resolved.command.clone()) {
+                    self.pending.insert(number, CommandStage::Submitted);
+                    self.downloads.on_submitted(resolved, &self.display, now);
+                }
+            }
+            Err(reason) => {
+                self.commands.run_local(line, || CommandReply::failed(reason));
             }
         }
     }

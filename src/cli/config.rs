@@ -8,7 +8,6 @@ use std::{
     env,
     error::Error as _,
     ffi::OsString,
-    fs::File,
     ops::Range,
     path::{Path, PathBuf},
     slice,

@@ -13,7 +13,7 @@ use tokio::{
 
 use super::{Config, condition::Condition};
 use crate::lifecycle::Error;
-use kadscope_engine::{dht::Kind, event::CommandId};
+use kadscope_engine::{dht::Kind, event::CommandId, recording::line::CommandResult};
 
 const NO_QUERY: &str = "nothing to measure; add a query, such as -c \"closest {word}\"";
 const QUERY_TIMED_OUT: &str = "the query did not finish in time; increase --timeout";
@@ -75,12 +75,7 @@ enum RunEvent {
         peer: Option<IgnoredAny>,
     },
     QueryFinished(Measurement),
-    CommandFinished {
-        #[serde(rename = "n")]
-        command_id: CommandId,
-        ok: bool,
-        verdict: String,
-    },
+    CommandFinished(CommandResult),
 }
 
 /// Follows the events of a run and measures its last query.
@@ -130,15 +125,15 @@ impl QueryTracker {
                     measurement.add_follow_up(&follow_up);
                 }
             }
-            RunEvent::CommandFinished { command_id, ok, .. } if self.command_id == Some(command_id) => {
+            RunEvent::CommandFinished(result) if self.command_id == Some(result.command_id) => {
                 // The command decides about success, because it may have sent more requests after its query.
                 if let Some(measurement) = &mut self.measurement {
-                    measurement.ok = ok;
+                    measurement.ok = result.answer.is_ok();
                 }
                 self.expects_follow_ups = false;
             }
-            RunEvent::CommandFinished { ok: false, verdict, .. } => {
-                self.first_failure.get_or_insert(verdict);
+            RunEvent::CommandFinished(result) if !result.answer.is_ok() => {
+                self.first_failure.get_or_insert(result.answer.text);
             }
             _ => {}
         }

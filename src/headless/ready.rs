@@ -1,18 +1,99 @@
 //! Decides whether a script can start, or should keep waiting for its first peer.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, sync::Arc, time::Duration};
 
+use crate::stderr::{PROGRESS_DELAY, ProgressLine, print_message};
 use kadscope_engine::{
+    dht::LISTEN_TIMEOUT,
     event::Warning,
-    session::Config,
-    state::{PeerStatus, State, notices::NoticeKind},
+    format::format_exact_duration,
+    session::{Config, ObservedState},
+    state::{DemoNetwork, PeerStatus, State, notices::NoticeKind},
 };
+use tokio::{
+    sync::watch,
+    time::{Instant, timeout_at},
+};
+
+/// How long to wait for the selected demo node to report its address, and then its routing table.
+const DEMO_LISTEN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Waits until the node is listening and has a peer to query.
+pub(super) async fn wait_until_ready(
+    observed: &ObservedState,
+    mut demo: watch::Receiver<DemoNetwork>,
+    ready_timeout: Duration,
+    peer_sources: PeerSources,
+) {
+    let is_demo = demo.borrow().exists();
+    if is_demo {
+        let status = |demo: &DemoNetwork| format!("starting demo nodes, {} running", demo.started_count);
+        wait_for(&mut demo, |demo| !demo.is_starting(), None, status).await;
+    }
+
+    // A real node may have no address to listen on. A demo node always has one, but may be slow to report it.
+    let listen_timeout = if is_demo { DEMO_LISTEN_TIMEOUT } else { LISTEN_TIMEOUT };
+    let started_at = Instant::now();
+    let mut state = observed.current();
+    let peer_status = |_: &Arc<State>| "waiting for a peer".to_owned();
+    wait_for(&mut state, |state| !state.listen_addresses.is_empty(), Some(started_at + listen_timeout), peer_status)
+        .await;
+
+    if is_demo {
+        let is_only_node = demo.borrow().initial_size <= 1;
+        let has_table = |state: &Arc<State>| is_only_node || state.buckets.entry_count() > 0;
+        let status = |_: &Arc<State>| "waiting for the routing table".to_owned();
+        wait_for(&mut state, has_table, Some(Instant::now() + listen_timeout), status).await;
+        return;
+    }
+
+    let is_decided = |state: &Arc<State>| has_found_peer(state) || peer_sources.is_exhausted(state);
+    let timed_out = !wait_for(&mut state, is_decided, Some(started_at + ready_timeout), peer_status).await;
+    if ready_timeout.is_zero() || has_found_peer(&state.borrow()) {
+        return;
+    }
+
+    let prefix = if timed_out {
+        format!("no peer found within {}; ", format_exact_duration(ready_timeout))
+    } else {
+        String::new()
+    };
+    // This is a separate statement, so that the state is unlocked before printing, which may block.
+    let reason = state.borrow().explain_no_peers().map(|reason| format!(". {reason}")).unwrap_or_default();
+    print_message(&format!("{prefix}continuing without peers{reason}"));
+}
+
+/// Waits until `condition` holds, and shows `status` as a progress line in the meantime.
+///
+/// Returns `false` if the deadline passes or the sender is dropped first.
+pub(super) async fn wait_for<T>(
+    receiver: &mut watch::Receiver<T>,
+    condition: impl Fn(&T) -> bool,
+    deadline: Option<Instant>,
+    status: impl Fn(&T) -> String,
+) -> bool {
+    let mut progress_line = ProgressLine::new();
+    loop {
+        let next_update = Instant::now() + PROGRESS_DELAY;
+        let wake_at = deadline.map_or(next_update, |deadline| deadline.min(next_update));
+        if let Ok(result) = timeout_at(wake_at, receiver.wait_for(&condition)).await {
+            return result.is_ok();
+        }
+        if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+            return false;
+        }
+
+        // This is a separate statement, so that the value is unlocked before printing, which may block.
+        let text = status(&receiver.borrow());
+        progress_line.show(&text);
+    }
+}
 
 /// Returns whether the node knows a peer that it can query.
 ///
 /// A connection is not enough, because the peer may use another protocol. A response to a query also counts, because
 /// not every peer reports its protocols.
-pub(super) fn has_found_peer(state: &State) -> bool {
+fn has_found_peer(state: &State) -> bool {
     state.peers.server_count() > 0 || state.queries.iter().any(|query| query.responses > 0)
 }
 

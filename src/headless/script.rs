@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 
 use crate::{
     lifecycle::Error,
-    script::{self, ScriptError},
+    script::{self, ScriptError, ScriptLine},
     stderr,
 };
 use kadscope_engine::{
@@ -46,48 +46,56 @@ impl ScriptSource {
     pub(super) fn load(self, session: &session::Config) -> Result<ScriptLines, Error> {
         let find_peer = |name: &str| session.peer_by_name(name);
 
-        let mut lines = match self {
+        let outline = match self {
             Self::Stdin => return Ok(ScriptLines::Stdin(spawn_stdin_reader(has_command)?)),
-            Self::Lecture(path) => {
-                let lines = script::read_with_captions(&path, &find_peer)?;
-                return Ok(ScriptLines::Loaded(join_captions(&lines).into()));
+            Self::Lecture(path) => script::read_with_captions(&path, &find_peer)?,
+            Self::File(path) => {
+                let mut outline = script::read(&path, &find_peer)?;
+                outline.lines.retain(|line| matches!(line, ScriptLine::Command(_)));
+                outline
             }
-            Self::File(path) => script::read(&path, &find_peer)?,
-            Self::Inline(commands) => {
+            Self::Inline(mut commands) => {
                 for (number, command) in (1..).zip(&commands) {
                     warn_if_multiline(command);
                     let location = if commands.len() == 1 { "-c".to_owned() } else { format!("-c option {number}") };
                     script::check_line(command, &find_peer).map_err(|error| ScriptError::Line(location, error))?;
                 }
-                commands
+                commands.retain(|line| has_command(line));
+                return Ok(ScriptLines::from_commands(commands));
             }
         };
 
-        lines.retain(|line| has_command(line));
-        Ok(ScriptLines::Loaded(lines.into()))
+        for warning in &outline.warnings {
+            stderr::print_message(warning);
+        }
+        Ok(ScriptLines::Loaded(outline.lines.into()))
     }
 }
 
 /// The lines of a script that have not been run yet.
 pub(super) enum ScriptLines {
-    /// Validated commands and, in a lecture, captions.
-    Loaded(VecDeque<String>),
+    /// Commands and, in a lecture, captions.
+    Loaded(VecDeque<ScriptLine>),
     /// Lines that arrive one by one, from a user or a program that waits for each result.
     Stdin(StdinLines),
 }
 
 impl ScriptLines {
-    pub(super) async fn next(&mut self) -> Option<Result<String, LineError>> {
+    pub(super) fn from_commands(commands: Vec<String>) -> Self {
+        Self::Loaded(commands.into_iter().map(ScriptLine::Command).collect())
+    }
+
+    pub(super) async fn next(&mut self) -> Option<Result<ScriptLine, LineError>> {
         match self {
             Self::Loaded(lines) => lines.pop_front().map(Ok),
-            Self::Stdin(lines) => lines.recv().await,
+            Self::Stdin(lines) => lines.recv().await.map(|line| line.map(ScriptLine::Command)),
         }
     }
 
     /// Returns whether the script is known to have no commands.
     pub(super) fn is_empty(&self) -> bool {
         match self {
-            Self::Loaded(lines) => !lines.iter().any(|line| has_command(line)),
+            Self::Loaded(lines) => !lines.iter().any(|line| matches!(line, ScriptLine::Command(_))),
             Self::Stdin(_) => false,
         }
     }
@@ -107,28 +115,6 @@ fn warn_if_multiline(command: &str) {
              command"
         ));
     }
-}
-
-/// Joins each paragraph of comments into one caption line. Blank lines and the shebang are dropped.
-fn join_captions(lines: &[String]) -> Vec<String> {
-    let mut joined: Vec<String> = Vec::new();
-    let mut in_paragraph = false;
-
-    for line in lines.iter().map(|line| line.trim()).filter(|line| !line.starts_with("#!")) {
-        let comment = line.strip_prefix('#').map(str::trim).filter(|comment| !comment.is_empty());
-
-        if in_paragraph
-            && let Some(comment) = comment
-            && let Some(caption) = joined.last_mut()
-        {
-            caption.push(' ');
-            caption.push_str(comment);
-        } else if comment.is_some() || has_command(line) {
-            joined.push(line.to_owned());
-        }
-        in_paragraph = comment.is_some();
-    }
-    joined
 }
 
 /// Receives the lines of standard input, and an error for each line that cannot be read.

@@ -135,7 +135,7 @@ impl Navigation {
                     | Page::Glossary(_)
                     | Page::Peer(_)
                     | Page::Records(_)
-                    | Page::Region(_)
+                    | Page::Report { .. }
                     | Page::Notices
             )
         });

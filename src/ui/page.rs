@@ -2,11 +2,11 @@
 
 use super::{Pane, Row};
 use kadscope_engine::{
+    command::{ChangeFilter, SessionCommand},
     dht::{Key, PeerId, QueryId},
     event::CopyKind,
     state::records::RecordId,
 };
-use std::time::Duration;
 
 /// A detail view that covers the panes.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -31,10 +31,13 @@ pub enum Page {
     },
     /// Statistics of a crawl.
     Census,
-    /// The output of `census KEY`.
-    Region(Vec<String>),
-    /// Changes to the routing table, optionally limited to a recent period.
-    RoutingChanges(Option<Duration>),
+    /// The output of a command that has no pane or page of its own.
+    Report {
+        command: SessionCommand,
+        text: String,
+    },
+    /// Changes to the routing table.
+    RoutingChanges(ChangeFilter),
     Mdns,
     Notices,
     /// The full text of the notice with this sequence number.

@@ -10,8 +10,9 @@ use std::{mem, time::Duration};
 
 use super::{
     Focus, Page, Script, Spotlight, Ui, action::Effect, node_command_effect, script::QUERY_COOLDOWN,
-    status_message::StatusMessage, variables,
+    status_message::StatusMessage,
 };
+use crate::script::variables;
 use guess::{Guess, GuessError};
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand, parse},
@@ -74,6 +75,7 @@ impl Ui {
     /// Plays a script from its start.
     pub(super) fn play_script(&mut self, mut script: Script) {
         script.has_paused = self.script.take().is_some_and(|previous| previous.has_paused);
+        self.status.message = script.warning();
         self.script = Some(script);
         self.navigation.reveal_queries_pane();
     }

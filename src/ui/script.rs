@@ -1,17 +1,17 @@
-//! The model of a script that is played in the UI: its commands, their captions, and the current position.
+//! A script that is being played in the UI: the current cue, and the query that it is running.
 
 use std::{mem, sync::Arc, time::Duration};
 
-use super::{
-    Spotlight,
-    status_message::StatusMessage,
-    variables::{RecordTarget, record_target},
+use super::{Spotlight, status_message::StatusMessage};
+use crate::{
+    lessons,
+    script::{Cue, CueKind, Outline, variables::RecordTarget},
 };
-use crate::lessons;
 use kadscope_engine::{
-    command::{Command, NameMatch, NodeCommand, ScriptVariable, SessionCommand, parse},
+    command::{Command, ScriptVariable},
     dht::{Key, PeerId, Position, QueryId, Timestamp},
     event::CuePosition,
+    format::list_with_commas,
     state::{Query, State},
 };
 
@@ -32,25 +32,6 @@ const PRESSES_PER_STEPPED_QUERY: usize = 9;
 pub(super) const QUERY_COOLDOWN: Duration = Duration::from_millis(400);
 /// How long to wait for a command to start its query before assuming that it never will.
 const QUERY_START_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The longest `wait` that the UI honors. Longer ones are skipped, so that scripts that normally run for hours can
-/// still be presented.
-const MAX_WAIT: Duration = Duration::from_secs(60);
-
-/// A line of a script together with its caption, which is the comment above it.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Cue {
-    pub caption: String,
-    /// The caption, split into paragraphs at lines that contain only `#`.
-    paragraphs: Vec<String>,
-    /// The command line. It is empty for slides and for the final cue.
-    pub line: String,
-    pub kind: CueKind,
-    /// The panes to highlight, as set by `#! show NAME`.
-    spotlight: Option<Spotlight>,
-    /// Whether the query runs to completion without pausing, as set by `#! no-steps`.
-    pub(super) skips_steps: bool,
-}
 
 /// How much of a script has been played.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -77,85 +58,6 @@ impl CaptionParts<'_> {
     }
 }
 
-impl Cue {
-    fn new(kind: CueKind) -> Self {
-        Self {
-            caption: String::new(),
-            paragraphs: Vec::new(),
-            line: String::new(),
-            kind,
-            spotlight: None,
-            skips_steps: false,
-        }
-    }
-
-    fn add_comment(&mut self, comment: &str) {
-        if !self.caption.is_empty() {
-            self.caption.push(' ');
-        }
-        self.caption.push_str(comment);
-
-        if !comment.is_empty()
-            && let Some(paragraph) = self.paragraphs.last_mut()
-            && !paragraph.is_empty()
-        {
-            paragraph.push(' ');
-            paragraph.push_str(comment);
-        } else {
-            self.paragraphs.push(comment.to_owned());
-        }
-    }
-
-    /// Parses this cue's command without resolving node names.
-    fn command(&self) -> Option<Command> {
-        parse(&self.line, &|_| NameMatch::None).ok()
-    }
-
-    /// Returns the quiz question, or an empty string if this cue is not a quiz.
-    fn question(&self) -> &str {
-        match &self.kind {
-            CueKind::Quiz(_, question) => question,
-            _ => "",
-        }
-    }
-
-    pub fn is_slide(&self) -> bool {
-        self.kind == CueKind::Slide
-    }
-
-    /// Estimates how many key presses it takes to get past this cue.
-    fn estimated_key_presses(&self) -> usize {
-        let is_query = matches!(self.command(), Some(Command::Node(command)) if command.is_query());
-        if is_query && !self.skips_steps { PRESSES_PER_STEPPED_QUERY } else { 1 }
-    }
-
-    /// Returns the record that this cue's command stores or looks up.
-    fn record_target(&self) -> Option<RecordTarget> {
-        record_target(&self.command()?)
-    }
-
-    fn has_text(&self) -> bool {
-        !self.caption.is_empty() || matches!(self.kind, CueKind::Quiz(..))
-    }
-}
-
-/// How the UI plays a cue.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum CueKind {
-    /// Suggests a command in the prompt.
-    Command,
-    /// Lets the user guess the next step of the preceding query.
-    Guess,
-    /// Asks a question whose answer is the value of a variable.
-    Quiz(ScriptVariable, String),
-    /// Shows a caption until the user presses Enter.
-    Slide,
-    /// Continues automatically after a delay.
-    Wait(Duration),
-    /// Follows the last command and holds the closing caption.
-    End,
-}
-
 /// Where a script comes from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
@@ -171,6 +73,7 @@ pub(super) enum ScriptOrigin {
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Script {
     cues: Arc<[Cue]>,
+    warnings: Arc<[String]>,
     cue_index: usize,
     pub(super) origin: ScriptOrigin,
     /// Feedback on the user's last guess or quiz answer.
@@ -220,44 +123,22 @@ pub(super) struct ScriptQuery {
     pub(super) is_guessing_done: bool,
 }
 
+impl From<Outline> for Script {
+    fn from(outline: Outline) -> Self {
+        Self { cues: outline.cues.into(), warnings: outline.warnings.into(), ..Self::default() }
+    }
+}
+
 impl Script {
-    /// Parses the lines of a script file, skipping commands that only apply in headless mode.
+    /// Parses the lines of a script.
     pub fn new(lines: &[impl AsRef<str>]) -> Self {
-        let mut cues = Vec::new();
-        let mut pending = Cue::new(CueKind::End);
-        let mut follows_blank_line = false;
+        Outline::parse(lines).into()
+    }
 
-        for line in lines.iter().map(|line| line.as_ref().trim()) {
-            if line.is_empty() {
-                follows_blank_line = true;
-            } else if let Some(directive) = line.strip_prefix("#!") {
-                // Unknown directives are ignored, and so is the shebang.
-                let words: Vec<&str> = directive.split_whitespace().collect();
-                match words[..] {
-                    ["show", name] => pending.spotlight = name.parse().ok(),
-                    ["no-steps"] => pending.skips_steps = true,
-                    ["slide"] => {
-                        let cue = mem::replace(&mut pending, Cue::new(CueKind::End));
-                        cues.push(Cue { kind: CueKind::Slide, ..cue });
-                    }
-                    _ => {}
-                }
-            } else if let Some(comment) = line.strip_prefix('#') {
-                // Only the last block of comments above a command is its caption.
-                if mem::take(&mut follows_blank_line) {
-                    pending.caption.clear();
-                    pending.paragraphs.clear();
-                }
-                pending.add_comment(comment.trim());
-            } else if let Some(kind) = CueKind::from_line(line) {
-                follows_blank_line = false;
-                let cue = mem::replace(&mut pending, Cue::new(CueKind::End));
-                cues.push(Cue { line: line.to_owned(), kind, ..cue });
-            }
-        }
-
-        cues.push(pending);
-        Self { cues: cues.into(), ..Self::default() }
+    /// Returns a message about the directives that are ignored, if there are any.
+    pub(super) fn warning(&self) -> Option<StatusMessage> {
+        let warnings = self.warnings.iter().cloned();
+        (!self.warnings.is_empty()).then(|| StatusMessage::error(list_with_commas(warnings, 1, 0)))
     }
 
     /// Creates the script for a lesson, which ends by offering the next lesson.
@@ -293,8 +174,7 @@ impl Script {
         if k <= TOUR_STOPPED_NODES
             && let Some(slide) = Arc::make_mut(&mut tour.cues).iter_mut().rfind(|cue| cue.is_slide())
         {
-            *slide = Cue::new(CueKind::Slide);
-            slide.add_comment(VALUE_AT_RISK_CAPTION);
+            *slide = Cue::slide(VALUE_AT_RISK_CAPTION);
         }
         Self { origin: ScriptOrigin::Tour, next_lesson: lessons::names().first().copied(), ..tour }
     }
@@ -387,7 +267,7 @@ impl Script {
         let steps = 1 + lookup_steps + usize::from(is_storing);
 
         // A long lookup must not advance the progress bar into the next cue.
-        let max_steps = self.cues[active_query.cue_index].estimated_key_presses() - 1;
+        let max_steps = estimated_key_presses(&self.cues[active_query.cue_index]) - 1;
         let guesses = self.cue_index - active_query.cue_index;
         steps.min(max_steps) + guesses
     }
@@ -634,29 +514,6 @@ impl Script {
     }
 }
 
-impl CueKind {
-    /// Classifies a script line. Returns `None` for lines that the UI skips, since the user sets the pace and sees the
-    /// results.
-    fn from_line(line: &str) -> Option<Self> {
-        match parse(line, &|_| NameMatch::None) {
-            Ok(Command::Session(SessionCommand::Guess { peers })) if peers.is_empty() => Some(Self::Guess),
-            Ok(Command::Session(SessionCommand::Quiz { variable, text })) => Some(Self::Quiz(variable, text)),
-            Ok(Command::Session(SessionCommand::Wait { duration })) => {
-                if duration <= MAX_WAIT {
-                    Some(Self::Wait(duration))
-                } else {
-                    None
-                }
-            }
-            Ok(
-                Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume)
-                | Command::Session(SessionCommand::Expect(_) | SessionCommand::Guess { .. } | SessionCommand::Quit),
-            ) => None,
-            _ => Some(Self::Command),
-        }
-    }
-}
-
 impl ScriptQuery {
     /// Returns the query once it has started.
     pub(super) fn query<'a>(&self, state: &'a State) -> Option<&'a Query> {
@@ -682,5 +539,11 @@ impl ScriptQuery {
 }
 
 fn total_key_presses(cues: &[Cue]) -> usize {
-    cues.iter().map(Cue::estimated_key_presses).sum()
+    cues.iter().map(estimated_key_presses).sum()
+}
+
+/// Estimates how many key presses it takes to get past a cue.
+fn estimated_key_presses(cue: &Cue) -> usize {
+    let is_query = matches!(cue.command(), Some(Command::Node(command)) if command.is_query());
+    if is_query && !cue.skips_steps { PRESSES_PER_STEPPED_QUERY } else { 1 }
 }

@@ -27,7 +27,9 @@ use super::{
     },
 };
 use crate::ui::{ClickTarget, Page};
-use kadscope_engine::{dht::name::display_key, event::CopyKind, format::format_exact_duration};
+use kadscope_engine::{
+    command::SessionCommand, dht::name::display_key, event::CopyKind, format::format_exact_duration,
+};
 
 /// A key in a title is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 60;
@@ -52,9 +54,9 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         Page::Peer(peer) => peer::write(&mut writer, scene, *peer),
         Page::Mdns => mdns::write(&mut writer, scene),
         Page::Record(id) => record::write(&mut writer, scene, *id),
-        Page::RoutingChanges(period) => changes::write(&mut writer, scene, *period),
+        Page::RoutingChanges(filter) => changes::write(&mut writer, scene, *filter),
         Page::Copies { key, kind } => copies::write(&mut writer, scene, key, *kind),
-        Page::Region(lines) => write_preformatted(&mut writer, lines),
+        Page::Report { text, .. } => write_preformatted(&mut writer, text),
         Page::Census => census::write(&mut writer, scene),
         Page::RoutingTable(peer) => remote_table::write(&mut writer, scene, peer),
         Page::Notices => log::write(&mut writer, scene),
@@ -79,10 +81,12 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
             let subject = if *kind == CopyKind::Value { "Copies of" } else { "Provider records for" };
             format!("{subject} {}", text::escape_truncated(&display_key(key), MAX_KEY_WIDTH))
         }
-        Page::Census | Page::Region(_) => "Census".to_owned(),
-        Page::RoutingChanges(None) => "Routing table changes".to_owned(),
-        Page::RoutingChanges(Some(period)) => {
-            format!("Routing table changes, last {}", format_exact_duration(*period))
+        Page::Census | Page::Report { command: SessionCommand::Census { .. }, .. } => "Census".to_owned(),
+        Page::Report { command, .. } => text::escape(&command.to_string()).into_owned(),
+        Page::RoutingChanges(filter) => {
+            let peer = filter.peer.map(|peer| format!(" of {}", names::short(scene, &peer)));
+            let period = filter.period.map(|period| format!(", last {}", format_exact_duration(period)));
+            format!("Routing table changes{}{}", peer.unwrap_or_default(), period.unwrap_or_default())
         }
         Page::RoutingTable(peer) => format!("Routing table of {}", names::full(scene, peer)),
         Page::Notice(_) => "Notice".to_owned(),
@@ -100,8 +104,8 @@ fn title_with_key(scene: &Scene, key: &str, title: &str) -> Vec<Part> {
 }
 
 /// Writes lines with their own alignment. Only those that are too long are wrapped.
-fn write_preformatted(writer: &mut PageWriter, lines: &[String]) {
-    for line in lines {
+fn write_preformatted(writer: &mut PageWriter, text: &str) {
+    for line in text.lines() {
         if text::width(line) <= writer.width {
             writer.line(Line::from(text::escape(line).into_owned()));
         } else {

@@ -11,6 +11,7 @@ mod diagnostics;
 mod dnsaddr;
 mod firewall;
 mod ipfs;
+mod ipv6_only;
 mod kv_store_peer;
 mod kv_store_session;
 mod laptop;

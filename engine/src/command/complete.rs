@@ -272,6 +272,8 @@ impl CandidateKind {
                 "--providers" => "check which of them know a provider",
                 "--every" => "repeat the check at this interval, until `copies off`",
                 "--region" => "also send to nearby peers to resist sybils (must precede KEY)",
+                "--file" => "store the bytes of a file: put --file PATH KEY",
+                "--output" => "write the value to a file, or to - in scripts: get --output PATH KEY",
                 "--disjoint-paths" => "restart the node with disjoint lookup paths",
                 "--tables" => "also read each peer's routing table",
                 "--parallel" => "peers to query at a time [default: 128]",

@@ -3,8 +3,8 @@
 use std::{fmt, path::Path, time::Duration};
 
 use super::{
-    Command, DialTarget, DirectQuery, Expectation, JumpTarget, NodeCommand, ScreenFormat, ScriptCommand,
-    SessionCommand, words::starts_with_quote,
+    ChangeFilter, Command, Destination, DialTarget, DirectQuery, Expectation, JumpTarget, NodeCommand, ScreenFormat,
+    ScriptCommand, SessionCommand, words::starts_with_quote,
 };
 use crate::{
     dht::{
@@ -28,14 +28,14 @@ impl fmt::Display for Command {
 impl fmt::Display for NodeCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Get { key } => write!(f, "get {}", format_key(key)),
+            Self::Get { key } => write!(f, "get {}", format_key_avoiding_options(key)),
             Self::Put { key, value, in_region } => {
                 let option = if *in_region { "--region " } else { "" };
-                write!(f, "put {option}{} {}", format_key_avoiding_region(key), format_value(value))
+                write!(f, "put {option}{} {}", format_key_avoiding_options(key), format_value(value))
             }
             Self::Provide { key, in_region } => {
                 let option = if *in_region { "--region " } else { "" };
-                write!(f, "provide {option}{}", format_key_avoiding_region(key))
+                write!(f, "provide {option}{}", format_key_avoiding_options(key))
             }
             Self::Providers { key } => write!(f, "providers {}", format_key(key)),
             Self::Closest { key } => write!(f, "closest {}", format_lookup_target(key)),
@@ -89,6 +89,13 @@ impl fmt::Display for SessionCommand {
             Self::Expect(Expectation::Text(text)) => write!(f, "expect {}", quote(text)),
             Self::Expect(Expectation::Outcome(code)) => write!(f, "expect {}", code.word()),
             Self::Expect(Expectation::NotOutcome(code)) => write!(f, "expect not {}", code.word()),
+            Self::PutFile { file, key, in_region } => {
+                let option = if *in_region { "--region " } else { "" };
+                write!(f, "put {option}--file {} {}", format_path(file), format_key_avoiding_options(key))
+            }
+            Self::GetToFile { destination, key } => {
+                write!(f, "get --output {destination} {}", format_key_avoiding_options(key))
+            }
             Self::Record { file: None, .. } => f.write_str("record off"),
             Self::Record { file: Some(file), last } => {
                 write!(f, "record {}{}", format_path(file), format_duration_option("--last", *last))
@@ -142,8 +149,8 @@ impl fmt::Display for SessionCommand {
             Self::Log => f.write_str("log"),
             Self::Network => f.write_str("network"),
             Self::Requests => f.write_str("requests"),
-            Self::Changes { last: None } => f.write_str("changes"),
-            Self::Changes { last: Some(last) } => write!(f, "changes {}", format_duration(*last)),
+            Self::Changes(filter) => write!(f, "changes{filter}"),
+            Self::Id => f.write_str("id"),
             Self::Census { key: None } => f.write_str("census"),
             Self::Census { key: Some(key) } => write!(f, "census {}", format_lookup_target(key)),
             Self::Clear => f.write_str("clear"),
@@ -151,6 +158,26 @@ impl fmt::Display for SessionCommand {
             Self::Help { topic: Some(topic) } => write!(f, "help {topic}"),
             Self::Quit => f.write_str("quit"),
         }
+    }
+}
+
+impl fmt::Display for Destination {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::File(path) if path.as_os_str() == "-" => f.write_str(&quote("-")),
+            Self::File(path) => f.write_str(&format_path(path)),
+            Self::Stdout => f.write_str("-"),
+        }
+    }
+}
+
+/// Formats the arguments of `changes`, each with a leading space.
+impl fmt::Display for ChangeFilter {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(period) = self.period {
+            write!(f, " {}", format_duration(period))?;
+        }
+        self.peer.map_or(Ok(()), |peer| write!(f, " {peer}"))
     }
 }
 
@@ -184,9 +211,10 @@ pub(super) fn format_lookup_target(key: &Key) -> String {
     }
 }
 
-/// Formats a key so that it cannot be mistaken for the option `--region`.
-fn format_key_avoiding_region(key: &Key) -> String {
-    if key.bytes() == b"--region" { quote("--region") } else { format_key(key) }
+/// Formats a key so that it cannot be mistaken for an option of `put`, `provide` or `get`.
+fn format_key_avoiding_options(key: &Key) -> String {
+    let is_option = ["--region", "--file", "--output"].iter().any(|option| key.bytes() == option.as_bytes());
+    if is_option { quote(&key.to_string()) } else { format_key(key) }
 }
 
 /// Formats a key for a command that also accepts the keyword `off`.

@@ -6,13 +6,14 @@ use super::{
     Command,
     error::ParseError,
     interpretation::{Interpretation, NameMatch},
+    kubo::explain_kubo_command,
     pasted,
-    spec::{self, arguments::ArgumentReader},
+    spec::{CommandSpec, arguments::ArgumentReader},
     table,
     words::Words,
 };
 use crate::{
-    command::{CommandSpec, pasted::command_words},
+    dht::{Key, name::Name},
     format::sanitize_input,
 };
 
@@ -49,7 +50,10 @@ fn parse_strict(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Com
         return Err(ParseError::new(line.len()..line.len(), "type a command, or `help` for a list"));
     };
     let Some(spec) = table::find(name.raw) else {
-        return Err(table::unknown_command(name.raw, name.span));
+        return Err(match explain_kubo_command(pasted::command_words(line).map(|word| word.raw)) {
+            Some(message) => ParseError::new(name.span, message),
+            None => table::unknown_command(name.raw, name.span),
+        });
     };
 
     let mut arguments = ArgumentReader::new(line, words, spec, find_peer);
@@ -92,13 +96,16 @@ pub(super) fn find_second_command(line: &str) -> Option<Range<usize>> {
 /// Returns a warning if the unquoted value or text of a line contains something that was probably not meant to be part
 /// of it: a comment, a second command or a misplaced option.
 pub fn free_text_warning(line: &str) -> Option<String> {
-    let mut words = command_words(line);
+    let mut words = pasted::command_words(line);
     let spec = table::find(words.next()?.raw)?;
 
     let is_free_text = |argument: &str| argument == "VALUE" || argument.starts_with("TEXT");
-    let mut leading_words = spec.arguments.split_whitespace().position(is_free_text)?;
+    let leading_words = spec.arguments.split_whitespace().position(is_free_text)?;
     if words.peek().is_some_and(|word| word.raw == "--region") {
-        leading_words += 1;
+        words.next();
+    }
+    if spec.name == "put" && words.peek().is_some_and(|word| word.raw == "--file") {
+        return None;
     }
     for _ in 0..leading_words {
         words.next();
@@ -129,14 +136,24 @@ impl CommandSpec {
     }
 }
 
+/// Returns the key of a line together with its CID, if it was typed as one.
+pub fn typed_cid(line: &str) -> Option<(Key, String)> {
+    let Interpretation::Name(name) = interpret(line, &|_| NameMatch::None)? else { return None };
+    match &name {
+        Name::Content(cid) => Some((name.key(), cid.to_string())),
+        Name::ContentOrPeer(hash) => Some((name.key(), hash.to_base58())),
+        Name::Peer(_) | Name::Record(..) => None,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::dht::PeerId;
     use crate::{
         command::{
-            DemoCommand, DialTarget, Expectation, KeySelector, ModeChoice, NodeCommand, NodeSelector, PlainKey,
-            SessionCommand, parse_node_index,
+            ChangeFilter, DemoCommand, Destination, DialTarget, Expectation, KeySelector, ModeChoice, NodeCommand,
+            NodeSelector, PlainKey, SessionCommand, parse_node_index,
         },
         dht::Key,
         event::{NodeIndex, Quorum, verdict::OutcomeCode},
@@ -204,6 +221,51 @@ mod tests {
             ("quorum 3", NodeCommand::Quorum(Quorum::N(3.try_into().expect("not 0")))),
         ] {
             assert_eq!(parse(line, &find_peer), Ok(Command::Node(expected)), "{line}");
+        }
+    }
+
+    #[test]
+    fn file_options_precede_the_key() {
+        let key = Key::new("k");
+        let put_file = |in_region| SessionCommand::PutFile { file: "a b".into(), key: key.clone(), in_region };
+        let get_to = |destination| SessionCommand::GetToFile { destination, key: key.clone() };
+        for (line, expected) in [
+            ("put --file 'a b' k", put_file(false)),
+            ("put --region --file 'a b' k", put_file(true)),
+            ("put --file 'a b' --region k", put_file(true)),
+            ("get --output out k", get_to(Destination::File("out".into()))),
+            ("get k --output -", get_to(Destination::Stdout)),
+            ("get --output '-' k", get_to(Destination::File("-".into()))),
+        ] {
+            let command = Command::Session(expected);
+            assert_eq!(parse(line, &find_peer), Ok(command.clone()), "{line}");
+            assert_eq!(parse(&command.to_string(), &find_peer), Ok(command), "{line}");
+        }
+        assert_equivalent("put k --file x", "put k '--file x'");
+    }
+
+    #[test]
+    fn changes_takes_a_duration_and_a_peer() {
+        let minutes = Some(std::time::Duration::from_secs(600));
+        let any_word_is_a_peer = |_: &str| NameMatch::One(peer());
+        for (line, period, peer) in [
+            ("changes 10min", minutes, None),
+            ("changes nXTN", None, Some(peer())),
+            ("changes 10m nXTN", minutes, Some(peer())),
+        ] {
+            let expected = Command::Session(SessionCommand::Changes(ChangeFilter { period, peer }));
+            assert_eq!(parse(line, &any_word_is_a_peer), Ok(expected.clone()), "{line}");
+            assert_eq!(parse(&expected.to_string(), &find_peer), Ok(expected), "{line}");
+        }
+    }
+
+    #[test]
+    fn host_and_port_are_shown_as_a_multiaddr() {
+        for (line, address) in
+            [("dial 10.0.0.1:4001", "/ip4/10.0.0.1/tcp/4001"), ("ping [fd00::6]:4001", "/ip6/fd00::6/tcp/4001")]
+        {
+            let message = parse(line, &find_peer).expect_err(line).message;
+            assert!(message.ends_with(&format!("use {address}")), "{message}");
         }
     }
 

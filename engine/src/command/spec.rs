@@ -37,10 +37,15 @@ impl CommandSpec {
 
     /// Returns the options of the command, including their leading `--`.
     pub fn options(&self) -> impl Iterator<Item = &'static str> {
-        // `--region` is left out of the syntax of `put` and `provide`, which every newcomer reads.
-        let hidden_option = if matches!(self.name, "put" | "provide") { Some("--region") } else { None };
+        // These are left out of the syntax, which every newcomer reads.
+        let hidden_options: &[&str] = match self.name {
+            "put" => &["--file", "--region"],
+            "provide" => &["--region"],
+            "get" => &["--output"],
+            _ => &[],
+        };
         let words = self.arguments.split(['[', ']', ' ', '|', '(', ')']);
-        words.filter(|word| word.starts_with("--")).chain(hidden_option)
+        words.filter(|word| word.starts_with("--")).chain(hidden_options.iter().copied())
     }
 
     /// Returns the name of the command and all of its aliases.

@@ -23,7 +23,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         arguments: "KEY",
         example: "get greeting",
         about: "fetch the value of a key",
-        parse: |args| Ok(Node(NodeCommand::Get { key: args.record_key()? })),
+        parse: parse_get,
     },
     CommandSpec {
         name: "put",
@@ -31,10 +31,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         arguments: "KEY VALUE",
         example: "put greeting hello world",
         about: "store a value on the closest peers",
-        parse: |args| {
-            let in_region = args.eat_exact_flag("--region");
-            Ok(Node(NodeCommand::Put { key: args.record_key()?, value: args.value()?, in_region }))
-        },
+        parse: parse_put,
     },
     CommandSpec {
         name: "provide",
@@ -73,7 +70,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         aliases: &["connect"],
         arguments: "MULTIADDR|PEER",
         example: "dial /ip4/127.0.0.1/tcp/4001",
-        about: "connect to an address or a known peer",
+        about: "connect to an address or a peer",
         parse: |args| Ok(Node(NodeCommand::Dial(args.dial_target()?))),
     },
     CommandSpec {
@@ -375,6 +372,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         about: "show the records stored on this node, or on NODE",
         parse: |args| Ok(Session(SessionCommand::Records { node: args.optional_peer()? })),
     },
+    CommandSpec::simple("id", "show this node's peer ID and addresses", |_| Ok(Session(SessionCommand::Id))),
     CommandSpec::simple("peers", "show the peers that this node knows", |_| Ok(Session(SessionCommand::Peers))),
     CommandSpec::simple("buckets", "show this node's routing table, bucket by bucket", |_| {
         Ok(Session(SessionCommand::Buckets))
@@ -392,10 +390,10 @@ pub const COMMANDS: &[CommandSpec] = &[
     CommandSpec {
         name: "changes",
         aliases: &[],
-        arguments: "[DUR]",
+        arguments: "[DUR] [PEER]",
         example: "changes 5m",
         about: "show routing table changes and their causes",
-        parse: |args| Ok(Session(SessionCommand::Changes { last: args.optional_duration()? })),
+        parse: |args| Ok(Session(SessionCommand::Changes(args.change_filter()?))),
     },
     CommandSpec {
         name: "census",
@@ -441,6 +439,28 @@ pub const COMMANDS: &[CommandSpec] = &[
         ..CommandSpec::simple("quit", "quit immediately", |_| Ok(Session(SessionCommand::Quit)))
     },
 ];
+
+fn parse_get(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
+    let leading = args.output_option()?;
+    let key = args.record_key()?;
+    let destination = if leading.is_some() { leading } else { args.output_option()? };
+    Ok(match destination {
+        Some(destination) => Session(SessionCommand::GetToFile { destination, key }),
+        None => Node(NodeCommand::Get { key }),
+    })
+}
+
+/// The options must precede the key, because everything after it is the value.
+fn parse_put(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
+    let in_region = args.eat_exact_flag("--region");
+    if !args.eat_exact_flag("--file") {
+        return Ok(Node(NodeCommand::Put { key: args.record_key()?, value: args.value()?, in_region }));
+    }
+
+    let file = args.file()?;
+    let in_region = in_region || args.eat_exact_flag("--region");
+    Ok(Session(SessionCommand::PutFile { file, key: args.record_key()?, in_region }))
+}
 
 fn parse_screen(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
     let file = args.file()?;
@@ -520,9 +540,6 @@ fn commands_for_option_keys(text: &str) -> Option<Vec<&'static str>> {
     text.chars().map(|c| MAC_OPTION_KEYS.iter().find(|(key, _)| *key == c).map(|(_, command)| *command)).collect()
 }
 
-#[cfg(test)]
-mod tests;
-
 /// Parses the optional topic of `help`: a command, or a glossary term of one or more words.
 fn help_topic(args: &mut ArgumentReader<'_>) -> Result<Option<String>, ParseError> {
     let Some(first) = args.words.next() else { return Ok(None) };
@@ -549,3 +566,6 @@ fn help_topic(args: &mut ArgumentReader<'_>) -> Result<Option<String>, ParseErro
 fn is_function_key(topic: &str) -> bool {
     matches!(topic.as_bytes(), [b'f' | b'F', b'2'..=b'8'])
 }
+
+#[cfg(test)]
+mod tests;

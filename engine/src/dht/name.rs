@@ -10,7 +10,7 @@
 //!
 //! The formats are defined by the multiformats (CID, multibase, multihash), libp2p peer ID and IPNS specifications.
 
-use std::{borrow::Cow, fmt, iter, str::FromStr as _};
+use std::{borrow::Cow, fmt, iter, net::SocketAddr, str::FromStr as _};
 
 use cid::{CidGeneric, Version, multibase::Base, multihash::Multihash};
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
@@ -265,6 +265,12 @@ pub fn parse_typed_address(word: &str) -> Option<Multiaddr> {
     }
     let parsed = word.parse().ok().or_else(|| parse_address_with_cid_peer(word))?;
     if parsed.is_empty() { None } else { Some(parsed) }
+}
+
+/// Returns the multiaddr for an IP address and a port, such as `10.0.0.1:4001` or `[fd00::6]:4001`.
+pub fn suggest_multiaddr(word: &str) -> Option<Multiaddr> {
+    let address: SocketAddr = word.parse().ok()?;
+    Some(Multiaddr::from(address.ip()).with(Protocol::Tcp(address.port())))
 }
 
 /// Returns the corrected form of an address that has a DNS name after `/ip4/` or `/ip6/`.

@@ -17,7 +17,7 @@ use super::{
     Key,
     name::{Namespace, split_record_key},
 };
-use crate::format::{preview_value, preview_value_with_limit};
+use crate::format::{format_value, preview_value, preview_value_with_limit};
 
 /// The bytes that are prepended to a record's data before it is signed.
 const SIGNATURE_PREFIX: &[u8] = b"ipns-signature:";
@@ -154,6 +154,13 @@ impl fmt::Display for SignedValue {
             (Namespace::Pk, false) => ", belongs to another peer",
         })
     }
+}
+
+/// Returns the whole value if [`describe_record_value`] shows only its beginning.
+pub fn format_if_shortened(key: &Key, value: &[u8]) -> Option<String> {
+    let is_described = SignedValue::decode(key, value).is_some_and(|signed| signed.content.is_some());
+    let whole = format_value(value);
+    (!is_described && !preview_value(value).starts_with(&whole)).then_some(whole)
 }
 
 /// Describes the contents of an IPNS or public key record. Any other value is formatted as text or hex.

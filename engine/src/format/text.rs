@@ -1,9 +1,7 @@
 //! Formatting of untrusted values and error messages for display.
 
-use kadscope_tap::{
-    Failure, PeerId, hex, is_unsafe_char, plain_error_message, sanitize_message, short_id, truncate_chars,
-};
-use std::{borrow::Cow, fmt::Write as _, io};
+use kadscope_tap::{Failure, hex, is_unsafe_char, plain_error_message, sanitize_message, truncate_chars};
+use std::{borrow::Cow, io};
 
 /// The number of characters of a value that a message shows.
 const MAX_VALUE_CHARS: usize = 60;
@@ -51,20 +49,24 @@ pub fn value_as_text(value: &[u8]) -> Option<String> {
     Some(escape_unsafe_chars(text))
 }
 
-/// Formats a value as text if possible, and as hex otherwise. A long value is truncated and followed by its size.
+/// Formats a whole value as escaped text if possible, and as hex otherwise.
+pub fn format_value(value: &[u8]) -> String {
+    match value_as_text(value) {
+        // Without quotes, this text would be mistaken for hex.
+        Some(text) if text.starts_with("0x") => format!("\"{text}\""),
+        Some(text) => text,
+        None => hex(value),
+    }
+}
+
+/// Formats a value for a message. A long value is truncated and followed by its size.
 pub fn preview_value(value: &[u8]) -> String {
     preview_value_with_limit(value, MAX_VALUE_CHARS)
 }
 
 /// Formats a value as text or hex. A value longer than `max_chars` is truncated and followed by its size.
 pub fn preview_value_with_limit(value: &[u8], max_chars: usize) -> String {
-    let formatted = match value_as_text(value) {
-        // Without quotes, this text would be mistaken for hex.
-        Some(text) if text.starts_with("0x") => format!("\"{text}\""),
-        Some(text) => text,
-        None => hex(value.get(..max_chars).unwrap_or(value)),
-    };
-    let truncated = truncate_chars(&formatted, max_chars);
+    let truncated = truncate_chars(&format_value(value), max_chars);
     if truncated.ends_with('…') { format!("{truncated} ({} bytes)", value.len()) } else { truncated }
 }
 

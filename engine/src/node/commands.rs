@@ -5,7 +5,7 @@ use libp2p::kad::{RoutingUpdate, store::RecordStore as _};
 use super::{
     Node, SubmittedCommand, behaviour,
     message_size::{self, MAX_MESSAGE_SIZE},
-    queries::{self, RecordScope, key_too_long_answer, write_error_answer},
+    queries::{self, PeerSearch, RecordScope, key_too_long_answer, write_error_answer},
     store::record_key,
 };
 use crate::{
@@ -18,9 +18,23 @@ impl Node {
     /// Executes a command. Commands that start a query, probe, dial or step finish asynchronously.
     pub(super) fn run_command(&mut self, submitted: SubmittedCommand) {
         let SubmittedCommand { command_id, line, command } = submitted;
-        let ctx = &mut self.ctx;
-        ctx.emit(Event::Command { command_id, line });
+        self.ctx.emit(Event::Command { command_id, line });
 
+        match PeerSearch::for_command(command_id, &command).filter(|search| self.needs_lookup(search.peer())) {
+            Some(search) => self.queries.start_peer_search(&mut self.ctx, search),
+            None => self.dispatch(command_id, command),
+        }
+    }
+
+    /// Returns whether only a lookup can tell how to reach a peer.
+    fn needs_lookup(&mut self, peer: PeerId) -> bool {
+        peer != self.ctx.local_peer_id
+            && !self.ctx.swarm.is_connected(&peer)
+            && self.peers.addresses(&mut self.ctx, peer).is_empty()
+    }
+
+    pub(super) fn dispatch(&mut self, command_id: CommandId, command: NodeCommand) {
+        let ctx = &mut self.ctx;
         match command {
             NodeCommand::Get { key }
             | NodeCommand::Provide { key, .. }

@@ -31,7 +31,7 @@ use crate::{
 };
 use crawl::RunningCrawl;
 use lending::{LoanRequest, Loans};
-use requester::failure_report;
+pub(super) use requester::failure_report;
 
 /// The maximum number of concurrent direct queries.
 const MAX_DIRECT_QUERIES: usize = 32;

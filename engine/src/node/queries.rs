@@ -4,6 +4,7 @@ mod commands;
 mod copies;
 mod ipns;
 mod network_size;
+mod peer_search;
 mod region;
 mod republish;
 mod running_commands;
@@ -15,6 +16,7 @@ mod tests;
 mod unsent;
 
 pub(super) use commands::{key_too_long_answer, write_error_answer};
+pub(super) use peer_search::PeerSearch;
 pub(super) use region::RecordScope;
 pub(super) use steps::pause;
 
@@ -59,6 +61,8 @@ pub(super) struct Queries {
     ids: QueryIds,
     commands: RunningCommands,
     follow_ups: HashMap<kad::QueryId, FollowUp>,
+    /// The lookups that a `dial` or a direct query is waiting for.
+    peer_searches: HashMap<kad::QueryId, PeerSearch>,
     unreported: Vec<UnreportedQuery>,
     /// The running commands with `--region`, keyed by their initial query.
     regions: HashMap<kad::QueryId, RegionJob>,
@@ -137,6 +141,7 @@ impl Queries {
             ids: QueryIds::new(config.query_counter.clone()),
             commands: RunningCommands::default(),
             follow_ups: HashMap::new(),
+            peer_searches: HashMap::new(),
             unreported: Vec::new(),
             regions: HashMap::new(),
             size_estimator,
@@ -191,7 +196,9 @@ impl Queries {
     /// been reported yet, and now never will be.
     pub(super) fn abandon_commands(&mut self, ctx: &mut Context) -> Vec<CommandId> {
         self.commands.cancel_steps(ctx);
-        self.commands.take_unstarted()
+        let mut unfinished = self.commands.take_unstarted();
+        unfinished.extend(self.peer_searches.drain().map(|(_, search)| search.command_id));
+        unfinished
     }
 
     /// Reports the queries that have finished while no observer was attached.
@@ -336,6 +343,7 @@ impl Queries {
 
         self.update_republish_queue(ctx, id, result.as_ref(), answered);
         self.finish_publication(ctx, id);
+        self.finish_peer_search(ctx, id);
         self.on_initial_query_finished(ctx, id, observed_query);
 
         let found = result.as_ref().map(closest_peers).unwrap_or_default();

@@ -138,13 +138,18 @@ impl Node {
             ctx.report_statistic(|| Statistic::RequestReceived);
             self.peers.on_inbound_request(ctx, &rpc);
         }
+        let mut finished_search = None;
         if let Some(id) = id {
             self.queries.on_query_rpc(ctx, &self.peers, id, &rpc);
+            finished_search = self.queries.on_peer_search_rpc(ctx, id, &rpc);
         }
 
         // A query that started without an observer has no ID, and its requests are not reported.
         if id.is_none() || rpc.query.is_some() {
             ctx.emit(NodeEvent::Rpc(rpc));
+        }
+        if let Some(search) = finished_search {
+            self.dispatch(search.command_id, search.command);
         }
     }
 }

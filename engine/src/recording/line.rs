@@ -29,14 +29,14 @@ pub use kadscope_tap::VERSION;
 
 use std::time::Duration;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::{
     dht::{
-        Key, Kind, PeerId,
+        Key, Kind, PeerId, QueryId,
         field::{self, is_default, millis},
     },
-    event::{CommandId, verdict::OutcomeCode},
+    event::{CommandId, CommandReply, verdict::OutcomeCode},
 };
 
 /// The data that the state derives from an event when it applies it.
@@ -55,6 +55,21 @@ pub enum Derived {
         /// The result of the command, as a sentence.
         verdict: String,
     },
+}
+
+/// The fields of a `command_finished` line.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct CommandResult {
+    #[serde(rename = "n")]
+    pub command_id: CommandId,
+    #[serde(flatten)]
+    pub answer: CommandReply,
+    /// The query that the command ran, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub query: Option<QueryId>,
+    /// The last step that the command took, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub step: Option<u64>,
 }
 
 /// A summary of a finished query, for programs that read the lines.

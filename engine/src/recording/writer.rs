@@ -20,7 +20,7 @@ use std::{
 
 use super::{
     error::WriteError,
-    line::{Derived, Encoder},
+    line::{CommandResult, Derived, Encoder},
     recorded_file::{FileStatus, RecordingFile},
 };
 use crate::{
@@ -43,7 +43,6 @@ const JOIN_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// An item in the queue of the writer.
 #[derive(Clone, PartialEq, Debug)]
-#[expect(clippy::large_enum_variant, reason = "nearly all entries are events")]
 pub enum RecordingEntry {
     /// An event of the node `peer`.
     Event {
@@ -53,8 +52,8 @@ pub enum RecordingEntry {
         /// The data that the state derived from the event.
         derived: Derived,
     },
-    /// A line that is written verbatim.
-    Text(String),
+    /// The result of a command, as another process has derived it from the previous event.
+    Result(CommandResult),
     /// The start of a new file. It is ignored unless the current file was moved, was truncated or is full.
     Snapshot(Preamble),
 }
@@ -206,9 +205,8 @@ impl EntryEncoder {
     fn push(&mut self, entry: RecordingEntry) {
         match entry {
             RecordingEntry::Event { peer, at, event, derived } => self.push_event(peer, at, event, &derived),
-            RecordingEntry::Text(text) => {
-                self.buffer.extend_from_slice(text.as_bytes());
-                self.buffer.push(b'\n');
+            RecordingEntry::Result(result) => {
+                self.buffer.extend_from_slice(self.encoder.encode_result(self.last_event_time, &result));
                 self.buffered_lines += 1;
             }
             // The writer handles snapshots itself, and they are never nested.

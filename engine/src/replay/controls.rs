@@ -58,13 +58,13 @@ impl ReplayControls {
     ///
     /// # Errors
     /// Returns a message that explains why the command was refused.
-    pub fn submit(&self, command: &Command) -> Result<(), String> {
+    pub fn submit(&self, line: String, command: &Command) -> Result<(), String> {
         if let Command::Session(command) = command {
             return Err(unavailable_message(command));
         }
         let remote = self.remote().ok_or(UNAVAILABLE_IN_REPLAY_MESSAGE)?;
         self.control_player(PlayerCommand::End);
-        remote.send(command)
+        remote.send(line, command)
     }
 
     /// Runs a command that writes a file, and returns its result.

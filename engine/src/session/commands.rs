@@ -32,6 +32,16 @@ pub struct CommandSender {
 pub enum CommandTarget {
     Node(mpsc::Sender<node::NodeMessage>),
     Demo(mpsc::Sender<demo::DemoOrder>),
+    /// A node in another process, which parses the line itself.
+    Remote(mpsc::Sender<RemoteCommand>),
+}
+
+/// A command for a node in another process.
+#[derive(Clone, Debug)]
+pub struct RemoteCommand {
+    pub(super) command_id: CommandId,
+    pub(crate) line: String,
+    pub(super) command: Command,
 }
 
 impl CommandSender {
@@ -44,6 +54,7 @@ impl CommandSender {
         match &self.inbox {
             CommandTarget::Node(inbox) => inbox.closed().await,
             CommandTarget::Demo(inbox) => inbox.closed().await,
+            CommandTarget::Remote(inbox) => inbox.closed().await,
         }
     }
 
@@ -120,6 +131,7 @@ impl CommandSender {
             }
             (CommandTarget::Node(_), Command::Demo(_)) => return Err(NEEDS_DEMO_MESSAGE.to_owned()),
             (_, Command::Session(command)) => return Err(unavailable_message(&command)),
+            (CommandTarget::Remote(inbox), command) => defer_send(inbox, RemoteCommand { command_id, line, command }),
         };
 
         let blocked_by = self
@@ -154,5 +166,14 @@ pub struct CommandReceipt {
 }
 
 pub(crate) fn unavailable_message(command: &SessionCommand) -> String {
-    format!("{command}: not available here")
+    let reason = match command {
+        SessionCommand::PutFile { .. } | SessionCommand::GetToFile { .. } => {
+            "; a node never reads or writes files for a viewer. Use `kadscope attach -c`"
+        }
+        SessionCommand::Theme { .. } | SessionCommand::Mouse { .. } | SessionCommand::Clear => {
+            "; this command needs the explorer's screen"
+        }
+        _ => "",
+    };
+    format!("{command}: not available here{reason}")
 }

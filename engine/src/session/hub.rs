@@ -31,7 +31,10 @@ use crate::{
     dht::{NodeEvent, PeerId, SessionInfo, Timestamp},
     event::{CommandId, CommandReply, Event, NodeIndex, StartedNodes, Warning},
     node::CommandSignal,
-    recording::{Preamble, RecordingEntry, RecordingOutput, RecordingWriter, WriteError, line::Derived},
+    recording::{
+        Preamble, RecordingEntry, RecordingOutput, RecordingWriter, WriteError,
+        line::{CommandResult, Derived},
+    },
     state::{
         DemoNetwork, State,
         demo::{DemoNode, LifecycleState},
@@ -166,7 +169,7 @@ impl Hub {
         self.subscribers().tracker.subscribe_warnings()
     }
 
-    /// Writes all future events to `output` as JSON Lines.
+    /// Writes a snapshot of the current state, if there is one, and all future events to `output` as JSON Lines.
     ///
     /// # Errors
     /// Returns an error if the writer thread cannot be spawned. Later errors are passed to `on_error`.
@@ -175,8 +178,9 @@ impl Hub {
         output: impl io::Write + Send + 'static,
         on_error: impl Fn(WriteError) + Send + 'static,
     ) -> io::Result<()> {
-        let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(output)), Preamble::default(), on_error)?;
-        self.subscribers().json_output = Some(writer);
+        let (mut subscribers, beginning) = self.lock_with_beginning(None);
+        let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(output)), beginning, on_error)?;
+        subscribers.json_output = Some(writer);
         Ok(())
     }
 
@@ -203,12 +207,16 @@ impl Hub {
         Ok(())
     }
 
+    /// Reports what was cut short because the node has stopped, and then [closes](Self::close) the outputs.
+    pub fn finish(&self, timeout: Duration) -> ShutdownReport {
+        self.finish_crawl();
+        self.close(timeout)
+    }
+
     /// Closes the JSON output and the recording after the same event, and waits until both are written.
     ///
     /// Gives up on the JSON output if it makes no progress for `timeout`.
-    pub fn finish(&self, timeout: Duration) -> ShutdownReport {
-        self.finish_crawl();
-
+    pub fn close(&self, timeout: Duration) -> ShutdownReport {
         // Nodes may still emit events, so both writers must be removed under one lock.
         let mut subscribers = self.subscribers();
         let json_output = subscribers.json_output.take();
@@ -306,10 +314,14 @@ impl Hub {
 
     /// Applies an event to the state of its node, and forwards it to all subscribers.
     pub(super) fn deliver(&self, peer: PeerId, state: &watch::Sender<Arc<State>>, mut event: Event) {
-        let now = self.now();
         if let Event::Node(NodeEvent::Session(session)) = &mut event {
             *session = self.with_start_time(session);
         }
+        self.deliver_at(peer, state, event, self.now());
+    }
+
+    /// Like [`Self::deliver`], but for an event that already has its time.
+    pub(super) fn deliver_at(&self, peer: PeerId, state: &watch::Sender<Arc<State>>, event: Event, now: Timestamp) {
         if let Event::NodeStopped { peer, .. } = &event {
             self.0.stopped_nodes.lock().insert(*peer);
         }
@@ -330,6 +342,16 @@ impl Hub {
             subscribers.publish(peer, state, event, now);
             changed
         });
+    }
+
+    /// Forwards a result that a node in another process has derived from its last query or step.
+    pub(super) fn deliver_result(&self, state: &State, result: &CommandResult, step_recipients: &[PeerId]) {
+        let mut subscribers = self.subscribers();
+        let recording = subscribers.recording.as_ref().map(|recording| &recording.writer);
+        for writer in subscribers.json_output.iter().chain(recording) {
+            writer.write(RecordingEntry::Result(result.clone()));
+        }
+        subscribers.tracker.on_remote_result(result, step_recipients, state);
     }
 
     /// Handles a signal from the observed node. It changes no state and is not recorded.

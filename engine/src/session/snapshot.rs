@@ -40,6 +40,9 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
         events.push(Event::Mdns(state.mdns.to_report(now)));
     }
     push_remote_table_events(state, &mut events);
+    if let Some(started_at) = state.crawls.latest_start().or(state.crawls.omitted_at) {
+        events.push(Event::EarlierCrawl { ago: now.since(started_at) });
+    }
 
     events.push(Event::Node(NodeEvent::RoutingTable { buckets: state.buckets.iter().cloned().collect() }));
     for (_, record) in state.records.iter().rev() {

@@ -52,7 +52,10 @@ impl State {
             Event::PeerExpired { peer } => self.peers.on_mdns_expired(*peer),
             Event::PeerForgotten { peer } => self.on_peer_forgotten(peer),
             Event::Mdns(report) => self.on_mdns_report(report, now),
-            Event::Command { command_id, line } => self.notices.on_command_started(*command_id, line, now),
+            Event::Command { command_id, line } => {
+                self.typed_cids.on_command(line);
+                self.notices.on_command_started(*command_id, line, now)
+            }
             Event::CommandFinished { command_id, answer } => {
                 self.notices.on_command_finished(*command_id, answer.clone(), now)
             }
@@ -80,6 +83,7 @@ impl State {
                 self.crawls.apply(event, self.session.peer, now);
                 true
             }
+            Event::EarlierCrawl { ago } => set_if_changed(&mut self.crawls.omitted_at, Some(now.before(*ago))),
             Event::Pinged(pinged) => self.on_ping_result(pinged, now),
             Event::TrueTable { peer, entries } => {
                 self.remote_tables.set_true_entries(*peer, entries);

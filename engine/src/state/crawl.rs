@@ -26,6 +26,8 @@ pub struct CrawlHistory {
     pub latest: Option<Arc<Crawl>>,
     /// The finished crawl that preceded the latest one.
     pub previous: Option<Arc<Crawl>>,
+    /// The start of a crawl that is older than the events that this history was built from.
+    pub omitted_at: Option<Timestamp>,
 }
 
 /// The progress and results of one crawl.
@@ -173,7 +175,7 @@ impl CrawlHistory {
         }
     }
 
-    fn latest_start(&self) -> Option<Timestamp> {
+    pub(crate) fn latest_start(&self) -> Option<Timestamp> {
         self.latest.as_ref().map(|crawl| crawl.started_at)
     }
 

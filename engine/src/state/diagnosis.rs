@@ -2,6 +2,7 @@
 
 mod density;
 pub(super) mod firewall;
+mod ipv6;
 mod losses;
 pub mod program;
 pub(super) mod rules;

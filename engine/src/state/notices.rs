@@ -54,6 +54,8 @@ pub enum NoticeKind {
         verdict: Arc<Verdict>,
         /// Whether the lookup breaks a rule, in which case even a good result is not shown as a success.
         breaks_rule: bool,
+        /// Whether the verdict shows only the beginning of the value that was found.
+        has_shortened_value: bool,
     },
     /// The paused queries advanced by one step.
     Stepped {

@@ -4,6 +4,7 @@ pub mod keys;
 pub mod lookup;
 pub(super) mod query;
 pub mod score;
+pub(super) mod typed_cids;
 
 use std::{
     collections::{BTreeMap, VecDeque},

@@ -13,6 +13,7 @@ use crate::ui::{
     page::{OpenPage, Page, Topic},
 };
 use kadscope_engine::{
+    command::SessionCommand,
     dht::{PeerId, QueryId},
     state::{DemoNetwork, State, demo::LifecycleState, notices::NoticeKind},
 };
@@ -87,11 +88,11 @@ impl Ui {
             Some(Page::Query(_)) => Some(Topic::Lookup),
             Some(Page::RoutingTable(_)) => Some(Topic::Table),
             Some(Page::Copies { .. }) => Some(Topic::Copies),
-            Some(Page::Census | Page::Region(_)) => Some(Topic::Crawl),
+            Some(Page::Census | Page::Report { command: SessionCommand::Census { .. }, .. }) => Some(Topic::Crawl),
             Some(Page::Peer(_) | Page::Mdns) => Some(Topic::Pane(Pane::Peers)),
             Some(Page::Record(_) | Page::Records(_)) => Some(Topic::Pane(Pane::Records)),
             Some(Page::RoutingChanges(_)) => Some(Topic::Pane(Pane::Buckets)),
-            Some(Page::Help { .. } | Page::Notices | Page::Notice(_)) => None,
+            Some(Page::Report { .. } | Page::Help { .. } | Page::Notices | Page::Notice(_)) => None,
             None if self.navigation.focus.is_at_prompt() => None,
             None => Some(Topic::Pane(self.navigation.pane)),
         }

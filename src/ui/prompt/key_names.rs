@@ -50,6 +50,9 @@ pub(crate) fn expand_page_references(definition: &str) -> String {
 pub(crate) fn describe_notice(notice: &NoticeKind) -> String {
     match notice {
         NoticeKind::GuestJoined(_) => format!("{} (see F6)", notice.text()),
+        NoticeKind::QueryFinished { has_shortened_value: true, .. } => {
+            format!("{}. For the whole value, press F4 and Enter, or use `get --output FILE KEY`", notice.text())
+        }
         _ => notice.text(),
     }
 }

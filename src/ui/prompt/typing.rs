@@ -4,16 +4,19 @@ use tui_input::InputRequest;
 use unicode_segmentation::UnicodeSegmentation;
 
 use super::{HistorySearch, MAX_PROMPT_BYTES, Prompt};
-use crate::ui::{
-    Focus, Page, Pane, Script, Ui,
-    action::Effect,
-    lists::node_list::NodesView,
-    player::CueTrigger,
-    status_message::{REPLAY_ONLY_MESSAGE, StatusMessage},
+use crate::{
+    report::{self, SessionView},
+    ui::{
+        Focus, Page, Pane, Script, Ui,
+        action::Effect,
+        lists::node_list::NodesView,
+        player::CueTrigger,
+        status_message::{REPLAY_ONLY_MESSAGE, StatusMessage},
+    },
 };
 use kadscope_engine::{
     command::{
-        Command, CompletionSources, DemoCommand, DirectQuery, JumpTarget, NodeCommand, SessionCommand,
+        Command, CompletionSources, DemoCommand, Destination, DirectQuery, JumpTarget, NodeCommand, SessionCommand,
         command_for_line, free_text_warning, has_command, parse, strip_decorations,
     },
     dht::{Timestamp, short_id},
@@ -200,6 +203,9 @@ impl Ui {
             SessionCommand::Record { .. } | SessionCommand::Export { .. } | SessionCommand::Screen { .. } => {
                 return Some(Effect::Run { line, command: Command::Session(command) });
             }
+            SessionCommand::PutFile { .. } | SessionCommand::GetToFile { .. } => {
+                return Some(self.dispatch(line, Command::Session(command), state, demo));
+            }
             SessionCommand::Guess { peers } => return self.start_guess(&peers, state, demo),
             SessionCommand::Script(command) => return self.execute_script_command(command, line, state, demo),
             SessionCommand::Mouse { on } => {
@@ -223,15 +229,15 @@ impl Ui {
             SessionCommand::Network => self.navigation.focus_pane(Pane::Nodes),
             SessionCommand::Requests => self.navigation.focus_pane(Pane::Requests),
             SessionCommand::Log => self.open_page(Page::Notices, state, demo),
-            SessionCommand::Changes { last } => self.open_page(Page::RoutingChanges(last), state, demo),
-            SessionCommand::Census { key: Some(key) } => match state.format_key_census(&key) {
-                Ok(lines) => self.open_page(Page::Region(lines), state, demo),
-                Err(reason) => return self.show_error(reason),
-            },
+            SessionCommand::Changes(filter) => self.open_page(Page::RoutingChanges(filter), state, demo),
             SessionCommand::Census { key: None } => self.open_page(Page::Census, state, demo),
             SessionCommand::Clear => self.status.cleared_at = state.notices.last().map(|notice| notice.at),
             SessionCommand::Quit => return Some(Effect::Quit),
             SessionCommand::Help { topic } => self.open_page(Page::Help { topic }, state, demo),
+            command => match report::list(&command, SessionView { state, demo, now: self.now, history_start: None })? {
+                Ok(text) => self.open_page(Page::Report { command, text }, state, demo),
+                Err(reason) => return self.show_error(reason),
+            },
         }
         None
     }
@@ -262,7 +268,7 @@ impl Ui {
             _ => {}
         }
 
-        if matches!(&command, Command::Node(command) if command.is_query()) {
+        if command.starts_query() {
             // Without a selection, the view follows the new query.
             self.navigation.selected.remove(&Pane::Queries);
         }
@@ -314,10 +320,15 @@ impl Ui {
             Command::Session(SessionCommand::Wait { .. } | SessionCommand::Expect(_) | SessionCommand::Quiz { .. }) => {
                 "this command works only in scripts; see `kadscope run`"
             }
+            Command::Session(SessionCommand::GetToFile { destination: Destination::Stdout, .. }) => {
+                "`--output -` works only in `kadscope run` and `kadscope attach -c`; name a file instead"
+            }
             Command::Node(_)
             | Command::Demo(_)
             | Command::Session(
                 SessionCommand::Record { .. }
+                | SessionCommand::PutFile { .. }
+                | SessionCommand::GetToFile { .. }
                 | SessionCommand::Export { last: Some(_), .. }
                 | SessionCommand::Guess { .. },
             ) if self.is_replay() => UNAVAILABLE_IN_REPLAY_MESSAGE,

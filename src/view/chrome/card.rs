@@ -6,7 +6,8 @@ use ratatui::{
 };
 
 use crate::{
-    ui::{Cue, Focus, Progress, Script, variables},
+    script::variables,
+    ui::{Cue, Focus, Progress, Script},
     view::{
         Scene,
         diagrams::lookup,

@@ -1,8 +1,12 @@
 //! The census page: what the last crawl found about the network as a whole.
 
-use ratatui::text::{Line, Span};
+use ratatui::{
+    style::Style,
+    text::{Line, Span},
+};
 
 use crate::{
+    report::census::{CensusReport, PeerChanges, explain_omitted_crawl},
     ui::{MAX_CENSUS_PEERS, Row},
     view::{
         Scene,
@@ -13,11 +17,7 @@ use crate::{
 use kadscope_engine::{
     dht::PeerId,
     format::{count_to_f64, format_omitted},
-    state::crawl::{
-        Crawl, CrawlChanges,
-        census::{Census, PARTIAL_CRAWL_MESSAGE, format_size_estimate, format_table_summary},
-        format_crawl_title,
-    },
+    state::crawl::census::Census,
 };
 
 /// The maximum number of lines in a histogram.
@@ -28,59 +28,47 @@ const BAR_WIDTH: usize = 24;
 const MAX_NAMED_PEERS: usize = 20;
 
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
-    let Some(crawl) = scene.state.crawls.latest.as_deref() else {
-        page.paragraph(no_crawl_message(scene));
+    let Some(report) = CensusReport::new(scene.state) else {
+        let omitted = explain_omitted_crawl(scene.state, scene.now);
+        page.paragraph(omitted.as_deref().unwrap_or_else(|| no_crawl_message(scene)));
         return;
     };
-    let census = Census::from_crawl(crawl, &scene.state.position);
 
-    write_summary(page, scene, crawl, &census);
-    write_failures(page, scene, crawl, &census);
-    write_changes(page, scene, crawl);
-    write_histogram(page, scene, "Implementations", &census.agents);
-    write_histogram(page, scene, "Versions", &census.versions);
-    write_histogram(page, scene, "Protocols", &census.protocols);
-    write_density(page, scene, &census);
+    write_summary(page, scene, &report);
+    write_failures(page, scene, &report);
+    if let Some(changes) = &report.changes {
+        write_changes(page, scene, changes);
+    }
+    for (title, counts) in report.histograms() {
+        write_histogram(page, title, counts, scene.theme.good);
+    }
+    write_density(page, scene, &report.census);
 }
 
-fn write_summary(page: &mut PageWriter, scene: &Scene, crawl: &Crawl, census: &Census) {
-    let ended = crawl.finished.as_ref().map(|(at, _)| text::format_session_time(*at));
-    let title = format_crawl_title(
-        &text::format_session_time(crawl.started_at),
-        ended.as_deref(),
-        None,
-        crawl.discovered_count(),
-    );
-    page.field("crawl", &title);
-    match &crawl.finished {
+fn write_summary(page: &mut PageWriter, scene: &Scene, report: &CensusReport) {
+    page.field("crawl", &report.title);
+    match &report.crawl.finished {
         Some((_, summary)) => page.field("peers", &summary.to_string()),
-        None => page.field("peers", &format_crawl_progress(crawl, scene.now)),
+        None => page.field("peers", &format_crawl_progress(report.crawl, scene.now)),
     }
-    if !crawl.is_complete() {
-        page.field("", PARTIAL_CRAWL_MESSAGE);
-    }
-    page.optional_field("estimate", census.estimated_size.map(format_size_estimate));
-    let [entries, dead] = census.entry_counts;
-    let tables = format_table_summary(census.table_count, entries, dead);
-    page.field("tables", if crawl.plan.read_tables { &tables } else { "not read; use `crawl --tables`" });
+    page.optional_field("", report.caveat);
+    page.optional_field("estimate", report.estimate.as_ref());
+    page.field("tables", report.tables.as_deref().unwrap_or("not read; use `crawl --tables`"));
 }
 
 /// Writes why peers were not reached, or did not answer.
-fn write_failures(page: &mut PageWriter, scene: &Scene, crawl: &Crawl, census: &Census) {
-    let failures: Vec<_> = census.failures.iter().map(|(failure, count)| (failure.to_string(), *count)).collect();
-    write_histogram(page, scene, "Failures", &failures);
-    if census.failures.is_empty() && crawl.is_complete() {
+fn write_failures(page: &mut PageWriter, scene: &Scene, report: &CensusReport) {
+    write_histogram(page, "Failures", &report.failures, scene.theme.bad);
+    if report.failures.is_empty() && report.crawl.is_complete() {
         page.heading("Failures");
         page.paragraph("All discovered peers responded.");
     }
 }
 
 /// Writes which peers are new or lost since the previous crawl.
-fn write_changes(page: &mut PageWriter, scene: &Scene, crawl: &Crawl) {
-    let Some(CrawlChanges { new_peers, lost_peers }) = &crawl.changes else { return };
-    let Some(previous_end) = scene.state.crawls.previous_finished_at() else { return };
-
-    page.heading(&format!("Since the crawl at {}", text::format_session_time(previous_end)));
+fn write_changes(page: &mut PageWriter, scene: &Scene, changes: &PeerChanges) {
+    let PeerChanges { since, new_peers, lost_peers } = *changes;
+    page.heading(&format!("Since the crawl at {}", text::format_session_time(since)));
     if new_peers.is_empty() && lost_peers.is_empty() {
         page.paragraph("no new or lost peers");
     }
@@ -96,7 +84,7 @@ fn write_changes(page: &mut PageWriter, scene: &Scene, crawl: &Crawl) {
 }
 
 /// Writes a section with one bar per count. The bars are scaled to the highest count.
-fn write_histogram(page: &mut PageWriter, scene: &Scene, title: &str, entries: &[(String, usize)]) {
+fn write_histogram(page: &mut PageWriter, title: &str, entries: &[(String, usize)], bar_style: Style) {
     if !entries.is_empty() {
         page.heading(title);
     }
@@ -107,7 +95,7 @@ fn write_histogram(page: &mut PageWriter, scene: &Scene, title: &str, entries: &
         let bar = "━".repeat((count * BAR_WIDTH).div_ceil(max_count));
         page.line(Line::from(vec![
             Span::raw(format!("{count:>COUNT_WIDTH$}  ")),
-            Span::styled(format!("{bar:<BAR_WIDTH$}  "), scene.theme.good),
+            Span::styled(format!("{bar:<BAR_WIDTH$}  "), bar_style),
             Span::raw(text::escape_truncated(name, name_width)),
         ]));
     }

@@ -1,28 +1,31 @@
 //! The page of routing table changes and their causes.
 
-use std::time::Duration;
-
 use crate::view::{
     Scene,
     panes::routing_changes::describe_change,
     widgets::{line, page_writer::PageWriter, text},
 };
 use kadscope_engine::{
+    command::ChangeFilter,
     dht::{ChangeCause, RoutingChange},
-    state::peers::changes::NO_CHANGES_MESSAGE,
+    state::peers::changes::{NO_CHANGES_MESSAGE, NO_MATCHING_CHANGES_MESSAGE},
 };
 
 const MAX_LISTED_CHANGES: usize = 500;
 
-pub(crate) fn write(page: &mut PageWriter, scene: &Scene, within: Option<Duration>) {
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) {
     let Scene { state, now, .. } = *scene;
-    let mut changes = state.routing_changes.newest_first(now, within).take(MAX_LISTED_CHANGES).peekable();
+    let mut changes = state.routing_changes.matching(now, filter).take(MAX_LISTED_CHANGES).peekable();
     if let Some(reason) = state.explain_excluded_servers() {
         page.paragraph(&reason);
         page.blank_line();
     } else if changes.peek().is_none() {
         let reason = if state.buckets.entry_count() == 0 { state.explain_empty_program_table() } else { None };
-        page.paragraph(reason.as_deref().unwrap_or(NO_CHANGES_MESSAGE));
+        page.paragraph(reason.as_deref().unwrap_or(if filter.peer.is_some() {
+            NO_MATCHING_CHANGES_MESSAGE
+        } else {
+            NO_CHANGES_MESSAGE
+        }));
         return;
     }
 
@@ -38,7 +41,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, within: Option<Duratio
 
     let is_inferred = |change: &RoutingChange| matches!(change.cause, Some(ChangeCause::Answered(_)));
     let has_inferred =
-        state.routing_changes.newest_first(now, within).take(MAX_LISTED_CHANGES).any(|(_, change)| is_inferred(change));
+        state.routing_changes.matching(now, filter).take(MAX_LISTED_CHANGES).any(|(_, change)| is_inferred(change));
     if has_inferred {
         page.blank_line();
         page.paragraph("~ marks an inferred change, since kad does not report dropped pending peers.");

@@ -2,8 +2,9 @@
 
 use ratatui::text::{Line, Span};
 
-use super::{census, mdns, record};
+use super::{census, record};
 use crate::{
+    report::mdns::describe_announcement,
     ui::Row,
     view::{
         Scene,
@@ -174,7 +175,7 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     page.field("found", &text::format_ago(peer.discovered_at, now));
     page.optional_field(
         "announced",
-        state.mdns.announcements.get(&peer.id).map(|received| mdns::format_announcement(scene, received)),
+        state.mdns.announcements.get(&peer.id).map(|received| describe_announcement(received, scene.now)),
     );
 }
 

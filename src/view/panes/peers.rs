@@ -361,6 +361,8 @@ fn why_empty(scene: &Scene) -> String {
         "This node knows no peers yet. Use `bootstrap` or `dial` to find peers.".to_owned()
     } else if has_no_interface {
         "No network interface is up. Connect to a network, or run `kadscope demo`.".to_owned()
+    } else if let Some(hint) = state.explain_ipv6_only() {
+        format!("No peers found. {hint}.")
     } else if session.mdns && has_no_ipv4 {
         "mDNS needs IPv4, but this machine has only a loopback address. Use `dial` or --peer.".to_owned()
     } else if state.notices.newest_first().any(|notice| notice.kind == NoticeKind::Warning(Warning::InWsl)) {

@@ -1,14 +1,11 @@
 //! Text helpers for the terminal: escaping, truncating and wrapping at grapheme boundaries, and formatting times.
 
-use std::{borrow::Cow, fmt::Write as _, time::Duration};
+use std::{borrow::Cow, time::Duration};
 
 use ratatui::text::{Line, Span};
 use unicode_segmentation::UnicodeSegmentation;
 
-use kadscope_engine::{
-    dht::{Timestamp, is_plain},
-    state::DemoNetwork,
-};
+use kadscope_engine::{dht::Timestamp, state::DemoNetwork};
 
 pub(crate) use kadscope_engine::format::{
     escape, format_age, format_ago, format_interval, format_long_duration, format_session_time, format_short_duration,

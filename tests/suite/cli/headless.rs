@@ -1,5 +1,6 @@
 //! Tests of `kadscope run` without a terminal: scripts, output, exit codes, signals, and full or closed pipes.
 
+mod results;
 mod slow;
 
 use std::{
@@ -502,19 +503,21 @@ fn closed_stdout_stops_script_cleanly() {
     assert!(matches!(exit_code, Some(0 | 1)), "{exit_code:?}");
 }
 
+#[cfg(unix)]
 #[test]
-fn unread_output_does_not_block_script() {
-    // Each command prints about 30 KiB, and the pipe is full after 64 KiB.
-    let commands: Vec<String> = (0..10).map(|i| format!("get k{i}")).collect();
+fn unread_output_blocks_neither_script_nor_signal() {
     let dir = TestDir::new();
+    let export = dir.path("done.json");
+    // Each `get` prints about 30 KiB, and the pipe is full after 64 KiB.
+    let mut commands: Vec<String> = (0..10).map(|i| format!("get k{i}")).collect();
+    commands.push(format!("export {export}"));
     let script = dir.write("script.kad", commands.join("\n"));
 
     let mut child = kadscope_command(&["--demo=30", "--json", &script], &[]).spawn().expect("failed to start kadscope");
+    wait_until(|| fs::exists(&export).unwrap_or(false), || "the script did not reach its end".to_owned());
+    send_signal(child.id(), "TERM");
 
-    assert_eq!(wait_for_exit(&mut child).code(), Some(1));
-    let mut stdout = Vec::new();
-    child.stdout.take().expect("stdout is piped").read_to_end(&mut stdout).expect("failed to read stdout");
-    assert!(!stdout.is_empty());
+    assert_eq!(wait_for_exit(&mut child).code(), Some(143));
 }
 
 #[cfg(target_os = "linux")]

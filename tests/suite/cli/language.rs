@@ -5,9 +5,9 @@ use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 use kadscope_engine::{
     command::{
-        COMMANDS, Command, CompletionSources, DemoCommand, DialTarget, Expectation, JumpTarget, KeySelector,
-        ModeChoice, NameMatch, NodeCommand, NodeSelector, PlainKey, SPEED_EXPONENTS, ScreenFormat, ScriptCommand,
-        ScriptVariable, SessionCommand, complete, parse,
+        COMMANDS, ChangeFilter, Command, CompletionSources, DemoCommand, Destination, DialTarget, Expectation,
+        JumpTarget, KeySelector, ModeChoice, NameMatch, NodeCommand, NodeSelector, PlainKey, SPEED_EXPONENTS,
+        ScreenFormat, ScriptCommand, ScriptVariable, SessionCommand, complete, parse,
     },
     dht::{Key, Multiaddr, PeerId},
     event::{NodeIndex, Quorum, verdict::OutcomeCode},
@@ -107,8 +107,8 @@ fn commands() -> impl Strategy<Value = Command> {
     ];
     let modes = select(vec![ModeChoice::Server, ModeChoice::Client, ModeChoice::Auto]);
     let node_commands = prop_oneof![
-        keys().prop_map(|key| NodeCommand::Get { key }),
-        (prop_oneof![keys(), Just(Key::new("--region"))], values(), any::<bool>())
+        prop_oneof![keys(), Just(Key::new("--output"))].prop_map(|key| NodeCommand::Get { key }),
+        (prop_oneof![keys(), Just(Key::new("--region")), Just(Key::new("--file"))], values(), any::<bool>())
             .prop_map(|(key, value, in_region)| NodeCommand::Put { key, value, in_region }),
         (prop_oneof![keys(), Just(Key::new("--region"))], any::<bool>())
             .prop_map(|(key, in_region)| NodeCommand::Provide { key, in_region }),
@@ -227,6 +227,16 @@ fn session_commands() -> impl Strategy<Value = SessionCommand> {
         Just(SessionCommand::Script(ScriptCommand::Stop)),
         moments.prop_map(|to| SessionCommand::Jump { target: to }),
         select(vec![None, Some("put".to_owned())]).prop_map(|topic| SessionCommand::Help { topic }),
+        (files(), keys(), any::<bool>()).prop_map(|(file, key, in_region)| SessionCommand::PutFile {
+            file,
+            key,
+            in_region
+        }),
+        (prop_oneof![files().prop_map(Destination::File), Just(Destination::Stdout)], keys())
+            .prop_map(|(destination, key)| SessionCommand::GetToFile { destination, key }),
+        (option::of(durations()), option::of(any::<u8>().prop_map(peer_from_seed)))
+            .prop_map(|(period, peer)| SessionCommand::Changes(ChangeFilter { period, peer })),
+        Just(SessionCommand::Id),
         Just(SessionCommand::Clear),
         Just(SessionCommand::Peers),
         Just(SessionCommand::Buckets),

@@ -188,7 +188,7 @@ async fn second_crawl_reports_unreachable_peers_and_changes() {
     assert_eq!(census.failures, [(Failure::NoListener, unreachable.len())]);
     assert_eq!(census.table_count, reached.len());
     let stale_entries = table_entries.iter().filter(|peer| unreachable.contains(peer)).count();
-    assert_eq!(census.entry_counts, [table_entries.len(), stale_entries]);
+    assert_eq!([census.entry_count, census.dead_entry_count], [table_entries.len(), stale_entries]);
     assert_eq!(census.density.first().map(|(cpl, count, _)| (*cpl, *count)), Some((0, reached.len())));
 }
 

@@ -15,6 +15,7 @@ use kadscope_engine::{
 };
 use tokio::time::Instant;
 
+use super::reasons::start_node_with_table;
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with},
@@ -290,6 +291,24 @@ async fn table_of_unreachable_peer_fails_with_reason() {
         let failure = node.state.remote_tables.failed_read(&peer).map(|(_, failure)| failure.clone());
         assert_eq!(failure, Some(expected), "{result}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn peer_without_known_address_is_looked_up_unless_queries_are_paused() {
+    let target = NodeHarness::start_isolated(|_| {}).await;
+    let peer = target.state.session.peer;
+    let referrer = start_node_with_table(vec![(peer, target.address())]).await;
+    let mut node = start_node_with_table(vec![(referrer.state.session.peer, referrer.address())]).await;
+
+    node.run_ok("pause").await;
+    for command in ["dial", "ping"] {
+        let refusal = node.run_err(&format!("{command} {peer}")).await;
+        assert_contains(&refusal, "no known address; queries are paused");
+        assert_contains(&refusal, "`closest PEER`");
+    }
+
+    node.run_ok("resume").await;
+    assert_contains(&node.run_ok(&format!("ping {peer}")).await, ". Its address was found by a lookup");
 }
 
 #[tokio::test(flavor = "multi_thread")]

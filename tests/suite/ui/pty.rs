@@ -5,6 +5,7 @@
 
 mod appearance;
 mod attach;
+mod attached_scripts;
 mod certificates;
 mod completion;
 mod files;

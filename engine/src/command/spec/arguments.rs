@@ -15,8 +15,8 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 
 use crate::{
     command::{
-        CommandSpec, Expectation, Interpretation, JumpTarget, KeySelector, ModeChoice, NameMatch, NodeSelector,
-        ParseError, ScriptCommand, ScriptVariable,
+        ChangeFilter, CommandSpec, Destination, Expectation, Interpretation, JumpTarget, KeySelector, ModeChoice,
+        NameMatch, NodeSelector, ParseError, ScriptCommand, ScriptVariable,
         words::{QuoteError, Word, Words, option_name},
     },
     dht::{Key, Multiaddr, PeerId, name, peer_id_from_address},
@@ -130,8 +130,27 @@ impl<'a> ArgumentReader<'a> {
         self.words.peek().is_none()
     }
 
-    pub(in crate::command) fn optional_duration(&mut self) -> Result<Option<Duration>, ParseError> {
-        if self.is_at_end() { Ok(None) } else { self.duration().map(Some) }
+    /// Parses `[DUR] [PEER]`. A word that is a valid duration is never taken for the end of a peer ID.
+    pub(in crate::command) fn change_filter(&mut self) -> Result<ChangeFilter, ParseError> {
+        let is_period = self.words.peek().is_some_and(|word| {
+            let text = word.unquoted();
+            let is_unknown_peer = self.resolve_peer(text) == NameMatch::None;
+            humantime::parse_duration(text).is_ok()
+                || (is_unknown_peer && text.starts_with(|c: char| c.is_ascii_digit()))
+        });
+        let period = if is_period { Some(self.duration()?) } else { None };
+        Ok(ChangeFilter { period, peer: self.optional_peer()? })
+    }
+
+    /// Parses `--output PATH`, if it is present.
+    pub(in crate::command) fn output_option(&mut self) -> Result<Option<Destination>, ParseError> {
+        if !self.eat_exact_flag("--output") {
+            return Ok(None);
+        }
+        if self.eat_exact_flag("-") {
+            return Ok(Some(Destination::Stdout));
+        }
+        Ok(Some(Destination::File(self.file()?)))
     }
 
     /// Parses the name of a number that a quiz can ask for.
@@ -480,6 +499,9 @@ fn matches_flag(word: &Word<'_>, flag: &str) -> bool {
 
 /// Explains why `text` is not an address. `negation` is inserted between the text and "a valid multiaddr".
 fn invalid_address_message(text: &str, negation: &str) -> String {
+    if let Some(address) = name::suggest_multiaddr(text) {
+        return format!("{} {negation} a valid multiaddr; use {address}", sanitize_input(text));
+    }
     match name::suggest_dns_address(text) {
         Some(corrected) => format!("/ip4/ and /ip6/ take an IP address, not a hostname; use {corrected}"),
         None => format!("{} {negation} a valid multiaddr (example: /ip4/127.0.0.1/tcp/4001)", sanitize_input(text)),

@@ -31,6 +31,14 @@ pub(in crate::node) fn has_address(address: IpAddr) -> bool {
     cache.as_ref().is_some_and(|cache| cache.addresses.contains(&address))
 }
 
+/// Returns whether this machine can reach other machines over IPv6, but not over IPv4.
+pub(in crate::node) fn has_only_ipv6() -> bool {
+    let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
+    let mut routable =
+        interfaces.iter().filter(|interface| !interface.is_loopback() && !interface.is_link_local()).peekable();
+    routable.peek().is_some() && routable.all(|interface| interface.ip().is_ipv6())
+}
+
 /// Returns whether the process runs in the WSL 2 virtual machine, which is behind its own router. The kernel release
 /// is the only way to tell.
 pub(in crate::node) fn is_wsl() -> bool {

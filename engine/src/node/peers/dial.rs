@@ -33,7 +33,8 @@ impl Peers {
             && ctx.swarm.is_connected(&peer)
         {
             self.keep_dialed_peer(ctx, peer);
-            ctx.finish_command(command_id, CommandReply::ok(format!("already connected to {}", short_id(&peer))));
+            let already = if ctx.needed_lookup(command_id) { "" } else { "already " };
+            ctx.finish_command(command_id, CommandReply::ok(format!("{already}connected to {}", short_id(&peer))));
             return;
         }
 

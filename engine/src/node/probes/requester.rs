@@ -264,7 +264,7 @@ fn merge_response(report: &mut KeyReport, response: wire::Response) {
 }
 
 /// Returns the report for a query that received no response, or `None` if the report needs a peer ID and there is none.
-pub(super) fn failure_report(
+pub(in crate::node) fn failure_report(
     query: &DirectQuery,
     peer: Option<PeerId>,
     took: Duration,

@@ -3,30 +3,16 @@
 use kadscope_tap::LineBuffer;
 use serde::Serialize;
 
-use super::{Derived, FinishedQuery};
+use super::{CommandResult, Derived, FinishedQuery};
 use crate::{
     dht::{Change, ChangeCause, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, Timestamp, field},
-    event::{CommandId, Event, verdict::OutcomeCode},
+    event::{CommandReply, Event, verdict::OutcomeCode},
 };
 
 /// Encodes events as lines, reusing a single buffer.
 #[derive(Default)]
 pub struct Encoder {
     buffer: LineBuffer,
-}
-
-/// The fields of the `command_finished` line for a command that ran a query or a step.
-#[derive(Serialize)]
-struct CommandFinished<'a> {
-    #[serde(rename = "n")]
-    command_id: CommandId,
-    ok: bool,
-    outcome: OutcomeCode,
-    verdict: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    query: Option<QueryId>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    step: Option<u64>,
 }
 
 /// The fields of a `query_finished` line, including the derived ones.
@@ -64,9 +50,16 @@ impl Encoder {
     pub fn encode(&mut self, at: Timestamp, event: &Event, derived: &Derived) -> &[u8] {
         self.buffer.clear();
         self.write_event(at, event, derived);
-        if let Some(line) = CommandFinished::from_event(event, derived) {
+        if let Some(line) = command_result(event, derived) {
             self.buffer.push_fields(at, "command_finished", &line);
         }
+        self.buffer.bytes()
+    }
+
+    /// Encodes the result of a command on its own.
+    pub(crate) fn encode_result(&mut self, at: Timestamp, result: &CommandResult) -> &[u8] {
+        self.buffer.clear();
+        self.buffer.push_fields(at, "command_finished", result);
         self.buffer.bytes()
     }
 
@@ -106,34 +99,28 @@ impl Encoder {
     }
 }
 
-impl<'a> CommandFinished<'a> {
-    /// Returns the result of the command that `event` completes, if it completes one.
-    fn from_event(event: &Event, derived: &'a Derived) -> Option<Self> {
-        match (event, derived) {
-            (
-                Event::Node(NodeEvent::QueryFinished { query, .. })
-                | Event::ReadBack { query, .. }
-                | Event::RegionStored { query, .. }
-                | Event::StoreChecked { query, .. }
-                | Event::Copies { query, .. },
-                Derived::Query(summary),
-            ) => Some(Self {
-                command_id: summary.command_id?,
-                ok: summary.outcome == OutcomeCode::Ok,
-                outcome: summary.outcome,
-                verdict: &summary.verdict,
-                query: Some(*query),
-                step: None,
-            }),
-            (Event::Stepped { step, .. }, Derived::Step { command_id, verdict }) => Some(Self {
-                command_id: *command_id,
-                ok: true,
-                outcome: OutcomeCode::Ok,
-                verdict,
-                query: None,
-                step: Some(*step),
-            }),
-            _ => None,
-        }
+/// Returns the result of the command that `event` completes, if it completes one.
+fn command_result(event: &Event, derived: &Derived) -> Option<CommandResult> {
+    match (event, derived) {
+        (
+            Event::Node(NodeEvent::QueryFinished { query, .. })
+            | Event::ReadBack { query, .. }
+            | Event::RegionStored { query, .. }
+            | Event::StoreChecked { query, .. }
+            | Event::Copies { query, .. },
+            Derived::Query(summary),
+        ) => Some(CommandResult {
+            command_id: summary.command_id?,
+            answer: CommandReply::new(summary.outcome, &summary.verdict),
+            query: Some(*query),
+            step: None,
+        }),
+        (Event::Stepped { step, .. }, Derived::Step { command_id, verdict }) => Some(CommandResult {
+            command_id: *command_id,
+            answer: CommandReply::ok(verdict),
+            query: None,
+            step: Some(*step),
+        }),
+        _ => None,
     }
 }

@@ -9,7 +9,7 @@ use crate::{
     dht::{Cause, Kind, Multiaddr, NodeEvent, PeerId, QueryId},
     event::{CommandId, CommandReply, Event, ReplyDetail, Warning, verdict::OutcomeCode},
     node::CommandSignal,
-    recording::line::{Derived, FinishedQuery},
+    recording::line::{CommandResult, Derived, FinishedQuery},
     state::{Lookup, PeerStatus, Query, State, notices::NoticeKind},
 };
 
@@ -18,6 +18,8 @@ use crate::{
 pub struct CommandOutcome {
     pub command_id: CommandId,
     pub code: OutcomeCode,
+    /// The first line of the result. For a node in another process, this is the text that the node has written.
+    pub headline: String,
     pub notice: NoticeKind,
     pub values: Vec<Vec<u8>>,
     /// The peers that `closest`, `providers` or `table` returned, with their addresses.
@@ -27,7 +29,26 @@ pub struct CommandOutcome {
 impl CommandOutcome {
     fn from_answer(command_id: CommandId, answer: &CommandReply) -> Self {
         let notice = NoticeKind::CommandResult(answer.clone());
-        Self { command_id, code: answer.code, notice, values: Vec::new(), peers: Vec::new() }
+        Self::new(command_id, answer.code, notice)
+    }
+
+    fn new(command_id: CommandId, code: OutcomeCode, notice: NoticeKind) -> Self {
+        Self { command_id, code, headline: notice.text(), notice, values: Vec::new(), peers: Vec::new() }
+    }
+
+    /// Returns `None` if the query has no result yet.
+    fn from_query(command_id: CommandId, query: &Query, state: &State) -> Option<Self> {
+        Some(Self {
+            values: query.values.iter().map(|found| found.value.clone()).collect(),
+            peers: found_peers(query, state),
+            ..Self::new(command_id, query.verdict.as_ref()?.code, query.result_notice()?)
+        })
+    }
+
+    fn from_step(command_id: CommandId, step: u64, queried_peers: &[PeerId]) -> Self {
+        let notice = NoticeKind::Stepped { step, request_count: queried_peers.len() };
+        let peers = queried_peers.iter().map(|peer| (*peer, Vec::new())).collect();
+        Self { peers, ..Self::new(command_id, OutcomeCode::Ok, notice) }
     }
 }
 
@@ -137,13 +158,7 @@ impl CommandTracker {
 
         let notice = NoticeKind::Stepped { step, request_count: queried_peers.len() };
         for command_id in std::mem::take(&mut self.ending_with_step) {
-            self.emit_outcome(CommandOutcome {
-                command_id,
-                code: OutcomeCode::Ok,
-                notice: notice.clone(),
-                values: Vec::new(),
-                peers: queried_peers.iter().map(|peer| (*peer, Vec::new())).collect(),
-            });
+            self.emit_outcome(CommandOutcome::from_step(command_id, step, queried_peers));
         }
         Derived::Step { command_id: oldest, verdict: notice.text() }
     }
@@ -151,14 +166,11 @@ impl CommandTracker {
     /// Handles the end of a query, or of one of its follow-ups. `finished_command` is the command that ends with it.
     fn on_query_result(&mut self, query: &Query, finished_command: Option<CommandId>, state: &State) -> Derived {
         let code = query.verdict.as_ref().map_or(OutcomeCode::Failed, |verdict| verdict.code);
-        let notice = query.result_notice();
-        let verdict = notice.as_ref().map(NoticeKind::text).unwrap_or_default();
-        let values: Vec<_> = query.values.iter().map(|found| found.value.clone()).collect();
-        if let Some(command_id) = finished_command
-            && let Some(notice) = notice
+        let verdict = query.result_notice().map(|notice| notice.text()).unwrap_or_default();
+        if let Some(outcome) =
+            finished_command.and_then(|command_id| CommandOutcome::from_query(command_id, query, state))
         {
-            let peers = found_peers(query, state);
-            self.emit_outcome(CommandOutcome { command_id, code, notice, values: values.clone(), peers });
+            self.emit_outcome(outcome);
         }
 
         Derived::Query(Box::new(FinishedQuery {
@@ -170,11 +182,22 @@ impl CommandTracker {
             rounds: query.lookups.iter().map(Lookup::rounds).max().unwrap_or(0),
             duration: query.finished.unwrap_or(query.started).since(query.started),
             stored: query.stored_at.iter().copied().collect(),
-            values,
+            values: query.values.iter().map(|found| found.value.clone()).collect(),
             providers: query.providers.iter().copied().collect(),
             more_providers: query.dropped_providers,
             without_address: query.providers_without_address,
         }))
+    }
+
+    /// Reports a result that a node in another process has derived from its last query or step.
+    pub(super) fn on_remote_result(&mut self, result: &CommandResult, step_recipients: &[PeerId], state: &State) {
+        let CommandResult { command_id, answer, query, step } = result;
+        let query = query.and_then(|query| state.queries.get(query));
+        let outcome = query
+            .and_then(|query| CommandOutcome::from_query(*command_id, query, state))
+            .or_else(|| step.map(|step| CommandOutcome::from_step(*command_id, step, step_recipients)))
+            .unwrap_or_else(|| CommandOutcome::from_answer(*command_id, answer));
+        self.emit_outcome(CommandOutcome { code: answer.code, headline: answer.text.clone(), ..outcome });
     }
 
     /// Releases the next command on the same key, then reports the outcome.

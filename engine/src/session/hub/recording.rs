@@ -132,7 +132,7 @@ impl Hub {
     /// Locks the subscribers, and collects the retained events after `since` or else a snapshot of the current state.
     ///
     /// No event is emitted while the returned guard is held.
-    fn lock_with_beginning(&self, since: Option<Timestamp>) -> (MutexGuard<'_, Subscribers>, Preamble) {
+    pub(super) fn lock_with_beginning(&self, since: Option<Timestamp>) -> (MutexGuard<'_, Subscribers>, Preamble) {
         // As in `deliver`, the state must be locked before the subscribers.
         let node = self.observed_node();
         let observed = node.as_ref().map(|node| (node.peer, node.state.borrow()));

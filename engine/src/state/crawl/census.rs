@@ -38,8 +38,10 @@ pub struct Census {
     pub density: Vec<(u16, usize, f64)>,
     /// The network size, estimated from the distances of the closest peers, or `None` if there are too few peers.
     pub estimated_size: Option<f64>,
-    /// The total number of entries in the routing tables that were read, and how many of them are unreachable.
-    pub entry_counts: [usize; 2],
+    /// The total number of entries in the routing tables that were read.
+    pub entry_count: usize,
+    /// How many of those entries are unreachable.
+    pub dead_entry_count: usize,
     /// The number of routing tables that were read.
     pub table_count: usize,
 }
@@ -51,8 +53,6 @@ impl Census {
         let mut agent_counts = BTreeMap::<Option<u32>, usize>::new();
         let mut protocol_set_counts = BTreeMap::<u32, usize>::new();
         let mut failure_counts = BTreeMap::<&Failure, usize>::new();
-        let mut total_entries = 0;
-        let mut dead_entries = 0;
 
         for entry in crawl.peers.iter().filter(|entry| entry.peer != crawl.local_peer) {
             match entry.reachability {
@@ -65,7 +65,7 @@ impl Census {
                 }
                 Reachability::Unreachable => {
                     census.unreachable += 1;
-                    dead_entries += entry.in_degree as usize;
+                    census.dead_entry_count += entry.in_degree as usize;
                 }
                 // The crawl's own count is used for these, because it includes peers that are not listed.
                 Reachability::Pending => {}
@@ -75,10 +75,9 @@ impl Census {
             }
             if let Some(table) = &entry.table {
                 census.table_count += 1;
-                total_entries += table.len();
+                census.entry_count += table.len();
             }
         }
-        census.entry_counts = [total_entries, dead_entries];
 
         let agents = agent_counts
             .iter()

@@ -178,6 +178,7 @@ fn observed_verdict(query: &Query, state: &State) -> Verdict {
         append_sentence(text, hash_hint::suggest_hash(query, state));
     }
     append_sentence(text, cid_hint(query));
+    append_sentence(text, ipns_hint(query));
     verdict
 }
 
@@ -189,6 +190,17 @@ fn cid_hint(query: &Query) -> Option<String> {
         _ => return None,
     };
     name::is_cid_text(&query.key).then(|| format!("Values are not stored under CIDs; {advice}"))
+}
+
+/// Suggests the key of an IPNS record if a `get` for the bare name has found nothing.
+fn ipns_hint(query: &Query) -> Option<String> {
+    if query.kind != Kind::Get || !query.values.is_empty() {
+        return None;
+    }
+    let text = std::str::from_utf8(query.key.bytes()).ok()?;
+    let is_name = matches!(name::Name::parse(text), Some(name::Name::Peer(_)));
+    is_name
+        .then(|| format!("To fetch the IPNS record of this name, use `get /ipns/{}`", text.trim_start_matches("/p2p/")))
 }
 
 fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {

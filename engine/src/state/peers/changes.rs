@@ -3,12 +3,15 @@
 use std::{collections::VecDeque, time::Duration};
 
 use crate::{
-    dht::{Change, RoutingChange, Timestamp},
+    command::ChangeFilter,
+    dht::{Change, PeerId, RoutingChange, Timestamp},
     state::push_bounded,
 };
 
 pub const NO_CHANGES_MESSAGE: &str =
     "No changes yet. Peers are added to the routing table when a connection is established.";
+
+pub const NO_MATCHING_CHANGES_MESSAGE: &str = "No retained change involves this peer.";
 
 /// The number of changes to retain. This covers hours on a quiet node, and minutes under churn.
 const MAX_CHANGES: usize = 1_000;
@@ -44,6 +47,13 @@ impl RoutingChangeLog {
         self.entries.iter().rev().take_while(move |(at, _)| max_age.is_none_or(|max_age| now.since(*at) <= max_age))
     }
 
+    /// Returns the changes that match a filter, newest first.
+    pub fn matching(&self, now: Timestamp, filter: ChangeFilter) -> impl Iterator<Item = &(Timestamp, RoutingChange)> {
+        let involves = |change: &RoutingChange, peer: PeerId| change.peer == peer || change.other() == Some(peer);
+        self.newest_first(now, filter.period)
+            .filter(move |(_, change)| filter.peer.is_none_or(|peer| involves(change, peer)))
+    }
+
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
@@ -52,7 +62,6 @@ impl RoutingChangeLog {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dht::PeerId;
 
     #[test]
     fn latest_changes_are_kept_and_dropped_ones_counted() {

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::{
-    dht::{PeerId, Timestamp},
+    dht::{Key, PeerId, Timestamp},
     event::{KeyReport, PingReport},
     state::push_bounded,
 };
@@ -36,6 +36,11 @@ impl PeerReports {
     /// Returns the latest ping result for a peer.
     pub fn latest_ping(&self, peer: &PeerId) -> Option<&(Timestamp, PingReport)> {
         self.pings.iter().rfind(|(_, ping)| ping.peer == Some(*peer))
+    }
+
+    /// Returns the latest report of any peer about a key.
+    pub fn latest_key_report(&self, key: &Key) -> Option<&KeyReport> {
+        self.key_reports.iter().map(|(_, report)| report).rfind(|report| report.key == *key)
     }
 
     /// Returns a peer's reports about keys, newest first.

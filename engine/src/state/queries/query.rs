@@ -10,7 +10,7 @@ use super::lookup::{LookupCounts, LookupPeer, RuleViolation};
 use crate::{
     dht::{
         Cause, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionPutSummary, Rpc,
-        RpcKind, SignedValue, SizeEstimate, Timestamp, name, short_id, truncate_chars,
+        RpcKind, SignedValue, SizeEstimate, Timestamp, format_if_shortened, name, short_id, truncate_chars,
     },
     event::{CopyReport, GroundTruth, StoreCheck, Verdict},
     state::{Lookup, Peers, crawl::KnownClosest, filter::matches_filter, notices::NoticeKind},
@@ -280,6 +280,9 @@ impl Query {
             target_name: self.format_short_target(),
             verdict: Arc::clone(verdict),
             breaks_rule: false,
+            has_shortened_value: self
+                .best_value()
+                .is_some_and(|(value, _)| format_if_shortened(&self.key, value).is_some()),
         }
     }
 

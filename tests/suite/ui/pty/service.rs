@@ -161,7 +161,8 @@ fn notices_have_no_time_under_systemd() {
     let folder = temp_dir();
     let journal = fs::metadata(write_file(&folder, "stderr", "")).expect("the file should exist");
     let notices = startup_notices(&folder, "JOURNAL_STREAM", &format!("{}:{}", journal.dev(), journal.ino()));
-    assert!(notices.starts_with("✓ listening on"), "{notices}");
+    assert!(notices.starts_with("✓ peer ID "), "{notices}");
+    assert!(notices.contains("\n✓ listening on"), "{notices}");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Worlds with records, requests and routing table changes: none yet, many, and in a recording.
 
 use kadscope_engine::{
+    command::ChangeFilter,
     dht::{ChangeCause, MAX_SHOWN, RecordOrigin, RemovalReason, StoredProvider, StoredRecord},
     state::records::RecordId,
 };
@@ -163,8 +164,12 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
         ("requests-empty", demo_network(30).with_pane(Pane::Requests)),
         ("requests-busy", with_requests().with_selection(Pane::Requests, Row::Request(50))),
         ("requests-replay", with_requests().with_pane(Pane::Requests).in_replay()),
-        ("changes", with_changes().with_page(Page::RoutingChanges(None))),
-        ("changes-none", demo_network(30).with_page(Page::RoutingChanges(Some(Duration::from_secs(300))))),
+        ("changes", with_changes().with_page(Page::RoutingChanges(ChangeFilter::default()))),
+        (
+            "changes-none",
+            demo_network(30)
+                .with_page(Page::RoutingChanges(ChangeFilter { period: Some(Duration::from_secs(300)), peer: None })),
+        ),
         ("changes-below", with_changes().with_selection(Pane::Buckets, Row::Bucket(1))),
         ("other-node", other_node_page()),
         ("other-node-records", other_node_page().with_page(Page::Records(id(3)))),

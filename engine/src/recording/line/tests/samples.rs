@@ -120,6 +120,7 @@ fn appended_events() -> Vec<Event> {
     events.push(Event::PeersLeftBehind { query: QUERY_ID, peers: vec![peer(2)] });
     let cue = Some(CuePosition { number: 2, total: 5 });
     events.push(Event::Caption(Caption { cue, ..Caption::plain("2 of 5  The caption") }.into()));
+    events.push(Event::EarlierCrawl { ago: LONG_DURATION });
     events
 }
 

@@ -172,6 +172,10 @@ fn no_response_advice(query: &Query, state: &State, failures: &FailureSummary) -
         return Some("Peers must be in server mode and use the same --protocol".to_owned());
     }
 
+    if let Some(hint) = state.explain_ipv6_only().filter(|_| failures.main_failure == Some(Failure::Unreachable)) {
+        return Some(hint.to_owned());
+    }
+
     let request_count = query.requests as usize;
     match failures.main_failure {
         Some(Failure::WrongIdentity(_)) => Some("Use the new peer ID, or remove the old one with `forget`".to_owned()),

@@ -38,8 +38,12 @@ pub(super) fn explain_empty_table(state: &State) -> String {
         return format!("No peers to query: {diagnosis}");
     }
 
+    let ipv6_hint = state.explain_ipv6_only();
     if are_bootstrap_peers_down(state) {
-        return format!("No peers to query: no bootstrap peer responded. {JOIN_ADVICE}");
+        return format!("No peers to query: no bootstrap peer responded. {}", ipv6_hint.unwrap_or(JOIN_ADVICE));
+    }
+    if let Some(hint) = ipv6_hint.filter(|_| state.peers.connected_count() == 0) {
+        return format!("No peers to query. {hint}");
     }
 
     let last_change = state.routing_changes.newest_first(Timestamp::default(), None).next();

@@ -1,7 +1,7 @@
 //! Evaluates the variables that scripts show in captions and ask for in quizzes.
 
 use kadscope_engine::{
-    command::{Command, NodeCommand, ScriptVariable},
+    command::{Command, NodeCommand, ScriptVariable, SessionCommand},
     dht::Key,
     format::{find_similar, list_names},
     state::{
@@ -26,7 +26,8 @@ pub struct RecordTarget {
 /// Returns the record that a command stores or looks for.
 pub fn record_target(command: &Command) -> Option<RecordTarget> {
     match command {
-        Command::Node(NodeCommand::Put { key, .. } | NodeCommand::Get { key }) => {
+        Command::Node(NodeCommand::Put { key, .. } | NodeCommand::Get { key })
+        | Command::Session(SessionCommand::PutFile { key, .. } | SessionCommand::GetToFile { key, .. }) => {
             Some(RecordTarget { kind: RecordKind::Value, key: key.clone() })
         }
         Command::Node(NodeCommand::Provide { key, .. } | NodeCommand::Providers { key }) => {

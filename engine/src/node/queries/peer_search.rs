@@ -1,0 +1,100 @@
+//! Looks up a peer whose address is unknown, for a command that needs to connect to it.
+
+use std::time::Duration;
+
+use libp2p::kad;
+
+use super::Queries;
+use crate::{
+    command::{DialTarget, NodeCommand},
+    dht::{Failure, PeerId, Phase, Rpc, short_id},
+    event::{CommandId, CommandReply},
+    node::{context::Context, probes::failure_report},
+};
+
+/// A command that waits for a lookup of its target.
+pub(in crate::node) struct PeerSearch {
+    pub(in crate::node) command_id: CommandId,
+    pub(in crate::node) command: NodeCommand,
+    peer: PeerId,
+}
+
+impl PeerSearch {
+    /// Returns `None` unless the command connects to a peer that is given without an address.
+    pub(in crate::node) fn for_command(command_id: CommandId, command: &NodeCommand) -> Option<Self> {
+        match command {
+            NodeCommand::Dial(DialTarget::Peer(peer)) | NodeCommand::Ask { target: DialTarget::Peer(peer), .. } => {
+                Some(Self { command_id, command: command.clone(), peer: *peer })
+            }
+            _ => None,
+        }
+    }
+
+    pub(in crate::node) fn peer(&self) -> PeerId {
+        self.peer
+    }
+
+    /// Ends the command because no address was found.
+    fn fail_without_address(&self, ctx: &mut Context, explanation: &str) {
+        let opening = match self.command {
+            NodeCommand::Dial(_) => format!("could not connect: {}", Failure::NoAddress),
+            _ => format!("{} has no known address", short_id(&self.peer)),
+        };
+        self.fail(ctx, Failure::NoAddress, format!("{opening}; {explanation}"));
+    }
+
+    fn fail(&self, ctx: &mut Context, failure: Failure, message: String) {
+        if let NodeCommand::Ask { query, .. } = &self.command
+            && let Some(report) = failure_report(query, Some(self.peer), Duration::ZERO, failure.clone())
+        {
+            ctx.emit(report);
+        }
+        ctx.finish_command(self.command_id, CommandReply { failure: Some(failure), ..CommandReply::failed(message) });
+    }
+}
+
+impl Queries {
+    pub(in crate::node) fn start_peer_search(&mut self, ctx: &mut Context, search: PeerSearch) {
+        if ctx.kademlia().is_paused() {
+            let advice = "queries are paused, so it was not looked up. Step through `closest PEER` first, or `resume`";
+            search.fail_without_address(ctx, advice);
+            return;
+        }
+        if let Some(id) = ctx.try_start_query(|kad| Some(kad.get_closest_peers(search.peer))) {
+            self.peer_searches.insert(id, search);
+        }
+    }
+
+    /// Ends a search once its lookup has connected to the peer, or has failed to. Returns it if its command can run now.
+    pub(in crate::node) fn on_peer_search_rpc(
+        &mut self,
+        ctx: &mut Context,
+        id: kad::QueryId,
+        rpc: &Rpc,
+    ) -> Option<PeerSearch> {
+        if self.peer_searches.get(&id)?.peer != rpc.peer {
+            return None;
+        }
+        let is_connected = ctx.swarm.is_connected(&rpc.peer);
+        let failure = match &rpc.phase {
+            _ if is_connected => None,
+            Phase::Failed { failure } => Some(failure),
+            _ => return None,
+        };
+
+        let search = self.peer_searches.remove(&id)?;
+        ctx.kademlia_mut().finish_lookup(id);
+        ctx.note_lookup(search.command_id);
+        let Some(failure) = failure else { return Some(search) };
+        search.fail(ctx, failure.clone(), format!("could not connect: {failure}"));
+        None
+    }
+
+    /// Fails the command of a lookup that has ended without reaching its peer.
+    pub(super) fn finish_peer_search(&mut self, ctx: &mut Context, id: kad::QueryId) {
+        if let Some(search) = self.peer_searches.remove(&id) {
+            let advice = "a lookup did not reach it either. Specify an address, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID";
+            search.fail_without_address(ctx, advice);
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! Connects a script to a node in another process.
+//!
+//! Unlike a viewer, a script does not identify itself, so a `pause` outlasts it. It does not reconnect either.
+
+use std::{
+    io::{BufRead as _, Write},
+    mem,
+    sync::{Arc, mpsc as std_mpsc},
+    thread,
+    time::{Duration, Instant},
+};
+
+use parking_lot::Mutex;
+use tokio::sync::{mpsc, oneshot};
+
+use super::{AttachTarget, connection::Connection, write_line};
+use crate::{
+    dht::{NodeEvent, PeerId, SessionInfo, Timestamp},
+    event::Event,
+    recording::{
+        OpenError,
+        line::{DecodedLine, decode_line},
+    },
+    session::{CommandSender, CommandTarget, Mirror, ObservedState, RemoteCommand},
+};
+
+/// How long the node must be silent before its history counts as complete.
+///
+/// A node first repeats its recent events and then sends a clock event. Older versions and programs that embed the tap
+/// omit the clock event.
+const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A script waits for each command to start, so only a few are ever queued.
+const COMMAND_QUEUE_CAPACITY: usize = 16;
+
+/// The session of a node in another process, as a script sees it.
+pub struct ScriptSession {
+    pub observed: ObservedState,
+    pub commands: CommandSender,
+    /// The time of the oldest event that the node still had.
+    pub history_start: Timestamp,
+    /// The program that embeds the node, if it is not kadscope. Such a program accepts no commands.
+    pub host_program: Option<String>,
+    /// Completes when the connection has ended.
+    pub closed: oneshot::Receiver<()>,
+}
+
+/// Whether a line was the last one of the node's history.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum History {
+    Continues,
+    Complete,
+}
+
+impl ScriptSession {
+    /// Connects to a node, and blocks until its history has been applied.
+    ///
+    /// # Errors
+    /// Returns an error if the connection cannot be established.
+    pub fn connect(target: &AttachTarget) -> Result<Self, OpenError> {
+        let mut connection = Connection::open(target, None)?;
+        let writer = connection.writer.take().ok_or(OpenError::Closed)?;
+        let host_program = connection.host_program.take();
+
+        let (history_start, session) = match decode_line(&connection.first_line) {
+            Ok(
+                DecodedLine::Event(at, Event::Node(NodeEvent::Session(session)))
+                | DecodedLine::NewerVersion(at, Event::Node(NodeEvent::Session(session)), _),
+            ) => (at, session),
+            // The node identifies itself later.
+            _ => (Timestamp::default(), SessionInfo::new(PeerId::random())),
+        };
+        let (mirror, observed) = Mirror::new(session);
+        let (inbox_tx, inbox_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+        let commands = CommandSender::new(CommandTarget::Remote(inbox_tx), mirror.hub());
+
+        let mirror = Arc::new(Mutex::new(mirror));
+        let (history_tx, history_rx) = std_mpsc::channel();
+        let (closed_tx, closed) = oneshot::channel();
+        thread::Builder::new().name("events".to_owned()).spawn({
+            let mirror = Arc::clone(&mirror);
+            move || {
+                receive_events(connection, &mirror, &history_tx);
+                drop(closed_tx);
+            }
+        })?;
+        thread::Builder::new().name("commands".to_owned()).spawn(move || send_commands(inbox_rx, writer, &mirror))?;
+
+        // A busy program is never silent.
+        let deadline = host_program.is_some().then(|| Instant::now() + HISTORY_TIMEOUT);
+        while history_rx.recv_timeout(HISTORY_TIMEOUT) == Ok(History::Continues)
+            && deadline.is_none_or(|deadline| Instant::now() < deadline)
+        {}
+        Ok(Self { observed, commands, history_start, host_program, closed })
+    }
+}
+
+/// Applies the lines of a connection until it ends. Lines that cannot be decoded are skipped.
+fn receive_events(mut connection: Connection, mirror: &Mutex<Mirror>, history_tx: &std_mpsc::Sender<History>) {
+    let mut line = mem::take(&mut connection.first_line);
+    while !line.is_empty() {
+        let mut history = History::Continues;
+        match decode_line(&line) {
+            Ok(
+                DecodedLine::Event(at, event)
+                | DecodedLine::NewerVersion(at, event, _)
+                | DecodedLine::Partial(at, event, _),
+            ) => {
+                if matches!(event, Event::Clock { .. }) {
+                    history = History::Complete;
+                }
+                mirror.lock().on_event(event, at);
+            }
+            Ok(DecodedLine::Derived) => {
+                if let Ok(result) = serde_json::from_slice(&line) {
+                    mirror.lock().on_result(result);
+                }
+            }
+            Ok(DecodedLine::Unknown(_)) | Err(_) => {}
+        }
+        // The receiver is dropped once the history is complete.
+        let _ = history_tx.send(history);
+
+        line.clear();
+        if connection.reader.read_until(b'\n', &mut line).is_err() {
+            return;
+        }
+    }
+}
+
+fn send_commands(mut inbox: mpsc::Receiver<RemoteCommand>, mut writer: impl Write, mirror: &Mutex<Mirror>) {
+    while let Some(command) = inbox.blocking_recv() {
+        let line = command.line.clone();
+        mirror.lock().on_sending(command);
+        // If the write fails, the events end too, and that is reported.
+        let _ = write_line(&mut writer, line.trim());
+    }
+}

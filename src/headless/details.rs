@@ -1,0 +1,88 @@
+//! The indented lines below the headline of a result.
+
+use std::collections::HashSet;
+
+use crate::report::{SessionView, peer_name};
+use kadscope_engine::{
+    dht::{Key, Kind, Multiaddr, PeerId, QueryId, SignedValue, format_if_shortened, short_id},
+    event::CopyStatus,
+    format::{format_value, preview_value},
+    session::CommandOutcome,
+    state::{DemoNetwork, Query, State, notices::NoticeKind},
+};
+
+/// Lists the peers of a result.
+pub(super) fn format_peers(outcome: &CommandOutcome, SessionView { state, demo, .. }: SessionView) -> Vec<String> {
+    match &outcome.notice {
+        NoticeKind::QueryFinished { query, kind, .. } if kind.asks_each() => format_copies(state, demo, *query),
+        NoticeKind::Stepped { .. } => {
+            let short_name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| short_id(peer));
+            outcome.peers.iter().map(|(peer, _)| format!("  to {}", short_name(peer))).collect()
+        }
+        _ => outcome.peers.iter().map(|(peer, addresses)| format_peer(peer, addresses)).collect(),
+    }
+}
+
+/// Spells out the values that the headline of a `get` has shortened, starting with the best one.
+pub(super) fn format_whole_values(query: &Query) -> Vec<String> {
+    let Some((best, _)) = query.best_value().filter(|_| query.kind == Kind::Get) else { return Vec::new() };
+    let mut lines = Vec::from_iter(format_if_shortened(&query.key, best).map(|whole| format!("  {whole}")));
+
+    let headline = query.format_result().unwrap_or_default();
+    let others = query.values.iter().map(|found| &found.value).filter(|value| *value != best);
+    for value in others.filter(|value| SignedValue::decode(&query.key, value).is_none()) {
+        let whole = format_value(value);
+        if !headline.contains(&whole) {
+            lines.push(format!("  also found: {whole}"));
+        }
+    }
+    lines
+}
+
+/// Spells out the value that the headline of an `ask` has shortened.
+pub(super) fn format_asked_value(state: &State, key: &Key) -> Option<String> {
+    let value = state.peer_reports.latest_key_report(key)?.value.as_ref()?;
+    format_if_shortened(key, value).map(|whole| format!("  {whole}"))
+}
+
+/// Spells out the key of a query if its headline has shortened it, or if it was typed as a CID.
+pub(super) fn format_whole_key(query: &Query, state: &State) -> Option<String> {
+    let label = state.target_label(query);
+    (label != query.format_short_target()).then(|| format!("  key: {label}"))
+}
+
+/// Formats a peer and all of its addresses as one indented line.
+fn format_peer(peer: &PeerId, addresses: &[Multiaddr]) -> String {
+    let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
+    format!("  {peer} {}", addresses.join(" ")).trim_end().to_owned()
+}
+
+/// Lists what each of the closest peers holds, according to `query`.
+fn format_copies(state: &State, demo: &DemoNetwork, query: QueryId) -> Vec<String> {
+    let Some(rounds) = state.copy_history.iter().find(|rounds| rounds.latest.query == query) else { return Vec::new() };
+    let copies = &rounds.latest.copies;
+    let time_of_day = state.wall_clock_at(rounds.latest.at);
+    let best_value = copies.best_value(&rounds.key, time_of_day);
+
+    let mut distinct_values: HashSet<_> = copies.closest.iter().filter_map(|copy| copy.value.as_deref()).collect();
+    if copies.is_stored_locally {
+        distinct_values.extend(state.records.find_value(&rounds.key).and_then(|record| record.value.as_deref()));
+    }
+    let values_differ = distinct_values.len() > 1;
+
+    let mut lines = Vec::new();
+    for (copy, rank) in copies.closest.iter().zip(1_usize..) {
+        let mark = CopyStatus::classify(copy, best_value);
+
+        // A value is only shown if it helps to tell the copies apart.
+        let value = copy.value.as_ref().and_then(|value| match SignedValue::decode(&rounds.key, value) {
+            Some(signed) if mark == CopyStatus::HasOther => Some(signed.describe_briefly(time_of_day)),
+            None if values_differ => Some(preview_value(value)),
+            _ => None,
+        });
+        let value = value.map(|value| format!(": {value}")).unwrap_or_default();
+        let failure = copy.failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
+        lines.push(format!("  #{rank:<3} {} {}{value}{failure}", peer_name(demo, &copy.peer), mark.label(rounds.kind)));
+    }
+    lines
+}

@@ -1,0 +1,115 @@
+//! Prints the results of commands, and keeps them for `expect`.
+
+use super::{PendingCommand, Runner};
+use crate::{
+    headless::{details, expect::CheckedResult, mdns_warning, printer::ResultFormat},
+    stderr::print_message,
+};
+use kadscope_engine::{
+    command::Destination,
+    dht::QueryId,
+    event::{CommandId, CommandReply, ReplyDetail, verdict::OutcomeCode},
+    format::format_exact_duration,
+    session::{CommandOutcome, Progress, value_files},
+    state::{Query, notices::NoticeKind},
+};
+
+impl Runner {
+    /// Prints the result of a command that has finished.
+    pub(super) fn on_progress(&mut self, progress: Option<Progress>) {
+        let Some(Progress::Ended(outcome)) = progress else { return };
+        // A command that has timed out is no longer pending, and has already been reported.
+        let Some(command) = self.run_state.pending.remove(&outcome.command_id) else { return };
+
+        let query = match &outcome.notice {
+            NoticeKind::QueryFinished { query, .. } => {
+                self.warn_once_about_mdns(*query);
+                self.with_state(|state| state.queries.get(*query).cloned())
+            }
+            NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::NodeSelected(node_index)), .. }) => {
+                self.run_state.pending_node_index = Some(*node_index);
+                None
+            }
+            NoticeKind::Stepped { request_count, .. } => {
+                self.run_state.step_request_count = Some(*request_count);
+                None
+            }
+            _ => None,
+        };
+
+        // The value is written first, because the result must not claim success if that fails.
+        let saved = query.as_ref().zip(command.destination.as_ref()).and_then(|(query, to)| self.save_value(query, to));
+        let mut lines = vec![outcome.headline.clone()];
+        lines.extend(self.format_details(&outcome, &command, query.as_ref()));
+        let mut code = outcome.code;
+        match saved {
+            Some(Ok(message)) => lines.push(format!("  {message}")),
+            Some(Err(message)) => {
+                if self.printer.format == ResultFormat::Json {
+                    print_message(&message);
+                }
+                lines.insert(0, message);
+                code = OutcomeCode::Failed;
+            }
+            None => {}
+        }
+
+        if code == OutcomeCode::Ok {
+            self.printer.success(command.stream(), &lines.join("\n"));
+        } else {
+            self.printer.failure(command.stream(), &lines.join("\n"));
+        }
+
+        lines.extend(outcome.values.iter().map(|value| String::from_utf8_lossy(value).into_owned()));
+        self.run_state
+            .last_result
+            .on_result(outcome.command_id, CheckedResult { outcome: code, output: lines.join("\n") });
+    }
+
+    pub(super) fn on_timeout(&mut self, command_id: CommandId) {
+        let Some(command) = self.run_state.pending.remove(&command_id) else { return };
+
+        let limit = format_exact_duration(self.command_timeout.unwrap_or_default());
+        let message = format!("{}: not finished within {limit}", command.line);
+        self.printer.failure(command.stream(), &message);
+        self.run_state
+            .last_result
+            .on_result(command_id, CheckedResult { outcome: OutcomeCode::TimedOut, output: message });
+    }
+
+    fn format_details(&self, outcome: &CommandOutcome, command: &PendingCommand, query: Option<&Query>) -> Vec<String> {
+        self.with_view(|view| {
+            let mut lines = details::format_peers(outcome, view);
+            if let Some(key) = command.asked_key.as_ref().filter(|_| outcome.code == OutcomeCode::Ok) {
+                lines.extend(details::format_asked_value(view.state, key));
+            }
+            if let Some(query) = query {
+                if command.destination.is_none() {
+                    lines.extend(details::format_whole_values(query));
+                }
+                lines.extend(details::format_whole_key(query, view.state));
+            }
+            lines
+        })
+    }
+
+    /// Writes the value of `get --output`. Returns `None` if the lookup has failed.
+    fn save_value(&self, query: &Query, destination: &Destination) -> Option<Result<String, String>> {
+        let value = value_files::found_value(query)?;
+        Some(match destination {
+            Destination::File(path) => value_files::save(query, value, path),
+            Destination::Stdout => {
+                self.printer.write_value(value).map(|()| value_files::describe_saved(query, value, "standard output"))
+            }
+        })
+    }
+
+    fn warn_once_about_mdns(&mut self, query: QueryId) {
+        if !self.run_state.has_warned_about_mdns
+            && let Some(warning) = self.with_state(|state| mdns_warning::warning_for_query(state, query))
+        {
+            self.run_state.has_warned_about_mdns = true;
+            print_message(&warning);
+        }
+    }
+}

@@ -1,0 +1,193 @@
+//! The commands that list what a node knows, such as `peers` and `census`.
+//!
+//! `run` and `attach -c` print these lists. The explorer shows a list on a plain page unless it has a pane for it.
+
+pub mod census;
+pub mod mdns;
+
+use std::time::Duration;
+
+use kadscope_engine::{
+    command::{ChangeFilter, SessionCommand},
+    dht::{Direction, PeerId, RpcKind, Timestamp, name::display_key},
+    format::{describe_routing_change, format_ago, format_session_time, pluralize},
+    state::{
+        DemoNetwork, PeerStatus, State,
+        peers::changes::{NO_CHANGES_MESSAGE, NO_MATCHING_CHANGES_MESSAGE},
+        records::{RecordCounts, RecordEntry, format_record_counts, format_record_name, format_record_origin},
+    },
+    time_of_day,
+};
+
+/// The selected node and the demo network at one point in time.
+#[derive(Clone, Copy)]
+pub struct SessionView<'a> {
+    pub state: &'a State,
+    pub demo: &'a DemoNetwork,
+    pub now: Timestamp,
+    /// The time of the oldest known event, if the node runs in another process.
+    pub history_start: Option<Timestamp>,
+}
+
+impl SessionView<'_> {
+    /// Appends a line that says how far back a list reaches, if it may lack older entries.
+    fn with_history_start(self, list: String) -> String {
+        let Some(start) = self.history_start else { return list };
+        let time = self.state.wall_clock_at(start).map_or_else(|| format_session_time(start), time_of_day::format_time);
+        format!("{list}\nhistory starts at {time} ({})", format_ago(start, self.now))
+    }
+}
+
+/// Returns the result of a command that lists something, or `None` for any other command.
+pub fn list(command: &SessionCommand, view: SessionView) -> Option<Result<String, String>> {
+    let text = match command {
+        SessionCommand::Id => format_id(view.state),
+        SessionCommand::Peers => format_peers(view),
+        SessionCommand::Buckets => format_buckets(view),
+        SessionCommand::Requests => format_requests(view),
+        SessionCommand::Network => format_network(view),
+        SessionCommand::Mdns => mdns::format(view),
+        SessionCommand::Records { node } => return Some(format_records(view, *node)),
+        SessionCommand::Queries => view.with_history_start(format_queries(view)),
+        SessionCommand::Log => view.with_history_start(format_log(view)),
+        SessionCommand::Changes(filter) => view.with_history_start(format_changes(view, *filter)),
+        SessionCommand::Census { key: None } => view.with_history_start(census::format(view)),
+        SessionCommand::Census { key: Some(key) } => {
+            let lines = view.state.format_key_census(key);
+            let reason = |reason| census::explain_omitted_crawl(view.state, view.now).unwrap_or(reason);
+            return Some(lines.map(|lines| lines.join("\n")).map_err(reason));
+        }
+        _ => return None,
+    };
+    Some(Ok(text))
+}
+
+/// Returns the name of a demo node, or else the full peer ID.
+pub fn peer_name(demo: &DemoNetwork, peer: &PeerId) -> String {
+    demo.name(peer).unwrap_or_else(|| peer.to_string())
+}
+
+/// Formats the node's peer ID, followed by a line for each listen address.
+pub fn format_id(state: &State) -> String {
+    let peer = state.session.peer;
+    let mut lines = vec![format!("peer {peer}")];
+    lines.extend(state.listen_addresses.iter().map(|address| format!("listening {address}/p2p/{peer}")));
+    lines.join("\n")
+}
+
+/// Lists the records in the store of the selected node.
+fn format_records(view: SessionView, node: Option<PeerId>) -> Result<String, String> {
+    let SessionView { state, demo, now, .. } = view;
+    if let Some(node) = node
+        && node != state.session.peer
+    {
+        let name = peer_name(demo, &node);
+        return Err(format!(
+            "records {name}: a script can list only the selected node's records; run `be {name}` first"
+        ));
+    }
+
+    let RecordCounts { values, providers } = state.records.counts();
+    let mut lines = vec![format_record_counts(values, providers)];
+    lines.extend(state.records.iter().map(|(_, record)| format_record(record, demo, now)));
+    Ok(lines.join("\n"))
+}
+
+fn format_record(record: &RecordEntry, demo: &DemoNetwork, now: Timestamp) -> String {
+    let provider = record.identity.provider().map(|peer| peer_name(demo, &peer));
+    let title = format_record_name(&display_key(&record.identity.key), provider.as_deref());
+
+    let sender = record.sender().map(|peer| peer_name(demo, &peer));
+    let origin = format_record_origin(record.origin(), sender.as_deref());
+
+    let expiry = match record.expires_at.map(|at| at.since(now)) {
+        None => "never expires".to_owned(),
+        Some(Duration::ZERO) => "expired, not yet dropped".to_owned(),
+        Some(remaining) => format!("expires in {} s", remaining.as_secs()),
+    };
+    format!("{title}: {origin}, {expiry}")
+}
+
+/// Lists the peers that the node knows, with connected peers first.
+fn format_peers(SessionView { state, demo, .. }: SessionView) -> String {
+    let mut lines = vec![pluralize(state.peers.iter().count(), "peer")];
+    for peer in state.peers.iter() {
+        let status = if peer.status == PeerStatus::Connected { "connected" } else { "not connected" };
+        let agent = peer.agent.as_deref().map(|agent| format!(", {agent}")).unwrap_or_default();
+        lines.push(format!("{}: {status}, cpl {}{agent}", peer_name(demo, &peer.id), peer.cpl));
+    }
+    lines.join("\n")
+}
+
+/// Lists the routing table, with one line for each bucket that is not empty.
+fn format_buckets(SessionView { state, demo, .. }: SessionView) -> String {
+    let mut lines = vec![pluralize(state.buckets.entry_count(), "peer")];
+    for bucket in state.buckets.iter().filter(|bucket| !bucket.entries.is_empty()) {
+        let names: Vec<_> = bucket.entries.iter().map(|entry| peer_name(demo, &entry.peer)).collect();
+        lines.push(format!("cpl {}, {} of {}: {}", bucket.cpl, names.len(), state.session.k, names.join(", ")));
+    }
+    lines.join("\n")
+}
+
+/// Lists the node's queries, newest first.
+fn format_queries(SessionView { state, .. }: SessionView) -> String {
+    let mut lines = vec![pluralize(state.queries.len(), "query")];
+    for query in state.queries.iter().rev() {
+        lines.push(
+            query
+                .format_result()
+                .unwrap_or_else(|| format!("{} {}: not finished", query.kind.word(), query.format_short_target())),
+        );
+    }
+    lines.join("\n")
+}
+
+/// Lists the notices, newest first.
+fn format_log(SessionView { state, .. }: SessionView) -> String {
+    let lines =
+        state.notices.newest_first().map(|notice| format!("{} {}", format_session_time(notice.at), notice.kind.text()));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+/// Lists the nodes of the demo network. In a real network, this summarizes the last crawl instead.
+fn format_network(view: SessionView) -> String {
+    let demo = view.demo;
+    if !demo.exists() {
+        return view.with_history_start(census::format(view));
+    }
+
+    let mut lines = vec![pluralize(demo.nodes.len(), "node")];
+    for (node_index, node) in demo.nodes.enumerate() {
+        let status = node.state.text();
+        let peers = pluralize(node.table_size, "peer");
+        let keys = pluralize(node.record_count, "key");
+        lines.push(format!("{node_index}: {status}, {peers} in its routing table, {keys} stored"));
+    }
+    lines.join("\n")
+}
+
+/// Lists how many requests of each kind the node has received and sent.
+fn format_requests(SessionView { state, now, .. }: SessionView) -> String {
+    let requests = state.requests.snapshot(now);
+    let lines = RpcKind::ALL.map(|kind| {
+        let received = requests.total(Direction::In, kind);
+        let sent = requests.total(Direction::Out, kind);
+        format!("{}: {received} in, {sent} out", kind.word())
+    });
+    lines.join("\n")
+}
+
+/// Lists the changes to the routing table, oldest first.
+fn format_changes(SessionView { state, demo, now, .. }: SessionView, filter: ChangeFilter) -> String {
+    let mut lines = Vec::new();
+    for (_, change) in state.routing_changes.matching(now, filter) {
+        let other_peer = change.other().map(|peer| peer_name(demo, &peer));
+        lines.push(describe_routing_change(change, &peer_name(demo, &change.peer), other_peer.as_deref()));
+    }
+
+    if lines.is_empty() {
+        return if filter.peer.is_some() { NO_MATCHING_CHANGES_MESSAGE } else { NO_CHANGES_MESSAGE }.to_owned();
+    }
+    lines.reverse();
+    lines.join("\n")
+}

@@ -1,0 +1,90 @@
+//! The contents of `mdns`, for both its page and its text.
+
+use super::SessionView;
+use kadscope_engine::{
+    dht::{PeerId, Timestamp},
+    event::format_mdns_counts,
+    format::{format_age, format_ago},
+    state::{
+        State,
+        peers::mdns::{MDNS_INACTIVE_MESSAGE, MDNS_OFF_MESSAGE, ReceivedAnnouncement},
+    },
+};
+
+/// The interfaces that mDNS uses, and the messages that it has received.
+pub struct MdnsList {
+    /// Why there are no interfaces.
+    pub problem: Option<String>,
+    pub interfaces: Vec<Entry>,
+    pub announcements: Vec<AnnouncedPeer>,
+    pub ignored: Vec<Entry>,
+}
+
+pub struct Entry {
+    pub label: String,
+    pub text: String,
+}
+
+pub struct AnnouncedPeer {
+    pub peer: PeerId,
+    pub has_expired: bool,
+    pub text: String,
+}
+
+impl MdnsList {
+    /// Returns `None` if mDNS is off. `peer_name` names the senders of ignored messages.
+    pub fn new(state: &State, now: Timestamp, peer_name: impl Fn(&PeerId) -> String) -> Option<Self> {
+        if !state.session.mdns {
+            return None;
+        }
+
+        let problem = state.mdns.interfaces.is_empty().then(|| match state.explain_ipv6_only() {
+            Some(hint) => format!("mDNS is not active on any interface. {hint}."),
+            None => MDNS_INACTIVE_MESSAGE.to_owned(),
+        });
+        let interfaces = state.mdns.interfaces.iter().map(|interface| Entry {
+            label: format!("{}/{}", interface.address, interface.prefix),
+            text: format_mdns_counts(interface),
+        });
+        let announcements = state.mdns.announcements.iter().map(|(peer, announcement)| AnnouncedPeer {
+            peer: *peer,
+            has_expired: announcement.expires_at <= now,
+            text: describe_announcement(announcement, now),
+        });
+        let ignored = state.mdns.ignored.iter().map(|(message, at)| {
+            let sender = message.peer.map(|peer| format!(" ({})", peer_name(&peer))).unwrap_or_default();
+            Entry {
+                label: format!("{}{sender}", message.from),
+                text: format!("{}, {}", message.reason, format_ago(*at, now)),
+            }
+        });
+        Some(Self {
+            problem,
+            interfaces: interfaces.collect(),
+            announcements: announcements.collect(),
+            ignored: ignored.collect(),
+        })
+    }
+}
+
+/// Says where and when a peer announced itself, and when that expires.
+pub fn describe_announcement(announcement: &ReceivedAnnouncement, now: Timestamp) -> String {
+    let expiry = match format_age(now, announcement.expires_at) {
+        Some(remaining) => format!("expires in {remaining}"),
+        None if announcement.expires_at > now => "expires now".to_owned(),
+        None => "expired".to_owned(),
+    };
+    let problem = announcement.unusable.map(|reason| format!(": {reason}")).unwrap_or_default();
+    format!("from {}, {}, {expiry}{problem}", announcement.sender, format_ago(announcement.received_at, now))
+}
+
+pub(super) fn format(SessionView { state, now, .. }: SessionView) -> String {
+    let Some(list) = MdnsList::new(state, now, PeerId::to_string) else { return MDNS_OFF_MESSAGE.to_owned() };
+    let format_entry = |entry: &Entry| format!("{}: {}", entry.label, entry.text);
+
+    let mut lines = Vec::from_iter(list.problem);
+    lines.extend(list.interfaces.iter().map(format_entry));
+    lines.extend(list.announcements.iter().map(|announced| format!("{} {}", announced.peer, announced.text)));
+    lines.extend(list.ignored.iter().map(format_entry));
+    lines.join("\n")
+}

@@ -1,0 +1,173 @@
+//! Reads script files and validates their commands before any of them runs.
+
+use std::path::{Path, PathBuf};
+
+use super::Outline;
+use crate::script::variables::find_misspelled_variable;
+use kadscope_engine::{
+    command::{
+        Command, DemoCommand, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, command_for_line, has_command, parse,
+        parse_node_index, strip_decorations,
+    },
+    dht::{PeerId, name::parse_typed_address, peer_id_from_address},
+    encoding::{LineError, Lines},
+    format::sanitize_input,
+    recording::is_recording_file,
+};
+
+/// The size limit for scripts that are played in the UI, which blocks while the file is read.
+const MAX_PLAYABLE_BYTES: u64 = 1024 * 1024;
+
+/// The reason why a script cannot run.
+#[derive(Debug, thiserror::Error)]
+pub enum ScriptError {
+    /// A line is invalid. The string describes its location.
+    #[error("{0}: {1}")]
+    Line(String, InvalidLine),
+    #[error("{}: {}", .0.display(), .1)]
+    Unreadable(PathBuf, LineError),
+    #[error("{}: this is a recording, not a script; use `kadscope replay FILE` to play it", .0.display())]
+    IsRecording(PathBuf),
+    #[error("{}: the explorer can only play scripts from regular files of up to 1 MiB", .0.display())]
+    NotPlayable(PathBuf),
+}
+
+impl ScriptError {
+    fn at_line(path: &Path, line_number: usize, error: InvalidLine) -> Self {
+        Self::Line(format!("{} line {line_number}", path.display()), error)
+    }
+}
+
+/// The reason why a line of a script was rejected.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum InvalidLine {
+    #[error("{0}")]
+    Parse(ParseError),
+    #[error("{0}: needs a demo network; start one with --demo")]
+    NeedsDemo(DemoCommand),
+    #[error("unknown variable {{{}}}; did you mean {{{suggestion}}}?", sanitize_input(.name))]
+    UnknownVariable { name: String, suggestion: &'static str },
+}
+
+/// Resolves the name of a demo node to its peer ID.
+type NodeResolver<'a> = dyn Fn(&str) -> Option<PeerId> + 'a;
+
+/// Loads a script for playback in the UI.
+///
+/// # Errors
+/// Fails if the path is not a regular file, or if the file is too large, unreadable or invalid.
+pub fn load(path: &Path, resolve_node: &NodeResolver) -> Result<Outline, ScriptError> {
+    if let Ok(metadata) = path.metadata()
+        && (!metadata.is_file() || metadata.len() > MAX_PLAYABLE_BYTES)
+    {
+        return Err(ScriptError::NotPlayable(path.to_owned()));
+    }
+
+    read_with_captions(path, resolve_node)
+}
+
+/// Reads a script whose comments are shown as captions, and checks the variables in its captions and questions.
+///
+/// # Errors
+/// Fails if the file cannot be read, or if a line has an invalid command or a misspelled variable.
+pub fn read_with_captions(path: &Path, resolve_node: &NodeResolver) -> Result<Outline, ScriptError> {
+    let lines = read_checked_lines(path, resolve_node)?;
+    for (line_number, line) in (1..).zip(&lines) {
+        let is_displayed = !has_command(line) || command_for_line(line).is_some_and(|spec| spec.name == "quiz");
+        if is_displayed && let Some(typo) = find_misspelled_variable(line) {
+            let error = InvalidLine::UnknownVariable { name: typo.name.to_owned(), suggestion: typo.suggestion };
+            return Err(ScriptError::at_line(path, line_number, error));
+        }
+    }
+    Ok(parse_outline(path, &lines))
+}
+
+/// Reads a script whose captions are not shown.
+///
+/// # Errors
+/// Fails if the file cannot be read, or at the first line that is not a valid command.
+pub fn read(path: &Path, resolve_node: &NodeResolver) -> Result<Outline, ScriptError> {
+    Ok(parse_outline(path, &read_checked_lines(path, resolve_node)?))
+}
+
+/// Parses a script, and adds the name of its file to the warnings.
+fn parse_outline(path: &Path, lines: &[String]) -> Outline {
+    let mut outline = Outline::parse(lines);
+    for warning in &mut outline.warnings {
+        *warning = format!("{} {warning}", path.display());
+    }
+    outline
+}
+
+fn read_checked_lines(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, ScriptError> {
+    match read_lines(path, resolve_node) {
+        Err(_) if is_recording_file(path) => Err(ScriptError::IsRecording(path.to_owned())),
+        result => result,
+    }
+}
+
+fn read_lines(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, ScriptError> {
+    let read_error = |error| ScriptError::Unreadable(path.to_owned(), error);
+
+    let mut lines = Vec::new();
+    for line in Lines::open(path).map_err(read_error)? {
+        let (line_number, line) = line.map_err(read_error)?;
+        check_line(&line, resolve_node).map_err(|error| ScriptError::at_line(path, line_number, error))?;
+
+        if has_command(&line) || line.trim_start().starts_with('#') {
+            lines.push(strip_decorations(&line).to_owned());
+        } else {
+            lines.push(String::new());
+        }
+    }
+    Ok(lines)
+}
+
+/// Validates a line as far as possible without running it.
+///
+/// Peers that are given by a suffix of their ID can only be resolved at run time, so any suffix is accepted here.
+///
+/// # Errors
+/// Fails if the line does not parse, or if it needs a demo network and there is none.
+pub fn check_line(line: &str, resolve_node: &NodeResolver) -> Result<(), InvalidLine> {
+    if !has_command(line) {
+        return Ok(());
+    }
+
+    let peer_in_address =
+        line.split_whitespace().filter_map(parse_typed_address).find_map(|address| peer_id_from_address(&address));
+    let placeholder_peer = peer_in_address.unwrap_or_else(PeerId::random);
+    let find_peer = |word: &str| match resolve_node(word) {
+        Some(peer) => NameMatch::One(peer),
+        None if word.len() < MIN_PEER_SUFFIX_LEN || parse_node_index(word).is_some() => NameMatch::None,
+        None => NameMatch::One(placeholder_peer),
+    };
+
+    // Every demo network has a node named n0.
+    let has_demo = resolve_node("n0").is_some();
+    match parse(line, &find_peer) {
+        Err(error) => Err(InvalidLine::Parse(error)),
+        Ok(Command::Demo(command)) if !has_demo => Err(InvalidLine::NeedsDemo(command)),
+        Ok(_) => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn misspelled_variable_in_caption_is_reported() {
+        let file = tempfile::NamedTempFile::new().expect("failed to create a temporary file");
+        let try_open = |text: &str| {
+            fs::write(file.path(), text).expect("failed to write the script");
+            load(file.path(), &|_| None).map(|_| ()).map_err(|error| error.to_string())
+        };
+
+        let error = try_open("# {node} nodes\nget a").expect_err("the typo should be rejected");
+        assert!(error.ends_with("line 1: unknown variable {node}; did you mean {nodes}?"), "{error}");
+        assert_eq!(try_open("# {nodes} and {anything}\nput a {node}"), Ok(()));
+    }
+}

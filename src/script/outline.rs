@@ -1,0 +1,312 @@
+//! Parses the captions and directives of a script.
+
+use std::{mem, time::Duration};
+
+use strum::VariantNames as _;
+
+use super::{
+    Spotlight,
+    variables::{RecordTarget, record_target},
+};
+use kadscope_engine::{
+    command::{Command, NameMatch, NodeCommand, ScriptVariable, SessionCommand, parse},
+    format::{find_similar, sanitize_input},
+};
+
+/// The longest `wait` that the UI honors. Longer ones are skipped, so that scripts that normally run for hours can
+/// still be presented.
+const MAX_WAIT: Duration = Duration::from_secs(60);
+
+const DIRECTIVES: [&str; 3] = ["slide", "no-steps", "show"];
+
+/// A parsed script.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Outline {
+    /// What the explorer plays. The last cue is always [`CueKind::End`].
+    pub cues: Vec<Cue>,
+    /// All commands, including those that the explorer skips, with the captions of the cues between them.
+    pub lines: Vec<ScriptLine>,
+    /// A message for each directive that is ignored.
+    pub warnings: Vec<String>,
+}
+
+/// A part of a script that runs without a screen.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ScriptLine {
+    /// One paragraph of a caption.
+    Caption(String),
+    Command(String),
+}
+
+/// A line of a script together with its caption, which is the comment above it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Cue {
+    pub caption: String,
+    /// The caption, split into paragraphs at lines that contain only `#`.
+    pub paragraphs: Vec<String>,
+    /// The command line. It is empty for slides and for the final cue.
+    pub line: String,
+    pub kind: CueKind,
+    /// The panes to highlight, as set by `#! show NAME`.
+    pub spotlight: Option<Spotlight>,
+    /// Whether the query runs to completion without pausing, as set by `#! no-steps`.
+    pub skips_steps: bool,
+}
+
+impl Cue {
+    fn new(kind: CueKind) -> Self {
+        Self {
+            caption: String::new(),
+            paragraphs: Vec::new(),
+            line: String::new(),
+            kind,
+            spotlight: None,
+            skips_steps: false,
+        }
+    }
+
+    /// Creates a slide with a caption of one paragraph.
+    pub fn slide(caption: &str) -> Self {
+        let mut slide = Self::new(CueKind::Slide);
+        slide.add_comment(caption);
+        slide
+    }
+
+    fn add_comment(&mut self, comment: &str) {
+        if !self.caption.is_empty() {
+            self.caption.push(' ');
+        }
+        self.caption.push_str(comment);
+
+        if !comment.is_empty()
+            && let Some(paragraph) = self.paragraphs.last_mut()
+            && !paragraph.is_empty()
+        {
+            paragraph.push(' ');
+            paragraph.push_str(comment);
+        } else {
+            self.paragraphs.push(comment.to_owned());
+        }
+    }
+
+    /// Parses this cue's command without resolving node names.
+    pub fn command(&self) -> Option<Command> {
+        parse(&self.line, &|_| NameMatch::None).ok()
+    }
+
+    /// Returns the quiz question, or an empty string if this cue is not a quiz.
+    pub fn question(&self) -> &str {
+        match &self.kind {
+            CueKind::Quiz(_, question) => question,
+            _ => "",
+        }
+    }
+
+    pub fn is_slide(&self) -> bool {
+        self.kind == CueKind::Slide
+    }
+
+    /// Returns the record that this cue's command stores or looks up.
+    pub fn record_target(&self) -> Option<RecordTarget> {
+        record_target(&self.command()?)
+    }
+
+    pub fn has_text(&self) -> bool {
+        !self.caption.is_empty() || matches!(self.kind, CueKind::Quiz(..))
+    }
+}
+
+/// How the UI plays a cue.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum CueKind {
+    /// Suggests a command in the prompt.
+    Command,
+    /// Lets the user guess the next step of the preceding query.
+    Guess,
+    /// Asks a question whose answer is the value of a variable.
+    Quiz(ScriptVariable, String),
+    /// Shows a caption until the user presses Enter.
+    Slide,
+    /// Continues automatically after a delay.
+    Wait(Duration),
+    /// Follows the last command and holds the closing caption.
+    End,
+}
+
+impl CueKind {
+    /// Classifies a script line. Returns `None` for lines that the UI skips, since the user sets the pace and sees the
+    /// results.
+    fn from_line(line: &str) -> Option<Self> {
+        match parse(line, &|_| NameMatch::None) {
+            Ok(Command::Session(SessionCommand::Guess { peers })) if peers.is_empty() => Some(Self::Guess),
+            Ok(Command::Session(SessionCommand::Quiz { variable, text })) => Some(Self::Quiz(variable, text)),
+            Ok(Command::Session(SessionCommand::Wait { duration })) => {
+                if duration <= MAX_WAIT {
+                    Some(Self::Wait(duration))
+                } else {
+                    None
+                }
+            }
+            Ok(
+                Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume)
+                | Command::Session(SessionCommand::Expect(_) | SessionCommand::Guess { .. } | SessionCommand::Quit),
+            ) => None,
+            _ => Some(Self::Command),
+        }
+    }
+}
+
+impl Outline {
+    /// Parses the lines of a script, whose commands have already been validated.
+    pub fn parse(lines: &[impl AsRef<str>]) -> Self {
+        let mut parser = Parser {
+            outline: Self::default(),
+            pending: Cue::new(CueKind::End),
+            caption_start: 0,
+            follows_blank_line: false,
+            follows_slide: false,
+        };
+        for (line_number, line) in (1..).zip(lines) {
+            parser.add_line(line_number, line.as_ref().trim());
+        }
+        parser.finish_cue(CueKind::End, "");
+        parser.outline
+    }
+}
+
+struct Parser {
+    outline: Outline,
+    /// The caption and the directives of the next cue.
+    pending: Cue,
+    /// The index in [`Outline::lines`] at which the pending caption began.
+    caption_start: usize,
+    follows_blank_line: bool,
+    /// Whether only directives have followed `#! slide`. These still belong to the slide.
+    follows_slide: bool,
+}
+
+impl Parser {
+    fn add_line(&mut self, line_number: usize, line: &str) {
+        if let Some(directive) = line.strip_prefix("#!") {
+            if let Err(problem) = self.add_directive(directive) {
+                self.outline.warnings.push(format!("line {line_number}: {problem}"));
+            }
+            return;
+        }
+
+        self.follows_slide = false;
+        if line.is_empty() {
+            self.follows_blank_line = true;
+        } else if let Some(comment) = line.strip_prefix('#') {
+            self.add_comment(comment.trim());
+        } else {
+            if let Some(kind) = CueKind::from_line(line) {
+                self.follows_blank_line = false;
+                self.finish_cue(kind, line);
+            }
+            self.outline.lines.push(ScriptLine::Command(line.to_owned()));
+        }
+    }
+
+    fn add_comment(&mut self, comment: &str) {
+        // Only the last block of comments above a command is its caption.
+        if mem::take(&mut self.follows_blank_line) {
+            self.pending.caption.clear();
+            self.pending.paragraphs.clear();
+        }
+        if self.pending.paragraphs.is_empty() {
+            self.caption_start = self.outline.lines.len();
+        }
+        self.pending.add_comment(comment);
+    }
+
+    /// Applies the text after `#!`. The error says why it is ignored.
+    fn add_directive(&mut self, directive: &str) -> Result<(), String> {
+        let words: Vec<&str> = directive.split_whitespace().collect();
+        match words[..] {
+            ["slide"] => {
+                self.finish_cue(CueKind::Slide, "");
+                self.follows_slide = true;
+            }
+            ["no-steps"] => self.pending.skips_steps = true,
+            ["show", name] => {
+                let spotlight = name.parse().map_err(|_| unknown_word("view", name, Spotlight::VARIANTS))?;
+                let slide = self.outline.cues.last_mut().filter(|_| self.follows_slide);
+                slide.unwrap_or(&mut self.pending).spotlight = Some(spotlight);
+            }
+            ["show", ..] => return Err("ignoring `#! show`, which takes one name, as in `#! show buckets`".to_owned()),
+            [name @ ("slide" | "no-steps"), ..] => {
+                return Err(format!("ignoring `#! {name}`, which takes no arguments"));
+            }
+            // A shebang line names a program.
+            [] | ["kadscope", ..] => {}
+            [path, ..] if path.contains(['/', '\\']) => {}
+            [name, ..] => return Err(unknown_word("directive", name, &DIRECTIVES)),
+        }
+        Ok(())
+    }
+
+    fn finish_cue(&mut self, kind: CueKind, line: &str) {
+        let cue = mem::replace(&mut self.pending, Cue::new(CueKind::End));
+        let paragraphs = cue.paragraphs.iter().filter(|paragraph| !paragraph.is_empty());
+        self.outline.lines.splice(self.caption_start..self.caption_start, paragraphs.cloned().map(ScriptLine::Caption));
+        self.caption_start = self.outline.lines.len();
+        self.outline.cues.push(Cue { line: line.to_owned(), kind, ..cue });
+    }
+}
+
+fn unknown_word(noun: &str, word: &str, known: &[&str]) -> String {
+    let advice = match find_similar(word, known.iter().copied()) {
+        Some(similar) => format!("did you mean {similar}?"),
+        None => format!("expected one of: {}", known.join(", ")),
+    };
+    format!("ignoring unknown {noun} {}; {advice}", sanitize_input(word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn outline(text: &str) -> Outline {
+        Outline::parse(&text.lines().collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn show_belongs_to_a_slide_in_either_order() {
+        for directives in ["#! show xor\n#! slide", "#! slide\n#! show xor"] {
+            let cues = outline(&format!("# One.\n{directives}\n\n# Two.\n#! slide\n\n#! show peers\nget a")).cues;
+            let spotlights: Vec<_> = cues.iter().map(|cue| cue.spotlight).collect();
+            assert_eq!(spotlights, [Some(Spotlight::Xor), None, Some(Spotlight::Peers), None], "{directives}");
+        }
+    }
+
+    #[test]
+    fn mistyped_directives_get_a_suggestion() {
+        let warnings = outline("#!/usr/bin/env -S kadscope run\n#! show bukets\n#! Slide\n#! show\nget a").warnings;
+        let expected = [
+            "line 2: ignoring unknown view bukets; did you mean buckets?",
+            "line 3: ignoring unknown directive Slide; did you mean slide?",
+            "line 4: ignoring `#! show`, which takes one name, as in `#! show buckets`",
+        ];
+        assert_eq!(warnings, expected);
+    }
+
+    #[test]
+    fn printed_captions_are_those_of_the_cues() {
+        let Outline { cues, lines, .. } =
+            outline("# Header.\n\n# One\n# line.\n#\n# Two.\npause\nget a\nresume\n# End.");
+        assert_eq!(cues[0].paragraphs, ["One line.", "Two."]);
+
+        let caption = |text: &str| ScriptLine::Caption(text.to_owned());
+        let command = |line: &str| ScriptLine::Command(line.to_owned());
+        let expected = [
+            caption("One line."),
+            caption("Two."),
+            command("pause"),
+            command("get a"),
+            command("resume"),
+            caption("End."),
+        ];
+        assert_eq!(lines, expected);
+    }
+}

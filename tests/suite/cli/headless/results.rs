@@ -1,0 +1,193 @@
+//! Tests that `kadscope run` gives whole values and complete answers.
+
+use std::{fs, io::Read as _};
+
+use super::{TestDir, assert_exit_code, json_events, kadscope_command, loopback_args, result_lines, run};
+use crate::common::{
+    assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
+    process::{stderr_text, stdout_text, wait_for_exit},
+    wait::wait_until,
+};
+
+const DEMO: [&str; 4] = ["--demo=40", "--seed=7", "--k=4", "--latency=0"];
+const CID: &str = "bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq";
+
+fn binary_value() -> Vec<u8> {
+    (0..=255).cycle().take(300).collect()
+}
+
+#[test]
+fn shortened_value_and_key_follow_in_full() {
+    let key = "k".repeat(70);
+    let value = format!("{}\u{3164}end", "v".repeat(70));
+    let output = run(&DEMO, &[&format!("put {key} {value}"), &format!("get {key}"), "put a short", "get a"]);
+
+    let stdout = stdout_text(&output);
+    let lines: Vec<&str> = stdout.lines().collect();
+    assert_starts_with(lines[2], &format!("ok: get {}…: {}… (76 bytes)", &key[..60], &value[..60]));
+    assert_eq!(lines[3], format!("  {}\\u{{3164}}end", "v".repeat(70)));
+    assert_eq!(lines[4], format!("  key: {key}"));
+    assert_eq!(lines.len(), 7, "a short value needs no second line:\n{stdout}");
+}
+
+#[test]
+fn cid_follows_the_opening_clause() {
+    let stdout = stdout_text(&run(&DEMO, &[&format!("provide {CID}")]));
+    assert_starts_with(&stdout, "ok: provide sha2-256 2cf24d");
+    assert_ends_with(&stdout, &format!("\n  key: {CID}\n"));
+}
+
+#[test]
+fn file_goes_in_on_one_node_and_comes_out_on_another() {
+    let dir = TestDir::new();
+    let put = format!("put --file '{}' blob", dir.write("in", binary_value()));
+    let get = format!("get --output '{}' blob", dir.path("out"));
+    let output = run(&DEMO, &[&put, "be far:1", &get, "expect saved 300 bytes"]);
+
+    assert_exit_code(&output, 0);
+    assert_eq!(fs::read(dir.path("out")).expect("the file should exist"), binary_value());
+}
+
+#[test]
+fn failed_get_leaves_the_file_alone() {
+    let dir = TestDir::new();
+    let old = dir.write("old", "old contents");
+    let output = run(&DEMO, &[&format!("get --output '{old}' a"), &format!("get --output '{}' a", dir.path("new"))]);
+
+    assert_exit_code(&output, 1);
+    assert_eq!(fs::read_to_string(old).expect("the file should exist"), "old contents");
+    assert!(fs::metadata(dir.path("new")).is_err(), "a file was created");
+}
+
+#[test]
+fn unusable_files_fail_the_command() {
+    let dir = TestDir::new();
+    let large = format!("put --file '{}' a", dir.write("large", vec![b'x'; 20_000]));
+    let missing = format!("put --file '{}' a", dir.path("missing"));
+    let unwritable = format!("get --output '{}' b", dir.path("missing/out"));
+    let lines = result_lines(&run(&DEMO, &[&large, &missing, "put b c", &unwritable, "expect failed"]));
+
+    assert_contains(&lines[0], "is too large");
+    assert_starts_with(&lines[1], "not ok: put: cannot read");
+    assert_starts_with(&lines[3], "not ok: get: cannot write");
+    assert_eq!(lines.last().map(String::as_str), Some("ok: expect: the outcome is failed"));
+}
+
+#[test]
+fn output_to_stdout_is_refused_with_json() {
+    let output = run(&loopback_args(&["--json"]), &["get --output - a"]);
+    assert_exit_code(&output, 1);
+    let results = json_events(&output, "command_finished");
+    assert_contains(results[0]["verdict"].as_str().unwrap_or_default(), "cannot be used with --json");
+}
+
+#[test]
+fn file_name_as_a_value_is_stored_as_text_with_a_hint() {
+    let dir = TestDir::new();
+    dir.write("notes.txt", "contents");
+    for value in ["@notes.txt", "< notes.txt", "--file notes.txt", "@missing.txt"] {
+        let mut command = kadscope_command(&loopback_args(&[]), &[&format!("put a {value}"), "get a"]);
+        let output = command.current_dir(dir.path("")).output().expect("failed to run kadscope");
+
+        assert_contains(&stdout_text(&output), &format!("ok: get a: {value} "));
+        let has_hint = stderr_text(&output).contains("`put --file notes.txt KEY`");
+        assert_eq!(has_hint, value.ends_with("notes.txt"), "{output:?}");
+    }
+}
+
+#[test]
+fn slow_reader_gets_every_line() {
+    let dir = TestDir::new();
+    let export = dir.path("done.json");
+    let mut child = kadscope_command(&["--demo=40000"], &["network", &format!("export '{export}'")])
+        .spawn()
+        .expect("failed to start kadscope");
+    wait_until(|| fs::exists(&export).unwrap_or(false), || "the script did not reach its end".to_owned());
+
+    let mut stdout = String::new();
+    child.stdout.take().expect("stdout is piped").read_to_string(&mut stdout).expect("failed to read stdout");
+    assert_eq!(stdout.lines().count(), 40_002);
+    assert_eq!(wait_for_exit(&mut child).code(), Some(0));
+}
+
+#[test]
+fn expect_sees_only_the_last_command() {
+    let commands = ["put a found-it", "pause", "get a", "step 20", "expect found-it", "get b", "expect step", "resume"];
+    let lines = result_lines(&run(&DEMO, &commands));
+    let expectations: Vec<&String> = lines.iter().filter(|line| line.contains("ok: expect")).collect();
+    assert_eq!(expectations, ["ok: expect: found found-it", "not ok: expect: step not found in: no result yet"]);
+}
+
+#[test]
+fn expect_sees_the_query_that_a_step_has_finished() {
+    for (query, expectation) in
+        [("get a", "not_found"), ("put a b", "acknowledged by 4"), ("provide a", "told 4 peers")]
+    {
+        let output = run(&DEMO, &["pause", query, "step 20", &format!("expect {expectation}"), "resume"]);
+        assert_contains(&stdout_text(&output), "\nok: expect: ");
+    }
+}
+
+#[test]
+fn node_keeps_its_quorum_while_others_are_selected() {
+    let switches: Vec<String> = (1..=20).chain([0]).map(|index| format!("be n{index}")).collect();
+    let mut commands = vec!["quorum all"];
+    commands.extend(switches.iter().map(String::as_str));
+    commands.extend(["kill n3-n39", "put a b", "expect not ok"]);
+
+    let lines = result_lines(&run(&DEMO, &commands));
+    assert_contains(&lines[lines.len() - 2], "the quorum requires 4");
+}
+
+#[test]
+fn captions_omit_the_header_and_mistyped_directives_are_reported() {
+    let dir = TestDir::new();
+    let script = dir.write("lecture.kad", "# A header.\n\n# The caption.\n#! show bukets\nid\n");
+    let output = run(&loopback_args(&["--captions", &script]), &[]);
+
+    assert_starts_with(&stdout_text(&output), "\nThe caption.\nok: peer 12D3");
+    assert_not_contains(&stdout_text(&output), "header");
+    assert_contains(&stderr_text(&output), "line 4: ignoring unknown view bukets; did you mean buckets?");
+}
+
+#[test]
+fn dial_looks_up_an_unknown_peer() {
+    // This node's routing table has only a few of the nodes, and n400 is not among them.
+    let large_demo = ["--demo=500", "--seed=7", "--k=4"];
+    let lines = result_lines(&run(&large_demo, &["dial n400"]));
+    assert_starts_with(&lines[0], "ok: connected to ");
+    assert_ends_with(&lines[0], ". Its address was found by a lookup");
+
+    let lines = result_lines(&run(&large_demo, &["kill n400", "dial n400"]));
+    assert_starts_with(&lines[1], "not ok: could not connect: ");
+    assert_contains(&lines[1], "lookup");
+}
+
+#[test]
+fn disagreeing_peers_are_listed_and_the_saved_value_is_named() {
+    let dir = TestDir::new();
+    let old = "o".repeat(40);
+    let get = format!("get --output '{}' a", dir.path("out"));
+    let commands = [&format!("put a {old}"), "be far:1", "put a new", "be n0", "get a", &get];
+    let stdout = stdout_text(&run(&DEMO, &commands));
+
+    assert_contains(&stdout, &format!("\n  also found: {old}\n"));
+    assert_ends_with(&stdout, "; of the 2 different values, this is new\n");
+    assert_eq!(fs::read(dir.path("out")).expect("the file should exist"), b"new");
+}
+
+#[test]
+fn get_of_a_bare_ipns_name_suggests_its_key() {
+    let name = "k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8";
+    assert_contains(&stdout_text(&run(&DEMO, &[&format!("get {name}")])), &format!("use `get /ipns/{name}`"));
+}
+
+#[test]
+fn changes_can_be_limited_to_one_peer() {
+    let commands = ["forget n1", "forget n2", "changes n2", "changes 5m n3"];
+    let lines = result_lines(&run(&["--demo=4", "--seed=7"], &commands));
+    let (of_n2, of_n3): (Vec<&String>, Vec<&String>) = lines[2..].iter().partition(|line| line.contains("n2"));
+    assert!(!of_n2.is_empty(), "{lines:?}");
+    assert!(lines[2..].iter().all(|line| !line.contains("n1")), "{lines:?}");
+    assert!(of_n3.iter().all(|line| line.contains("n3") || line.contains("No retained change")), "{lines:?}");
+}
