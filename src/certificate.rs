@@ -25,8 +25,8 @@ const PRIVATE_KEY_LABEL_END: &str = "PRIVATE KEY-----";
 const NO_CERTIFICATE: &str =
     "expected a certificate in PEM format, enclosed in BEGIN CERTIFICATE and END CERTIFICATE lines";
 
-/// How long before its certificate expires a node starts to warn. Automatic renewal happens earlier than that.
-const EXPIRY_WARNING_PERIOD: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+/// The longest time before its certificate expires that a node starts to warn.
+const MAX_WARNING_PERIOD: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// The files that `--certificate` names, and the certificates that were last loaded from them.
 ///
@@ -45,6 +45,20 @@ pub struct CertificateFiles {
 struct Expiry {
     path: PathBuf,
     time: SystemTime,
+    /// How long before `time` the warnings start.
+    warning_period: Duration,
+}
+
+impl Expiry {
+    fn new(path: &Path, certificate: &CertificateDer<'_>) -> Option<Self> {
+        let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
+        let not_before = parsed.validity().not_before.timestamp();
+        let not_after = parsed.validity().not_after.timestamp();
+        let time = SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(not_after.try_into().ok()?))?;
+        let lifetime = Duration::from_secs(not_after.abs_diff(not_before));
+        // Automatic renewal usually happens when a third of the lifetime is left.
+        Some(Self { path: path.to_owned(), time, warning_period: MAX_WARNING_PERIOD.min(lifetime / 4) })
+    }
 }
 
 impl CertificateFiles {
@@ -110,7 +124,7 @@ impl CertificateFiles {
             let Some(leaf) = file.certificates.first() else { continue };
             let own = ServerCertificate { chain: concat_certificates(&files[index..]), key: key.clone_key() };
             match self.certificates.replace(&trusted, Some(own)) {
-                Ok(()) => return Ok(expiry_time(leaf).map(|time| Expiry { path: file.path.clone(), time })),
+                Ok(()) => return Ok(Expiry::new(&file.path, leaf)),
                 Err(CertificateError::WrongKey) => {}
                 Err(error) => return Err(error),
             }
@@ -118,11 +132,11 @@ impl CertificateFiles {
         Err(CertificateError::WrongKey)
     }
 
-    /// Returns a warning if this node's own certificate has expired, or expires within a week.
+    /// Returns a warning if this node's own certificate has expired, or expires soon.
     pub fn expiry_warning(&self) -> Option<Warning> {
         let expiry = self.expiry.as_ref()?;
         let now = time_of_day::now();
-        if expiry.time > now + EXPIRY_WARNING_PERIOD {
+        if expiry.time > now + expiry.warning_period {
             return None;
         }
 
@@ -166,12 +180,6 @@ impl PemFile {
 
 fn concat_certificates(files: &[PemFile]) -> Vec<CertificateDer<'static>> {
     files.iter().flat_map(|file| file.certificates.iter().cloned()).collect()
-}
-
-fn expiry_time(certificate: &CertificateDer<'_>) -> Option<SystemTime> {
-    let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
-    let seconds = u64::try_from(parsed.validity().not_after.timestamp()).ok()?;
-    SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(seconds))
 }
 
 fn format_error(path: &Path, reason: impl std::fmt::Display) -> String {

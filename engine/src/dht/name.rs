@@ -263,6 +263,7 @@ pub fn parse_typed_address(word: &str) -> Option<Multiaddr> {
     if word.len() > MAX_WORD_LEN {
         return None;
     }
+    let word = &*translate_http_path(word);
     let parsed = word.parse().ok().or_else(|| parse_address_with_cid_peer(word))?;
     if parsed.is_empty() { None } else { Some(parsed) }
 }
@@ -282,6 +283,19 @@ pub fn suggest_dns_address(word: &str) -> Option<Multiaddr> {
     let host = rest.split('/').next()?;
     let is_host_name = host.contains(char::is_alphabetic) && !host.contains(':');
     if is_host_name { parse_typed_address(&format!("{dns_prefix}{rest}")) } else { None }
+}
+
+/// Rewrites `/ws/http-path/PATH` and `/wss/http-path/PATH`, which rust-libp2p does not know, to its own form of a
+/// WebSocket path. In both forms, the path is percent-encoded.
+fn translate_http_path(word: &str) -> Cow<'_, str> {
+    for protocol in ["ws", "wss"] {
+        if let Some((transport, rest)) = word.split_once(&format!("/{protocol}/http-path/")) {
+            // The leading slash of the path is optional.
+            let rest = rest.strip_prefix("%2F").or_else(|| rest.strip_prefix("%2f")).unwrap_or(rest);
+            return format!("{transport}/x-parity-{protocol}/%2F{rest}").into();
+        }
+    }
+    word.into()
 }
 
 /// Parses an address whose peer ID is written as a CID.

@@ -5,6 +5,7 @@ use std::{
     io::{BufRead as _, BufReader, Read as _, Write as _},
     net::TcpStream,
     process::{Child, Command, Stdio},
+    sync::mpsc,
 };
 
 use kadscope_engine::dht::Failure;
@@ -150,7 +151,9 @@ async fn failed_upgrade_names_its_cause() {
     for (protocol, response, expected) in [
         ("wss", TLS_VERSION_ALERT, "TLS 1.3 is required; the server may only offer TLS 1.2"),
         ("ws", b"HTTP/1.1 400 Bad Request\r\n\r\n", "(HTTP 400); a proxy must forward the Upgrade header"),
-        ("ws", b"HTTP/1.1 404 Not Found\r\n\r\n", "(HTTP 404); a proxy must forward the Upgrade header"),
+        ("ws", b"HTTP/1.1 404 Not Found\r\n\r\n", "(HTTP 404); nothing is served at this path"),
+        ("ws", b"HTTP/1.1 403 Forbidden\r\n\r\n", "(HTTP 403); the server denies access"),
+        ("ws", b"HTTP/1.1 502 Bad Gateway\r\n\r\n", "(HTTP 502); the proxy cannot reach the node"),
         ("ws", b"HTTP/1.0 200 OK\r\n\r\n", "(HTTP/1.0); a proxy must forward the Upgrade header"),
         ("ws", b"HTTP/1.1 301 Moved\r\nLocation: /new\r\n\r\n", "(HTTP 301); redirects are not followed"),
         ("ws", endless_header.as_bytes(), "handshake not recognized"),
@@ -286,4 +289,30 @@ async fn js_node_on_websocket_can_be_found_crawled_and_queried() {
     node.run_ok(&format!("ping {peer}")).await;
     node.run_ok(&format!("table {peer}")).await;
     node.run_ok(&format!("ask {peer} greeting")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn http_path_is_requested() {
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    for path in ["dht%2Fnode1", "%2Fdht%2Fnode1"] {
+        let (sender, requests) = mpsc::channel();
+        let port = spawn_tcp_server(move |stream| {
+            let request_line = BufReader::new(stream).lines().next();
+            let _ = sender.send(request_line.and_then(Result::ok));
+        });
+        node.run_err(&format!("dial /ip4/127.0.0.1/tcp/{port}/ws/http-path/{path}/p2p/{OFFLINE_PEER}")).await;
+        assert_eq!(requests.recv().expect("the server was dialed").as_deref(), Some("GET /dht/node1 HTTP/1.1"));
+    }
+}
+
+#[test]
+fn secure_address_may_have_an_http_path() {
+    let chain = key_path("fullchain.pem");
+    let private_key = key_path("privkey.pem");
+    let (_server, address) =
+        spawn_server(&["--listen", "/ip4/127.0.0.1/tcp/0/wss", "--certificate", &private_key, "--certificate", &chain]);
+
+    for suffix in ["/wss/http-path/dht", "/tls/ws/http-path/dht"] {
+        assert_contains(&dial_localhost(&address.replace("/wss", suffix), &chain), "ok: connected to");
+    }
 }

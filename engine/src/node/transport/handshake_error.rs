@@ -1,6 +1,6 @@
 //! The ways in which the two ends of a connection can turn out to be incompatible.
 
-use std::{error::Error, io};
+use std::{error::Error, fmt, io};
 
 use libp2p::{TransportError, swarm::DialError};
 
@@ -30,12 +30,29 @@ pub(super) enum HandshakeError {
     OldTlsVersion,
     #[strum(to_string = "not a WebSocket request. A proxy must forward the Upgrade and Connection headers")]
     NotWebSocket,
-    #[strum(to_string = "no WebSocket upgrade (HTTP {status}); a proxy must forward the Upgrade header")]
-    UpgradeRejected { status: u16 },
-    #[strum(to_string = "no WebSocket upgrade (HTTP {status}); redirects are not followed")]
-    UpgradeRedirected { status: u16 },
+    #[strum(to_string = "no WebSocket upgrade {0}")]
+    UpgradeRejected(HttpStatus),
     #[strum(to_string = "no WebSocket upgrade (HTTP/1.0); a proxy must forward the Upgrade header")]
     OldHttpVersion,
+}
+
+/// The status of a response that did not switch to WebSocket. It is displayed with its likely cause.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct HttpStatus(pub(super) u16);
+
+impl fmt::Display for HttpStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let cause = match self.0 {
+            300..=399 => "redirects are not followed",
+            401 | 403 | 407 => "the server denies access; check the access rules of its proxy",
+            404 | 410 => "nothing is served at this path; check the host name, and set a path with /http-path/PATH",
+            429 => "the server limits requests; try again later",
+            502..=504 => "the proxy cannot reach the node behind it; check that the node is listening on /ws",
+            500..=599 => "the server failed; check its log",
+            _ => "a proxy must forward the Upgrade header",
+        };
+        write!(f, "(HTTP {}); {cause}", self.0)
+    }
 }
 
 /// Describes the response of a web server that did not switch to WebSocket, if that is why a dial failed.
@@ -52,7 +69,7 @@ pub(in crate::node) fn describe_refused_upgrade(error: &DialError) -> Option<Str
 
 impl HandshakeError {
     fn is_refused_upgrade(self) -> bool {
-        matches!(self, Self::UpgradeRejected { .. } | Self::UpgradeRedirected { .. } | Self::OldHttpVersion)
+        matches!(self, Self::UpgradeRejected(_) | Self::OldHttpVersion)
     }
 
     /// Searches an error and its causes for a handshake error.
@@ -76,8 +93,7 @@ impl Error for HandshakeError {
             Self::Unrecognized
             | Self::PeerHasNoSwarmKey
             | Self::SwarmKeyMismatch
-            | Self::UpgradeRejected { .. }
-            | Self::UpgradeRedirected { .. }
+            | Self::UpgradeRejected(_)
             | Self::OldHttpVersion => Some(&Failure::NotLibp2p),
             Self::NoCommonSecurity | Self::NoYamux => Some(&Failure::NoNoise),
             // These occur only in incoming connections.

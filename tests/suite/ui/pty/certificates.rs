@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use super::{LOOPBACK_ONLY, headless_command, server::Server, write_file};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{KADSCOPE_BIN, combined_output},
+    process::{KADSCOPE_BIN, combined_output, kadscope},
     temp_dir,
 };
 
@@ -83,4 +83,22 @@ fn running_server_warns_a_week_before_its_certificate_expires() {
     write_file(&server.folder, "clock", (remaining + day).as_secs().to_string());
     server.wait_for_notice("the certificate in fullchain.pem expired at 21");
     server.stop();
+}
+
+#[test]
+fn short_lived_certificate_warns_only_in_its_last_quarter() {
+    // The certificate is valid from January 1 to January 7, 2120.
+    let certificate = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/six-days.pem");
+    let folder = temp_dir();
+    for (time, should_warn) in [("01T00:01", false), ("05T11:00", false), ("05T13:00", true)] {
+        let time = humantime::parse_rfc3339(&format!("2120-01-{time}:00Z")).expect("a valid time");
+        let offset = time.duration_since(SystemTime::now()).expect("the time is in the future");
+        write_file(&folder, "clock", offset.as_secs().to_string());
+
+        let mut command = kadscope();
+        command.args(["run", "--certificate", certificate, "-c", "peers"]).args(LOOPBACK_ONLY);
+        command.env("KADSCOPE_TEST_CLOCK", folder.path().join("clock"));
+        let output = combined_output(&command.output().expect("failed to run kadscope"));
+        assert_eq!(output.contains("six-days.pem expires at"), should_warn, "{output}");
+    }
 }

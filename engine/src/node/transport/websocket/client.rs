@@ -15,7 +15,10 @@ use soketto::{
 use super::{MAX_FRAME_SIZE, stream::WebSocketStream, tls_cause};
 use crate::{
     dht::{Failure, strip_peer_id},
-    node::transport::{BoxedStream, Certificates, HandshakeError, checked_stream::CheckedStream, ip_address},
+    node::transport::{
+        BoxedStream, Certificates, HandshakeError, checked_stream::CheckedStream, handshake_error::HttpStatus,
+        ip_address,
+    },
 };
 
 /// The limit on the HTTP response to the upgrade request, in bytes. soketto would buffer a header of any length.
@@ -97,8 +100,9 @@ impl Target {
 fn check_response(response: Result<ServerResponse, handshake::Error>) -> io::Result<()> {
     let cause = match response {
         Ok(ServerResponse::Accepted { .. }) => return Ok(()),
-        Ok(ServerResponse::Rejected { status_code }) => HandshakeError::UpgradeRejected { status: status_code },
-        Ok(ServerResponse::Redirect { status_code, .. }) => HandshakeError::UpgradeRedirected { status: status_code },
+        Ok(ServerResponse::Rejected { status_code } | ServerResponse::Redirect { status_code, .. }) => {
+            HandshakeError::UpgradeRejected(HttpStatus(status_code))
+        }
         Err(handshake::Error::UnsupportedHttpVersion) => HandshakeError::OldHttpVersion,
         Err(handshake::Error::Io(error)) => return Err(error),
         Err(_) => return Err(io::Error::other(Failure::NotLibp2p)),
