@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::net::Lan;
+use super::net::{Lan, LineProcess};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     process::combined_output,
@@ -39,4 +39,22 @@ fn key_pasted_into_network_is_not_printed() {
     let output = join(&lan, &format!("swarm-key = '''{KEY_FILE}'''"), &[]);
     assert_contains(&output, "expected a file name");
     assert_not_contains(&output, secret);
+}
+
+#[test]
+fn node_without_the_key_is_told_about_it_after_finding_peers_by_mdns() {
+    let Some(lan) = super::create_lan(2) else { return };
+    let mut command = lan.kadscope_command(1);
+    command.args(["run", "--json", "--swarm-key", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/swarm.key"), "-"]);
+    let private = LineProcess::start(command);
+    private.wait_for("/ip4/10.99.0.1/tcp/");
+
+    let mut command = lan.kadscope_command(2);
+    command.args(["run", "--json", "--ready", "0", "-"]);
+    let mut outsider = LineProcess::start(command);
+    outsider.wait_for("dial_failed");
+    outsider.send_line("get greeting");
+    let result = outsider.wait_for("unreachable");
+    assert_contains(&result, "swarm key");
+    assert_not_contains(&result, "is running");
 }

@@ -1,8 +1,8 @@
 //! Explains why there was no peer to query, by describing the known peers and why none is in the routing table.
 
 use crate::{
-    dht::{ChangeCause, LAN_PROTOCOL, Timestamp, sanitize_message},
-    event::Warning,
+    dht::{ChangeCause, Failure, LAN_PROTOCOL, Timestamp, sanitize_message},
+    event::{CLOSED_HANDSHAKE_HINT, Warning},
     format::{format_peer_count, inflect, lowercase_first},
     state::{Peer, PeerStatus, Query, State, notices::NoticeKind},
 };
@@ -148,6 +148,18 @@ fn describe_unidentified_peers(state: &State) -> String {
     // Peers are sorted by status, so if the first one is gone, all of them are.
     let are_all_gone = state.peers.iter().next().is_some_and(|first| first.status == PeerStatus::Unreachable);
     if are_all_gone {
+        // A peer that accepts a connection is running, so a failed handshake calls for other advice.
+        let handshake_failure = state.peers.filter_candidates().find_map(|peer| match peer.last_failure.as_ref()? {
+            Failure::ClosedThere if peer.last_seen.is_none() => {
+                Some(format!("{}{CLOSED_HANDSHAKE_HINT}", Failure::ClosedThere))
+            }
+            failure @ (Failure::NotLibp2p | Failure::NoNoise) => Some(failure.to_string()),
+            _ => None,
+        });
+        if let Some(reason) = handshake_failure {
+            return format!("{} unreachable: {reason}", inflect(total, "is", "are"));
+        }
+
         let text = inflect(
             total,
             "is unreachable. Check that it is running, then `dial` it",
