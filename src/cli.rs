@@ -6,6 +6,7 @@ mod complete;
 mod config;
 mod conflicts;
 mod help;
+mod log_file;
 mod man;
 mod networks;
 mod options;
@@ -227,8 +228,8 @@ struct Run {
     /// Time limit for each command [default: 2m]
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     timeout: Option<Duration>,
-    /// Wait up to DUR for a peer that supports the Kademlia protocol before starting [default: 10s with mDNS, --peer or
-    /// --network, otherwise 0]
+    /// Wait up to DUR for a peer that supports the Kademlia protocol before starting [default: 10s with mDNS, --peer,
+    /// --network or peers saved by --data, otherwise 0]
     #[arg(long, value_name = "DUR", value_parser = parse_duration_or_zero)]
     ready: Option<Duration>,
     #[command(flatten)]
@@ -326,6 +327,9 @@ where
     arguments.options.load_certificates()?;
     arguments.check_conflicts()?;
     arguments.options.load_swarm_key()?;
+    if let Some(message) = arguments.find_log_conflict(default_config) {
+        return Err(Arguments::command().error(ErrorKind::ArgumentConflict, message));
+    }
     Ok(arguments)
 }
 
@@ -676,13 +680,15 @@ impl Run {
         has_network_options: bool,
     ) -> Result<Task, Error> {
         let can_find_peers = !options.peer.is_empty() || options.network.is_some() || !options.no_mdns;
-        let default_ready = if can_find_peers { DEFAULT_READY_TIMEOUT } else { Duration::ZERO };
-        let ready = self.ready.unwrap_or(default_ready);
         let timeout = self.timeout.unwrap_or(DEFAULT_COMMAND_TIMEOUT);
 
         let demo =
             self.demo.map(|node_count| DemoSetup { node_count, options: self.setup, default_latency: Duration::ZERO });
         let session = options.into_session(&LockOwner::current_process("kadscope run", None), demo)?;
+
+        let has_saved_peers = matches!(&session, session::Config::Node(node) if node.has_saved_peers());
+        let default_ready = if can_find_peers || has_saved_peers { DEFAULT_READY_TIMEOUT } else { Duration::ZERO };
+        let ready = self.ready.unwrap_or(default_ready);
 
         let script = match (self.script, self.html) {
             (Some(script), Some(path)) => {

@@ -32,11 +32,10 @@ use tokio::{
     select,
     sync::{mpsc::UnboundedReceiver, watch},
     task::spawn_blocking,
-    time::timeout,
 };
 
 use crate::{
-    lifecycle::{self, Error, ExitReason, SHUTDOWN_TIMEOUT},
+    lifecycle::{self, Error, ExitReason},
     metrics, stderr,
 };
 use kadscope_engine::{
@@ -156,14 +155,15 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
 
     // Finishing the runner drops the node's command sender, which stops the node.
     let all_succeeded = runner.finish();
-    if task_result.is_none() {
-        task_result = timeout(SHUTDOWN_TIMEOUT, task).await.ok();
-    }
+    let node_result = match task_result {
+        Some(result) => lifecycle::flatten_task_result(result),
+        None => lifecycle::join_node(task, &hub).await,
+    };
+    // Saving to the data directory may have failed.
+    warnings.print_pending();
     let is_complete = close_events(move || hub.finish(ENCODER_STALL_TIMEOUT), &mut warnings).await;
     let signal = flush(&output, signal, stop_signal).await;
-    if let Some(result) = task_result {
-        lifecycle::flatten_task_result(result)?;
-    }
+    node_result?;
 
     match (signal, output.failure()) {
         (Some(signal), _) => Ok(ExitReason::Signal(signal)),

@@ -29,6 +29,9 @@ use kadscope_engine::{
 /// A node may be slow if it shares a busy machine with many others, but quitting must not take more than a second.
 pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// How long to wait for a node that saves its records when it stops. Only a stalled disk takes this long.
+const SAVE_TIMEOUT: Duration = Duration::from_secs(60);
+
 /// The reason why a command ended without an error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ExitReason {
@@ -152,14 +155,25 @@ pub(crate) fn start_session<T>(
 ///
 /// The caller must drop the node's command sender first, because that is what stops the node.
 pub(crate) async fn finish_session(task: JoinHandle<Result<(), session::Error>>, hub: &Hub) -> Result<(), Error> {
-    let result = match timeout(SHUTDOWN_TIMEOUT, task).await {
-        Ok(joined) => flatten_task_result(joined),
-        Err(_elapsed) => Ok(()),
-    };
+    let result = join_node(task, hub).await;
     if let Some(warning) = hub.finish(SHUTDOWN_TIMEOUT).recording_warning {
         print_message(&warning.to_string());
     }
     result
+}
+
+/// Waits until the node has stopped. The caller must drop the node's command sender first.
+pub(crate) async fn join_node(task: JoinHandle<Result<(), session::Error>>, hub: &Hub) -> Result<(), Error> {
+    let limit = if hub.saves_on_stop() { SAVE_TIMEOUT } else { SHUTDOWN_TIMEOUT };
+    match timeout(limit, task).await {
+        Ok(joined) => flatten_task_result(joined),
+        Err(_elapsed) => {
+            if hub.saves_on_stop() {
+                print_message("timed out writing to the data directory; the latest records of other peers are lost");
+            }
+            Ok(())
+        }
+    }
 }
 
 /// Converts the result of joining a node's task. A task that was canceled counts as a success.

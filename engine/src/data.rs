@@ -1,13 +1,15 @@
 //! The directory given by `--data`, which keeps this node's own records and their publication times across restarts.
 //!
-//! The directory contains three files:
+//! The directory contains these files:
 //!
 //! - `records.jsonl` is a journal with one line per change. Each change is synced to disk before its command continues,
 //!   so the process may be killed at any time. The journal is compacted at every start and whenever most of it is
 //!   obsolete. If another program moves or modifies it, it is rewritten from memory.
 //! - `lock` keeps other processes out.
 //! - `identity` holds the private key of the node, and is read by a different module.
+//! - `held-*.jsonl` and `peers-*.jsonl` are described in [`cache`].
 
+pub mod cache;
 mod lock;
 
 use std::{
@@ -31,14 +33,19 @@ use crate::{
     format::describe_io_error,
     time_of_day,
 };
+use cache::{CacheFile, HeldRecord, Network, SavedPeer, remove_if_present};
 pub use lock::LockOwner;
 use lock::{DirLock, LockError, LockFn};
 
 /// The version of the journal format. Future versions must start with the same header line, with a higher number.
 const FORMAT_VERSION: u32 = 1;
+const IDENTITY_FILE: &str = "identity";
+const LOCK_FILE: &str = "lock";
 const JOURNAL_FILE: &str = "records.jsonl";
 /// The name under which a new journal is written before it replaces the old one.
 const NEXT_JOURNAL_FILE: &str = "records.next";
+const HELD_RECORDS_PREFIX: &str = "held";
+const PEERS_PREFIX: &str = "peers";
 /// The journal may always accumulate this many bytes of obsolete lines before it is compacted.
 const COMPACTION_SLACK_BYTES: u64 = 1024 * 1024;
 
@@ -219,7 +226,7 @@ impl DataDir {
         let io_error = |source| Error::Io { path: dir.to_owned(), source };
 
         create_private_dir(dir).map_err(io_error)?;
-        let lock = DirLock::acquire(&dir.join("lock"), owner, lock_file).map_err(|error| match error {
+        let lock = DirLock::acquire(&dir.join(LOCK_FILE), owner, lock_file).map_err(|error| match error {
             LockError::Held(owner) => Error::InUse { dir: dir.to_owned(), owner },
             LockError::Io(source) => io_error(source),
         })?;
@@ -268,14 +275,34 @@ impl DataDir {
         })
     }
 
+    /// Returns whether `path` leads to one of the files that a node keeps in the data directory `dir`.
+    pub fn uses_file(dir: &Path, path: &Path) -> bool {
+        let target = files::canonical_path(path);
+        let name = target.as_deref().and_then(Path::file_name).and_then(|name| name.to_str());
+        let cache_name = name
+            .filter(|name| [HELD_RECORDS_PREFIX, PEERS_PREFIX].iter().any(|prefix| cache::is_file_name(prefix, name)));
+        let mut names = [IDENTITY_FILE, LOCK_FILE, JOURNAL_FILE, NEXT_JOURNAL_FILE].into_iter().chain(cache_name);
+        names.any(|name| files::is_same_regular_file(path, &dir.join(name)))
+    }
+
     /// Returns the path of the node's private key.
     pub fn identity_path(&self) -> PathBuf {
-        self.dir.join("identity")
+        self.dir.join(IDENTITY_FILE)
     }
 
     /// Returns the path of the journal.
     pub fn journal_path(&self) -> PathBuf {
         self.dir.join(JOURNAL_FILE)
+    }
+
+    /// Returns the file with the records that the node holds for other peers of `network`.
+    pub fn held_records_file(&self, network: &Network<'_>) -> CacheFile<HeldRecord> {
+        CacheFile::new(&self.dir, HELD_RECORDS_PREFIX, network)
+    }
+
+    /// Returns the file with the peers that the node knows in `network`.
+    pub fn peers_file(&self, network: &Network<'_>) -> CacheFile<SavedPeer> {
+        CacheFile::new(&self.dir, PEERS_PREFIX, network)
     }
 
     /// Checks that all records fit into a store with the given capacity.
@@ -473,11 +500,7 @@ impl JournalFile {
     fn create(dir: &Path, records: &SavedRecords, old_file: Option<&mut File>) -> io::Result<Self> {
         // A process that was killed in this function may have left the temporary file behind.
         let next_path = dir.join(NEXT_JOURNAL_FILE);
-        if let Err(error) = fs::remove_file(&next_path)
-            && error.kind() != ErrorKind::NotFound
-        {
-            return Err(error);
-        }
+        remove_if_present(&next_path)?;
 
         let mut contents = Vec::new();
         for entry in records.to_entries() {

@@ -229,6 +229,22 @@ pub fn temporary_file() -> io::Result<File> {
     tempfile::tempfile_in(temporary_dir())
 }
 
+/// Returns whether two paths lead to the same regular file, or would create the same one.
+pub fn is_same_regular_file(first: &Path, second: &Path) -> bool {
+    match (fs::metadata(first), fs::metadata(second)) {
+        (Ok(metadata), _) if !metadata.is_file() => false,
+        // Only Unix has IDs that are certain to differ between files.
+        (Ok(first), Ok(second)) if cfg!(unix) => file_id(&first) == file_id(&second),
+        _ => canonical_path(first).is_some_and(|first| Some(first) == canonical_path(second)),
+    }
+}
+
+/// Like [`fs::canonicalize`], but only the directory of the file has to exist.
+pub(crate) fn canonical_path(path: &Path) -> Option<PathBuf> {
+    let path = std::path::absolute(resolve_symlinks(path)).ok()?;
+    fs::canonicalize(&path).ok().or_else(|| Some(fs::canonicalize(path.parent()?).ok()?.join(path.file_name()?)))
+}
+
 /// Follows symbolic links. Unlike [`fs::canonicalize`], this works if the final target does not exist.
 fn resolve_symlinks(path: &Path) -> PathBuf {
     let mut target = path.to_owned();

@@ -4,7 +4,7 @@
 //!   SubmittedCommand ──► run_command ──► Swarm ──► on_swarm_event ──► Event
 //! ```
 //!
-//! A node consists of five parts with private state, which share a context. `Node` owns them, runs the event loop, and
+//! A node consists of six parts with private state, which share a context. `Node` owns them, runs the event loop, and
 //! passes each command or event to the parts that it concerns. Parts emit events at once and never queue them, because
 //! their order is visible to users.
 //!
@@ -27,11 +27,13 @@
 //! | `listeners` | listen addresses, external addresses and network interfaces |
 //! | `routing` | changes to the routing table, and reports of them |
 //! | `peers` | discovery by identify and mDNS, dials, redials, connections and evictions |
+//! | `cache` | saving and restoring known peers and other peers' records |
 //! | `probes` | `ping`, `ask`, `table` and `crawl`, which bypass kad |
 //! | `queries` | kad's queries and their follow-ups: `copies`, regions, IPNS and republishing |
 //! | `commands` `swarm_events` | the methods of `Node` that dispatch commands and swarm events to the parts |
 
 mod behaviour;
+mod cache;
 mod commands;
 pub mod config;
 mod context;
@@ -90,6 +92,7 @@ use crate::{
     node::host::interfaces,
 };
 use behaviour::BehaviourEvent;
+use cache::Cache;
 use context::Context;
 use lies::ResponseForger;
 use listeners::Listeners;
@@ -97,7 +100,7 @@ use peers::Peers;
 use probes::Probes;
 use queries::Queries;
 use routing::{Routing, table};
-use timing::sleep_until_some;
+use timing::{await_if_some, sleep_until_some};
 
 /// The timeout for opening a listener. A memory port opens at the first poll.
 const LISTENER_OPEN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -178,6 +181,8 @@ struct Node {
     listeners: Listeners,
     routing: Routing,
     peers: Peers,
+    /// This is `None` if the node has no data directory.
+    cache: Option<Box<Cache>>,
     probes: Probes,
     queries: Queries,
     /// Counters of sent and received requests, which are updated even without an observer.
@@ -193,6 +198,7 @@ impl Node {
             listeners: Listeners::new(&ctx.config),
             routing: Routing::default(),
             peers: Peers::default(),
+            cache: Cache::new(&ctx.config).map(Box::new),
             probes: Probes::new(),
             queries: Queries::new(&ctx.config, saved.size_estimator, saved.quorum),
             requests: saved.requests,
@@ -220,7 +226,7 @@ impl Node {
 
             tokio::select! {
                 message = inbox.recv() => {
-                    let Some(message) = message else { return Ok(()) };
+                    let Some(message) = message else { break };
                     if self.on_message(message).is_break() {
                         return Ok(());
                     }
@@ -239,6 +245,11 @@ impl Node {
                 event = self.peers.next_event() => {
                     self.peers.on_event(&mut self.ctx, &self.listeners, &mut self.routing, event);
                 }
+                event = await_if_some(self.cache.as_deref_mut().map(Cache::next_event)) => {
+                    if let Some(cache) = &mut self.cache {
+                        cache.on_event(&mut self.ctx, &mut self.peers, event);
+                    }
+                }
                 event = self.probes.next_event() => {
                     if let Some(result) = self.probes.on_event(&mut self.ctx, &mut self.peers, event) {
                         self.queries.on_probe_result(&mut self.ctx, result);
@@ -250,6 +261,11 @@ impl Node {
             self.emit_store_events();
             self.queries.send_unsent(&mut self.ctx);
         }
+
+        if let Some(cache) = &mut self.cache {
+            cache.save_all(&mut self.ctx, &mut self.peers).await;
+        }
+        Ok(())
     }
 
     /// Handles a control message. Returns `Break` if the node should stop.
@@ -288,8 +304,8 @@ impl Node {
         ControlFlow::Continue(())
     }
 
-    /// Emits the initial events, starts listening, and joins the network through the initial routing table (if any)
-    /// and the bootstrap peers.
+    /// Emits the initial events, starts listening, and joins the network through the initial routing table (if any),
+    /// the bootstrap peers and the peers of the last run.
     async fn start(&mut self) -> Result<(), Error> {
         self.ctx.emit(NodeEvent::Session(self.session()));
         if let Some(event) = self.ctx.config.swarm_key_event() {
@@ -313,6 +329,7 @@ impl Node {
             }
         }
 
+        let saved_peers = self.cache.as_mut().map(|cache| cache.restore(&mut self.ctx)).unwrap_or_default();
         self.listeners.listen(&mut self.ctx)?;
         // Configured external addresses must be announced even if the node has no listener.
         self.update_announced_addresses();
@@ -322,6 +339,7 @@ impl Node {
         }
         self.queries.restore_unsent(&mut self.ctx);
         self.peers.dial_bootstrap_peers(&mut self.ctx, &self.listeners, &mut self.routing);
+        self.peers.dial_remembered_peers(&mut self.ctx, saved_peers);
         Ok(())
     }
 

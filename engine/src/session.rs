@@ -129,6 +129,7 @@ pub fn start<T, E>(
             // The demo network stays empty, but its channel must remain open for the receivers.
             spawn(async move { demo_tx.closed().await });
             let (inbox_tx, inbox_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+            hub.set_saves_on_stop(config.data.is_some());
             let node_observer = nodes.observer_of(&info);
             let task = spawn(node::run(config, inbox_rx, Some(node_observer)).err_into());
             (task, CommandTarget::Node(inbox_tx))

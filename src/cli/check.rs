@@ -22,7 +22,7 @@ enum Rules {
 pub(super) struct Check {
     /// Event logs from --record, `run --json` or your own program, optionally gzipped; use - for standard input
     #[arg(value_name = "FILE", required = true, value_parser = path_parser())]
-    files: Vec<PathBuf>,
+    pub(super) files: Vec<PathBuf>,
     /// Rules to apply [default: paper for nodes with custom names, otherwise libp2p]
     #[arg(long, value_name = "RULES")]
     rules: Option<Rules>,

@@ -184,7 +184,7 @@ impl Arguments {
     }
 
     /// Iterates over the peers from `--peer`, `--bootstrap` and the arguments of `inspect`.
-    fn peer_lists(&self) -> impl Iterator<Item = &PeerList> {
+    pub(super) fn peer_lists(&self) -> impl Iterator<Item = &PeerList> {
         let inspected = match &self.subcommand {
             Some(Subcommands::Inspect(inspect)) => inspect.address.as_slice(),
             _ => &[],

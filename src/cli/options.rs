@@ -115,7 +115,7 @@ pub(super) struct Options {
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
     #[arg(help_heading = help::IDENTITY)]
     pub(super) identity: Option<PathBuf>,
-    /// Data directory in which to save the node's identity, values and provided keys across restarts
+    /// Data directory in which to save the node's identity, records and known peers across restarts
     #[arg(long, value_name = "DIR", value_parser = path_parser())]
     #[arg(help_heading = help::IDENTITY)]
     pub(super) data: Option<PathBuf>,
@@ -433,6 +433,7 @@ impl Options {
             warnings: self.certificate_files.expiry_warning().into_iter().collect(),
             record_rules: network.as_ref().map_or(defaults.record_rules, |network| network.records),
             mode: self.mode.or(network.as_ref().map(|network| network.mode)).unwrap_or(defaults.mode),
+            network_name: network.as_ref().map(|network| network.name.clone()),
             protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(defaults.protocol),
             mdns: !self.no_mdns && !is_public,
             k,

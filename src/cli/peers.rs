@@ -2,7 +2,7 @@
 
 use std::{
     net::{IpAddr, SocketAddr},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 use libp2p::multiaddr::Protocol;
@@ -25,6 +25,8 @@ const MAX_SKIPPED_SHOWN: usize = 3;
 #[derive(Clone, Debug)]
 pub(super) struct PeerList {
     pub(super) addresses: Vec<Multiaddr>,
+    /// The file that lists the addresses, if any.
+    pub(super) path: Option<PathBuf>,
     /// A warning about entries of the file that were skipped.
     pub(super) warning: Option<String>,
 }
@@ -33,7 +35,7 @@ pub(super) struct PeerList {
 pub(super) fn parse_peers(value: &str) -> Result<PeerList, String> {
     match value.strip_prefix(FILE_PREFIX) {
         Some(path) => PeerFile::read(&expand_tilde(path))?.into_peer_list(),
-        None => Ok(PeerList { addresses: vec![parse_multiaddr(value)?], warning: None }),
+        None => Ok(PeerList { addresses: vec![parse_multiaddr(value)?], path: None, warning: None }),
     }
 }
 
@@ -164,7 +166,7 @@ impl<'a> PeerFile<'a> {
 
         skipped.sort_by_key(|entry| entry.line_number);
         let warning = format_skipped_warning(path, used.len(), &skipped);
-        Ok(PeerList { addresses: used, warning })
+        Ok(PeerList { addresses: used, path: Some(self.path.to_owned()), warning })
     }
 }
 

@@ -8,7 +8,7 @@ use kadscope_engine::{
     event::Warning,
     format::format_exact_duration,
     session::{Config, ObservedState},
-    state::{DemoNetwork, PeerStatus, State, notices::NoticeKind},
+    state::{DemoNetwork, Peer, PeerStatus, State, notices::NoticeKind},
 };
 use tokio::{
     sync::watch,
@@ -104,28 +104,38 @@ pub(super) struct PeerSources {
     configured_peers: usize,
     /// Whether the node can discover other peers.
     has_discovery: bool,
+    /// Whether the node also dials peers from its data directory.
+    has_saved_peers: bool,
 }
 
 impl PeerSources {
     /// Sources that are never exhausted, for when a peer may appear at any time.
-    pub(super) const UNLIMITED: Self = Self { configured_peers: 0, has_discovery: true };
+    pub(super) const UNLIMITED: Self = Self { configured_peers: 0, has_discovery: true, has_saved_peers: false };
 
     pub(super) fn new(config: &Config) -> Self {
         match config {
             Config::Node(node) => {
                 let addresses: HashSet<_> = node.peers.iter().collect();
-                Self { configured_peers: addresses.len(), has_discovery: node.mdns }
+                Self {
+                    configured_peers: addresses.len(),
+                    has_discovery: node.mdns,
+                    has_saved_peers: node.has_saved_peers(),
+                }
             }
-            Config::Demo(_) => Self { configured_peers: 0, has_discovery: false },
+            Config::Demo(_) => Self { configured_peers: 0, has_discovery: false, has_saved_peers: false },
         }
     }
 
-    /// Returns whether waiting is pointless: every configured peer is unreachable or does not serve this protocol, and
+    /// Returns whether waiting is pointless: every configured or saved peer is unreachable or does not serve this protocol, and
     /// no others can be discovered.
     ///
     /// A peer could still dial this node, but that cannot be predicted.
     pub(super) fn is_exhausted(self, state: &State) -> bool {
-        if self.configured_peers == 0 || self.has_discovery {
+        if self.has_discovery || (self.configured_peers == 0 && (!self.has_saved_peers || state.peers.is_empty())) {
+            return false;
+        }
+        let is_untried = |peer: &Peer| peer.status != PeerStatus::Connected && peer.last_failure.is_none();
+        if self.has_saved_peers && state.peers.iter().any(is_untried) {
             return false;
         }
 

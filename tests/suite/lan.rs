@@ -7,6 +7,7 @@
 
 mod address_changes;
 mod announcer;
+mod cluster;
 mod diagnostics;
 mod dnsaddr;
 mod firewall;

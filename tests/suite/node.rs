@@ -17,6 +17,7 @@ mod links;
 pub(super) mod names;
 mod peer_turnover;
 mod reasons;
+mod restarts;
 mod unsent;
 mod verdicts;
 pub(super) mod websocket;

@@ -1,8 +1,8 @@
-//! Warnings about the data directory, which stores the records that a node publishes.
+//! Warnings about the data directory, which keeps a node's records and peers across restarts.
 
 use crate::{
     dht::{Key, name::display_key},
-    format::{inflect, preview_value},
+    format::{inflect, pluralize, preview_value},
 };
 
 /// A problem with the directory given by `--data`.
@@ -59,4 +59,25 @@ pub enum DataWarning {
         /// The number of peers that returned the newer value.
         peers: usize,
     },
+    /// A file with other peers' records or with known peers cannot be read, in whole or in part.
+    #[error(
+        "cannot restore everything from {file}: {reason}. The file will be replaced. This node's own records are not \
+         affected"
+    )]
+    #[strum(serialize = "cache_unreadable")]
+    CacheUnreadable { file: String, reason: String },
+    /// A file with other peers' records or with known peers cannot be written.
+    #[error(
+        "cannot write {file}: {reason}. Until that is fixed, a restart may lose known peers and the records that this \
+         node holds for them"
+    )]
+    #[strum(serialize = "cache_not_written")]
+    CacheNotWritten { file: String, reason: String },
+    /// The store has no room for some of the saved records of other peers.
+    #[error(
+        "dropped {} of other peers, because the data directory has more than --max-records {limit} allows",
+        pluralize(*.count, "saved record")
+    )]
+    #[strum(serialize = "cache_over_limit")]
+    CacheOverLimit { count: usize, limit: usize },
 }

@@ -4,7 +4,7 @@ use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::{
-    dht::{Failure, Key, name::display_key, short_id},
+    dht::{Failure, Key, name::display_key, peer_id_from_address, short_id, strip_peer_id},
     event::DataWarning,
     format::pluralize,
 };
@@ -24,6 +24,9 @@ pub enum Warning {
     /// A bootstrap peer cannot be reached.
     #[error("cannot connect to bootstrap peer {address}: {}", describe_dial_failure(.address, .failure))]
     PeerNotReached { address: Multiaddr, failure: Failure },
+    /// A different peer responds at a bootstrap address than before.
+    #[error("{}", describe_new_peer_id(.address, .old, .new))]
+    PeerIdChanged { address: Multiaddr, old: PeerId, new: PeerId },
     /// The node is not listening on any address, because no network interface is up.
     #[error(
         "no network interface is up, not even loopback, so no peers are reachable; bring one up, or try \
@@ -212,6 +215,18 @@ pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {
     }
 }
 
+fn describe_new_peer_id(address: &Multiaddr, old: &PeerId, new: &PeerId) -> String {
+    let advice = if peer_id_from_address(address).is_some() {
+        "This node accepts only the old ID there. Restore that peer's key, or update the address in --peer"
+    } else {
+        "To keep its ID across restarts, start that peer with --data or --identity"
+    };
+    format!(
+        "bootstrap peer {} has a new peer ID: it was {old}, and is now {new}. {advice}",
+        strip_peer_id(address.clone())
+    )
+}
+
 fn describe_mdns_error(interface: Option<&str>, reason: &str) -> String {
     match interface {
         Some(interface) => format!("cannot receive mDNS on {interface}: {reason}"),
@@ -245,7 +260,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 37] {
+    pub fn samples() -> [Self; 41] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -298,6 +313,14 @@ impl Warning {
             Self::DnsConfigUnreadable(reason()),
             Self::CertificateExpiring { file: file(), time: "TIME".to_owned() },
             Self::CertificateExpired { file: file(), time: "TIME".to_owned() },
+            Self::PeerIdChanged {
+                address: "/ip4/10.0.0.1/tcp/4001".parse().expect("a multiaddr"),
+                old: peer(),
+                new: PeerId::from_bytes(&[0, 1, 8]).expect("an identity multihash"),
+            },
+            Self::Data(DataWarning::CacheUnreadable { file: file(), reason: reason() }),
+            Self::Data(DataWarning::CacheNotWritten { file: file(), reason: reason() }),
+            Self::Data(DataWarning::CacheOverLimit { count: 7, limit: 1_024 }),
         ]
     }
 }

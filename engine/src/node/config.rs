@@ -4,10 +4,10 @@ use std::{fmt, time::Duration};
 
 use libp2p::{Multiaddr, identity::Keypair};
 
-use super::{Counter, Policy, SavedState, Security, StatisticsSink, link::PathEnd, transport};
+use super::{Counter, Policy, SavedState, Security, StatisticsSink, SwarmKey, link::PathEnd, transport};
 use crate::{
     command::ModeChoice,
-    data::SharedDataDir,
+    data::{SharedDataDir, cache::Network},
     dht::{
         ALPHA, MAX_K, Mode, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, REPUBLISH,
         SessionInfo,
@@ -61,6 +61,8 @@ pub struct Config {
     /// Additional addresses to announce as external, regardless of the listen addresses.
     pub external: Vec<Multiaddr>,
     pub security: Security,
+    /// The name of the network that was selected with `--network`.
+    pub network_name: Option<String>,
     /// The name of the Kademlia protocol.
     pub protocol: String,
     pub mode: ModeChoice,
@@ -77,7 +79,7 @@ pub struct Config {
     pub record_ttl: Duration,
     /// How often this node republishes its own records. kad's default is 22 hours.
     pub republish_interval: Duration,
-    /// The data directory in which this node's own records persist across restarts.
+    /// The data directory in which this node's records and known peers persist across restarts.
     pub data: Option<SharedDataDir>,
     /// Warnings to emit at startup.
     pub warnings: Vec<Warning>,
@@ -122,6 +124,7 @@ impl Config {
             network_peers: Vec::new(),
             external: Vec::new(),
             security: Security::default(),
+            network_name: None,
             protocol: PROTOCOL.to_owned(),
             mode: ModeChoice::Server,
             mdns: false,
@@ -154,6 +157,20 @@ impl Config {
             && self.peers.iter().all(transport::is_memory)
             && self.external.iter().all(transport::is_memory)
             && !self.mdns
+    }
+
+    /// Returns the settings that saved peers and records must have been saved under.
+    pub(super) fn network(&self) -> Network<'_> {
+        Network {
+            name: self.network_name.as_deref(),
+            protocol: &self.protocol,
+            swarm_key_fingerprint: self.security.swarm_key.as_ref().map(SwarmKey::fingerprint),
+        }
+    }
+
+    /// Returns whether the data directory has peers from an earlier run in the same network.
+    pub fn has_saved_peers(&self) -> bool {
+        self.data.as_ref().is_some_and(|data| data.lock().peers_file(&self.network()).exists())
     }
 
     /// Returns how often records held for other peers are replicated.

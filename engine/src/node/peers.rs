@@ -8,8 +8,10 @@ mod identify;
 mod kept_peers;
 mod liveness;
 mod mdns;
+mod names;
 mod pending_dials;
 mod redial;
+mod remembered;
 mod warnings;
 
 pub(super) use connected_peer::{ConnectedPeer, ConnectionStatus, IdentifyInfo};
@@ -41,8 +43,10 @@ use connections::{Connections, close_excess_idle_connections};
 use kept_peers::{DialedPeers, release_peer};
 use liveness::LivenessTracker;
 use mdns::{Mdns, MdnsEvent};
+use names::{Lookup, Names};
 use pending_dials::PendingDials;
 use redial::Redials;
+use remembered::RememberedPeers;
 use warnings::WarningState;
 
 /// What a node knows about other peers, apart from its routing table.
@@ -55,6 +59,8 @@ pub(super) struct Peers {
     pending_dials: PendingDials,
     dialed: DialedPeers,
     redials: Redials,
+    names: Names,
+    remembered: RememberedPeers,
     liveness: LivenessTracker,
     /// The mDNS listener, or `None` if mDNS is disabled.
     mdns: Option<Box<Mdns>>,
@@ -66,6 +72,7 @@ pub(super) struct Peers {
 pub(super) enum PeersEvent {
     Mdns(MdnsEvent),
     RedialDue,
+    NameResolved(Lookup),
 }
 
 /// A connection that the swarm has established.
@@ -87,11 +94,12 @@ pub(super) struct ClosedConnection<'a> {
 }
 
 impl Peers {
-    /// Waits for a message from mDNS, or until a redial is due. This method is cancel safe.
+    /// Waits for a message from mDNS or a name server, or until a redial is due. This method is cancel safe.
     pub(super) async fn next_event(&mut self) -> PeersEvent {
         tokio::select! {
             event = await_if_some(self.mdns.as_deref_mut().map(Mdns::next_event)) => PeersEvent::Mdns(event),
             () = self.redials.wait_until_due() => PeersEvent::RedialDue,
+            lookup = self.names.next_lookup() => PeersEvent::NameResolved(lookup),
         }
     }
 
@@ -105,6 +113,7 @@ impl Peers {
         match event {
             PeersEvent::Mdns(event) => self.on_mdns_event(ctx, routing, event),
             PeersEvent::RedialDue => self.dial_due_peers(ctx, listeners),
+            PeersEvent::NameResolved(lookup) => self.on_name_resolved(ctx, &lookup),
         }
     }
 
@@ -125,7 +134,10 @@ impl Peers {
         if replaces_older {
             ctx.kademlia_mut().resend_on_newest_connection(peer);
         }
+        self.warn_if_bootstrap_peer_replaced(ctx, id, peer);
         self.redials.on_connected(id, peer);
+        self.on_member_connected(id, peer);
+        self.remembered.on_connected(id);
         self.keep_if_wanted(ctx, peer);
         self.on_peer_responded(ctx, routing, peer);
         close_excess_idle_connections(ctx);
@@ -207,6 +219,7 @@ impl Peers {
     /// Undoes everything that would bring a peer back into the routing table, for the `forget` command.
     pub(super) fn forget(&mut self, ctx: &mut Context, peer: PeerId) {
         self.redials.forget(peer);
+        self.remembered.forget(peer);
         self.forget_kept_peer(ctx, peer);
     }
 

@@ -114,6 +114,8 @@ enum FollowUp {
     /// The query finds further peers for the command with `--region` that began with the given query, or stores the
     /// value on them.
     Region(kad::QueryId),
+    /// The query finds the peers for a queued value that some server has rejected.
+    Resend(Key),
 }
 
 /// The value that a `put` query is storing.
@@ -353,6 +355,7 @@ impl Queries {
 
         match (self.follow_ups.remove(&id), observed_query) {
             (Some(FollowUp::IpnsCheck(check)), _) => self.finish_ipns_check(ctx, check),
+            (Some(FollowUp::Resend(key)), _) => self.resend_rejected(ctx, key, outcome.closest.clone()),
             (Some(FollowUp::Announcement { is_effective }), _) => outcome.is_unused = !is_effective,
             (Some(FollowUp::ReadBack { query, holders }), _) => {
                 follow_up_result = Some(FollowUpResult { query, event: Event::ReadBack { query, holders } });

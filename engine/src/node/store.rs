@@ -3,6 +3,8 @@
 //!
 //! If the node has a data directory, changes to its own records are written there before the command continues.
 
+mod held;
+
 use std::{
     borrow::Cow,
     collections::{HashMap, HashSet},
@@ -29,13 +31,15 @@ use crate::{
     event::CopyKind,
 };
 
-/// The reason why kad must not republish one of this node's values.
+/// The reason why kad must not republish or replicate a value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum RepublishHold {
     /// Other peers may hold a newer value.
     Unchecked,
     /// Other peers are known to hold a newer value, so this one is not served to them either.
     Outdated,
+    /// The value is another peer's, and was saved in an earlier run. Its publisher may have replaced it since.
+    Restored,
 }
 
 impl RecordRules {
@@ -72,6 +76,8 @@ pub(super) struct Store {
     republish_holds: HashMap<RecordKey, RepublishHold>,
     /// The error from the last write to the data directory, if that write failed.
     write_error: Option<io::Error>,
+    /// Whether a record has been added, renewed or removed since the store was last saved.
+    has_changed: bool,
 }
 
 impl Store {
@@ -95,6 +101,7 @@ impl Store {
             republish_holds: HashMap::new(),
             data: None,
             write_error: None,
+            has_changed: false,
         }
     }
 
@@ -288,6 +295,7 @@ impl RecordStore for Store {
             return Err(Error::MaxRecords);
         }
 
+        self.has_changed = true;
         self.republish_holds.remove(&key);
         match self.sender {
             Some(sender) => self.senders.insert(key.clone(), sender),
@@ -308,6 +316,7 @@ impl RecordStore for Store {
             return;
         }
 
+        self.has_changed = true;
         self.memory.remove(key);
         self.republish_holds.remove(key);
         self.senders.remove(key);
@@ -317,9 +326,9 @@ impl RecordStore for Store {
     /// Returns the records for kad's periodic job, which republishes them or drops them if they have expired.
     fn records(&self) -> Self::RecordsIter<'_> {
         Box::new(self.memory.records().filter(|record| {
-            let is_live_copy = record.publisher != Some(self.me) && !record.is_expired(Instant::now());
-            let may_be_outdated = is_live_copy && self.rules.requires_ipns_check(record.key.as_ref());
-            !may_be_outdated && !self.republish_holds.contains_key(&record.key)
+            let is_ipns_copy = record.publisher != Some(self.me) && self.rules.requires_ipns_check(record.key.as_ref());
+            let may_be_outdated = is_ipns_copy || self.republish_holds.contains_key(&record.key);
+            !may_be_outdated || record.is_expired(Instant::now())
         }))
     }
 
@@ -343,6 +352,7 @@ impl RecordStore for Store {
             return Err(Error::MaxProvidedKeys);
         }
 
+        self.has_changed = true;
         self.provider_keys.insert(key);
         self.events.push(NodeEvent::ProviderAdded(Box::new(stored::from_provider_record(&record, self.sender))));
         Ok(())
@@ -365,6 +375,7 @@ impl RecordStore for Store {
             return;
         }
 
+        self.has_changed = true;
         self.memory.remove_provider(key, provider);
         if self.memory.providers(key).is_empty() {
             self.provider_keys.remove(key);

@@ -17,7 +17,10 @@ mod recording;
 use std::{
     collections::{HashMap, HashSet},
     io,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     thread::JoinHandle,
     time::{Duration, SystemTime},
 };
@@ -79,6 +82,8 @@ struct HubState {
     /// The demo nodes that stopped since the last call to [`Hub::take_stopped_nodes`].
     stopped_nodes: Mutex<HashSet<PeerId>>,
     subscribers: Mutex<Subscribers>,
+    /// Whether the node writes to a data directory when it stops.
+    saves_on_stop: AtomicBool,
 }
 
 /// The node that is currently observed.
@@ -150,6 +155,7 @@ impl Hub {
             observed: Mutex::default(),
             stopped_nodes: Mutex::default(),
             subscribers: Mutex::default(),
+            saves_on_stop: AtomicBool::new(false),
         }))
     }
 
@@ -157,6 +163,15 @@ impl Hub {
     pub fn without_network(clock: Clock) -> Self {
         let (_, demo) = watch::channel(DemoNetwork::default());
         Self::new(clock, demo)
+    }
+
+    /// Returns whether the node writes to a data directory when it stops, so that the process must wait for it.
+    pub fn saves_on_stop(&self) -> bool {
+        self.0.saves_on_stop.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_saves_on_stop(&self, saves_on_stop: bool) {
+        self.0.saves_on_stop.store(saves_on_stop, Ordering::Relaxed);
     }
 
     /// Subscribes to the progress of commands, replacing any earlier subscriber.

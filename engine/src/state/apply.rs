@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use libp2p::multiaddr::Protocol;
 
 use super::{
-    Deferral, Lookup, ProgramReport, Query, RequestLog, State, diagnosis::verdict, notices::NoticeKind,
+    Lookup, ProgramReport, Query, RequestLog, State, diagnosis::verdict, notices::NoticeKind,
     queries::query::RequestTotals, records::ResendSchedule, set_if_changed,
 };
 use crate::{
@@ -615,7 +615,7 @@ impl State {
         let Some(verdict) = self.set_verdict(query_id) else { return false };
 
         if let Some(query) = self.queries.get(query_id)
-            && (query.is_from_command() || query.deferral == Some(Deferral::Sent))
+            && query.is_on_behalf_of_user()
             && !query.has_pending_checks()
             && !query.finished_before_attach()
         {

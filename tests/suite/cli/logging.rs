@@ -4,7 +4,8 @@ use std::fs;
 
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{command_args, kadscope},
+    process::{combined_output, command_args, kadscope},
+    temp_dir,
 };
 
 /// Runs commands in a small demo network, and returns the log. Without a `filter`, the default applies.
@@ -47,4 +48,42 @@ fn log_shows_keys_but_no_values() {
     assert_not_contains(&log, WORD);
     assert_not_contains(&log, as_numbers.trim_matches(['[', ']']));
     assert_not_contains(&log.to_lowercase(), &data_encoding::HEXLOWER.encode(WORD.as_bytes()));
+}
+
+#[test]
+fn log_must_not_be_a_file_that_kadscope_uses() {
+    let dir = temp_dir();
+    let run = |args: &[&str]| {
+        let mut command = kadscope();
+        command.args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--ready", "0", "script"]);
+        command.args(args).current_dir(&dir).output().expect("failed to run kadscope")
+    };
+    let swarm_key = include_str!("../../keys/swarm.key");
+    for (name, text) in [("script", "peers"), ("peers", "/ip4/127.0.0.1/tcp/1"), ("config", ""), ("swarm", swarm_key)] {
+        fs::write(dir.path().join(name), text).expect("failed to write the file");
+    }
+    assert!(run(&["--identity", "key"]).status.success());
+    assert!(run(&["--data", "data"]).status.success());
+    assert!(run(&["--data", "data", "--log", "data/log"]).status.success());
+    fs::hard_link(dir.path().join("key"), dir.path().join("link")).expect("failed to create a link");
+
+    for (args, log) in [
+        (&["--identity", "key"][..], "data/../key"),
+        (&["--identity", "key"], if cfg!(unix) { "link" } else { "key" }),
+        (&["--identity", "new-key"], "./new-key"),
+        (&["--data", "data"], "data/identity"),
+        (&["--data", "data"], "data/records.jsonl"),
+        (&["--data", "data"], "data/held-0123456789ab.jsonl"),
+        (&["--swarm-key", "swarm"], "swarm"),
+        (&["--peer", "@peers"], "peers"),
+        (&["--config", "config"], "config"),
+        (&["--record", "recording"], "recording"),
+        (&[], "script"),
+    ] {
+        let before = fs::read(dir.path().join(log)).ok();
+        let output = run(&[args, &["--log", log]].concat());
+        assert_eq!(output.status.code(), Some(2), "{log}");
+        assert_contains(&combined_output(&output), "which the log would corrupt");
+        assert_eq!(fs::read(dir.path().join(log)).ok(), before, "{log}");
+    }
 }

@@ -216,7 +216,7 @@ async fn overdue_records_are_republished_once_a_peer_is_reached() {
     let identity = Keypair::generate_ed25519();
     let local_peer = identity.public().to_peer_id();
 
-    // Only `recent` was sent by this node recently enough not to be overdue.
+    // Only `recent` was sent by this node recently enough not to be overdue. The peer has a copy of its value.
     let mut lines = Vec::new();
     for name in ["old", "recent", "never", "by another"] {
         lines.push(put_line(name, "v"));
@@ -233,7 +233,8 @@ async fn overdue_records_are_republished_once_a_peer_is_reached() {
     write_records_file(dir.path(), &lines);
 
     let data = open_shared_data(dir.path());
-    let mut peer = NodeHarness::start_isolated(|_| {}).await;
+    let mut peer = NodeHarness::start_isolated(|config| config.policy.retries_unsent = false).await;
+    peer.run("put recent v").await;
     let mut node = NodeHarness::start_isolated(|config| {
         config.identity = identity;
         config.data = Some(data.clone());
@@ -243,8 +244,8 @@ async fn overdue_records_are_republished_once_a_peer_is_reached() {
 
     node.run_ok(&format!("dial {}", peer.address())).await;
     let is_finished_store = |query: &&Query| query.kind.stores() && query.finished.is_some();
-    node.wait_for_state(|state| state.queries.iter().filter(is_finished_store).count() == 6).await;
-    peer.wait_for_state(|state| state.records.iter().count() == 6).await;
+    node.wait_for_state(|state| state.queries.iter().filter(is_finished_store).count() == 7).await;
+    peer.wait_for_state(|state| state.records.iter().count() == 8).await;
 
     let stores: Vec<_> = node.state.queries.iter().filter(|query| query.kind.stores()).collect();
     for query in &stores {
@@ -252,19 +253,22 @@ async fn overdue_records_are_republished_once_a_peer_is_reached() {
     }
     let overdue_keys = ["old", "never", "by another"].map(key);
     let expected = overdue_keys.iter().flat_map(|key| [(key, Kind::Republish), (key, Kind::Reprovide)]);
+    // Provider records are announced after every start.
+    let recent = key("recent");
+    let expected = expected.chain([(&recent, Kind::Reprovide)]);
     assert_eq!(stores.iter().map(|query| (&query.key, query.kind)).collect::<HashSet<_>>(), expected.collect());
-    assert_eq!(stores.len(), 6, "each record should be sent only once");
+    assert_eq!(stores.len(), 7, "each record should be sent only once");
 
     // The data directory has the new publication times.
     let data = data.lock();
     let is_recent = |time: SystemTime| time.elapsed().is_ok_and(|age| age < ONE_HOUR);
     let just_sent =
         data.records().filter(|(kind, key, _)| data.last_sent(*kind, key, &local_peer).is_some_and(is_recent));
-    assert_eq!(just_sent.count(), 6);
+    assert_eq!(just_sent.count(), 7);
 }
 
 #[tokio::test]
-async fn data_directory_contains_only_the_nodes_own_records() {
+async fn journal_contains_only_the_nodes_own_records() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let data = open_shared_data(dir.path());
     let persisted_records = || -> Vec<String> {

@@ -97,14 +97,50 @@ async fn more_records_than_parallel_retries_all_arrive() {
     node.wait_for_state(|state| state.unsent_records.is_empty()).await;
 }
 
+/// Starts a server that rejects every value, and connects it to `node`.
+async fn connect_full_server(node: &NodeHarness) -> NodeHarness {
+    let mut server = NodeHarness::start_isolated(|config| config.max_records = 0).await;
+    connect(&mut server, node).await;
+    server
+}
+
+async fn count_refusals(server: &mut NodeHarness) -> usize {
+    // The reply to a command follows all earlier events.
+    server.run_ok("quorum 1").await;
+    server.events.iter().filter(|event| matches!(event, Event::Node(NodeEvent::RecordRefused { .. }))).count()
+}
+
 #[tokio::test]
-async fn refused_value_is_reported_and_not_sent_again() {
+async fn rejected_value_is_sent_to_the_next_server_only() {
+    let ipns_record = hex(include_bytes!("../../../engine/testdata/ipns/sequence-8.ipns"));
+    for put in ["put foo bar".to_owned(), format!("put {IPNS_NAME} {ipns_record}")] {
+        let mut node = start_node().await;
+        node.assert_fails(&put, WILL_BE_SENT).await;
+        let mut full_server = connect_full_server(&node).await;
+        wait_for_notice(&mut node, "stays queued for another server").await;
+        assert_eq!(node.state.unsent_records.len(), 1);
+
+        let mut server = start_node().await;
+        connect(&mut server, &node).await;
+        wait_for_notice(&mut node, "acknowledged by 1 of 1 peer. The value was queued until").await;
+        assert_eq!(node.state.unsent_records.len(), 0);
+        assert_eq!(count_refusals(&mut full_server).await, 1);
+    }
+}
+
+#[tokio::test]
+async fn value_is_given_up_after_five_servers_have_rejected_it() {
     let mut node = start_node().await;
-    assert_command_result(&mut node, "put foo bar", false, WILL_BE_SENT).await;
-    let mut full_server = NodeHarness::start_isolated(|config| config.max_records = 0).await;
-    connect(&mut full_server, &node).await;
-    wait_for_notice(&mut node, "put foo: acknowledged by 0 of 1 peer").await;
-    assert_eq!(node.state.unsent_records.len(), 0);
+    node.assert_fails("put foo bar", WILL_BE_SENT).await;
+    let mut servers = Vec::new();
+    for _ in 0..5 {
+        servers.push(connect_full_server(&node).await);
+    }
+
+    node.wait_for_state(|state| state.unsent_records.is_empty()).await;
+    for server in &mut servers {
+        assert_eq!(count_refusals(server).await, 1);
+    }
 }
 
 #[tokio::test]

@@ -1,10 +1,7 @@
 //! The `dial` command and the handling of failed dials, including dials that lead back to this node.
 
 use kadscope_tap::reason;
-use libp2p::{
-    multiaddr::Protocol,
-    swarm::{ConnectionId, DialError, dial_opts::DialOpts},
-};
+use libp2p::swarm::{ConnectionId, DialError, dial_opts::DialOpts};
 use tracing::{debug, field, info};
 
 use super::{Peers, pending_dials::AwaitedDial};
@@ -105,7 +102,11 @@ impl Peers {
             ctx.finish_command(command_id, answer);
         }
 
+        // A node that finds itself behind a shared name must not be listed as an unreachable peer.
+        let peer = peer.filter(|peer| *peer != ctx.local_peer_id || !self.is_dial_to_name(id));
         self.schedule_redial_after_failure(ctx, id, peer, &failure);
+        self.on_member_dial_failed(ctx, id, &failure);
+        self.remembered.on_dial_failed(ctx, id);
 
         if let Some(peer) = peer
             && !matches!(error, DialError::DialPeerConditionFalse(_))
@@ -153,12 +154,10 @@ fn dial_failure_answer(failure: &Failure) -> CommandReply {
 /// A DNS name without a peer ID is dialed from a new port. The name might resolve to this node, and a TCP connection
 /// from the listening port to itself would only receive its own bytes.
 pub(super) fn dial_options(address: Multiaddr) -> DialOpts {
-    let is_dns_name = matches!(
-        address.iter().next(),
-        Some(Protocol::Dns(_) | Protocol::Dns4(_) | Protocol::Dns6(_) | Protocol::Dnsaddr(_))
-    );
     match peer_id_from_address(&address) {
-        None if is_dns_name => DialOpts::unknown_peer_id().address(address).allocate_new_port().build(),
+        None if transport::is_dns_name(&address) => {
+            DialOpts::unknown_peer_id().address(address).allocate_new_port().build()
+        }
         _ => DialOpts::from(address),
     }
 }

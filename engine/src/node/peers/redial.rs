@@ -80,6 +80,14 @@ struct Redial {
     addresses: Vec<Multiaddr>,
 }
 
+impl Redial {
+    fn on_connected(&mut self, peer: PeerId) {
+        self.stage = Stage::Connected;
+        self.last_peer = Some(peer);
+        self.reported_failure = None;
+    }
+}
+
 /// The schedule of all redials.
 #[derive(Default)]
 pub(super) struct Redials {
@@ -205,9 +213,7 @@ impl Redials {
                 Target::Peer(other) | Target::Announced(other) => *other == peer,
             };
             if leads_to_peer || dialed.as_ref() == Some(target) {
-                redial.stage = Stage::Connected;
-                redial.last_peer = Some(peer);
-                redial.reported_failure = None;
+                redial.on_connected(peer);
             }
         }
     }
@@ -231,6 +237,28 @@ impl Redials {
     /// Returns whether `peer` was last reached through the given bootstrap address.
     pub(super) fn was_met_at(&self, peer: PeerId, address: &Multiaddr) -> bool {
         self.entries.get(&Target::Bootstrap(address.clone())).is_some_and(|redial| redial.last_peer == Some(peer))
+    }
+
+    /// Returns whether the peer that was last reached through a bootstrap address is still connected.
+    pub(super) fn is_connected_through(&self, address: &Multiaddr) -> bool {
+        self.entries.get(&Target::Bootstrap(address.clone())).is_some_and(|redial| redial.stage == Stage::Connected)
+    }
+
+    /// Returns the bootstrap address of a running dial, if it is to one.
+    pub(super) fn bootstrap_address_of(&self, id: ConnectionId) -> Option<&Multiaddr> {
+        match self.dialing.get(&id)? {
+            Target::Bootstrap(address) => Some(address),
+            Target::Peer(_) | Target::Announced(_) => None,
+        }
+    }
+
+    /// Stops dialing a bootstrap name, because `peer` was reached at one of its addresses.
+    pub(super) fn on_reached_through(&mut self, address: &Multiaddr, peer: PeerId) {
+        if let Some(redial) = self.entries.get_mut(&Target::Bootstrap(address.clone()))
+            && redial.stage != Stage::Connected
+        {
+            redial.on_connected(peer);
+        }
     }
 
     /// Makes room for one more routing table peer. A connected peer is evicted first. Otherwise it is the peer that
@@ -268,6 +296,7 @@ impl Peers {
                 routing.add_address(ctx, &peer, address.clone(), ChangeCause::Added);
                 routing.schedule_report();
             }
+            self.names.add(&address);
             self.redials.schedule(Target::Bootstrap(address), Duration::ZERO, Vec::new());
         }
         self.dial_due_peers(ctx, listeners);
@@ -319,6 +348,13 @@ impl Peers {
 
     /// Reports that a bootstrap peer was not reached, unless the last dial failed for the same reason.
     fn on_bootstrap_failed(&mut self, ctx: &mut Context, target: &Target, address: &Multiaddr, failure: &Failure) {
+        // The `names` module reports the outcome if it is trying other addresses of a name.
+        let has_reached_self = matches!(failure, Failure::Ourselves | Failure::Twin);
+        if (has_reached_self && self.names.on_reached_self(address)) || self.is_dialing_members(address) {
+            self.redials.on_dial_failed(target);
+            return;
+        }
+
         let mut last_peer = None;
         let mut reported_failure = None;
         if let Some(redial) = self.redials.entries.get_mut(target) {
@@ -338,16 +374,47 @@ impl Peers {
             self.redials.entries.remove(target);
         }
 
-        match last_peer {
-            Some(peer) if peer_id_from_address(address).is_none() && !ctx.swarm.is_connected(&peer) => {
+        let is_new_failure = reported_failure.as_ref() != Some(failure);
+        match (last_peer, failure) {
+            (Some(old), &Failure::WrongIdentity(new)) if peer_id_from_address(address).is_some() && is_new_failure => {
+                ctx.warn(Warning::PeerIdChanged { address: address.clone(), old, new });
+            }
+            (Some(peer), _) if peer_id_from_address(address).is_none() && !ctx.swarm.is_connected(&peer) => {
                 ctx.emit(NodeEvent::DialFailed { peer, failure: failure.clone() });
             }
-            None if reported_failure.as_ref() != Some(failure) => {
+            (None, _) if is_new_failure => {
                 ctx.warn(Warning::PeerNotReached { address: address.clone(), failure: failure.clone() });
             }
             // The failure is a repeat, or it is already reported under the ID of the peer that was reached before.
             _ => {}
         }
+    }
+
+    /// Reports that none of the addresses of a bootstrap name was reached, unless the name has led to a peer before or
+    /// the failure is a repeat.
+    pub(super) fn report_unreached_name(&mut self, ctx: &mut Context, address: &Multiaddr, failure: &Failure) {
+        if let Some(redial) = self.redials.entries.get_mut(&Target::Bootstrap(address.clone()))
+            && redial.last_peer.is_none()
+            && redial.reported_failure.replace(failure.clone()).as_ref() != Some(failure)
+        {
+            ctx.warn(Warning::PeerNotReached { address: address.clone(), failure: failure.clone() });
+        }
+    }
+
+    /// Warns if a dial to a bootstrap address without a peer ID has reached `new`, and the earlier peer there is gone.
+    pub(super) fn warn_if_bootstrap_peer_replaced(&self, ctx: &mut Context, id: ConnectionId, new: PeerId) {
+        if let Some(target @ Target::Bootstrap(address)) = self.redials.dialing.get(&id)
+            && let Some(old) = self.redials.entries.get(target).and_then(|redial| redial.last_peer)
+            && !self.names.is_shared(address)
+            && !ctx.swarm.is_connected(&old)
+        {
+            ctx.warn(Warning::PeerIdChanged { address: address.clone(), old, new });
+        }
+    }
+
+    /// Returns whether one of `targets` leads to the same peer as before. A shared name may lead to any other.
+    fn has_fixed_target(&self, targets: &[Target]) -> bool {
+        targets.iter().any(|target| !matches!(target, Target::Bootstrap(address) if self.names.is_shared(address)))
     }
 
     /// Dials a routing table peer whose connection broke, or a peer announced by mDNS.
@@ -427,7 +494,7 @@ impl Peers {
         }
 
         let mut targets = self.redials.connected_targets(peer);
-        if targets.is_empty() {
+        if !self.has_fixed_target(&targets) {
             self.redials.make_room();
             targets.push(Target::Peer(peer));
         }
@@ -450,7 +517,7 @@ impl Peers {
         }
 
         let mut targets = self.redials.connected_targets(peer);
-        if targets.is_empty() && ctx.config.policy.recovers_connections && table::contains(ctx, &peer) {
+        if !self.has_fixed_target(&targets) && ctx.config.policy.recovers_connections && table::contains(ctx, &peer) {
             self.redials.make_room();
             targets.push(Target::Peer(peer));
         }

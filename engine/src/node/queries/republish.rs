@@ -6,11 +6,15 @@
 //!
 //! Values are looked up before they are republished. If the data directory was restored from a backup, other peers may
 //! hold a newer value from this node.
+//!
+//! Other peers may have restarted too, and lost their copies. So after a start, a value is republished early if its
+//! lookup finds copies missing, and provider records and IPNS records are always sent again.
 
 use std::time::{Duration, SystemTime};
 
 use libp2p::kad::{
-    self, AddProviderOk, GetRecordOk, NodeStatus, PutRecordError, PutRecordOk, QueryResult, Quorum, Record, RecordKey,
+    self, AddProviderOk, GetRecordOk, NodeStatus, PeerRecord, PutRecordError, PutRecordOk, QueryResult, Quorum, Record,
+    RecordKey,
 };
 use tokio::time::{Instant, Interval};
 use tracing::info;
@@ -70,10 +74,15 @@ impl QueuedRecord {
     }
 }
 
-/// Finds the latest value that peers hold with this node as its publisher.
+/// What peers hold under the key of one of this node's values.
 #[derive(Default)]
 struct FreshnessCheck {
+    /// The latest value that has this node as its publisher.
     latest: Option<RemoteValue>,
+    /// The number of peers that hold the same value as this node, from any publisher.
+    copies: usize,
+    /// Whether a peer holds a different value, from any publisher.
+    has_other_value: bool,
 }
 
 struct RemoteValue {
@@ -84,7 +93,12 @@ struct RemoteValue {
 }
 
 impl FreshnessCheck {
-    fn on_record_found(&mut self, record: &Record) {
+    /// Returns whether fewer than `expected` peers hold the value, and sending it again would overwrite nothing.
+    fn has_missing_copies(&self, expected: usize) -> bool {
+        self.copies < expected && !self.has_other_value
+    }
+
+    fn on_own_record_found(&mut self, record: &Record) {
         match &mut self.latest {
             Some(latest) if latest.value == record.value => {
                 latest.expires = latest.expires.max(record.expires);
@@ -116,17 +130,14 @@ impl RepublishQueue {
 
         let mut records = Vec::new();
         for (kind, key, _) in data.records() {
-            let interval = match kind {
-                CopyKind::Value => config.republish_interval,
-                CopyKind::Provider => config.reprovide_interval(),
-            };
-            let due = data
-                .last_sent(kind, key, &me)
-                .and_then(|sent_at| sent_at.checked_add(interval))
-                .unwrap_or(SystemTime::UNIX_EPOCH);
             let needs_check = kind == CopyKind::Value
                 && data.was_sent(kind, key, &me)
                 && !config.record_rules.requires_ipns_check(key.bytes());
+            let due = data
+                .last_sent(kind, key, &me)
+                .filter(|_| needs_check)
+                .and_then(|sent_at| sent_at.checked_add(config.republish_interval))
+                .unwrap_or(SystemTime::UNIX_EPOCH);
             let check = needs_check.then(FreshnessCheck::default);
             records.push(QueuedRecord { kind, key: key.clone(), due, check, retry_at: None });
         }
@@ -219,7 +230,9 @@ impl Queries {
 
     /// Republishes an IPNS record after the check has found no newer version.
     pub(super) fn republish_ipns_record(&mut self, ctx: &mut Context, key: Key) {
-        if let Some(query) = ctx.try_start_query(|kad| put_own_value(kad, record_key(&key))) {
+        if self.unsent.was_rejected(&key) {
+            self.look_up_other_servers(ctx, key);
+        } else if let Some(query) = ctx.try_start_query(|kad| put_own_value(kad, record_key(&key))) {
             info!(
                 target: log_target::REPUBLISH,
                 node = %ctx.local_peer_id,
@@ -231,22 +244,34 @@ impl Queries {
         }
     }
 
-    /// Passes a value that a peer has returned to the query's freshness check, if this node published the value.
-    pub(super) fn on_own_value_found(&mut self, ctx: &Context, id: kad::QueryId, result: &QueryResult) {
-        let QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) = result else { return };
-        if found.peer.is_none() || found.record.publisher != Some(ctx.local_peer_id) {
+    /// Passes a value that a peer has returned to the query's freshness check, if it has one.
+    pub(super) fn on_own_value_found(&mut self, ctx: &mut Context, id: kad::QueryId, result: &QueryResult) {
+        let QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(PeerRecord { peer: Some(_), record }))) = result else {
             return;
-        }
+        };
+        let Some((_, queued)) = self.republish_queue.running.iter_mut().find(|(query, _)| *query == id) else { return };
+        let Some(check) = &mut queued.check else { return };
 
-        if let Some((_, queued)) = self.republish_queue.running.iter_mut().find(|(query, _)| *query == id)
-            && let Some(check) = &mut queued.check
-        {
-            check.on_record_found(&found.record);
+        if ctx.kad().store_mut().own_value(&record.key).is_some_and(|ours| ours == record.value) {
+            check.copies += 1;
+        } else {
+            check.has_other_value = true;
+        }
+        if record.publisher == Some(ctx.local_peer_id) {
+            check.on_own_record_found(record);
         }
     }
 
-    /// Requeues a checked value, or marks it as outdated if peers hold a newer one.
-    fn finish_freshness_check(&mut self, ctx: &mut Context, queued: QueuedRecord, check: FreshnessCheck) {
+    /// Requeues a checked value, or marks it as outdated if peers hold a newer one. `responses` is the number of peers
+    /// that were checked.
+    fn finish_freshness_check(
+        &mut self,
+        ctx: &mut Context,
+        queued: QueuedRecord,
+        check: FreshnessCheck,
+        responses: u32,
+    ) {
+        let has_missing_copies = check.has_missing_copies(ctx.config.k.min(responses as usize));
         let Some(data) = &ctx.config.data else { return };
         let key = queued.key.clone();
         let kad_key = record_key(&key);
@@ -278,7 +303,12 @@ impl Queries {
             ctx.warn(Warning::Data(DataWarning::Outdated { key, ours, theirs: latest.value, peers: latest.holders }));
         } else {
             ctx.kad().store_mut().allow_republish(&kad_key);
-            self.republish_queue.records.push(queued);
+            if has_missing_copies {
+                // This goes to the front, because the remaining checks may take a long time.
+                self.republish_queue.records.insert(0, QueuedRecord::value(key, SystemTime::UNIX_EPOCH));
+            } else {
+                self.republish_queue.records.push(queued);
+            }
         }
     }
 
@@ -299,7 +329,7 @@ impl Queries {
         if responses > 0
             && let Some(check) = queued.check.take()
         {
-            self.finish_freshness_check(ctx, queued, check);
+            self.finish_freshness_check(ctx, queued, check, responses);
         } else {
             queued.retry_at = Some(Instant::now() + RETRY_DELAY);
             self.republish_queue.records.push(queued);

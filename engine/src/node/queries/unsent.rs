@@ -1,8 +1,10 @@
 //! Sends the records of `put` and `provide` that reached no peer, as soon as a server is connected. kad would send
 //! them only when it next republishes, 12 to 22 hours later.
+//!
+//! The first server may reject a value, as Kubo does with most. The value then waits for a few other servers.
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, HashMap, HashSet},
     time::Duration,
 };
 
@@ -12,13 +14,15 @@ use tracing::info;
 
 use super::{FollowUp, Queries, StoredValue};
 use crate::{
-    dht::{Failure, Key, Kind, NodeEvent, Phase, Rpc, RpcKind, name::display_key},
+    dht::{Failure, Key, Kind, NodeEvent, PeerId, Phase, QueryId, Rpc, RpcKind, name::display_key},
     event::{CopyKind, Event, OwnRecord},
     node::{context::Context, log_target, routing::table, store::record_key},
 };
 
 /// The limit on concurrent retries, so that a full store does not flood the first server.
 const MAX_PARALLEL_RETRIES: usize = 10;
+/// A value is given up once this many servers have rejected it, because the rest of the network probably would too.
+const MAX_REJECTIONS: usize = 5;
 /// The delay after a retry that failed although a server was connected. It doubles with each further failure.
 const MIN_BACKOFF: Duration = Duration::from_secs(2);
 const MAX_BACKOFF: Duration = Duration::from_secs(5 * 60);
@@ -27,6 +31,8 @@ const MAX_BACKOFF: Duration = Duration::from_secs(5 * 60);
 #[derive(Default)]
 pub(super) struct UnsentQueue {
     records: BTreeMap<OwnRecord, Stage>,
+    /// The servers that have rejected each of the queued values. They are not sent that value again.
+    rejections: HashMap<Key, HashSet<PeerId>>,
     /// All running queries that publish a record of this node.
     attempts: HashMap<kad::QueryId, Attempt>,
     backoff: Duration,
@@ -47,7 +53,14 @@ enum Stage {
 struct Attempt {
     record: OwnRecord,
     origin: Origin,
-    has_reached_peer: bool,
+    is_delivered: bool,
+    rejected_by: Vec<PeerId>,
+}
+
+impl Attempt {
+    fn new(record: OwnRecord, origin: Origin) -> Self {
+        Self { record, origin, is_delivered: false, rejected_by: Vec::new() }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -73,17 +86,36 @@ impl UnsentQueue {
         self.backoff_until = None;
     }
 
-    /// Records whether a request has delivered its record. A peer that rejects a value also counts as reached, because
-    /// sending the value again would not change its decision.
+    /// Records whether a request has delivered its record, or was rejected.
     pub(super) fn on_rpc(&mut self, id: kad::QueryId, rpc: &Rpc) {
         let Some(attempt) = self.attempts.get_mut(&id) else { return };
-        let is_delivered = match (rpc.kind, &rpc.phase) {
+        match (rpc.kind, &rpc.phase) {
             // `ADD_PROVIDER` has no response, so sending it is all that can be observed.
-            (RpcKind::AddProvider, Phase::Asked { .. }) | (RpcKind::PutValue, Phase::Answered { .. }) => true,
-            (RpcKind::PutValue, Phase::Failed { failure }) => matches!(failure, Failure::Reset | Failure::WrongMessage),
-            _ => false,
-        };
-        attempt.has_reached_peer |= is_delivered;
+            (RpcKind::AddProvider, Phase::Asked { .. }) | (RpcKind::PutValue, Phase::Answered { .. }) => {
+                attempt.is_delivered = true;
+            }
+            (RpcKind::PutValue, Phase::Failed { failure: Failure::Reset | Failure::WrongMessage }) => {
+                attempt.rejected_by.push(rpc.peer);
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns whether the value for `key` is queued, and a server has rejected it.
+    pub(super) fn was_rejected(&self, key: &Key) -> bool {
+        self.rejections.contains_key(key)
+    }
+
+    fn was_rejected_by(&self, record: &OwnRecord, peer: &PeerId) -> bool {
+        record.kind == CopyKind::Value && self.rejections.get(&record.key).is_some_and(|peers| peers.contains(peer))
+    }
+
+    /// Removes a record from the queue. Returns whether it was queued.
+    fn remove(&mut self, record: &OwnRecord) -> bool {
+        if record.kind == CopyKind::Value {
+            self.rejections.remove(&record.key);
+        }
+        self.records.remove(record).is_some()
     }
 
     fn start_backoff(&mut self) {
@@ -94,13 +126,15 @@ impl UnsentQueue {
         }
     }
 
-    /// Returns the waiting records for which there is room among the running retries.
-    fn next_batch(&self) -> Vec<OwnRecord> {
+    /// Returns the waiting records that one of `servers` may accept, as far as there is room among the running retries
+    /// and the `running_lookups` that precede some of them.
+    fn next_batch(&self, servers: &[PeerId], running_lookups: usize) -> Vec<OwnRecord> {
         let running = self.attempts.values().filter(|attempt| attempt.origin == Origin::Retry).count();
-        let capacity = MAX_PARALLEL_RETRIES.saturating_sub(running);
+        let capacity = MAX_PARALLEL_RETRIES.saturating_sub(running + running_lookups);
         self.records
             .iter()
             .filter(|(_, stage)| **stage == Stage::Waiting)
+            .filter(|(record, _)| servers.iter().any(|server| !self.was_rejected_by(record, server)))
             .map(|(record, _)| record.clone())
             .take(capacity)
             .collect()
@@ -150,18 +184,24 @@ impl Queries {
 
         let origin = if self.commands.has_created(id) { Origin::Command } else { Origin::Republication };
         let record = OwnRecord { kind, key: key.clone() };
-        self.unsent.attempts.entry(id).or_insert(Attempt { record, origin, has_reached_peer: false });
+        self.unsent.attempts.entry(id).or_insert(Attempt::new(record, origin));
     }
 
     /// Queues the record of a finished query if it reached no peer, or confirms that a queued record was sent. The
     /// query's result mentions both, so this must run before the end of the query is reported.
     pub(super) fn finish_publication(&mut self, ctx: &mut Context, id: kad::QueryId) {
-        let Some(Attempt { record, origin, has_reached_peer }) = self.unsent.attempts.remove(&id) else { return };
+        let Some(Attempt { record, origin, is_delivered, rejected_by }) = self.unsent.attempts.remove(&id) else {
+            return;
+        };
         let query = self.ids.get(id);
-        if has_reached_peer {
-            if self.unsent.records.remove(&record).is_some() {
+        if is_delivered {
+            if self.unsent.remove(&record) {
                 ctx.emit(Event::RecordSent { key: record.key, kind: record.kind, query });
             }
+            return;
+        }
+        if !rejected_by.is_empty() {
+            self.on_value_rejected(ctx, record, rejected_by, query);
             return;
         }
 
@@ -180,6 +220,23 @@ impl Queries {
         }
     }
 
+    /// Keeps a queued value for other servers after all that received it have rejected it, or gives it up.
+    fn on_value_rejected(&mut self, ctx: &mut Context, record: OwnRecord, peers: Vec<PeerId>, query: Option<QueryId>) {
+        let Some(stage) = self.unsent.records.get_mut(&record) else { return };
+        *stage = Stage::Waiting;
+        // The republish queue would send the value to the same peers again within minutes.
+        self.republish_queue.republish_after(ctx.config.republish_interval, record.key.clone());
+
+        let rejections = self.unsent.rejections.entry(record.key.clone()).or_default();
+        rejections.extend(peers);
+        if rejections.len() < MAX_REJECTIONS {
+            ctx.emit(Event::RecordUnsent { key: record.key, kind: record.kind, query });
+        } else {
+            self.unsent.remove(&record);
+            ctx.emit(Event::RecordSent { key: record.key, kind: record.kind, query });
+        }
+    }
+
     /// Stops trying to send a record that has been removed from the store or replaced.
     pub(in crate::node) fn cancel_unsent_if_removed(&mut self, ctx: &mut Context, event: &NodeEvent) {
         match event {
@@ -194,7 +251,7 @@ impl Queries {
     /// Removes a record from the queue, and ends any retries that are sending it.
     pub(super) fn cancel_unsent(&mut self, ctx: &mut Context, kind: CopyKind, key: &Key) {
         let record = OwnRecord { kind, key: key.clone() };
-        if self.unsent.records.remove(&record).is_none() {
+        if !self.unsent.remove(&record) {
             return;
         }
 
@@ -209,15 +266,17 @@ impl Queries {
     /// Sends waiting records if a peer of the routing table is connected.
     pub(in crate::node) fn send_unsent(&mut self, ctx: &mut Context) {
         let is_blocked = self.unsent.backoff_until.is_some() || ctx.kademlia().is_paused();
-        if is_blocked || self.unsent.records.is_empty() {
+        if is_blocked || !self.unsent.records.values().any(|stage| *stage == Stage::Waiting) {
             return;
         }
 
-        let batch = self.unsent.next_batch();
-        if batch.is_empty() || !is_connected_to_server(ctx) {
+        let servers = connected_servers(ctx);
+        if servers.is_empty() {
             return;
         }
-        for record in batch {
+        let running_lookups =
+            self.follow_ups.values().filter(|follow_up| matches!(follow_up, FollowUp::Resend(_))).count();
+        for record in self.unsent.next_batch(&servers, running_lookups) {
             match self.start_retry(ctx, &record) {
                 Some(stage) => {
                     self.unsent.records.insert(record, stage);
@@ -237,6 +296,10 @@ impl Queries {
                     self.republish_queue.republish_after(Duration::ZERO, record.key.clone());
                     return Some(Stage::Delegated);
                 }
+                if self.unsent.was_rejected(&record.key) {
+                    self.look_up_other_servers(ctx, record.key.clone());
+                    return Some(Stage::Sending);
+                }
                 self.start_put(ctx, record.key.clone(), value)
             }
             CopyKind::Provider => ctx.try_start_query(|kad| kad.start_providing(key).ok()),
@@ -254,9 +317,39 @@ impl Queries {
             kind = ?record.kind,
             "resending a record that reached no peer"
         );
-        let attempt = Attempt { record: record.clone(), origin: Origin::Retry, has_reached_peer: false };
+        let attempt = Attempt::new(record.clone(), Origin::Retry);
         self.unsent.attempts.insert(id, attempt);
         Some(Stage::Sending)
+    }
+
+    /// Starts to send a rejected value by looking up its key. kad's own `put` cannot leave out any of the closest peers.
+    pub(super) fn look_up_other_servers(&mut self, ctx: &mut Context, key: Key) {
+        let target = key.bytes().to_vec();
+        let k = ctx.k();
+        self.start_internal_query(ctx, FollowUp::Resend(key), |kad| kad.get_n_closest_peers(target, k));
+    }
+
+    /// Sends a queued value to those of the `closest` peers that have not rejected it.
+    pub(super) fn resend_rejected(&mut self, ctx: &mut Context, key: Key, mut closest: Vec<PeerId>) {
+        let own = OwnRecord { kind: CopyKind::Value, key: key.clone() };
+        // The value may have been delivered, removed or replaced during the lookup.
+        if !self.unsent.was_rejected(&key) {
+            return;
+        }
+        let Some(value) = ctx.kad().store_mut().own_value(&record_key(&key)) else { return };
+
+        closest.retain(|peer| !self.unsent.was_rejected_by(&own, peer));
+        if closest.is_empty() {
+            self.unsent.records.insert(own, Stage::Waiting);
+            self.unsent.start_backoff();
+            return;
+        }
+
+        let record = Record { publisher: Some(ctx.local_peer_id), ..Record::new(record_key(&key), value.clone()) };
+        if let Some(id) = ctx.try_start_query(|kad| Some(kad.put_record_to(record, closest.into_iter(), Quorum::All))) {
+            self.follow_ups.insert(id, FollowUp::Store(StoredValue { key, value, unconfirmed: Vec::new() }));
+            self.unsent.attempts.insert(id, Attempt::new(own, Origin::Retry));
+        }
     }
 
     /// Sends a value with the same checks of the acknowledgments as the `put` command.
@@ -273,9 +366,10 @@ fn retries_unsent(ctx: &Context) -> bool {
     ctx.config.policy.retries_unsent && !ctx.config.is_demo()
 }
 
-fn is_connected_to_server(ctx: &mut Context) -> bool {
-    let connected: Vec<_> = ctx.swarm.connected_peers().copied().collect();
-    connected.iter().any(|peer| table::contains(ctx, peer))
+fn connected_servers(ctx: &mut Context) -> Vec<PeerId> {
+    let mut connected: Vec<_> = ctx.swarm.connected_peers().copied().collect();
+    connected.retain(|peer| table::contains(ctx, peer));
+    connected
 }
 
 fn is_publisher_of(ctx: &mut Context, record: &OwnRecord) -> bool {

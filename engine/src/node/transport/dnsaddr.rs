@@ -9,7 +9,7 @@ use std::{
     task::{Context, Poll},
 };
 
-use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
+use futures::{FutureExt as _, StreamExt as _, TryFutureExt as _, future::BoxFuture, stream::FuturesUnordered};
 use hickory_resolver::{TokioResolver, proto::rr::RData};
 use kadscope_tap::reason::OtherPeer;
 use libp2p::{
@@ -68,7 +68,7 @@ impl libp2p::Transport for DnsaddrTransport {
     }
 }
 
-fn dnsaddr_name(address: &Multiaddr) -> Option<String> {
+pub(super) fn dnsaddr_name(address: &Multiaddr) -> Option<String> {
     match address.iter().next()? {
         Protocol::Dnsaddr(name) => Some(name.into_owned()),
         _ => None,
@@ -105,7 +105,7 @@ async fn resolve_and_dial(
             if let Some(name) = dnsaddr_name(&address) {
                 if lookups < MAX_LOOKUPS {
                     lookups += 1;
-                    tasks.push(resolve(resolver.clone(), name, address).boxed());
+                    tasks.push(resolve(resolver.clone(), name, address).map_ok(Progress::Resolved).boxed());
                 }
             } else if Way::from_address(&address) != Way::Spoken || quic.rules_out(&address) {
                 errors.push(DnsError::MultiaddrNotSupported(address));
@@ -126,12 +126,30 @@ async fn resolve_and_dial(
     }
 }
 
+/// Follows a name and the names that it refers to, and returns all their addresses. Failed lookups are skipped.
+pub(super) async fn resolve_all(resolver: TokioResolver, address: Multiaddr) -> Vec<Multiaddr> {
+    let mut pending = vec![address];
+    let mut found = Vec::new();
+    let mut lookups = 0;
+    while let Some(address) = pending.pop() {
+        match dnsaddr_name(&address) {
+            Some(name) if lookups < MAX_LOOKUPS => {
+                lookups += 1;
+                pending.extend(resolve(resolver.clone(), name, address).await.unwrap_or_default());
+            }
+            Some(_) => {}
+            None => found.push(address),
+        }
+    }
+    found
+}
+
 /// Looks up the addresses of `name` that end like `address`, which is usually with a peer ID.
-async fn resolve(resolver: TokioResolver, name: String, address: Multiaddr) -> Result<Progress, DnsError> {
+async fn resolve(resolver: TokioResolver, name: String, address: Multiaddr) -> Result<Vec<Multiaddr>, DnsError> {
     let lookup = resolver.txt_lookup(format!("_dnsaddr.{name}")).await.map_err(DnsError::ResolveError)?;
     let suffix: Multiaddr = address.iter().skip(1).collect();
     let addresses = lookup.answers().iter().filter_map(|record| parse_record(&record.data));
-    Ok(Progress::Resolved(addresses.filter(|address| address.ends_with(&suffix)).collect()))
+    Ok(addresses.filter(|address| address.ends_with(&suffix)).collect())
 }
 
 fn parse_record(data: &RData) -> Option<Multiaddr> {

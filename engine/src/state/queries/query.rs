@@ -237,7 +237,7 @@ impl Query {
 
     /// Returns whether a command started the query, or the query delivered what an earlier command could not send.
     pub fn is_on_behalf_of_user(&self) -> bool {
-        self.is_from_command() || self.deferral == Some(Deferral::Sent)
+        self.is_from_command() || matches!(self.deferral, Some(Deferral::Sent | Deferral::Rejected))
     }
 
     /// Returns whether follow-up requests about the key to individual peers are still pending.
@@ -555,4 +555,6 @@ pub enum Deferral {
     Queued,
     /// The query started automatically, and sent a record that had been waiting.
     Sent,
+    /// The query sent a value that had been waiting, but it was rejected and is waiting for another server.
+    Rejected,
 }

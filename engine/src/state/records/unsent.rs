@@ -51,7 +51,10 @@ impl State {
             self.unsent_records.0.insert(OwnRecord { kind, key: key.clone() });
         }
         if let Some(query) = query {
-            self.queries.update(query, |query| query.deferral = Some(Deferral::Queued));
+            self.queries.update(query, |query| {
+                // An automatic query queues its record again only if it was rejected.
+                query.deferral = Some(if query.is_from_command() { Deferral::Queued } else { Deferral::Rejected });
+            });
         }
         true
     }
@@ -75,8 +78,9 @@ pub(in crate::state) fn describe_deferral(query: &Query, verdict: &Verdict) -> O
     let record = if matches!(query.kind, Kind::Provide | Kind::Reprovide) { "announcement" } else { "value" };
     match query.deferral? {
         // A peer may turn out to hold the value although its acknowledgment was lost.
-        Deferral::Queued if verdict.is_ok() => None,
+        Deferral::Queued | Deferral::Rejected if verdict.is_ok() => None,
         Deferral::Queued => Some(format!("The {record} will be sent as soon as a server is reachable")),
+        Deferral::Rejected => Some(format!("The {record} stays queued for another server")),
         Deferral::Sent => Some(format!("The {record} was queued until a server became reachable")),
     }
 }

@@ -29,11 +29,12 @@ const QUERY_ID: QueryId = QueryId(7);
 const BINARY_DATA: [u8; 4] = [0xff, 0, 1, 0xab];
 const LOCAL_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
 
-// The sample warnings appear in the golden file in five groups. These are the indices at which the later groups start.
+// The sample warnings appear in the golden file in six groups. These are the indices at which the later groups start.
 const SECOND_WARNING_GROUP: usize = 18;
 const THIRD_WARNING_GROUP: usize = 28;
 const FOURTH_WARNING_GROUP: usize = 32;
 const FIFTH_WARNING_GROUP: usize = 33;
+const SIXTH_WARNING_GROUP: usize = 37;
 
 const SHORT_DURATION: Duration = Duration::from_nanos(1_250_001);
 const LONG_DURATION: Duration = Duration::from_secs(48 * 60 * 60);
@@ -112,7 +113,7 @@ fn appended_events() -> Vec<Event> {
     events.extend(notices().take(FIFTH_WARNING_GROUP).skip(FOURTH_WARNING_GROUP));
     events.extend(lecture_captions().map(|caption| Event::Caption(caption.into())));
     events.push(Event::SwarmKey { fingerprint: "45fc986bbc9388a11d939df26f730f0c".to_owned() });
-    events.extend(notices().skip(FIFTH_WARNING_GROUP));
+    events.extend(notices().take(SIXTH_WARNING_GROUP).skip(FIFTH_WARNING_GROUP));
     for estimate in [SizeEstimate { nodes: Some(9_850), lookups: 12 }, SizeEstimate { nodes: None, lookups: 0 }] {
         events.push(Event::SizeEstimated { query: QUERY_ID, estimate });
     }
@@ -121,6 +122,7 @@ fn appended_events() -> Vec<Event> {
     let cue = Some(CuePosition { number: 2, total: 5 });
     events.push(Event::Caption(Caption { cue, ..Caption::plain("2 of 5  The caption") }.into()));
     events.push(Event::EarlierCrawl { ago: LONG_DURATION });
+    events.extend(notices().skip(SIXTH_WARNING_GROUP));
     events
 }
 

@@ -1,0 +1,296 @@
+//! The files in which a node saves what it has learned from the network: the records that it holds for other peers,
+//! and the peers of its routing table.
+//!
+//! Unlike the journal, these files are expendable. Each one is a snapshot that is replaced as a whole, and consists of
+//! a header line and one JSON line per entry. Their names contain a hash of the network, so that a node that is started
+//! in another network neither uses nor overwrites them.
+
+use std::{
+    fs::{self, File},
+    io::{self, BufRead as _, BufReader, BufWriter, ErrorKind, Read as _, Write as _},
+    marker::PhantomData,
+    path::{Path, PathBuf},
+    time::{Duration, SystemTime},
+};
+
+use data_encoding::HEXLOWER;
+use serde::{Deserialize, Deserializer, Serialize, de::DeserializeOwned};
+use sha2::{Digest as _, Sha256};
+
+use crate::{
+    dht::{Multiaddr, PeerId, field, parse_address},
+    encoding::MAX_LINE_BYTES,
+    event::DataWarning,
+    files::{self, PRIVATE_FILE_MODE, WRITE_TIMEOUT},
+    format::describe_io_error,
+    time_of_day,
+};
+
+/// The version of the format. Future versions must start with a line that has a higher `version`.
+const FORMAT_VERSION: u32 = 1;
+/// The number of bytes of the network's hash that a file name contains.
+const NETWORK_HASH_BYTES: usize = 6;
+
+/// The settings that determine which network a node belongs to.
+#[derive(Debug)]
+pub struct Network<'a> {
+    /// The argument of `--network`.
+    pub name: Option<&'a str>,
+    pub protocol: &'a str,
+    pub swarm_key_fingerprint: Option<String>,
+}
+
+impl Network<'_> {
+    fn hash(&self) -> String {
+        let settings = serde_json::json!([self.name, self.protocol, self.swarm_key_fingerprint]);
+        HEXLOWER.encode(&Sha256::digest(settings.to_string())[..NETWORK_HASH_BYTES])
+    }
+}
+
+/// A record that a node holds for another peer.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct HeldRecord {
+    #[serde(with = "field")]
+    pub key: Vec<u8>,
+    /// The time that the record had left when it was saved.
+    #[serde(with = "field::seconds")]
+    pub expires_in: Duration,
+    #[serde(flatten)]
+    pub contents: HeldContents,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum HeldContents {
+    Value {
+        #[serde(with = "field")]
+        value: Vec<u8>,
+        #[serde(with = "field")]
+        publisher: Option<PeerId>,
+        /// The peer that last sent the value.
+        #[serde(with = "field")]
+        sender: Option<PeerId>,
+    },
+    Provider(SavedPeer),
+}
+
+/// A peer and its addresses.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct SavedPeer {
+    #[serde(with = "field")]
+    pub peer: PeerId,
+    #[serde(serialize_with = "field::serialize", deserialize_with = "deserialize_valid_addresses")]
+    pub addresses: Vec<Multiaddr>,
+}
+
+/// Skips addresses that cannot be parsed. A peer can send an address that has no valid text form, and must not be able
+/// to make the file look damaged.
+fn deserialize_valid_addresses<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Multiaddr>, D::Error> {
+    let texts = Vec::<String>::deserialize(deserializer)?;
+    Ok(texts.iter().filter_map(|text| parse_address(text).ok()).collect())
+}
+
+/// The first line of a file.
+#[derive(Serialize, Deserialize)]
+struct Header {
+    version: u32,
+    #[serde(default, with = "field")]
+    saved_at: Option<SystemTime>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum ReadError {
+    #[error("{}", describe_io_error(.0))]
+    Io(#[from] io::Error),
+    #[error("it is not a regular file")]
+    NotAFile,
+    #[error("it was written by a newer version of kadscope")]
+    NewerVersion,
+    #[error("it is damaged at line {0}")]
+    Damaged(u64),
+}
+
+/// A file with entries of type `T`.
+#[derive(Clone, Debug)]
+pub struct CacheFile<T> {
+    path: PathBuf,
+    entry_type: PhantomData<T>,
+}
+
+impl<T: Serialize + DeserializeOwned> CacheFile<T> {
+    pub(super) fn new(dir: &Path, prefix: &str, network: &Network<'_>) -> Self {
+        Self { path: dir.join(format!("{prefix}-{}.jsonl", network.hash())), entry_type: PhantomData }
+    }
+
+    pub fn exists(&self) -> bool {
+        self.path.is_file()
+    }
+
+    /// Passes each readable entry to `visit`, along with the time since it was saved. That time is zero if the clock
+    /// has been set back further. A missing file has no entries.
+    ///
+    /// # Errors
+    /// Returns a warning if some or all of the file cannot be read.
+    pub fn read(&self, visit: impl FnMut(T, Duration)) -> Result<(), DataWarning> {
+        match self.read_entries(visit) {
+            Err(ReadError::Io(error)) if error.kind() == ErrorKind::NotFound => Ok(()),
+            Err(error) => {
+                Err(DataWarning::CacheUnreadable { file: self.path.display().to_string(), reason: error.to_string() })
+            }
+            Ok(()) => Ok(()),
+        }
+    }
+
+    fn read_entries(&self, mut visit: impl FnMut(T, Duration)) -> Result<(), ReadError> {
+        // Opening a pipe would block.
+        if !fs::metadata(&self.path)?.is_file() {
+            return Err(ReadError::NotAFile);
+        }
+
+        let mut reader = BufReader::new(File::open(&self.path)?);
+        let mut line = Vec::new();
+        read_line(&mut reader, &mut line)?;
+        let saved_at = match serde_json::from_slice(&line) {
+            Ok(Header { version, .. }) if version > FORMAT_VERSION => return Err(ReadError::NewerVersion),
+            Ok(Header { saved_at: Some(saved_at), .. }) => saved_at,
+            _ => return Err(ReadError::Damaged(1)),
+        };
+        let age = time_of_day::now().duration_since(saved_at).unwrap_or_default();
+
+        let mut first_damaged_line = None;
+        let mut line_number = 1;
+        while read_line(&mut reader, &mut line)? > 0 {
+            line_number += 1;
+            match serde_json::from_slice(&line) {
+                Ok(entry) => visit(entry, age),
+                Err(_) => first_damaged_line = first_damaged_line.or(Some(line_number)),
+            }
+        }
+        first_damaged_line.map_or(Ok(()), |line| Err(ReadError::Damaged(line)))
+    }
+
+    /// Atomically replaces the file, or removes it if there are no entries. `saved_at` is the time to which the
+    /// lifetimes of the entries refer.
+    ///
+    /// # Errors
+    /// Returns a warning if the file cannot be written, or if `entries` yields an error. The old file is then intact.
+    pub fn write(&self, saved_at: SystemTime, entries: impl Iterator<Item = io::Result<T>>) -> Result<(), DataWarning> {
+        let next_path = self.path.with_extension("next");
+        self.replace(&next_path, saved_at, entries).map_err(|error| {
+            // The disk may be full, and the journal needs the space more.
+            let _ = fs::remove_file(&next_path);
+            DataWarning::CacheNotWritten { file: self.path.display().to_string(), reason: describe_io_error(&error) }
+        })
+    }
+
+    fn replace(
+        &self,
+        next_path: &Path,
+        saved_at: SystemTime,
+        entries: impl Iterator<Item = io::Result<T>>,
+    ) -> io::Result<()> {
+        // A process that was killed in this function may have left the temporary file behind.
+        remove_if_present(next_path)?;
+        let mut entries = entries.peekable();
+        if entries.peek().is_none() {
+            return remove_if_present(&self.path);
+        }
+
+        let mut writer = BufWriter::new(files::open_append(next_path, PRIVATE_FILE_MODE, WRITE_TIMEOUT)?);
+        // Times before 1970 cannot be formatted.
+        let saved_at = Some(saved_at.max(SystemTime::UNIX_EPOCH));
+        writeln!(writer, "{}", serde_json::to_string(&Header { version: FORMAT_VERSION, saved_at })?)?;
+        for entry in entries {
+            let line = serde_json::to_string(&entry?)?;
+            // Only an abusive peer sends a key or a list of addresses that is too long to be read back.
+            if line.len() < MAX_LINE_BYTES {
+                writeln!(writer, "{line}")?;
+            }
+        }
+        writer.into_inner()?.sync_all()?;
+        fs::rename(next_path, &self.path)
+    }
+}
+
+/// Returns whether `name` is that of a file with this prefix, for any network.
+pub(super) fn is_file_name(prefix: &str, name: &str) -> bool {
+    let hash = name.strip_prefix(prefix).and_then(|rest| rest.strip_prefix('-')?.strip_suffix(".jsonl"));
+    hash.is_some_and(|hash| HEXLOWER.decode(hash.as_bytes()).is_ok_and(|bytes| bytes.len() == NETWORK_HASH_BYTES))
+}
+
+/// Replaces the contents of `line` with the next line, and returns its length.
+fn read_line(reader: &mut BufReader<File>, line: &mut Vec<u8>) -> io::Result<usize> {
+    line.clear();
+    reader.take(MAX_LINE_BYTES as u64).read_until(b'\n', line)
+}
+
+pub(super) fn remove_if_present(path: &Path) -> io::Result<()> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        result => result,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use libp2p::multiaddr::Protocol;
+
+    use super::*;
+
+    const NETWORK: Network<'_> = Network { name: None, protocol: "/ipfs/kad/1.0.0", swarm_key_fingerprint: None };
+
+    fn saved_peer(address: Multiaddr) -> SavedPeer {
+        SavedPeer { peer: PeerId::random(), addresses: vec![address] }
+    }
+
+    fn read_all(file: &CacheFile<SavedPeer>) -> (Vec<SavedPeer>, Result<(), DataWarning>) {
+        let mut entries = Vec::new();
+        let result = file.read(|entry, _| entries.push(entry));
+        (entries, result)
+    }
+
+    /// The data directories of users depend on this name.
+    #[test]
+    fn file_name_is_stable() {
+        let file = CacheFile::<SavedPeer>::new(Path::new(""), "peers", &NETWORK);
+        assert_eq!(file.path, Path::new("peers-0132857e2d09.jsonl"));
+    }
+
+    #[test]
+    fn interrupted_write_keeps_the_old_file() {
+        let dir = tempfile::tempdir().expect("failed to create a temp dir");
+        let file = CacheFile::new(dir.path(), "peers", &NETWORK);
+        let old = saved_peer(Protocol::Memory(1).into());
+        file.write(SystemTime::now(), [Ok(old.clone())].into_iter()).expect("the directory is writable");
+
+        let entries = [Ok(saved_peer(Protocol::Memory(2).into())), Err(ErrorKind::Interrupted.into())];
+        assert!(file.write(SystemTime::now(), entries.into_iter()).is_err());
+        assert_eq!(read_all(&file), (vec![old], Ok(())));
+        assert_eq!(fs::read_dir(dir.path()).expect("the directory exists").count(), 1);
+    }
+
+    #[test]
+    fn hostile_addresses_do_not_damage_the_file() {
+        let dir = tempfile::tempdir().expect("failed to create a temp dir");
+        let file = CacheFile::new(dir.path(), "peers", &NETWORK);
+        let unparsable = saved_peer(Protocol::Dns("a/b\n".into()).into());
+        let oversized = saved_peer(Protocol::Dns("a".repeat(MAX_LINE_BYTES).into()).into());
+        let entries = [Ok(oversized), Ok(unparsable.clone())];
+        file.write(SystemTime::now(), entries.into_iter()).expect("the directory is writable");
+
+        assert_eq!(read_all(&file), (vec![SavedPeer { addresses: Vec::new(), ..unparsable }], Ok(())));
+    }
+
+    #[test]
+    fn newer_version_is_not_read() {
+        let dir = tempfile::tempdir().expect("failed to create a temp dir");
+        let file = CacheFile::new(dir.path(), "peers", &NETWORK);
+        let contents = format!("{{\"version\":2}}\n{{\"peer\":\"{}\",\"addresses\":[]}}\n", PeerId::random());
+        fs::write(&file.path, contents).expect("the directory is writable");
+
+        let (entries, result) = read_all(&file);
+        assert_eq!(entries, []);
+        let warning = result.expect_err("the version is unknown").to_string();
+        assert!(warning.contains("newer version"), "{warning}");
+    }
+}

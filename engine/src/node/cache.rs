@@ -1,0 +1,232 @@
+//! Saves the records that this node holds for others and the peers that it knows, and restores them at startup.
+//!
+//! The files are written by another thread. The event loop passes the records to that thread in small batches, so a
+//! large store neither stalls the node nor is copied as a whole.
+
+use std::{
+    io::{self, ErrorKind},
+    iter,
+    time::{Duration, Instant},
+};
+
+use libp2p::kad::{RecordKey, store};
+use tokio::{
+    sync::mpsc::{self, OwnedPermit},
+    task::{JoinHandle, spawn_blocking},
+    time::sleep_until,
+};
+
+use super::{Config, context::Context, peers::Peers};
+use crate::{
+    data::{
+        SharedDataDir,
+        cache::{CacheFile, HeldRecord, SavedPeer},
+    },
+    event::{CopyKind, DataWarning, Warning},
+    time_of_day,
+};
+
+/// The time between two saves. A crash loses less than a minute even if a save takes almost as long.
+const SAVE_INTERVAL: Duration = Duration::from_secs(20);
+/// The number of keys whose records are copied in one turn of the event loop.
+const BATCH_SIZE: usize = 256;
+/// The number of batches that may wait for the writing thread.
+const MAX_QUEUED_BATCHES: usize = 4;
+
+/// The state of the files in the data directory that belong to this node's network.
+pub(super) struct Cache {
+    data: SharedDataDir,
+    records_file: CacheFile<HeldRecord>,
+    peers_file: CacheFile<SavedPeer>,
+    /// The peers that were last written.
+    saved_peers: Vec<SavedPeer>,
+    /// Whether the files must be written even if nothing has changed, because the last read or write failed.
+    is_stale: bool,
+    /// Whether the user has been told about a problem, and no save has succeeded since.
+    has_warned: bool,
+    next_save_at: tokio::time::Instant,
+    running_save: Option<Save>,
+}
+
+/// A save in progress.
+struct Save {
+    started_at: Instant,
+    /// The keys whose records have not been passed to the writing thread yet.
+    keys: Vec<(CopyKind, RecordKey)>,
+    /// The channel to the writing thread, or `None` once it has received everything.
+    batches: Option<mpsc::Sender<Batch>>,
+    writer: JoinHandle<Result<(), DataWarning>>,
+}
+
+/// A message to the writing thread. If the channel closes before `End`, the old file is kept.
+pub(super) enum Batch {
+    Records(Vec<HeldRecord>),
+    End,
+}
+
+/// A reason to call [`Cache::on_event`].
+pub(super) enum CacheEvent {
+    SaveDue,
+    WriterReady(OwnedPermit<Batch>),
+    SaveFinished(Result<(), DataWarning>),
+}
+
+impl Cache {
+    /// Returns `None` if the node has no data directory.
+    pub(super) fn new(config: &Config) -> Option<Self> {
+        let data = config.data.clone()?;
+        let records_file = data.lock().held_records_file(&config.network());
+        let peers_file = data.lock().peers_file(&config.network());
+        Some(Self {
+            data,
+            records_file,
+            peers_file,
+            saved_peers: Vec::new(),
+            is_stale: false,
+            has_warned: false,
+            next_save_at: tokio::time::Instant::now() + SAVE_INTERVAL,
+            running_save: None,
+        })
+    }
+
+    /// Adds the saved records to the store, which must already have this node's own, and returns the saved peers.
+    pub(super) fn restore(&mut self, ctx: &mut Context) -> Vec<SavedPeer> {
+        let ttl = ctx.config.record_ttl;
+        let store = ctx.kad().store_mut();
+        let mut excess = 0;
+        let records_result = self.records_file.read(|record, age| {
+            let remaining = record.expires_in.saturating_sub(age).min(ttl);
+            if !remaining.is_zero()
+                && let Err(store::Error::MaxRecords | store::Error::MaxProvidedKeys) = store.restore(record, remaining)
+            {
+                excess += 1;
+            }
+        });
+        if excess > 0 {
+            ctx.warn(Warning::Data(DataWarning::CacheOverLimit { count: excess, limit: ctx.config.max_records }));
+        }
+
+        let peers_result = self.peers_file.read(|peer, _| self.saved_peers.push(peer));
+        for warning in [records_result, peers_result].into_iter().filter_map(Result::err) {
+            self.is_stale = true;
+            ctx.warn(Warning::Data(warning));
+        }
+        self.saved_peers.clone()
+    }
+
+    /// Waits until a save is due, or can continue. This method is cancel safe.
+    pub(super) async fn next_event(&mut self) -> CacheEvent {
+        let Some(save) = &mut self.running_save else {
+            sleep_until(self.next_save_at).await;
+            return CacheEvent::SaveDue;
+        };
+
+        // The writing thread closes the channel early if it fails.
+        if let Some(batches) = &save.batches
+            && let Ok(permit) = batches.clone().reserve_owned().await
+        {
+            return CacheEvent::WriterReady(permit);
+        }
+        // The task fails only if the runtime is shutting down, or after a panic, which has been reported.
+        CacheEvent::SaveFinished((&mut save.writer).await.unwrap_or(Ok(())))
+    }
+
+    pub(super) fn on_event(&mut self, ctx: &mut Context, peers: &mut Peers, event: CacheEvent) {
+        match event {
+            CacheEvent::SaveDue => self.start_save(ctx, peers),
+            CacheEvent::WriterReady(permit) => self.send_batch(ctx, permit),
+            CacheEvent::SaveFinished(result) => self.on_save_finished(ctx, result),
+        }
+    }
+
+    /// Saves everything before the node stops.
+    pub(super) async fn save_all(&mut self, ctx: &mut Context, peers: &mut Peers) {
+        // A running save may lack the latest changes, so it is abandoned.
+        if let Some(Save { batches, writer, .. }) = self.running_save.take() {
+            drop(batches);
+            let _ = writer.await;
+        }
+
+        // Even unchanged records are written, because the clock may have been corrected since the last save.
+        self.is_stale = true;
+        self.start_save(ctx, peers);
+        while self.running_save.is_some() {
+            let event = self.next_event().await;
+            self.on_event(ctx, peers, event);
+        }
+    }
+
+    /// Starts to write the files whose contents have changed.
+    fn start_save(&mut self, ctx: &mut Context, peers: &mut Peers) {
+        self.next_save_at = tokio::time::Instant::now() + SAVE_INTERVAL;
+        let known_peers = peers.peers_to_remember(ctx);
+        let writes_peers = self.is_stale || known_peers != self.saved_peers;
+        let writes_records = ctx.kad().store_mut().take_has_changed() || self.is_stale;
+        if !writes_peers && !writes_records {
+            return;
+        }
+        self.saved_peers.clone_from(&known_peers);
+
+        let (sender, receiver) = mpsc::channel(MAX_QUEUED_BATCHES);
+        let records_file = self.records_file.clone();
+        let peers_file = self.peers_file.clone();
+        let data = self.data.clone();
+        let saved_at = time_of_day::now();
+        let writer = spawn_blocking(move || {
+            // The directory must stay locked while this thread writes to it.
+            let _data = data;
+            let peers_result =
+                if writes_peers { peers_file.write(saved_at, known_peers.into_iter().map(Ok)) } else { Ok(()) };
+            if writes_records {
+                records_file.write(saved_at, receive_records(receiver))?;
+            }
+            peers_result
+        });
+
+        let keys = if writes_records { ctx.kad().store_mut().held_keys() } else { Vec::new() };
+        let batches = writes_records.then_some(sender);
+        self.running_save = Some(Save { started_at: Instant::now(), keys, batches, writer });
+    }
+
+    fn send_batch(&mut self, ctx: &mut Context, permit: OwnedPermit<Batch>) {
+        let Some(save) = &mut self.running_save else { return };
+        if save.keys.is_empty() {
+            permit.send(Batch::End);
+            save.batches = None;
+            return;
+        }
+
+        let store = ctx.kad().store_mut();
+        let keys = save.keys.split_off(save.keys.len().saturating_sub(BATCH_SIZE));
+        let records = keys.iter().flat_map(|(kind, key)| store.held_records(*kind, key, save.started_at));
+        permit.send(Batch::Records(records.collect()));
+    }
+
+    fn on_save_finished(&mut self, ctx: &mut Context, result: Result<(), DataWarning>) {
+        self.running_save = None;
+        self.is_stale = result.is_err();
+        if let Err(warning) = result
+            && !self.has_warned
+        {
+            ctx.warn(Warning::Data(warning));
+        }
+        self.has_warned = self.is_stale;
+    }
+}
+
+/// Yields the records of all batches, and then an error if the save was abandoned. This blocks the thread.
+fn receive_records(mut batches: mpsc::Receiver<Batch>) -> impl Iterator<Item = io::Result<HeldRecord>> {
+    let mut batch = Vec::new().into_iter();
+    iter::from_fn(move || {
+        loop {
+            if let Some(record) = batch.next() {
+                return Some(Ok(record));
+            }
+            match batches.blocking_recv() {
+                Some(Batch::Records(records)) => batch = records.into_iter(),
+                Some(Batch::End) => return None,
+                None => return Some(Err(ErrorKind::Interrupted.into())),
+            }
+        }
+    })
+}
