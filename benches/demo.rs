@@ -100,7 +100,7 @@ fn measure_in_child_process(node_count: usize, formation: Formation) {
 
 /// A handle to a running demo network.
 struct Network {
-    orders: mpsc::Sender<demo::DemoOrder>,
+    commands: mpsc::Sender<demo::DemoOrder>,
     events: mpsc::UnboundedReceiver<Event>,
     demo: watch::Receiver<DemoNetwork>,
 }
@@ -124,11 +124,11 @@ async fn measure(node_count: usize, formation: Formation) {
     let join = formation == Formation::Joined;
     let node_config = node::Config::new(Keypair::generate_ed25519());
     let config = demo::Config { join, ..demo::Config::new(node_count, 7, node_config) };
-    let (orders_tx, orders_rx) = mpsc::channel(MAX_CONCURRENT_LOOKUPS);
+    let (commands_tx, commands_rx) = mpsc::channel(MAX_CONCURRENT_LOOKUPS);
     let (events_tx, events_rx) = mpsc::unbounded_channel();
     let (demo_tx, demo_rx) = watch::channel(DemoNetwork::new(node_count));
-    let task = tokio::spawn(demo::run(config, demo_tx, orders_rx, Box::new(EventForwarder(events_tx))));
-    let mut network = Network { orders: orders_tx, events: events_rx, demo: demo_rx };
+    let task = tokio::spawn(demo::run(config, demo_tx, commands_rx, Box::new(EventForwarder(events_tx))));
+    let mut network = Network { commands: commands_tx, events: events_rx, demo: demo_rx };
 
     network.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
     let timed_out = join && timeout(FORMING_TIMEOUT, network.wait_until_formed()).await.is_err();
@@ -146,7 +146,7 @@ async fn measure(node_count: usize, formation: Formation) {
         memory_kb / node_count,
     );
 
-    drop(network.orders);
+    drop(network.commands);
     task.await.expect("the network panicked").expect("the network failed");
 }
 
@@ -171,7 +171,7 @@ impl Network {
 
     async fn send(&self, command: NodeCommand) {
         let order = demo::DemoOrder::Node(SubmittedCommand { command_id: CommandId(1), line: String::new(), command });
-        self.orders.send(order).await.expect("the network should be running");
+        self.commands.send(order).await.expect("the network should be running");
     }
 
     async fn median_put_time(&mut self) -> Duration {

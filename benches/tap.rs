@@ -286,8 +286,8 @@ impl Network {
         let (ready_tx, mut ready_rx) = mpsc::unbounded_channel();
         let mut inboxes = Vec::new();
         for (node_index, member) in members.iter().enumerate() {
-            let (orders_tx, orders_rx) = mpsc::channel(1);
-            inboxes.push(orders_tx);
+            let (commands_tx, commands_rx) = mpsc::channel(1);
+            inboxes.push(commands_tx);
 
             let config = member.node_config(routing_table(&tables, node_index));
             let ready_tx = ready_tx.clone();
@@ -296,7 +296,7 @@ impl Network {
                     let _ = ready_tx.send(node_index);
                 }
             };
-            tokio::spawn(node::run(config, orders_rx, Some(Box::new(on_event))));
+            tokio::spawn(node::run(config, commands_rx, Some(Box::new(on_event))));
         }
 
         let mut ready = BTreeSet::new();
@@ -340,7 +340,7 @@ enum EventHandling {
 
 /// A kadscope node that runs without a session.
 struct EngineNode {
-    orders: mpsc::Sender<NodeMessage>,
+    commands: mpsc::Sender<NodeMessage>,
     /// Receives the request count of each finished query.
     finished: mpsc::UnboundedReceiver<u32>,
 }
@@ -349,7 +349,7 @@ impl EngineNode {
     async fn start(network: &Network, index: usize, event_handling: EventHandling, policy: Policy) -> Self {
         let mut config = network.client_config(index);
         config.policy = policy;
-        let (orders_tx, orders_rx) = mpsc::channel(16);
+        let (commands_tx, commands_rx) = mpsc::channel(16);
         let (finished_tx, finished_rx) = mpsc::unbounded_channel();
         let (ready_tx, ready_rx) = oneshot::channel();
 
@@ -372,15 +372,15 @@ impl EngineNode {
                 _ => {}
             }
         };
-        tokio::spawn(node::run(config, orders_rx, Some(Box::new(on_event))));
+        tokio::spawn(node::run(config, commands_rx, Some(Box::new(on_event))));
 
         ready_rx.await.expect("the node should be running");
-        Self { orders: orders_tx, finished: finished_rx }
+        Self { commands: commands_tx, finished: finished_rx }
     }
 
     async fn send(&self, command_id: CommandId, command: NodeCommand) {
         let order = NodeMessage::RunCommand(SubmittedCommand { command_id, line: String::new(), command });
-        assert!(self.orders.send(order).await.is_ok(), "the node has stopped");
+        assert!(self.commands.send(order).await.is_ok(), "the node has stopped");
     }
 }
 
@@ -536,7 +536,7 @@ struct SwarmOrder {
 
 /// A plain libp2p swarm. Like the other nodes, it is driven by its own task.
 struct SwarmNode {
-    orders: mpsc::Sender<SwarmOrder>,
+    commands: mpsc::Sender<SwarmOrder>,
 }
 
 impl SwarmNode {
@@ -568,9 +568,9 @@ impl SwarmNode {
         let entries: usize = swarm.behaviour_mut().kad().kbuckets().map(|bucket| bucket.num_entries()).sum();
         assert_eq!(entries, network.table.len(), "all measured nodes should have the same routing table");
 
-        let (orders_tx, orders_rx) = mpsc::channel(16);
-        tokio::spawn(drive_swarm(swarm, orders_rx));
-        Self { orders: orders_tx }
+        let (commands_tx, commands_rx) = mpsc::channel(16);
+        tokio::spawn(drive_swarm(swarm, commands_rx));
+        Self { commands: commands_tx }
     }
 
     async fn run_round(&mut self, round: u32) -> Sample {
@@ -583,7 +583,7 @@ impl SwarmNode {
     async fn run_query(&mut self, query: SwarmQuery) -> QueryCost {
         let (done_tx, done_rx) = oneshot::channel();
         let start = Instant::now();
-        self.orders.send(SwarmOrder { query, done: done_tx }).await.expect("the node should be running");
+        self.commands.send(SwarmOrder { query, done: done_tx }).await.expect("the node should be running");
         let requests = done_rx.await.expect("the node should be running");
         QueryCost { duration: start.elapsed(), requests }
     }
@@ -600,11 +600,11 @@ fn start_query(kad: &mut Kad, query: SwarmQuery) -> kad::QueryId {
 }
 
 /// Polls the swarm and runs one query at a time, until the channel closes.
-async fn drive_swarm(mut swarm: Swarm<NodeBehaviour>, mut orders: mpsc::Receiver<SwarmOrder>) {
+async fn drive_swarm(mut swarm: Swarm<NodeBehaviour>, mut commands: mpsc::Receiver<SwarmOrder>) {
     let mut running: Option<(kad::QueryId, oneshot::Sender<u32>)> = None;
     loop {
         tokio::select! {
-            order = orders.recv() => {
+            order = commands.recv() => {
                 let Some(SwarmOrder { query, done }) = order else { return };
                 let id = start_query(swarm.behaviour_mut().kad(), query);
                 running = Some((id, done));

@@ -39,7 +39,7 @@ use crate::{
     metrics, stderr,
 };
 use kadscope_engine::{
-    command::{ScreenFormat, command_for_line},
+    command::ScreenFormat,
     dht::Timestamp,
     event::Warning,
     format::escape,
@@ -56,8 +56,8 @@ use script::{ScriptLines, spawn_stdin_reader};
 
 /// How long the thread that encodes events may stall at the end. It never waits for the reader of standard output.
 const ENCODER_STALL_TIMEOUT: Duration = Duration::from_secs(5);
-/// After a signal, how long the reader of standard output may stall before the remaining output is dropped.
-const READER_STALL_TIMEOUT: Duration = Duration::from_secs(1);
+/// After a signal, how long the reader of standard output has to take the remaining output.
+const SIGNAL_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A function that renders the screen as the explorer would show it.
 pub type RenderScreen = fn(&State, &DemoNetwork, Timestamp, ScreenFormat) -> String;
@@ -195,9 +195,8 @@ pub async fn attach(config: AttachConfig) -> Result<ExitReason, Error> {
     let hub = commands.hub.clone();
     let output = Output::spawn(io::stdout())?;
     let (progress, mut warnings) = subscribe(&hub, &output, json)?;
-    let is_stepping_command = |name: &str| matches!(name, "pause" | "step" | "resume" | "guess");
-    let controls_pause =
-        lines.iter().filter_map(|line| command_for_line(line)).any(|spec| is_stepping_command(spec.name));
+    let script = ScriptLines::from_commands(lines);
+    let controls_pause = script.controls_pause();
     let (_, demo) = watch::channel(DemoNetwork::default());
     let mut runner = Runner {
         observed,
@@ -219,7 +218,7 @@ pub async fn attach(config: AttachConfig) -> Result<ExitReason, Error> {
         received = &mut stop_signal => signal = Some(received),
         () = warnings.print_forever() => {}
         // The results that arrived before the connection ended still count.
-        () = runner.run(ScriptLines::from_commands(lines)) => {}
+        () = runner.run(script) => {}
         _ = closed => is_disconnected = true,
     }
     warnings.print_pending();
@@ -261,7 +260,7 @@ async fn flush(
     mut stop_signal: Pin<&mut impl Future<Output = Signal>>,
 ) -> Option<Signal> {
     if signal.is_some() {
-        output.flushed_unless_stalled(READER_STALL_TIMEOUT).await;
+        let _ = timeout(SIGNAL_FLUSH_TIMEOUT, output.flushed()).await;
         return signal;
     }
     select! {

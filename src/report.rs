@@ -55,7 +55,7 @@ pub fn list(command: &SessionCommand, view: SessionView) -> Option<Result<String
         SessionCommand::Census { key: Some(key) } => {
             let lines = view.state.format_key_census(key);
             let reason = |reason| census::explain_omitted_crawl(view.state, view.now).unwrap_or(reason);
-            return Some(lines.map(|lines| lines.join("\n")).map_err(reason));
+            return Some(lines.map(|lines| view.with_history_start(lines.join("\n"))).map_err(reason));
         }
         _ => return None,
     };

@@ -323,8 +323,8 @@ mod tests {
     fn each_lost_peer_has_one_line() {
         let peers: Vec<_> = (0..30).map(|_| (PeerId::random(), None)).collect();
         let lost_notice = |count: usize| {
-            let what = NoticeKind::PeersLost { peers: peers[..count].to_vec(), failure: Failure::Refused };
-            Notice { number: 7, kind: what, at: Timestamp::default() }
+            let kind = NoticeKind::PeersLost { peers: peers[..count].to_vec(), failure: Failure::Refused };
+            Notice { number: 7, kind, at: Timestamp::default() }
         };
 
         let mut logger = NoticeLogger::default();

@@ -1,11 +1,11 @@
 //! Reads and writes the files of `put --file` and `get --output` for the explorer.
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{collections::HashSet, path::PathBuf, sync::Arc, time::Duration};
 
 use super::display::DisplayState;
 use kadscope_engine::{
     command::{Command, Destination, NodeCommand, SessionCommand},
-    dht::{Key, Kind, PeerId, Timestamp},
+    dht::{Key, Kind, PeerId, QueryId, Timestamp},
     session::value_files::{self, ResolvedCommand},
     state::{Query, State},
 };
@@ -17,6 +17,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Default)]
 pub(super) struct Downloads {
     pending: Vec<Download>,
+    /// The queries that belong to a download. Two commands for the same key must not share a result.
+    claimed: HashSet<QueryId>,
 }
 
 struct Download {
@@ -24,18 +26,21 @@ struct Download {
     key: Key,
     path: PathBuf,
     submitted_at: Timestamp,
+    /// The lookup, once it has started.
+    query: Option<QueryId>,
 }
 
 impl Download {
     /// Finds the query by its key, because a viewer does not know the number of its command.
-    fn query<'a>(&self, state: &'a State) -> Option<&'a Query> {
+    fn find_query(&self, state: &State, claimed: &HashSet<QueryId>) -> Option<QueryId> {
         let is_match = |query: &&Query| {
             query.kind == Kind::Get
                 && query.is_from_command()
                 && query.key == self.key
                 && query.started >= self.submitted_at
+                && !claimed.contains(&query.id)
         };
-        state.queries.iter().find(is_match)
+        state.queries.iter().filter(is_match).map(|query| query.id).min()
     }
 
     /// Saves the value if the query has found it. Returns `None` while there is no result.
@@ -44,7 +49,7 @@ impl Download {
         if state.session.peer != self.node {
             return not_saved("another node was selected before the lookup finished");
         }
-        match self.query(state) {
+        match self.query.and_then(|id| state.queries.get(id)) {
             None if now.since(self.submitted_at) > START_TIMEOUT => not_saved("the lookup did not start"),
             Some(query) if query.finished.is_some() => match value_files::found_value(query) {
                 Some(value) => Some(value_files::save(query, value, &self.path)),
@@ -72,7 +77,7 @@ impl Downloads {
             && let Some(Destination::File(path)) = resolved.destination
         {
             let node = display.node.borrow().session.peer;
-            self.pending.push(Download { node, key, path, submitted_at });
+            self.pending.push(Download { node, key, path, submitted_at, query: None });
         }
     }
 
@@ -80,11 +85,16 @@ impl Downloads {
     pub(super) fn poll(&mut self, display: &DisplayState) -> Vec<Result<String, String>> {
         let mut results = Vec::new();
         if self.pending.is_empty() {
+            self.claimed.clear();
             return results;
         }
 
         // The state must not stay locked while a file is written.
         let state = Arc::clone(&display.node.borrow());
+        for download in self.pending.iter_mut().filter(|download| download.query.is_none()) {
+            download.query = download.find_query(&state, &self.claimed);
+            self.claimed.extend(download.query);
+        }
         self.pending.retain(|download| match download.try_finish(&state, display.now()) {
             Some(result) => {
                 results.push(result);

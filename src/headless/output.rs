@@ -7,11 +7,10 @@ use std::{
     io::{self, Read as _, Write},
     sync::Arc,
     thread,
-    time::Duration,
 };
 
 use parking_lot::{Condvar, Mutex};
-use tokio::{sync::watch, time::timeout};
+use tokio::sync::watch;
 
 use kadscope_engine::{
     dht::plain_error_message,
@@ -136,16 +135,6 @@ impl Output {
     /// Waits until everything is written, however long that takes.
     pub(super) async fn flushed(&self) {
         self.wait_until(|unwritten| unwritten == 0).await;
-    }
-
-    /// Waits until everything is written, but gives up if the reader takes nothing for `patience`.
-    pub(super) async fn flushed_unless_stalled(&self, patience: Duration) {
-        let mut status = self.0.status.subscribe();
-        while status.borrow_and_update().unwritten_bytes > 0 && self.failure().is_none() {
-            if timeout(patience, status.changed()).await.is_err() {
-                return;
-            }
-        }
     }
 
     /// Waits until the number of unwritten bytes meets a condition, or the output fails.

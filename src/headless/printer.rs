@@ -6,6 +6,9 @@ use super::output::Output;
 use crate::stderr::print_message;
 use kadscope_engine::format::escape;
 
+const NOT_PLAIN_TEXT_MESSAGE: &str =
+    "get: the value is not plain text, so it was not written to the terminal; redirect the output, or name a file";
+
 /// How results are printed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum ResultFormat {
@@ -27,11 +30,13 @@ pub(super) struct Printer {
     pub(super) output: Output,
     pub(super) format: ResultFormat,
     pub(super) has_failed: bool,
+    /// Whether standard output is reserved for the values of `get --output -`.
+    pub(super) reserves_stdout: bool,
 }
 
 impl Printer {
     pub(super) fn new(output: Output, format: ResultFormat) -> Self {
-        Self { output, format, has_failed: false }
+        Self { output, format, has_failed: false, reserves_stdout: false }
     }
 
     pub(super) fn success(&self, stream: Stream, message: &str) {
@@ -52,7 +57,7 @@ impl Printer {
     pub(super) fn print(&self, stream: Stream, text: &str) {
         match stream {
             Stream::Stdout if self.format == ResultFormat::Json => {}
-            Stream::Stdout => {
+            Stream::Stdout if !self.reserves_stdout => {
                 let mut escaped = String::with_capacity(text.len() + 1);
                 for line in text.lines() {
                     escaped.push_str(&escape(line));
@@ -60,7 +65,7 @@ impl Printer {
                 }
                 self.output.push(escaped.as_bytes());
             }
-            Stream::Stderr => {
+            Stream::Stdout | Stream::Stderr => {
                 for line in text.lines() {
                     print_message(&escape(line));
                 }
@@ -73,11 +78,7 @@ impl Printer {
         let is_plain_text = str::from_utf8(value)
             .is_ok_and(|text| text.lines().flat_map(|line| line.split('\t')).all(|part| escape(part) == part));
         if !is_plain_text && io::stdout().is_terminal() {
-            return Err(
-                "get: the value is not plain text, so it was not written to the terminal; redirect the output, \
-                        or name a file"
-                    .to_owned(),
-            );
+            return Err(NOT_PLAIN_TEXT_MESSAGE.to_owned());
         }
         self.output.push(value);
         Ok(())

@@ -132,6 +132,7 @@ impl PendingCommand {
 impl Runner {
     /// Runs a script until it ends or reaches `quit`.
     pub(super) async fn run(&mut self, mut script: ScriptLines) {
+        self.printer.reserves_stdout = script.writes_value_to_stdout();
         if script.is_stdin() {
             self.printer.print(Stream::Stdout, &self.with_state(report::format_id));
             if io::stdin().is_terminal() {
@@ -175,10 +176,12 @@ impl Runner {
 
     /// Reports all unfinished commands as failed, and releases the session. Returns whether all commands succeeded.
     pub(super) fn finish(mut self) -> bool {
-        // The crawl of a node in another process continues.
         let now = self.commands.hub.now();
-        let partial_crawl = self.with_state(|state| state.crawls.running().map(|crawl| crawl.summary_if_stopped(now)));
-        let partial_crawl = partial_crawl.filter(|_| self.attachment.is_none());
+        let partial_crawl = match self.attachment {
+            // The crawl of a node in another process continues.
+            Some(_) => None,
+            None => self.with_state(|state| state.crawls.running().map(|crawl| crawl.summary_if_stopped(now))),
+        };
 
         for command in mem::take(&mut self.run_state.pending).into_values() {
             let message = match &partial_crawl {

@@ -15,7 +15,8 @@ use crate::{
     stderr,
 };
 use kadscope_engine::{
-    command::has_command,
+    command::{Command, Destination, NameMatch, NodeCommand, SessionCommand, has_command, parse},
+    dht::PeerId,
     encoding::{LineError, Lines},
     format::escape_unsafe_chars,
     session,
@@ -102,6 +103,36 @@ impl ScriptLines {
 
     pub(super) fn is_stdin(&self) -> bool {
         matches!(self, Self::Stdin(_))
+    }
+
+    /// Returns whether the script is known to pause, step or resume queries.
+    pub(super) fn controls_pause(&self) -> bool {
+        self.known_commands().any(|command| {
+            matches!(
+                command,
+                Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume)
+                    | Command::Session(SessionCommand::Guess { .. })
+            )
+        })
+    }
+
+    /// Returns whether the script is known to contain `get --output -`.
+    pub(super) fn writes_value_to_stdout(&self) -> bool {
+        self.known_commands().any(|command| {
+            matches!(command, Command::Session(SessionCommand::GetToFile { destination: Destination::Stdout, .. }))
+        })
+    }
+
+    /// Returns the valid commands that have been loaded. The peers in them are placeholders.
+    fn known_commands(&self) -> impl Iterator<Item = Command> {
+        let lines = match self {
+            Self::Loaded(lines) => Some(lines),
+            Self::Stdin(_) => None,
+        };
+        lines.into_iter().flatten().filter_map(|line| match line {
+            ScriptLine::Command(line) => parse(line, &|_| NameMatch::One(PeerId::random())).ok(),
+            ScriptLine::Caption(_) => None,
+        })
     }
 }
 

@@ -74,7 +74,10 @@ impl<'a> CensusReport<'a> {
 
 /// Explains that the node's only crawl is older than the events that this process has received.
 pub fn explain_omitted_crawl(state: &State, now: Timestamp) -> Option<String> {
-    let started_at = state.crawls.omitted_at.filter(|_| state.crawls.latest.is_none())?;
+    if state.crawls.latest.is_some() {
+        return None;
+    }
+    let started_at = state.crawls.omitted_at?;
     Some(format!(
         "The last crawl started {}, before this history, so its results are not available. Run `crawl` again.",
         format_ago(started_at, now)

@@ -4,7 +4,7 @@
 const PREFIXES: [&[&str]; 2] = [&["ipfs"], &["routing", "dht"]];
 
 /// Kubo's commands, each with the kadscope command that does the same.
-const EQUIVALENTS: [(&[&str], &str); 12] = [
+const EQUIVALENTS: [(&[&str], &str); 13] = [
     (&["findprovs"], "providers CID"),
     (&["findpeer"], "closest PEER"),
     (&["query"], "closest KEY"),
@@ -12,6 +12,7 @@ const EQUIVALENTS: [(&[&str], &str); 12] = [
     (&["swarm", "peers"], "peers"),
     (&["swarm", "connect"], "dial MULTIADDR"),
     (&["name", "resolve"], "get /ipns/NAME"),
+    (&["cat"], "providers CID"),
     (&["get"], "get KEY"),
     (&["put"], "put --file PATH KEY"),
     (&["provide"], "provide CID"),

@@ -104,8 +104,13 @@ pub fn free_text_warning(line: &str) -> Option<String> {
     if words.peek().is_some_and(|word| word.raw == "--region") {
         words.next();
     }
-    if spec.name == "put" && words.peek().is_some_and(|word| word.raw == "--file") {
-        return None;
+    if let Some(word) = words.peek()
+        && spec.name == "put"
+        && word.raw.starts_with("--")
+    {
+        let key = sanitize_input(word.raw);
+        let warning = format!("put: `{key}` is treated as the key; to store a file, use `put --file PATH KEY`");
+        return (word.raw != "--file").then_some(warning);
     }
     for _ in 0..leading_words {
         words.next();
@@ -574,6 +579,18 @@ mod tests {
 
         assert_eq!(free_text_warning("put --region a b"), None);
         assert_eq!(free_text_warning("put a '--region b'"), None);
+    }
+
+    #[test]
+    fn mistyped_file_options_show_their_syntax() {
+        let warning = free_text_warning("put --file=a b").expect("a warning");
+        assert!(warning.ends_with("`put --file PATH KEY`"), "{warning}");
+
+        for (line, usage) in [("put --file a", "put --file PATH KEY)"), ("get --output=a b", "get --output PATH KEY)")]
+        {
+            let message = parse(line, &|_| NameMatch::None).expect_err(line).message;
+            assert!(message.ends_with(usage), "{line}: {message}");
+        }
     }
 
     #[test]

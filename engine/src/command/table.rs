@@ -457,6 +457,7 @@ fn parse_put(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
         return Ok(Node(NodeCommand::Put { key: args.record_key()?, value: args.value()?, in_region }));
     }
 
+    args.syntax = Some("put --file PATH KEY");
     let file = args.file()?;
     let in_region = in_region || args.eat_exact_flag("--region");
     Ok(Session(SessionCommand::PutFile { file, key: args.record_key()?, in_region }))

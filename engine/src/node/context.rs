@@ -116,7 +116,7 @@ impl Context {
     }
 
     /// Makes the result of a command say that its target had to be looked up.
-    pub(super) fn note_lookup(&mut self, command_id: CommandId) {
+    pub(super) fn mark_looked_up(&mut self, command_id: CommandId) {
         self.looked_up.push(command_id);
     }
 

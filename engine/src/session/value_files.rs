@@ -50,6 +50,9 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
             path.display(),
             MAX_MESSAGE_SIZE / 1024
         ),
+        ErrorKind::NotFound if path == "-" => {
+            "put: `--file` needs a file; for standard input, use /dev/stdin".to_owned()
+        }
         _ => format!("put: cannot read {}: {}", path.display(), plain_error_message(&error)),
     })
 }
@@ -57,7 +60,7 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
 /// Returns the value to write for a finished `get`, or `None` if it has failed.
 pub fn found_value(query: &Query) -> Option<&[u8]> {
     let is_ok = query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok());
-    query.best_value().filter(|_| is_ok).map(|(value, _)| value)
+    if is_ok { query.best_value().map(|(value, _)| value) } else { None }
 }
 
 /// Writes the value that `query` has found to a file, and returns a message for the user.

@@ -8,8 +8,8 @@ use crate::{
 use kadscope_engine::{
     command::Destination,
     dht::QueryId,
-    event::{CommandId, CommandReply, ReplyDetail, verdict::OutcomeCode},
-    format::format_exact_duration,
+    event::{CommandId, CommandReply, Event, ReplyDetail, Warning, verdict::OutcomeCode},
+    format::{escape, format_exact_duration},
     session::{CommandOutcome, Progress, value_files},
     state::{Query, notices::NoticeKind},
 };
@@ -42,11 +42,18 @@ impl Runner {
         let mut lines = vec![outcome.headline.clone()];
         lines.extend(self.format_details(&outcome, &command, query.as_ref()));
         let mut code = outcome.code;
+        let is_json = self.printer.format == ResultFormat::Json;
         match saved {
-            Some(Ok(message)) => lines.push(format!("  {message}")),
+            Some(Ok(message)) => {
+                if is_json {
+                    print_message(&escape(&message));
+                }
+                lines.push(format!("  {message}"));
+            }
             Some(Err(message)) => {
-                if self.printer.format == ResultFormat::Json {
-                    print_message(&message);
+                if is_json {
+                    // The lookup has already been reported as a success.
+                    self.commands.hub.emit(Event::Notice { warning: Warning::Recorded(message.clone()) });
                 }
                 lines.insert(0, message);
                 code = OutcomeCode::Failed;
@@ -70,7 +77,11 @@ impl Runner {
         let Some(command) = self.run_state.pending.remove(&command_id) else { return };
 
         let limit = format_exact_duration(self.command_timeout.unwrap_or_default());
-        let message = format!("{}: not finished within {limit}", command.line);
+        let mut message = format!("{}: not finished within {limit}", command.line);
+        if self.attachment.is_some() {
+            let is_paused = self.with_state(|state| state.paused.is_some());
+            message += if is_paused { "; queries are paused until `resume`" } else { "; the node keeps running it" };
+        }
         self.printer.failure(command.stream(), &message);
         self.run_state
             .last_result
@@ -80,7 +91,9 @@ impl Runner {
     fn format_details(&self, outcome: &CommandOutcome, command: &PendingCommand, query: Option<&Query>) -> Vec<String> {
         self.with_view(|view| {
             let mut lines = details::format_peers(outcome, view);
-            if let Some(key) = command.asked_key.as_ref().filter(|_| outcome.code == OutcomeCode::Ok) {
+            if let Some(key) = &command.asked_key
+                && outcome.code == OutcomeCode::Ok
+            {
                 lines.extend(details::format_asked_value(view.state, key));
             }
             if let Some(query) = query {

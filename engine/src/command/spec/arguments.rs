@@ -49,6 +49,8 @@ pub(in crate::command) struct ArgumentReader<'a> {
     pub(in crate::command) words: Words<'a>,
     spec: &'static CommandSpec,
     find_peer: &'a dyn Fn(&str) -> NameMatch,
+    /// The syntax that errors show, if an option has changed it.
+    pub(in crate::command) syntax: Option<&'static str>,
     /// How the key or peer argument was interpreted, if it is more than plain text.
     pub(in crate::command) interpretation: Option<Interpretation>,
 }
@@ -61,7 +63,7 @@ impl<'a> ArgumentReader<'a> {
         spec: &'static CommandSpec,
         find_peer: &'a dyn Fn(&str) -> NameMatch,
     ) -> Self {
-        Self { line, words, spec, find_peer, interpretation: None }
+        Self { line, words, spec, find_peer, syntax: None, interpretation: None }
     }
 
     /// Parses the rest of the line as the value of a record: text, or hex digits after an unquoted `0x`.
@@ -144,6 +146,9 @@ impl<'a> ArgumentReader<'a> {
 
     /// Parses `--output PATH`, if it is present.
     pub(in crate::command) fn output_option(&mut self) -> Result<Option<Destination>, ParseError> {
+        if self.words.peek().is_some_and(|word| word.raw.starts_with("--output")) {
+            self.syntax = Some("get --output PATH KEY");
+        }
         if !self.eat_exact_flag("--output") {
             return Ok(None);
         }
@@ -443,7 +448,7 @@ impl<'a> ArgumentReader<'a> {
     fn require_word(&self, word: Option<Word<'a>>, description: &str) -> Result<Word<'a>, ParseError> {
         let Some(word) = word else {
             let end = self.line.len();
-            return Err(self.error_at(end..end, format!("missing {description} (usage: {})", self.spec.usage())));
+            return Err(self.error_at(end..end, format!("missing {description} (usage: {})", self.usage())));
         };
 
         match word.quote_error {
@@ -475,9 +480,13 @@ impl<'a> ArgumentReader<'a> {
         self.error(word, format!("{} {predicate}", sanitize_input(word.unquoted())))
     }
 
+    fn usage(&self) -> String {
+        self.syntax.map_or_else(|| self.spec.usage(), str::to_owned)
+    }
+
     fn unexpected(&self, word: &Word<'_>) -> ParseError {
         let problem = if option_name(word.raw).is_some() { "unknown option" } else { "unexpected argument" };
-        self.error(word, format!("{problem} {} (usage: {})", sanitize_input(word.raw), self.spec.usage()))
+        self.error(word, format!("{problem} {} (usage: {})", sanitize_input(word.raw), self.usage()))
     }
 
     fn error(&self, word: &Word<'_>, message: impl Display) -> ParseError {

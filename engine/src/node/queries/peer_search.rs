@@ -84,7 +84,7 @@ impl Queries {
 
         let search = self.peer_searches.remove(&id)?;
         ctx.kademlia_mut().finish_lookup(id);
-        ctx.note_lookup(search.command_id);
+        ctx.mark_looked_up(search.command_id);
         let Some(failure) = failure else { return Some(search) };
         search.fail(ctx, failure.clone(), format!("could not connect: {failure}"));
         None

@@ -82,6 +82,26 @@ fn output_to_stdout_is_refused_with_json() {
 }
 
 #[test]
+fn standard_output_contains_only_the_value() {
+    let dir = TestDir::new();
+    let put = format!("put --file '{}' blob", dir.write("in", binary_value()));
+    let output = run(&DEMO, &[&put, "be far:1", "get --output - blob"]);
+
+    assert_eq!(output.stdout, binary_value());
+    assert_contains(&stderr_text(&output), "ok: put blob");
+}
+
+#[test]
+fn json_reports_a_file_that_cannot_be_written() {
+    let dir = TestDir::new();
+    let get = format!("get --output '{}' a", dir.path("missing/out"));
+    let output = run(&["--demo=5", "--json"], &["put a b", &get]);
+
+    assert_exit_code(&output, 1);
+    assert_starts_with(json_events(&output, "notice")[0]["text"].as_str().unwrap_or_default(), "get: cannot write");
+}
+
+#[test]
 fn file_name_as_a_value_is_stored_as_text_with_a_hint() {
     let dir = TestDir::new();
     dir.write("notes.txt", "contents");
@@ -95,19 +115,30 @@ fn file_name_as_a_value_is_stored_as_text_with_a_hint() {
     }
 }
 
-#[test]
-fn slow_reader_gets_every_line() {
+/// Runs `network`, and starts to read its output only when the script has reached its end.
+fn read_network_late(args: &[&str]) -> String {
     let dir = TestDir::new();
     let export = dir.path("done.json");
-    let mut child = kadscope_command(&["--demo=40000"], &["network", &format!("export '{export}'")])
-        .spawn()
-        .expect("failed to start kadscope");
+    let mut child =
+        kadscope_command(args, &["network", &format!("export '{export}'")]).spawn().expect("failed to start kadscope");
     wait_until(|| fs::exists(&export).unwrap_or(false), || "the script did not reach its end".to_owned());
 
     let mut stdout = String::new();
     child.stdout.take().expect("stdout is piped").read_to_string(&mut stdout).expect("failed to read stdout");
-    assert_eq!(stdout.lines().count(), 40_002);
     assert_eq!(wait_for_exit(&mut child).code(), Some(0));
+    stdout
+}
+
+#[test]
+fn slow_reader_gets_every_line() {
+    assert_eq!(read_network_late(&["--demo=40000"]).lines().count(), 40_002);
+}
+
+#[test]
+fn slow_reader_gets_every_event() {
+    let events = read_network_late(&["--demo=40000", "--json"]);
+    assert_contains(&events, "n39999: ");
+    assert_contains(&events, "done.json");
 }
 
 #[test]

@@ -124,6 +124,13 @@ fn lists_work_on_a_read_only_node_and_say_when_their_history_starts() {
 }
 
 #[test]
+fn census_mentions_a_crawl_before_its_history() {
+    let (_first, second) = start_pair(&[]);
+    assert_contains(&attach_text(&second, &["crawl", "census"]), " reached · 0 not reached");
+    assert_contains(&attach_text(&second, &["census"]), "before this history");
+}
+
+#[test]
 fn results_list_their_peers() {
     let (first, second) = start_pair(&[]);
     attach(&first, &["put a b", "provide a"]);
@@ -150,7 +157,7 @@ fn script_can_pause_and_resume() {
     // A pause outlasts the call. A later script that does not step waits for its result.
     attach(&second, &["pause"]);
     let waiting = attach_in(&temp_dir(), &second, &["--timeout", "100ms"], &["get a"]);
-    assert_eq!(stdout_text(&waiting), "get a: not finished within 100ms\n");
+    assert_eq!(stdout_text(&waiting), "get a: not finished within 100ms; queries are paused until `resume`\n");
     assert_starts_with(&attach_text(&second, &["resume"]), "resumed");
 }
 

@@ -138,9 +138,9 @@ impl Scenario {
     }
 
     /// Finishes the query, and then reports what peers with unconfirmed stores hold.
-    fn finish_and_check(self, held: impl IntoIterator<Item = (u8, StoreCheck)>) -> Self {
-        let held: Vec<_> = held.into_iter().map(|(number, held)| (peer_id(number), held)).collect();
-        self.finish().apply(Event::StoreChecked { query: QUERY_ID, checks: held })
+    fn finish_and_check(self, checks: impl IntoIterator<Item = (u8, StoreCheck)>) -> Self {
+        let checks = checks.into_iter().map(|(number, check)| (peer_id(number), check)).collect();
+        self.finish().apply(Event::StoreChecked { query: QUERY_ID, checks })
     }
 
     fn find_value(self, numbers: impl IntoIterator<Item = u8>, value: &str) -> Self {
