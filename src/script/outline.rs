@@ -247,9 +247,10 @@ impl Parser {
     }
 
     fn finish_cue(&mut self, kind: CueKind, line: &str) {
-        let cue = mem::replace(&mut self.pending, Cue::new(CueKind::End));
-        let paragraphs = cue.paragraphs.iter().filter(|paragraph| !paragraph.is_empty());
-        self.outline.lines.splice(self.caption_start..self.caption_start, paragraphs.cloned().map(ScriptLine::Caption));
+        let mut cue = mem::replace(&mut self.pending, Cue::new(CueKind::End));
+        cue.paragraphs.retain(|paragraph| !paragraph.is_empty());
+        let captions = cue.paragraphs.iter().cloned().map(ScriptLine::Caption);
+        self.outline.lines.splice(self.caption_start..self.caption_start, captions);
         self.caption_start = self.outline.lines.len();
         self.outline.cues.push(Cue { line: line.to_owned(), kind, ..cue });
     }

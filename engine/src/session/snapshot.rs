@@ -145,3 +145,24 @@ fn query_started_event(query: &Query) -> NodeEvent {
         known: query.lookups.first().into_iter().flat_map(Lookup::initial_peers).collect(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::{
+        dht::{PeerId, SessionInfo},
+        event::CrawlPlan,
+    };
+
+    #[test]
+    fn snapshot_says_that_there_was_a_crawl() {
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
+        state.apply(&Event::CrawlStarted(CrawlPlan::default()), Timestamp::default());
+
+        let ago = Duration::from_secs(600);
+        let events = to_events(&state, Timestamp::from(ago));
+        assert!(events.contains(&Event::EarlierCrawl { ago }), "{events:?}");
+    }
+}

@@ -124,10 +124,10 @@ fn lists_work_on_a_read_only_node_and_say_when_their_history_starts() {
 }
 
 #[test]
-fn census_mentions_a_crawl_before_its_history() {
+fn census_shows_the_crawl_of_an_earlier_call() {
     let (_first, second) = start_pair(&[]);
-    assert_contains(&attach_text(&second, &["crawl", "census"]), " reached · 0 not reached");
-    assert_contains(&attach_text(&second, &["census"]), "before this history");
+    attach(&second, &["crawl"]);
+    assert_contains(&attach_text(&second, &["census"]), "1 reached · 0 not reached");
 }
 
 #[test]
