@@ -119,6 +119,12 @@ fn command_line_overrides_file() {
 }
 
 #[test]
+fn file_overrides_the_defaults_of_a_public_network() {
+    let node = node_config("kadscope --network ipfs", "[node]\nalpha = 5\nslow-after = 'off'");
+    assert_eq!((node.alpha, node.slow_after), (5, kadscope_engine::node::SlowAfter::Off));
+}
+
+#[test]
 fn file_is_merged_with_command_line() {
     let config = "theme = 'light'\n[node]\nk = 7\nalpha = 5\n[demo]\nnodes = 30\nplain = true";
     assert_eq!(node_config("kadscope --k 3", config).alpha, 3);

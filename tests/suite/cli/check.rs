@@ -236,6 +236,23 @@ fn correct_lookup_violates_no_rule() {
 }
 
 #[test]
+fn lookup_may_leave_behind_only_the_peers_that_were_slow() {
+    let lookup_with_slow_peers = |slow_ranks: &[usize]| {
+        let mut log = closest_lookup(&[0, 1, 2]).requests(&[0, 1, 2]).empty_responses(&[2]);
+        for rank in slow_ranks {
+            log.push(json!({"event": "request_slow", "peer": log.peer_id(*rank)}));
+        }
+        log.push(json!({"event": "peers_left_behind", "peers": log.peer_ids(slow_ranks)}));
+        log
+    };
+
+    for rules in [RuleSet::Paper, RuleSet::Libp2p] {
+        assert_eq!(lookup_with_slow_peers(&[0, 1]).violations(rules), []);
+        assert_eq!(lookup_with_slow_peers(&[0]).violations(rules), [Violation::new("ended_early", 9)]);
+    }
+}
+
+#[test]
 fn each_violation_is_reported_with_its_line_number() {
     let cases = [
         (

@@ -140,6 +140,17 @@ fn disjoint_paths_are_compared_off_and_on() {
 }
 
 #[test]
+fn slow_after_takes_a_list_of_values() {
+    let commands = ["closest a"];
+
+    let output = run_kadscope("compare --demo 3 --slow-after 50ms,1s500ms --runs 1 --json", &commands);
+
+    let rows = parse_json_lines(&output.stdout);
+    assert_eq!(column(&rows, "slow_after"), ["50ms", "1s 500ms"]);
+    assert_eq!(column(&rows, "ok"), [1, 1]);
+}
+
+#[test]
 fn disjoint_paths_without_a_value_are_on() {
     let output = run_kadscope("compare --demo 3 --runs 1 --json --disjoint-paths", &["closest a"]);
 

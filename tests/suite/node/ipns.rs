@@ -20,9 +20,9 @@ use crate::common::{
 };
 
 /// The IPNS name whose key signed all records except the forged one.
-const IPNS_NAME: &str = "/ipns/12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
-const SEQUENCE_7: &[u8] = include_bytes!("../../../engine/testdata/ipns/sequence-7.ipns");
-const SEQUENCE_8: &[u8] = include_bytes!("../../../engine/testdata/ipns/sequence-8.ipns");
+pub(super) const IPNS_NAME: &str = "/ipns/12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
+pub(super) const SEQUENCE_7: &[u8] = include_bytes!("../../../engine/testdata/ipns/sequence-7.ipns");
+pub(super) const SEQUENCE_8: &[u8] = include_bytes!("../../../engine/testdata/ipns/sequence-8.ipns");
 const EXPIRED: &[u8] = include_bytes!("../../../engine/testdata/ipns/expired.ipns");
 const FORGED: &[u8] = include_bytes!("../../../engine/testdata/ipns/forged.ipns");
 const NOT_A_RECORD: &[u8] = b"hello";

@@ -1,5 +1,7 @@
 //! Tests of nodes whose links are slow, partitioned or muted, and of connections that close during a request.
 
+mod slow_peers;
+
 use std::{
     sync::atomic::{AtomicBool, AtomicU64, Ordering},
     time::Duration,

@@ -1,0 +1,174 @@
+//! Tests which queries end without a slow peer, and which wait for it.
+
+use std::time::Duration;
+
+use kadscope_engine::{
+    dht::{Multiaddr, NodeEvent, PeerId, hex, short_id},
+    event::Event,
+    node::{self, Policy, RecordRules, SlowAfter, link::Paths},
+    state::queries::lookup::LookupEnd,
+};
+
+use crate::common::{
+    NodeHarness,
+    assertions::{assert_contains, assert_not_contains},
+    static_network::random_identity,
+};
+
+use crate::node::ipns::{IPNS_NAME, SEQUENCE_7, SEQUENCE_8};
+
+const SLOW_AFTER: Duration = Duration::from_millis(50);
+/// The latency of a peer that responds in time for kad, but only after it has become slow.
+const SLOW: Duration = Duration::from_millis(200);
+/// The latency of a peer that does not respond while a test runs.
+const SILENT: Duration = Duration::from_secs(600);
+
+/// Starts a node that knows `peers` and never bootstraps, so that it learns of others only through its own lookups.
+async fn start_node(peers: &[&NodeHarness], configure: impl FnOnce(&mut node::Config)) -> NodeHarness {
+    let table: Vec<(PeerId, Multiaddr)> = peers.iter().map(|peer| (peer.state.session.peer, peer.address())).collect();
+    NodeHarness::start_isolated(|config| {
+        let (_, _, address) = random_identity();
+        config.listen = vec![address];
+        config.initial_table = Some(table);
+        config.policy = Policy::DEMO;
+        config.record_rules = RecordRules::Any;
+        config.slow_after = SlowAfter::Fixed(SLOW_AFTER);
+        configure(config);
+    })
+    .await
+}
+
+/// Starts a peer that delays whatever it sends by `latency`. The records that `commands` publish reach no other node.
+async fn start_peer(latency: Duration, commands: &[&str]) -> NodeHarness {
+    let mut peer = start_node(&[], |config| add_latency(config, latency)).await;
+    for command in commands {
+        peer.assert_fails(command, "here only").await;
+    }
+    peer
+}
+
+fn add_latency(config: &mut node::Config, latency: Duration) {
+    let paths = Paths::new(1);
+    paths.set_latency(latency);
+    config.link = Some(paths.register_node(&config.listen[0]));
+}
+
+fn add_command(peer: &NodeHarness) -> String {
+    format!("add {} {}", peer.state.session.peer, peer.state.listen_addresses[0])
+}
+
+/// Runs a command that must succeed, and asserts that it waited for `slow_peer`, although that peer was slow.
+async fn assert_waits(node: &mut NodeHarness, slow_peer: &NodeHarness, line: &str, expected: &str) {
+    node.events.clear();
+    let result = node.run_ok(line).await;
+
+    assert_contains(&result, expected);
+    assert_not_contains(&result, "Did not wait");
+    let slow_id = slow_peer.state.session.peer;
+    let was_slow = node.events.iter().any(|event| matches!(event, Event::RequestSlow { peer, .. } if *peer == slow_id));
+    assert!(was_slow, "no request of `{line}` was slow: {result}");
+}
+
+#[tokio::test]
+async fn good_result_leaves_a_silent_peer_behind() {
+    let holder = start_peer(Duration::ZERO, &["put a hello", "provide a"]).await;
+    let silent = start_peer(SILENT, &[]).await;
+    let mut node = start_node(&[&holder, &silent], |_| {}).await;
+    let left_behind = "Did not wait for 1 slow peer among the 2 closest";
+
+    node.assert_succeeds("get a", &format!("hello (found at 1 peer). {left_behind}")).await;
+    node.assert_succeeds("providers a", left_behind).await;
+    node.assert_succeeds("closest a", &format!("{left_behind}: {}", short_id(&silent.state.session.peer))).await;
+
+    for query in node.state.queries.iter() {
+        assert_eq!(query.violations, []);
+        assert_eq!(query.failures, 0);
+        assert_eq!(query.lookups[0].end_reason, Some(LookupEnd::NoPeersLeft));
+    }
+    assert_eq!(node.routing_table().len(), 2);
+}
+
+#[tokio::test]
+async fn automatic_threshold_is_learned_from_earlier_requests() {
+    let holder = start_peer(Duration::ZERO, &["put a hello"]).await;
+    let paths = Paths::new(1);
+    let sleeper = start_node(&[], |config| config.link = Some(paths.register_node(&config.listen[0]))).await;
+    let mut node = start_node(&[&holder, &sleeper], |config| config.slow_after = SlowAfter::Auto).await;
+    for _ in 0..4 {
+        node.run_ok("closest a").await;
+    }
+
+    paths.set_latency(SILENT);
+
+    node.assert_succeeds("get a", "Did not wait for 1 slow peer").await;
+}
+
+#[tokio::test]
+async fn record_is_found_at_or_through_a_slow_peer() {
+    let hidden = start_peer(Duration::ZERO, &["put hidden hello"]).await;
+    let mut slow = start_peer(SLOW, &["put a hello", "provide a"]).await;
+    slow.run_ok(&add_command(&hidden)).await;
+    let prompt = start_peer(Duration::ZERO, &[]).await;
+
+    for (alpha, line, expected) in
+        [(3, "get a", "hello"), (1, "get a", "hello"), (3, "providers a", "1 peer"), (3, "get hidden", "hello")]
+    {
+        let mut node = start_node(&[&prompt, &slow], |config| config.alpha = alpha).await;
+        node.assert_succeeds(line, expected).await;
+    }
+}
+
+#[tokio::test]
+async fn get_returns_the_newer_ipns_record_of_a_slow_peer() {
+    let put = |record| format!("put {IPNS_NAME} {}", hex(record));
+    let prompt = start_peer(Duration::ZERO, &[&put(SEQUENCE_7)]).await;
+    let slow = start_peer(SLOW, &[&put(SEQUENCE_8)]).await;
+    let mut node = start_node(&[&prompt, &slow], |_| {}).await;
+
+    assert_waits(&mut node, &slow, &format!("get {IPNS_NAME}"), "sequence 8").await;
+}
+
+#[tokio::test]
+async fn get_waits_despite_an_own_copy_a_dispute_or_a_missed_quorum() {
+    let prompt = start_peer(Duration::ZERO, &["put disputed new", "put rare hello"]).await;
+    let slow = start_peer(SLOW, &["put own hello", "put disputed new", "put rare hello"]).await;
+    let mut node = start_peer(Duration::ZERO, &["put own hello", "put disputed old"]).await;
+    node.run_ok(&add_command(&prompt)).await;
+    node.run_ok(&add_command(&slow)).await;
+
+    assert_waits(&mut node, &slow, "get own", "found here and at 1 peer").await;
+    assert_waits(&mut node, &slow, "get disputed", "new (found at 2 peers").await;
+    node.run_ok("quorum 2").await;
+    assert_waits(&mut node, &slow, "get rare", "found at 2 peers").await;
+}
+
+#[tokio::test]
+async fn other_queries_wait_for_a_slow_peer() {
+    let prompt = start_peer(Duration::ZERO, &[]).await;
+    let slow = start_peer(SLOW, &[]).await;
+    let mut node = start_node(&[&prompt, &slow], |_| {}).await;
+
+    assert_waits(&mut node, &slow, "put a hello", "acknowledged by 2 of 2").await;
+    assert_waits(&mut node, &slow, "provide a", "told 2 peers").await;
+    assert_waits(&mut node, &slow, "copies a", "held by 2").await;
+    assert_waits(&mut node, &slow, &format!("closest {}", slow.state.session.peer), "Target peer found").await;
+}
+
+#[tokio::test]
+async fn disjoint_and_paused_lookups_wait_for_a_slow_peer() {
+    let prompt = start_peer(Duration::ZERO, &[]).await;
+    let slow = start_peer(SLOW, &[]).await;
+
+    let mut node = start_node(&[&prompt, &slow], |config| config.disjoint_paths = true).await;
+    assert_waits(&mut node, &slow, "closest a", "2 found").await;
+
+    let mut node = start_node(&[&prompt, &slow], |_| {}).await;
+    for line in ["pause", "closest a"] {
+        node.submit(line).await;
+    }
+    node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::QueryStarted { .. }))).await;
+    node.submit("resume").await;
+    node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
+    let query = node.state.queries.iter().next().expect("the query should be known");
+    assert_eq!(query.outcome.closest.len(), 2);
+}
