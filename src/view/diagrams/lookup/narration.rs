@@ -258,6 +258,10 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
 
 fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
     match end {
+        _ if !lookup.left_behind.is_empty() => format!(
+            "The lookup had a good result, so it ended without waiting for {} (◇).",
+            pluralize(lookup.left_behind.len(), "slow peer")
+        ),
         LookupEnd::TimedOut if query.outcome.timed_out => "The lookup timed out.".to_owned(),
         LookupEnd::TimedOut => "The lookup was stopped early, before it had queried all candidates.".to_owned(),
         LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),

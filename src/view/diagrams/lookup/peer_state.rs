@@ -23,6 +23,8 @@ pub(super) enum PeerState {
     Liar,
     Connecting,
     Waiting,
+    /// The request is taking much longer than usual, or was when the lookup ended.
+    Slow,
     /// The next step queries this peer.
     Next,
     Failed,
@@ -70,6 +72,7 @@ impl PeerState {
             PeerStage::Discovered if Self::is_skipped(scene, query, hop) => Self::Skipped,
             PeerStage::Discovered => Self::NotQueried,
             PeerStage::Responded => Self::for_attacker(scene, query, &hop.id).unwrap_or(Self::Responded),
+            PeerStage::Failed if hop.is_late && hop.slow_at.is_some() => Self::Slow,
             PeerStage::Failed if hop.is_client() && serves_other_dht() => Self::OtherDht,
             PeerStage::Failed if hop.is_client() => Self::Client,
             PeerStage::Failed => Self::Failed,
@@ -77,6 +80,7 @@ impl PeerState {
             PeerStage::Dialing | PeerStage::Requested if !hop.is_pending(lookup.ended.unwrap_or(scene.now)) => {
                 Self::Silent
             }
+            PeerStage::Dialing | PeerStage::Requested if hop.slow_at.is_some() => Self::Slow,
             PeerStage::Dialing | PeerStage::Requested if lookup.end_reason == Some(LookupEnd::ClosestResponded) => {
                 Self::NotNeeded
             }
@@ -113,6 +117,7 @@ impl PeerState {
             Self::Responded => "●",
             Self::Sybil | Self::Liar => "▲",
             Self::Connecting | Self::Waiting | Self::Silent | Self::NotNeeded | Self::Abandoned => "○",
+            Self::Slow => "◇",
             Self::Next | Self::Missed => "▸",
             Self::Failed | Self::Stopped => "×",
             Self::BreaksRule => "!",
@@ -136,6 +141,7 @@ impl PeerState {
             Self::Liar => "liar",
             Self::Connecting => "connecting",
             Self::Waiting => "waiting",
+            Self::Slow => "slow",
             Self::Next => "next",
             Self::Failed => "failed",
             Self::BreaksRule => "breaks a rule",
@@ -163,7 +169,7 @@ impl PeerState {
         match self {
             Self::ThisNode | Self::Guessed => theme.strong_accent,
             Self::Responded | Self::GuessedRight => theme.good,
-            Self::Connecting | Self::Waiting | Self::Next | Self::Storing | Self::Missed => theme.active,
+            Self::Connecting | Self::Waiting | Self::Slow | Self::Next | Self::Storing | Self::Missed => theme.active,
             Self::Holder => theme.mark,
             Self::Sybil
             | Self::Liar

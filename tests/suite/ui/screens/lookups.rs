@@ -400,3 +400,25 @@ fn query_page_works_out_distance_of_selected_peer_from_key() {
         assert_shows(&screen, "rank 2 of");
     }
 }
+
+#[test]
+fn peer_that_was_left_behind_is_shown_as_slow() {
+    let mut simulation = Simulation::start(demo_network(NODE_COUNT), Kind::Closest, Key::new("greeting"), 2);
+    simulation.is_hidden = Box::new(|_| true);
+    simulation.report(RpcKind::FindNode, id(1), Phase::Dialing);
+    simulation.run_to_end();
+    simulation.wait(1.0);
+    simulation.world.apply(simulation.seconds, Event::RequestSlow { query: QUERY, peer: id(1) });
+    simulation.world.apply(simulation.seconds, Event::PeersLeftBehind { query: QUERY, peers: vec![id(1)] });
+    simulation.finish();
+    // The dial times out long after the lookup has ended.
+    simulation.report(RpcKind::FindNode, id(1), Phase::Failed { failure: Failure::TimedOut });
+
+    let world = simulation.into_page().with_lookup_view(LookupView::Diagram);
+    let diagram = world.screen(160, 48);
+    assert_shows(&diagram, "◇ slow");
+    assert_shows(&diagram, "ended without waiting for 1 slow peer");
+
+    let timeline = world.with_lookup_view(LookupView::Timeline).screen(160, 48);
+    assert_shows(line_with(&timeline, "◇ n1"), "slow");
+}
