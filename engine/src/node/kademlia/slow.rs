@@ -122,6 +122,8 @@ impl Kademlia {
             None => self.slow_detector.timer = None,
         }
 
+        // A bootstrap or a `put` may have moved on from the lookup that made a request.
+        newly_slow.retain(|id| self.tap.awaited_requests(id.peer).contains(&(id.query, id.kind)));
         for id in newly_slow {
             if let Some(early_end) = self.early_end_mut(id.query) {
                 early_end.on_slow(id.peer);

@@ -155,12 +155,18 @@ async fn other_queries_wait_for_a_slow_peer() {
 }
 
 #[tokio::test]
-async fn disjoint_and_paused_lookups_wait_for_a_slow_peer() {
+async fn lookup_with_disjoint_paths_waits_for_a_slow_peer() {
     let prompt = start_peer(Duration::ZERO, &[]).await;
     let slow = start_peer(SLOW, &[]).await;
 
     let mut node = start_node(&[&prompt, &slow], |config| config.disjoint_paths = true).await;
     assert_waits(&mut node, &slow, "closest a", "2 found").await;
+}
+
+#[tokio::test]
+async fn lookup_that_was_paused_waits_for_a_slow_peer() {
+    let prompt = start_peer(Duration::ZERO, &[]).await;
+    let slow = start_peer(SLOW, &[]).await;
 
     let mut node = start_node(&[&prompt, &slow], |_| {}).await;
     for line in ["pause", "closest a"] {
