@@ -241,6 +241,14 @@ fn demo_network(criterion: &mut Criterion) {
     };
 
     measure(&mut fixture, "idle map", Ui::default());
+    for (case, actions) in [
+        ("selected peer", vec![Action::ShowView(1), Action::Move(5)]),
+        ("selected peer, sorted by name", vec![Action::ShowView(1), Action::SortByNextColumn]),
+        ("selected bucket", vec![Action::ShowView(2)]),
+    ] {
+        let ui = fixture.ui_after(actions);
+        measure(&mut fixture, case, ui);
+    }
     let ui = fixture.ui_after([focus(Pane::Buckets), Action::ToggleZoom]);
     measure(&mut fixture, "zoomed routing table", ui);
 

@@ -13,7 +13,7 @@ use kadscope_engine::state::{DemoNetwork, State};
 
 const ROWS_PER_WHEEL_NOTCH: i32 = 3;
 
-/// The maximum number of hints in the footer. The help page lists the remaining keys.
+/// The maximum number of hints in the footer, apart from those for help and for leaving. The help lists all keys.
 const MAX_FOOTER_HINTS: usize = 6;
 
 /// Hints that control a script, a query or playback. They come first in the footer.
@@ -27,7 +27,7 @@ const LEADING_HINTS: &[HintLabel] = &[
     HintLabel::Connect,
 ];
 const REPLAY_HINTS: &[HintLabel] = &[HintLabel::Event, HintLabel::Query, HintLabel::StartOrNow, HintLabel::StartOrEnd];
-const PROMPT_HINTS: &[HintLabel] = &[HintLabel::NextPane, HintLabel::History, HintLabel::Help, HintLabel::Pause];
+const PROMPT_HINTS: &[HintLabel] = &[HintLabel::NextPane, HintLabel::History, HintLabel::Pause];
 const LIST_HINTS: &[HintLabel] = &[
     HintLabel::Open,
     HintLabel::SwitchTo,
@@ -71,6 +71,10 @@ pub enum Precondition {
     /// The top page shows a query.
     QueryPage,
     NoPage,
+    /// A pane is shown, or a page with a list that can be filtered.
+    Filterable,
+    /// The peers, the records, the log or the routing table changes are shown.
+    SortableList,
     /// The top page is the full help or a glossary.
     HelpPage,
     /// No page is open, and the selected pane shares the screen with others.
@@ -97,6 +101,11 @@ impl Precondition {
             Self::PageOpen => ui.top_page().is_some(),
             Self::QueryPage => matches!(ui.top_page(), Some(Page::Query(_))),
             Self::NoPage => ui.top_page().is_none(),
+            Self::Filterable => matches!(ui.top_page(), None | Some(Page::Notices | Page::RoutingChanges(_))),
+            Self::SortableList => match ui.top_page() {
+                Some(page) => matches!(page, Page::Notices | Page::RoutingChanges(_)),
+                None => matches!(ui.pane(), Pane::Peers | Pane::Records),
+            },
             Self::HelpPage => matches!(ui.top_page(), Some(Page::Help { topic: None } | Page::Glossary(_))),
             Self::SharedScreen => ui.top_page().is_none() && !ui.pane().is_full_screen(),
             Self::NodesPane => ui.top_page().is_none() && ui.pane() == Pane::Nodes,
@@ -159,6 +168,13 @@ impl Hint {
     const fn new(key: &'static str, label: HintLabel) -> Self {
         Self { key, label }
     }
+
+    /// Returns whether the hint stays in a footer that is too narrow for all of them.
+    pub fn is_essential(self) -> bool {
+        LEADING_HINTS.contains(&self.label)
+            || EXIT_HINTS.contains(&self.label)
+            || matches!(self.label, HintLabel::Help | HintLabel::Explain | HintLabel::Glossary)
+    }
 }
 
 /// Returns the hints that are most relevant to the current focus.
@@ -170,7 +186,7 @@ pub fn footer_hints(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<Hint> {
         return available;
     }
 
-    let has_views = ui.top_page().is_some() || matches!(ui.pane(), Pane::Queries | Pane::Nodes);
+    let has_views = ui.top_page().is_some() || matches!(ui.pane(), Pane::Queries | Pane::Nodes | Pane::Requests);
     if !has_views {
         available.retain(|hint| hint.label != HintLabel::View);
     }
@@ -181,7 +197,8 @@ pub fn footer_hints(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<Hint> {
 
     let find_hint = |label: &HintLabel| available.iter().find(|hint| hint.label == *label).copied();
     let labels = LEADING_HINTS.iter().chain(focus_hint_groups(ui).iter().copied().flatten());
-    let mut footer: Vec<Hint> = labels.filter_map(find_hint).take(MAX_FOOTER_HINTS - 1).collect();
+    let mut footer: Vec<Hint> = labels.filter_map(find_hint).take(MAX_FOOTER_HINTS).collect();
+    footer.extend([HintLabel::Explain, HintLabel::Glossary, HintLabel::Help].iter().filter_map(find_hint));
     footer.extend(EXIT_HINTS.iter().find_map(find_hint));
     footer
 }
@@ -190,9 +207,10 @@ pub fn footer_hints(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<Hint> {
 fn focus_hint_groups(ui: &Ui) -> &'static [&'static [HintLabel]] {
     let has_selection = ui.top_page().is_some() || ui.selected_row(ui.pane()).is_some() || ui.pane().is_full_screen();
     match ui.focus() {
-        Focus::Pane if has_selection => &[LIST_HINTS, &[HintLabel::Select, HintLabel::Scroll, HintLabel::Explain]],
-        _ if ui.playback().is_some() => &[REPLAY_HINTS, &[HintLabel::Help, HintLabel::Explain]],
-        Focus::Pane => &[&[HintLabel::Select], LIST_HINTS, &[HintLabel::Explain]],
+        Focus::Pane if has_selection || ui.playback().is_none() => {
+            &[&[HintLabel::Select, HintLabel::Scroll], LIST_HINTS]
+        }
+        _ if ui.playback().is_some() => &[REPLAY_HINTS],
         _ => &[PROMPT_HINTS],
     }
 }
@@ -219,10 +237,26 @@ fn has_effect(label: HintLabel, ui: &Ui, state: &State, demo: &DemoNetwork) -> b
         HintLabel::Back => ui.can_go_back(),
         HintLabel::UseSuggestion => ui.prompt().suggestion().is_some(),
         HintLabel::Open => ui.can_open(state, demo),
-        HintLabel::Sort => (ui.pane() == Pane::Nodes || ui.followed_query(state).is_some()) && !ui.is_guessing(),
-        HintLabel::View => {
-            ui.pane() == Pane::Nodes || (!ui.pane().is_full_screen() && ui.followed_query(state).is_some())
+        HintLabel::Copy => ui.can_copy(state, demo),
+        HintLabel::History => !ui.prompt().history.is_empty(),
+        HintLabel::Sort if Precondition::TimelineShown.is_met(ui) => {
+            ui.followed_query(state).is_some() && !ui.is_guessing()
         }
+        HintLabel::Sort | HintLabel::Select | HintLabel::Filter => ui.has_rows(state, demo),
+        HintLabel::View => match ui.pane() {
+            _ if ui.top_page().is_some() => ui.followed_query(state).is_some(),
+            Pane::Nodes => ui.nodes_view().next(state, demo) != ui.nodes_view(),
+            Pane::Requests => true,
+            Pane::Records => false,
+            Pane::Peers | Pane::Buckets | Pane::Queries => ui.followed_query(state).is_some(),
+        },
+        // On other pages, the key only repeats F1 or Esc.
+        HintLabel::Explain => match ui.top_page() {
+            Some(Page::Glossary(_)) => false,
+            Some(_) => ui.glossary_topic().is_some(),
+            None => true,
+        },
+
         _ => true,
     }
 }
@@ -348,7 +382,8 @@ fn current_label(label: HintLabel, ui: &Ui) -> HintLabel {
         HintLabel::Open if ui.is_guessing() => HintLabel::Mark,
         HintLabel::Open if matches!(ui.selected_page_row(), Some(Row::SwitchTo(_))) => HintLabel::SwitchTo,
         HintLabel::Scroll if matches!(ui.top_page(), Some(Page::Query(_) | Page::Notices)) => HintLabel::Select,
-        HintLabel::Explain if ui.glossary_topic().is_none() => HintLabel::Help,
+        HintLabel::Explain if ui.explained_topic().is_some() => HintLabel::Glossary,
+        HintLabel::Back if ui.explained_topic().is_some() => HintLabel::Close,
         HintLabel::Back if ui.focus() == Focus::Filter => HintLabel::ShowAll,
         HintLabel::Back if ui.top_page().is_some() && !ui.active_filter().is_empty() => HintLabel::ShowAll,
         HintLabel::Back if ui.top_page().is_some() => HintLabel::Close,
@@ -363,8 +398,11 @@ pub enum HintLabel {
     Run,
     Complete,
     Help,
-    /// Opens the glossary for the focused pane or page.
+    /// Opens the overlay that explains the focused pane or page.
     Explain,
+    /// Opens the glossary for the focused pane or page.
+    #[strum(serialize = "all terms")]
+    Glossary,
     /// Advances paused queries by one step.
     Step,
     /// Switches to another view of the lookup.

@@ -4,6 +4,7 @@
 //! restores it. While the explorer is open, the panic messages of all threads are deferred until it closes, because
 //! they would garble the screen and then vanish with it.
 
+mod clipboard;
 pub mod guard;
 
 use std::{
@@ -31,7 +32,10 @@ use ratatui::{
     backend::CrosstermBackend,
     layout::{Rect, Size},
 };
-use tokio::sync::{Notify, mpsc};
+use tokio::{
+    sync::{Notify, mpsc},
+    task::JoinHandle,
+};
 
 use guard::Guard;
 use kadscope_engine::files;
@@ -87,6 +91,11 @@ pub trait Screen {
     /// # Errors
     /// Returns an error if writing to the terminal fails.
     fn copy(&mut self, text: &str) -> io::Result<()>;
+
+    /// Also passes text to the desktop's clipboard program, if this is a terminal. The task returns whether that worked.
+    fn copy_to_desktop(&mut self, _text: &str) -> Option<JoinHandle<bool>> {
+        None
+    }
 
     /// Enables or disables mouse capture.
     ///
@@ -290,6 +299,10 @@ impl Screen for Tty {
 
     fn copy(&mut self, text: &str) -> io::Result<()> {
         execute!(self.terminal.backend_mut(), CopyToClipboard::to_clipboard_from(text))
+    }
+
+    fn copy_to_desktop(&mut self, text: &str) -> Option<JoinHandle<bool>> {
+        Some(clipboard::start_copy(text))
     }
 
     fn set_mouse(&mut self, capture: MouseCapture) -> io::Result<()> {

@@ -14,6 +14,7 @@ mod panes;
 pub mod player;
 pub mod prompt;
 mod script;
+mod scroll;
 mod source;
 mod spotlight;
 mod status;
@@ -30,6 +31,7 @@ pub use page::{OpenPage, Page, Topic};
 pub use panes::{FUNCTION_KEY_VIEWS, LookupView, Pane};
 pub use prompt::Prompt;
 pub use script::{CaptionParts, Progress, Script};
+pub use scroll::{ScrollArea, ScrollOffsets};
 pub use source::Source;
 
 use std::mem;
@@ -54,6 +56,7 @@ const ROWS_PER_PAGE: i32 = 10;
 /// A part of the UI that Esc closes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Layer {
+    Overlay,
     Candidates,
     Search,
     FilterInput,
@@ -129,13 +132,20 @@ impl Ui {
         // The app sends some of these for every frame, so they skip the work below.
         if let Action::App(action) = action {
             self.apply_app_action(action);
+            self.follow_newest_request(state);
             return Vec::new();
         }
 
         self.now = now;
         // A tick is not user input, so it must not dismiss a message or a request for confirmation.
+        let selects_row = self.selects_row(&action);
         let effect =
             if action == Action::Tick { self.on_tick(state, demo) } else { self.on_input(action, state, demo) };
+        self.release_preselection();
+        if selects_row {
+            self.ensure_selection(state, demo);
+        }
+
         self.refresh_node_order(state, demo);
         self.prompt.refresh_interpretation(|line| interpret(line, &|word| resolve_peer_name(state, demo, word)));
 
@@ -174,7 +184,24 @@ impl Ui {
             AppAction::PlayScript(script) => self.play_script(*script),
             AppAction::OpenPage(page) => self.navigation.push_page(page.into()),
             AppAction::ClampScroll { max_scroll } => self.navigation.clamp_scroll(max_scroll),
+            AppAction::ClampAreaScroll(limits) => self.navigation.scroll.clamp_to(limits),
+            AppAction::ConfirmCopy => self.confirm_copy(),
             AppAction::ClearPrompt => self.prompt.clear(),
+        }
+    }
+
+    /// Returns whether an action can move the focus to a list by key, or hide the selected row.
+    fn selects_row(&self, action: &Action) -> bool {
+        match action {
+            Action::ShowView(_)
+            | Action::NextPane
+            | Action::PreviousPane
+            | Action::FocusPane
+            | Action::Submit
+            | Action::NextView
+            | Action::Click(ClickTarget::View(_)) => true,
+            Action::Edit(_) | Action::Paste(_) => self.navigation.focus == Focus::Filter,
+            _ => false,
         }
     }
 
@@ -183,6 +210,28 @@ impl Ui {
         self.status.message = None;
         self.navigation.nodes.target = self.sort_target(state);
         let confirmed = self.status.pending_confirmation.take();
+        let copied_peer = self.status.copied_peer.take();
+        if !matches!(
+            action,
+            Action::Scroll(
+                ClickTarget::Lookup(..) | ClickTarget::Detail | ClickTarget::Notices | ClickTarget::Prompt,
+                _
+            ) | Action::Explain
+        ) {
+            self.navigation.scroll = ScrollOffsets::default();
+        }
+        // The overlay stays open while the user looks around.
+        let was_explaining = self.navigation.is_explaining;
+        self.navigation.is_explaining &= matches!(
+            action,
+            Action::Back
+                | Action::NextPane
+                | Action::PreviousPane
+                | Action::NextView
+                | Action::Move(_)
+                | Action::Scroll(..)
+                | Action::Step
+        );
 
         if let Some(alt_p) = self.stepping.ambiguous_alt_p.take()
             && let Action::Edit(request @ InputRequest::InsertChar(character)) = action
@@ -224,18 +273,21 @@ impl Ui {
             Action::NextView if self.navigation.pane == Pane::Nodes && self.navigation.pages.is_empty() => {
                 self.navigation.nodes.view = self.navigation.nodes.view.next(state, demo);
             }
+            Action::NextView if self.navigation.pane == Pane::Requests && self.navigation.pages.is_empty() => {
+                self.navigation.requests_view = sort::next_variant(self.navigation.requests_view);
+            }
             Action::NextView if self.followed_query(state).is_none() => {} // There is no lookup to show.
             Action::NextView => self.navigation.lookup_view = sort::next_variant(self.navigation.lookup_view),
             Action::Filter => self.navigation.focus = Focus::Filter,
             Action::SearchHistory => self.search_history(),
-            Action::Copy => return self.copy_selection(state, demo),
+            Action::Copy => return self.copy_selection(copied_peer, state, demo),
             Action::ToggleFreeze => self.navigation.is_frozen = !self.navigation.is_frozen,
             Action::Replay(transport) => return Some(Effect::Play(transport)),
             Action::JumpTo => self.paste("jump "),
             Action::TogglePause => return self.toggle_pause(state),
             Action::Step => return self.step_queries(state),
             Action::Help => self.toggle_page(Page::Help { topic: None }, state, demo),
-            Action::Explain => self.toggle_glossary(state, demo),
+            Action::Explain => self.explain(was_explaining, state, demo),
             Action::Click(target) => return self.on_click(target, state, demo),
             Action::Scroll(target, rows) => self.on_scroll(target, rows, state, demo),
             Action::ShowView(number) => self.show_view(number, state, demo),
@@ -310,17 +362,19 @@ impl Ui {
         let is_focused =
             self.navigation.pane == pane && self.navigation.pages.is_empty() && !self.navigation.focus.is_at_prompt();
         if is_focused && pane.is_full_screen() {
-            self.navigation.focus_pane(self.navigation.previous_pane);
+            self.navigation.close_full_screen_pane();
         } else if is_focused && self.navigation.focus == Focus::Pane {
             self.navigation.is_zoomed = !self.navigation.is_zoomed;
         } else {
             self.navigation.focus_pane(pane);
+            self.navigation.is_zoomed = false;
         }
     }
 
     /// Closes the innermost layer, or focuses the prompt if none is open. Ending a script takes a second Esc.
     fn go_back(&mut self, confirmed: Option<Confirmation>) {
         match self.innermost_layer() {
+            Some(Layer::Overlay) => self.navigation.is_explaining = false,
             Some(Layer::Candidates) => self.prompt.dismiss_completion(),
             Some(Layer::FilterInput) => {
                 self.navigation.active_filter_mut().clear();
@@ -330,11 +384,7 @@ impl Ui {
             Some(Layer::Page) => self.navigation.close_page(),
             Some(Layer::Bucket) => self.navigation.close_bucket(),
             Some(Layer::Filter) => self.navigation.filter.clear(),
-            Some(Layer::FullScreenPane) => {
-                let focus = self.navigation.focus;
-                self.navigation.focus_pane(self.navigation.previous_pane);
-                self.navigation.focus = focus;
-            }
+            Some(Layer::FullScreenPane) => self.navigation.close_full_screen_pane(),
             Some(Layer::Zoom) => self.navigation.is_zoomed = false,
             Some(Layer::CommandLine) => self.prompt.clear(),
             Some(Layer::Script) if confirmed == Some(Confirmation::EndScript) => self.close_script(),
@@ -355,6 +405,7 @@ impl Ui {
 
         // The layers are ordered from innermost to outermost.
         let layers = [
+            (Layer::Overlay, navigation.is_explaining),
             (Layer::Candidates, !self.prompt.candidates.is_empty()),
             (Layer::Search, navigation.focus == Focus::Search),
             (Layer::FilterInput, navigation.focus == Focus::Filter),

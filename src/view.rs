@@ -43,8 +43,8 @@ pub(crate) use widgets::text::width as display_width;
 
 use ratatui::{Frame, layout::Rect};
 
-use crate::ui::{ClickTarget, Ui};
-use chrome::{card, footer, header, menu, notices, presentation, prompt, tabs};
+use crate::ui::{ClickTarget, ScrollArea, Ui};
+use chrome::{card, footer, header, menu, notices, overlay::Overlay, presentation, prompt, tabs};
 use widgets::{
     ascii,
     canvas::{Canvas, padded, split_top},
@@ -53,6 +53,9 @@ use widgets::{
     line,
 };
 
+/// The height that the overlay may take below a page, even in a low window.
+const MIN_OVERLAY_HEIGHT: u16 = 7;
+
 /// Draws the whole screen.
 pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {
     let mut canvas = Canvas::new(frame);
@@ -60,7 +63,11 @@ pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {
     if layout::is_too_small(window) {
         header::draw_too_small(&mut canvas, window, scene);
     } else if presentation::is_shown(scene.ui) {
-        presentation::draw(&mut canvas, window, scene);
+        let overlay = Overlay::at_bottom(scene, window, window.height / 2);
+        presentation::draw(&mut canvas, overlay.as_ref().map_or(window, |overlay| overlay.area_above(window)), scene);
+        if let Some(overlay) = overlay {
+            overlay.draw(&mut canvas, scene);
+        }
     } else {
         draw_main_screen(&mut canvas, window, scene);
     }
@@ -83,22 +90,35 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     header::draw(canvas, areas.header, scene);
     tabs::draw_tabs(canvas, areas.tabs, scene);
     card::draw(canvas, areas.card, scene);
-    if shows_all_panes && !is_body_covered(scene.ui) {
-        panes::draw_all(canvas, areas.body, scene);
+    let overlay = if shows_all_panes && !is_body_covered(scene.ui) {
+        let pane_areas = panes::draw_all(canvas, areas.body, scene);
+        Overlay::beside_pane(scene, &pane_areas, areas.console)
     } else {
-        draw_page_or_pane(canvas, areas.body, scene);
-    }
+        let room = areas.body.union(areas.console);
+        let overlay = Overlay::at_bottom(scene, room, (room.height / 3).max(MIN_OVERLAY_HEIGHT).min(room.height));
+        draw_page_or_pane(canvas, overlay.as_ref().map_or(areas.body, |overlay| overlay.area_above(areas.body)), scene);
+        overlay
+    };
     footer::draw(canvas, areas.footer, scene);
 
     // The console comes last, because its completion menu covers the panes.
     let console = if shows_all_panes { draw_console_frame(canvas, areas.console, scene) } else { areas.console };
     let (notices, prompt) = split_top(console, console.height.saturating_sub(1));
-    draw_console(canvas, notices, prompt, scene);
+    // The cursor of a covered prompt would show through the overlay.
+    if overlay.as_ref().is_none_or(|overlay| !overlay.covers(prompt)) {
+        draw_console(canvas, notices, prompt, scene);
+    }
+    if let Some(overlay) = overlay {
+        overlay.draw(canvas, scene);
+    }
 }
 
 /// Draws the frame of the Command pane, and returns the area inside.
 fn draw_console_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
-    let title = vec![line::part(0, "Command", scene.theme.strong)];
+    let mut title = vec![line::part(0, "Command", scene.theme.strong)];
+    if scene.ui.scroll_offset(ScrollArea::Notices) > 0 {
+        title.push(line::part(1, "older notices", scene.theme.active));
+    }
     let inside = draw_frame(canvas, area, scene, scene.ui.focus().is_at_prompt().into(), title);
     canvas.add_click_target(area, ClickTarget::Prompt);
     if !header::has_page_keys(area.width) {

@@ -12,7 +12,9 @@ mod region;
 mod signed;
 
 pub use address::{AddressScope, is_safe_to_dial, peer_id_from_address, strip_peer_id};
-pub use defaults::{LAN_PROTOCOL, LISTEN_TIMEOUT, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, STEP_TIMEOUT};
+pub use defaults::{
+    LAN_PROTOCOL, LISTEN_TIMEOUT, MAX_REPORTED_VALUE, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, STEP_TIMEOUT,
+};
 pub use kadscope_tap::{
     ALPHA, Bucket, Cause, Change, ChangeCause, Direction, Distance, EarlierChange, Entry, Failure, KEY_BITS, Key, Kind,
     MAX_K, MAX_LAST, MAX_SHOWN, Mode, Multiaddr, NodeEvent, Obstacle, Outcome, PROTOCOL, PeerId, Phase, Position,

@@ -94,6 +94,15 @@ pub enum Event {
         peer: PeerId,
     },
     Mdns(MdnsReport),
+    /// A peer is pending for a full bucket. When the time is up, it replaces the least recently connected entry, unless
+    /// that entry has reconnected.
+    EvictionScheduled {
+        /// The pending peer.
+        #[serde(with = "field")]
+        peer: PeerId,
+        #[serde(with = "field::seconds")]
+        due_in: Duration,
+    },
     /// A command was entered.
     Command {
         /// The number of the command within the session.

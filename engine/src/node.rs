@@ -480,6 +480,7 @@ impl Node {
 
         let mut events: Vec<Event> = events.into_iter().map(Event::Node).collect();
         events.extend(self.ctx.config.swarm_key_event());
+        events.extend(self.routing.scheduled_evictions());
         if self.queries.quorum != Quorum::One {
             // A script continues once the request counters have arrived, so this must come before them.
             events.insert(1, Event::QuorumChanged { quorum: self.queries.quorum });

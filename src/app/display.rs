@@ -110,6 +110,7 @@ impl DisplayState {
         }
         screen.draw(|frame| self.drawn = self.with_scene(ui, |scene| view::draw(frame, scene)))?;
         self.apply(ui, AppAction::ClampScroll { max_scroll: self.drawn.max_scroll });
+        self.apply(ui, AppAction::ClampAreaScroll(self.drawn.scroll_limits));
         Ok(())
     }
 }

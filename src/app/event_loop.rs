@@ -9,6 +9,7 @@ use crossterm::event::Event;
 use tokio::{
     select,
     sync::{mpsc, watch},
+    task::JoinHandle,
     time::{Instant, Interval, MissedTickBehavior, interval, sleep_until},
 };
 
@@ -90,6 +91,7 @@ pub async fn run(
         themes,
         downloads: Downloads::default(),
         recorded_caption: Caption::default(),
+        desktop_copy: None,
         needs_redraw: true,
         was_resized: false,
     };
@@ -130,6 +132,10 @@ pub async fn run(
                 app.apply(AppAction::SetSource(playback.into()));
                 app.needs_redraw = true;
             }
+            () = desktop_copy_succeeded(&mut app.desktop_copy) => {
+                app.apply(AppAction::ConfirmCopy);
+                app.needs_redraw = true;
+            }
             () = app.backend.closed() => return Ok(ExitReason::Closed),
             () = sleep_until(last_frame + redraw_interval), if !app.display.is_frozen() && !app.needs_redraw => {
                 app.needs_redraw = true;
@@ -149,6 +155,8 @@ struct App<'a, S> {
     downloads: Downloads,
     /// The last caption that was emitted as an event.
     recorded_caption: Caption,
+    /// The task that passes the text that was copied last to a clipboard program.
+    desktop_copy: Option<JoinHandle<bool>>,
     needs_redraw: bool,
     was_resized: bool,
 }
@@ -294,7 +302,14 @@ impl<S: Screen> App<'_, S> {
                 let result = self.change_theme(name);
                 self.show_status(result.into());
             }
-            Effect::Copy(text) => self.screen.copy(&text)?,
+            Effect::Copy(text) => {
+                self.screen.copy(&text)?;
+                // A slow program must not overwrite the newer text.
+                if let Some(earlier) = self.desktop_copy.take() {
+                    earlier.abort();
+                }
+                self.desktop_copy = self.screen.copy_to_desktop(&text);
+            }
             Effect::CaptureMouse => self.screen.set_mouse(MouseCapture::Enabled)?,
             Effect::ReleaseMouse => self.screen.set_mouse(MouseCapture::Disabled)?,
             Effect::Redraw => self.screen.clear()?,
@@ -389,6 +404,18 @@ async fn next_playback(replay: &mut Option<watch::Receiver<PlaybackState>>) -> P
         return replay.borrow().clone();
     }
     std::future::pending().await
+}
+
+/// Completes once a clipboard program has accepted the copied text, and never if none does.
+async fn desktop_copy_succeeded(task: &mut Option<JoinHandle<bool>>) {
+    if let Some(running) = task {
+        let has_succeeded = running.await.unwrap_or(false);
+        *task = None;
+        if has_succeeded {
+            return;
+        }
+    }
+    std::future::pending::<()>().await;
 }
 
 /// Returns the current caption, or `None` while the script is waiting for its query to start.

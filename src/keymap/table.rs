@@ -308,7 +308,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Enter",
-        description: "open the selected item; on a demo node's page, switch to that node",
+        description: "open the selected item, or run the selected action",
         scope: Scope::Panes,
         condition: Precondition::Always,
         hint: Some(Hint::new("Enter", HintLabel::Open)),
@@ -353,8 +353,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "?",
-        description: "explain the focused pane or page; at the prompt, show the full help, including the diagram or \
-                      map legend",
+        description: "explain the focused pane or page; press again for all of its terms",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("?", HintLabel::Explain)),
@@ -424,7 +423,7 @@ pub static BINDINGS: &[Binding] = &[
         keys: "/",
         description: "filter the rows",
         scope: Scope::EmptyLine,
-        condition: Precondition::NoPage,
+        condition: Precondition::Filterable,
         hint: Some(Hint::new("/", HintLabel::Filter)),
         chords: &[(KeyCode::Char('/'), NONE, Action::Filter)],
     },
@@ -459,6 +458,17 @@ pub static BINDINGS: &[Binding] = &[
         ],
     },
     Binding {
+        keys: "< >",
+        description: "in the peers, records, log or changes: < reverses the order, > sorts by the next column",
+        scope: Scope::Panes,
+        condition: Precondition::SortableList,
+        hint: Some(Hint::new("< >", HintLabel::Sort)),
+        chords: &[
+            (KeyCode::Char('>'), NONE, Action::SortByNextColumn),
+            (KeyCode::Char('<'), NONE, Action::ReverseSort),
+        ],
+    },
+    Binding {
         keys: "+",
         description: "toggle full screen for the focused pane",
         scope: Scope::EmptyLine,
@@ -469,7 +479,7 @@ pub static BINDINGS: &[Binding] = &[
     Binding {
         keys: ";",
         description: "switch between the diagram, timeline and query table; on F6, between the map, list and last \
-                      crawl",
+                      crawl; on F8, between all, incoming and outgoing requests and the totals",
         scope: Scope::EmptyLine,
         condition: Precondition::NoPage,
         hint: Some(Hint::new(";", HintLabel::View)),
@@ -485,7 +495,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "=",
-        description: "copy the peer ID, key or value",
+        description: "copy the peer ID, key or value; press again for the peer's address",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("=", HintLabel::Copy)),

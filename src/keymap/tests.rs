@@ -134,7 +134,7 @@ fn key_action_depends_on_scope() {
         (&panes, Char('j'), NONE, typed_char('j')),
         (&panes, Char('4'), NONE, typed_char('4')),
         (&panes, Char('+'), NONE, Some(Action::ToggleZoom)),
-        (&panes, Char('>'), SHIFT, typed_char('>')),
+        (&panes, Char('>'), SHIFT, Some(Action::SortByNextColumn)),
         (&network, Char('>'), SHIFT, Some(Action::SortByNextColumn)),
         (&network, Char('<'), NONE, Some(Action::ReverseSort)),
         (&network, Enter, NONE, Some(Action::Open)),
@@ -213,17 +213,7 @@ fn hints_name_active_keys() {
     let prompt = ui_with(Focus::Prompt, "", None);
     assert_eq!(
         hint_texts(&prompt, &state),
-        [
-            "↑↓ history",
-            "Tab next pane",
-            "? help",
-            "Ctrl-C quit",
-            "/ filter",
-            "+ zoom",
-            "= copy",
-            "! freeze",
-            "Alt-P pause queries"
-        ]
+        ["Tab next pane", "? explain", "Ctrl-C quit", "+ zoom", "! freeze", "Alt-P pause queries", "F1 help"]
     );
 
     let paused = State { paused: Some(0), ..idle_state() };
@@ -233,7 +223,7 @@ fn hints_name_active_keys() {
     );
 
     let typed = ui_with(Focus::Prompt, "get a", None);
-    assert_eq!(hint_texts(&typed, &state), ["Enter run", "Tab complete", "↑↓ history", "Ctrl-C clear", "F1 help"]);
+    assert_eq!(hint_texts(&typed, &state), ["Enter run", "Tab complete", "Ctrl-C clear", "F1 help"]);
 
     let frozen = after(ui_in_pane(UiOptions::default(), Pane::Queries), [Action::ToggleFreeze, Action::ToggleZoom]);
     for hint in ["! unfreeze", "+ unzoom"] {
@@ -241,12 +231,12 @@ fn hints_name_active_keys() {
     }
 
     let network = ui_in_pane(UiOptions::default(), Pane::Nodes);
-    assert_eq!(hint_texts(&network, &state)[..5], ["↑↓ select", "Enter open", "Esc back", "Tab prompt", "? explain"]);
+    assert_eq!(hint_texts(&network, &state)[..3], ["Esc back", "Tab prompt", "? explain"]);
 
     let replay = ui_in_pane(replay_options(), Pane::Nodes);
     assert_eq!(
-        hint_texts(&replay, &state)[..8],
-        ["Space play", "←→ event", "↑↓ select", "Enter open", "Esc back", "Tab prompt", "? explain", "Ctrl-C quit"]
+        hint_texts(&replay, &state)[..6],
+        ["Space play", "←→ event", "Esc back", "Tab prompt", "? explain", "Ctrl-C quit"]
     );
 }
 

@@ -3,7 +3,7 @@
 
 use tui_input::InputRequest;
 
-use super::{Page, Pane, Row, Script, Source, status_message::StatusMessage};
+use super::{Page, Pane, Row, Script, ScrollOffsets, Source, status_message::StatusMessage};
 use kadscope_engine::{
     command::Command,
     dht::{PeerId, QueryId, Timestamp},
@@ -55,7 +55,7 @@ pub enum Action {
     Back,
     /// Toggle between showing one pane and showing all panes.
     ToggleZoom,
-    /// Show the next view of the followed lookup, or of the demo network.
+    /// Show the next view of the followed lookup, the demo network or the requests.
     NextView,
     /// Start or resume typing a filter.
     Filter,
@@ -71,14 +71,14 @@ pub enum Action {
     /// Insert `jump` into the prompt, so that the user can add a time.
     JumpTo,
     Help,
-    /// Show or hide the glossary of the focused pane or page.
+    /// Explain the focused pane or page in an overlay, or in its glossary if the overlay is already open.
     Explain,
     Click(ClickTarget),
     /// Scroll down by this many rows, or up if negative.
     Scroll(ClickTarget, i32),
     /// Show one of the [`FUNCTION_KEY_VIEWS`](super::FUNCTION_KEY_VIEWS). They are numbered from 1, which is F2.
     ShowView(u8),
-    /// Sort the node list or the request timeline by the next column.
+    /// Sort the focused list by the next column.
     SortByNextColumn,
     /// Reverse the sort order.
     ReverseSort,
@@ -107,6 +107,10 @@ pub enum AppAction {
     OpenPage(Page),
     /// Limit how far the top page is scrolled. Only a drawn frame reveals how long the page is.
     ClampScroll { max_scroll: u16 },
+    /// Limit how far the wheel has scrolled each area of the last frame.
+    ClampAreaScroll(ScrollOffsets),
+    /// Report that a clipboard program has accepted the text that was copied last.
+    ConfirmCopy,
     /// Discard the command line.
     ClearPrompt,
 }
@@ -176,6 +180,10 @@ pub enum ClickTarget {
     Row(Pane, Row, Option<u16>),
     /// The diagram of a lookup, or a peer in it. A click opens the query's page and selects that peer.
     Lookup(QueryId, Option<PeerId>),
+    /// The explanation of the selected peer, bucket or record.
+    Detail,
+    /// The overlay that `?` opens.
+    Overlay,
     /// The open page, outside of any row.
     Page,
     /// A row of the open page, with its screen line if the row is part of a list.

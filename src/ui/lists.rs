@@ -3,6 +3,8 @@
 pub(crate) mod crawl_list;
 pub(super) mod movement;
 pub mod node_list;
+pub mod orders;
+pub mod requests;
 pub(super) mod rows;
 pub(super) mod sort;
 pub(crate) mod timeline;
@@ -12,13 +14,19 @@ use std::{cell::RefCell, collections::HashMap, iter};
 use super::{Pane, Row, RowAnchor, Rows, Ui};
 use crawl_list::CrawlList;
 use kadscope_engine::{
-    dht::{Entry, PeerId, QueryId, hex, short_id},
+    dht::{Entry, MAX_SHOWN, PeerId, QueryId, hex, short_id},
     state::{
-        DemoNetwork, Peer, Query, State, filter::matches_filter, peers::MAX_FILTERED_PEERS, records::RecordEntry,
-        requests::ReceivedRequest,
+        DemoNetwork, Peer, Query, State,
+        filter::matches_filter,
+        peers::MAX_FILTERED_PEERS,
+        records::RecordEntry,
+        requests::{SentRequest, SentStatus},
     },
 };
 use node_list::NodeList;
+use orders::{PeerColumn, RecordColumn};
+use requests::ListedRequest;
+use sort::Sort;
 
 /// The number of records that a filter checks on each side of the selection. The limit keeps the time to draw a frame
 /// below one millisecond.
@@ -42,10 +50,26 @@ impl Ui {
         }
     }
 
+    /// Returns the number of rows in the current pane, before any filter.
+    pub(super) fn pane_len(&self, state: &State, demo: &DemoNetwork) -> usize {
+        match self.navigation.pane {
+            Pane::Peers => state.peers.len(),
+            Pane::Buckets => state.buckets.entry_count(),
+            Pane::Queries => state.queries.len(),
+            Pane::Nodes => match self.visible_crawl(state, demo) {
+                None => demo.nodes.len(),
+                Some(crawl) => crawl.map_or(0, |crawl| crawl.peers.len()),
+            },
+            Pane::Records => state.records.len(),
+            Pane::Requests => ListedRequest::newest_first(&state.requests, self.navigation.requests_view).len(),
+        }
+    }
+
+    /// Returns the peers. Only the first [`MAX_FILTERED_PEERS`] are listed unless they are sorted by status.
     pub fn peer_rows<'a>(&'a self, anchor: RowAnchor, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, &'a Peer> {
         let peers = &state.peers;
         let to_row = |peer: &'a Peer| (Row::Peer(peer.id), peer);
-        let rows = match anchor.peer().and_then(|id| peers.get(&id)) {
+        let by_status = |anchor: RowAnchor| match anchor.peer().and_then(|id| peers.get(&id)) {
             Some(current) => {
                 let above = peers.before(&current.id).map(to_row);
                 let below = peers.after(&current.id).map(to_row);
@@ -55,6 +79,16 @@ impl Ui {
             None => Rows::new(iter::empty(), None, peers.iter().map(to_row)),
         };
 
+        let orders = self.navigation.orders;
+        let rows = match orders.peers {
+            Sort { column: PeerColumn::Status, is_reversed: false } => by_status(anchor),
+            Sort { column: PeerColumn::Status, is_reversed: true } => Rows::reversed(anchor, by_status),
+            _ => {
+                let mut sorted: Vec<&Peer> = peers.filter_candidates().collect();
+                orders.sort_peers(&mut sorted, demo);
+                Rows::split_at(sorted.into_iter().map(to_row), anchor)
+            }
+        };
         let filter = self.filter_for(Pane::Peers);
         rows.filter(MAX_FILTERED_PEERS, move |peer| peer.matches_filter(filter, demo))
     }
@@ -91,6 +125,7 @@ impl Ui {
         Rows::split_at(matching.map(|query| (Row::Query(query.id), query)), anchor)
     }
 
+    /// Returns the records. Only the newest [`MAX_FILTERED_RECORDS`] are listed unless they are sorted by arrival.
     pub fn record_rows<'a>(
         &'a self,
         anchor: RowAnchor,
@@ -99,18 +134,32 @@ impl Ui {
     ) -> Rows<'a, &'a RecordEntry> {
         let records = &state.records;
         let to_row = |(id, record)| (Row::Record(id), record);
-        let current = match anchor {
-            RowAnchor::Row(Row::Record(id)) => records.get(id).map(|record| (id, record)),
-            _ => None,
-        };
-        let rows = match current {
-            Some((id, _)) => {
-                Rows::new(records.newer_than(id).map(to_row), current.map(to_row), records.older_than(id).map(to_row))
+        let by_arrival = |anchor: RowAnchor| {
+            let current = match anchor {
+                RowAnchor::Row(Row::Record(id)) => records.get(id).map(|record| (id, record)),
+                _ => None,
+            };
+            match current {
+                Some((id, _)) => Rows::new(
+                    records.newer_than(id).map(to_row),
+                    current.map(to_row),
+                    records.older_than(id).map(to_row),
+                ),
+                None if anchor == RowAnchor::Bottom => Rows::new(records.iter().rev().map(to_row), None, iter::empty()),
+                None => Rows::new(iter::empty(), None, records.iter().map(to_row)),
             }
-            None if anchor == RowAnchor::Bottom => Rows::new(records.iter().rev().map(to_row), None, iter::empty()),
-            None => Rows::new(iter::empty(), None, records.iter().map(to_row)),
         };
 
+        let orders = self.navigation.orders;
+        let rows = match orders.records {
+            Sort { column: RecordColumn::Arrival, is_reversed: false } => by_arrival(anchor),
+            Sort { column: RecordColumn::Arrival, is_reversed: true } => Rows::reversed(anchor, by_arrival),
+            _ => {
+                let mut sorted: Vec<_> = records.iter().take(MAX_FILTERED_RECORDS).collect();
+                orders.sort_records(&mut sorted);
+                Rows::split_at(sorted.into_iter().map(to_row), anchor)
+            }
+        };
         let filter = TextFilter::new(self.filter_for(Pane::Records), demo);
         rows.filter(MAX_FILTERED_RECORDS, move |record| filter.matches_record(record))
     }
@@ -120,10 +169,11 @@ impl Ui {
         anchor: RowAnchor,
         state: &'a State,
         demo: &DemoNetwork,
-    ) -> Rows<'a, &'a ReceivedRequest> {
+    ) -> Rows<'a, ListedRequest<'a>> {
         let filter = TextFilter::new(self.filter_for(Pane::Requests), demo);
-        let matching = state.requests.newest_first().filter(|request| filter.matches_request(request));
-        Rows::split_at(matching.map(|request| (Row::Request(request.number), request)), anchor)
+        let mut requests = ListedRequest::newest_first(&state.requests, self.navigation.requests_view);
+        requests.retain(|request| filter.matches_request(*request));
+        Rows::split_at(requests.into_iter().map(|request| (request.row(), request)), anchor)
     }
 
     /// Returns the filter that applies to a pane. An empty filter matches every row.
@@ -187,17 +237,24 @@ impl<'a> TextFilter<'a> {
         self.pattern.is_empty()
             || self.matches_bytes(record.identity.key.bytes())
             || self.matches_text(record.origin().word())
-            || record.value.as_deref().is_some_and(|value| self.matches_bytes(value))
+            || record.value.as_deref().is_some_and(|value| self.matches_bytes(value_prefix(value)))
             || related_peers().iter().flatten().any(|peer| self.matches_peer(peer))
     }
 
-    /// Returns whether the pattern occurs in a request's kind, key or reply, or in the name of its sender.
-    fn matches_request(&self, request: &ReceivedRequest) -> bool {
+    /// Returns whether the pattern occurs in a request's kind, key or result, or in the name of its peer.
+    fn matches_request(&self, request: ListedRequest) -> bool {
+        let matches_result = || match request {
+            ListedRequest::In(request) => request.reply.is_some_and(|reply| self.matches_text(reply.word())),
+            ListedRequest::Out(SentRequest { status: SentStatus::Failed(failure), .. }) => {
+                self.matches_text(&format!("failed {failure}"))
+            }
+            ListedRequest::Out(_) => false,
+        };
         self.pattern.is_empty()
-            || self.matches_text(request.kind.word())
-            || request.reply.is_some_and(|reply| self.matches_text(reply.word()))
-            || request.key.as_ref().is_some_and(|key| self.matches_bytes(key.bytes()))
-            || self.matches_peer(&request.peer)
+            || self.matches_text(request.kind().word())
+            || matches_result()
+            || request.key().is_some_and(|key| self.matches_bytes(key.bytes()))
+            || self.matches_peer(request.peer())
     }
 
     fn matches_text(&self, text: &str) -> bool {
@@ -216,4 +273,11 @@ impl<'a> TextFilter<'a> {
             || self.matches_text(&short_id(peer)) || self.demo.name(peer).is_some_and(|name| self.matches_text(&name));
         *self.peer_matches.borrow_mut().entry(*peer).or_insert_with(name_matches)
     }
+}
+
+/// Returns as much of a value as a list shows and searches. Text is cut between two characters.
+pub fn value_prefix(value: &[u8]) -> &[u8] {
+    let is_continuation_byte = |index: usize| value.get(index).is_some_and(|byte| byte & 0xc0 == 0x80);
+    let end = (MAX_SHOWN - 3..=MAX_SHOWN).rfind(|index| !is_continuation_byte(*index)).unwrap_or(MAX_SHOWN);
+    &value[..end.min(value.len())]
 }

@@ -1,16 +1,20 @@
 //! Where the user is and what is shown there: the focus, selections, open pages, filter and sort orders.
 
+mod copy;
 pub(super) mod mouse;
 pub(super) mod page_stack;
+
 pub(super) mod selection;
 
 use std::collections::HashMap;
 
 use super::{
-    LookupView, OpenPage, Page, Pane, Row, Sort, Ui,
+    LookupView, OpenPage, Page, Pane, Row, ScrollArea, ScrollOffsets, Sort, Topic, Ui,
     lists::{
         crawl_list::CrawlColumn,
         node_list::{NodeListState, NodesView},
+        orders::ListOrders,
+        requests::RequestsView,
         timeline::TimelineColumn,
     },
 };
@@ -42,8 +46,13 @@ pub(super) struct Navigation {
     pub(super) pane: Pane,
     /// The pane to return to when a full-screen pane is closed.
     pub(super) previous_pane: Pane,
+    /// The focus to restore along with that pane.
+    focus_before_full_screen: Focus,
     /// The selected row of each pane.
     pub(super) selected: HashMap<Pane, Row>,
+    /// The pane, Queries or Requests, whose row was selected only because the pane got the focus. That selection ends
+    /// when the focus leaves, so that the pane follows new rows again.
+    pub(super) preselected: Option<Pane>,
     /// The common prefix length of the open bucket. While a bucket is open, the selection moves among its peers.
     pub(super) open_bucket: Option<u16>,
     /// The line of the pane on which the selected row was clicked.
@@ -61,23 +70,38 @@ pub(super) struct Navigation {
     pub(super) nodes: NodeListState,
     pub(super) lookup_view: LookupView,
     pub(super) timeline_sort: Sort<TimelineColumn>,
+    pub(super) orders: ListOrders,
+    pub(super) requests_view: RequestsView,
+    pub(super) scroll: ScrollOffsets,
+    /// Whether the overlay that explains the focused pane or page is open.
+    pub(super) is_explaining: bool,
     pub(super) is_zoomed: bool,
     pub(super) is_frozen: bool,
 }
 
 impl Navigation {
-    /// Focuses a pane and closes all pages. Switching panes also clears the filter.
+    /// Focuses a pane and closes all pages. Switching panes also clears the filter and ends the zoom.
     pub(super) fn focus_pane(&mut self, pane: Pane) {
         if self.pane != pane {
             self.filter.clear();
             self.clicked_line = None;
+            self.is_zoomed = false;
         }
         if !self.pane.is_full_screen() {
             self.previous_pane = self.pane;
+            let focus = if self.pages.is_empty() { self.focus } else { self.focus_before_page };
+            self.focus_before_full_screen = if focus.is_at_prompt() { Focus::Prompt } else { Focus::Pane };
         }
         self.pane = pane;
         self.pages.clear();
         self.focus = Focus::Pane;
+    }
+
+    /// Leaves a full-screen pane for the pane or the prompt from which it was opened.
+    pub(super) fn close_full_screen_pane(&mut self) {
+        let focus = if self.focus.is_at_prompt() { self.focus } else { self.focus_before_full_screen };
+        self.focus_pane(self.previous_pane);
+        self.focus = focus;
     }
 
     /// Moves the focus to the next of `panes`. The cycle starts and ends at the prompt.
@@ -219,6 +243,26 @@ impl Ui {
     /// Returns the sort order of the peers that a crawl found.
     pub fn crawl_sort(&self) -> Sort<CrawlColumn> {
         self.navigation.nodes.crawl_sort
+    }
+
+    /// Returns the sort orders of the peers, records, notices and routing table changes.
+    pub fn orders(&self) -> ListOrders {
+        self.navigation.orders
+    }
+
+    /// Returns what the Requests pane lists.
+    pub fn requests_view(&self) -> RequestsView {
+        self.navigation.requests_view
+    }
+
+    /// Returns how far the wheel has scrolled an area.
+    pub fn scroll_offset(&self, area: ScrollArea) -> usize {
+        self.navigation.scroll[area]
+    }
+
+    /// Returns the topic of the overlay that `?` opens, if it is open.
+    pub fn explained_topic(&self) -> Option<Topic> {
+        self.navigation.is_explaining.then(|| self.glossary_topic().unwrap_or(Topic::Screen))
     }
 
     /// Returns whether the pane fills the screen.

@@ -67,7 +67,7 @@ pub struct OpenPage {
     pub scroll: u16,
     /// The screen line of the selected row if it was clicked. Otherwise the view centers the row.
     pub clicked_line: Option<u16>,
-    /// The text that lines of the help must contain.
+    /// The text that the entries of the help, the log or the routing table changes must contain.
     pub filter: String,
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Ui, action::Effect, status_message::StatusMessage};
 use kadscope_engine::{
-    dht::Timestamp,
+    dht::{PeerId, Timestamp},
     state::{DemoNetwork, Notice, State, notices::NoticeKind},
 };
 
@@ -21,6 +21,8 @@ pub(super) struct Status {
     pub(super) pending_confirmation: Option<Confirmation>,
     /// When the user last ran `clear`. Older notices are hidden.
     pub(super) cleared_at: Option<Timestamp>,
+    /// The peer whose ID the last key press copied. The next press copies its address.
+    pub(super) copied_peer: Option<PeerId>,
     pub(super) is_recording: bool,
 }
 

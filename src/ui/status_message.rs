@@ -14,6 +14,8 @@ pub struct StatusMessage {
     pub clears_when_network_ready: bool,
     /// Whether the message disappears once the last command has started.
     pub clears_when_command_starts: bool,
+    /// The text to show instead once a clipboard program has accepted what was copied.
+    pub text_when_copied: Option<String>,
 }
 
 impl StatusMessage {
@@ -23,6 +25,7 @@ impl StatusMessage {
             is_success: true,
             clears_when_network_ready: false,
             clears_when_command_starts: false,
+            text_when_copied: None,
         }
     }
 

@@ -39,7 +39,7 @@ fn query_started(id: u64, kind: Kind, key: &str, cause: Cause) -> Event {
 }
 
 fn peer_discovered(peer: PeerId) -> Event {
-    Event::Node(NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses: Vec::new() })
+    Event::Node(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: Vec::new() })
 }
 
 /// Returns a state with peers 1 to 9. Peer 5 is connected, and peers 1 to 3 are in bucket 2.
@@ -254,11 +254,7 @@ fn vanished_selection_is_replaced_by_first_row() {
     perform(&mut ui, &state, [Action::Open]);
     assert_eq!(ui.top_page().cloned(), None, "the first Enter selects the row, but does not open it");
     assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peer(5))));
-    perform(
-        &mut ui,
-        &state,
-        [Action::SelectFirst, Action::ShowView(2), Action::Move(1), Action::ShowView(3), Action::Move(1)],
-    );
+    perform(&mut ui, &state, [Action::SelectFirst, Action::ShowView(2), Action::ShowView(3)]);
     assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peer(5))));
     assert_eq!(ui.selected_bucket(&state), Some(0));
     assert_eq!(ui.selected_query(), Some(QueryId(2)));

@@ -6,6 +6,7 @@ pub(super) mod header;
 pub(super) mod menu;
 mod notice_summary;
 pub(super) mod notices;
+pub(super) mod overlay;
 pub(super) mod presentation;
 pub(super) mod prompt;
 pub(super) mod replay;

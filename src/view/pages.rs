@@ -11,6 +11,8 @@ pub(crate) mod query;
 pub(super) mod record;
 mod remote_table;
 
+use std::ops::Range;
+
 use ratatui::{layout::Rect, text::Line};
 
 use super::{
@@ -18,6 +20,7 @@ use super::{
     panes::records,
     widgets::{
         canvas::{Canvas, padded, split_left},
+        columns::title,
         frame::{self, Legend},
         line::{Part, part},
         names,
@@ -26,7 +29,7 @@ use super::{
         text,
     },
 };
-use crate::ui::{ClickTarget, Page};
+use crate::ui::{ClickTarget, Page, lists::orders::ChangeColumn};
 use kadscope_engine::{
     command::SessionCommand, dht::name::display_key, event::CopyKind, format::format_exact_duration,
 };
@@ -37,7 +40,9 @@ const MAX_KEY_WIDTH: usize = 60;
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) {
     canvas.add_click_target(area, ClickTarget::Page);
     let has_focus = !scene.ui.focus().is_at_prompt();
-    let inside = frame::draw_frame(canvas, area, scene, has_focus.into(), title(scene, page));
+    let mut title = title(scene, page);
+    title.extend(list_settings(scene, page));
+    let inside = frame::draw_frame(canvas, area, scene, has_focus.into(), title);
 
     let mut writer = PageWriter::new(scene, padded(inside).width);
     match page {
@@ -94,6 +99,26 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
     vec![part(0, title, theme.strong)]
 }
 
+/// Returns the filter of a page, and its sort order unless the page itself shows that.
+fn list_settings(scene: &Scene, page: &Page) -> Vec<Part> {
+    let Scene { ui, theme, .. } = *scene;
+    let mut parts = Vec::new();
+    if !ui.active_filter().is_empty() {
+        parts.push(part(1, format!("/{}", text::escape(ui.active_filter())), theme.active));
+    }
+    if matches!(page, Page::RoutingChanges(_)) {
+        let sort = ui.orders().changes;
+        let order = match sort.column {
+            ChangeColumn::Time if sort.is_reversed => "oldest first",
+            ChangeColumn::Time => "newest first",
+            ChangeColumn::Bucket => title!(sort, ChangeColumn::Bucket, "by bucket"),
+            ChangeColumn::Peer => title!(sort, ChangeColumn::Peer, "by peer"),
+        };
+        parts.push(part(2, order, theme.quiet));
+    }
+    parts
+}
+
 fn title_with_key(scene: &Scene, key: &str, title: &str) -> Vec<Part> {
     if scene.ui.is_web_page() {
         return vec![part(0, title, scene.theme.strong)];
@@ -120,6 +145,9 @@ fn draw_scrolled(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene, 
     let area = padded(inside);
     let selected =
         rows.iter().find(|(row, _)| Some(*row) == scene.ui.selected_page_row()).map(|(_, lines)| lines.clone());
+    // What precedes the first row must stay reachable while that row is selected.
+    let is_first_row = |lines: &Range<usize>| rows.first().is_some_and(|(_, first)| first == lines);
+    let selected = selected.filter(|lines| !is_first_row(lines) || lines.start >= area.height.into());
     let scrolled = Scrolled::new(scene, lines.len(), selected, area.height);
 
     canvas.write_lines(area, lines.into_iter().skip(scrolled.first_line).take(area.height.into()).collect());

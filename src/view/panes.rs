@@ -1,6 +1,7 @@
 //! The panes of the main screen. They may use widgets and diagrams.
 
 pub(super) mod buckets;
+pub(super) mod details;
 pub(super) mod nodes;
 pub(super) mod peers;
 pub(super) mod queries;
@@ -20,7 +21,9 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
     match pane {
         Pane::Peers => peers::draw(canvas, area, scene),
         Pane::Buckets => buckets::draw(canvas, area, scene),
-        Pane::Queries => queries::draw(canvas, area, scene),
+        Pane::Queries => {
+            queries::draw(canvas, area, scene, details::for_selection(scene, area.width.saturating_sub(4)));
+        }
         Pane::Nodes => nodes::draw(canvas, area, scene),
         Pane::Records => records::draw(canvas, area, scene),
         Pane::Requests => requests::draw(canvas, area, scene),
@@ -28,7 +31,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
 }
 
 /// Draws the peers, the routing table and the queries in two columns. A script dims those that it is not about.
-pub(super) fn draw_all(canvas: &mut Canvas, body: Rect, scene: &Scene) {
+pub(super) fn draw_all(canvas: &mut Canvas, body: Rect, scene: &Scene) -> PaneAreas {
     let table_height = buckets::preferred_height(scene, PaneAreas::left_width(body));
     let areas = PaneAreas::new(body, peers::preferred_rows(scene), table_height);
     let spotlight = scene.ui.spotlight(scene.state).unwrap_or(Spotlight::All);
@@ -38,4 +41,5 @@ pub(super) fn draw_all(canvas: &mut Canvas, body: Rect, scene: &Scene) {
             canvas.dim(area, scene.theme);
         }
     }
+    areas
 }

@@ -4,7 +4,9 @@ pub(super) mod ascii;
 pub(super) mod bits;
 pub(super) mod canvas;
 pub(super) mod columns;
+pub(super) mod detail;
 pub(super) mod frame;
+
 pub(super) mod layout;
 pub(super) mod line;
 pub(super) mod list;
@@ -15,6 +17,7 @@ pub(super) mod page_writer;
 pub(super) mod peer_status;
 pub(super) mod pulse;
 pub(super) mod query_status;
+pub(super) mod request_status;
 pub(super) mod scroll;
 pub(super) mod text;
 pub(super) mod xor;

@@ -25,8 +25,8 @@ use super::RecordRules;
 use crate::{
     data::{DataDir, SharedDataDir},
     dht::{
-        Failure, Key, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, name::Namespace,
-        plain_error_message,
+        Failure, Key, MAX_REPORTED_VALUE, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord,
+        name::Namespace, plain_error_message,
     },
     event::CopyKind,
 };
@@ -203,7 +203,7 @@ impl Store {
         records.sort_unstable_by(|a, b| a.key.as_ref().cmp(b.key.as_ref()));
         for record in records {
             let sender = self.senders.get(&record.key).copied();
-            let stored = StoredRecord { how: origin, ..stored::from_record(&record, sender) };
+            let stored = StoredRecord { how: origin, ..describe_record(&record, sender) };
             events.push(NodeEvent::RecordStored(Box::new(stored)));
         }
 
@@ -258,6 +258,15 @@ fn to_key(key: &RecordKey) -> Key {
     Key::new(key.to_vec())
 }
 
+/// Describes a value for an event. Unlike the tap, this includes values of up to [`MAX_REPORTED_VALUE`] bytes.
+fn describe_record(record: &Record, sender: Option<PeerId>) -> StoredRecord {
+    let mut report = stored::from_record(record, sender);
+    if report.value.is_none() && report.size <= MAX_REPORTED_VALUE {
+        report.value = Some(record.value.clone());
+    }
+    report
+}
+
 fn removal_reason(is_expired: bool) -> RemovalReason {
     if is_expired { RemovalReason::Expired } else { RemovalReason::Removed }
 }
@@ -304,7 +313,7 @@ impl RecordStore for Store {
         if replaces {
             self.events.push(NodeEvent::RecordExpired { key: to_key(&key), why: Some(RemovalReason::Replaced) });
         }
-        self.events.push(NodeEvent::RecordStored(Box::new(stored::from_record(&record, self.sender))));
+        self.events.push(NodeEvent::RecordStored(Box::new(describe_record(&record, self.sender))));
         Ok(())
     }
 

@@ -45,6 +45,11 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
     }
 
     events.push(Event::Node(NodeEvent::RoutingTable { buckets: state.buckets.iter().cloned().collect() }));
+    for pending in state.buckets.iter().filter_map(|bucket| state.buckets.pending(bucket.cpl)) {
+        if let Some(deadline) = pending.deadline {
+            events.push(Event::EvictionScheduled { peer: pending.peer, due_in: deadline.since(now) });
+        }
+    }
     for (_, record) in state.records.iter().rev() {
         events.push(Event::Node(record_event(record, now)));
     }
@@ -152,7 +157,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        dht::{PeerId, SessionInfo},
+        dht::{Bucket, Entry, PeerId, Position, SessionInfo},
         event::CrawlPlan,
     };
 
@@ -164,5 +169,24 @@ mod tests {
         let ago = Duration::from_secs(600);
         let events = to_events(&state, Timestamp::from(ago));
         assert!(events.contains(&Event::EarlierCrawl { ago }), "{events:?}");
+    }
+
+    #[test]
+    fn snapshot_keeps_the_deadline_of_an_eviction() {
+        let at = |seconds| Timestamp::from(Duration::from_secs(seconds));
+        let session = SessionInfo::new(PeerId::random());
+        let mut state = State::new(session.clone());
+        let peer = PeerId::random();
+        let cpl = state.position.common_prefix(&Position::from_peer(&peer));
+        let bucket = Bucket { cpl, entries: vec![Entry { peer: PeerId::random(), connected: false }], pending: true };
+        state.apply(&NodeEvent::RoutingTable { buckets: vec![bucket] }.into(), at(1));
+        state.apply(&Event::EvictionScheduled { peer, due_in: Duration::from_secs(60) }, at(1));
+
+        let mut restored = State::new(session);
+        for event in to_events(&state, at(21)) {
+            restored.apply(&event, at(0));
+        }
+        let pending = restored.buckets.pending(cpl).map(|pending| (pending.peer, pending.deadline));
+        assert_eq!(pending, Some((peer, Some(at(40)))));
     }
 }

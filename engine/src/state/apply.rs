@@ -52,6 +52,11 @@ impl State {
             Event::PeerExpired { peer } => self.peers.on_mdns_expired(*peer),
             Event::PeerForgotten { peer } => self.on_peer_forgotten(peer),
             Event::Mdns(report) => self.on_mdns_report(report, now),
+            Event::EvictionScheduled { peer, due_in } => {
+                let cpl = self.position.common_prefix(&self.peers.position(peer));
+                self.buckets.on_eviction_scheduled(cpl, *peer, now.after(*due_in), now);
+                true
+            }
             Event::Command { command_id, line } => {
                 self.typed_cids.on_command(line);
                 self.notices.on_command_started(*command_id, line, now)
@@ -140,6 +145,7 @@ impl State {
             NodeEvent::RoutingTable { buckets } => self.on_routing_table(buckets, now),
             NodeEvent::RoutingChanged(change) => {
                 self.routing_changes.record(change, now);
+                self.buckets.on_change(change, now);
                 self.peers.insert_if_unknown(change.peer, now);
                 true
             }
@@ -185,6 +191,7 @@ impl State {
                 if self.routing_changes.is_empty() {
                     for earlier in changes {
                         self.routing_changes.record(&earlier.change, now.before(earlier.ago));
+                        self.buckets.on_change(&earlier.change, now.before(earlier.ago));
                     }
                 }
                 !changes.is_empty()
@@ -304,6 +311,7 @@ impl State {
         self.program = ProgramReport::default();
         self.records.begin_snapshot();
         self.unsent_records.clear();
+        self.buckets.forget_pending();
         self.snapshot_at = session.up.is_some().then_some(now);
 
         if let Some(uptime) = session.up {
@@ -435,6 +443,7 @@ impl State {
     fn on_routing_table(&mut self, buckets: &[Bucket], now: Timestamp) -> bool {
         self.program.has_table = true;
         let table_changed = self.buckets.replace(buckets.to_vec());
+        self.peers.on_routing_table(buckets);
         let entry_count = u32::try_from(self.buckets.entry_count()).ok();
         let sample_changed = set_if_changed(&mut self.requests.activity.current_mut(now).table_size, entry_count);
         table_changed || sample_changed
@@ -456,7 +465,9 @@ impl State {
             NodeEvent::RecordStored(record) => {
                 self.known_keys.insert(&record.key);
                 self.program.expired_copies.remove(&record.key);
-                self.records.on_value_stored(record, now);
+                if let Some(sender) = self.records.on_value_stored(record, &self.session.peer, now) {
+                    self.notices.on_value_replaced(&record.key, sender, now);
+                }
             }
             NodeEvent::ProviderAdded(record) => {
                 self.known_keys.insert(&record.key);

@@ -5,7 +5,7 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 use super::push_bounded;
 use crate::{
     command::{Command, NameMatch, NodeCommand, SessionCommand, parse},
-    dht::{Failure, Kind, Multiaddr, PeerId, QueryId, Timestamp, short_id, truncate_chars},
+    dht::{Failure, Key, Kind, Multiaddr, PeerId, QueryId, Timestamp, name::display_key, short_id, truncate_chars},
     event::{CommandId, CommandReply, ReplyDetail, Verdict, Warning},
     format::{list_with_commas, pluralize},
 };
@@ -26,6 +26,10 @@ const VERDICT_SEARCH_DEPTH: usize = 20;
 const MERGE_WINDOW: Duration = Duration::from_secs(10);
 /// The limit on peers in a merged notice.
 const MAX_MERGED_PEERS: usize = 1_000;
+
+/// At most this many replaced values get a notice within [`REPLACEMENT_WINDOW`], since any peer can cause one.
+const MAX_REPLACEMENT_NOTICES: usize = 5;
+const REPLACEMENT_WINDOW: Duration = Duration::from_secs(60);
 
 /// A peer and its address, if one is known.
 type PeerWithAddress = (PeerId, Option<Multiaddr>);
@@ -74,6 +78,14 @@ pub enum NoticeKind {
     PeersReconnected {
         peers: Vec<PeerWithAddress>,
     },
+    /// A peer replaced a value that this node published with a different one.
+    ValueReplaced {
+        /// The key, as it appears in messages.
+        key_name: String,
+        sender: PeerId,
+        /// Whether this notice reaches the rate limit.
+        is_last: bool,
+    },
     /// A node of another process joined the demo network.
     GuestJoined(PeerId),
     /// The local node is listening on a new address.
@@ -109,6 +121,11 @@ impl Tone {
 impl NoticeKind {
     /// Returns the text to display for this notice.
     pub fn text(&self) -> String {
+        self.text_with_names(&short_id)
+    }
+
+    /// Returns the text of this notice, in which `peer_name` names the peer that replaced a value.
+    pub fn text_with_names(&self, peer_name: &dyn Fn(&PeerId) -> String) -> String {
         let message = match self {
             Self::CommandEntered(line) => return line.clone(),
             // The text was truncated when the notice was added.
@@ -121,6 +138,14 @@ impl NoticeKind {
             Self::NodeSelected(name) => format!("switched to {name}"),
             Self::PeersLost { peers, failure } => format_lost_peers(peers, failure),
             Self::PeersReconnected { peers } => format_reconnected_peers(peers),
+            Self::ValueReplaced { key_name, sender, is_last } => {
+                let limit = if *is_last { ". More replacements within a minute are not reported" } else { "" };
+                format!(
+                    "{} replaced the value that this node published under {key_name}, so this node no longer \
+                     republishes it{limit}",
+                    peer_name(sender)
+                )
+            }
             Self::GuestJoined(peer) => format!("a guest joined: {}", short_id(peer)),
             Self::Listening(address) => format!("listening on {address}"),
             Self::Success(text) | Self::Problem(text) => text.clone(),
@@ -164,7 +189,11 @@ impl NoticeKind {
             | Self::PeersReconnected { .. }
             | Self::Listening(_)
             | Self::Success(_) => true,
-            Self::PeersLost { .. } | Self::NotPolled(_) | Self::Warning(_) | Self::Problem(_) => false,
+            Self::PeersLost { .. }
+            | Self::ValueReplaced { .. }
+            | Self::NotPolled(_)
+            | Self::Warning(_)
+            | Self::Problem(_) => false,
         };
         if is_good { Tone::Success } else { Tone::Problem }
     }
@@ -208,6 +237,8 @@ pub struct Notices {
     entries: VecDeque<Notice>,
     /// The IDs of presenter commands that have not returned a result yet.
     presenter_commands: VecDeque<CommandId>,
+    /// When the latest notices about replaced values were added, oldest first.
+    replacement_times: VecDeque<Timestamp>,
 }
 
 impl Notices {
@@ -233,6 +264,19 @@ impl Notices {
             }
         }
         self.add(NoticeKind::CommandResult(answer), at)
+    }
+
+    /// Reports that a peer has replaced one of this node's values, unless that has happened too often lately.
+    pub(super) fn on_value_replaced(&mut self, key: &Key, sender: PeerId, at: Timestamp) {
+        self.replacement_times.retain(|time| at.since(*time) < REPLACEMENT_WINDOW);
+        if self.replacement_times.len() == MAX_REPLACEMENT_NOTICES {
+            return;
+        }
+        self.replacement_times.push_back(at);
+
+        let key_name = truncate_chars(&display_key(key), MAX_COMMAND_CHARS);
+        let is_last = self.replacement_times.len() == MAX_REPLACEMENT_NOTICES;
+        self.add(NoticeKind::ValueReplaced { key_name, sender, is_last }, at);
     }
 
     /// Adds a notice. Always returns `true`, because the screen needs to be redrawn.

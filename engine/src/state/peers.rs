@@ -11,7 +11,7 @@ pub use peer::{Peer, PeerStatus, source_label};
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeSet, hash_map::Entry},
+    collections::{BTreeSet, HashSet, hash_map::Entry},
     mem,
     ops::Bound,
     time::Duration,
@@ -20,7 +20,7 @@ use std::{
 use super::HashMap;
 use crate::{
     command::MIN_PEER_SUFFIX_LEN,
-    dht::{AgentQuirks, Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via},
+    dht::{AgentQuirks, Bucket, Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via},
 };
 use peer::{Role, is_kademlia};
 
@@ -41,9 +41,11 @@ fn id_suffix(id: &str) -> Option<IdSuffix> {
     id.as_bytes().last_chunk().copied()
 }
 
-/// Defines the display order: connected peers first, then those announced by mDNS, then the closest.
+/// Defines the display order: connected peers first, then those announced by mDNS, then the closest. Peers that were
+/// only mentioned come last.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct SortKey {
+    is_only_mentioned: bool,
     status: PeerStatus,
     is_announced: Reverse<bool>,
     cpl: Reverse<u16>,
@@ -62,6 +64,7 @@ struct Classification {
 struct PeerCounts {
     connected: usize,
     announced: usize,
+    mentioned: usize,
     /// The number of peers in each [`Role`].
     by_role: [usize; 4],
 }
@@ -70,12 +73,14 @@ impl PeerCounts {
     fn add(&mut self, Classification { sort_key, role }: Classification) {
         self.connected += usize::from(sort_key.status == PeerStatus::Connected);
         self.announced += usize::from(sort_key.is_announced.0);
+        self.mentioned += usize::from(sort_key.is_only_mentioned);
         self.by_role[role as usize] += 1;
     }
 
     fn subtract(&mut self, Classification { sort_key, role }: Classification) {
         self.connected = self.connected.wrapping_sub(usize::from(sort_key.status == PeerStatus::Connected));
         self.announced = self.announced.wrapping_sub(usize::from(sort_key.is_announced.0));
+        self.mentioned = self.mentioned.wrapping_sub(usize::from(sort_key.is_only_mentioned));
         self.by_role[role as usize] = self.by_role[role as usize].wrapping_sub(1);
     }
 }
@@ -91,6 +96,8 @@ pub struct Peers {
     by_suffix: HashMap<IdSuffix, Vec<PeerId>>,
     order: BTreeSet<SortKey>,
     counts: PeerCounts,
+    /// The entries of the routing table. A table can be reported before its peers are.
+    in_table: HashSet<PeerId>,
 }
 
 impl Peers {
@@ -102,6 +109,7 @@ impl Peers {
             by_suffix: HashMap::default(),
             order: BTreeSet::new(),
             counts: PeerCounts::default(),
+            in_table: HashSet::new(),
         }
     }
 
@@ -139,6 +147,11 @@ impl Peers {
     /// Returns the number of peers with a valid mDNS announcement.
     pub fn announced_count(&self) -> usize {
         self.counts.announced
+    }
+
+    /// Returns the number of peers that are known only because a response contained them.
+    pub fn mentioned_count(&self) -> usize {
+        self.counts.mentioned
     }
 
     /// Returns the number of peers that serve this DHT.
@@ -218,9 +231,18 @@ impl Peers {
 
     /// Records when a peer announced itself by mDNS.
     pub(super) fn on_mdns_announced(&mut self, id: PeerId, at: Timestamp) {
-        if let Some(peer) = self.by_id.get_mut(&id) {
-            peer.last_seen = peer.last_seen.max(Some(at));
+        self.update(id, |peer| peer.last_seen = peer.last_seen.max(Some(at)));
+    }
+
+    /// Records which peers are in the routing table.
+    pub(super) fn on_routing_table(&mut self, buckets: &[Bucket]) {
+        let in_table: HashSet<PeerId> =
+            buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer).collect();
+        let previous = mem::take(&mut self.in_table);
+        for id in previous.symmetric_difference(&in_table) {
+            self.update(*id, |peer| peer.is_in_table = in_table.contains(id));
         }
+        self.in_table = in_table;
     }
 
     /// Forgets a peer's mDNS announcement, and removes the peer if it is not known in any other way.
@@ -357,7 +379,9 @@ impl Peers {
 
     /// Records that a peer has sent a Kademlia message.
     pub(super) fn on_message(&mut self, id: PeerId, now: Timestamp) -> bool {
-        let Some(peer) = self.by_id.get_mut(&id) else { return self.on_contact(id, Via::Kad, now) };
+        let Some(peer) = self.by_id.get_mut(&id).filter(|peer| !peer.is_only_mentioned()) else {
+            return self.on_contact(id, Via::Kad, now);
+        };
         // Neither change affects the display order, so the peer need not be reindexed.
         peer.last_seen = Some(now);
         peer.set_source_if_unknown(Via::Kad);
@@ -394,6 +418,7 @@ impl Peers {
             }
             Entry::Vacant(entry) => {
                 let peer = entry.insert(Peer::new(id, &self.local_position, now));
+                peer.is_in_table = self.in_table.contains(&id);
                 if let Some(suffix) = id_suffix(&peer.base58_id) {
                     self.by_suffix.entry(suffix).or_default().push(id);
                 }

@@ -22,12 +22,17 @@ use std::{
 
 use super::{HashMap, push_bounded};
 use crate::{
-    dht::{Failure, Key, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, Timestamp},
+    dht::{
+        Failure, Key, MAX_REPORTED_VALUE, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, StoredProvider, StoredRecord,
+        Timestamp,
+    },
     format::pluralize,
 };
 
 /// The limit on listed records. Further records are only counted. By default, a store holds up to 1,024 values.
 pub const MAX_RECORDS: usize = 100_000;
+/// In a larger store, only values of up to [`MAX_SHOWN`] bytes are retained. This limits larger values to 32 MiB.
+const MAX_RECORDS_WITH_LARGE_VALUES: usize = 2_048;
 /// The length of the histories of removed and of refused records.
 const MAX_HISTORY_LEN: usize = 32;
 /// The number of arrivals to retain per record.
@@ -85,6 +90,21 @@ pub struct RecordEntry {
     pub arrival_count: u32,
     /// The latest arrivals, oldest first. There is always at least one.
     pub arrivals: Vec<RecordArrival>,
+    /// Whether this node published the current value, even if a peer has sent the same value since.
+    pub was_published_here: bool,
+    /// Set if a peer has replaced the value that this node published, until this node publishes another.
+    pub replacement: Option<Box<Replacement>>,
+}
+
+/// The loss of a value that this node published.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Replacement {
+    /// The peer that sent a different value.
+    pub sender: PeerId,
+    /// When that happened, if it was observed.
+    pub at: Option<Timestamp>,
+    /// The value that this node had published, if it is short enough to display.
+    pub own_value: Option<Arc<[u8]>>,
 }
 
 /// One occasion on which a record was written to the store.
@@ -150,6 +170,8 @@ impl RecordEntry {
             expires_at: None,
             arrival_count: 0,
             arrivals: Vec::new(),
+            was_published_here: false,
+            replacement: None,
         }
     }
 
@@ -331,15 +353,37 @@ impl Records {
         push_bounded(&mut self.removed, RemovedRecord { id, record, removed_at: now, reason }, MAX_HISTORY_LEN);
     }
 
-    pub(super) fn on_value_stored(&mut self, report: &StoredRecord, now: Timestamp) {
+    /// Adds or updates a value. Returns its sender if it replaces a different value that this node published.
+    pub(super) fn on_value_stored(
+        &mut self,
+        report: &StoredRecord,
+        local_peer: &PeerId,
+        now: Timestamp,
+    ) -> Option<PeerId> {
         let is_followed = self.is_followed;
-        let Some(record) = self.get_or_insert(RecordIdentity::new(report.key.clone(), None)) else { return };
+        let max_size = if self.len() < MAX_RECORDS_WITH_LARGE_VALUES { MAX_REPORTED_VALUE } else { MAX_SHOWN };
+        let record = self.get_or_insert(RecordIdentity::new(report.key.clone(), None))?;
+
+        let known_values = record.value.as_deref().zip(report.value.as_deref());
+        let is_different = record.size != report.size || known_values.is_some_and(|(old, new)| old != new);
+        let replaced_by = report.from.filter(|_| record.was_published_here && is_different);
+        if let Some(sender) = replaced_by {
+            let at = (report.how != Some(RecordOrigin::Held)).then_some(now);
+            let own_value = record.value.take().filter(|value| value.len() <= MAX_SHOWN);
+            record.replacement = Some(Box::new(Replacement { sender, at, own_value }));
+            record.was_published_here = false;
+        } else if report.from.is_none() && report.publisher == Some(*local_peer) {
+            record.replacement = None;
+            record.was_published_here = true;
+        }
+
         record.size = report.size;
-        record.value = report.value.as_deref().filter(|value| value.len() <= MAX_SHOWN).map(Arc::from);
+        record.value = report.value.as_deref().filter(|value| value.len() <= max_size).map(Arc::from);
         record.publisher = report.publisher;
 
         let is_extended = record.update_expiry(report.expires_in, now);
         record.add_arrival(report.how, report.from, is_extended && is_followed, now);
+        replaced_by
     }
 
     pub(super) fn on_provider_added(&mut self, report: &StoredProvider, now: Timestamp) {

@@ -1,16 +1,21 @@
-//! Statistics about requests: totals in both directions, the latest inbound requests, and outbound response times.
+//! Statistics about requests: totals in both directions, the latest requests, and outbound response times.
 
 mod histogram;
+mod sent;
 
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, VecDeque},
     time::Duration,
 };
 
 use super::{HashMap, push_bounded, rank_by_count, time_series::TimeSeries};
-use crate::dht::{Direction, Key, MAX_LAST, PeerId, Phase, QueryId, Reply, Request, Requests, Rpc, RpcKind, Timestamp};
+use crate::dht::{
+    Direction, Failure, Key, MAX_LAST, PeerId, Phase, QueryId, Reply, Request, Requests, Rpc, RpcKind, Timestamp,
+};
 
 pub use histogram::Histogram;
+pub use sent::{SentRequest, SentRequests, SentStatus};
 
 /// The number of inbound requests to list. Older ones are only counted.
 const MAX_LISTED: usize = 1_000;
@@ -18,6 +23,9 @@ const MAX_LISTED: usize = 1_000;
 const MAX_SAMPLES: usize = 1_000;
 /// The limit on tracked pending requests. It exceeds what all running queries can have in flight.
 const MAX_PENDING: usize = 20_000;
+
+/// The number of seconds for which request rates are retained.
+pub const RATE_HISTORY_SECS: usize = 120;
 
 /// One value for each [`RpcKind`].
 type PerKind<T> = [T; RpcKind::ALL.len()];
@@ -90,6 +98,23 @@ pub struct ActivitySample {
     pub record_count: Option<u32>,
 }
 
+/// The number of requests during one second.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RateSample {
+    pub received: u32,
+    pub sent: u32,
+    /// The outbound requests that failed, including those whose dial failed.
+    pub failed: u32,
+}
+
+/// The failed outbound requests that share a failure code.
+#[derive(Clone, Debug)]
+pub struct FailureCause {
+    /// The first such failure.
+    pub example: Failure,
+    pub count: u64,
+}
+
 /// Counters, timings and a bounded history of the node's requests.
 #[derive(Clone, Debug, Default)]
 pub struct RequestLog {
@@ -106,8 +131,12 @@ pub struct RequestLog {
     identify_samples: VecDeque<Duration>,
     /// The number of requests that were never sent because the dial failed.
     dial_failures: PerKind<u64>,
-    /// The number of failed outbound requests per failure code.
-    failures: BTreeMap<&'static str, u64>,
+    /// The failed outbound requests by failure code.
+    failures: BTreeMap<&'static str, FailureCause>,
+    failed_totals: PerKind<u64>,
+    /// The latest outbound requests.
+    pub outbound: SentRequests,
+    pub rates: TimeSeries<RateSample, 1, RATE_HISTORY_SECS>,
     /// The activity during the last few minutes.
     pub activity: TimeSeries<ActivitySample>,
 }
@@ -127,6 +156,7 @@ impl RequestLog {
     fn on_inbound_request(&mut self, rpc: &Rpc, now: Timestamp) {
         increment(&mut self.received_totals[rpc.kind as usize]);
         self.activity.current_mut(now).received[rpc.kind as usize] += 1;
+        self.rates.current_mut(now).received += 1;
 
         let request = ReceivedRequest {
             number: self.received_count(),
@@ -142,11 +172,13 @@ impl RequestLog {
     fn on_outbound_event(&mut self, rpc: &Rpc, now: Timestamp) {
         let key = PendingKey { query: rpc.query, peer: rpc.peer, kind: rpc.kind };
         let kind_index = rpc.kind as usize;
+        self.outbound.record(rpc, now);
         match &rpc.phase {
             Phase::Dialing => self.track_pending(key, PendingRequest::Dialing { dialed_at: now }),
             Phase::Asked { .. } => {
                 increment(&mut self.sent_totals[kind_index]);
                 self.activity.current_mut(now).sent[kind_index] += 1;
+                self.rates.current_mut(now).sent += 1;
                 let dialed_at = self.pending.remove(&key).and_then(PendingRequest::dialed_at);
                 // `ADD_PROVIDER` is the only request that has no response.
                 if rpc.kind != RpcKind::AddProvider {
@@ -165,7 +197,10 @@ impl RequestLog {
                 if let Some(PendingRequest::Dialing { .. }) = self.pending.remove(&key) {
                     increment(&mut self.dial_failures[kind_index]);
                 }
-                increment(self.failures.entry(failure.code()).or_default());
+                let new_cause = || FailureCause { example: failure.clone(), count: 0 };
+                increment(&mut self.failures.entry(failure.code()).or_insert_with(new_cause).count);
+                increment(&mut self.failed_totals[kind_index]);
+                self.rates.current_mut(now).failed += 1;
                 self.activity.current_mut(now).failed += 1;
             }
             Phase::NotSent => {
@@ -206,6 +241,9 @@ impl RequestLog {
             let at = now.before(request.at);
             if let Some(activity) = self.activity.sample_at_mut(at) {
                 activity.received[request.kind as usize] += 1;
+            }
+            if let Some(rate) = self.rates.sample_at_mut(at) {
+                rate.received += 1;
             }
             let request = ReceivedRequest {
                 number,
@@ -257,12 +295,24 @@ impl RequestLog {
 
     /// Returns the number of outbound requests that failed.
     pub fn failed_count(&self) -> u64 {
-        saturating_sum(self.failures.values())
+        saturating_sum(&self.failed_totals)
+    }
+
+    /// Returns the number of outbound requests of one kind that failed.
+    pub fn failed_total(&self, kind: RpcKind) -> u64 {
+        self.failed_totals[kind as usize]
+    }
+
+    /// Returns the causes of failed requests, most frequent first.
+    pub fn failure_causes(&self) -> Vec<&FailureCause> {
+        let mut causes: Vec<&FailureCause> = self.failures.values().collect();
+        causes.sort_by_key(|cause| Reverse(cause.count));
+        causes
     }
 
     /// Returns each failure code that has occurred, with its number of failed requests.
     pub fn failures(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        self.failures.iter().map(|(code, count)| (*code, *count))
+        self.failures.iter().map(|(code, cause)| (*code, cause.count))
     }
 
     /// Returns the distribution of all response times for one kind of request.

@@ -1,4 +1,4 @@
-//! A time series that covers the last few minutes in five-second intervals.
+//! A time series that covers the last few minutes in intervals of a few seconds.
 
 use std::{collections::VecDeque, ops::Range, time::Duration};
 
@@ -10,9 +10,9 @@ pub const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 /// The number of samples to retain, which covers at least five minutes.
 const MAX_SAMPLES: usize = 60;
 
-/// A sparse time series with at most one sample per interval.
+/// A sparse time series with at most one sample per interval of `SECONDS`, and at most `LEN` samples.
 #[derive(Clone, Debug, Default)]
-pub struct TimeSeries<T> {
+pub struct TimeSeries<T, const SECONDS: u64 = { SAMPLE_INTERVAL.as_secs() }, const LEN: usize = MAX_SAMPLES> {
     /// The samples, oldest first.
     samples: VecDeque<Sample<T>>,
 }
@@ -24,12 +24,12 @@ struct Sample<T> {
     value: T,
 }
 
-impl<T: Default> TimeSeries<T> {
+impl<T: Default, const SECONDS: u64, const LEN: usize> TimeSeries<T, SECONDS, LEN> {
     /// Returns the sample for the current interval, inserting it if necessary.
     pub(super) fn current_mut(&mut self, now: Timestamp) -> &mut T {
-        let interval = interval_at(now);
+        let interval = Self::interval_at(now);
         if self.samples.back().is_none_or(|newest| newest.interval < interval) {
-            push_bounded(&mut self.samples, Sample { interval, value: T::default() }, MAX_SAMPLES);
+            push_bounded(&mut self.samples, Sample { interval, value: T::default() }, LEN);
         }
         let newest = self.samples.len() - 1;
         &mut self.samples[newest].value
@@ -39,10 +39,10 @@ impl<T: Default> TimeSeries<T> {
     ///
     /// A missing sample is inserted, unless the series is full.
     pub(super) fn sample_at_mut(&mut self, time: Timestamp) -> Option<&mut T> {
-        let interval = interval_at(time);
+        let interval = Self::interval_at(time);
         let index = self.samples.partition_point(|sample| sample.interval < interval);
         if self.samples.get(index).is_none_or(|sample| sample.interval != interval) {
-            if self.samples.len() == MAX_SAMPLES {
+            if self.samples.len() == LEN {
                 return None;
             }
             self.samples.insert(index, Sample { interval, value: T::default() });
@@ -56,7 +56,7 @@ impl<T: Default> TimeSeries<T> {
 
     /// Returns the values of the last `len` intervals, ending with the current one. Empty intervals yield `None`.
     pub fn recent(&self, now: Timestamp, len: usize) -> impl Iterator<Item = Option<&T>> {
-        let intervals = window(now, len);
+        let intervals = Self::window(now, len);
         let first_index = self.samples.partition_point(|sample| sample.interval < intervals.start);
         let mut samples = self.samples.range(first_index..).peekable();
         intervals.map(move |interval| samples.next_if(|sample| sample.interval == interval).map(|sample| &sample.value))
@@ -64,21 +64,20 @@ impl<T: Default> TimeSeries<T> {
 
     /// Returns the newest value that precedes the last `len` intervals.
     pub fn last_before(&self, now: Timestamp, len: usize) -> Option<&T> {
-        let start = window(now, len).start;
+        let start = Self::window(now, len).start;
         self.samples.iter().rfind(|sample| sample.interval < start).map(|sample| &sample.value)
     }
-}
 
-fn interval_at(time: Timestamp) -> u64 {
-    let elapsed = time.since(Timestamp::default());
-    u64::try_from(elapsed.as_micros() / SAMPLE_INTERVAL.as_micros()).unwrap_or(u64::MAX)
-}
+    fn interval_at(time: Timestamp) -> u64 {
+        time.since(Timestamp::default()).as_secs() / SECONDS
+    }
 
-/// Returns the last `len` intervals up to `now`, or fewer if the session is younger than that.
-fn window(now: Timestamp, len: usize) -> Range<u64> {
-    let end = interval_at(now) + 1;
-    let start = end.saturating_sub(u64::try_from(len).unwrap_or(u64::MAX));
-    start..end
+    /// Returns the last `len` intervals up to `now`, or fewer if the session is younger than that.
+    fn window(now: Timestamp, len: usize) -> Range<u64> {
+        let end = Self::interval_at(now) + 1;
+        let start = end.saturating_sub(u64::try_from(len).unwrap_or(u64::MAX));
+        start..end
+    }
 }
 
 #[cfg(test)]

@@ -175,13 +175,8 @@ impl Ui {
         self.navigation.nodes.target(self.selected_query(), &state.queries)
     }
 
-    /// Sorts the list of nodes or the timeline by the next column, or reverses its order.
-    pub(in crate::ui) fn change_sort(&mut self, change: SortChange, state: &State, demo: &DemoNetwork) {
-        if self.navigation.pane != Pane::Nodes || self.top_page().is_some() {
-            self.navigation.timeline_sort = self.navigation.timeline_sort.changed(change);
-            return;
-        }
-
+    /// Sorts the list of nodes by the next column, or reverses its order.
+    pub(in crate::ui) fn change_node_sort(&mut self, change: SortChange, state: &State, demo: &DemoNetwork) {
         if self.visible_crawl(state, demo).is_some() {
             self.navigation.nodes.crawl_sort = self.navigation.nodes.crawl_sort.changed(change);
         } else {

@@ -20,6 +20,8 @@ pub enum Row {
     Record(RecordId),
     /// The inbound request with this sequence number.
     Request(u64),
+    /// The outbound request with this sequence number.
+    SentRequest(u64),
     /// The notice with this sequence number.
     Notice(u64),
     /// The action on a demo node's page that switches to the node.
@@ -102,6 +104,15 @@ impl<'a, T: 'a> Rows<'a, T> {
             side.take(limit).filter(move |(_, item)| predicate(item))
         };
         Self::new(filter_side(self.above), current, filter_side(self.below))
+    }
+
+    /// Returns the rows of a list in the opposite order. `rows_around` returns them in their usual order.
+    pub(in crate::ui) fn reversed(anchor: RowAnchor, rows_around: impl Fn(RowAnchor) -> Self) -> Self {
+        let at_row =
+            matches!(anchor, RowAnchor::Row(_)).then(|| rows_around(anchor)).filter(|rows| rows.current.is_some());
+        let opposite_end = if anchor == RowAnchor::Bottom { RowAnchor::Top } else { RowAnchor::Bottom };
+        let Self { above, current, below } = at_row.unwrap_or_else(|| rows_around(opposite_end));
+        Self { above: below, current, below: above }
     }
 
     /// Discards the items, so that lists of different types can be handled alike.

@@ -27,7 +27,7 @@ pub(in crate::ui) enum SortChange {
 
 impl<C: SortColumn> Sort<C> {
     /// Returns the order that results from `change`.
-    pub(super) fn changed(self, change: SortChange) -> Self {
+    pub(in crate::ui) fn changed(self, change: SortChange) -> Self {
         match change {
             SortChange::NextColumn => Self { column: next_variant(self.column), is_reversed: false },
             SortChange::Reverse => Self { column: self.column, is_reversed: !self.is_reversed },
@@ -37,6 +37,13 @@ impl<C: SortColumn> Sort<C> {
     /// Returns whether the values in `column` ascend, or `None` if the list is sorted by another column.
     pub fn is_ascending(self, column: C) -> Option<bool> {
         (self.column == column).then(|| column.ascends_by_default() != self.is_reversed)
+    }
+
+    /// Reverses items that are in the column's default order, if this order is the opposite one.
+    pub(super) fn reverse_if_needed<T>(self, items: &mut [T]) {
+        if self.is_reversed {
+            items.reverse();
+        }
     }
 
     /// Converts a row's rank in the column's default order to its rank in this order.

@@ -4,7 +4,7 @@
 //! typed text.
 
 use crate::ui::{
-    Focus, Page, Pane, Row, Ui,
+    Focus, Page, Pane, Row, ScrollArea, Ui,
     action::{ClickTarget, Effect},
     lists::movement::Movement,
 };
@@ -24,7 +24,7 @@ impl Ui {
         match target {
             ClickTarget::Candidate(index) => self.prompt.select_candidate(index),
             // `keymap` has already translated a click on a hint into the key's action.
-            ClickTarget::Menu | ClickTarget::FooterHint(_) => {}
+            ClickTarget::Menu | ClickTarget::FooterHint(_) | ClickTarget::Detail | ClickTarget::Overlay => {}
             ClickTarget::SeekBar(time) => {
                 let offset = time.since(Timestamp::default());
                 return Some(Effect::Play(PlayerCommand::SeekTime(offset)));
@@ -71,13 +71,18 @@ impl Ui {
         match target {
             ClickTarget::Pane(pane) | ClickTarget::Row(pane, _, Some(_)) => self.navigation.focus_pane(pane),
             ClickTarget::Page | ClickTarget::PageRow(..) => self.navigation.focus = Focus::Pane,
+            ClickTarget::Lookup(..) if !self.navigation.pages.is_empty() => self.navigation.focus = Focus::Pane,
+            ClickTarget::Lookup(..) => return self.navigation.scroll.scroll_by(ScrollArea::Timeline, rows),
+            ClickTarget::Detail => return self.navigation.scroll.scroll_by(ScrollArea::Detail, rows),
+            // The Command pane is so low that a larger step would skip notices.
+            ClickTarget::Prompt | ClickTarget::Notices => {
+                return self.navigation.scroll.scroll_by(ScrollArea::Notices, -rows.signum());
+            }
             // A row without a line is part of a chart. Charts do not scroll, and neither do the other targets.
             ClickTarget::Row(_, _, None)
-            | ClickTarget::Lookup(..)
-            | ClickTarget::Prompt
+            | ClickTarget::Overlay
             | ClickTarget::Candidate(_)
             | ClickTarget::Menu
-            | ClickTarget::Notices
             | ClickTarget::View(_)
             | ClickTarget::FooterHint(_)
             | ClickTarget::SeekBar(_) => return,
@@ -93,6 +98,7 @@ impl Ui {
                 _ => None,
             };
         }
+        self.navigation.preselected = None;
         self.navigation.selected.insert(self.navigation.pane, row);
     }
 }

@@ -10,12 +10,12 @@ use crate::ui::{
         rows::record_key,
         timeline,
     },
-    page::{OpenPage, Page, Topic},
+    page::{Page, Topic},
 };
 use kadscope_engine::{
     command::SessionCommand,
-    dht::{PeerId, QueryId},
-    state::{DemoNetwork, State, demo::LifecycleState, notices::NoticeKind},
+    dht::{PeerId, QueryId, short_id},
+    state::{DemoNetwork, Notice, State, demo::LifecycleState, filter::matches_filter, notices::NoticeKind},
 };
 
 /// The maximum number of new peers, and of lost peers, that the census lists.
@@ -51,13 +51,13 @@ impl Ui {
         (is_running_demo_node(peer, demo) && *peer != state.session.peer).then_some(*peer)
     }
 
-    /// Opens and focuses a page. On a peer's page, the first action is selected.
+    /// Opens and focuses a page.
     pub(in crate::ui) fn open_page(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
-        let selected_row = match &page {
-            Page::Peer(peer) => self.peer_actions(peer, state, demo).first().copied(),
-            _ => None,
-        };
-        self.navigation.push_page(OpenPage { selected_row, ..OpenPage::from(page) });
+        let is_log = page == Page::Notices;
+        self.navigation.push_page(page.into());
+        if is_log && !self.is_presenting() {
+            self.move_page_selection(Movement::First, state, demo);
+        }
     }
 
     /// Opens a page, or closes the top page if it is of the same kind.
@@ -70,15 +70,19 @@ impl Ui {
         }
     }
 
-    /// Toggles the glossary for the focused element, or the help if it has no glossary. At the prompt, the glossary for
-    /// the main screen comes before the help.
-    pub(in crate::ui) fn toggle_glossary(&mut self, state: &State, demo: &DemoNetwork) {
+    /// Opens the overlay that explains the focused element, or its glossary if the overlay `was_open`. Pages without a
+    /// glossary get the help.
+    pub(in crate::ui) fn explain(&mut self, was_open: bool, state: &State, demo: &DemoNetwork) {
         let topic = match self.glossary_topic() {
             Some(Topic::Pane(Pane::Nodes)) if self.visible_crawl(state, demo).is_some() => Some(Topic::Crawl),
             None if self.navigation.pages.is_empty() => Some(Topic::Screen),
             topic => topic,
         };
-        self.toggle_page(topic.map_or(Page::Help { topic: None }, Page::Glossary), state, demo);
+        if topic.is_some() && !was_open && !matches!(self.top_page(), Some(Page::Glossary(_))) {
+            self.navigation.is_explaining = true;
+        } else {
+            self.toggle_page(topic.map_or(Page::Help { topic: None }, Page::Glossary), state, demo);
+        }
     }
 
     /// Returns the glossary topic for the focused element.
@@ -130,8 +134,12 @@ impl Ui {
         }
 
         let is_at_end = open.selected_row.is_some() && open.selected_row.as_ref() == rows.last();
+        // A record's rows come after its value, which must not be skipped. Enter selects the first of them.
+        let is_reading_value = matches!(open.page, Page::Record(_)) && open.selected_row.is_none();
         match movement {
-            Movement::By(delta) if rows.is_empty() || open.scroll > 0 || (delta > 0 && is_at_end) => {
+            Movement::By(delta)
+                if rows.is_empty() || is_reading_value || open.scroll > 0 || (delta > 0 && is_at_end) =>
+            {
                 open.scroll_by(delta);
             }
             Movement::By(_) => {
@@ -169,11 +177,32 @@ impl Ui {
     /// Returns whether pressing Enter would open anything.
     pub fn can_open(&self, state: &State, demo: &DemoNetwork) -> bool {
         match self.top_page() {
-            None => true,
+            None => self.has_row_to_open(state, demo),
             Some(Page::Peer(_)) => self.selected_page_row().is_some(),
             Some(Page::Notice(number)) => query_for_notice(*number, state).is_some(),
             Some(_) => !self.content_rows(state, demo).is_empty(),
         }
+    }
+
+    /// Returns whether the focused pane or the top page has rows that could be selected, filtered or sorted.
+    pub fn has_rows(&self, state: &State, demo: &DemoNetwork) -> bool {
+        match self.top_page() {
+            None => self.pane_len(state, demo) > 0,
+            Some(Page::Notices) => self.visible_notices(state, demo).next().is_some(),
+            Some(Page::RoutingChanges(filter)) => state.routing_changes.matching(self.now, *filter).next().is_some(),
+            Some(_) => !self.page_rows(state, demo).is_empty(),
+        }
+    }
+
+    /// Returns the notices that the Log lists, filtered and sorted.
+    pub fn log_rows<'a>(&self, state: &'a State, demo: &DemoNetwork) -> Vec<&'a Notice> {
+        let filter = self.active_filter();
+        let peer_name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| short_id(peer));
+        let is_match =
+            |notice: &&Notice| filter.is_empty() || matches_filter(filter, &notice.kind.text_with_names(&peer_name));
+        let mut notices: Vec<&Notice> = self.visible_notices(state, demo).filter(is_match).collect();
+        self.navigation.orders.sort_notices(&mut notices);
+        notices
     }
 
     /// Returns all selectable rows of the top page.
@@ -219,7 +248,9 @@ impl Ui {
                 listed.map(|peer| Row::Peer(*peer)).collect()
             }
             Some(Page::Mdns) => state.mdns.announcements.keys().map(|peer| Row::Peer(*peer)).collect(),
-            Some(Page::Notices) => self.visible_notices(state, demo).map(|notice| Row::Notice(notice.number)).collect(),
+            Some(Page::Notices) => {
+                self.log_rows(state, demo).into_iter().map(|notice| Row::Notice(notice.number)).collect()
+            }
             _ => Vec::new(),
         }
     }

@@ -1,18 +1,18 @@
-//! Moves, opens and copies the selection. A list is never iterated further than the selection moves.
+//! Moves and opens the selection, and sorts its list. A list is never iterated further than the selection moves.
 
 use crate::ui::{
-    Page, Row, Ui,
+    Page, Pane, Row, Ui,
     action::Effect,
     lists::{
         movement::{Movement, row_after_move},
-        rows::record_key,
+        requests::ListedRequest,
+        sort::SortChange,
     },
-    status_message::StatusMessage,
 };
 use kadscope_engine::{
-    command::{Command, DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector, format_key},
-    dht::{Key, PeerId, hex, short_id},
-    state::{DemoNetwork, Query, State},
+    command::{Command, DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector},
+    dht::PeerId,
+    state::{DemoNetwork, State},
 };
 
 impl Ui {
@@ -24,6 +24,7 @@ impl Ui {
         }
 
         self.navigation.clicked_line = None;
+        self.navigation.preselected = None;
         let selected = self.navigation.selected.get(&self.navigation.pane).copied();
         if let Some(row) = row_after_move(movement, selected, |anchor| self.pane_rows(anchor, state, demo)) {
             self.navigation.selected.insert(self.navigation.pane, row);
@@ -33,8 +34,79 @@ impl Ui {
     }
 
     /// Returns the pane's selected row if it is still in the list.
-    fn valid_pane_selection(&self, state: &State, demo: &DemoNetwork) -> Option<Row> {
+    pub(super) fn valid_pane_selection(&self, state: &State, demo: &DemoNetwork) -> Option<Row> {
         self.pane_rows(self.anchor_for(self.navigation.pane), state, demo).current.map(|(row, ())| row)
+    }
+
+    /// Selects a row of the focused list unless one is selected, so that Enter opens it. In the Queries pane, this is the
+    /// query that is already drawn.
+    pub(in crate::ui) fn ensure_selection(&mut self, state: &State, demo: &DemoNetwork) {
+        if self.navigation.focus.is_at_prompt() {
+            return;
+        }
+        if let Some(page) = self.top_page() {
+            if *page == Page::Notices && self.valid_page_selection(state, demo).is_none() {
+                self.move_page_selection(Movement::First, state, demo);
+            }
+            return;
+        }
+        if self.pane_len(state, demo) == 0 || self.valid_pane_selection(state, demo).is_some() {
+            return;
+        }
+
+        let pane = self.navigation.pane;
+        let drawn_query =
+            self.followed_query(state).filter(|_| pane == Pane::Queries).map(|query| Row::Query(query.id));
+        let mut rows = self.pane_rows(drawn_query.into(), state, demo);
+        let first_row = rows.current.take().or_else(|| rows.below.next());
+        drop(rows);
+        let Some((row, ())) = first_row else { return };
+        self.navigation.selected.insert(pane, row);
+        self.navigation.preselected = matches!(pane, Pane::Queries | Pane::Requests).then_some(pane);
+    }
+
+    /// Drops the selection that a pane got along with the focus, once the focus has moved on.
+    pub(in crate::ui) fn release_preselection(&mut self) {
+        let navigation = &mut self.navigation;
+        let has_left = |pane: &mut Pane| navigation.pane != *pane || navigation.focus.is_at_prompt();
+        if let Some(pane) = navigation.preselected.take_if(has_left) {
+            navigation.selected.remove(&pane);
+        }
+    }
+
+    /// Keeps the newest request selected until the user selects another, so that the list does not fall behind.
+    pub(in crate::ui) fn follow_newest_request(&mut self, state: &State) {
+        let navigation = &mut self.navigation;
+        let is_following = navigation.preselected == Some(Pane::Requests)
+            && navigation.pages.is_empty()
+            && navigation.filter.is_empty()
+            && !navigation.is_frozen;
+        if is_following && let Some(newest) = ListedRequest::newest(&state.requests, navigation.requests_view) {
+            navigation.selected.insert(Pane::Requests, newest.row());
+        }
+    }
+
+    /// Returns whether the pane has a row for Enter to open. This is cheap enough to call for every frame.
+    pub(super) fn has_row_to_open(&self, state: &State, demo: &DemoNetwork) -> bool {
+        match self.navigation.pane {
+            _ if self.navigation.filter.is_empty() => self.pane_len(state, demo) > 0,
+            Pane::Nodes => self.selected_row(Pane::Nodes).is_some(),
+            _ => self.valid_pane_selection(state, demo).is_some(),
+        }
+    }
+
+    /// Sorts the list that has the focus by its next column, or reverses its order.
+    pub(in crate::ui) fn change_sort(&mut self, change: SortChange, state: &State, demo: &DemoNetwork) {
+        let navigation = &mut self.navigation;
+        let orders = &mut navigation.orders;
+        match (navigation.pages.last().map(|open| &open.page), navigation.pane) {
+            (Some(Page::Notices), _) => orders.notices = orders.notices.changed(change),
+            (Some(Page::RoutingChanges(_)), _) => orders.changes = orders.changes.changed(change),
+            (None, Pane::Peers) => orders.peers = orders.peers.changed(change),
+            (None, Pane::Records) => orders.records = orders.records.changed(change),
+            (None, Pane::Nodes) => self.change_node_sort(change, state, demo),
+            _ => navigation.timeline_sort = navigation.timeline_sort.changed(change),
+        }
     }
 
     /// Opens the selected row of the top page or the pane.
@@ -66,6 +138,7 @@ impl Ui {
             Row::Query(query) => Page::Query(query),
             Row::Record(record) => Page::Record(record),
             Row::Request(number) => Page::Peer(state.requests.get(number)?.peer),
+            Row::SentRequest(number) => Page::Peer(state.requests.outbound.get(number)?.peer),
             Row::Notice(number) => Page::Notice(number),
             Row::SwitchTo(peer) => return self.switch_to_node(&peer, demo),
             Row::Ping(peer) => {
@@ -85,35 +158,6 @@ impl Ui {
         None
     }
 
-    /// Copies the selection, or the subject of the top page, to the clipboard.
-    pub(in crate::ui) fn copy_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let item = match (self.top_page(), self.valid_page_selection(state, demo)) {
-            (Some(&(Page::Peer(peer) | Page::Records(peer))), _) | (_, Some(Row::Peer(peer))) => {
-                Some(ClipboardItem::from_peer(peer))
-            }
-            (Some(Page::Query(id)), _) => state.queries.get(*id).map(ClipboardItem::from_query_result),
-            (Some(Page::Record(id)), _) => record_key(*id, state).map(ClipboardItem::from_record_key),
-            (Some(Page::Copies { key, .. }), _) => Some(ClipboardItem::from_record_key(key)),
-            (Some(Page::Mdns | Page::RoutingTable(_) | Page::Census), _) => None,
-            (Some(_), _) => return self.show_error("nothing to copy here"),
-            (None, _) => self.valid_pane_selection(state, demo).and_then(|row| ClipboardItem::from_row(row, state)),
-        };
-
-        let Some(item) = item else {
-            let is_bucket = self.navigation.pages.is_empty()
-                && matches!(self.navigation.selected.get(&self.navigation.pane), Some(Row::Bucket(_)));
-            let reason = if is_bucket {
-                "a bucket is selected; open it and select a peer first"
-            } else {
-                "nothing selected: press ↓ to select a row"
-            };
-            return self.show_error(reason);
-        };
-
-        self.status.message = Some(StatusMessage::success(format!("copied the {}", item.description)));
-        Some(Effect::Copy(item.text))
-    }
-
     /// Switches to a demo node and closes all pages.
     fn switch_to_node(&mut self, peer: &PeerId, demo: &DemoNetwork) -> Option<Effect> {
         let node_index = demo.index_of(peer)?;
@@ -129,46 +173,4 @@ impl Ui {
 
 fn direct_query_effect(peer: PeerId, query: DirectQuery) -> Effect {
     Effect::from_command(Command::Node(NodeCommand::Ask { target: DialTarget::Peer(peer), query }))
-}
-
-/// Text to put on the clipboard.
-struct ClipboardItem {
-    /// Completes the status message "copied the …".
-    description: String,
-    text: String,
-}
-
-impl ClipboardItem {
-    fn from_row(row: Row, state: &State) -> Option<Self> {
-        match row {
-            Row::Peer(peer) => Some(Self::from_peer(peer)),
-            Row::Query(id) => state.queries.get(id).map(Self::from_query_target),
-            Row::Record(id) => record_key(id, state).map(Self::from_record_key),
-            Row::Request(number) => state.requests.get(number).map(|request| Self::from_peer(request.peer)),
-            Row::Bucket(_) | Row::Notice(_) | Row::SwitchTo(_) | Row::Ping(_) | Row::ReadTable(_) => None,
-        }
-    }
-
-    fn from_peer(peer: PeerId) -> Self {
-        Self { description: format!("ID of peer {}", short_id(&peer)), text: peer.to_base58() }
-    }
-
-    fn from_record_key(key: &Key) -> Self {
-        Self { description: "record's key".to_owned(), text: format_key(key) }
-    }
-
-    /// Copies the peer or key that a query looks for.
-    fn from_query_target(query: &Query) -> Self {
-        match query.target_peer {
-            Some(peer) => Self::from_peer(peer),
-            None => Self { description: format!("key of query {}", query.id), text: query.key.to_string() },
-        }
-    }
-
-    /// Copies the value that a query found, or its target if it found none.
-    fn from_query_result(query: &Query) -> Self {
-        let Some((value, _)) = query.best_value() else { return Self::from_query_target(query) };
-        let text = std::str::from_utf8(value).map_or_else(|_| hex(value), str::to_owned);
-        Self { description: format!("value found by query {}", query.id), text }
-    }
 }

@@ -2,7 +2,11 @@
 
 use std::borrow::Cow;
 
-use kadscope_engine::{command::CommandSpec, state::notices::NoticeKind};
+use kadscope_engine::{
+    command::CommandSpec,
+    dht::short_id,
+    state::{DemoNetwork, notices::NoticeKind},
+};
 
 /// The commands that open a pane or page, each with the key that does the same.
 const PAGE_KEYS: [(&str, &str); 7] = [
@@ -47,8 +51,11 @@ pub(crate) fn expand_page_references(definition: &str) -> String {
 }
 
 /// Returns the text of a notice, followed by the key of the page that tells more.
-pub(crate) fn describe_notice(notice: &NoticeKind) -> String {
+pub(crate) fn describe_notice(notice: &NoticeKind, demo: &DemoNetwork) -> String {
     match notice {
+        NoticeKind::ValueReplaced { .. } => {
+            format!("{} (see F7)", notice.text_with_names(&|peer| demo.name(peer).unwrap_or_else(|| short_id(peer))))
+        }
         NoticeKind::GuestJoined(_) => format!("{} (see F6)", notice.text()),
         NoticeKind::QueryFinished { has_shortened_value: true, .. } => {
             format!("{}. For the whole value, press F4 and Enter, or use `get --output FILE KEY`", notice.text())

@@ -64,7 +64,6 @@ fn first_click_selects_and_second_opens() {
     let notice =
         ui.visible_notices(&state, &DemoNetwork::default()).next().expect("the get should have left a notice").number;
     let row = ClickTarget::PageRow(Row::Notice(notice), Some(0));
-    click(&mut ui, &state, row);
     assert_eq!(ui.top_page().cloned(), Some(Page::Notices));
     assert_eq!(ui.selected_page_row(), Some(Row::Notice(notice)));
     click(&mut ui, &state, row);
@@ -72,14 +71,16 @@ fn first_click_selects_and_second_opens() {
 }
 
 #[test]
-fn third_click_on_node_switches_to_it() {
+fn switching_to_node_takes_two_clicks_on_its_page() {
     let mut ui = focused_on(Pane::Nodes);
     let state = sample_state();
     let row = ClickTarget::Row(Pane::Nodes, Row::Peer(peer(3)), Some(1));
     assert_eq!(click(&mut ui, &state, row), None);
     assert_eq!(click(&mut ui, &state, row), None);
     assert_eq!(ui.top_page().cloned(), Some(Page::Peer(peer(3))));
-    match click(&mut ui, &state, ClickTarget::PageRow(Row::SwitchTo(peer(3)), Some(0))) {
+    let action = ClickTarget::PageRow(Row::SwitchTo(peer(3)), Some(0));
+    assert_eq!(click(&mut ui, &state, action), None);
+    match click(&mut ui, &state, action) {
         Some(Effect::Run { line, .. }) => assert_eq!(line, "be n3"),
         other => panic!("{other:?}"),
     }
@@ -101,7 +102,7 @@ fn wheel_moves_selection_or_scrolls() {
     wheel(&mut ui, ClickTarget::Pane(Pane::Peers), -3);
     assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peers[0])));
     wheel(&mut ui, ClickTarget::Prompt, 3);
-    assert_eq!(ui.focus(), Focus::Pane, "there is nothing to scroll");
+    assert_eq!(ui.focus(), Focus::Pane, "scrolling the notices does not move the focus");
     assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peers[0])));
     update(&mut ui, Action::Help, &state, &demo);
     wheel(&mut ui, ClickTarget::Page, 3);
@@ -118,7 +119,7 @@ fn click_on_hidden_row_does_nothing() {
     }
     assert_eq!(ui.top_page().cloned(), Some(Page::Peer(peer(3))));
     click(&mut ui, &state, ClickTarget::PageRow(Row::Peer(peer(1)), Some(0)));
-    assert_eq!(ui.selected_page_row(), Some(Row::SwitchTo(peer(3))), "this page has no such row");
+    assert_eq!(ui.selected_page_row(), None, "this page has no such row");
 }
 
 #[test]

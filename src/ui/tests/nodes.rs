@@ -31,7 +31,6 @@ fn demo_network_opens_and_closes_from_every_pane() {
         (Action::ShowView(5), (Focus::Pane, network)),
         (Action::Filter, (Focus::Filter, network)),
         (Action::Submit, (Focus::Pane, network)),
-        (Action::Back, (Focus::Pane, Pane::Queries)),
         (Action::Back, (Focus::Prompt, Pane::Queries)),
         (Action::ShowView(5), (Focus::Pane, network)),
         (Action::ShowView(1), (Focus::Pane, Pane::Peers)),
@@ -43,25 +42,22 @@ fn demo_network_opens_and_closes_from_every_pane() {
 }
 
 #[test]
-fn second_enter_on_node_switches_to_it() {
+fn first_action_of_node_switches_to_it() {
     let mut ui = ui_after([Action::ToggleFreeze]);
     let demo = demo_network(5);
     perform_in_demo(&mut ui, &demo, [Action::ShowView(5)]);
     while NodeList::new(&ui, &sample_state(), &demo).sort != Sort::default() {
         perform_in_demo(&mut ui, &demo, [Action::SortByNextColumn]);
     }
-    assert_eq!(perform_in_demo(&mut ui, &demo, [Action::Open]), None);
-    assert_eq!(
-        ui.selected_row(Pane::Nodes),
-        Some(Row::Peer(peer(0))),
-        "without a selection, the first row is selected"
-    );
+    assert!(ui.selected_row(Pane::Nodes).is_some(), "focusing the list selects a row");
+    perform_in_demo(&mut ui, &demo, [Action::SelectFirst]);
 
-    // Returns the page that Enter opens after the actions, and the command that a second Enter runs there.
+    // Returns the page that Enter opens after the actions, and the command that its first action runs.
     let open = |ui: &mut Ui, actions: &[Action]| {
         assert_eq!(perform_in_demo(ui, &demo, actions.iter().cloned().chain([Action::Open])), None);
         let page = ui.top_page().cloned();
-        let effect = perform_in_demo(ui, &demo, [Action::Open]);
+        assert_eq!(perform_in_demo(ui, &demo, [Action::Open]), None, "no action is preselected");
+        let effect = perform_in_demo(ui, &demo, [Action::Move(1), Action::Open]);
         if ui.top_page().is_some() {
             perform_in_demo(ui, &demo, [Action::Back]);
         }
@@ -97,8 +93,8 @@ fn second_enter_on_node_switches_to_it() {
     assert_eq!(perform_in_demo(&mut ui, &demo, [Action::Copy]), Some(Effect::Copy(peer(4).to_base58())));
     let filter = [Action::Filter, Action::Paste("alive".to_owned()), Action::Submit];
     assert_eq!(perform_in_demo(&mut ui, &demo, filter), None);
-    assert_eq!(perform_in_demo(&mut ui, &demo, [Action::Copy]), None, "the stopped node is not listed");
-    assert_eq!(open(&mut ui, &[down.clone(), down.clone()]), page_of(1, Some("be n1")));
+    assert_eq!(ui.selected_row(Pane::Nodes), Some(Row::Peer(peer(0))), "the stopped node is not listed");
+    assert_eq!(open(&mut ui, std::slice::from_ref(&down)), page_of(1, Some("be n1")));
     perform_in_demo(&mut ui, &demo, [Action::Back, Action::Filter, Action::Paste("zzz".to_owned()), down]);
     assert_eq!(ui.selected_row(Pane::Nodes), None, "no row matches the filter");
 }

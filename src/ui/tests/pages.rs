@@ -108,7 +108,7 @@ fn enter_on_lookup_row_opens_its_peer() {
 fn notice_opens_in_full_then_its_query() {
     let mut ui = Ui::default();
     let state = sample_state();
-    perform(&mut ui, &state, [Action::ShowView(4), Action::Move(1), Action::Open]);
+    perform(&mut ui, &state, [Action::ShowView(4), Action::Open]);
     let newest =
         ui.visible_notices(&state, &DemoNetwork::default()).next().expect("the get should have left a notice").number;
     assert_eq!(ui.top_page().cloned(), Some(Page::Notice(newest)));
@@ -188,7 +188,7 @@ fn vanished_row_is_replaced_by_first_row() {
     let mut other_state = state.clone();
     let warning = Warning::Recorded("only in the other state".to_owned());
     other_state.apply(&Event::Notice { warning }, Duration::from_secs(2).into());
-    perform(&mut ui, &other_state, [Action::ShowView(4), Action::Move(1)]);
+    perform(&mut ui, &other_state, [Action::ShowView(4)]);
     let vanished = ui.selected_page_row();
     assert!(matches!(vanished, Some(Row::Notice(_))));
     perform(&mut ui, &state, [Action::Open]);

@@ -3,11 +3,14 @@
 use ratatui::{layout::Rect, text::Span};
 
 use crate::{
-    keymap,
+    keymap::{self, Hint},
     ui::ClickTarget,
     view::{
         Scene,
-        widgets::canvas::{Canvas, padded},
+        widgets::{
+            canvas::{Canvas, padded},
+            text,
+        },
     },
 };
 
@@ -17,7 +20,15 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
     let area = padded(area);
     let mut x = area.x;
-    for hint in keymap::footer_hints(scene.ui, scene.state, scene.demo) {
+    let mut hints = keymap::footer_hints(scene.ui, scene.state, scene.demo);
+    let hint_width = |hint: &Hint| text::width(hint.key) + 1 + <&str>::from(hint.label).len() + 2;
+    while hints.iter().map(hint_width).sum::<usize>() > usize::from(area.width) + 2
+        && let Some(index) = hints.iter().rposition(|hint| !hint.is_essential())
+    {
+        hints.remove(index);
+    }
+
+    for hint in hints {
         let label: &str = hint.label.into();
         let spans =
             [Span::styled(hint.key, scene.theme.strong_accent), Span::styled(format!(" {label}"), scene.theme.quiet)];

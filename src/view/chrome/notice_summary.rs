@@ -6,18 +6,21 @@ use crate::ui::prompt::key_names::describe_notice;
 use kadscope_engine::{
     format::format_omitted,
     state::{
-        address_sort_key,
+        DemoNetwork, address_sort_key,
         notices::{Notice, NoticeKind, Tone},
     },
 };
 
 /// Returns the text and tone of each line, given the notices newest first.
-pub(crate) fn summarize_notices<'a>(notices: impl Iterator<Item = &'a Notice>) -> impl Iterator<Item = (String, Tone)> {
+pub(crate) fn summarize_notices<'a>(
+    notices: impl Iterator<Item = &'a Notice>,
+    demo: &DemoNetwork,
+) -> impl Iterator<Item = (String, Tone)> {
     let mut notices = notices.map(|notice| &notice.kind).peekable();
     iter::from_fn(move || {
         let notice = notices.next()?;
         let NoticeKind::Listening(address) = notice else {
-            return Some((describe_notice(notice), notice.tone()));
+            return Some((describe_notice(notice, demo), notice.tone()));
         };
 
         let mut best_address = address;

@@ -10,12 +10,15 @@ use ratatui::{
 };
 
 use super::notice_summary::summarize_notices;
-use crate::view::{
-    Scene,
-    widgets::{
-        canvas::{Canvas, to_u16},
-        notice::{marked_lines, notice_lines},
-        text,
+use crate::{
+    ui::ScrollArea,
+    view::{
+        Scene,
+        widgets::{
+            canvas::{Canvas, to_u16},
+            notice::{marked_lines, notice_lines},
+            text,
+        },
     },
 };
 use kadscope_engine::state::notices::{NoticeKind, Tone};
@@ -28,7 +31,13 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
 
     let mut lines = feedback(scene, width, height);
-    for (message, tone) in messages(scene) {
+    let mut skipped = scene.ui.scroll_offset(ScrollArea::Notices);
+    if skipped > 0 {
+        let limit = messages(scene).count().saturating_sub(1);
+        canvas.drawn.scroll_limits[ScrollArea::Notices] = limit;
+        skipped = skipped.min(limit);
+    }
+    for (message, tone) in messages(scene).skip(skipped) {
         let room = height - lines.len();
         if room == 0 {
             break;
@@ -54,6 +63,7 @@ fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (String, Tone)> + 'a 
         notices.filter(
             move |notice| !matches!(&notice.kind, NoticeKind::Listening(address) if is_memory_address(address)),
         ),
+        scene.demo,
     )
 }
 

@@ -86,7 +86,7 @@ impl Page {
 
         let mut html = String::new();
         for notice in notices.into_iter().rev().filter(|notice| is_shown(notice, state)) {
-            html += &result_paragraph(notice.kind.tone(), &describe_notice(&notice.kind));
+            html += &result_paragraph(notice.kind.tone(), &describe_notice(&notice.kind, scene.demo));
         }
         if let Some(error) = &ui.prompt().error {
             html += &result_paragraph(Tone::Problem, &error.to_string());

@@ -2,13 +2,16 @@
 
 use crate::view::{
     Scene,
-    panes::routing_changes::describe_change,
+    panes::routing_changes::{describe_change, format_change},
     widgets::{line, page_writer::PageWriter, text},
 };
 use kadscope_engine::{
     command::ChangeFilter,
     dht::{ChangeCause, RoutingChange},
-    state::peers::changes::{NO_CHANGES_MESSAGE, NO_MATCHING_CHANGES_MESSAGE},
+    state::{
+        filter::matches_filter,
+        peers::changes::{NO_CHANGES_MESSAGE, NO_MATCHING_CHANGES_MESSAGE},
+    },
 };
 
 const MAX_LISTED_CHANGES: usize = 500;
@@ -27,6 +30,15 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
             NO_CHANGES_MESSAGE
         }));
         return;
+    }
+
+    let pattern = scene.ui.active_filter();
+    let is_match =
+        |change: &RoutingChange| pattern.is_empty() || matches_filter(pattern, &format_change(scene, change));
+    let mut changes: Vec<_> = changes.filter(|(_, change)| is_match(change)).collect();
+    scene.ui.orders().sort_changes(&mut changes, scene.demo);
+    if changes.is_empty() && !pattern.is_empty() {
+        return page.paragraph(&format!("No change matches “{pattern}”. Press Esc to clear the filter."));
     }
 
     for (at, change) in changes {

@@ -7,7 +7,7 @@ use crate::{
     view::{
         Scene,
         panes::records,
-        widgets::{canvas::to_u16, columns::Columns, names, page_writer::PageWriter, text},
+        widgets::{canvas::to_u16, columns::Columns, names, page_writer::PageWriter, pulse, text},
     },
 };
 use kadscope_engine::{
@@ -53,7 +53,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyK
         page.optional_field("since then", scene.state.known_copies(key).describe_expired(scene.now));
     }
     page.optional_field("new round", format_running_round(scene, key, kind));
-    write_history(page, rounds);
+    write_history(page, scene, rounds);
     if kind == CopyKind::Provider {
         write_providers(page, scene, last);
     }
@@ -103,7 +103,7 @@ fn format_running_round(scene: &Scene, key: &Key, copy_kind: CopyKind) -> Option
 }
 
 /// Writes the number of rounds, and a chart of how many of the closest peers had the key in each.
-fn write_history(page: &mut PageWriter, rounds: &CopyRounds) {
+fn write_history(page: &mut PageWriter, scene: &Scene, rounds: &CopyRounds) {
     let Some(first) = rounds.summaries.front() else { return };
     let Some(last) = rounds.summaries.back() else { return };
     if rounds.summaries.len() < 2 {
@@ -117,10 +117,13 @@ fn write_history(page: &mut PageWriter, rounds: &CopyRounds) {
         text::format_session_time(last.at)
     );
     let first_drawn = rounds.summaries.len().saturating_sub(MAX_DRAWN_ROUNDS);
-    let chart = text::sparkline(rounds.summaries.iter().skip(first_drawn).map(|round| Some(round.holder_count as u64)));
+    let counts: Vec<_> =
+        rounds.summaries.iter().skip(first_drawn).map(|round| Some(round.holder_count as u64)).collect();
+    let mut chart = pulse::sparkline(scene.theme, &counts, scene.theme.mark);
     let trend =
         format!("{} → {}/{}", rounds.summaries[first_drawn].holder_count, last.holder_count, last.responder_count);
-    page.field("rounds", &format!("{chart} {trend} · {period}"));
+    chart.push_span(format!(" {trend} peers · {period}"));
+    page.field_line("rounds", chart);
 }
 
 /// Returns the columns of the closest peers, each with its rank.

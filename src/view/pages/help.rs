@@ -63,7 +63,7 @@ const KEY_GROUPS: [(Scope, &str); 7] = [
 
 const MOUSE_ACTIONS: &[(&str, &str)] = &[
     ("click", "select a row or a node; click it again to open it"),
-    ("wheel", "move the selection, or scroll"),
+    ("wheel", "scroll whatever is under the pointer"),
     ("Shift-drag", "select text in the terminal (on macOS: Option-drag)"),
     ("mouse off", "let the terminal handle the mouse"),
 ];
@@ -123,17 +123,17 @@ fn write_everything(page: &mut PageWriter, scene: &Scene) {
         write_whole_glossary(page, scene);
     }
 
-    for (title, names) in COMMAND_GROUPS {
-        let specs = names.iter().filter_map(|name| COMMANDS.iter().find(|spec| spec.name == *name));
-        let available = specs.filter(|spec| is_available(spec, scene));
-        write_section(page, scene, title, available.map(|spec| (spec.usage(), describe_command(spec))));
-    }
     for (scope, title) in KEY_GROUPS {
         let bindings = BINDINGS.iter().filter(|binding| binding.scope == scope);
         write_section(page, scene, title, bindings.map(|binding| (binding.keys, binding.description)));
     }
     write_section(page, scene, "Mouse", MOUSE_ACTIONS.iter().copied());
 
+    for (title, names) in COMMAND_GROUPS {
+        let specs = names.iter().filter_map(|name| COMMANDS.iter().find(|spec| spec.name == *name));
+        let available = specs.filter(|spec| is_available(spec, scene));
+        write_section(page, scene, title, available.map(|spec| (spec.usage(), describe_command(spec))));
+    }
     if !is_searching {
         write_whole_glossary(page, scene);
     }

@@ -1,7 +1,7 @@
 //! The log page: the facts about this node that the header has no room for, and all notices.
 
 use crate::{
-    ui::{Row, prompt::key_names::describe_notice},
+    ui::{Row, lists::orders::NoticeColumn, prompt::key_names::describe_notice},
     view::{
         Scene,
         widgets::{line, notice, page_writer::PageWriter, text},
@@ -14,26 +14,37 @@ use kadscope_engine::{
 };
 
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
-    write_node_facts(page, scene);
-    page.heading("Notices, newest first");
+    if scene.ui.active_filter().is_empty() {
+        write_node_facts(page, scene);
+    }
+    let sort = scene.ui.orders().notices;
+    page.heading(match (sort.column, sort.is_reversed) {
+        (NoticeColumn::Time, false) => "Notices, newest first",
+        (NoticeColumn::Time, true) => "Notices, oldest first",
+        (NoticeColumn::Tone, false) => "Notices, problems first",
+        (NoticeColumn::Tone, true) => "Notices, problems last",
+    });
 
     let state = scene.state;
     let time_width = if state.wall_clock_at(scene.now).is_some() { 17 } else { 7 };
     let text_width = page.width.saturating_sub(time_width + 2);
-    for notice in scene.ui.visible_notices(state, scene.demo) {
+    let notices = scene.ui.log_rows(state, scene.demo);
+    for notice in &notices {
         let wall_clock = state.wall_clock_at(notice.at).map(time_of_day::format_time).unwrap_or_default();
         let time = format!("{wall_clock}{:>1$}  ", text::format_session_time(notice.at), time_width - wall_clock.len());
         let lines = notice::notice_lines(
             scene.theme,
-            &describe_notice(&notice.kind),
+            &describe_notice(&notice.kind, scene.demo),
             notice.kind.tone(),
             text_width,
             usize::MAX,
         );
         page.row(Row::Notice(notice.number), line::hanging_indent(&time, time_width + 2, scene.theme.quiet, lines));
     }
-    if scene.ui.visible_notices(state, scene.demo).next().is_none() {
-        page.paragraph("No notices yet.");
+    match scene.ui.active_filter() {
+        _ if !notices.is_empty() => {}
+        "" => page.paragraph("No notices yet."),
+        filter => page.paragraph(&format!("No notice matches “{filter}”. Press Esc to clear the filter.")),
     }
 }
 
@@ -79,7 +90,7 @@ pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
     page.blank_line();
     page.lines.extend(notice::notice_lines(
         scene.theme,
-        &describe_notice(&notice.kind),
+        &describe_notice(&notice.kind, scene.demo),
         notice.kind.tone(),
         page.width,
         usize::MAX,

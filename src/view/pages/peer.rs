@@ -1,4 +1,4 @@
-//! The page of a peer: what can be done with it, its distance from this node, and everything that is known about it.
+//! The page of a peer: whether it is in the routing table, what can be done with it, and everything else that is known.
 
 use ratatui::text::{Line, Span};
 
@@ -8,18 +8,24 @@ use crate::{
     ui::Row,
     view::{
         Scene,
-        panes::{peers, requests},
+        panes::{
+            details::{
+                membership,
+                peer::{PING_CHART_WIDTH, write_traffic},
+            },
+            peers, requests,
+        },
         widgets::{
             names,
             page_writer::PageWriter,
             peer_status::StatusLabel,
-            text,
+            pulse, text,
             xor::{self, Operand},
         },
     },
 };
 use kadscope_engine::{
-    dht::{Direction, PeerId, Position, hex, kad_index, short_id},
+    dht::{Direction, PeerId, Position, hex, kad_index},
     format::pluralize,
     state::{Peer, PeerStatus, State, peers::source_label},
 };
@@ -30,6 +36,10 @@ const MAX_NAMED: usize = 20;
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     let state = scene.state;
     let is_this_node = id == state.session.peer;
+    if !is_this_node {
+        page.answer(&membership::answer(scene, &id));
+        page.blank_line();
+    }
     write_actions(page, scene, id);
     if !is_this_node {
         write_distance(page, scene, id);
@@ -82,7 +92,10 @@ fn write_actions(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     if id == state.session.peer {
         page.paragraph("This is the selected node: your commands run on it.");
     } else if !actions.is_empty() && !ui.is_replay() && !ui.is_web_page() {
-        page.line(Line::styled(format!("  To query it for a key, type `ask {} KEY`.", short_id(&id)), theme.quiet));
+        page.line(Line::styled(
+            format!("  To query it for a key, type `ask {} KEY`.", names::short(scene, &id)),
+            theme.quiet,
+        ));
     }
 }
 
@@ -165,8 +178,8 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     if peer.rtt.is_some() || !peers::is_agent_hidden(scene, peer) {
         page.field("ping", peer.rtt.map(text::format_short_duration).as_deref().unwrap_or("not measured"));
     }
-    if !peer.rtt_history.is_empty() {
-        page.field("last two minutes", &text::duration_sparkline(peer.rtt_history.recent(now, 24)));
+    if let Some(chart) = pulse::ping_chart(scene, peer, PING_CHART_WIDTH) {
+        page.field_line("last two minutes", chart);
     }
 
     let sources = peer.sources.iter().map(|via| source_label(*via)).collect::<Vec<_>>().join(", ");
@@ -229,11 +242,11 @@ fn write_direct_queries(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
 }
 
 fn write_received(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
-    page.heading("Records and requests from this peer");
+    page.heading("Records and recent traffic");
     let count = scene.state.records.iter().filter(|(_, record)| record.sender().as_ref() == Some(peer)).count();
     page.field(
         "Records",
         &format!("{count} in this node's store, last received from this peer{}", scene.key_hint(" (F7)")),
     );
-    requests::write_peer_requests(page, scene, peer);
+    write_traffic(page, scene, peer);
 }

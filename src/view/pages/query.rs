@@ -1,5 +1,7 @@
-//! The page of a query: its diagram, the timeline of all its peers, and below that everything else that is known.
+//! The page of a query: its result, time, failures and holders, then its diagram and the timeline of all its peers, and
+//! below that everything else that is known.
 
+mod answer;
 pub(crate) mod details;
 
 use ratatui::{
@@ -40,8 +42,8 @@ const MIN_TIMELINE_HEIGHT: u16 = 6;
 const MIN_EXPANDED_TIMELINE_HEIGHT: u16 = 10;
 /// A diagram with fewer lines is of no use.
 const MIN_DIAGRAM_HEIGHT: u16 = 4;
-/// From this height on, the result stands above the diagram.
-const MIN_HEIGHT_FOR_SENTENCES: u16 = 22;
+/// From this height on, the answer starts with a sentence, and a blank line follows it.
+const MIN_SPACIOUS_HEIGHT: u16 = 22;
 
 pub(crate) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
     let theme = scene.theme;
@@ -76,12 +78,15 @@ pub(crate) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene
         return frame::draw_legend(canvas, frame, scene, &legend, Overflow::default());
     }
 
-    let mut rest = inside;
-    if inside.height >= MIN_HEIGHT_FOR_SENTENCES {
-        let (top, below) = split_top(inside, 2);
-        canvas.write_lines(padded(top), sentence_lines(scene, query, lookup, padded(top).width, 2));
-        rest = below;
-    }
+    let is_spacious = inside.height >= MIN_SPACIOUS_HEIGHT;
+    let width = padded(inside).width;
+    let mut answer = if is_spacious { sentence_lines(scene, query, lookup, width, 2) } else { Vec::new() };
+    answer.extend(answer::lines(scene, query, lookup, width));
+    answer.extend(is_spacious.then(Line::default));
+    // In a very low window, the requests need the room.
+    answer.truncate(inside.height.saturating_sub(MIN_TIMELINE_HEIGHT).into());
+    let (top, mut rest) = split_top(inside, to_u16(answer.len()));
+    canvas.write_lines(padded(top), answer);
 
     // A clicked row must stay under the mouse, so only a row selected with the keys takes lines from the diagram.
     let is_expanded =

@@ -7,14 +7,10 @@ use crate::{
     view::{
         Scene,
         panes::records::{
-            EXPIRED_LABEL, Neighbors, expired_copies, format_expiry, format_remaining, format_removal, format_value,
-            item_name, record_style,
+            EXPIRED_LABEL, Neighbors, copies, detail, expired_copies, format_expiry, format_remaining, format_removal,
+            format_value, item_name, record_style,
         },
-        widgets::{
-            names,
-            page_writer::{LABEL_WIDTH, PageWriter},
-            query_status, text,
-        },
+        widgets::{names, page_writer::PageWriter, query_status, text},
     },
 };
 use kadscope_engine::{
@@ -33,11 +29,13 @@ const MAX_LISTED_RECORDS: usize = 200;
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene, id: RecordId) {
     let Scene { state, now, .. } = *scene;
     let record = match (state.records.get(id), state.records.get_removed(id)) {
-        (Some(record), _) => record,
+        (Some(record), _) => {
+            page.answer(&detail::answer(scene, record));
+            record
+        }
         (None, Some(past)) => {
             let ago = text::format_ago(past.removed_at, now);
             page.paragraph(&format_removal(&item_name(scene, &past.record.identity), past.reason, None, &ago));
-            page.blank_line();
             &past.record
         }
         (None, None) => {
@@ -46,13 +44,18 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, id: RecordId) {
         }
     };
 
+    detail::write_value(page, scene, record);
+    page.heading("Details");
     write_details(page, scene, record);
     if state.records.get(id).is_some() {
         write_schedule(page, scene, record);
     }
-    write_value(page, scene, record);
+    if scene.quiz().is_none() {
+        copies::write(page, scene, record);
+    }
     write_history(page, scene, record);
     write_queries(page, scene, record);
+    write_other_formats(page, record);
 }
 
 fn write_history(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
@@ -98,7 +101,6 @@ fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     if let Some(provider) = record.identity.provider() {
         page.field("provider", &names::full(scene, &provider));
     } else {
-        page.field("size", &record.size.to_string());
         let publisher = record.publisher.map(|publisher| names::full(scene, &publisher));
         let no_publisher = "none (not set, or removed by the sender's implementation)";
         page.field("publisher", publisher.as_deref().unwrap_or(no_publisher));
@@ -127,10 +129,8 @@ fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
 /// Writes what will happen to a record in the store.
 fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let Scene { state, now, .. } = *scene;
-    let rank = Neighbors::new(state).rank(&record.identity.key);
-    let k = state.session.k;
-    let rank = if rank <= k { format!("#{rank} of {k}") } else { format!("beyond k (#{rank} among known peers)") };
-    page.field("rank", &rank);
+    let rank = Neighbors::new(state).format_rank(&record.identity.key);
+    page.field("rank", &format!("{rank} by distance to the key, among this node and its routing table"));
 
     let expiry = match record.expires_at {
         None => "never".to_owned(),
@@ -151,32 +151,21 @@ fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     page.field("resend", &resend);
 }
 
-/// Writes the value in hex, and also as text or JSON if it is that.
-fn write_value(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
-    if record.identity.provider().is_some() {
-        return;
-    }
-    let Some(value) = record.value.as_deref() else {
-        page.paragraph("Values over 1,024 bytes are not shown here. Use `get` to fetch the value.");
-        return;
-    };
-
-    page.blank_line();
-    if let Some(signed) = SignedValue::decode(&record.identity.key, value) {
-        page.field("decoded", &signed.describe(scene.state.wall_clock_at(scene.now)));
-    }
+/// Writes the value as indented JSON if it is that, and in hex unless it has already been shown that way.
+fn write_other_formats(page: &mut PageWriter, record: &RecordEntry) {
+    let Some(value) = record.value.as_deref() else { return };
     let json: Option<serde_json::Value> = serde_json::from_slice(value).ok();
-    match (value_as_text(value), json.filter(|json| json.is_object() || json.is_array())) {
-        (_, Some(json)) => {
-            let max_width = page.width.saturating_sub(LABEL_WIDTH);
-            // The lines are truncated rather than wrapped, to keep their indentation.
-            let line = |line: &str| Line::raw(text::escape_truncated(line, max_width));
-            page.field_lines("as JSON", format!("{json:#}").lines().map(line).collect());
+    if let Some(json) = json.filter(|json| json.is_object() || json.is_array()) {
+        page.heading("Value as JSON");
+        // The lines are truncated rather than wrapped, to keep their indentation.
+        for line in format!("{json:#}").lines() {
+            page.line(Line::raw(text::escape_truncated(line, page.width)));
         }
-        (Some(text), None) => page.field("as text", &text),
-        (None, None) => {}
     }
-    page.field("in hex", &hex(value));
+    if value_as_text(value).is_some() || SignedValue::decode(&record.identity.key, value).is_some() {
+        page.heading("Value in hex");
+        page.paragraph(&hex(value));
+    }
 }
 
 /// Writes the store of the node in `scene`, one line per record.

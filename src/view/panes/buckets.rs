@@ -33,7 +33,7 @@ use crate::{
 use kadscope_engine::{
     dht::{Bucket, Change, PeerId, kad_index},
     format::pluralize,
-    state::{PeerStatus, Query},
+    state::Query,
 };
 
 /// How long a slot is highlighted after a peer was inserted into it or removed from it.
@@ -304,17 +304,11 @@ fn slots(scene: &Scene, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<
     }
 
     let highlight = theme.active.patch(theme.strong);
-    let mut entries: Vec<_> = bucket.iter().flat_map(|bucket| &bucket.entries).collect();
-    entries.sort_by_key(|entry| !entry.connected);
-    let mut glyphs: Vec<Span> = entries
-        .into_iter()
+    let mut glyphs: Vec<Span> = bucket
+        .iter()
+        .flat_map(|bucket| &bucket.entries)
         .map(|entry| {
-            let has_failed = state.peers.get(&entry.peer).is_some_and(|peer| peer.status == PeerStatus::Unreachable);
-            let status = match (entry.connected, has_failed) {
-                (true, _) => PeerStatus::Connected,
-                (false, true) => PeerStatus::Unreachable,
-                (false, false) => PeerStatus::Known,
-            };
+            let status = peer_status::entry_status(scene, entry);
             let label = peer_status::StatusLabel::new(scene, status);
             Span::styled(label.glyph, if inserted.contains(&entry.peer) { highlight } else { label.style })
         })

@@ -7,18 +7,18 @@ use ratatui::{layout::Rect, style::Style, text::Line, widgets::LineGauge};
 
 use super::queries::incoming;
 use crate::{
-    ui::{Pane, Row},
+    ui::{Pane, Row, Sort, lists::orders::PeerColumn},
     view::{
         Scene,
         widgets::{
             bits,
             canvas::{Canvas, padded, split_top, to_u16},
-            columns::Columns,
+            columns::{Columns, title},
             frame::{self, Legend, Searched},
             line::{Part, part},
             names::demo_name_width,
             peer_status::{self, StatusLabel, dialable_address},
-            text,
+            pulse, text,
         },
     },
 };
@@ -90,11 +90,18 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
-/// Explains the unusual glyphs among the visible peers. The legend of the routing table has the usual ones.
+/// Counts the peers that were only mentioned, and explains the unusual glyphs among the visible peers. The legend of
+/// the routing table has the usual ones.
 fn legend<'a>(scene: &Scene, peers: impl Iterator<Item = &'a Peer>) -> Legend {
     let mut legend = Legend::default();
+    let mentioned = scene.state.peers.mentioned_count();
+    if mentioned > 0 {
+        let wordings = [format!("{mentioned} only mentioned"), format!("{mentioned} mentioned")];
+        legend.push_either("·", scene.theme.quiet, [&wordings[0], &wordings[1]]);
+    }
+
     let mut explained = Vec::new();
-    for peer in peers {
+    for peer in peers.filter(|peer| !peer.is_only_mentioned()) {
         let label = StatusLabel::for_peer(scene, peer, peer.status);
         let is_unusual = label.glyph != StatusLabel::new(scene, peer.status).glyph;
         if is_unusual && !explained.contains(&label.glyph) {
@@ -105,6 +112,12 @@ fn legend<'a>(scene: &Scene, peers: impl Iterator<Item = &'a Peer>) -> Legend {
     legend
 }
 
+/// Returns how many peers the list has in its current order.
+fn listed_count(scene: &Scene) -> usize {
+    let limit = if scene.ui.orders().peers.column == PeerColumn::Status { usize::MAX } else { MAX_FILTERED_PEERS };
+    scene.state.peers.len().min(limit)
+}
+
 fn title(scene: &Scene) -> Vec<Part> {
     let Scene { state, theme, .. } = *scene;
     let peers = &state.peers;
@@ -113,18 +126,21 @@ fn title(scene: &Scene) -> Vec<Part> {
         return title;
     }
 
+    // On a LAN, the count of the table goes first, because the pane below repeats it.
     let announced = peers.announced_count();
-    if announced < peers.len() {
-        title.push(part(1, format!("{} known", peers.len()), theme.quiet));
-    }
+    let in_table = format!("{} in table", state.buckets.entry_count());
+    title.push(part(if announced > 0 { 4 } else { 2 }, in_table, theme.quiet));
     if announced > 0 {
-        title.push(part(if announced < peers.len() { 3 } else { 1 }, format!("{announced} by mDNS"), theme.quiet));
+        title.push(part(2, format!("{announced} by mDNS"), theme.quiet));
     }
     if state.firewall_diagnosis().is_some() {
         title.push(part(0, "firewall?", theme.bad));
     }
     if peers.connected_count() > 0 {
-        title.push(part(2, format!("{} connected", peers.connected_count()), theme.good));
+        title.push(part(3, format!("{} connected", peers.connected_count()), theme.good));
+    }
+    if listed_count(scene) < peers.len() {
+        title.push(part(1, format!("first {MAX_FILTERED_PEERS} sorted"), theme.active));
     }
     title
 }
@@ -194,13 +210,20 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let quiet = |text: String| Line::styled(text, theme.quiet);
     let age = |then: Timestamp| quiet(text::format_age(then, now).unwrap_or_else(|| "now".to_owned()));
     let announcement = |row: &PeerRow| state.mdns.announcements.get(&row.id);
+    let sort = if pane == Pane::Peers { ui.orders().peers } else { Sort::default() };
+    let status_title = match (is_detailed, sort.is_ascending(PeerColumn::Status)) {
+        (true, Some(false)) => "status▼",
+        (true, _) => "status",
+        (false, Some(false)) => "▼",
+        (false, _) => "",
+    };
 
     Columns::<PeerRow>::new()
-        .text(if is_detailed { "status" } else { "" }, [status_width; 2], 0, |row, _| {
+        .text(status_title, [status_width; 2], 0, |row, _| {
             let label = row.status_label(scene);
             if is_detailed { label.to_line() } else { Line::styled(label.glyph, label.style) }
         })
-        .text("peer", [name_width, name_width + 1], 0, |row, _| {
+        .text(title!(sort, PeerColumn::Name, "peer"), [name_width, name_width + 1], 0, |row, _| {
             let is_active = active_peers.contains(&row.id) || has_request_in_flight(scene, &row.id);
             let style = if is_active { theme.active.patch(theme.strong) } else { Style::new() };
             Line::styled(crate::view::widgets::names::short(scene, &row.id), style)
@@ -216,10 +239,18 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         .text("address", width_if(has_addresses, if is_detailed { [24, 44] } else { [13, 40] }), 1, |row, _| {
             row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { short_address(scene, peer) })
         })
-        .number("bucket", [6, if is_demo && !is_detailed { usize::MAX } else { 6 }], 4, |row, _| bucket(scene, row))
-        .number("ping", [6, 7], 2, |row, _| {
-            row.peer.and_then(|peer| peer.rtt).map(|rtt| quiet(text::format_short_duration(rtt)))
-        })
+        .number(
+            title!(sort, PeerColumn::Bucket, "bucket"),
+            [7, if is_demo && !is_detailed { usize::MAX } else { 7 }],
+            if sort.column == PeerColumn::Bucket { 0 } else { 4 },
+            |row, _| bucket(scene, row),
+        )
+        .number(
+            title!(sort, PeerColumn::Ping, "ping"),
+            [6, 7],
+            if sort.column == PeerColumn::Ping { 0 } else { 2 },
+            |row, _| row.peer.and_then(|peer| peer.rtt).map(|rtt| quiet(text::format_short_duration(rtt))),
+        )
         .number("seen", width_if(is_detailed, [6, 6]), 5, |row, _| row.peer.and_then(|peer| peer.last_seen).map(age))
         .number("mDNS", width_if(has_announcements, [6, 6]), 9, |row, _| {
             announcement(row).map(|received| age(received.received_at))
@@ -227,9 +258,16 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         .number("TTL", width_if(has_announcements, [6, 6]), 10, |row, _| {
             announcement(row).map(|received| peer_status::format_time_left(scene, received))
         })
-        .text("last minute", width_if(is_detailed, [PING_CHART_WIDTH; 2]), 11, |row, width| {
-            row.peer.map(|peer| text::duration_sparkline(peer.rtt_history.recent(now, width)))
-        })
+        .text(
+            " ping, last minute",
+            width_if(is_detailed, [PING_CHART_WIDTH + " max 999 ms ".len(); 2]),
+            11,
+            |row, _| {
+                let mut chart = pulse::ping_chart(scene, row.peer?, PING_CHART_WIDTH)?;
+                chart.spans.insert(0, " ".into());
+                Some(chart)
+            },
+        )
         // Demo nodes all report the same agent.
         .text(
             "agent",
@@ -257,6 +295,9 @@ fn has_request_in_flight(scene: &Scene, peer: &PeerId) -> bool {
 /// Returns the number of the bucket that holds a peer, or a dash if the peer is not in the routing table.
 fn bucket(scene: &Scene, row: &PeerRow) -> Line<'static> {
     let entries = scene.state.buckets.get(row.cpl).map_or(&[][..], |bucket| &bucket.entries);
+    if scene.state.buckets.pending(row.cpl).is_some_and(|pending| pending.peer == row.id) {
+        return Line::styled("pending", scene.theme.active);
+    }
     let is_in_table = entries.iter().any(|entry| entry.peer == row.id);
     Line::styled(if is_in_table { format!("#{}", row.cpl) } else { "–".to_owned() }, scene.theme.quiet)
 }

@@ -17,6 +17,7 @@ use crate::{
         diagrams::lookup,
         widgets::{
             canvas::{Canvas, padded, split_left, split_top, to_u16},
+            detail::Detail,
             frame::{self, Legend, Searched},
             line::{self, Part, part},
             list::{self, Overflow},
@@ -28,6 +29,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Cause, Kind},
+    format::format_omitted,
     state::Query,
 };
 
@@ -35,10 +37,32 @@ use kadscope_engine::{
 const MIN_HEIGHT_FOR_CHARTS: u16 = 48;
 /// A key in a row is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 24;
-pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+/// Draws the pane. A `detail` about the selection in another pane takes the place of the lookup.
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Option<Detail>) {
     let inside = frame::draw(canvas, area, scene, Pane::Queries, title(scene));
-    let (legend, overflow) = draw_contents(canvas, inside, scene);
+    let (legend, overflow) = match detail {
+        Some(detail) => {
+            let rest = draw_list_above_detail(canvas, inside, scene);
+            detail.draw(canvas, rest, scene)
+        }
+        None => draw_contents(canvas, inside, scene),
+    };
     frame::draw_legend(canvas, area, scene, &legend, overflow);
+}
+
+/// Draws the first rows of the list, which are the running queries. Returns the area below them.
+fn draw_list_above_detail(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
+    let queries = &scene.state.queries;
+    let note = |text: String| vec![Line::styled(format!(" {text}"), scene.theme.quiet)];
+    if queries.is_empty() {
+        return canvas.write_above(area, note("No queries yet.".to_owned()));
+    }
+
+    let rest = draw_list(canvas, area, scene, None);
+    match queries.running_count().saturating_sub((area.height - rest.height).into()) {
+        0 => rest,
+        hidden => canvas.write_above(rest, note(format!("  {} in flight", format_omitted(hidden)))),
+    }
 }
 
 fn title(scene: &Scene) -> Vec<Part> {

@@ -1,6 +1,13 @@
-//! The node's store: one row per record, the latest first. Below it are the records removed or refused lately.
+//! The node's store: one row per record, the latest first. Below it are the records removed or refused lately,
+//! and the explanation of the selected record.
 
-use std::{cmp::Reverse, time::Duration};
+pub(crate) mod copies;
+pub(crate) mod detail;
+mod facts;
+
+pub(crate) use facts::{Neighbors, format_remaining, format_value};
+
+use std::cmp::Reverse;
 
 use ratatui::{
     layout::{Constraint, Layout, Rect},
@@ -9,27 +16,24 @@ use ratatui::{
 };
 
 use crate::{
-    ui::{MAX_FILTERED_RECORDS, Pane, Row},
+    ui::{MAX_FILTERED_RECORDS, Pane, Row, Sort, lists::orders::RecordColumn},
     view::{
         Scene,
         widgets::{
-            canvas::{Canvas, to_u16},
-            columns::{Columns, KeyText},
+            canvas::{Canvas, padded, split_top, to_u16},
+            columns::{Columns, KeyText, title},
             frame::{self, Legend, Searched},
-            line::{Part, part},
+            line::{self, Part, part},
             names, text,
         },
     },
 };
 use kadscope_engine::{
-    dht::{Key, PeerId, Position, RemovalReason, SignedValue, Timestamp, hex, name},
-    format::{count_to_f64, format_countdown, value_as_text},
-    state::{
-        State,
-        records::{
-            NextResend, RecordCounts, RecordEntry, RecordIdentity, copy_expiry::KnownCopies, format_record_counts,
-            format_record_name, format_record_origin,
-        },
+    dht::{PeerId, RemovalReason, Timestamp, name},
+    format::count_to_f64,
+    state::records::{
+        NextResend, RecordCounts, RecordEntry, RecordIdentity, copy_expiry::KnownCopies, format_record_counts,
+        format_record_name, format_record_origin,
     },
 };
 
@@ -40,8 +44,12 @@ const NOT_SENT: &str = "not sent";
 
 /// Removed and refused records are only shown if the inside of the pane is at least this high.
 const MIN_HEIGHT_FOR_HISTORY: u16 = 9;
-/// Removed and refused records take at most a quarter of the pane.
-const HISTORY_HEIGHT_DIVISOR: u16 = 4;
+/// Removed and refused records take at most an eighth of the pane.
+const HISTORY_HEIGHT_DIVISOR: u16 = 8;
+/// The selected record is only explained if the inside of the pane is at least this high.
+const MIN_HEIGHT_FOR_DETAIL: u16 = 12;
+/// The height of the list above that explanation, including the column titles.
+const MIN_LIST_HEIGHT: u16 = 4;
 /// The width of the expiry column if it only shows times.
 const TIME_WIDTH: usize = 8;
 /// The width of the expiry column if a record has expired.
@@ -50,17 +58,14 @@ const MIN_WIDTH_FOR_EXPIRED_LABEL: u16 = 110;
 /// The width of the expiry column if copies of a local value have expired at other peers.
 const EXPIRED_COPIES_WIDTH: usize = 34;
 const MIN_WIDTH_FOR_EXPIRED_COPIES: u16 = 70;
-/// Remaining times above this threshold are rounded up to a multiple of [`COARSE_STEP_SECS`].
-const COARSE_STEP_THRESHOLD: Duration = Duration::from_secs(60);
-const COARSE_STEP_SECS: u64 = 5;
 const BAR_FILLED: &str = "━";
 const BAR_EMPTY: &str = "·";
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, theme, .. } = *scene;
     let inside = frame::draw(canvas, area, scene, Pane::Records, title(scene));
-    let list_area = draw_history(canvas, inside, scene);
     if state.records.is_empty() {
+        let list_area = draw_history(canvas, inside, scene);
         let message = if state.program.is_store_unreadable {
             "The program uses a custom store, which is not read by default. Enable `Tap::read_store` if the store \
              implements `records` and `provided`."
@@ -76,24 +81,55 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return;
     }
 
-    let rows = ui.record_rows(ui.anchor_for(Pane::Records), state, scene.demo);
-    let window = frame::visible_rows(scene, Pane::Records, list_area, rows);
+    let mut rows = ui.record_rows(ui.anchor_for(Pane::Records), state, scene.demo);
+    let first_row = if rows.current.is_none() { rows.below.next() } else { None };
+    let explained = rows.current.or(first_row).map(|(_, record)| record).filter(|_| has_detail(scene, inside));
+    rows.below = Box::new(first_row.into_iter().chain(rows.below));
+
+    let history = history_lines(scene, inside);
+    let list_height = match explained {
+        Some(_) => to_u16(1 + state.records.len())
+            .max(inside.height / 4)
+            .min(inside.height * 2 / 5 - to_u16(history.len()))
+            .max(MIN_LIST_HEIGHT),
+        None => inside.height - to_u16(history.len()),
+    };
+    let (list_area, rest) = split_top(inside, list_height);
+    let detail_area = canvas.write_above(rest, history);
+
+    let mut window = frame::visible_rows(scene, Pane::Records, list_area, rows);
     if window.rows.is_empty() {
-        frame::draw_no_match(
-            canvas,
-            list_area,
-            scene,
-            "record",
-            Searched::new(state.records.len(), MAX_FILTERED_RECORDS),
-        );
-        return;
+        let searched = Searched::new(state.records.len(), MAX_FILTERED_RECORDS);
+        return frame::draw_no_match(canvas, list_area, scene, "record", searched);
     }
-    draw_rows(canvas, list_area, scene, window.rows);
-    let legend = Legend::default()
-        .with(BAR_FILLED, theme.good, "TTL left")
-        .with(BAR_EMPTY, theme.quiet, "elapsed")
-        .with("~", theme.quiet, "estimated");
-    frame::draw_legend(canvas, area, scene, &legend, window.overflow);
+    if frame::filter(scene, Pane::Records).is_none() {
+        window.overflow.hidden = Some(state.records.len() - window.rows.len());
+    }
+    draw_rows(canvas, list_area, scene, window.rows, explained.is_some());
+
+    let (legend, overflow) = match explained {
+        Some(record) => {
+            let drawn = detail::detail(scene, record, padded(inside).width).draw(canvas, detail_area, scene);
+            frame::draw_overflow_on_divider(canvas, detail_area, scene, window.overflow);
+            drawn
+        }
+        None => (Legend::default(), window.overflow),
+    };
+    let legend = legend.with(BAR_FILLED, theme.good, "TTL left").with(BAR_EMPTY, theme.quiet, "elapsed").with(
+        "~",
+        theme.quiet,
+        "estimated",
+    );
+    frame::draw_legend(canvas, area, scene, &legend, overflow);
+}
+
+/// Returns whether the pane explains a record. An audience sees the explanation only of one that is selected.
+fn has_detail(scene: &Scene, inside: Rect) -> bool {
+    let ui = scene.ui;
+    let is_for_audience = ui.is_presenting() || ui.active_script().is_some();
+    inside.height >= MIN_HEIGHT_FOR_DETAIL
+        && scene.quiz().is_none()
+        && (!is_for_audience || frame::has_focus(scene, Pane::Records) && ui.selected_row(Pane::Records).is_some())
 }
 
 /// Draws the store of the node in `scene` within the frame of a page. Also sets how far the page can be scrolled.
@@ -109,20 +145,21 @@ pub(crate) fn draw_node_store(canvas: &mut Canvas, inside: Rect, scene: &Scene) 
     let max_scroll = records.len().saturating_sub(height);
     let first_visible = usize::from(scene.ui.page_scroll()).min(max_scroll);
     let rows = records.iter().skip(first_visible).take(height).map(|(id, record)| (Row::Record(id), record));
-    draw_rows(canvas, list_area, scene, rows.collect());
+    draw_rows(canvas, list_area, scene, rows.collect(), false);
     canvas.drawn.max_scroll = to_u16(max_scroll);
 }
 
 /// Draws removed and refused records at the bottom of an area. Returns the rest of it.
 fn draw_history(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
-    let lines = if area.height >= MIN_HEIGHT_FOR_HISTORY { history_lines(scene, area) } else { Vec::new() };
+    let lines = history_lines(scene, area);
     let height = u16::try_from(lines.len()).unwrap_or(0);
     let [list_area, history_area] = Layout::vertical([Constraint::Fill(1), Constraint::Length(height)]).areas(area);
     canvas.write_lines(history_area, lines);
     list_area
 }
 
-fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &RecordEntry)>) {
+/// Draws records as a table. If the pane `has_detail`, the columns that it repeats are left out.
+fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &RecordEntry)>, has_detail: bool) {
     let has_expired_record = rows.iter().any(|(_, record)| record.is_expired(scene.now));
     let has_expired_copies = rows.iter().any(|(_, record)| expired_copies(scene, record).is_some());
     let expiry_widths = match (has_expired_copies, has_expired_record) {
@@ -137,22 +174,35 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
     let Scene { state, now, .. } = *scene;
     let neighbors = Neighbors::new(state);
     let short_name = |peer: PeerId| names::short(scene, &peer);
+    let sort = if scene.ui.top_page().is_none() { scene.ui.orders().records } else { Sort::default() };
+    let unless_detail = |widths: [usize; 2]| if has_detail { [0, 0] } else { widths };
+    let unless_sorted = |column: RecordColumn, priority: u8| if sort.column == column { 0 } else { priority };
     Columns::<&RecordEntry>::styled(|record| record_style(scene, record))
-        .text("key", [10, usize::from(area.width / 6).max(12)], 0, |record, _| {
+        .text(title!(sort, RecordColumn::Key, "key"), [10, usize::from(area.width / 6).max(12)], 0, |record, _| {
             KeyText(name::display_key(&record.identity.key))
         })
-        .text("kind", [8, 8], 3, |record, _| if record.identity.provider().is_some() { "provider" } else { "value" })
-        .text("value or provider", [10, usize::MAX], 2, |record, _| {
-            record.identity.provider().map_or_else(|| format_value(record), short_name)
+        .text("value or provider", [17, usize::MAX], 2, |record, _| match record.identity.provider() {
+            Some(provider) => format!("provided by {}", names::short_or_you(scene, &provider)),
+            None => format_value(record),
         })
-        .number("size", [6, 6], 8, |record, _| record.identity.provider().is_none().then(|| record.size.to_string()))
-        .text("origin", [17, 22], 4, |record, _| {
-            format_record_origin(record.origin(), record.sender().map(short_name).as_deref())
+        .number(title!(sort, RecordColumn::Size, "size"), [7, 7], unless_sorted(RecordColumn::Size, 6), |record, _| {
+            record.identity.provider().is_none().then(|| format!("{} B", record.size))
         })
-        .text("publisher", [9, 12], 7, |record, _| record.publisher.map(short_name))
-        .text("rank", [9, 9], 6, |record, _| neighbors.format_rank(&record.identity.key))
-        .text("TTL left", [8, 8], 5, |record, width| ttl_bar(scene, record, width))
-        .number("expires", expiry_widths, 1, |record, width| format_expiry(scene, record, width))
+        .text(" origin", [19, 23], 3, |record, width| {
+            let origin = if let Some(replacement) = &record.replacement {
+                Span::styled(format!(" replaced by {}", short_name(replacement.sender)), scene.theme.bad)
+            } else {
+                let origin = format_record_origin(record.origin(), record.sender().map(short_name).as_deref());
+                Span::styled(format!(" {origin}"), record_style(scene, record))
+            };
+            line::truncate(origin.into(), width)
+        })
+        .text("publisher", unless_detail([10, 12]), 8, |record, _| record.publisher.map(short_name))
+        .text("rank", unless_detail([10, 11]), 7, |record, _| neighbors.format_rank(&record.identity.key))
+        .text("TTL left", [8, 12], 5, |record, width| ttl_bar(scene, record, width))
+        .number(title!(sort, RecordColumn::Expiry, "expires"), expiry_widths, 1, |record, width| {
+            format_expiry(scene, record, width)
+        })
         .number("resend", [8, 8], 9, |record, _| {
             match state.records.schedule.next_resend(record, &state.session, now) {
                 NextResend::At(at) => format!("~{}", format_remaining(at.since(now))),
@@ -180,7 +230,15 @@ fn title(scene: &Scene) -> Vec<Part> {
     let mut title = vec![part(0, "Records", theme.strong)];
     if !records.is_empty() {
         let RecordCounts { values, providers } = records.counts();
-        title.push(part(1, format_record_counts(values, providers), theme.strong));
+        title.push(part(1, format_record_counts(values, providers), theme.quiet));
+    }
+    match scene.ui.orders().records {
+        Sort { column: RecordColumn::Arrival, is_reversed: false } => {}
+        Sort { column: RecordColumn::Arrival, is_reversed: true } => title.push(part(1, "oldest first", theme.quiet)),
+        _ if records.len() > MAX_FILTERED_RECORDS => {
+            title.push(part(1, format!("newest {MAX_FILTERED_RECORDS} sorted"), theme.active));
+        }
+        _ => {}
     }
     if !state.unsent_records.is_empty() {
         title.push(part(1, format!("{} waiting for a server", state.unsent_records.len()), theme.mark));
@@ -189,43 +247,6 @@ fn title(scene: &Scene) -> Vec<Part> {
         title.push(part(2, format!("{} more, not listed", records.unlisted_count), theme.active));
     }
     title
-}
-
-/// Returns a value as text, or in hex.
-pub(crate) fn format_value(record: &RecordEntry) -> String {
-    let Some(value) = record.value.as_deref() else { return "…".to_owned() };
-    let signed = SignedValue::decode(&record.identity.key, value).map(|signed| signed.to_string());
-    signed.or_else(|| value_as_text(value)).unwrap_or_else(|| hex(value))
-}
-
-/// The positions of this node and of the peers in its table, computed once per frame.
-pub(crate) struct Neighbors {
-    local: Position,
-    others: Vec<Position>,
-    k: usize,
-}
-
-impl Neighbors {
-    pub(crate) fn new(state: &State) -> Self {
-        let entries = state.buckets.iter().flat_map(|bucket| &bucket.entries);
-        let others = entries.map(|entry| state.peers.position(&entry.peer)).collect();
-        Self { local: state.position, others, k: state.session.k }
-    }
-
-    /// Returns this node's rank by distance to `key`, where 1 is the closest.
-    pub(crate) fn rank(&self, key: &Key) -> usize {
-        let key = key.position();
-        let local_distance = self.local.distance(&key);
-        1 + self.others.iter().filter(|other| other.distance(&key) < local_distance).count()
-    }
-
-    /// Formats this node's rank. The number is only shown if the node is among the k closest.
-    fn format_rank(&self, key: &Key) -> String {
-        match self.rank(key) {
-            rank if rank <= self.k => format!("#{rank} of {}", self.k),
-            _ => "beyond k".to_owned(),
-        }
-    }
 }
 
 /// Returns the remaining part of the TTL as a bar.
@@ -238,7 +259,7 @@ fn ttl_bar(scene: &Scene, record: &RecordEntry, width: usize) -> Line<'static> {
     };
 
     let ttl_secs = state.session.record_ttl.as_secs_f64().max(1.0);
-    let fraction = round_up_remaining(expires.since(now)).as_secs_f64() / ttl_secs;
+    let fraction = facts::round_up_remaining(expires.since(now)).as_secs_f64() / ttl_secs;
     let filled = text::bar_columns((fraction * count_to_f64(width)).ceil()).min(width);
     let style = if record.is_highlighted(now) { theme.good.patch(theme.strong) } else { theme.good };
     Line::from(vec![
@@ -274,18 +295,6 @@ fn remote_copies(scene: &Scene, record: &RecordEntry) -> Option<KnownCopies> {
     is_own_value.then(|| scene.state.known_copies(&record.identity.key))
 }
 
-/// Rounds a remaining time up: to seconds below a minute, then to larger steps, so that an idle screen rarely changes.
-fn round_up_remaining(remaining: Duration) -> Duration {
-    let seconds = remaining.as_secs() + u64::from(remaining.subsec_nanos() > 0);
-    let step = if remaining <= COARSE_STEP_THRESHOLD { 1 } else { COARSE_STEP_SECS };
-    Duration::from_secs(seconds.div_ceil(step) * step)
-}
-
-/// Returns a remaining time as `0:42` or `1:25`, and from an hour on as `47 h`.
-pub(crate) fn format_remaining(remaining: Duration) -> String {
-    format_countdown(round_up_remaining(remaining))
-}
-
 /// A record that was recently removed or refused.
 struct HistoryEntry {
     at: Timestamp,
@@ -296,6 +305,10 @@ struct HistoryEntry {
 /// Returns one line for each record that was removed or refused within the last minute, newest first, as far as they fit.
 fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
     let Scene { state, theme, now, .. } = *scene;
+    if area.height < MIN_HEIGHT_FOR_HISTORY {
+        return Vec::new();
+    }
+
     let mut entries = Vec::new();
     for removed in state.records.recently_removed(now) {
         let mut subject = item_name(scene, &removed.record.identity);

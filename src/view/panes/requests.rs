@@ -1,168 +1,152 @@
-//! The Requests pane: statistics for each kind of request, the latest incoming requests, and the most active peers
-//! and keys.
+//! The Requests dashboard: the request rate, response times, failures, rankings, and the latest requests.
 
-mod stats;
+mod graph;
+mod panels;
 
 use ratatui::{
     layout::{Constraint, Layout, Rect},
     style::Style,
-    text::{Line, Span},
+    text::Span,
 };
 
 use crate::{
-    ui::Pane,
+    ui::{
+        ClickTarget, Pane,
+        lists::requests::{ListedRequest, RequestsView},
+    },
     view::{
         Scene,
         widgets::{
-            canvas::Canvas,
-            columns::{Columns, KeyText},
+            canvas::{Canvas, split_top, to_u16},
             frame::{self, Legend, Searched},
+            layout,
             line::{Part, part},
-            list::Overflow,
-            names,
             page_writer::PageWriter,
+            request_status::{self, PeerNames},
             text,
         },
     },
 };
-use kadscope_engine::{
-    dht::{Direction, Key, Mode, PeerId, Reply, RpcKind, name},
-    format::pluralize,
-    state::requests::ReceivedRequest,
-};
-use stats::RequestStatsTable;
+use kadscope_engine::dht::{Direction, Mode, RpcKind};
 
-/// The statistics table has a header, one line per kind, one line for identify, and a blank line.
-const STATS_HEIGHT: u16 = 8;
-/// The inner height that the pane needs to show the statistics above a list of requests.
-const MIN_HEIGHT_FOR_STATS: u16 = 14;
-/// The width that the pane needs to show the most active peers beside the list.
-const MIN_WIDTH_FOR_RANKINGS: u16 = 110;
-/// The number of entries in the rankings of peers and keys.
-const RANKING_LEN: usize = 8;
-/// The maximum number of requests on a peer's page.
+/// The maximum number of requests on a demo node's page.
 const MAX_LISTED_REQUESTS: usize = 12;
+/// From this size on, the totals and rankings have room beside the charts and the list.
+const MIN_WIDTH_FOR_ALL_PANELS: u16 = 110;
+const MIN_HEIGHT_FOR_ALL_PANELS: u16 = 26;
+/// Below this height, only the list is shown.
+const MIN_HEIGHT_FOR_CHARTS: u16 = 14;
+/// The height of the table by type, with and without the rows for connecting and identify.
+const FULL_TABLE_HEIGHT: u16 = 10;
+const SHORT_TABLE_HEIGHT: u16 = 8;
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let inside = frame::draw(canvas, area, scene, Pane::Requests, title(scene));
-    let has_requests = scene.state.requests.newest_first().len() > 0;
-    let min_height = if has_requests { MIN_HEIGHT_FOR_STATS } else { STATS_HEIGHT };
-    let stats_height = if inside.height >= min_height { STATS_HEIGHT } else { 0 };
-    let [stats_area, lower_area] =
-        Layout::vertical([Constraint::Length(stats_height), Constraint::Fill(1)]).areas(inside);
-    canvas.write_lines(stats_area, RequestStatsTable::new(scene, stats_area.width.into()).lines());
+    use Constraint::{Fill, Length};
 
-    let rankings_width = if lower_area.width >= MIN_WIDTH_FOR_RANKINGS { lower_area.width / 3 } else { 0 };
-    let [list_area, rankings_area] =
-        Layout::horizontal([Constraint::Fill(1), Constraint::Length(rankings_width)]).areas(lower_area);
-    if rankings_width > 0 {
-        canvas.write_lines(rankings_area, ranking_lines(scene, rankings_area.width.into()));
+    canvas.add_click_target(area, ClickTarget::Pane(Pane::Requests));
+    if scene.ui.requests_view() == RequestsView::Totals {
+        return draw_totals(canvas, area, scene);
     }
-    let overflow = draw_list(canvas, list_area, scene);
+    if area.height < MIN_HEIGHT_FOR_CHARTS || !layout::shows_all_panes(canvas.frame.area()) {
+        return draw_list(canvas, area, scene);
+    }
 
-    let mut legend = Legend::default();
-    if stats_height > 0 {
-        legend.push("█", scene.theme.good, "request");
-        legend.push("▒", Style::new(), "connect");
-        legend.push("░", Style::new(), "identify (in parallel)");
+    let has_all_panels = area.width >= MIN_WIDTH_FOR_ALL_PANELS && area.height >= MIN_HEIGHT_FOR_ALL_PANELS;
+    let table_height = match area.height {
+        _ if !has_all_panels => 0,
+        ..34 => SHORT_TABLE_HEIGHT,
+        _ => FULL_TABLE_HEIGHT,
+    };
+    let [top, middle, bottom] = Layout::vertical([Fill(1), Length(table_height), Fill(1)]).areas(area);
+    let columns = Layout::horizontal([Fill(1), Length(if has_all_panels { (area.width / 3).min(50) } else { 29 })]);
+
+    let [graph_area, times] = columns.areas(top);
+    graph::draw(canvas, graph_area, scene);
+    panels::draw_response_times(canvas, times, scene);
+
+    let [list, beside_list] = columns.areas(bottom);
+    draw_list(canvas, list, scene);
+    if !has_all_panels {
+        return panels::draw_failures(canvas, beside_list, scene);
     }
-    frame::draw_legend(canvas, area, scene, &legend, overflow);
+    let [table, beside_table] = columns.areas(middle);
+    panels::draw_types(canvas, table, scene);
+    let [failures, senders, keys] = Layout::vertical([Fill(1); 3]).areas(beside_table.union(beside_list));
+    panels::draw_failures(canvas, failures, scene);
+    panels::draw_top_senders(canvas, senders, scene);
+    panels::draw_top_keys(canvas, keys, scene);
 }
 
-fn title(scene: &Scene) -> Vec<Part> {
-    let Scene { state, theme, .. } = *scene;
+fn draw_totals(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let (table, rest) = split_top(area, FULL_TABLE_HEIGHT);
+    panels::draw_types(canvas, table, scene);
+    let [failures, senders, keys] = Layout::horizontal([Constraint::Fill(1); 3]).areas(rest);
+    panels::draw_failures(canvas, failures, scene);
+    panels::draw_top_senders(canvas, senders, scene);
+    panels::draw_top_keys(canvas, keys, scene);
+}
+
+fn list_title(scene: &Scene) -> Vec<Part> {
+    let Scene { state, ui, theme, .. } = *scene;
     let log = &state.requests;
-    let mut title = vec![
-        part(0, "Requests", theme.strong),
-        part(1, format!("{} in", log.received_count()), theme.quiet),
-        part(2, format!("{} out", log.sent_count()), theme.quiet),
-    ];
-    if log.failed_count() > 0 {
-        title.push(part(3, format!("{} failed", log.failed_count()), theme.bad));
+    let older_incoming = log.received_count().saturating_sub(log.newest_first().len() as u64);
+    let older_outgoing = log.outbound.attempt_count().saturating_sub(log.outbound.newest_first().len() as u64);
+    let (name, older) = match ui.requests_view() {
+        RequestsView::Incoming => ("Incoming requests", older_incoming),
+        RequestsView::Outgoing => ("Outgoing requests", older_outgoing),
+        RequestsView::All | RequestsView::Totals => ("Latest requests", older_incoming.saturating_add(older_outgoing)),
+    };
+
+    let mut title = vec![part(0, name, theme.strong)];
+    if let Some(filter) = frame::filter(scene, Pane::Requests) {
+        title.push(Part { priority: 1, spans: vec![Span::styled(format!("/{}", text::escape(filter)), theme.active)] });
     }
-    let dropped = log.received_count().saturating_sub(log.newest_first().len() as u64);
-    if dropped > 0 {
-        title.push(part(4, format!("{dropped} older ones not listed"), theme.quiet));
+    if older > 0 {
+        title.push(part(2, format!("{older} older ones not listed"), theme.quiet));
     }
     title
 }
 
-/// Returns the peers that sent most requests, and the keys requested most, among the listed requests.
-fn ranking_lines(scene: &Scene, width: usize) -> Vec<Line<'static>> {
-    let Scene { state, theme, .. } = *scene;
-    let line = |label: String, count: usize| {
-        let label_width = width.saturating_sub(8);
-        Line::from(vec![Span::raw(format!(" {count:>5} ")), Span::raw(text::escape_truncated(&label, label_width))])
-    };
-    let title = |heading: &str| Line::styled(format!(" {heading}"), theme.quiet);
+fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let Scene { state, demo, ui, theme, .. } = *scene;
+    let inside =
+        frame::draw_frame(canvas, area, scene, frame::has_focus(scene, Pane::Requests).into(), list_title(scene));
 
-    let mut lines = vec![title("most requests from")];
-    let top_peers = state.requests.top_senders(RANKING_LEN);
-    if top_peers.is_empty() {
-        lines.push(title("none"));
+    let mut rows = ui.request_rows(ui.anchor_for(Pane::Requests), state, demo);
+    let above: Vec<_> = rows.above.collect();
+    let below: Vec<_> = rows.below.collect();
+    let row_count = above.len() + below.len() + usize::from(rows.current.is_some());
+    rows.above = Box::new(above.into_iter());
+    rows.below = Box::new(below.into_iter());
+    if row_count == 0 && frame::filter(scene, Pane::Requests).is_some() {
+        return frame::draw_no_match(canvas, inside, scene, "listed request", Searched::All);
     }
-    lines.extend(top_peers.into_iter().map(|(peer, count)| line(names::full(scene, &peer), count)));
-    lines.extend([Line::default(), title("most requested")]);
-    lines.extend(
-        state.requests.top_keys(RANKING_LEN).into_iter().map(|(key, count)| line(format_key(scene, &key), count)),
-    );
-    lines
-}
-
-fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
-    let Scene { state, demo, ui, .. } = *scene;
-    let log = &state.requests;
-    if log.newest_first().len() == 0 {
-        let message = if ui.is_replay() {
-            "No incoming requests yet at this point in the recording."
-        } else if state.is_tapped() && state.session.mode == Mode::Client {
-            "No incoming requests, because this node is a client. To make it a server, call \
-             `set_mode(Some(Mode::Server))` or add an external address."
-        } else if state.session.program.is_some() {
-            "No incoming requests since kadscope attached."
-        } else {
-            "No incoming requests yet. Other peers send requests once this node is in their routing tables. Clients \
-             never receive requests."
-        };
-        frame::draw_message(canvas, area, Style::new(), message);
-        return Overflow::default();
+    if row_count == 0 {
+        frame::draw_message(canvas, inside, Style::new(), why_empty(scene));
+        return;
     }
 
-    let rows = ui.request_rows(ui.anchor_for(Pane::Requests), state, demo);
-    let window = frame::visible_rows(scene, Pane::Requests, area, rows);
-    if window.rows.is_empty() {
-        frame::draw_no_match(canvas, area, scene, "listed request", Searched::All);
-        return Overflow::default();
-    }
-    Columns::<&ReceivedRequest>::new()
-        .number("when", [7, 7], 3, |request, _| text::format_session_time(request.at))
-        .text("from", [8, 20], 0, |request, _| names::full(scene, &request.peer))
-        .text("request", [13, 13], 1, |request, _| request.kind.word())
-        .text("key", [12, usize::MAX], 2, |request, _| request.key.as_ref().map(|key| KeyText(format_key(scene, key))))
-        .text("response", [16, 20], 1, |request, _| request.reply.map(format_reply))
-        .draw(canvas, area, scene, Pane::Requests, window.rows);
-    window.overflow
+    let mut window = frame::visible_rows(scene, Pane::Requests, inside, rows);
+    window.overflow.hidden = Some(row_count - window.rows.len());
+    request_status::columns(scene, PeerNames::Shown).draw(canvas, inside, scene, Pane::Requests, window.rows);
+    let legend = Legend::default().with("←", theme.accent, "in").with("→", theme.good, "out");
+    frame::draw_legend(canvas, area, scene, &legend, window.overflow);
 }
 
-/// Returns the name of a requested key: a peer's, if the key is certainly a peer ID, or that of a known peer.
-fn format_key(scene: &Scene, key: &Key) -> String {
-    let is_known = |peer: &PeerId| {
-        *peer == scene.state.session.peer
-            || scene.state.peers.get(peer).is_some()
-            || scene.demo.index_of(peer).is_some()
-    };
-    let peer = name::unambiguous_peer_id(key).or_else(|| name::possible_peer_id(key).filter(is_known));
-    peer.map_or_else(|| name::display_key(key), |peer| names::full(scene, &peer))
-}
-
-/// Writes the latest requests of a peer, for its page.
-pub(crate) fn write_peer_requests(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
-    let is_from_peer = |request: &&ReceivedRequest| request.peer == *peer;
-    let log = &scene.state.requests;
-    let count = log.newest_first().filter(is_from_peer).count();
-    page.field("Requests", &format!("{count} received recently{}", scene.key_hint(" (F8)")));
-    for request in log.newest_first().filter(is_from_peer).take(MAX_LISTED_REQUESTS) {
-        page.line(request_line(page, scene, request));
+fn why_empty(scene: &Scene) -> &'static str {
+    let Scene { state, ui, .. } = *scene;
+    if ui.is_replay() {
+        "No requests yet at this point in the recording."
+    } else if ui.requests_view() == RequestsView::Outgoing {
+        "No outgoing requests yet. Every query sends some."
+    } else if state.is_tapped() && state.session.mode == Mode::Client {
+        "No incoming requests, because this node is a client. To make it a server, call \
+         `set_mode(Some(Mode::Server))` or add an external address."
+    } else if state.session.program.is_some() {
+        "No incoming requests since kadscope attached."
+    } else {
+        "No incoming requests yet. Other peers send requests once this node is in their routing tables. Clients \
+         never receive requests."
     }
 }
 
@@ -174,31 +158,8 @@ pub(crate) fn write_node_requests(page: &mut PageWriter, scene: &Scene) {
         let outgoing = log.total(Direction::Out, kind);
         page.field(kind.word(), &format!("{incoming} in, {outgoing} out"));
     }
+    let columns = request_status::columns(scene, PeerNames::Shown);
     for request in log.newest_first().take(MAX_LISTED_REQUESTS) {
-        page.line(request_line(page, scene, request));
-    }
-}
-
-fn request_line(page: &PageWriter, scene: &Scene, request: &ReceivedRequest) -> Line<'static> {
-    let key = request.key.as_ref().map_or_else(String::new, |key| format_key(scene, key));
-    let reply = request.reply.map_or_else(String::new, format_reply);
-    let ago = text::format_ago(request.at, scene.now);
-    let sender = names::short(scene, &request.peer);
-    let kind = request.kind.word();
-    let key = text::escape_key(&key, 28);
-    let line = format!(" {ago:<10} {sender:<8} {kind:<13} {key:<28} {reply}");
-    Line::raw(text::escape_truncated(&line, page.width))
-}
-
-fn format_reply(reply: Reply) -> String {
-    match reply {
-        Reply::Value => "value".to_owned(),
-        Reply::Providers(count) => pluralize(count, "provider"),
-        Reply::Closer(0) => "no closer peer".to_owned(),
-        Reply::Closer(count) => pluralize(count, "closer peer"),
-        Reply::Stored => "stored".to_owned(),
-        Reply::Refused => "refused".to_owned(),
-        Reply::Ignored => "ignored".to_owned(),
-        Reply::Passed => "passed to program".to_owned(),
+        page.line(columns.line(to_u16(page.width), &ListedRequest::In(request)));
     }
 }

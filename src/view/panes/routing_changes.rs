@@ -25,8 +25,11 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     canvas.write_lines(area, lines);
 }
 
-pub(crate) fn describe_change(scene: &Scene, change: &RoutingChange, width: usize) -> Vec<Line<'static>> {
+pub(crate) fn format_change(scene: &Scene, change: &RoutingChange) -> String {
     let other = change.other().map(|peer| names::short(scene, &peer));
-    let description = describe_routing_change(change, &names::short(scene, &change.peer), other.as_deref());
-    text::wrap(&description, width).into_iter().map(Line::from).collect()
+    describe_routing_change(change, &names::short(scene, &change.peer), other.as_deref())
+}
+
+pub(crate) fn describe_change(scene: &Scene, change: &RoutingChange, width: usize) -> Vec<Line<'static>> {
+    text::wrap(&format_change(scene, change), width).into_iter().map(Line::from).collect()
 }

@@ -10,13 +10,18 @@ use ratatui::{
     widgets::{Paragraph, Widget},
 };
 
-use crate::{ui::ClickTarget, view::Theme};
+use crate::{
+    ui::{ClickTarget, ScrollOffsets},
+    view::Theme,
+};
 
 /// What the event loop needs to know about a frame after drawing it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct FrameInfo {
     /// How far the open page can be scrolled, in lines. The length of a page is only known once it is drawn.
     pub max_scroll: u16,
+    /// How far the wheel can scroll each of the other areas.
+    pub scroll_limits: ScrollOffsets,
     /// If two click targets overlap, the later one is on top.
     pub click_targets: Vec<(Rect, ClickTarget)>,
     /// Whether the frame has a spinner, and must be drawn again soon even if no event arrives.

@@ -69,7 +69,7 @@ impl Legend {
         let mut line = Line::default();
         for entry in &self.0 {
             let meaning = if is_short { &entry.short_meaning } else { &entry.meaning };
-            if line.width() + entry_width(meaning) > width {
+            if line.width() + entry.glyph.width().saturating_sub(1) + entry_width(meaning) > width {
                 break;
             }
             line.spans.extend([
@@ -220,6 +220,14 @@ pub(crate) fn draw_divider(canvas: &mut Canvas, area: Rect, scene: &Scene, title
     if !title.is_empty() {
         let frame = Rect { x: area.x.saturating_sub(1), width: area.width + 2, ..area };
         print_on_border(canvas, frame, frame.x + 1, area.y, title);
+    }
+}
+
+/// Writes the scroll hint of a list into the divider below it, which is the first line of `area`.
+pub(crate) fn draw_overflow_on_divider(canvas: &mut Canvas, area: Rect, scene: &Scene, overflow: Overflow) {
+    if let Some(hint) = overflow.hint() {
+        let x = area.right().saturating_sub(to_u16(text::width(&hint) + 2));
+        canvas.print(area, x, area.y, &[Span::styled(format!(" {hint} "), scene.theme.quiet)]);
     }
 }
 

@@ -76,6 +76,39 @@ pub(crate) fn hanging_indent(
     lines
 }
 
+/// Appends blanks to a line, or truncates it, so that it takes exactly `width` columns.
+pub(crate) fn pad(line: Line<'static>, width: usize) -> Line<'static> {
+    let Line { style, spans, .. } = truncate(line, width);
+    let mut padded: Line = spans.into_iter().map(|span| Span::styled(span.content, style.patch(span.style))).collect();
+    padded.push_span(" ".repeat(width.saturating_sub(padded.width())));
+    padded
+}
+
+/// Arranges cells of `cell_width` columns in as many rows as they need.
+pub(crate) fn grid(cells: &[Line<'static>], cell_width: usize, width: usize) -> Vec<Line<'static>> {
+    let cells_per_row = (width / cell_width.max(1)).max(1);
+    let join = |row: &[Line<'static>]| row.iter().flat_map(|cell| pad(cell.clone(), cell_width).spans).collect();
+    cells.chunks(cells_per_row).map(join).collect()
+}
+
+/// Puts two columns of lines next to each other. The right one starts after `left_width` columns.
+pub(crate) fn side_by_side(
+    left: Vec<Line<'static>>,
+    left_width: usize,
+    right: Vec<Line<'static>>,
+) -> Vec<Line<'static>> {
+    let height = left.len().max(right.len());
+    let mut left = left.into_iter();
+    let mut right = right.into_iter();
+    let join = |_| {
+        let mut line = pad(left.next().unwrap_or_default(), left_width);
+        let Line { style, spans, .. } = right.next().unwrap_or_default();
+        line.spans.extend(spans.into_iter().map(|span| Span::styled(span.content, style.patch(span.style))));
+        line
+    };
+    (0..height).map(join).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -34,3 +34,8 @@ pub(crate) fn format_list(scene: &Scene, peers: &[PeerId], limit: usize) -> Stri
 pub(crate) fn demo_name_width(scene: &Scene) -> usize {
     format!("n{}", scene.demo.nodes.len().saturating_sub(1)).len().max("peer".len())
 }
+
+/// Returns the short name of a peer, or "you" for this node.
+pub(crate) fn short_or_you(scene: &Scene, peer: &PeerId) -> String {
+    if *peer == scene.state.session.peer { "you".to_owned() } else { short(scene, peer) }
+}

@@ -7,7 +7,7 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::text;
+use super::{line, text};
 use crate::{
     ui::Row,
     view::{Scene, Theme},
@@ -16,17 +16,65 @@ use crate::{
 /// The width of the labels of facts, unless the page is very narrow.
 pub(crate) const LABEL_WIDTH: usize = 22;
 
+/// The width of the labels in a detail area.
+const COMPACT_LABEL_WIDTH: usize = 12;
+
+/// What a view has to say before anything else.
+pub(crate) struct Answer {
+    /// One sentence, which is shown in bold.
+    pub(crate) headline: String,
+    pub(crate) explanation: String,
+}
+
+impl Answer {
+    pub(crate) fn new(headline: impl Into<String>, explanation: impl Into<String>) -> Self {
+        Self { headline: headline.into(), explanation: explanation.into() }
+    }
+}
+
 pub(crate) struct PageWriter {
     pub(crate) lines: Vec<Line<'static>>,
     /// The selectable rows, each with the range of its lines.
     pub(crate) rows: Vec<(Row, Range<usize>)>,
     pub(crate) width: usize,
+    label_width: usize,
     theme: Theme,
 }
 
 impl PageWriter {
     pub(crate) fn new(scene: &Scene, width: u16) -> Self {
-        Self { lines: Vec::new(), rows: Vec::new(), width: width.into(), theme: *scene.theme }
+        Self { lines: Vec::new(), rows: Vec::new(), width: width.into(), label_width: LABEL_WIDTH, theme: *scene.theme }
+    }
+
+    /// Creates a writer with narrow labels, for a detail area.
+    pub(crate) fn compact(scene: &Scene, width: u16) -> Self {
+        Self { label_width: COMPACT_LABEL_WIDTH, ..Self::new(scene, width) }
+    }
+
+    /// Adds an answer as one paragraph.
+    pub(crate) fn answer(&mut self, answer: &Answer) {
+        let headline = text::escape(&answer.headline);
+        let paragraph = format!("{headline} {}", text::escape(&answer.explanation));
+        let mut bold_left = headline.chars().filter(|c| *c != ' ').count();
+        for mut bold in text::wrap(paragraph.trim_end(), self.width) {
+            // Blanks are not counted, because wrapping drops some of them.
+            let mut printed = bold.char_indices().filter(|(_, c)| *c != ' ');
+            let end = printed.nth(bold_left).map_or(bold.len(), |(offset, _)| offset);
+            let rest = bold.split_off(end);
+            bold_left -= bold.chars().filter(|c| *c != ' ').count();
+            self.lines.push(Line::from(vec![Span::styled(bold, self.theme.strong), Span::raw(rest)]));
+        }
+    }
+
+    /// Adds a paragraph of secondary text.
+    pub(crate) fn note(&mut self, note: &str) {
+        let style = self.theme.quiet;
+        self.lines.extend(text::wrap_escaped(note, self.width).into_iter().map(|line| line.style(style)));
+    }
+
+    /// Adds a label, and one line beside it that is truncated if necessary.
+    pub(crate) fn field_line(&mut self, label: &str, value: Line<'static>) {
+        self.field_lines(label, vec![line::truncate(value, self.value_width())]);
     }
 
     /// Adds a selectable row. Its lines are not wrapped.
@@ -109,7 +157,7 @@ impl PageWriter {
         }
     }
 
-    fn value_width(&self) -> usize {
-        self.width - LABEL_WIDTH.min(self.width / 3)
+    pub(crate) fn value_width(&self) -> usize {
+        self.width - self.label_width.min(self.width / 3)
     }
 }

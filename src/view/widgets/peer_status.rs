@@ -3,7 +3,7 @@
 use super::text;
 use crate::view::Scene;
 use kadscope_engine::{
-    dht::{Multiaddr, PeerId, Way},
+    dht::{Entry, Multiaddr, PeerId, Way},
     state::{Peer, PeerStatus, peers::mdns::ReceivedAnnouncement},
 };
 use libp2p::multiaddr::Protocol;
@@ -35,6 +35,8 @@ impl StatusLabel {
             Self { glyph: "≠", word: "other DHT", style: scene.theme.active }
         } else if peer.is_silent() {
             Self { glyph: "◌", word: "silent", style: scene.theme.active }
+        } else if peer.is_only_mentioned() {
+            Self { glyph: "·", word: "mentioned", style: scene.theme.quiet }
         } else {
             Self::new(scene, status)
         }
@@ -74,5 +76,14 @@ pub(crate) fn format_time_left(scene: &Scene, announcement: &ReceivedAnnouncemen
         Some(remaining) => remaining,
         None if announcement.expires_at > scene.now => "now".to_owned(),
         None => "stale".to_owned(),
+    }
+}
+
+/// Returns the status of a bucket's entry. The table knows better than the peer whether it is connected.
+pub(crate) fn entry_status(scene: &Scene, entry: &Entry) -> PeerStatus {
+    match scene.state.peers.get(&entry.peer) {
+        _ if entry.connected => PeerStatus::Connected,
+        Some(peer) if peer.status == PeerStatus::Unreachable => PeerStatus::Unreachable,
+        _ => PeerStatus::Known,
     }
 }

@@ -1,20 +1,27 @@
 //! Sparklines of recent activity, with one column per five seconds.
 
+use std::time::Duration;
+
 use ratatui::{
-    layout::{Constraint, Layout, Rect},
+    layout::Rect,
     style::Style,
-    text::Line,
-    widgets::Sparkline,
+    text::{Line, Span},
 };
 
-use super::{canvas::Canvas, text};
-use crate::view::Scene;
-use kadscope_engine::state::requests::ActivitySample;
+use super::{canvas::Canvas, line, text};
+use crate::view::{Scene, Theme};
+use kadscope_engine::state::{Peer, requests::ActivitySample, time_series::SAMPLE_INTERVAL};
 
-const MIN_CHART_WIDTH: u16 = 12;
-const MAX_CHART_WIDTH: u16 = 36;
-/// The width of the latest value, which is shown next to its chart.
-const VALUE_WIDTH: u16 = 7;
+/// The highest bar leaves a gap to the line above.
+const BARS: [&str; 5] = ["▂", "▃", "▄", "▅", "▆"];
+const BASELINE: &str = "▁";
+
+const MIN_CHART_WIDTH: usize = 10;
+const MAX_CHART_WIDTH: usize = 36;
+/// The width of the latest value and its unit, which are shown next to their chart.
+const VALUE_WIDTH: usize = 11;
+/// Peers are pinged every 15 seconds, so a ping time stands for this many columns.
+const COLUMNS_PER_PING: usize = 4;
 
 struct Chart {
     name: &'static str,
@@ -28,64 +35,78 @@ struct Chart {
 enum MetricKind {
     /// A number of events. An interval without a sample counts as zero.
     Counter,
-    /// A duration in microseconds. An interval without a sample is left blank.
+    /// A duration in microseconds, which stays the same until the next sample.
     Micros,
-    /// A level that stays the same until the next sample.
-    Gauge,
+    /// A level with this unit, which stays the same until the next sample.
+    Gauge(&'static str),
+}
+
+/// Returns one bar per value, scaled to the greatest. The baseline shows where a value is zero or missing.
+pub(crate) fn sparkline(theme: &Theme, values: &[Option<u64>], style: Style) -> Line<'static> {
+    let max_value = values.iter().flatten().max().copied().unwrap_or(0);
+    let bar = |value: &Option<u64>| match *value {
+        None | Some(0) => Span::styled(BASELINE, theme.frame),
+        Some(value) => {
+            let level = (u128::from(value) * BARS.len() as u128).div_ceil(max_value.into());
+            Span::styled(BARS[usize::try_from(level - 1).unwrap_or(0)], style)
+        }
+    };
+    values.iter().map(bar).collect()
+}
+
+/// Returns a chart of a peer's ping times, followed by the time that its highest bar stands for.
+pub(crate) fn ping_chart(scene: &Scene, peer: &Peer, columns: usize) -> Option<Line<'static>> {
+    let samples: Vec<Option<&Duration>> = peer.rtt_history.recent(scene.now, columns).collect();
+    let longest = samples.iter().flatten().max()?;
+
+    let mut values = vec![None; columns - samples.len()];
+    for index in 0..samples.len() {
+        let latest = samples[..=index].iter().rev().take(COLUMNS_PER_PING).flatten().next();
+        values.push(latest.map(|time| to_micros(**time)));
+    }
+    let mut chart = sparkline(scene.theme, &values, scene.theme.good);
+    chart.push_span(Span::styled(format!(" max {}", text::format_short_duration(**longest)), scene.theme.quiet));
+    Some(chart)
 }
 
 /// Draws as many charts as fit next to each other, in one line.
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
     let chart = |name, kind, style, sample| Chart { name, sample, kind, style };
-    let charts = [
+    let all_charts = [
         chart("out", MetricKind::Counter, theme.good, |pulse| Some(sum(&pulse.sent))),
         chart("in", MetricKind::Counter, theme.accent, |pulse| Some(sum(&pulse.received))),
         chart("failed", MetricKind::Counter, theme.bad, |pulse| Some(pulse.failed.into())),
         chart("lost", MetricKind::Counter, theme.bad, |pulse| Some(pulse.peers_lost.into())),
-        chart("rtt", MetricKind::Micros, Style::new(), |pulse| {
-            pulse.max_rtt.map(|rtt| rtt.as_micros().try_into().unwrap_or(0))
-        }),
-        chart("table", MetricKind::Gauge, Style::new(), |pulse| pulse.table_size.map(u64::from)),
-        chart("records", MetricKind::Gauge, Style::new(), |pulse| pulse.record_count.map(u64::from)),
+        chart("rtt", MetricKind::Micros, theme.good, |pulse| pulse.max_rtt.map(to_micros)),
+        chart("table", MetricKind::Gauge("peers"), theme.accent, |pulse| pulse.table_size.map(u64::from)),
+        chart("records", MetricKind::Gauge("held"), theme.mark, |pulse| pulse.record_count.map(u64::from)),
     ];
 
-    let text_width = |chart: &Chart| u16::try_from(chart.name.len()).unwrap_or(0) + VALUE_WIDTH + 3;
-    let mut visible_count = charts.len();
-    let min_width = |visible_count: usize| {
-        charts[..visible_count].iter().map(|chart| text_width(chart) + MIN_CHART_WIDTH).sum::<u16>()
-    };
-    while visible_count > 1 && min_width(visible_count) > area.width {
-        visible_count -= 1;
+    let text_width = |charts: &[Chart]| charts.iter().map(|chart| chart.name.len() + VALUE_WIDTH + 3).sum::<usize>();
+    let mut charts = &all_charts[..];
+    while charts.len() > 1 && text_width(charts) + charts.len() * MIN_CHART_WIDTH > area.width.into() {
+        charts = &charts[..charts.len() - 1];
     }
-
-    let spare_width = area.width.saturating_sub(charts[..visible_count].iter().map(text_width).sum());
-    let width = (spare_width / u16::try_from(visible_count).unwrap_or(1)).min(MAX_CHART_WIDTH);
-    let layout =
-        Layout::horizontal(charts[..visible_count].iter().map(|chart| Constraint::Length(text_width(chart) + width)));
-    for (chart, chart_area) in charts.iter().zip(layout.split(area).iter()) {
-        draw_chart(canvas, *chart_area, scene, chart, width);
-    }
+    let width = (usize::from(area.width).saturating_sub(text_width(charts)) / charts.len()).min(MAX_CHART_WIDTH);
+    canvas.render_widget(charts.iter().flat_map(|chart| chart_spans(scene, chart, width)).collect::<Line>(), area);
 }
 
-fn draw_chart(canvas: &mut Canvas, area: Rect, scene: &Scene, chart: &Chart, width: u16) {
-    let label_width = u16::try_from(chart.name.len() + 2).unwrap_or(0);
-    let [label_area, bars_area, value_area] =
-        Layout::horizontal([Constraint::Length(label_width), Constraint::Length(width), Constraint::Fill(1)])
-            .areas(area);
-    let values = chart_values(scene, chart, width.into());
-    let latest = values.last().copied().flatten();
-    let latest_text = match latest {
-        Some(micros) if chart.kind == MetricKind::Micros => {
-            text::format_short_duration(std::time::Duration::from_micros(micros))
+fn chart_spans(scene: &Scene, chart: &Chart, width: usize) -> Vec<Span<'static>> {
+    let values = chart_values(scene, chart, width);
+    let latest = match (values.last().copied().flatten(), chart.kind) {
+        (None, _) => String::new(),
+        (Some(count), MetricKind::Counter) => format!(" {count} in {} s", SAMPLE_INTERVAL.as_secs()),
+        (Some(micros), MetricKind::Micros) => {
+            format!(" {}", text::format_short_duration(Duration::from_micros(micros)))
         }
-        Some(value) => value.to_string(),
-        None => String::new(),
+        (Some(level), MetricKind::Gauge(unit)) => format!(" {level} {unit}"),
     };
 
-    canvas.render_widget(Line::styled(format!(" {} ", chart.name), scene.theme.quiet), label_area);
-    canvas.render_widget(Sparkline::default().data(values).style(chart.style), bars_area);
-    canvas.render_widget(Line::raw(format!(" {latest_text}")), value_area);
+    let mut spans = vec![Span::styled(format!(" {} ", chart.name), scene.theme.quiet)];
+    spans.extend(sparkline(scene.theme, &values, chart.style).spans);
+    spans.extend(line::pad(Line::raw(latest), VALUE_WIDTH + 1).spans);
+    spans
 }
 
 /// Returns a chart's values for the last columns.
@@ -94,11 +115,7 @@ fn chart_values(scene: &Scene, chart: &Chart, columns: usize) -> Vec<Option<u64>
     let mut last = pulse.last_before(scene.now, columns).and_then(chart.sample);
     let mut samples = Vec::with_capacity(columns);
     for interval in pulse.recent(scene.now, columns) {
-        let fallback = match chart.kind {
-            MetricKind::Counter => Some(0),
-            MetricKind::Micros => None,
-            MetricKind::Gauge => last,
-        };
+        let fallback = if chart.kind == MetricKind::Counter { Some(0) } else { last };
         last = interval.and_then(chart.sample).or(fallback);
         samples.push(last);
     }
@@ -109,6 +126,23 @@ fn chart_values(scene: &Scene, chart: &Chart, columns: usize) -> Vec<Option<u64>
     values
 }
 
+fn to_micros(duration: Duration) -> u64 {
+    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
+}
+
 fn sum(counts: &[u32]) -> u64 {
     counts.iter().map(|count| u64::from(*count)).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sparkline_is_scaled_above_a_baseline() {
+        let draw = |values: &[Option<u64>]| sparkline(&Theme::plain(), values, Style::new()).to_string();
+        assert_eq!(draw(&[None, Some(0), Some(1), Some(50), Some(100)]), "▁▁▂▄▆");
+        assert_eq!(draw(&[Some(u64::MAX)]), "▆");
+        assert_eq!(draw(&[]), "");
+    }
 }

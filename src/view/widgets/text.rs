@@ -1,6 +1,6 @@
 //! Text helpers for the terminal: escaping, truncating and wrapping at grapheme boundaries, and formatting times.
 
-use std::{borrow::Cow, time::Duration};
+use std::borrow::Cow;
 
 use ratatui::text::{Line, Span};
 use unicode_segmentation::UnicodeSegmentation;
@@ -59,24 +59,6 @@ pub(crate) fn truncate_middle(text: &str, max_width: usize) -> Cow<'_, str> {
     }
     let prefix_end = prefix_len(text, max_width - 1 - width(&text[suffix_start..]));
     Cow::Owned(format!("{}…{}", &text[..prefix_end], &text[suffix_start..]))
-}
-
-/// Returns one bar per column, scaled to the greatest value, and a blank where there is none.
-pub(crate) fn sparkline(columns: impl Iterator<Item = Option<u64>>) -> String {
-    const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-    let columns: Vec<_> = columns.collect();
-    let max_value = columns.iter().flatten().max().copied().unwrap_or(0).max(1);
-    let bar = |value: u64| {
-        let index =
-            (u128::from(value) * BARS.len() as u128).div_ceil(max_value.into()).clamp(1, BARS.len() as u128) - 1;
-        BARS[usize::try_from(index).unwrap_or(0)]
-    };
-    columns.into_iter().map(|value| value.map_or(' ', bar)).collect()
-}
-
-/// Returns a [`sparkline`] of durations.
-pub(crate) fn duration_sparkline<'a>(times: impl Iterator<Item = Option<&'a Duration>>) -> String {
-    sparkline(times.map(|time| time.map(|time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX))))
 }
 
 /// Converts the length of a bar, which is already rounded, to columns.
@@ -204,6 +186,8 @@ pub(crate) fn format_startup_progress(demo: &DemoNetwork) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     #[test]
@@ -213,13 +197,6 @@ mod tests {
         for max_width in 0..20 {
             assert!(width(&truncate_middle("漢字a漢字b漢字c漢字", max_width)) <= max_width, "{max_width}");
         }
-    }
-
-    #[test]
-    fn sparkline_shows_missing_values_as_blanks() {
-        assert_eq!(sparkline([Some(80), None, Some(10), Some(40)].into_iter()), "█ ▁▄");
-        assert_eq!(sparkline([].into_iter()), "");
-        assert_eq!(sparkline([Some(0)].into_iter()), "▁");
     }
 
     #[test]

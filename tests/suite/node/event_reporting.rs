@@ -231,6 +231,9 @@ async fn peer_pending_while_paused_is_reported_once() {
     node.submit(&format!("dial {}", newcomer.address())).await;
     node.wait_for_event(|event| routing_change(event).is_some_and(|routing| routing.change == Change::Pending)).await;
 
+    let newcomer_id = newcomer.state.session.peer;
+    node.wait_for_event(|event| matches!(event, Event::EvictionScheduled { peer, due_in } if *peer == newcomer_id && *due_in <= Duration::from_secs(1))).await;
+
     // Stay paused for longer than the pending timeout.
     node.submit("pause").await;
     node.wait_for_event(|event| matches!(event, Event::Paused)).await;

@@ -7,6 +7,7 @@ mod appearance;
 mod attach;
 mod attached_scripts;
 mod certificates;
+mod clipboard;
 mod completion;
 mod files;
 mod input;

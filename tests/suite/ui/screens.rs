@@ -2,6 +2,7 @@
 
 mod colors;
 mod crawl;
+mod details;
 mod expiry;
 mod incoming;
 mod layout;
@@ -94,6 +95,7 @@ static FIXTURES: LazyLock<Vec<Fixture>> = LazyLock::new(|| {
         ((80, 24), incoming::worlds()),
         ((80, 24), networks::worlds()),
         ((80, 24), replays::worlds()),
+        ((120, 36), details::worlds()),
         ((120, 40), main_screen::worlds()),
         ((120, 40), maps::worlds()),
         ((120, 40), scripts::worlds()),

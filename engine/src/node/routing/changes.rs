@@ -13,6 +13,7 @@ use tracing::info;
 use super::{Routing, table};
 use crate::{
     dht::{Change, ChangeCause, Multiaddr, PeerId},
+    event::Event,
     node::{context::Context, log_target},
 };
 
@@ -43,6 +44,14 @@ struct PendingPeer {
     /// The least recently connected entry when the peer became pending, or `None` if kad had already resolved the
     /// pending entry by the time the bucket was inspected.
     oldest: Option<PeerId>,
+    /// When kad evicts the least recently connected entry, unless it has reconnected.
+    deadline: Instant,
+}
+
+impl PendingPeer {
+    fn to_event(self) -> Event {
+        Event::EvictionScheduled { peer: self.peer, due_in: self.deadline.saturating_duration_since(Instant::now()) }
+    }
 }
 
 impl Routing {
@@ -134,9 +143,18 @@ impl Routing {
 
         let bucket = ctx.kad().kbucket(peer).filter(KBucketRef::has_pending);
         let oldest = bucket.and_then(|bucket| Some(*bucket.iter().next()?.node.key.preimage()));
-        self.tracker.pending.insert(cpl, PendingPeer { peer, oldest });
+        let pending = PendingPeer { peer, oldest, deadline: Instant::now() + ctx.config.policy.pending_timeout };
+        self.tracker.pending.insert(cpl, pending);
         self.tracker.next_check.get_or_insert_with(|| Instant::now() + PENDING_CHECK_INTERVAL);
         self.emit_change(ctx, peer, Change::Pending, oldest.map(ChangeCause::Probe));
+        if oldest.is_some() {
+            ctx.emit(pending.to_event());
+        }
+    }
+
+    /// Returns an event for each peer that is still pending.
+    pub(in crate::node) fn scheduled_evictions(&self) -> impl Iterator<Item = Event> {
+        self.tracker.pending.values().filter(|pending| pending.oldest.is_some()).map(|pending| pending.to_event())
     }
 
     /// Handles a peer that kad has rejected because its bucket is full.
@@ -176,7 +194,7 @@ impl Routing {
 
     /// Reports that kad has dropped a pending peer. If the least recently connected entry is still in the table, it
     /// must have responded.
-    fn report_dropped_peer(&mut self, ctx: &mut Context, PendingPeer { peer, oldest }: PendingPeer) {
+    fn report_dropped_peer(&mut self, ctx: &mut Context, PendingPeer { peer, oldest, .. }: PendingPeer) {
         let responder = oldest.filter(|oldest| table::contains(ctx, oldest));
         self.emit_change(ctx, peer, Change::Full, responder.map(ChangeCause::Answered));
     }

@@ -1,11 +1,25 @@
 //! The routing table as last reported.
 
-use crate::dht::{Bucket, KEY_BITS, PeerId};
+use std::collections::BTreeMap;
+
+use crate::dht::{Bucket, Change, KEY_BITS, PeerId, RoutingChange, Timestamp};
+
+/// A peer that is waiting for a slot in a full bucket.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct PendingPeer {
+    pub peer: PeerId,
+    /// When the peer was first reported as pending.
+    pub since: Timestamp,
+    /// When the least recently connected entry is evicted. Older recordings and other programs do not report this.
+    pub deadline: Option<Timestamp>,
+}
 
 #[derive(Clone, Debug, Default)]
 pub struct Buckets {
     /// The non-empty buckets, sorted by common prefix length.
     buckets: Vec<Bucket>,
+    /// The pending peers by common prefix length. The table itself only says whether a bucket has one.
+    pending: BTreeMap<u16, PendingPeer>,
 }
 
 impl Buckets {
@@ -19,6 +33,36 @@ impl Buckets {
     pub fn get(&self, cpl: u16) -> Option<&Bucket> {
         let index = self.buckets.binary_search_by_key(&cpl, |bucket| bucket.cpl).ok()?;
         Some(&self.buckets[index])
+    }
+
+    /// Returns the peer that is waiting for a slot in a bucket, if there is one and its ID is known.
+    pub fn pending(&self, cpl: u16) -> Option<&PendingPeer> {
+        self.pending.get(&cpl).filter(|_| self.get(cpl).is_some_and(|bucket| bucket.pending))
+    }
+
+    pub(in crate::state) fn on_change(&mut self, change: &RoutingChange, now: Timestamp) {
+        let RoutingChange { peer, cpl, change, .. } = *change;
+        let is_pending_peer = self.pending.get(&cpl).is_some_and(|pending| pending.peer == peer);
+        if change == Change::Pending {
+            self.pending.insert(cpl, PendingPeer { peer, since: now, deadline: None });
+        } else if is_pending_peer && change != Change::Updated {
+            self.pending.remove(&cpl);
+        }
+    }
+
+    pub(in crate::state) fn on_eviction_scheduled(
+        &mut self,
+        cpl: u16,
+        peer: PeerId,
+        deadline: Timestamp,
+        now: Timestamp,
+    ) {
+        self.pending.insert(cpl, PendingPeer { peer, since: now, deadline: Some(deadline) });
+    }
+
+    /// Forgets the pending peers. The snapshot that follows lists those that are still waiting.
+    pub(in crate::state) fn forget_pending(&mut self) {
+        self.pending.clear();
     }
 
     /// Returns the bucket that contains a peer.

@@ -54,6 +54,11 @@ impl RoutingChangeLog {
             .filter(move |(_, change)| filter.peer.is_none_or(|peer| involves(change, peer)))
     }
 
+    /// Returns whether a change that happened after `time` may have been discarded.
+    pub fn has_gap_after(&self, time: Timestamp) -> bool {
+        self.evicted_count > 0 && self.entries.front().is_some_and(|(oldest, _)| *oldest >= time)
+    }
+
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }

@@ -51,6 +51,7 @@ pub struct Peer {
     /// The common prefix length with the local node.
     pub cpl: u16,
     pub status: PeerStatus,
+    pub is_in_table: bool,
     /// All sources from which the peer was discovered.
     pub sources: BTreeSet<Via>,
     /// Whether the peer's mDNS announcement has expired.
@@ -99,6 +100,7 @@ impl Peer {
             position,
             cpl: local_position.common_prefix(&position),
             status: PeerStatus::Known,
+            is_in_table: false,
             sources: BTreeSet::new(),
             is_mdns_expired: false,
             addresses: Vec::new(),
@@ -122,7 +124,13 @@ impl Peer {
 
     pub(super) fn sort_key(&self) -> SortKey {
         let is_announced = self.sources.contains(&Via::Mdns) && !self.is_mdns_expired;
-        SortKey { status: self.status, is_announced: Reverse(is_announced), cpl: Reverse(self.cpl), id: self.id }
+        SortKey {
+            is_only_mentioned: self.is_only_mentioned(),
+            status: self.status,
+            is_announced: Reverse(is_announced),
+            cpl: Reverse(self.cpl),
+            id: self.id,
+        }
     }
 
     pub(super) fn classify(&self) -> Classification {
@@ -164,6 +172,14 @@ impl Peer {
         let is_ip = host.tag().starts_with("ip");
         let is_advertised = self.addresses.iter().any(|address| address.iter().next().as_ref() == Some(&host));
         is_ip && !self.addresses.is_empty() && !is_advertised
+    }
+
+    /// Returns whether a response contained the peer, but this node has neither heard from it nor failed to reach it.
+    pub fn is_only_mentioned(&self) -> bool {
+        self.status == PeerStatus::Known
+            && !self.is_in_table
+            && self.last_seen.is_none()
+            && self.sources.iter().eq(&[Via::Kad])
     }
 
     /// Returns whether the peer is connected but has sent nothing since it failed to respond to a ping.

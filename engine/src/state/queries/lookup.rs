@@ -320,7 +320,7 @@ impl Lookup {
         self.check_rpc(rpc, &distance, &peers.local_peer(), now);
 
         if matches!(rpc.kind, RpcKind::PutValue | RpcKind::AddProvider) {
-            self.on_store_rpc(&distance, rpc);
+            self.on_store_rpc(&distance, rpc, now);
             return;
         }
 
@@ -475,7 +475,7 @@ impl Lookup {
         }
     }
 
-    fn on_store_rpc(&mut self, distance: &Distance, rpc: &Rpc) {
+    fn on_store_rpc(&mut self, distance: &Distance, rpc: &Rpc, now: Timestamp) {
         let Some(peer) = self.peers.get_mut(distance) else { return };
         let status = match &rpc.phase {
             Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => StoreStatus::Done,
@@ -488,6 +488,8 @@ impl Lookup {
             Phase::NotSent => StoreStatus::NotSent,
         };
         peer.store_status = Some(status);
+        peer.store_started_at.get_or_insert(now);
+        peer.store_completed_at = (status != StoreStatus::Pending).then_some(now);
     }
 
     /// Adds a peer unless it is already known or the limit is reached. Returns whether the peer was added.

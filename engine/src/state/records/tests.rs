@@ -46,7 +46,7 @@ fn newest(records: &Records) -> &RecordEntry {
 #[test]
 fn record_is_renewed_expires_and_is_dropped() {
     let mut records = Records::default();
-    records.on_value_stored(&value("a", Some(1), Some(1), TTL), at(10));
+    records.on_value_stored(&value("a", Some(1), Some(1), TTL), &PeerId::random(), at(10));
     let (id, _) = records.iter().next().expect("the record is listed");
     let record = records.get(id).expect("the record has this ID");
     assert_eq!(record.origin(), RecordOrigin::Put);
@@ -56,7 +56,7 @@ fn record_is_renewed_expires_and_is_dropped() {
     assert!(!record.is_highlighted(at(12)));
     assert!(!record.is_expired(at(29)));
 
-    records.on_value_stored(&value("a", Some(2), Some(1), TTL), at(18));
+    records.on_value_stored(&value("a", Some(2), Some(1), TTL), &PeerId::random(), at(18));
     let record = records.get(id).expect("a renewed record keeps its ID");
     assert_eq!(record.origin(), RecordOrigin::Replicated);
     assert_eq!(record.expires_at, Some(at(38)));
@@ -85,7 +85,7 @@ fn record_is_renewed_expires_and_is_dropped() {
 #[test]
 fn snapshot_lists_records_once_with_their_history() {
     let mut records = Records::default();
-    records.on_value_stored(&value("a", None, Some(0), None), at(1));
+    records.on_value_stored(&value("a", None, Some(0), None), &PeerId::random(), at(1));
     records.on_provider_added(&provider("b", 3, RecordOrigin::Put), at(2));
     records.on_provider_added(&provider("b", 4, RecordOrigin::Put), at(3));
     assert_eq!(keys(&records), ["b", "b", "a"]);
@@ -95,7 +95,7 @@ fn snapshot_lists_records_once_with_their_history() {
     records.stop_following();
     records.begin_snapshot();
     let held = StoredRecord { how: Some(RecordOrigin::Held), ..value("a", None, Some(0), None) };
-    records.on_value_stored(&held, at(3_600));
+    records.on_value_stored(&held, &PeerId::random(), at(3_600));
     records.on_provider_added(&provider("b", 4, RecordOrigin::Held), at(3_600));
     records.on_provider_added(&provider("c", 4, RecordOrigin::Held), at(3_600));
     assert_eq!(keys(&records), ["c", "b", "a"]);
@@ -119,9 +119,9 @@ fn record_history_is_bounded() {
     let mut records = Records::default();
     for second in 0..100 {
         let now = at(second);
-        records.on_value_stored(&value("a", Some(1), None, TTL), now);
+        records.on_value_stored(&value("a", Some(1), None, TTL), &PeerId::random(), now);
         records.refused(&Key::new("x"), second % 2 == 0, peer(2), &Failure::StoreFull, now);
-        records.on_value_stored(&value(&second.to_string(), Some(1), None, TTL), now);
+        records.on_value_stored(&value(&second.to_string(), Some(1), None, TTL), &PeerId::random(), now);
         records.on_removed(&Key::new(second.to_string()), None, None, now);
     }
 
@@ -137,7 +137,7 @@ fn next_resend_is_predicted() {
     assert_ne!(local_peer, peer(1));
     let mut records = Records::default();
     let mut store = |report: StoredRecord, now| {
-        records.on_value_stored(&report, now);
+        records.on_value_stored(&report, &PeerId::random(), now);
         newest(&records).clone()
     };
     let own = store(value("a", None, Some(0), None), at(101));
@@ -185,7 +185,7 @@ fn followed_snapshots_reveal_renewed_and_removed_records() {
     let mut snapshot = |reports: &[StoredRecord], now| {
         records.begin_snapshot();
         for report in reports {
-            records.on_value_stored(report, now);
+            records.on_value_stored(report, &PeerId::random(), now);
         }
         records.finish_snapshot(now);
         let highlighted = records.iter().filter(|(_, record)| record.is_highlighted(now)).count();

@@ -1,4 +1,5 @@
-//! The timeline of a lookup: one row per request, with a thin bar for connecting and a thick one for the exchange.
+//! The timeline of a lookup: one row per request, with a thin bar for connecting and a thick one for the exchange. A
+//! double bar follows if the peer was sent the record.
 //!
 //! ```text
 //!   peer  rank  referred by  0                   2.8 s
@@ -17,7 +18,7 @@ use ratatui::{
 use super::{format_oddities, peer_state::PeerState, referral_path};
 use crate::{
     ui::{
-        ClickTarget,
+        ClickTarget, ScrollArea,
         lists::timeline::{self, TimelineColumn},
     },
     view::{
@@ -88,7 +89,8 @@ impl<'a> Timeline<'a> {
             .map(|row| Request { hop: row.peer, rank: row.rank, is_next: next.contains(&row.peer.id) })
             .filter(|request| scope == Scope::AllPeers || request.hop.requested_at.is_some() || request.is_next)
             .collect();
-        let axis = Axis::new(lookup.peers.values().filter_map(|hop| period(lookup, hop, scene.now)));
+        let periods = |hop| [period(lookup, hop, scene.now), store_period(query, hop, scene.now)];
+        let axis = Axis::new(lookup.peers.values().flat_map(periods).flatten());
         Self { scene, query, lookup, requests, axis, true_ranks: true_ranks(scene, query, lookup), scope, width }
     }
 
@@ -109,6 +111,10 @@ impl<'a> Timeline<'a> {
         let first =
             if follows_latest { first_open.unwrap_or(self.len()).saturating_sub(2).min(self.len() - shown) } else { 0 };
 
+        let scroll = self.scene.ui.scroll_offset(ScrollArea::Timeline);
+        let first = if scroll > 0 { scroll.min(self.len() - shown) } else { first };
+        canvas.drawn.scroll_limits[ScrollArea::Timeline] = self.len() - shown;
+
         let columns = self.columns();
         let mut rest = list;
         for request in &self.requests[first..first + shown] {
@@ -127,7 +133,11 @@ impl<'a> Timeline<'a> {
     pub(crate) fn draw_titles(&self, canvas: &mut Canvas, area: Rect) -> Rect {
         let theme = self.scene.theme;
         let mut title = vec![Span::styled("Requests", theme.strong)];
-        let bars = Legend::default().with("─", theme.quiet, "connecting").with("━", theme.good, "request and response");
+        let mut bars = Legend::default().with("─", theme.quiet, "connecting");
+        bars.push_either("━", theme.good, ["request and response", "request"]);
+        if self.query.store_requests > 0 {
+            bars.push("═", theme.mark, "storing");
+        }
         title.push(Span::raw(" "));
         title.extend(bars.to_line(self.scene, usize::from(area.width).saturating_sub(11)).spans);
         frame::draw_divider(canvas, area, self.scene, title);
@@ -217,7 +227,7 @@ impl<'a> Timeline<'a> {
         let axis_width = width.saturating_sub(2);
         let column = |time: Timestamp| self.axis.column(time, axis_width);
         let start = column(period.start).min(axis_width.saturating_sub(1));
-        let end = column(period.end).max(start + 1);
+        let mut end = column(period.end).max(start + 1);
         let sent = request.hop.sent_at.map_or(end, |sent| column(sent).clamp(start, end - 1));
 
         let state = self.state(request);
@@ -228,6 +238,18 @@ impl<'a> Timeline<'a> {
             Span::styled("─".repeat(sent - start), connecting_style),
             Span::styled("━".repeat(end - sent), style),
         ]);
+
+        if let Some(store) = store_period(self.query, request.hop, self.scene.now) {
+            let store_start = column(store.start).min(axis_width.saturating_sub(1)).max(end);
+            let store_end = column(store.end).max(store_start + 1);
+            let has_failed = matches!(request.hop.store_status, Some(StoreStatus::Failed | StoreStatus::NotSent));
+            line.push_span(" ".repeat(store_start - end));
+            line.push_span(Span::styled(
+                "═".repeat(store_end - store_start),
+                if has_failed { theme.bad } else { theme.mark },
+            ));
+            end = store_end;
+        }
 
         // What went wrong is written on whichever side of the bar has more room.
         if let Some(note) = self.describe_problem(request.hop) {
@@ -370,6 +392,13 @@ fn period(lookup: &Lookup, hop: &LookupPeer, now: Timestamp) -> Option<Period> {
     let start = hop.requested_at?;
     let end = hop.completed_at.unwrap_or_else(|| now.min(start.after(PEER_TIMEOUT)));
     Some(Period { start, end: end.min(lookup.ended.unwrap_or(end)).max(start) })
+}
+
+/// Returns the time that the request to store the record at a peer took, including any dial.
+fn store_period(query: &Query, hop: &LookupPeer, now: Timestamp) -> Option<Period> {
+    let start = hop.store_started_at?;
+    let end = hop.store_completed_at.unwrap_or(now).min(query.finished.unwrap_or(now));
+    Some(Period { start, end: end.max(start) })
 }
 
 /// The time axis. It skips the time in which no request was open, such as the pauses between steps.

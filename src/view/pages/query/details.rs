@@ -39,7 +39,7 @@ pub(crate) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -
     page.field("requests", &format_counts(scene, query));
     page.field("hops", &format_hops(scene, lookup));
     if lookup.rounds() > 0 {
-        page.optional_field("time", lookup.time_breakdown());
+        page.optional_field("lookup time", lookup.time_breakdown());
     }
     page.optional_field("stalled", format_stalls(lookup));
     if !scene.hides_holders()

@@ -81,7 +81,7 @@ fn ascii_option_replaces_symbols_but_not_text() {
 }
 
 fn open_first_query(session: &mut Terminal) {
-    session.type_keys(&[key::F4, key::DOWN, key::ENTER].concat());
+    session.type_keys(&[key::F4, key::ENTER].concat());
     session.wait_for("Query #");
 }
 

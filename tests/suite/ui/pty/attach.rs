@@ -50,7 +50,7 @@ fn viewers_share_node_and_survive_its_restart() {
     let mut piped = Terminal::start(&["attach", "--", KADSCOPE_BIN, "attach", "--lines", &server.socket()]);
     for viewer in [&direct, &piped] {
         viewer.wait_for(" LIVE ");
-        viewer.wait_for("Peers · 1 known · 1 connected");
+        viewer.wait_for("Peers · 1 in table");
     }
     // A peer that has dialed the node enters the routing table only after it has identified itself.
     direct.wait_for("Routing table · 1 peer");

@@ -167,7 +167,9 @@ fn glyphs_and_words_have_color_of_their_role() {
     let mut unseen: BTreeSet<&str> = TEXTS_BY_ROLE.iter().flat_map(|(_, texts)| *texts).copied().collect();
     let mut wrong = BTreeSet::new();
     for Fixture { name, world, snapshot_size: (width, height) } in FIXTURES.iter() {
-        if matches!(world.ui.top_page(), Some(Page::Glossary(_))) || world.ui.spotlight(&world.state).is_some() {
+        let is_explained =
+            matches!(world.ui.top_page(), Some(Page::Glossary(_))) || world.ui.explained_topic().is_some();
+        if is_explained || world.ui.spotlight(&world.state).is_some() {
             continue;
         }
         let frame = world.draw(*width, *height, &Theme::new(&colors));

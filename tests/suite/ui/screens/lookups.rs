@@ -183,7 +183,7 @@ fn scrolling_reaches_every_part_of_lookup_page() {
         world.perform(Action::Move(4));
         screens.push(world.screen(80, 24));
     }
-    for part in ["@ you", "referred by", "acknowledged", "stored on  ", "key hash"] {
+    for part in ["hop 1", "referred by", "acknowledged", "stored on  ", "key hash"] {
         assert!(screens.iter().any(|screen| screen.contains(part)), "{part}");
     }
 }

@@ -159,13 +159,13 @@ fn function_keys_and_footer_can_be_clicked() {
     let mut window = Window::new(busy(), (100, 30));
     for (label, title) in [
         ("F7 Records", "┏ F7 Records"),
-        ("F8 Requests", "┏ F8 Requests"),
+        ("F8 Requests", "┏ Latest requests"),
         ("F6 Network", "┏ F6 Network"),
         ("F5 Log", "┏ F5 Log"),
         ("Esc close", "┏ F6 Network"),
         ("Esc back", "╭ F3 Routing table"),
         ("F3 Routing table", "┏ F3 Routing table"),
-        ("? explain", "Glossary"),
+        ("? explain", "Reading "),
     ] {
         let positions = window.world.draw(100, 30, &Theme::plain()).find_all(label);
         assert!(!positions.is_empty(), "{label:?} is missing from\n{}", window.screen());
@@ -193,7 +193,7 @@ fn wheel_reaches_end_of_lists_and_pages() {
         (busy(), (10, 5), "n5 "),
         (busy(), (10, 12), "›#4"),
         (node_list(), (10, 16), "n199 "),
-        (busy().with_page(Page::Help { topic: None }), (40, 6), "most requests from"),
+        (busy().with_page(Page::Help { topic: None }), (40, 6), "Top senders"),
         (lookups::done(), (40, 15), "key hash"),
     ];
     for (world, position, last_row) in cases {

@@ -323,7 +323,8 @@ fn control_characters_from_peers_are_escaped() {
 
 #[test]
 fn names_bucket_counts_and_results_are_never_truncated() {
-    let world = peer_selected().with_selection(Pane::Queries, Row::Query(QueryId(3))).with_pane(Pane::Peers);
+    let world =
+        peer_selected().with_selection(Pane::Queries, Row::Query(QueryId(3))).with_pane(Pane::Peers).at_prompt();
     for (width, height) in [(160, 48), (120, 40), (100, 30), (80, 24), (80, 20)] {
         let screen = world.screen(width, height);
         for text in ["● n15 ", "15/20", "Found “hello” on n1, n2, n3 and n4."] {

@@ -154,9 +154,13 @@ impl World {
     }
 
     pub(super) fn with_focus(self, focus: Focus) -> Self {
+        let has_page = self.ui.top_page().is_some();
+        let pane = self.ui.pane();
         self.after(match focus {
             Focus::Prompt => Action::FocusPrompt,
-            Focus::Pane => Action::FocusPane,
+            // Unlike a key, a click selects no row.
+            Focus::Pane if has_page => Action::Click(ClickTarget::Page),
+            Focus::Pane => Action::Click(ClickTarget::Pane(pane)),
             Focus::Filter => Action::Filter,
             Focus::Search => Action::SearchHistory,
         })

@@ -123,6 +123,7 @@ fn appended_events() -> Vec<Event> {
     events.push(Event::Caption(Caption { cue, ..Caption::plain("2 of 5  The caption") }.into()));
     events.push(Event::EarlierCrawl { ago: LONG_DURATION });
     events.extend(notices().skip(SIXTH_WARNING_GROUP));
+    events.push(Event::EvictionScheduled { peer: peer(2), due_in: LONG_DURATION });
     events
 }
 

@@ -82,6 +82,10 @@ pub struct LookupPeer {
     /// Whether the response or failure came after the lookup had ended.
     pub is_late: bool,
     pub store_status: Option<StoreStatus>,
+    /// When the store request started, including any dial.
+    pub store_started_at: Option<Timestamp>,
+    /// When the store request succeeded or failed.
+    pub store_completed_at: Option<Timestamp>,
 }
 
 /// The reason why a lookup ended.
@@ -119,6 +123,8 @@ impl LookupPeer {
             failure_count: 0,
             is_late: false,
             store_status: None,
+            store_started_at: None,
+            store_completed_at: None,
         }
     }
 

@@ -1,0 +1,138 @@
+//! Copies the selection, or the subject of the top page.
+
+use libp2p::multiaddr::Protocol;
+
+use crate::ui::{Page, Row, Ui, action::Effect, lists::rows::record_key, status_message::StatusMessage};
+use kadscope_engine::{
+    command::format_key,
+    dht::{Key, Multiaddr, PeerId, Way, hex, short_id, strip_peer_id},
+    state::{DemoNetwork, Query, State},
+};
+
+/// Something that can be copied.
+enum Subject<'a> {
+    Peer(PeerId),
+    RecordKey(&'a Key),
+    /// The peer or key that a query looks for.
+    QueryTarget(&'a Query),
+    /// The value that a query found, or its target if it found none.
+    QueryResult(&'a Query),
+}
+
+impl Ui {
+    /// Returns whether there is anything to copy.
+    pub fn can_copy(&self, state: &State, demo: &DemoNetwork) -> bool {
+        let selected = self.selected_row(self.navigation.pane).filter(|_| self.has_row_to_open(state, demo));
+        self.subject(selected, state, demo).is_some()
+    }
+
+    /// Copies to the clipboard. If the previous key copied the ID of the same peer, this one copies its address.
+    pub(in crate::ui) fn copy_selection(
+        &mut self,
+        previous_peer: Option<PeerId>,
+        state: &State,
+        demo: &DemoNetwork,
+    ) -> Option<Effect> {
+        let selected = self.valid_pane_selection(state, demo);
+        let Some(subject) = self.subject(selected, state, demo) else {
+            return self.show_error(match (self.top_page(), selected) {
+                (None, Some(Row::Bucket(_))) => "a bucket is selected; open it and select a peer first",
+                (None | Some(Page::Mdns | Page::RoutingTable(_) | Page::Census), _) => {
+                    "nothing selected: press ↓ to select a row"
+                }
+                (Some(_), _) => "nothing to copy here",
+            });
+        };
+
+        let (description, text) = match subject {
+            Subject::Peer(peer) | Subject::QueryTarget(&Query { target_peer: Some(peer), .. }) => {
+                return self.copy_peer(peer, previous_peer == Some(peer), state, demo);
+            }
+            Subject::RecordKey(key) => ("record's key".to_owned(), format_key(key)),
+            Subject::QueryTarget(query) => (format!("key of query {}", query.id), query.key.to_string()),
+            Subject::QueryResult(query) => {
+                let (value, _) = query.best_value()?;
+                let text = std::str::from_utf8(value).map_or_else(|_| hex(value), str::to_owned);
+                (format!("value found by query {}", query.id), text)
+            }
+        };
+        Some(self.copy(text, &description, ""))
+    }
+
+    fn copy_peer(&mut self, peer: PeerId, wants_address: bool, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        let name = if peer == state.session.peer {
+            "this node".to_owned()
+        } else {
+            format!("peer {}", demo.name(&peer).unwrap_or_else(|| short_id(&peer)))
+        };
+        match (wants_address, full_address(peer, state)) {
+            (true, Some(address)) => Some(self.copy(address.to_string(), &format!("address of {name}"), "")),
+            (true, None) => self.show_error(format!("no address of {name} is known")),
+            (false, address) => {
+                self.status.copied_peer = Some(peer);
+                let hint = if address.is_some() { "; press = again for its address" } else { "" };
+                Some(self.copy(peer.to_base58(), &format!("ID of {name}"), hint))
+            }
+        }
+    }
+
+    /// Returns the effect that copies a text. A terminal never confirms that, so the message does not claim success.
+    fn copy(&mut self, text: String, description: &str, hint: &str) -> Effect {
+        self.status.message = Some(StatusMessage {
+            text_when_copied: Some(format!("copied the {description}{hint}")),
+            ..StatusMessage::error(format!("asked the terminal to copy the {description}{hint}"))
+        });
+        Effect::Copy(text)
+    }
+
+    /// Replaces the message about the last copy with one that reports success.
+    pub(in crate::ui) fn confirm_copy(&mut self) {
+        if let Some(text) = self.status.message.as_mut().and_then(|message| message.text_when_copied.take()) {
+            self.status.message = Some(StatusMessage::success(text));
+        }
+    }
+
+    /// Returns what would be copied, given the pane's selected row.
+    fn subject<'a>(&'a self, selected: Option<Row>, state: &'a State, demo: &DemoNetwork) -> Option<Subject<'a>> {
+        let Some(page) = self.top_page() else { return row_subject(selected?, state) };
+        match page {
+            Page::Peer(peer) | Page::Records(peer) => return Some(Subject::Peer(*peer)),
+            Page::Notices => return Some(Subject::Peer(state.session.peer)),
+            _ => {}
+        }
+        if let Some(Row::Peer(peer)) = self.valid_page_selection(state, demo) {
+            return Some(Subject::Peer(peer));
+        }
+        match page {
+            Page::Query(id) => state.queries.get(*id).map(|query| {
+                if query.values.is_empty() { Subject::QueryTarget(query) } else { Subject::QueryResult(query) }
+            }),
+            Page::Record(id) => record_key(*id, state).map(Subject::RecordKey),
+            Page::Copies { key, .. } => Some(Subject::RecordKey(key)),
+            _ => None,
+        }
+    }
+}
+
+fn row_subject(row: Row, state: &State) -> Option<Subject<'_>> {
+    match row {
+        Row::Peer(peer) => Some(Subject::Peer(peer)),
+        Row::Query(id) => state.queries.get(id).map(Subject::QueryTarget),
+        Row::Record(id) => record_key(id, state).map(Subject::RecordKey),
+        Row::Request(number) => state.requests.get(number).map(|request| Subject::Peer(request.peer)),
+        Row::SentRequest(number) => state.requests.outbound.get(number).map(|request| Subject::Peer(request.peer)),
+        Row::Bucket(_) | Row::Notice(_) | Row::SwitchTo(_) | Row::Ping(_) | Row::ReadTable(_) => None,
+    }
+}
+
+/// Returns the most promising address of a peer or of this node, followed by the peer ID.
+fn full_address(peer: PeerId, state: &State) -> Option<Multiaddr> {
+    let address = if peer == state.session.peer {
+        state.program.external_addresses.iter().flatten().chain(&state.listen_addresses).next()
+    } else if let Some(known) = state.peers.get(&peer).filter(|known| !known.addresses.is_empty()) {
+        known.addresses.iter().find(|address| Way::from_address(address) == Way::Spoken).or(known.addresses.first())
+    } else {
+        state.crawls.latest.as_ref()?.get(&peer)?.address.as_ref()
+    };
+    Some(strip_peer_id(address?.clone()).with(Protocol::P2p(peer)))
+}

@@ -1,0 +1,43 @@
+//! The parts of the screen that have no selection, and that only the wheel scrolls.
+
+use std::ops::{Index, IndexMut};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ScrollArea {
+    /// The timeline below a lookup's diagram.
+    Timeline,
+    /// The explanation of the selected peer, bucket or record.
+    Detail,
+    /// The notices in the Command pane, which scroll from the newest to the oldest.
+    Notices,
+}
+
+/// A number of rows for each [`ScrollArea`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct ScrollOffsets([usize; 3]);
+
+impl ScrollOffsets {
+    pub(super) fn scroll_by(&mut self, area: ScrollArea, rows: i32) {
+        self[area] = self[area].saturating_add_signed(rows as isize);
+    }
+
+    pub(super) fn clamp_to(&mut self, limits: Self) {
+        for (offset, limit) in self.0.iter_mut().zip(limits.0) {
+            *offset = limit.min(*offset);
+        }
+    }
+}
+
+impl Index<ScrollArea> for ScrollOffsets {
+    type Output = usize;
+
+    fn index(&self, area: ScrollArea) -> &usize {
+        &self.0[area as usize]
+    }
+}
+
+impl IndexMut<ScrollArea> for ScrollOffsets {
+    fn index_mut(&mut self, area: ScrollArea) -> &mut usize {
+        &mut self.0[area as usize]
+    }
+}

@@ -1,0 +1,130 @@
+//! The overlay that `?` opens: a short explanation beside the pane or page that it is about.
+
+mod texts;
+
+use ratatui::{
+    layout::Rect,
+    text::{Line, Span},
+    widgets::Clear,
+};
+
+use crate::{
+    ui::{ClickTarget, Pane, Topic},
+    view::{
+        Scene,
+        widgets::{
+            canvas::{Canvas, padded, to_u16},
+            frame::{self, Emphasis},
+            layout::PaneAreas,
+            line::{self, part},
+            page_writer::PageWriter,
+            text,
+        },
+    },
+};
+use texts::Explanation;
+
+/// The borders and the blanks inside them.
+const HORIZONTAL_OVERHEAD: u16 = 4;
+const VERTICAL_OVERHEAD: u16 = 2;
+
+pub(crate) struct Overlay {
+    title: &'static str,
+    lines: Vec<Line<'static>>,
+    area: Rect,
+    /// The areas that are dimmed, because the overlay is not about them.
+    background: Vec<Rect>,
+}
+
+impl Overlay {
+    /// Places the overlay in the column beside the explained pane, if it is open.
+    pub(crate) fn beside_pane(scene: &Scene, panes: &PaneAreas, console: Rect) -> Option<Self> {
+        let topic = scene.ui.explained_topic()?;
+        let (column, background) = match topic {
+            Topic::Pane(Pane::Peers) => (panes.queries, vec![panes.buckets, panes.queries, console]),
+            Topic::Pane(Pane::Buckets) => (panes.queries, vec![panes.peers, panes.queries, console]),
+            _ => (panes.peers.union(panes.buckets), vec![panes.peers, panes.buckets, console]),
+        };
+        let room = Rect { height: column.height + console.height, ..column };
+        let mut overlay = Self::new(scene, topic, room);
+        match topic {
+            Topic::Pane(Pane::Peers) => {}
+            Topic::Pane(Pane::Buckets) => {
+                overlay.area.y = column.bottom().saturating_sub(overlay.area.height).max(column.y);
+            }
+            // A few remaining rows of the routing table would only be clutter.
+            _ => overlay.area.height = overlay.area.height.max(column.height),
+        }
+        Some(Self { background, ..overlay })
+    }
+
+    /// Places the overlay at the bottom of `room`, if it is open.
+    pub(crate) fn at_bottom(scene: &Scene, room: Rect, max_height: u16) -> Option<Self> {
+        let mut overlay = Self::new(scene, scene.ui.explained_topic()?, Rect { height: max_height, ..room });
+        overlay.area.y = room.bottom() - overlay.area.height;
+        Some(overlay)
+    }
+
+    /// Lays out as much of the explanation as fits at the top of `room`.
+    fn new(scene: &Scene, topic: Topic, room: Rect) -> Self {
+        let explanation = texts::explain(scene, topic);
+        let width = room.width.saturating_sub(HORIZONTAL_OVERHEAD);
+        let lines = fitting_lines(scene, &explanation, width, room.height.saturating_sub(VERTICAL_OVERHEAD).into());
+        let height = (to_u16(lines.len()) + VERTICAL_OVERHEAD).min(room.height);
+        Self { title: explanation.title, lines, area: Rect { height, ..room }, background: Vec::new() }
+    }
+
+    pub(crate) fn covers(&self, area: Rect) -> bool {
+        self.area.intersects(area)
+    }
+
+    /// Returns the part of an area that is above the overlay.
+    pub(crate) fn area_above(&self, area: Rect) -> Rect {
+        Rect { height: area.height.min(self.area.y.saturating_sub(area.y)), ..area }
+    }
+
+    pub(crate) fn draw(self, canvas: &mut Canvas, scene: &Scene) {
+        for area in self.background {
+            canvas.dim(area, scene.theme);
+        }
+        canvas.render_widget(Clear, self.area);
+        let title = vec![part(0, self.title, scene.theme.strong)];
+        let inside = frame::draw_frame(canvas, self.area, scene, Emphasis::Focused, title);
+        canvas.write_lines(padded(inside), self.lines);
+        canvas.add_click_target(self.area, ClickTarget::Overlay);
+    }
+}
+
+/// Returns the answer, the glyphs, the notes and the keys. Whatever does not fit is left out from the end.
+fn fitting_lines(scene: &Scene, explanation: &Explanation, width: u16, height: usize) -> Vec<Line<'static>> {
+    let theme = scene.theme;
+    let paragraph = |write: &dyn Fn(&mut PageWriter)| {
+        let mut page = PageWriter::new(scene, width);
+        write(&mut page);
+        page.lines
+    };
+    let table = |entries: Vec<(Span<'static>, &str)>| {
+        let cells: Vec<Line> = entries
+            .into_iter()
+            .map(|(symbol, meaning)| Line::from(vec![symbol, Span::raw(format!(" {meaning}"))]))
+            .collect();
+        let cell_width = (cells.iter().map(Line::width).max().unwrap_or(0) + 2).min(usize::from(width) + 2);
+        line::grid(&cells, cell_width, usize::from(width) + 2)
+    };
+
+    let mut blocks = vec![
+        paragraph(&|page| page.answer(&explanation.answer)),
+        table(explanation.glyphs.entries().map(|(glyph, meaning)| (glyph.clone(), meaning)).collect()),
+    ];
+    blocks.extend(explanation.notes.iter().map(|note| text::wrap_escaped(note, width.into())));
+    blocks.push(table(
+        explanation.keys.iter().map(|(key, action)| (Span::styled(*key, theme.strong_accent), *action)).collect(),
+    ));
+    blocks.retain(|block| !block.is_empty());
+
+    let line_count = |blocks: &[Vec<Line>]| blocks.iter().map(Vec::len).sum::<usize>();
+    while blocks.len() > 1 && line_count(&blocks) > height {
+        blocks.pop();
+    }
+    if line_count(&blocks) + blocks.len() - 1 <= height { blocks.join(&Line::default()) } else { blocks.concat() }
+}

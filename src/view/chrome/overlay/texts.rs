@@ -1,0 +1,258 @@
+//! What the overlay says about each pane and page. The glossary has the remaining terms.
+
+use ratatui::layout::Size;
+
+use crate::{
+    ui::{LookupView, Page, Pane, Topic},
+    view::{
+        Scene,
+        diagrams::lookup::Diagram,
+        widgets::{frame::Legend, page_writer::Answer},
+    },
+};
+use kadscope_engine::state::Query;
+
+pub(super) struct Explanation {
+    pub(super) title: &'static str,
+    pub(super) answer: Answer,
+    pub(super) glyphs: Legend,
+    /// Further paragraphs, most important first.
+    pub(super) notes: &'static [&'static str],
+    /// Keys that the footer does not explain, each with what it does.
+    pub(super) keys: &'static [(&'static str, &'static str)],
+}
+
+pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
+    let Scene { state, ui, .. } = *scene;
+    let query = match ui.top_page() {
+        Some(Page::Query(id)) => state.queries.get(*id),
+        _ => ui.followed_query(state),
+    };
+    match topic {
+        Topic::Screen if ui.pane().is_full_screen() || ui.is_zoomed() => explain(scene, Topic::Pane(ui.pane())),
+        Topic::Screen | Topic::Lookup | Topic::Pane(Pane::Queries) => match (query, ui.lookup_view()) {
+            (None, _) => bucket_map(scene),
+            (Some(_), LookupView::Timeline) => timeline(scene),
+            (Some(_), LookupView::Hidden) if ui.top_page().is_none() => query_table(scene),
+            (Some(query), _) => lookup(scene, query),
+        },
+        Topic::Pane(Pane::Peers) => peers(scene),
+        Topic::Pane(Pane::Buckets) => routing_table(scene),
+        Topic::Pane(Pane::Nodes) if ui.visible_crawl(state, scene.demo).is_none() => network(scene),
+        Topic::Pane(Pane::Nodes) | Topic::Crawl => crawl(),
+        Topic::Pane(Pane::Records) => records(scene),
+        Topic::Pane(Pane::Requests) => requests(scene),
+        Topic::Table => remote_table(),
+        Topic::Copies => copies(scene),
+    }
+}
+
+fn lookup(scene: &Scene, query: &Query) -> Explanation {
+    let diagram = query.lookup().map(|lookup| Diagram::new(scene, query, lookup, Size::new(100, 30)));
+    Explanation {
+        title: "Reading a lookup",
+        answer: Answer::new(
+            "Down is closer to the key.",
+            "A lower row shares more leading bits with its hash, so the XOR distance is smaller. Each column is a hop, and hop 1 comes from your routing table.",
+        ),
+        glyphs: diagram.map(|diagram| diagram.legend()).unwrap_or_default(),
+        notes: &[
+            "Requests are never forwarded: your node sends each one.",
+            "Only one peer's referrals are drawn per column. The bright path leads to the closest peer.",
+        ],
+        keys: &[(";", "diagram or timeline"), ("Alt-P", "pause, then Space to step")],
+    }
+}
+
+fn timeline(scene: &Scene) -> Explanation {
+    let theme = scene.theme;
+    Explanation {
+        title: "Reading a timeline",
+        answer: Answer::new(
+            "Each row is one peer that was queried.",
+            "Time runs from left to right, without the pauses between steps.",
+        ),
+        glyphs: Legend::default()
+            .with("─", theme.quiet, "connecting")
+            .with("━", theme.good, "request and response")
+            .with("═", theme.mark, "storing"),
+        notes: &[
+            "Rank 1 is the peer closest to the key. A lookup waits only for the closest peers, so some responses are not needed.",
+        ],
+        keys: &[(";", "diagram or timeline")],
+    }
+}
+
+fn query_table(scene: &Scene) -> Explanation {
+    let theme = scene.theme;
+    Explanation {
+        title: "Reading the queries",
+        answer: Answer::new("Running queries come first.", "The counts are those of each query's lookup."),
+        glyphs: Legend::default().with("✓", theme.good, "succeeded").with("✗", theme.bad, "failed").with(
+            "‖",
+            theme.active,
+            "paused",
+        ),
+        notes: &["Kademlia starts automatic queries by itself, to refresh the routing table and to resend records."],
+        keys: &[(";", "back to the diagram")],
+    }
+}
+
+fn peer_glyphs(scene: &Scene) -> Legend {
+    let theme = scene.theme;
+    Legend::default().with("●", theme.good, "connected").with("○", theme.quiet, "known, not connected").with(
+        "×",
+        theme.bad,
+        "last dial failed",
+    )
+}
+
+fn bucket_map(scene: &Scene) -> Explanation {
+    Explanation {
+        title: "Reading the map",
+        answer: Answer::new(
+            "Each box is one bucket.",
+            "The map halves the keyspace around your node again and again, so smaller boxes are closer to you by XOR distance.",
+        ),
+        glyphs: peer_glyphs(scene).with("@", scene.theme.strong_accent, "your node"),
+        notes: &["A node's place within its box means nothing.", "Once you run a query, its lookup appears here."],
+        keys: &[],
+    }
+}
+
+fn peers(scene: &Scene) -> Explanation {
+    let theme = scene.theme;
+    Explanation {
+        title: "Reading the peers",
+        answer: Answer::new(
+            "These are the peers that your node has heard of.",
+            "Only those with a bucket number are in its routing table, from which every lookup starts.",
+        ),
+        glyphs: peer_glyphs(scene)
+            .with("·", theme.quiet, "only mentioned")
+            .with("◌", theme.active, "missed a ping")
+            .with("≠", theme.active, "serves another DHT"),
+        notes: &[
+            "Idle connections close, so most peers are not connected.",
+            "A peer's bucket is the number of leading bits that its hash shares with yours.",
+        ],
+        keys: &[("=", "copy the ID; again for the address"), ("F2", "zoom")],
+    }
+}
+
+fn routing_table(scene: &Scene) -> Explanation {
+    let theme = scene.theme;
+    Explanation {
+        title: "Reading the routing table",
+        answer: Answer::new(
+            "Each row is a bucket with k slots.",
+            "The peers in bucket #3 share exactly 3 leading bits with your hash, so each bucket covers half as much of the keyspace as the one above.",
+        ),
+        glyphs: peer_glyphs(scene).with("·", theme.quiet, "free slot").with("+", theme.active, "pending peer").with(
+            "◆",
+            theme.mark,
+            "key of the lookup",
+        ),
+        notes: &[
+            "A full bucket keeps old peers that still respond. A newcomer is pending while the least recently connected peer is dialed.",
+        ],
+        keys: &[("Enter", "list a bucket's peers"), ("F3", "zoom to the map")],
+    }
+}
+
+fn network(scene: &Scene) -> Explanation {
+    let theme = scene.theme;
+    Explanation {
+        title: "Reading the network",
+        answer: Answer::new(
+            "Smaller boxes are closer to the center,",
+            "which is the key of the last query, or else your node. A node's place within its box means nothing.",
+        ),
+        glyphs: Legend::default()
+            .with("■", theme.mark, "holds the key")
+            .with("□", theme.active, "close, but no copy")
+            .with("×", theme.bad, "stopped"),
+        notes: &["Numbers trace the path of the lookup. Only a demo network can show the true state of every node."],
+        keys: &[],
+    }
+}
+
+fn crawl() -> Explanation {
+    Explanation {
+        title: "Reading a crawl",
+        answer: Answer::new(
+            "A crawl reads the routing table of every peer that it can reach.",
+            "Peers that appear in a table but do not respond are counted as not reached.",
+        ),
+        glyphs: Legend::default(),
+        notes: &[
+            "Type `crawl` to start one, and `census` for its statistics. Agents and protocols are as each peer reports them.",
+        ],
+        keys: &[],
+    }
+}
+
+fn records(scene: &Scene) -> Explanation {
+    let theme = scene.theme;
+    Explanation {
+        title: "Reading the records",
+        answer: Answer::new(
+            "This is your node's own store.",
+            "It holds what you published, and what peers sent because your node is among the closest to the key.",
+        ),
+        glyphs: Legend::default()
+            .with("■", theme.mark, "has the same copy")
+            .with("≠", theme.bad, "has a different value")
+            .with("□", theme.quiet, "has no copy")
+            .with("━", theme.good, "time until expiry"),
+        notes: &["Copies on other peers are known only as of the last query about the key."],
+        keys: &[],
+    }
+}
+
+fn requests(scene: &Scene) -> Explanation {
+    let theme = scene.theme;
+    Explanation {
+        title: "Reading the requests",
+        answer: Answer::new(
+            "Incoming requests are above the line, and outgoing ones below it.",
+            "Each side has its own scale.",
+        ),
+        glyphs: Legend::default()
+            .with("←", theme.accent, "received")
+            .with("→", theme.good, "sent")
+            .with("×", theme.bad, "failed"),
+        notes: &[
+            "Response times leave out connecting. A failed dial counts as a failure, but not as a request that went out. ADD_PROVIDER has no response.",
+        ],
+        keys: &[(";", "all, incoming or outgoing requests, or the totals")],
+    }
+}
+
+fn remote_table() -> Explanation {
+    Explanation {
+        title: "Reading a peer's table",
+        answer: Answer::new(
+            "This table is pieced together from the peer's responses.",
+            "Unless it is marked as complete, some entries may be missing.",
+        ),
+        glyphs: Legend::default(),
+        notes: &["The entries in bucket #3 share exactly 3 leading bits with the table's owner."],
+        keys: &[],
+    }
+}
+
+fn copies(scene: &Scene) -> Explanation {
+    let theme = scene.theme;
+    Explanation {
+        title: "Reading the copies",
+        answer: Answer::new("Each of the peers closest to the key was asked for the record.", "Rank 1 is the closest."),
+        glyphs: Legend::default()
+            .with("■", theme.mark, "has it")
+            .with("≠", theme.bad, "has a different value")
+            .with("·", theme.quiet, "has no copy")
+            .with("×", theme.bad, "did not respond"),
+        notes: &[],
+        keys: &[],
+    }
+}

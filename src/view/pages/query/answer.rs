@@ -1,0 +1,105 @@
+//! What the page of a query says first: where the time went, what failed, and who holds the record.
+
+use std::collections::BTreeMap;
+
+use ratatui::{
+    style::Style,
+    text::{Line, Span},
+};
+
+use crate::view::{
+    Scene,
+    widgets::{names, page_writer::PageWriter, text},
+};
+use kadscope_engine::{
+    dht::{Kind, PeerId},
+    state::{Lookup, Query},
+};
+
+/// Returns one line per fact. The details at the end of the page have whatever does not fit.
+pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -> Vec<Line<'static>> {
+    let mut page = PageWriter::compact(scene, width);
+    page.field_line("time", time(scene, query, lookup));
+    page.field_line("failures", failures(scene, query));
+    if let Some((label, peers)) = holders(scene, query) {
+        page.field_line(label, peer_list(scene, &peers));
+    }
+    page.lines
+}
+
+fn fact(value: &str, style: Style, explanation: &str) -> Line<'static> {
+    Line::from(vec![Span::styled(format!("{value:<7} "), style), Span::raw(text::escape(explanation).into_owned())])
+}
+
+fn time(scene: &Scene, query: &Query, lookup: &Lookup) -> Line<'static> {
+    let mut phases = Vec::new();
+    // The breakdown covers one lookup, and a bootstrap has several.
+    if let Some(breakdown) = lookup.time_breakdown().filter(|_| query.lookups.len() == 1) {
+        phases.push((breakdown.connecting, "connecting"));
+        phases.push((breakdown.responses, "for responses"));
+        phases.push((breakdown.wasted, "on unresponsive peers"));
+    }
+    if let Some(start) = lookup.peers.values().filter_map(|peer| peer.store_started_at).min() {
+        phases.push((query.finished.unwrap_or(scene.now).since(start), "storing"));
+    }
+
+    let phases = phases.into_iter().filter(|(time, _)| time.as_micros() >= 50);
+    let phases: Vec<String> =
+        phases.map(|(time, name)| format!("{} {name}", text::format_short_duration(time))).collect();
+    let explanation =
+        if query.finished.is_none() && phases.is_empty() { "so far".to_owned() } else { phases.join(", ") };
+    fact(&text::format_short_duration(query.elapsed(scene.now)), scene.theme.strong, &explanation)
+}
+
+fn failures(scene: &Scene, query: &Query) -> Line<'static> {
+    let mut by_cause: BTreeMap<String, Vec<PeerId>> = BTreeMap::new();
+    for peer in query.lookup_peers().filter(|peer| !peer.is_client()) {
+        if let Some(failure) = &peer.failure {
+            by_cause.entry(failure.to_string()).or_default().push(peer.id);
+        }
+    }
+    let counts = query.counts(scene.now);
+    let total = counts.failures + counts.timed_out + query.failed_stores;
+    if total == 0 {
+        return Line::raw("none");
+    }
+
+    let name_list =
+        |peers: &[PeerId]| peers.iter().map(|peer| names::short(scene, peer)).collect::<Vec<_>>().join(", ");
+    let mut causes: Vec<String> =
+        by_cause.iter().map(|(cause, peers)| format!("{cause}: {}", name_list(peers))).collect();
+    if counts.timed_out > 0 {
+        causes.insert(0, format!("{} without a response", counts.timed_out));
+    }
+    fact(&total.to_string(), scene.theme.bad.patch(scene.theme.strong), &causes.join("; "))
+}
+
+/// Returns the peers that hold what the query stored or looked for, with a label for them.
+fn holders(scene: &Scene, query: &Query) -> Option<(&'static str, Vec<PeerId>)> {
+    let local_peer = scene.state.session.peer;
+    Some(match query.kind {
+        Kind::Get => {
+            let holders = query.values.iter().flat_map(|found| &found.holders);
+            ("held by", holders.map(|holder| holder.unwrap_or(local_peer)).collect())
+        }
+        Kind::Put | Kind::Republish | Kind::Replicate => ("stored on", query.stored_at.iter().copied().collect()),
+        Kind::Provide | Kind::Reprovide => ("sent to", query.stored_at.iter().copied().collect()),
+        Kind::Providers => ("providers", query.providers.iter().copied().collect()),
+        Kind::Copies | Kind::ProviderCopies => {
+            let holders = query.copies.as_ref()?.closest.iter().filter(|copy| copy.has_record);
+            ("held by", holders.map(|copy| copy.peer).collect())
+        }
+        Kind::Closest | Kind::Bootstrap => return None,
+    })
+}
+
+fn peer_list(scene: &Scene, peers: &[PeerId]) -> Line<'static> {
+    /// More names than this fit into no line.
+    const MAX_NAMED: usize = 60;
+
+    if peers.is_empty() {
+        return Line::raw("none");
+    }
+    let names: Vec<String> = peers.iter().take(MAX_NAMED).map(|peer| names::short_or_you(scene, peer)).collect();
+    fact(&peers.len().to_string(), scene.theme.mark.patch(scene.theme.strong), &names.join(", "))
+}

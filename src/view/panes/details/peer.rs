@@ -1,0 +1,153 @@
+//! The explanation of a peer: its place in the routing table, its distance, its addresses and recent traffic.
+
+use std::cmp::Reverse;
+
+use ratatui::text::{Line, Span};
+
+use super::membership;
+use crate::{
+    ui::lists::requests::ListedRequest,
+    view::{
+        Scene,
+        widgets::{
+            canvas::to_u16,
+            detail::Detail,
+            frame::Legend,
+            line::{Part, part},
+            names,
+            page_writer::PageWriter,
+            peer_status::StatusLabel,
+            pulse,
+            request_status::{self, PeerNames},
+            text,
+            xor::{self, Operand},
+        },
+    },
+};
+use kadscope_engine::{
+    dht::{Direction, MAX_K, PeerId, Via},
+    format::format_omitted,
+    state::{Peer, PeerStatus, peers::source_label},
+};
+
+const MAX_LISTED_ADDRESSES: usize = 3;
+const MAX_LISTED_REQUESTS: usize = 12;
+/// The ping chart covers two minutes.
+pub(crate) const PING_CHART_WIDTH: usize = 24;
+
+pub(super) fn detail(scene: &Scene, peer: &Peer, width: u16) -> Detail {
+    let mut page = PageWriter::compact(scene, width);
+    page.answer(&membership::answer(scene, &peer.id));
+
+    page.heading("Distance");
+    let name = names::short(scene, &peer.id);
+    let operands =
+        [Operand { name: "you", position: scene.state.position }, Operand { name: &name, position: peer.position }];
+    page.lines.extend(xor::lines(scene.theme, operands, &format!("so bucket #{}", peer.cpl), page.width));
+
+    page.heading("Connection");
+    write_connection(&mut page, scene, peer);
+
+    page.heading("Recent traffic");
+    let has_traffic = write_traffic(&mut page, scene, &peer.id);
+    page.blank_line();
+    page.field("peer ID", &peer.base58_id);
+
+    let mut legend = Legend::default();
+    if has_traffic {
+        legend.push("→", scene.theme.good, "sent");
+        legend.push("←", scene.theme.accent, "received");
+    }
+    Detail { title: title(scene, peer), lines: page.lines, legend }
+}
+
+fn title(scene: &Scene, peer: &Peer) -> Vec<Part> {
+    let theme = scene.theme;
+    let mut title = vec![
+        part(0, format!("Peer {}", names::short(scene, &peer.id)), theme.strong_accent),
+        Part { priority: 1, spans: StatusLabel::for_peer(scene, peer, peer.status).to_line().spans },
+    ];
+    if let Some(is_server) = peer.is_server.filter(|_| !peer.is_foreign_server) {
+        title.push(part(2, if is_server { "server" } else { "client" }, theme.quiet));
+    }
+    if let Some(agent) = peer.agent.as_deref().filter(|agent| !agent.is_empty() && !scene.ui.is_presenting()) {
+        title.push(part(3, text::escape(agent), theme.quiet));
+    }
+    title
+}
+
+fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
+    let Scene { ui, theme, now, .. } = *scene;
+    let when = |time| text::format_ago(time, now);
+    let status = match (peer.status, &peer.last_failure, peer.connected_at) {
+        (PeerStatus::Connected, _, Some(at)) if peer.direction == Some(Direction::In) => {
+            Line::raw(format!("it dialed this node {}", when(at)))
+        }
+        (PeerStatus::Connected, _, Some(at)) => Line::raw(format!("this node dialed it {}", when(at))),
+        (PeerStatus::Unreachable, Some(failure), _) => {
+            Line::styled(text::escape(&failure.to_string()).into_owned(), theme.bad)
+        }
+        (_, Some(failure), _) => Line::raw(text::escape(&failure.to_string()).into_owned()),
+        (_, None, Some(at)) => Line::raw(format!("last connected {}", when(at))),
+        (_, None, None) => Line::raw("no connection so far"),
+    };
+    page.field_line("status", status);
+
+    if !ui.is_presenting() {
+        let listed = &peer.addresses[..peer.addresses.len().min(MAX_LISTED_ADDRESSES)];
+        if listed.is_empty() {
+            page.field("address", "not reported");
+        } else {
+            page.list(if listed.len() == 1 { "address" } else { "addresses" }, listed);
+        }
+        if peer.addresses.len() > listed.len() {
+            page.field_line("", Line::styled(format_omitted(peer.addresses.len() - listed.len()), theme.quiet));
+        }
+    }
+
+    if let Some(rtt) = peer.rtt.filter(|_| peer.status != PeerStatus::Unreachable) {
+        let mut ping = Line::from(Span::raw(format!("{:<7}", text::format_short_duration(rtt))));
+        let columns = page.value_width().saturating_sub(ping.width() + " max 999 ms".len()).min(PING_CHART_WIDTH);
+        ping.spans.extend(pulse::ping_chart(scene, peer, columns).unwrap_or_default().spans);
+        page.field_line("ping", ping);
+    }
+    page.optional_field("found by", describe_discovery(scene, peer));
+}
+
+fn describe_discovery(scene: &Scene, peer: &Peer) -> Option<String> {
+    let source = peer.primary_source()?;
+    let referral = scene.state.queries.iter().rev().find_map(|query| {
+        let lookup = query.lookup().filter(|lookup| source == Via::Kad && lookup.started <= peer.discovered_at)?;
+        let found = lookup.peers.get(&peer.position.distance(&lookup.target))?;
+        let referrer = names::short(scene, &found.referrer.filter(|_| found.discovered_at == peer.discovered_at)?);
+        Some(format!("a referral from {referrer}, during {} {}", query.kind.word(), query.id))
+    });
+    referral.or_else(|| match source {
+        Via::SameProcess => Some("the demo network's setup".to_owned()),
+        _ => Some(source_label(source).to_owned()),
+    })
+}
+
+/// Writes the latest requests to and from a peer. Returns whether there are any.
+pub(crate) fn write_traffic(page: &mut PageWriter, scene: &Scene, peer: &PeerId) -> bool {
+    let log = &scene.state.requests;
+    let all = log.newest_first().map(ListedRequest::In).chain(log.outbound.newest_first().map(ListedRequest::Out));
+    let mut requests: Vec<ListedRequest> = all.filter(|request| request.peer() == peer).collect();
+    requests.sort_by_key(|request| Reverse(request.at()));
+    if requests.is_empty() {
+        page.note("No recent requests to or from this peer.");
+        return false;
+    }
+
+    let columns = request_status::columns(scene, PeerNames::Hidden);
+    for request in requests.iter().take(MAX_LISTED_REQUESTS) {
+        page.line(columns.line(to_u16(page.width), request));
+    }
+    if requests.len() > MAX_LISTED_REQUESTS {
+        page.note(&format!("{}{}", format_omitted(requests.len() - MAX_LISTED_REQUESTS), scene.key_hint(" (F8)")));
+    }
+    if scene.state.session.k < MAX_K {
+        page.note(&format!("A response refers to up to {MAX_K} peers, regardless of k."));
+    }
+    true
+}

@@ -1,0 +1,146 @@
+//! The copies of a record on other peers, as the latest query about its key saw them.
+
+use ratatui::text::{Line, Span};
+
+use crate::view::{
+    Scene,
+    widgets::{frame::Legend, line, names, page_writer::PageWriter, text},
+};
+use kadscope_engine::{
+    command::format_key,
+    dht::{Kind, PeerId, TAIL},
+    event::PeerCopy,
+    format::preview_value_with_limit,
+    state::{Query, records::RecordEntry},
+};
+
+/// With more peers, a grid of names replaces the rows.
+const MAX_ROWS: usize = 8;
+const MAX_VALUE_CHARS: usize = 24;
+
+/// What a peer holds, compared with this node's record.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Status {
+    Same,
+    Different,
+    Missing,
+    Failed,
+}
+
+impl Status {
+    fn glyph(self, scene: &Scene) -> Span<'static> {
+        let theme = scene.theme;
+        match self {
+            Self::Same => Span::styled("■", theme.mark),
+            Self::Different => Span::styled("≠", theme.bad),
+            Self::Missing => Span::styled("□", theme.quiet),
+            Self::Failed => Span::styled("×", theme.bad),
+        }
+    }
+
+    fn meaning(self) -> &'static str {
+        match self {
+            Self::Same => "has it",
+            Self::Different => "different value",
+            Self::Missing => "no copy",
+            Self::Failed => "failed",
+        }
+    }
+}
+
+struct SeenCopy {
+    peer: PeerId,
+    status: Status,
+    note: String,
+}
+
+/// Writes the known copies, and returns the legend of their glyphs.
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) -> Legend {
+    let Scene { state, ui, theme, now, .. } = *scene;
+    page.heading("Copies on other peers");
+
+    let key = &record.identity.key;
+    let about_key = state.queries.iter().filter(|query| query.key == *key);
+    let mut sightings = about_key.map(|query| (query, seen_copies(query, record)));
+    let Some((query, mut copies)) = sightings.find(|(_, copies)| !copies.is_empty()) else {
+        let option = if record.identity.provider().is_some() { "--providers " } else { "" };
+        let can_check = !ui.is_replay() && !ui.is_web_page() && state.session.program.is_none();
+        let advice = format!(" Type `copies {option}{}` to check.", text::truncate(&format_key(key), 40));
+        page.note(&format!("No query has seen any.{}", if can_check { &advice } else { "" }));
+        return Legend::default();
+    };
+
+    let when = text::format_ago(query.finished.unwrap_or(now), now);
+    page.note(&format!("As seen by {} {}, {when}", query.kind.word(), query.id));
+    let position = key.position();
+    copies.sort_by_cached_key(|copy| state.peers.position(&copy.peer).distance(&position));
+    let cell = |copy: &SeenCopy| {
+        Line::from(vec![copy.status.glyph(scene), Span::raw(format!(" {:TAIL$}", names::short(scene, &copy.peer)))])
+    };
+    if copies.len() <= MAX_ROWS {
+        for copy in &copies {
+            let mut row = cell(copy);
+            row.push_span(Span::styled(format!("  {}", text::escape(&copy.note)), theme.quiet));
+            page.line(line::truncate(row, page.width));
+        }
+    } else {
+        page.lines.extend(line::grid(&copies.iter().map(cell).collect::<Vec<_>>(), TAIL + 4, page.width + 2));
+    }
+
+    let mut statuses: Vec<Status> = copies.iter().map(|copy| copy.status).collect();
+    statuses.sort_unstable();
+    statuses.dedup();
+    let mut legend = Legend::default();
+    for status in statuses {
+        legend.push_span(status.glyph(scene), status.meaning());
+    }
+    legend
+}
+
+/// Returns what a query found out about the copies of a record.
+fn seen_copies(query: &Query, record: &RecordEntry) -> Vec<SeenCopy> {
+    let stored_at = |status, note: &str| {
+        query.stored_at.iter().map(|peer| SeenCopy { peer: *peer, status, note: note.to_owned() }).collect()
+    };
+    let checked =
+        || query.copies.iter().flat_map(|report| &report.closest).map(|copy| checked_copy(copy, record)).collect();
+    let is_replaced_since =
+        record.replacement.as_ref().is_some_and(|replacement| replacement.at.is_none_or(|at| at > query.started));
+
+    match (query.kind, record.identity.provider()) {
+        (Kind::Copies, None) | (Kind::ProviderCopies, Some(_)) => checked(),
+        (Kind::Put | Kind::Republish, None) if is_replaced_since => {
+            stored_at(Status::Different, "acknowledged your earlier value")
+        }
+        (Kind::Put | Kind::Republish | Kind::Replicate, None) => stored_at(Status::Same, "acknowledged the value"),
+        (Kind::Provide | Kind::Reprovide, Some(_)) if record.sender().is_none() => {
+            stored_at(Status::Same, "was sent the announcement")
+        }
+        (Kind::Get, None) => {
+            let holders =
+                query.values.iter().flat_map(|found| found.holders.iter().flatten().map(|peer| (*peer, &found.value)));
+            holders.map(|(peer, value)| returned_copy(peer, value, record)).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn checked_copy(copy: &PeerCopy, record: &RecordEntry) -> SeenCopy {
+    let knows_provider = |provider: PeerId| copy.providers.contains(&provider);
+    let (status, note) = match (copy, record.identity.provider()) {
+        (PeerCopy { failure: Some(failure), .. }, _) => (Status::Failed, failure.to_string()),
+        (PeerCopy { value: Some(value), .. }, None) => return returned_copy(copy.peer, value, record),
+        (_, Some(provider)) if knows_provider(provider) => (Status::Same, "returned this provider".to_owned()),
+        (_, Some(_)) if copy.more_providers > 0 => {
+            (Status::Same, "returned many providers, perhaps not this one".to_owned())
+        }
+        _ => (Status::Missing, "has no copy".to_owned()),
+    };
+    SeenCopy { peer: copy.peer, status, note }
+}
+
+fn returned_copy(peer: PeerId, value: &[u8], record: &RecordEntry) -> SeenCopy {
+    let is_same = record.value.as_deref().map_or(value.len() == record.size, |own| own == value);
+    let status = if is_same { Status::Same } else { Status::Different };
+    SeenCopy { peer, status, note: format!("returned {}", preview_value_with_limit(value, MAX_VALUE_CHARS)) }
+}

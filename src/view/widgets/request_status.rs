@@ -1,0 +1,107 @@
+//! The direction, key and result of a request, as every list of requests shows them.
+
+use std::time::Duration;
+
+use ratatui::text::{Line, Span};
+
+use super::{
+    columns::{Columns, KeyText},
+    names, text,
+};
+use crate::{ui::lists::requests::ListedRequest, view::Scene};
+use kadscope_engine::{
+    dht::{Key, PeerId, Reply, RpcKind, TAIL, name},
+    format::pluralize,
+    state::requests::{SentRequest, SentStatus},
+};
+
+/// A request that is still open after this time will get no result, because its query has ended.
+const MAX_WAIT: Duration = Duration::from_secs(60);
+
+/// Whether a list of requests says which peer each was exchanged with.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum PeerNames {
+    Shown,
+    Hidden,
+}
+
+/// Returns the columns of a list of requests.
+pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Columns<'a, ListedRequest<'a>> {
+    let theme = scene.theme;
+    let name_widths = if peer_names == PeerNames::Shown { [TAIL, TAIL + 1] } else { [0, 0] };
+    Columns::<ListedRequest>::new()
+        .text("when", [11, 11], 4, move |request, _| {
+            Line::styled(text::format_ago(request.at(), scene.now), theme.quiet)
+        })
+        .text("", [1, 1], 0, move |request, _| match request {
+            ListedRequest::In(_) => Line::styled("←", theme.accent),
+            ListedRequest::Out(_) => Line::styled("→", theme.good),
+        })
+        .text("peer", name_widths, 0, |request, _| names::short(scene, request.peer()))
+        .text("type", [13, 14], 1, |request, _| request.kind().word())
+        .text("key", [9, 24], 3, |request, _| format_request_key(scene, *request).map(KeyText))
+        .text(" result", [14, usize::MAX], 2, |request, width| {
+            super::line::truncate(Line::from(vec![Span::raw(" "), result(scene, *request)]), width)
+        })
+        .number("time", [6, 6], 5, move |request, _| match request {
+            ListedRequest::Out(SentRequest { status: SentStatus::Responded { response_time, .. }, .. }) => {
+                Some(Line::styled(text::format_short_duration(*response_time), theme.quiet))
+            }
+            _ => None,
+        })
+}
+
+/// Returns the name of a requested key: a peer's, if the key is certainly a peer ID, or that of a known peer.
+pub(crate) fn format_key(scene: &Scene, key: &Key) -> String {
+    let is_known = |peer: &PeerId| {
+        *peer == scene.state.session.peer
+            || scene.state.peers.get(peer).is_some()
+            || scene.demo.index_of(peer).is_some()
+    };
+    let peer = name::unambiguous_peer_id(key).or_else(|| name::possible_peer_id(key).filter(is_known));
+    peer.map_or_else(|| name::display_key(key), |peer| format!("peer {}", names::short(scene, &peer)))
+}
+
+fn format_request_key(scene: &Scene, request: ListedRequest) -> Option<String> {
+    let query_key = || match request {
+        ListedRequest::Out(request) => scene.state.queries.get(request.query?).map(|query| &query.key),
+        ListedRequest::In(_) => None,
+    };
+    request.key().or_else(query_key).map(|key| format_key(scene, key))
+}
+
+fn result(scene: &Scene, request: ListedRequest) -> Span<'static> {
+    let theme = scene.theme;
+    let request = match request {
+        ListedRequest::In(request) => return request.reply.map(|reply| reply_span(scene, reply)).unwrap_or_default(),
+        ListedRequest::Out(request) => request,
+    };
+    match &request.status {
+        SentStatus::Dialing | SentStatus::Waiting { .. } if scene.now.since(request.at) > MAX_WAIT => {
+            Span::styled("no result", theme.quiet)
+        }
+        SentStatus::Dialing => Span::styled("connecting", theme.active),
+        SentStatus::Waiting { .. } => Span::styled("waiting", theme.active),
+        SentStatus::Announced => Span::styled("announced", theme.mark),
+        SentStatus::Responded { .. } if request.kind == RpcKind::PutValue => Span::styled("acknowledged", theme.mark),
+        SentStatus::Responded { reply, peer_count, .. } => {
+            reply_span(scene, reply.unwrap_or(Reply::Closer(*peer_count)))
+        }
+        SentStatus::Failed(failure) => Span::styled(format!("× {}", text::escape(&failure.to_string())), theme.bad),
+        SentStatus::NotSent => Span::styled("× not sent", theme.bad),
+    }
+}
+
+fn reply_span(scene: &Scene, reply: Reply) -> Span<'static> {
+    let theme = scene.theme;
+    match reply {
+        Reply::Value => Span::styled("value", theme.mark),
+        Reply::Providers(count) => Span::styled(pluralize(count, "provider"), theme.mark),
+        Reply::Closer(0) => Span::raw("no referrals"),
+        Reply::Closer(count) => Span::raw(pluralize(count, "referral")),
+        Reply::Stored => Span::styled("stored", theme.mark),
+        Reply::Refused => Span::styled("refused", theme.bad),
+        Reply::Ignored => Span::styled("ignored", theme.quiet),
+        Reply::Passed => Span::raw("passed to program"),
+    }
+}
