@@ -70,7 +70,17 @@ impl SentRequests {
     }
 
     pub(super) fn record(&mut self, rpc: &Rpc, now: Timestamp) {
-        let is_new = matches!(rpc.phase, Phase::Dialing | Phase::Asked { after_dial: false } | Phase::NotSent);
+        let is_same =
+            |request: &SentRequest| request.query == rpc.query && request.kind == rpc.kind && request.peer == rpc.peer;
+        let is_new = match rpc.phase {
+            Phase::Dialing | Phase::Asked { after_dial: false } => true,
+            // A request can be dropped while its peer is being dialed.
+            Phase::NotSent => self
+                .newest_first()
+                .find(|request| is_same(request))
+                .is_none_or(|request| request.status != SentStatus::Dialing),
+            _ => false,
+        };
         if is_new {
             let request = SentRequest {
                 number: self.attempt_count() + 1,
@@ -84,10 +94,7 @@ impl SentRequests {
             push_bounded(&mut self.entries, request, MAX_LISTED);
         }
 
-        let is_same = |request: &&mut SentRequest| {
-            request.query == rpc.query && request.kind == rpc.kind && request.peer == rpc.peer
-        };
-        let Some(request) = self.entries.iter_mut().rfind(is_same) else { return };
+        let Some(request) = self.entries.iter_mut().rfind(|request| is_same(request)) else { return };
         if request.key.is_none() {
             request.key.clone_from(&rpc.key);
         }
