@@ -32,6 +32,7 @@ use tokio::{
     select,
     sync::{mpsc::UnboundedReceiver, watch},
     task::spawn_blocking,
+    time::timeout,
 };
 
 use crate::{
