@@ -74,6 +74,7 @@ fn write_origin(page: &mut PageWriter, query: &Query) {
 fn format_counts(scene: &Scene, query: &Query) -> String {
     let counts = query.counts(scene.now);
     let unfinished = match query.lookup().and_then(|lookup| lookup.end_reason) {
+        Some(_) if query.lookup().is_some_and(|lookup| !lookup.left_behind.is_empty()) => "not awaited",
         Some(LookupEnd::ClosestResponded) => "not needed",
         Some(LookupEnd::NoPeersLeft | LookupEnd::TimedOut) => "abandoned",
         None if query.store_requests > 0 => "not needed",
