@@ -82,7 +82,7 @@ use libp2p::{
 };
 use tokio::{
     sync::{mpsc, oneshot},
-    time::{Instant, sleep_until, timeout},
+    time::{Instant, sleep_until, timeout, timeout_at},
 };
 
 use crate::{
@@ -108,6 +108,10 @@ const LISTENER_OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 const EXTRA_ADDRESS_WAIT: Duration = Duration::from_millis(200);
 /// kad's event queue is drained after this many insertions, because the queue never releases memory once it has grown.
 const INSERTIONS_PER_DRAIN: usize = 8;
+
+/// How long after an announcement a node keeps running. `ADD_PROVIDER` has no response, so its query ends before the
+/// stream is even open. This allows for a round trip across the world.
+const ANNOUNCEMENT_LINGER: Duration = Duration::from_millis(400);
 
 /// A control message for a running node.
 ///
@@ -188,6 +192,8 @@ struct Node {
     /// Counters of sent and received requests, which are updated even without an observer.
     requests: Requests<Instant>,
     started_at: Instant,
+    /// When this node last sent an `ADD_PROVIDER` request.
+    last_announced_at: Option<Instant>,
 }
 
 impl Node {
@@ -203,6 +209,7 @@ impl Node {
             queries: Queries::new(&ctx.config, saved.size_estimator, saved.quorum),
             requests: saved.requests,
             started_at: saved.started_at,
+            last_announced_at: None,
             ctx,
         })
     }
@@ -262,10 +269,23 @@ impl Node {
             self.queries.send_unsent(&mut self.ctx);
         }
 
+        self.deliver_announcements().await;
         if let Some(cache) = &mut self.cache {
             cache.save_all(&mut self.ctx, &mut self.peers).await;
         }
         Ok(())
+    }
+
+    /// Keeps the connections of a stopping node open until its latest announcement has had time to arrive. A demo node
+    /// that is killed stops at once.
+    async fn deliver_announcements(&mut self) {
+        let Some(announced_at) = self.last_announced_at.filter(|_| !self.ctx.config.is_demo()) else { return };
+        let deadline = announced_at + ANNOUNCEMENT_LINGER;
+        while Instant::now() < deadline
+            && let Ok(event) = timeout_at(deadline, self.ctx.swarm.select_next_some()).await
+        {
+            self.on_swarm_event(event);
+        }
     }
 
     /// Handles a control message. Returns `Break` if the node should stop.

@@ -15,7 +15,7 @@ use super::{
     statistics::Statistic,
 };
 use crate::{
-    dht::{Change, ChangeCause, Direction, NodeEvent, Rpc, plain_error_message},
+    dht::{Change, ChangeCause, Direction, NodeEvent, Rpc, RpcKind, plain_error_message},
     event::{Event, Warning},
 };
 
@@ -137,6 +137,8 @@ impl Node {
             // Only requests are reported as inbound, never responses.
             ctx.report_statistic(|| Statistic::RequestReceived);
             self.peers.on_inbound_request(ctx, &rpc);
+        } else if rpc.kind == RpcKind::AddProvider {
+            self.last_announced_at = Some(Instant::now());
         }
         let mut finished_search = None;
         if let Some(id) = id {

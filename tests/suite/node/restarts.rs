@@ -280,6 +280,21 @@ fn run_with_data(dir: &Path, args: &[&str]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn announcement_of_a_client_that_exits_at_once_reaches_every_server() {
+    let mut servers = vec![NodeHarness::start_isolated(|_| {}).await];
+    for _ in 0..3 {
+        servers.push(start_peer_of(&servers[0]).await);
+    }
+    servers[0].wait_for_table_size(3).await;
+
+    let args = ["--mode", "client", "--peer", &servers[0].address().to_string(), "-c", "provide film"];
+    assert_contains(&run_with_data(temp_dir().path(), &args), "4 peers");
+    for server in &mut servers {
+        server.wait_for_state(|state| state.records.len() == 1).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn unwritable_cache_is_reported_and_spares_own_records() {
     let server = NodeHarness::start_isolated(|_| {}).await;
     let address = server.address().to_string();
