@@ -30,6 +30,11 @@ pub struct SessionView<'a> {
 }
 
 impl SessionView<'_> {
+    /// Returns the view for a list that reaches back to `start`, rather than to the oldest known event.
+    fn starting_at(self, start: Timestamp) -> Self {
+        Self { history_start: self.history_start.and(Some(start)), ..self }
+    }
+
     /// Appends a line that says how far back a list reaches, if it may lack older entries.
     fn with_history_start(self, list: String) -> String {
         let Some(start) = self.history_start else { return list };
@@ -49,8 +54,12 @@ pub fn list(command: &SessionCommand, view: SessionView) -> Option<Result<String
         SessionCommand::Mdns => mdns::format(view),
         SessionCommand::Records { node } => return Some(format_records(view, *node)),
         SessionCommand::Queries => view.with_history_start(format_queries(view)),
-        SessionCommand::Log => view.with_history_start(format_log(view)),
-        SessionCommand::Changes(filter) => view.with_history_start(format_changes(view, *filter)),
+        SessionCommand::Log => {
+            view.starting_at(view.state.history_start().notices).with_history_start(format_log(view))
+        }
+        SessionCommand::Changes(filter) => {
+            view.starting_at(view.state.history_start().changes).with_history_start(format_changes(view, *filter))
+        }
         SessionCommand::Census { key: None } => view.with_history_start(census::format(view)),
         SessionCommand::Census { key: Some(key) } => {
             let lines = view.state.format_key_census(key);

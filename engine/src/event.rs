@@ -7,6 +7,7 @@ mod caption;
 mod copies;
 mod crawl;
 mod data_warning;
+mod history;
 mod ids;
 mod lookup_details;
 mod mdns;
@@ -23,6 +24,7 @@ pub use crawl::{
     CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, DEFAULT_CRAWL_PARALLELISM, DEFAULT_PEER_LIMIT, VisitedPeer,
 };
 pub use data_warning::DataWarning;
+pub use history::{EarlierNotice, History, LostPeer, Tone};
 pub use ids::{CommandId, NodeIndex};
 pub use lookup_details::LookupDetails;
 pub use mdns::{
@@ -217,6 +219,8 @@ pub enum Event {
         #[serde(with = "field::seconds")]
         ago: Duration,
     },
+    /// What happened before the snapshot that a viewer receives first.
+    History(Arc<History>),
     /// This node's queries are paused. It still responds to other peers.
     Paused,
     /// The paused queries advanced by one step.

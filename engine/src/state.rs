@@ -10,6 +10,7 @@ pub mod demo;
 pub mod diagnosis;
 pub mod filter;
 mod find;
+mod history;
 pub mod notices;
 pub mod peers;
 pub mod queries;
@@ -42,6 +43,7 @@ use crate::{
     event::Quorum,
 };
 use crawl::CrawlHistory;
+pub use history::HistoryStart;
 use kadscope_tap::internal::push_bounded;
 use peers::{changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables};
 use queries::{lookup::RuleSet, typed_cids::TypedCids};
@@ -71,6 +73,8 @@ pub struct State {
     pub rule_set: Option<RuleSet>,
     /// When the last snapshot began. The queries in that snapshot started earlier.
     pub snapshot_at: Option<Timestamp>,
+    /// How far back the notices and routing table changes would reach if none had been discarded.
+    pub observed_since: HistoryStart,
     /// When this node was last selected.
     pub selected_at: Timestamp,
     /// Whether the node has reported its session since it was last selected.
@@ -123,6 +127,7 @@ impl State {
             queries: Queries::default(),
             rule_set: None,
             snapshot_at: None,
+            observed_since: HistoryStart::default(),
             selected_at: Timestamp::default(),
             has_session: false,
             has_snapshot: false,

@@ -30,9 +30,7 @@ use super::{
     },
 };
 use crate::ui::{ClickTarget, Page, lists::orders::ChangeColumn};
-use kadscope_engine::{
-    command::SessionCommand, dht::name::display_key, event::CopyKind, format::format_exact_duration,
-};
+use kadscope_engine::{command::SessionCommand, dht::name::display_key, event::CopyKind};
 
 /// A key in a title is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 60;
@@ -90,7 +88,7 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
         Page::Report { command, .. } => text::escape(&command.to_string()).into_owned(),
         Page::RoutingChanges(filter) => {
             let peer = filter.peer.map(|peer| format!(" of {}", names::short(scene, &peer)));
-            let period = filter.period.map(|period| format!(", last {}", format_exact_duration(period)));
+            let period = filter.period.map(|period| format!(", {}", changes::format_period(scene, period)));
             format!("Routing table changes{}{}", peer.unwrap_or_default(), period.unwrap_or_default())
         }
         Page::RoutingTable(peer) => format!("Routing table of {}", names::full(scene, peer)),

@@ -20,4 +20,5 @@ mod reasons;
 mod restarts;
 mod unsent;
 mod verdicts;
-pub(super) mod websocket;
+pub(super) mod viewer_history;
+mod websocket;

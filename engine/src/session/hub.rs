@@ -199,7 +199,8 @@ impl Hub {
         Ok(())
     }
 
-    /// Streams the events of the last few minutes to a viewer, followed by all future events.
+    /// Streams the events of the last few minutes to a viewer, followed by all future events. The viewer also gets the
+    /// notices and routing table changes of the hour before.
     ///
     /// A viewer that falls behind is disconnected, and may connect again.
     ///
@@ -207,7 +208,7 @@ impl Hub {
     /// Returns an error if the writer thread cannot be spawned.
     pub fn add_viewer(&self, output: impl io::Write + Send + 'static) -> io::Result<()> {
         let mut subscribers = self.subscribers();
-        let mut history = subscribers.recent.since(Timestamp::default());
+        let mut history = subscribers.recent.with_history();
 
         // Only the latest wall-clock time matters, so one clock event at the end replaces all earlier ones.
         history.retain(|entry| !matches!(entry, RecordingEntry::Event { event: Event::Clock { .. }, .. }));
@@ -350,6 +351,10 @@ impl Hub {
                 let starts_session = matches!(event, Event::Node(NodeEvent::Session(_)));
                 let snapshot = if starts_session { Vec::new() } else { self.snapshot(state, now) };
                 subscribers.recent.start_segment(peer, now, snapshot);
+                // A demo network has no viewers.
+                if !starts_session && !state.session.is_demo() {
+                    subscribers.recent.set_history(state.to_history(now));
+                }
             }
 
             let event = state.enrich_event(event);

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use libp2p::multiaddr::Protocol;
 
 use super::{
-    Lookup, ProgramReport, Query, RequestLog, State, diagnosis::verdict, notices::NoticeKind,
+    HistoryStart, Lookup, ProgramReport, Query, RequestLog, State, diagnosis::verdict, notices::NoticeKind,
     queries::query::RequestTotals, records::ResendSchedule, set_if_changed,
 };
 use crate::{
@@ -95,6 +95,7 @@ impl State {
                 false
             }
             Event::RemoteTable(table) => self.remote_tables.add_table(table, now),
+            Event::History(history) => self.on_history(history, now),
             Event::Paused => self.on_paused(),
             Event::Stepped { step, queried_peers } => self.on_stepped(*step, queried_peers, now),
             Event::Resumed => set_if_changed(&mut self.paused, None),
@@ -191,6 +192,7 @@ impl State {
                 if self.routing_changes.is_empty() {
                     for earlier in changes {
                         self.routing_changes.record(&earlier.change, now.before(earlier.ago));
+                        self.observed_since.changes = self.observed_since.changes.min(now.before(earlier.ago));
                         self.buckets.on_change(&earlier.change, now.before(earlier.ago));
                     }
                 }
@@ -301,6 +303,7 @@ impl State {
             }
         }
         self.has_session = true;
+        self.observed_since = HistoryStart { notices: now, changes: now };
 
         // After a restart, `now` includes the earlier runs, so the wall clock needs a new anchor.
         if let SessionInfo { started: Some(started), up: Some(uptime), program: Some(_), .. } = *session {

@@ -2,6 +2,8 @@
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
+pub use crate::event::Tone;
+
 use super::push_bounded;
 use crate::{
     command::{Command, NameMatch, NodeCommand, SessionCommand, parse},
@@ -17,7 +19,7 @@ const MAX_NAMED_PEERS: usize = 5;
 /// Command lines are truncated to this length, because a key alone can be 64 KiB long.
 const MAX_COMMAND_CHARS: usize = 200;
 /// Messages are truncated to this length. kadscope's own messages are shorter, but they may quote other programs.
-const MAX_MESSAGE_CHARS: usize = 1_000;
+pub(super) const MAX_MESSAGE_CHARS: usize = 1_000;
 /// The limit on presenter commands that await a result. They finish immediately, except in a damaged recording.
 const MAX_PRESENTER_COMMANDS: usize = 20;
 /// How many of the latest notices are searched when a verdict is updated.
@@ -97,25 +99,6 @@ pub enum NoticeKind {
     /// The observed program did not poll its swarm for this long.
     NotPolled(Duration),
     Warning(Warning),
-}
-
-/// Whether a notice echoes user input, reports a success, or reports a problem.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Tone {
-    Input,
-    Success,
-    Problem,
-}
-
-impl Tone {
-    /// Returns the symbol that precedes a notice of this tone.
-    pub fn symbol(self) -> &'static str {
-        match self {
-            Self::Input => ">",
-            Self::Success => "✓",
-            Self::Problem => "✗",
-        }
-    }
 }
 
 impl NoticeKind {
@@ -327,6 +310,12 @@ impl Notices {
         *preliminary = Arc::clone(verdict);
         latest.at = at;
         true
+    }
+
+    /// Removes the notices from `time` on, and returns them, oldest first.
+    pub(super) fn split_off(&mut self, time: Timestamp) -> Vec<NoticeKind> {
+        let kept = self.entries.iter().rposition(|notice| notice.at < time).map_or(0, |index| index + 1);
+        self.entries.drain(kept..).map(|notice| notice.kind).collect()
     }
 
     pub fn last(&self) -> Option<&Notice> {

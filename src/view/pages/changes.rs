@@ -1,5 +1,7 @@
 //! The page of routing table changes and their causes.
 
+use std::time::Duration;
+
 use crate::view::{
     Scene,
     panes::routing_changes::{describe_change, format_change},
@@ -7,11 +9,13 @@ use crate::view::{
 };
 use kadscope_engine::{
     command::ChangeFilter,
-    dht::{ChangeCause, RoutingChange},
+    dht::{ChangeCause, RoutingChange, Timestamp},
+    format::format_exact_duration,
     state::{
         filter::matches_filter,
         peers::changes::{NO_CHANGES_MESSAGE, NO_MATCHING_CHANGES_MESSAGE},
     },
+    time_of_day,
 };
 
 const MAX_LISTED_CHANGES: usize = 500;
@@ -24,11 +28,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
         page.blank_line();
     } else if changes.peek().is_none() {
         let reason = if state.buckets.entry_count() == 0 { state.explain_empty_program_table() } else { None };
-        page.paragraph(reason.as_deref().unwrap_or(if filter.peer.is_some() {
-            NO_MATCHING_CHANGES_MESSAGE
-        } else {
-            NO_CHANGES_MESSAGE
-        }));
+        page.paragraph(&reason.unwrap_or_else(|| describe_no_changes(scene, filter)));
         return;
     }
 
@@ -42,13 +42,9 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
     }
 
     for (at, change) in changes {
-        let lines = describe_change(scene, change, page.width.saturating_sub(9));
-        page.lines.extend(line::hanging_indent(
-            &format!("{:>7}  ", text::format_session_time(*at)),
-            9,
-            scene.theme.quiet,
-            lines,
-        ));
+        let time = format!("{:>7}  ", format_time(scene, *at));
+        let lines = describe_change(scene, change, page.width.saturating_sub(time.len()));
+        page.lines.extend(line::hanging_indent(&time, time.len(), scene.theme.quiet, lines));
     }
 
     let is_inferred = |change: &RoutingChange| matches!(change.cause, Some(ChangeCause::Answered(_)));
@@ -63,4 +59,32 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
         1 => page.paragraph("1 older change was discarded"),
         count => page.paragraph(&format!("{count} older changes were discarded")),
     }
+}
+
+/// Describes the part of the last `period` for which the changes are known.
+pub(crate) fn format_period(scene: &Scene, period: Duration) -> String {
+    let start = scene.state.history_start().changes;
+    if scene.now.since(start) >= period {
+        format!("last {}", format_exact_duration(period))
+    } else {
+        format!("since {}", format_time(scene, start))
+    }
+}
+
+fn describe_no_changes(scene: &Scene, filter: ChangeFilter) -> String {
+    let state = scene.state;
+    if filter.peer.is_some() {
+        return NO_MATCHING_CHANGES_MESSAGE.to_owned();
+    }
+    if state.routing_changes.is_empty() && state.buckets.entry_count() == 0 {
+        return NO_CHANGES_MESSAGE.to_owned();
+    }
+    let start = state.history_start().changes;
+    let start = filter.period.map_or(start, |period| start.max(scene.now.before(period)));
+    format!("No changes since {}.", format_time(scene, start))
+}
+
+/// Formats the time of day, or the time since the start of the session if the clock is unknown.
+fn format_time(scene: &Scene, at: Timestamp) -> String {
+    scene.state.wall_clock_at(at).map_or_else(|| text::format_session_time(at), time_of_day::format_time)
 }

@@ -3,11 +3,11 @@
 //! The events are stored in segments, each of which begins with a snapshot of the state. Old events are dropped one
 //! segment at a time.
 
-use std::{collections::VecDeque, time::Duration};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use crate::{
     dht::{NodeEvent, PeerId, Phase, Rpc, Timestamp},
-    event::Event,
+    event::{Event, History},
     recording::{RecordingEntry, line::Derived},
 };
 
@@ -34,6 +34,9 @@ struct Segment {
     start: Timestamp,
     /// The events that rebuild the state of `peer` as it was at `start`.
     snapshot: Vec<Event>,
+    /// What happened before `start`. Only viewers receive it.
+    history: Option<Arc<History>>,
+    /// The size of the snapshot and the history.
     snapshot_bytes: usize,
     peer: PeerId,
     /// The events after the snapshot, in chunks of [`EVENTS_PER_CHUNK`].
@@ -60,6 +63,7 @@ impl RecentEvents {
         self.segments.push_back(Segment {
             start: now,
             snapshot,
+            history: None,
             snapshot_bytes,
             peer,
             chunks: Vec::new(),
@@ -75,6 +79,26 @@ impl RecentEvents {
             }
             self.segments.pop_front();
         }
+    }
+
+    /// Adds what happened before the current segment.
+    pub(super) fn set_history(&mut self, history: History) {
+        let Some(segment) = self.segments.back_mut() else { return };
+        let text_bytes: usize = history.notices.iter().map(|notice| notice.text.len()).sum();
+        let item_count = history.notices.len() + 2 * history.changes.len() + history.lost.len();
+        segment.snapshot_bytes += text_bytes + ITEM_BYTES * item_count;
+        segment.history = Some(Arc::new(history));
+    }
+
+    /// Returns everything that is retained, with the history of earlier times after the first snapshot.
+    pub(super) fn with_history(&self) -> Vec<RecordingEntry> {
+        let mut entries = self.since(Timestamp::default());
+        if let Some(first) = self.segments.front() {
+            let history = snapshot_entries(first.peer, first.start, first.history.clone().map(Event::History));
+            let snapshot_end = first.snapshot.len();
+            entries.splice(snapshot_end..snapshot_end, history);
+        }
+        entries
     }
 
     /// Appends an event to the current segment.

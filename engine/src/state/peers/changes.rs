@@ -38,6 +38,10 @@ impl RoutingChangeLog {
         }
     }
 
+    pub(in crate::state) fn retain(&mut self, keep: impl Fn(Timestamp, &RoutingChange) -> bool) {
+        self.entries.retain(|(at, change)| keep(*at, change));
+    }
+
     /// Returns the changes, newest first, skipping those that are older than `max_age`.
     pub fn newest_first(
         &self,

@@ -1,5 +1,7 @@
 //! Worlds with records, requests and routing table changes: none yet, many, and in a recording.
 
+use std::time::Duration;
+
 use kadscope_engine::{
     command::ChangeFilter,
     dht::{ChangeCause, MAX_SHOWN, RecordOrigin, RemovalReason, StoredProvider, StoredRecord},
@@ -169,6 +171,11 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
             "changes-none",
             demo_network(30)
                 .with_page(Page::RoutingChanges(ChangeFilter { period: Some(Duration::from_secs(300)), peer: None })),
+        ),
+        (
+            "changes-short-history",
+            with_changes()
+                .with_page(Page::RoutingChanges(ChangeFilter { period: Some(Duration::from_secs(3_600)), peer: None })),
         ),
         ("changes-below", with_changes().with_selection(Pane::Buckets, Row::Bucket(1))),
         ("other-node", other_node_page()),

@@ -17,9 +17,10 @@ use crate::{
     },
     event::{
         Announcement, Caption, CaptionSpan, CommandId, CommandReply, CopyKind, CopyReport, CrawlCounts, CrawlEnd,
-        CrawlPlan, CrawlSummary, CuePosition, DataWarning, Event, GroundTruth, IgnoredResponse, KeyReport, LyingPeers,
-        MdnsInterface, MdnsReport, NodeIndex, NodeRoles, PeerCopy, PingReport, Quorum, RemoteBucket, RemoteEntry,
-        RemoteTable, StartedNodes, StoreCheck, UnusableReason, VisitedPeer, Warning, verdict::OutcomeCode,
+        CrawlPlan, CrawlSummary, CuePosition, DataWarning, EarlierNotice, Event, GroundTruth, History, IgnoredResponse,
+        KeyReport, LostPeer, LyingPeers, MdnsInterface, MdnsReport, NodeIndex, NodeRoles, PeerCopy, PingReport, Quorum,
+        RemoteBucket, RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, UnusableReason, VisitedPeer, Warning,
+        verdict::OutcomeCode,
     },
     recording::line::{Derived, FinishedQuery},
 };
@@ -124,7 +125,19 @@ fn appended_events() -> Vec<Event> {
     events.push(Event::EarlierCrawl { ago: LONG_DURATION });
     events.extend(notices().skip(SIXTH_WARNING_GROUP));
     events.push(Event::EvictionScheduled { peer: peer(2), due_in: LONG_DURATION });
+    events.push(Event::History(history().into()));
     events
+}
+
+fn history() -> History {
+    let change = RoutingChange { peer: peer(2), cpl: 3, change: Change::Lost, cause: None };
+    History {
+        notices: vec![EarlierNotice { ago: LONG_DURATION, tone: Tone::Problem, text: "lost a peer".to_owned() }],
+        notices_period: LONG_DURATION,
+        changes: vec![EarlierChange { ago: LONG_DURATION, change }],
+        changes_period: LONG_DURATION,
+        lost: vec![LostPeer { ago: LONG_DURATION, peer: peer(2) }],
+    }
 }
 
 /// Returns captions with the fields that web pages use.

@@ -1,0 +1,126 @@
+//! Passes the notices and routing table changes of the last hour from a node to a viewer, and tracks how far back each
+//! of the two lists reaches.
+
+use std::time::Duration;
+
+use super::{
+    State,
+    notices::{MAX_MESSAGE_CHARS, NoticeKind},
+};
+use crate::{
+    dht::{Change, EarlierChange, Timestamp, truncate_chars},
+    event::{EarlierNotice, History, LostPeer, Tone},
+};
+
+/// How far back a [`History`] reaches.
+const HISTORY_PERIOD: Duration = Duration::from_secs(60 * 60);
+/// The limit on the text of all notices. Even with escapes, the event then fits into the longest line that is read.
+const MAX_TEXT_BYTES: usize = 100_000;
+/// The limit on lost peers, which exceeds the size of a routing table.
+const MAX_LOST_PEERS: usize = 1_000;
+
+/// The times since which no notice and no routing table change has been missed.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct HistoryStart {
+    pub notices: Timestamp,
+    pub changes: Timestamp,
+}
+
+impl State {
+    /// Returns the times since which the notices and the routing table changes are complete.
+    pub fn history_start(&self) -> HistoryStart {
+        let mut start = self.observed_since;
+        if let Some(oldest) = self.notices.newest_first().last().filter(|oldest| oldest.number > 0) {
+            start.notices = start.notices.max(oldest.at);
+        }
+        if self.routing_changes.evicted_count > 0
+            && let Some((oldest, _)) = self.routing_changes.newest_first(Timestamp::default(), None).last()
+        {
+            start.changes = start.changes.max(*oldest);
+        }
+        start
+    }
+
+    /// Returns what a viewer needs in addition to a snapshot that is taken `now`.
+    pub(crate) fn to_history(&self, now: Timestamp) -> History {
+        let start = self.history_start();
+        let mut notices_period = now.since(start.notices).min(HISTORY_PERIOD);
+        let mut notices = Vec::new();
+        let mut text_bytes = 0;
+        for notice in self.notices.newest_first().take_while(|notice| now.since(notice.at) <= HISTORY_PERIOD) {
+            let earlier =
+                EarlierNotice { ago: now.since(notice.at), tone: notice.kind.tone(), text: notice.kind.text() };
+            text_bytes += earlier.text.len();
+            if text_bytes > MAX_TEXT_BYTES {
+                notices_period = earlier.ago;
+                break;
+            }
+            notices.push(earlier);
+        }
+        notices.reverse();
+
+        let changes = self.routing_changes.newest_first(now, Some(HISTORY_PERIOD));
+        let mut changes: Vec<_> = changes.map(|&(at, change)| EarlierChange { ago: now.since(at), change }).collect();
+        changes.reverse();
+
+        let lost = self.peers.iter().filter_map(|peer| Some(LostPeer { ago: now.since(peer.lost_at?), peer: peer.id }));
+        History {
+            notices,
+            notices_period,
+            changes,
+            changes_period: now.since(start.changes).min(HISTORY_PERIOD),
+            lost: lost.take(MAX_LOST_PEERS).collect(),
+        }
+    }
+
+    /// Adds what happened before the snapshot that has just been applied. After an interruption, some of that is known.
+    ///
+    /// The snapshot has made earlier losses, returns and listeners look as if they were new. Those entries are dropped.
+    pub(super) fn on_history(&mut self, history: &History, now: Timestamp) -> bool {
+        let snapshot_notices = self.notices.split_off(now);
+        let known_until = self.notices.last().map(|notice| notice.at);
+        for EarlierNotice { ago, tone, text } in &history.notices {
+            if Some(now.before(*ago)) > known_until {
+                self.notices.add(NoticeKind::from_text(*tone, text), now.before(*ago));
+            }
+        }
+        for kind in snapshot_notices {
+            if !matches!(
+                kind,
+                NoticeKind::Listening(_) | NoticeKind::PeersLost { .. } | NoticeKind::PeersReconnected { .. }
+            ) {
+                self.notices.add(kind, now);
+            }
+        }
+
+        self.routing_changes.retain(|at, change| at < now || !matches!(change.change, Change::Lost | Change::Back));
+        let known_until = self.routing_changes.newest_first(now, None).next().map(|(at, _)| *at);
+        for EarlierChange { ago, change } in &history.changes {
+            if Some(now.before(*ago)) > known_until {
+                self.routing_changes.record(change, now.before(*ago));
+            }
+        }
+
+        for LostPeer { ago, peer } in &history.lost {
+            if let Some(failure) = self.peers.get(peer).and_then(|peer| peer.last_failure.clone()) {
+                self.peers.on_dial_failed(*peer, failure, Some(now.before(*ago)));
+            }
+        }
+
+        self.observed_since =
+            HistoryStart { notices: now.before(history.notices_period), changes: now.before(history.changes_period) };
+        true
+    }
+}
+
+impl NoticeKind {
+    /// Returns a notice of which only the tone and the text are known.
+    fn from_text(tone: Tone, text: &str) -> Self {
+        let text = truncate_chars(text, MAX_MESSAGE_CHARS);
+        match tone {
+            Tone::Input => Self::CommandEntered(text),
+            Tone::Success => Self::Success(text),
+            Tone::Problem => Self::Problem(text),
+        }
+    }
+}
