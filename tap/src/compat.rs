@@ -1,15 +1,19 @@
 //! Aliases that keep the released names of renamed functions working. They are hidden from the documentation, and new
 //! code should not use them.
 
-use std::error::Error;
-
 use libp2p::kad::{self, store::RecordStore};
 use serde::Serialize;
 
 use crate::{
-    Direction, Distance, FromHandler, Key, LineBuffer, Mode, Multiaddr, NodeEvent, PeerId, Position, QueryId, QueryIds,
-    RecordOrigin, Reply, Report, Request, Requests, Rpc, RpcKind, SessionInfo, StoredRecord, Tap, Timestamp, ToHandler,
-    Way,
+    Direction, Distance, Key, LineBuffer, Multiaddr, NodeEvent, PeerId, Position, QueryId, QueryIds, RecordOrigin,
+    Reply, Report, Request, Requests, Rpc, RpcKind, SessionInfo, StoredRecord, Tap, Timestamp, Way,
+};
+
+#[doc(hidden)]
+pub use crate::{
+    closest_peers as closest, convert_mode as mode, inbound_response as response_in, is_unsafe_char as is_hostile,
+    outbound_request as outbound, plain_error_message as in_words, progress_events as found,
+    sanitize_message as quoted, short_id as tail, truncate_chars as cut,
 };
 
 impl Key {
@@ -191,64 +195,4 @@ impl Way {
     pub fn of(address: &Multiaddr) -> Self {
         Self::from_address(address)
     }
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn closest(result: &kad::QueryResult) -> &[kad::PeerInfo] {
-    crate::closest_peers(result)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn found(query: QueryId, result: &kad::QueryResult) -> Vec<NodeEvent> {
-    crate::progress_events(query, result)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn mode(mode: kad::Mode) -> Mode {
-    crate::convert_mode(mode)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn outbound(event: &ToHandler) -> Option<(kad::QueryId, RpcKind, Key)> {
-    crate::outbound_request(event)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn response_in(event: &FromHandler) -> Option<(kad::QueryId, Option<RpcKind>)> {
-    crate::inbound_response(event)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn cut(text: &str, max_chars: usize) -> String {
-    crate::truncate_chars(text, max_chars)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn in_words(error: &(dyn Error + 'static)) -> String {
-    crate::plain_error_message(error)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn is_hostile(c: char) -> bool {
-    crate::is_unsafe_char(c)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn quoted(message: &str) -> String {
-    crate::sanitize_message(message)
-}
-
-#[doc(hidden)]
-#[must_use]
-pub fn tail(peer: &PeerId) -> String {
-    crate::short_id(peer)
 }
