@@ -1,13 +1,13 @@
 //! Tests that records which reached no peer are sent as soon as a server is reachable.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use kadscope_engine::{
     data::{DataDir, LockOwner},
-    dht::{NodeEvent, hex},
+    dht::{NodeEvent, RpcKind, hex},
     event::Event,
     node::Policy,
-    state::{State, records::RecordCounts},
+    state::{State, records::RecordCounts, requests::ReceivedRequest},
 };
 use libp2p::identity::Keypair;
 use parking_lot::Mutex;
@@ -126,6 +126,20 @@ async fn rejected_value_is_sent_to_the_next_server_only() {
         assert_eq!(node.state.unsent_records.len(), 0);
         assert_eq!(count_refusals(&mut full_server).await, 1);
     }
+}
+
+#[tokio::test]
+async fn republishing_skips_a_server_that_has_rejected_a_queued_value() {
+    let mut node = NodeHarness::start_isolated(|config| config.republish_interval = Duration::from_secs(1)).await;
+    node.assert_fails("put foo bar", WILL_BE_SENT).await;
+    let mut full_server = connect_full_server(&node).await;
+
+    // Each attempt starts with a lookup of the key.
+    let key = Some(key("foo"));
+    let is_lookup = |request: &&ReceivedRequest| request.kind == RpcKind::FindNode && request.key == key;
+    full_server.wait_for_state(|state| state.requests.newest_first().filter(is_lookup).count() >= 2).await;
+    node.wait_for_state(|state| state.queries.running().next().is_none()).await;
+    assert_eq!(count_refusals(&mut full_server).await, 1);
 }
 
 #[tokio::test]

@@ -10,7 +10,10 @@
 //! Other peers may have restarted too, and lost their copies. So after a start, a value is republished early if its
 //! lookup finds copies missing, and provider records and IPNS records are always sent again.
 
-use std::time::{Duration, SystemTime};
+use std::{
+    mem,
+    time::{Duration, SystemTime},
+};
 
 use libp2p::kad::{
     self, AddProviderOk, GetRecordOk, NodeStatus, PeerRecord, PutRecordError, PutRecordOk, QueryResult, Quorum, Record,
@@ -61,12 +64,14 @@ struct QueuedRecord {
     check: Option<FreshnessCheck>,
     /// The earliest time for the next attempt, if the last one failed.
     retry_at: Option<Instant>,
+    /// Whether the check has found copies missing, so that the value is sent before it is due.
+    has_missing_copies: bool,
 }
 
 impl QueuedRecord {
     /// Creates an entry for a value that needs no freshness check.
     fn value(key: Key, due: SystemTime) -> Self {
-        Self { kind: CopyKind::Value, key, due, check: None, retry_at: None }
+        Self { kind: CopyKind::Value, key, due, check: None, retry_at: None, has_missing_copies: false }
     }
 
     fn is_for(&self, kind: CopyKind, key: &Key) -> bool {
@@ -139,7 +144,14 @@ impl RepublishQueue {
                 .and_then(|sent_at| sent_at.checked_add(config.republish_interval))
                 .unwrap_or(SystemTime::UNIX_EPOCH);
             let check = needs_check.then(FreshnessCheck::default);
-            records.push(QueuedRecord { kind, key: key.clone(), due, check, retry_at: None });
+            records.push(QueuedRecord {
+                kind,
+                key: key.clone(),
+                due,
+                check,
+                retry_at: None,
+                has_missing_copies: false,
+            });
         }
         Self { records, running: Vec::new(), timer: Some(delaying_interval(CHECK_INTERVAL)) }
     }
@@ -154,6 +166,10 @@ impl RepublishQueue {
         self.records.retain(|queued| !queued.is_for(CopyKind::Value, &key));
         self.records.push(QueuedRecord::value(key, time_of_day::now() + delay));
         self.timer.get_or_insert_with(|| delaying_interval(CHECK_INTERVAL));
+    }
+
+    pub(super) fn has_value(&self, key: &Key) -> bool {
+        self.records.iter().any(|queued| queued.is_for(CopyKind::Value, key))
     }
 
     /// Returns the kind to report for a query, if this queue started it to republish a record.
@@ -171,7 +187,7 @@ impl RepublishQueue {
         let wall_clock = time_of_day::now();
         let now = Instant::now();
         let is_ready = |queued: &mut QueuedRecord| {
-            let is_due = queued.check.is_some() || queued.due <= wall_clock;
+            let is_due = queued.check.is_some() || queued.has_missing_copies || queued.due <= wall_clock;
             is_due && queued.retry_at.is_none_or(|retry_at| retry_at <= now)
         };
 
@@ -202,6 +218,10 @@ impl Queries {
             if let Some(value) = ctx.kad().store_mut().own_value(&key) {
                 self.start_ipns_check(ctx, queued.key, value, CheckTrigger::Republish);
             }
+            return;
+        }
+        if queued.kind == CopyKind::Value && self.unsent.was_rejected(&queued.key) {
+            self.look_up_other_servers(ctx, queued.key);
             return;
         }
 
@@ -305,7 +325,7 @@ impl Queries {
             ctx.kad().store_mut().allow_republish(&kad_key);
             if has_missing_copies {
                 // This goes to the front, because the remaining checks may take a long time.
-                self.republish_queue.records.insert(0, QueuedRecord::value(key, SystemTime::UNIX_EPOCH));
+                self.republish_queue.records.insert(0, QueuedRecord { has_missing_copies, ..queued });
             } else {
                 self.republish_queue.records.push(queued);
             }
@@ -331,6 +351,10 @@ impl Queries {
         {
             self.finish_freshness_check(ctx, queued, check, responses);
         } else {
+            if mem::take(&mut queued.has_missing_copies) {
+                // By the next attempt, another peer may have published a different value.
+                queued.check = Some(FreshnessCheck::default());
+            }
             queued.retry_at = Some(Instant::now() + RETRY_DELAY);
             self.republish_queue.records.push(queued);
         }

@@ -28,7 +28,8 @@ impl Queries {
                 value: ctx.kad().store_mut().get(&record_key(key)).map(|record| record.value.clone()),
             },
             Kind::Providers => Goal::Provider,
-            Kind::Closest => match name::unambiguous_peer_id(key) {
+            // A sha2-256 hash may be a peer ID as well as a CID, and missing the peer would be worse than waiting.
+            Kind::Closest => match name::possible_peer_id(key) {
                 Some(peer) if peer != ctx.local_peer_id => Goal::TargetPeer,
                 _ => Goal::AnyPeer,
             },

@@ -222,10 +222,14 @@ impl Queries {
 
     /// Keeps a queued value for other servers after all that received it have rejected it, or gives it up.
     fn on_value_rejected(&mut self, ctx: &mut Context, record: OwnRecord, peers: Vec<PeerId>, query: Option<QueryId>) {
+        if self.unsent.records.contains_key(&record) || self.republish_queue.has_value(&record.key) {
+            // The republish queue would send the value to the same peers again within minutes.
+            self.republish_queue.republish_after(ctx.config.republish_interval, record.key.clone());
+        }
         let Some(stage) = self.unsent.records.get_mut(&record) else { return };
         *stage = Stage::Waiting;
-        // The republish queue would send the value to the same peers again within minutes.
-        self.republish_queue.republish_after(ctx.config.republish_interval, record.key.clone());
+        // kad's own job cannot leave out any peers.
+        ctx.kad().store_mut().suspend_republish(&record_key(&record.key));
 
         let rejections = self.unsent.rejections.entry(record.key.clone()).or_default();
         rejections.extend(peers);

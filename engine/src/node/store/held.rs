@@ -11,7 +11,7 @@ use libp2p::kad::{
     store::{RecordStore as _, Result},
 };
 
-use super::{RepublishHold, Store};
+use super::{RepublishHold, Store, describe_record};
 use crate::{
     data::cache::{HeldContents, HeldRecord, SavedPeer},
     dht::{NodeEvent, RecordOrigin, StoredProvider, StoredRecord},
@@ -72,7 +72,7 @@ impl Store {
                     return Ok(());
                 }
                 let record = Record { key: key.clone(), value, publisher, expires };
-                let stored = StoredRecord { how, ..stored::from_record(&record, sender) };
+                let stored = StoredRecord { how, ..describe_record(&record, sender) };
                 self.memory.put(record)?;
                 self.senders.extend(sender.map(|sender| (key.clone(), sender)));
                 self.republish_holds.insert(key, RepublishHold::Restored);

@@ -114,7 +114,7 @@ async fn record_is_found_at_or_through_a_slow_peer() {
         [(3, "get a", "hello"), (1, "get a", "hello"), (3, "providers a", "1 peer"), (3, "get hidden", "hello")]
     {
         let mut node = start_node(&[&prompt, &slow], |config| config.alpha = alpha).await;
-        node.assert_succeeds(line, expected).await;
+        assert_waits(&mut node, &slow, line, expected).await;
     }
 }
 
