@@ -38,8 +38,12 @@ impl SessionView<'_> {
     /// Appends a line that says how far back a list reaches, if it may lack older entries.
     fn with_history_start(self, list: String) -> String {
         let Some(start) = self.history_start else { return list };
-        let time = self.state.wall_clock_at(start).map_or_else(|| format_session_time(start), time_of_day::format_time);
-        format!("{list}\nhistory starts at {time} ({})", format_ago(start, self.now))
+        format!("{list}\nhistory starts at {} ({})", self.format_time(start), format_ago(start, self.now))
+    }
+
+    /// Formats the time of day, or the time since the session began if the former is not known.
+    fn format_time(self, at: Timestamp) -> String {
+        self.state.wall_clock_at(at).map_or_else(|| format_session_time(at), time_of_day::format_time)
     }
 }
 
@@ -186,12 +190,14 @@ fn format_requests(SessionView { state, now, .. }: SessionView) -> String {
     lines.join("\n")
 }
 
-/// Lists the changes to the routing table, oldest first.
-fn format_changes(SessionView { state, demo, now, .. }: SessionView, filter: ChangeFilter) -> String {
+/// Lists the changes to the routing table, oldest first. Those of a node in another process have their times.
+fn format_changes(view: SessionView, filter: ChangeFilter) -> String {
+    let SessionView { state, demo, now, .. } = view;
     let mut lines = Vec::new();
-    for (_, change) in state.routing_changes.matching(now, filter) {
+    for (at, change) in state.routing_changes.matching(now, filter) {
         let other_peer = change.other().map(|peer| peer_name(demo, &peer));
-        lines.push(describe_routing_change(change, &peer_name(demo, &change.peer), other_peer.as_deref()));
+        let line = describe_routing_change(change, &peer_name(demo, &change.peer), other_peer.as_deref());
+        lines.push(if view.history_start.is_some() { format!("{line} (at {})", view.format_time(*at)) } else { line });
     }
 
     if lines.is_empty() {
