@@ -125,6 +125,16 @@ pub fn peer_id_from_address(address: &Multiaddr) -> Option<PeerId> {
     }
 }
 
+/// Returns whether another machine might be able to dial an address.
+pub fn is_reachable_from_outside(address: &Multiaddr) -> bool {
+    match address.iter().next() {
+        Some(Protocol::Memory(_)) | None => false,
+        Some(Protocol::Ip4(ip)) => !ip.is_loopback(),
+        Some(Protocol::Ip6(ip)) => !ip.is_loopback(),
+        Some(_) => true,
+    }
+}
+
 /// Removes the peer ID from the end of an address, if there is one.
 pub fn strip_peer_id(mut address: Multiaddr) -> Multiaddr {
     if peer_id_from_address(&address).is_some() {

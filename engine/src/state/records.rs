@@ -94,6 +94,8 @@ pub struct RecordEntry {
     pub was_published_here: bool,
     /// Set if a peer has replaced the value that this node published, until this node publishes another.
     pub replacement: Option<Box<Replacement>>,
+    /// When the value last changed, if that was observed.
+    pub changed_at: Option<Timestamp>,
 }
 
 /// The loss of a value that this node published.
@@ -172,6 +174,7 @@ impl RecordEntry {
             arrivals: Vec::new(),
             was_published_here: false,
             replacement: None,
+            changed_at: None,
         }
     }
 
@@ -366,6 +369,9 @@ impl Records {
 
         let known_values = record.value.as_deref().zip(report.value.as_deref());
         let is_different = record.size != report.size || known_values.is_some_and(|(old, new)| old != new);
+        if is_different && record.arrival_count > 0 {
+            record.changed_at = Some(now);
+        }
         let replaced_by = report.from.filter(|_| record.was_published_here && is_different);
         if let Some(sender) = replaced_by {
             let at = (report.how != Some(RecordOrigin::Held)).then_some(now);

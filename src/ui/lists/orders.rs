@@ -85,10 +85,15 @@ impl ListOrders {
         match self.peers.column {
             PeerColumn::Status => {}
             PeerColumn::Name => peers.sort_by_cached_key(|peer| (demo.index_of(&peer.id), name_suffix(peer))),
-            PeerColumn::Bucket => peers.sort_by_cached_key(|peer| (!peer.is_in_table, u16::MAX - peer.cpl)),
+            PeerColumn::Bucket => peers.sort_by_cached_key(|peer| u16::MAX - peer.cpl),
             PeerColumn::Ping => peers.sort_by_cached_key(|peer| peer.rtt.unwrap_or(Duration::MAX)),
         }
         self.peers.reverse_if_needed(peers);
+        match self.peers.column {
+            PeerColumn::Bucket => peers.sort_by_key(|peer| !peer.is_in_table),
+            PeerColumn::Ping => peers.sort_by_key(|peer| peer.rtt.is_none()),
+            PeerColumn::Status | PeerColumn::Name => {}
+        }
     }
 
     /// Sorts records that are ordered newest first.

@@ -5,7 +5,7 @@ use libp2p::multiaddr::Protocol;
 use crate::ui::{Page, Row, Ui, action::Effect, lists::rows::record_key, status_message::StatusMessage};
 use kadscope_engine::{
     command::format_key,
-    dht::{Key, Multiaddr, PeerId, Way, hex, short_id, strip_peer_id},
+    dht::{Key, Multiaddr, PeerId, Way, hex, is_reachable_from_outside, short_id, strip_peer_id},
     state::{DemoNetwork, Query, State},
 };
 
@@ -125,12 +125,17 @@ fn row_subject(row: Row, state: &State) -> Option<Subject<'_>> {
     }
 }
 
+/// Prefers an address that kadscope can dial, and then one that also works on other machines.
+fn best_address<'a>(addresses: impl Iterator<Item = &'a Multiaddr>) -> Option<&'a Multiaddr> {
+    addresses.min_by_key(|address| (Way::from_address(address) != Way::Spoken, !is_reachable_from_outside(address)))
+}
+
 /// Returns the most promising address of a peer or of this node, followed by the peer ID.
 fn full_address(peer: PeerId, state: &State) -> Option<Multiaddr> {
     let address = if peer == state.session.peer {
-        state.program.external_addresses.iter().flatten().chain(&state.listen_addresses).next()
+        best_address(state.program.external_addresses.iter().flatten().chain(&state.listen_addresses))
     } else if let Some(known) = state.peers.get(&peer).filter(|known| !known.addresses.is_empty()) {
-        known.addresses.iter().find(|address| Way::from_address(address) == Way::Spoken).or(known.addresses.first())
+        best_address(known.addresses.iter())
     } else {
         state.crawls.latest.as_ref()?.get(&peer)?.address.as_ref()
     };

@@ -14,14 +14,12 @@ use crate::view::{
     widgets::{
         canvas::{Canvas, padded, split_left, split_top},
         line::{self, Part, part},
-        names,
-        peer_status::is_reachable_from_outside,
-        text,
+        names, text,
     },
 };
 use kadscope_engine::{
     command::ScriptVariable,
-    dht::{Mode, RECORD_TTL, short_id},
+    dht::{Mode, RECORD_TTL, is_reachable_from_outside, short_id},
     event::Quorum,
     format::pluralize,
     replay::{LinkState, PlaybackState},

@@ -14,9 +14,10 @@ use crate::{
         Scene,
         widgets::{
             canvas::{Canvas, padded, to_u16},
-            frame::{self, Emphasis},
+            frame::{self, Emphasis, Legend},
             layout::PaneAreas,
             line::{self, part},
+            list::Overflow,
             page_writer::PageWriter,
             text,
         },
@@ -31,6 +32,8 @@ const VERTICAL_OVERHEAD: u16 = 2;
 pub(crate) struct Overlay {
     title: &'static str,
     lines: Vec<Line<'static>>,
+    /// Whether some of the explanation has been left out.
+    is_cut: bool,
     area: Rect,
     /// The areas that are dimmed, because the overlay is not about them.
     background: Vec<Rect>,
@@ -69,9 +72,10 @@ impl Overlay {
     fn new(scene: &Scene, topic: Topic, room: Rect) -> Self {
         let explanation = texts::explain(scene, topic);
         let width = room.width.saturating_sub(HORIZONTAL_OVERHEAD);
-        let lines = fitting_lines(scene, &explanation, width, room.height.saturating_sub(VERTICAL_OVERHEAD).into());
+        let max_lines = room.height.saturating_sub(VERTICAL_OVERHEAD).into();
+        let (lines, is_cut) = fitting_lines(scene, &explanation, width, max_lines);
         let height = (to_u16(lines.len()) + VERTICAL_OVERHEAD).min(room.height);
-        Self { title: explanation.title, lines, area: Rect { height, ..room }, background: Vec::new() }
+        Self { title: explanation.title, lines, is_cut, area: Rect { height, ..room }, background: Vec::new() }
     }
 
     pub(crate) fn covers(&self, area: Rect) -> bool {
@@ -91,12 +95,17 @@ impl Overlay {
         let title = vec![part(0, self.title, scene.theme.strong)];
         let inside = frame::draw_frame(canvas, self.area, scene, Emphasis::Focused, title);
         canvas.write_lines(padded(inside), self.lines);
+        if self.is_cut {
+            let legend = Legend::default().with("…", scene.theme.quiet, "more in a larger terminal");
+            frame::draw_legend(canvas, self.area, scene, &legend, Overflow::default());
+        }
         canvas.add_click_target(self.area, ClickTarget::Overlay);
     }
 }
 
-/// Returns the answer, the glyphs, the notes and the keys. Whatever does not fit is left out from the end.
-fn fitting_lines(scene: &Scene, explanation: &Explanation, width: u16, height: usize) -> Vec<Line<'static>> {
+/// Returns the answer, the glyphs, the notes and the keys. Whatever does not fit is left out from the end, in which
+/// case the flag is set.
+fn fitting_lines(scene: &Scene, explanation: &Explanation, width: u16, height: usize) -> (Vec<Line<'static>>, bool) {
     let theme = scene.theme;
     let paragraph = |write: &dyn Fn(&mut PageWriter)| {
         let mut page = PageWriter::new(scene, width);
@@ -123,8 +132,10 @@ fn fitting_lines(scene: &Scene, explanation: &Explanation, width: u16, height: u
     blocks.retain(|block| !block.is_empty());
 
     let line_count = |blocks: &[Vec<Line>]| blocks.iter().map(Vec::len).sum::<usize>();
+    let is_cut = line_count(&blocks) > height;
     while blocks.len() > 1 && line_count(&blocks) > height {
         blocks.pop();
     }
-    if line_count(&blocks) + blocks.len() - 1 <= height { blocks.join(&Line::default()) } else { blocks.concat() }
+    let has_room_for_gaps = line_count(&blocks) + blocks.len() - 1 <= height;
+    (if has_room_for_gaps { blocks.join(&Line::default()) } else { blocks.concat() }, is_cut)
 }

@@ -23,7 +23,10 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, short_id},
+    dht::{
+        Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, is_reachable_from_outside,
+        short_id,
+    },
     event::{IDENTIFY_TIMEOUT, Warning},
     format::count_to_f64,
     state::{
@@ -148,8 +151,7 @@ fn title(scene: &Scene) -> Vec<Part> {
 /// Shows the address at which other machines can reach this node, if there are spare lines at the bottom of `area`.
 fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, theme, .. } = *scene;
-    let Some(address) = state.listen_addresses.iter().find(|address| peer_status::is_reachable_from_outside(address))
-    else {
+    let Some(address) = state.listen_addresses.iter().find(|address| is_reachable_from_outside(address)) else {
         return;
     };
     let area = padded(area);

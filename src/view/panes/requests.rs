@@ -27,7 +27,10 @@ use crate::{
         },
     },
 };
-use kadscope_engine::dht::{Direction, Mode, RpcKind};
+use kadscope_engine::{
+    command::ScriptVariable,
+    dht::{Direction, Mode, RpcKind},
+};
 
 /// The maximum number of requests on a demo node's page.
 const MAX_LISTED_REQUESTS: usize = 12;
@@ -44,6 +47,11 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     use Constraint::{Fill, Length};
 
     canvas.add_click_target(area, ClickTarget::Pane(Pane::Requests));
+    if matches!(scene.quiz(), Some(ScriptVariable::Asked | ScriptVariable::Holders)) {
+        let inside = frame::draw(canvas, area, scene, Pane::Requests, vec![part(0, "Requests", scene.theme.strong)]);
+        frame::draw_message(canvas, inside, scene.theme.quiet, "Hidden until the question is answered.");
+        return;
+    }
     if scene.ui.requests_view() == RequestsView::Totals {
         return draw_totals(canvas, area, scene);
     }

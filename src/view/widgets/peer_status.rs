@@ -6,7 +6,6 @@ use kadscope_engine::{
     dht::{Entry, Multiaddr, PeerId, Way},
     state::{Peer, PeerStatus, peers::mdns::ReceivedAnnouncement},
 };
-use libp2p::multiaddr::Protocol;
 use ratatui::{
     style::Style,
     text::{Line, Span},
@@ -58,16 +57,6 @@ pub(crate) fn known_status(scene: &Scene, peer: &PeerId) -> Option<PeerStatus> {
 
 pub(crate) fn dialable_address(peer: &Peer) -> Option<&Multiaddr> {
     peer.addresses.iter().find(|address| Way::from_address(address) == Way::Spoken)
-}
-
-/// Returns whether another machine might be able to dial an address.
-pub(crate) fn is_reachable_from_outside(address: &Multiaddr) -> bool {
-    match address.iter().next() {
-        Some(Protocol::Memory(_)) | None => false,
-        Some(Protocol::Ip4(ip)) => !ip.is_loopback(),
-        Some(Protocol::Ip6(ip)) => !ip.is_loopback(),
-        Some(_) => true,
-    }
 }
 
 /// Returns the time until an announcement expires, in at most six columns.

@@ -74,7 +74,8 @@ impl<'a> Queue<'a> {
             entries,
             has_pending: bucket.is_some_and(|bucket| bucket.pending),
             pending,
-            slot_count: scene.state.session.k.max(entries.len()).max(1),
+            // A recording can claim any k.
+            slot_count: scene.state.session.k.min(width).max(entries.len()).max(1),
             width,
             name_width: peers.map(|peer| 2 + names::short(scene, peer).len()).fold("failed".len(), usize::max),
         }

@@ -106,11 +106,15 @@ fn seen_copies(query: &Query, record: &RecordEntry) -> Vec<SeenCopy> {
         || query.copies.iter().flat_map(|report| &report.closest).map(|copy| checked_copy(copy, record)).collect();
     let is_replaced_since =
         record.replacement.as_ref().is_some_and(|replacement| replacement.at.is_none_or(|at| at > query.started));
+    let has_changed_since = query.finished.is_some() && query.finished < record.changed_at;
 
     match (query.kind, record.identity.provider()) {
         (Kind::Copies, None) | (Kind::ProviderCopies, Some(_)) => checked(),
         (Kind::Put | Kind::Republish, None) if is_replaced_since => {
             stored_at(Status::Different, "acknowledged your earlier value")
+        }
+        (Kind::Put | Kind::Republish | Kind::Replicate, None) if has_changed_since => {
+            stored_at(Status::Different, "acknowledged an earlier value")
         }
         (Kind::Put | Kind::Republish | Kind::Replicate, None) => stored_at(Status::Same, "acknowledged the value"),
         (Kind::Provide | Kind::Reprovide, Some(_)) if record.sender().is_none() => {

@@ -157,6 +157,13 @@ fn bucket_counts_down_at_any_size() {
 }
 
 #[test]
+fn bucket_is_drawn_whatever_k_a_recording_claims() {
+    let mut world = with_countdown(4);
+    world.state.session.k = 1 << 40;
+    assert_shows(&screen(&press_all(world, &[KeyCode::F(3)])), "is evicted in 6 s");
+}
+
+#[test]
 fn bucket_without_a_deadline_has_no_countdown() {
     let world = press_all(with_pending_peer(4).0.in_replay(), &[KeyCode::F(3)]);
     assert_shows(&screen(&world), "is evicted unless it reconnects");
@@ -190,6 +197,21 @@ fn same_or_foreign_value_causes_no_notice() {
     store(&mut world, 72.0, "foreign", "one", Some(id(3)));
     store(&mut world, 73.0, "foreign", "two", Some(id(4)));
     assert_eq!(replacement_notices(&world), 0);
+}
+
+#[test]
+fn copies_of_an_earlier_value_do_not_count() {
+    let mut world = demo_network(30);
+    store(&mut world, 80.0, "color", "red", None);
+    world.start_query(80.0, 1, Kind::Put, "color");
+    world.send(80.0, 1, RpcKind::PutValue, id(1), ASKED);
+    world.send(81.0, 1, RpcKind::PutValue, id(1), answered(Vec::new()));
+    world.finish_query(81.0, 1, 1, 0);
+    let mut world = press_all(world, &[KeyCode::F(7)]);
+    assert_shows(&screen(&world), "acknowledged the value");
+
+    store(&mut world, 82.0, "color", "blue", None);
+    assert_shows(&screen(&world), "acknowledged an earlier value");
 }
 
 #[test]

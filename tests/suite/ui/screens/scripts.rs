@@ -40,7 +40,7 @@ fn command_after(world: &mut World, action: Action) -> Option<String> {
 /// Returns every pane and page that could give an answer away, as text.
 fn all_views(world: &World) -> String {
     let mut views = vec![world.clone(), world.clone().with_page(Page::Query(simulation::QUERY))];
-    for pane in [Pane::Peers, Pane::Buckets, Pane::Queries, Pane::Nodes] {
+    for pane in [Pane::Peers, Pane::Buckets, Pane::Queries, Pane::Nodes, Pane::Requests] {
         views.push(world.clone().with_zoomed(pane));
     }
     let mut screens: Vec<String> = views.iter().map(|view| view.screen(160, 48)).collect();
@@ -62,7 +62,7 @@ fn each_quiz_hides_its_answer_in_all_panes() {
             ScriptVariable::Peers => &["87 peers", "87 in table", "Table 87", "16/20"],
             ScriptVariable::Far => &["of 100 known", "100 nodes", "nodes*"],
             ScriptVariable::FarPeers => &["20/20+", "20 of 100 known"],
-            ScriptVariable::Asked => &["├ Requests"],
+            ScriptVariable::Asked => &["├ Requests", "By type"],
         };
         let quiz = format!("quiz {} How many?", variable.word());
         let asking = world.clone().with_script(&[&quiz]);
