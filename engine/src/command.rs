@@ -21,13 +21,11 @@ pub use demo::{DemoCommand, KeySelector, NodeSelector, PlainKey};
 pub use error::ParseError;
 pub use format::format_key;
 pub use interpretation::{Interpretation, NameMatch};
-pub use parse::free_text_warning;
-pub use parse::{interpret, parse, typed_cid};
+pub use parse::{free_text_warning, interpret, is_pacing_line, parse, typed_cid};
 pub use pasted::{has_command, strip_decorations};
 pub use spec::CommandSpec;
 pub use spec::arguments::{MAX_CHURN_RATE, MIN_PEER_SUFFIX_LEN, SPEED_EXPONENTS, parse_node_index};
-pub use table::COMMANDS;
-pub use table::{command_for_line, commands_mentioning};
+pub use table::{COMMANDS, command_for_line, commands_mentioning};
 pub use variable::ScriptVariable;
 
 use std::{path::PathBuf, time::Duration};

@@ -121,7 +121,10 @@ impl Ui {
     }
 
     pub fn query_rows<'a>(&self, anchor: RowAnchor, state: &'a State) -> Rows<'a, &'a Query> {
-        let matching = state.queries.iter().filter(|query| query.matches_filter(self.filter_for(Pane::Queries)));
+        let filter = self.filter_for(Pane::Queries);
+        let is_match =
+            |query: &&Query| query.matches_filter(filter) || state.typed_cids.matches_filter(&query.key, filter);
+        let matching = state.queries.iter().filter(is_match);
         Rows::split_at(matching.map(|query| (Row::Query(query.id), query)), anchor)
     }
 
@@ -161,7 +164,9 @@ impl Ui {
             }
         };
         let filter = TextFilter::new(self.filter_for(Pane::Records), demo);
-        rows.filter(MAX_FILTERED_RECORDS, move |record| filter.matches_record(record))
+        rows.filter(MAX_FILTERED_RECORDS, move |record| {
+            filter.matches_record(record) || state.typed_cids.matches_filter(&record.identity.key, filter.pattern)
+        })
     }
 
     pub fn request_rows<'a>(

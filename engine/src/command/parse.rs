@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::{
-    Command,
+    Command, NodeCommand,
     error::ParseError,
     interpretation::{Interpretation, NameMatch},
     kubo::explain_kubo_command,
@@ -139,6 +139,12 @@ impl CommandSpec {
     pub fn is_session_command(&self) -> bool {
         matches!(parse(self.example, &|_| NameMatch::None), Ok(Command::Session(_)))
     }
+}
+
+/// Returns whether a line is one of those with which a lesson paces a query: `pause`, a single `step`, or `resume`.
+pub fn is_pacing_line(line: &str) -> bool {
+    let command = parse(line, &|_| NameMatch::None);
+    matches!(command, Ok(Command::Node(NodeCommand::Pause | NodeCommand::Step { steps: 1 } | NodeCommand::Resume)))
 }
 
 /// Returns the key of a line together with its CID, if it was typed as one.

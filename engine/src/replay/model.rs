@@ -4,7 +4,7 @@
 use std::{collections::HashMap, sync::Arc};
 
 use crate::{
-    command::{Command, NameMatch, NodeCommand, parse, parse_node_index},
+    command::{Command, NameMatch, NodeCommand, is_pacing_line, parse, parse_node_index},
     demo::MAX_NODES,
     dht::{Direction, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
     event::{Event, LookupDetails, NodeIndex, StartedNodes, Warning},
@@ -266,10 +266,7 @@ impl Replayable for ReplayModel {
             }
             Event::Command { line, .. } => {
                 self.has_command_since_caption = true;
-                if !matches!(
-                    node_command(line),
-                    Some(NodeCommand::Pause | NodeCommand::Step { steps: 1 } | NodeCommand::Resume)
-                ) {
+                if !is_pacing_line(line) {
                     self.command_count += 1;
                 }
             }

@@ -13,6 +13,7 @@ use crate::{
     view::{Scene, chrome::card, diagrams::lookup::narration, widgets::text},
 };
 use kadscope_engine::{
+    command::is_pacing_line,
     dht::Timestamp,
     event::Caption,
     state::{
@@ -137,7 +138,7 @@ fn narrate(scene: &Scene) -> String {
         return sentence.to_owned();
     };
 
-    let mut narration = format!("{} {}", query.kind.word(), query.format_target());
+    let mut narration = format!("{} {}", query.kind.word(), scene.state.target_label(query));
     // The sentences have numbers that a quiz may be asking for.
     if scene.quiz().is_none()
         && let Some(lookup) = query.lookup()
@@ -153,7 +154,7 @@ fn narrate(scene: &Scene) -> String {
 /// Returns whether a notice belongs below the diagram.
 fn is_shown(notice: &Notice, state: &State) -> bool {
     match &notice.kind {
-        NoticeKind::CommandEntered(line) => !matches!(line.as_str(), "pause" | "step" | "resume"),
+        NoticeKind::CommandEntered(line) => !is_pacing_line(line),
         // Until a query has finished, the sentence above the diagram reports its progress.
         NoticeKind::QueryFinished { query, .. } => {
             state.queries.get(*query).is_none_or(|query| query.finished.is_some_and(|end| end <= notice.at))

@@ -49,7 +49,7 @@ pub(crate) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
     let theme = scene.theme;
     let mut title = vec![part(0, format!("Query {id}"), theme.strong)];
     if let Some(query) = scene.state.queries.get(id) {
-        let name = format!(" {} {}", query.kind.word(), text::escape_key(&query.format_target(), 32));
+        let name = format!(" {} {}", query.kind.word(), text::escape_key(&scene.state.target_label(query), 32));
         title.push(Part {
             priority: 1,
             spans: vec![query_status::glyph(scene, query), Span::styled(name, theme.strong)],

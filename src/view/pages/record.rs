@@ -14,7 +14,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{RecordOrigin, SignedValue, hex, name},
+    dht::{RecordOrigin, SignedValue, hex},
     format::{format_omitted, pluralize, value_as_text},
     state::{
         Query,
@@ -96,7 +96,7 @@ fn write_queries(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
 }
 
 fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
-    page.field("key", &name::display_key(&record.identity.key));
+    page.field("key", &scene.state.key_label(&record.identity.key));
     page.field("position", &hex(record.identity.key.position().bytes()));
     if let Some(provider) = record.identity.provider() {
         page.field("provider", &names::full(scene, &provider));

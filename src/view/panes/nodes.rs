@@ -24,7 +24,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{TAIL, name, short_id},
+    dht::{TAIL, short_id},
     event::NodeIndex,
     format::pluralize,
     state::demo::{DemoNode, LifecycleState, NodeRole, RecordKind},
@@ -126,7 +126,7 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
 fn center_part(scene: &Scene, priority: u8, target: Option<&SortTarget>) -> Part {
     match target {
         Some(target) => {
-            let key = text::escape_key(&name::display_key(&target.key), MAX_KEY_WIDTH);
+            let key = text::escape_key(&scene.state.key_label(&target.key), MAX_KEY_WIDTH);
             part(priority, format!("around “{key}”"), scene.theme.mark)
         }
         None => {

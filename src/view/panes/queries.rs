@@ -133,7 +133,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Q
         return rest;
     }
 
-    let name_width = window.rows.iter().map(|(_, query)| text::width(&name(query))).max().unwrap_or(0);
+    let name_width = window.rows.iter().map(|(_, query)| text::width(&name(scene, query))).max().unwrap_or(0);
     let mut rest = area;
     for (line_index, (row, query)) in (0..).zip(&window.rows) {
         let (row_area, below) = split_top(rest, 1);
@@ -154,11 +154,11 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Q
     rest
 }
 
-fn name(query: &Query) -> String {
+fn name(scene: &Scene, query: &Query) -> String {
     if query.kind == Kind::Bootstrap {
         return query.kind.word().to_owned();
     }
-    format!("{} {}", query.kind.word(), text::escape_key(&query.format_target(), MAX_KEY_WIDTH))
+    format!("{} {}", query.kind.word(), text::escape_key(&scene.state.target_label(query), MAX_KEY_WIDTH))
 }
 
 fn list_row(scene: &Scene, query: &Query, is_followed: bool, name_width: usize, width: usize) -> Line<'static> {
@@ -171,7 +171,7 @@ fn list_row(scene: &Scene, query: &Query, is_followed: bool, name_width: usize, 
         (false, false) => (if is_followed { theme.strong } else { Style::new() }, theme.quiet),
     };
 
-    let name = name(query);
+    let name = name(scene, query);
     let padding = " ".repeat(name_width - text::width(&name) + 2);
     let mut line =
         Line::from(vec![glyph(scene, query), Span::raw(" "), Span::styled(name, name_style), Span::raw(padding)]);

@@ -29,7 +29,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{PeerId, RemovalReason, Timestamp, name},
+    dht::{PeerId, RemovalReason, Timestamp},
     format::count_to_f64,
     state::records::{
         NextResend, RecordCounts, RecordEntry, RecordIdentity, copy_expiry::KnownCopies, format_record_counts,
@@ -179,7 +179,7 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
     let unless_sorted = |column: RecordColumn, priority: u8| if sort.column == column { 0 } else { priority };
     Columns::<&RecordEntry>::styled(|record| record_style(scene, record))
         .text(title!(sort, RecordColumn::Key, "key"), [10, usize::from(area.width / 6).max(12)], 0, |record, _| {
-            KeyText(name::display_key(&record.identity.key))
+            KeyText(scene.state.key_label(&record.identity.key))
         })
         .text("value or provider", [17, usize::MAX], 2, |record, _| match record.identity.provider() {
             Some(provider) => format!("provided by {}", names::short_or_you(scene, &provider)),
@@ -350,7 +350,7 @@ fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
 /// Returns the name of a value or a provider record.
 pub(crate) fn item_name(scene: &Scene, item: &RecordIdentity) -> String {
     let provider = item.provider().map(|peer| names::short(scene, &peer));
-    let key = name::display_key(&item.key);
+    let key = scene.state.key_label(&item.key);
     format_record_name(&text::escape_key(&key, 40), provider.as_deref())
 }
 

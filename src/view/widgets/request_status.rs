@@ -59,7 +59,7 @@ pub(crate) fn format_key(scene: &Scene, key: &Key) -> String {
             || scene.demo.index_of(peer).is_some()
     };
     let peer = name::unambiguous_peer_id(key).or_else(|| name::possible_peer_id(key).filter(is_known));
-    peer.map_or_else(|| name::display_key(key), |peer| format!("peer {}", names::short(scene, &peer)))
+    peer.map_or_else(|| scene.state.key_label(key), |peer| format!("peer {}", names::short(scene, &peer)))
 }
 
 fn format_request_key(scene: &Scene, request: ListedRequest) -> Option<String> {

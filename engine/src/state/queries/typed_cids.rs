@@ -5,7 +5,7 @@ use std::{collections::VecDeque, sync::Arc};
 use crate::{
     command::typed_cid,
     dht::{Key, name::display_key},
-    state::{Query, State, push_bounded},
+    state::{Query, State, filter::matches_filter, push_bounded},
 };
 
 /// The number of CIDs to retain, which is more than the queries that are listed.
@@ -22,6 +22,11 @@ impl TypedCids {
         let Some((key, cid)) = typed_cid(line) else { return };
         self.entries.retain(|(known, _)| *known != key);
         push_bounded(&mut self.entries, (key, cid.into()), MAX_CIDS);
+    }
+
+    /// Returns whether `key` was typed as a CID that matches a filter.
+    pub fn matches_filter(&self, key: &Key, filter: &str) -> bool {
+        self.get(key).is_some_and(|cid| matches_filter(filter, cid))
     }
 
     fn get(&self, key: &Key) -> Option<&str> {

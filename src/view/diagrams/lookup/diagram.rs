@@ -35,10 +35,12 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{KEY_BITS, Kind, Position},
+    dht::{KEY_BITS, Kind, Position, truncate_chars},
     state::{Lookup, Query},
 };
 
+/// The length at which the key is cut, which leaves a CID whole.
+const MAX_KEY_CHARS: usize = 60;
 /// The prefixes are indented to line up with the key's bits, which follow its glyph.
 const PREFIX_INDENT: usize = 2;
 const PREFIX_TITLE: &str = "prefix";
@@ -182,7 +184,7 @@ impl<'a> Diagram<'a> {
             Kind::Bootstrap if lookups > 1 => format!("a random key (lookup {lookups} of this bootstrap)"),
             Kind::Bootstrap => "hash of this node's ID".to_owned(),
             _ if self.query.target_peer.is_some() => format!("hash of {}", self.query.format_target()),
-            _ => format!("hash of “{}”", self.query.format_short_target()),
+            _ => format!("hash of “{}”", truncate_chars(&self.scene.state.key_label(&self.query.key), MAX_KEY_CHARS)),
         }
     }
 

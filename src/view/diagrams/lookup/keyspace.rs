@@ -16,7 +16,7 @@ use crate::view::{
     },
 };
 use kadscope_engine::{
-    dht::{KEY_BITS, Key, Position, name},
+    dht::{KEY_BITS, Key, Position},
     event::NodeIndex,
 };
 
@@ -37,7 +37,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) ->
     grid.fit_height(body.height.into());
     let prefix_bits = grid.rows.last().map_or(0, |row| row.cpls.end() + 1).clamp(6, KEY_BITS);
     let prefix_width = 2 + bits::width(prefix_bits);
-    let description = format!("hash of “{}”", name::display_key(key));
+    let description = format!("hash of “{}”", scene.state.key_label(key));
     canvas.print(header, area.x, area.y, &key_spans(scene, &target, prefix_bits, &description, area.width.into()));
     let titles = format!("{:prefix_width$}{:>COUNT_WIDTH$}", "  prefix", "nodes");
     canvas.print(header, area.x, area.y + 1, &[Span::styled(titles, theme.quiet)]);

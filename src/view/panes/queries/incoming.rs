@@ -21,7 +21,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Key, PeerId, Reply, RpcKind, name},
+    dht::{Key, PeerId, Reply, RpcKind},
     format::{pluralize, preview_value_with_limit},
     state::{records::RecordIdentity, requests::ReceivedRequest, time_series::SAMPLE_INTERVAL},
 };
@@ -94,7 +94,7 @@ fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
     let key = request
         .key
         .as_ref()
-        .map_or_else(|| "a key".to_owned(), |key| text::escape_key(&name::display_key(key), MAX_TEXT_WIDTH));
+        .map_or_else(|| "a key".to_owned(), |key| text::escape_key(&scene.state.key_label(key), MAX_TEXT_WIDTH));
     match (request.kind, request.reply) {
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) => format!("sent {key}, which was refused"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Ignored)) => format!("sent {key}, which was ignored"),

@@ -32,14 +32,15 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let number_width = widest(&|query| query.id.to_string().len()).unwrap_or(0).clamp(2, 8);
     let kind_width = widest(&|query| query.kind.word().len()).unwrap_or(0).clamp(4, 9);
     let max_key_width = usize::from(area.width / 6).clamp(10, 40);
-    let key_width =
-        widest(&|query| text::width(&text::escape(&query.format_target()))).unwrap_or(0).clamp(6, max_key_width);
+    let key_width = widest(&|query| text::width(&text::escape(&scene.state.target_label(query))))
+        .unwrap_or(0)
+        .clamp(6, max_key_width);
 
     let columns = Columns::<QueryRow>::new()
         .text("", [1, 1], 0, |row, _| Line::from(glyph(scene, row.query)))
         .number("#", [number_width; 2], 4, |row, _| row.query.id.to_string())
         .text("kind", [kind_width; 2], 2, |row, _| row.query.kind.word())
-        .text("key", [key_width; 2], 3, |row, _| KeyText(row.query.format_target()))
+        .text("key", [key_width; 2], 3, |row, _| KeyText(scene.state.target_label(row.query)))
         .number("sent", [4, 4], 6, |row, _| row.query.counts(now).requests.to_string())
         .number("responded", [9, 9], 7, |row, _| row.query.counts(now).responses.to_string())
         .number("failed", [6, 6], 8, |row, _| row.query.counts(now).failures.to_string())

@@ -21,7 +21,7 @@ use crate::view::{
     },
 };
 use kadscope_engine::{
-    dht::{MAX_SHOWN, RecordOrigin, Reply, RpcKind, SignedValue, Timestamp, hex, name},
+    dht::{MAX_SHOWN, RecordOrigin, Reply, RpcKind, SignedValue, Timestamp, hex},
     format::{format_omitted, pluralize, preview_value_with_limit, value_as_text},
     state::records::{NextResend, RecordArrival, RecordEntry, Replacement},
 };
@@ -67,7 +67,11 @@ pub(super) fn detail(scene: &Scene, record: &RecordEntry, width: u16) -> Detail 
     let key = &record.identity.key;
     let kind = if record.identity.provider().is_some() { "Provider record" } else { "Record" };
     let title = vec![
-        part(0, format!("{kind} {}", text::escape_key(&name::display_key(key), page.width / 2)), theme.strong_accent),
+        part(
+            0,
+            format!("{kind} {}", text::escape_key(&scene.state.key_label(key), page.width / 2)),
+            theme.strong_accent,
+        ),
         part(1, format!("hash {}…", bits::format_bits(key.position().bytes(), 12)), theme.quiet),
     ];
     Detail { title, lines: page.lines, legend }
