@@ -437,7 +437,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "< >",
-        description: "in a list of demo nodes or crawled peers: < reverses the order, > sorts by the next column",
+        description: "in a list that can be sorted: < reverses the order, > sorts by the next column",
         scope: Scope::EmptyLine,
         condition: Precondition::NodesPane,
         hint: Some(Hint::new("< >", HintLabel::Sort)),

@@ -455,6 +455,8 @@ async fn viewer_hides_features_that_a_tapped_program_lacks() {
         assert!(!details.contains(hidden), "{hidden:?} should be hidden: {details}");
     }
 
+    // The commands follow the keys, so the whole help needs a tall terminal.
+    viewer.resize(160, 120);
     viewer.type_line("help");
     viewer.wait_for("export FILE");
     let help = viewer.contents();

@@ -264,8 +264,7 @@ fn viewer_shows_time_of_day_that_was_set_after_start() {
     viewer.wait_for("put later 1");
     viewer.type_keys(key::F5);
     viewer.wait_for("Notices, newest first");
-    // The first Enter selects the newest notice, and the second opens it.
-    viewer.type_keys(&key::ENTER.repeat(2));
+    viewer.type_keys(key::ENTER);
     viewer.wait_for("into the session, at 20");
     viewer.assert_hides("expired");
     viewer.assert_hides("restarted");
