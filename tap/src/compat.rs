@@ -10,6 +10,7 @@ use crate::{
 };
 
 #[doc(hidden)]
+#[expect(clippy::unsafe_removed_from_name, reason = "the name is about text, not about memory safety")]
 pub use crate::{
     closest_peers as closest, convert_mode as mode, inbound_response as response_in, is_unsafe_char as is_hostile,
     outbound_request as outbound, plain_error_message as in_words, progress_events as found,
