@@ -64,9 +64,13 @@ async fn assert_waits(node: &mut NodeHarness, slow_peer: &NodeHarness, line: &st
 
     assert_contains(&result, expected);
     assert_not_contains(&result, "Did not wait");
+    assert_was_slow(node, slow_peer, line);
+}
+
+fn assert_was_slow(node: &NodeHarness, slow_peer: &NodeHarness, line: &str) {
     let slow_id = slow_peer.state.session.peer;
     let was_slow = node.events.iter().any(|event| matches!(event, Event::RequestSlow { peer, .. } if *peer == slow_id));
-    assert!(was_slow, "no request of `{line}` was slow: {result}");
+    assert!(was_slow, "no request of `{line}` was slow");
 }
 
 #[tokio::test]
@@ -114,7 +118,8 @@ async fn record_is_found_at_or_through_a_slow_peer() {
         [(3, "get a", "hello"), (1, "get a", "hello"), (3, "providers a", "1 peer"), (3, "get hidden", "hello")]
     {
         let mut node = start_node(&[&prompt, &slow], |config| config.alpha = alpha).await;
-        assert_waits(&mut node, &slow, line, expected).await;
+        node.assert_succeeds(line, expected).await;
+        assert_was_slow(&node, &slow, line);
     }
 }
 

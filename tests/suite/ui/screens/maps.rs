@@ -61,9 +61,12 @@ fn each_peer_is_drawn_in_box_of_its_bucket() {
 #[test]
 fn two_peers_are_named_on_every_map() {
     let world = lan([1, 22]);
-    for (world, pane) in
-        [(world.clone(), Pane::Queries), (table_map(world.clone()), Pane::Buckets), (network_map(world), Pane::Nodes)]
-    {
+    let maps = vec![
+        (world.clone(), Pane::Queries),
+        (table_map(world.clone()), Pane::Buckets),
+        (network_map(world), Pane::Nodes),
+    ];
+    for (world, pane) in maps {
         for (width, height) in [(80, 24), (120, 36)] {
             let map = world.draw(width, height, &Theme::color()).pane_text(pane);
             assert_shows(&map, "@ you");
@@ -130,7 +133,8 @@ fn nodes_keep_their_places() {
 
 #[test]
 fn click_on_node_selects_it_and_enter_opens_it() {
-    for world in [network_map(demo_network(30)), table_map(demo_network(30)), network_map(crawl::crawled_twice())] {
+    let maps = vec![network_map(demo_network(30)), table_map(demo_network(30)), network_map(crawl::crawled_twice())];
+    for world in maps {
         let frame = world.draw(100, 30, &Theme::color());
         let nodes = node_areas(&frame);
         assert!(nodes.len() > 20, "{}", frame.text());
