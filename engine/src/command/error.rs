@@ -8,7 +8,7 @@ use std::ops::Range;
 pub struct ParseError {
     /// The byte range of the offending word. If a word is missing, this is the empty range at the end of the line.
     pub span: Range<usize>,
-    /// The complete message. Any user input in it has been passed through [`sanitize_input`].
+    /// The complete message. Any user input in it has been passed through `sanitize_input`.
     pub message: String,
     /// Whether the message recommends commands that open pages, for which a user interface may also have keys.
     pub recommends_pages: bool,
