@@ -25,7 +25,10 @@ pub(super) fn format_peers(outcome: &CommandOutcome, SessionView { state, demo, 
 
 /// Spells out the values that the headline of a `get` has shortened, starting with the best one.
 pub(super) fn format_whole_values(query: &Query) -> Vec<String> {
-    let Some((best, _)) = query.best_value().filter(|_| query.kind == Kind::Get) else { return Vec::new() };
+    if query.kind != Kind::Get {
+        return Vec::new();
+    }
+    let Some((best, _)) = query.best_value() else { return Vec::new() };
     let mut lines = Vec::from_iter(format_if_shortened(&query.key, best).map(|whole| format!("  {whole}")));
 
     let headline = query.format_result().unwrap_or_default();

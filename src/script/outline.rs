@@ -231,7 +231,7 @@ impl Parser {
             ["no-steps"] => self.pending.skips_steps = true,
             ["show", name] => {
                 let spotlight = name.parse().map_err(|_| unknown_word("view", name, Spotlight::VARIANTS))?;
-                let slide = self.outline.cues.last_mut().filter(|_| self.follows_slide);
+                let slide = if self.follows_slide { self.outline.cues.last_mut() } else { None };
                 slide.unwrap_or(&mut self.pending).spotlight = Some(spotlight);
             }
             ["show", ..] => return Err("ignoring `#! show`, which takes one name, as in `#! show buckets`".to_owned()),

@@ -134,7 +134,7 @@ impl Ui {
         }
 
         let is_at_end = open.selected_row.is_some() && open.selected_row.as_ref() == rows.last();
-        // A record's rows come after its value, which must not be skipped. Enter selects the first of them.
+        // A record's rows come after its value, so scrolling must not skip to them.
         let is_reading_value = matches!(open.page, Page::Record(_)) && open.selected_row.is_none();
         match movement {
             Movement::By(delta)

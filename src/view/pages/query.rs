@@ -82,7 +82,9 @@ pub(crate) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene
     let width = padded(inside).width;
     let mut answer = if is_spacious { sentence_lines(scene, query, lookup, width, 2) } else { Vec::new() };
     answer.extend(answer::lines(scene, query, lookup, width));
-    answer.extend(is_spacious.then(Line::default));
+    if is_spacious {
+        answer.push(Line::default());
+    }
     // In a very low window, the requests need the room.
     answer.truncate(inside.height.saturating_sub(MIN_TIMELINE_HEIGHT).into());
     let (top, mut rest) = split_top(inside, to_u16(answer.len()));

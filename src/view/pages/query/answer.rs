@@ -34,7 +34,9 @@ fn fact(value: &str, style: Style, explanation: &str) -> Line<'static> {
 fn time(scene: &Scene, query: &Query, lookup: &Lookup) -> Line<'static> {
     let mut phases = Vec::new();
     // The breakdown covers one lookup, and a bootstrap has several.
-    if let Some(breakdown) = lookup.time_breakdown().filter(|_| query.lookups.len() == 1) {
+    if query.lookups.len() == 1
+        && let Some(breakdown) = lookup.time_breakdown()
+    {
         phases.push((breakdown.connecting, "connecting"));
         phases.push((breakdown.responses, "for responses"));
         phases.push((breakdown.wasted, "on unresponsive peers"));

@@ -79,7 +79,10 @@ fn why_added(scene: &Scene, id: &PeerId, latest: Option<&(Timestamp, RoutingChan
 /// Returns a further sentence if a pending peer is about to take the peer's slot.
 fn describe_threat(scene: &Scene, id: &PeerId, cpl: u16) -> Option<String> {
     let oldest = scene.state.buckets.get(cpl)?.entries.first()?;
-    let pending = scene.state.buckets.pending(cpl).filter(|_| oldest.peer == *id)?;
+    if oldest.peer != *id {
+        return None;
+    }
+    let pending = scene.state.buckets.pending(cpl)?;
     let newcomer = names::short(scene, &pending.peer);
     Some(format!(" {newcomer} takes its slot{} unless it reconnects.", format_time_left(scene, pending)))
 }

@@ -67,7 +67,9 @@ fn title(scene: &Scene, peer: &Peer) -> Vec<Part> {
         part(0, format!("Peer {}", names::short(scene, &peer.id)), theme.strong_accent),
         Part { priority: 1, spans: StatusLabel::for_peer(scene, peer, peer.status).to_line().spans },
     ];
-    if let Some(is_server) = peer.is_server.filter(|_| !peer.is_foreign_server) {
+    if !peer.is_foreign_server
+        && let Some(is_server) = peer.is_server
+    {
         title.push(part(2, if is_server { "server" } else { "client" }, theme.quiet));
     }
     if let Some(agent) = peer.agent.as_deref().filter(|agent| !agent.is_empty() && !scene.ui.is_presenting()) {
@@ -105,7 +107,9 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
         }
     }
 
-    if let Some(rtt) = peer.rtt.filter(|_| peer.status != PeerStatus::Unreachable) {
+    if peer.status != PeerStatus::Unreachable
+        && let Some(rtt) = peer.rtt
+    {
         let mut ping = Line::from(Span::raw(format!("{:<7}", text::format_short_duration(rtt))));
         let columns = page.value_width().saturating_sub(ping.width() + " max 999 ms".len()).min(PING_CHART_WIDTH);
         ping.spans.extend(pulse::ping_chart(scene, peer, columns).unwrap_or_default().spans);

@@ -216,7 +216,10 @@ impl<'a> Queue<'a> {
     /// Returns what will happen to the first peer, below a line that starts in column `stem`.
     fn countdown(&self, stem: usize) -> Vec<Line<'static>> {
         let theme = self.scene.theme;
-        let Some(oldest) = self.entries.first().filter(|_| self.has_pending) else { return Vec::new() };
+        if !self.has_pending {
+            return Vec::new();
+        }
+        let Some(oldest) = self.entries.first() else { return Vec::new() };
         let when = self.pending.map(|pending| format_time_left(self.scene, pending)).unwrap_or_default();
         let sentence = format!("{} is evicted{when} unless it reconnects", names::short(self.scene, &oldest.peer));
 

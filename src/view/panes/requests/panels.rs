@@ -248,9 +248,11 @@ pub(super) fn draw_types(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
     // The medians of the rows that do not fit go into the border.
     let mut legend = Legend::default();
-    for row in setup_rows.iter().filter(|_| !has_setup_rows) {
-        if let Some(Percentiles { p50: median, .. }) = row.percentiles {
-            legend.push(row.name, Style::new(), format!("{} (median)", text::format_short_duration(median)));
+    if !has_setup_rows {
+        for row in &setup_rows {
+            if let Some(Percentiles { p50: median, .. }) = row.percentiles {
+                legend.push(row.name, Style::new(), format!("{} (median)", text::format_short_duration(median)));
+            }
         }
     }
     frame::draw_legend(canvas, area, scene, &legend, Overflow::default());
