@@ -2,6 +2,7 @@
 
 use ratatui::{
     layout::Rect,
+    style::{Modifier, Style},
     text::{Line, Span},
 };
 
@@ -9,18 +10,21 @@ use crate::{
     script::variables,
     ui::{Cue, Focus, Progress, Script},
     view::{
-        Scene,
+        Scene, Theme,
         diagrams::lookup,
         widgets::{
             canvas::{Canvas, padded, to_u16},
             frame::{self, Emphasis},
             layout,
-            line::{Part, part},
+            line::{self, Part, part},
             markup, text,
         },
     },
 };
-use kadscope_engine::{event::Caption, state::Query};
+use kadscope_engine::{
+    event::{Caption, CaptionSpan},
+    state::Query,
+};
 
 /// The longest caption of the tour, in columns. The card has room for this much, so that it keeps its height.
 const USUAL_CAPTION_WIDTH: usize = 225;
@@ -78,7 +82,7 @@ fn script_text(scene: &Scene, script: &Script) -> String {
 struct Card {
     title: String,
     progress: Option<Progress>,
-    text: String,
+    text: Vec<Span<'static>>,
 }
 
 impl Card {
@@ -86,17 +90,61 @@ impl Card {
         if scene.ui.playback().is_some() {
             let caption = &scene.demo.caption;
             let progress = caption.position().map(|position| Progress { done: position.number, total: position.total });
-            let card = Self { title: "Lecture".to_owned(), progress, text: text::escape(caption.body()).into_owned() };
+            let card = Self { title: "Lecture".to_owned(), progress, text: render_caption(caption, scene.theme) };
             return (!caption.is_empty()).then_some(card);
         }
 
         let script = scene.ui.active_script()?;
         let text = match script.stepped_query(scene.state) {
-            Some(query) if script.is_tour() => lookup::tour_caption(scene, query),
-            _ => script_text(scene, script),
+            Some(query) if script.is_tour() => {
+                vec![Span::styled(lookup::tour_caption(scene, query), scene.theme.strong)]
+            }
+            _ => render_caption(&recorded_caption(scene), scene.theme),
         };
         Some(Self { title: script.title(), progress: Some(script.progress(scene.state)), text })
     }
+
+    fn draw_text(&self, canvas: &mut Canvas, area: Rect) {
+        let area = padded(area);
+        canvas.write_lines(area, line::wrap(&self.text, area.width.into(), area.height.into()));
+    }
+}
+
+/// Renders the answer to the previous question and the paragraphs of a caption as one paragraph.
+fn render_caption(caption: &Caption, theme: &Theme) -> Vec<Span<'static>> {
+    let plain = |content: &str| Span::styled(text::escape(content).into_owned(), theme.strong);
+    let Some(paragraphs) = caption.markup.as_ref().filter(|paragraphs| !paragraphs.is_empty()) else {
+        return vec![plain(caption.body())];
+    };
+
+    let mut spans = Vec::new();
+    if !caption.answer.is_empty() {
+        spans.push(plain(&caption.answer));
+    }
+    for paragraph in paragraphs {
+        if !spans.is_empty() {
+            spans.push(plain(" "));
+        }
+        for run in paragraph.chunk_by(|a, b| a.link == b.link) {
+            spans.extend(run.iter().map(|span| plain(&span.text).patch_style(markup_style(span, theme))));
+            // An audience cannot click on a link, so it needs the address.
+            if let Some(url) = run[0].link.as_ref().filter(|url| **url != run[0].text) {
+                spans.push(plain(&format!(" ({url})")));
+            }
+        }
+    }
+    spans
+}
+
+fn markup_style(span: &CaptionSpan, theme: &Theme) -> Style {
+    let mut style = if span.code { theme.accent } else { Style::new() };
+    if span.emphasis {
+        style = style.add_modifier(Modifier::ITALIC);
+    }
+    if span.link.is_some() || span.code && !theme.has_color {
+        style = style.add_modifier(Modifier::UNDERLINED);
+    }
+    style
 }
 
 fn is_suspended(scene: &Scene) -> bool {
@@ -110,7 +158,7 @@ pub(crate) fn height(scene: &Scene, window: Rect) -> u16 {
     }
     let Some(card) = Card::new(scene) else { return 0 };
     let width = usize::from(window.width).saturating_sub(4).max(1);
-    let needed = to_u16(text::wrap(&card.text, width).len());
+    let needed = to_u16(line::wrap(&card.text, width, usize::MAX).len());
     if !layout::shows_all_panes(window) {
         return needed.min(window.height.saturating_sub(MIN_REMAINING_HEIGHT_UNFRAMED).max(1));
     }
@@ -130,11 +178,11 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Some(card) = Card::new(scene) else { return };
     let theme = scene.theme;
     if !layout::shows_all_panes(canvas.frame.area()) {
-        frame::draw_message(canvas, area, theme.strong, &card.text);
+        card.draw_text(canvas, area);
         return;
     }
 
-    let mut title = part(0, card.title, theme.strong);
+    let mut title = part(0, &card.title, theme.strong);
     if let Some(progress) = card.progress {
         title.spans.push(Span::raw(" "));
         // The bar takes the rest of the top border, so that it reaches the corner when the script ends.
@@ -142,7 +190,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         title.spans.extend(progress_bar(scene, progress, bar_width));
     }
     let inside = frame::draw_frame(canvas, area, scene, Emphasis::Normal, vec![title]);
-    frame::draw_message(canvas, inside, theme.strong, &card.text);
+    card.draw_text(canvas, inside);
 
     let hints = key_hints(scene);
     if !hints.spans.is_empty() {

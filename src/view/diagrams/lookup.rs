@@ -21,7 +21,7 @@ use crate::{
         widgets::{
             canvas::{Canvas, padded, split_top, to_u16},
             frame::Legend,
-            text,
+            line, text,
         },
     },
 };
@@ -118,30 +118,16 @@ pub(crate) fn sentence_lines(
     }
 
     let mut paragraph = String::new();
-    let mut styles = Vec::new();
+    let mut sentences = Vec::new();
     for sentence in narration::sentences(scene, query, lookup) {
-        let longer = format!("{paragraph}{} ", text::escape(&sentence.content));
-        if !paragraph.is_empty() && text::wrap(longer.trim_end(), width.into()).len() > max_lines.into() {
+        let content = format!("{} ", text::escape(&sentence.content));
+        paragraph += &content;
+        if !sentences.is_empty() && text::wrap(paragraph.trim_end(), width.into()).len() > max_lines.into() {
             break;
         }
-        styles.push((longer.len(), sentence.style));
-        paragraph = longer;
+        sentences.push(Span::styled(content, sentence.style));
     }
-
-    let mut offset = 0;
-    let mut lines = Vec::new();
-    for wrapped in text::wrap_limited(paragraph.trim_end(), width.into(), max_lines.into()) {
-        let mut line = Line::default();
-        for word in wrapped.split_inclusive(' ') {
-            let style = styles.iter().find(|(end, _)| offset < *end).or(styles.last());
-            line.push_span(Span::styled(word.to_owned(), style.map(|(_, style)| *style).unwrap_or_default()));
-            offset += word.len();
-        }
-        // The blank at a line break belongs to neither line.
-        offset += usize::from(paragraph.as_bytes().get(offset) == Some(&b' '));
-        lines.push(line);
-    }
-    lines
+    line::wrap(&sentences, width.into(), max_lines.into())
 }
 
 /// Returns the chain of referrals that led to a peer, starting with a peer from this node's routing table.

@@ -62,6 +62,28 @@ pub(crate) fn truncate(mut line: Line<'static>, width: usize) -> Line<'static> {
     line
 }
 
+/// Wraps styled text into at most `max_lines` lines, with an ellipsis if it is longer.
+pub(crate) fn wrap(spans: &[Span], width: usize, max_lines: usize) -> Vec<Line<'static>> {
+    let paragraph: String = spans.iter().map(|span| &*span.content).collect();
+    let mut styled_chars = spans.iter().flat_map(|span| span.content.chars().map(|character| (character, span.style)));
+
+    let mut style = Style::new();
+    let mut lines = Vec::new();
+    for wrapped in text::wrap_limited(paragraph.trim_end(), width, max_lines) {
+        let mut line = Line::default();
+        for character in wrapped.chars() {
+            // Wrapping drops the blank at each line break. It may add an ellipsis, which keeps the previous style.
+            style = styled_chars.find(|(original, _)| *original == character).map_or(style, |(_, style)| style);
+            match line.spans.last_mut() {
+                Some(span) if span.style == style => span.content.to_mut().push(character),
+                _ => line.push_span(Span::styled(character.to_string(), style)),
+            }
+        }
+        lines.push(line);
+    }
+    lines
+}
+
 /// Puts a label in front of the first line, and indents the other lines by `indent` columns.
 pub(crate) fn hanging_indent(
     label: &str,

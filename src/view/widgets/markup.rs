@@ -1,7 +1,7 @@
 //! The markup of captions: `*emphasis*`, `` `code` `` and http(s) links.
 //!
 //! A Markdown parser finds these three constructs. Everything else is copied from the source, so that other Markdown
-//! syntax and HTML remain text.
+//! syntax and HTML remain text. A backslash makes the character that starts a construct literal, as in `\*`.
 
 use linkify::{LinkFinder, LinkKind};
 use pulldown_cmark::{Event, LinkType, Parser, Tag, TagEnd};
@@ -49,6 +49,9 @@ pub(crate) fn parse(paragraph: &str) -> Vec<CaptionSpan> {
                 builder.skip(previous_end, range.end);
                 builder.link = None;
             }
+            Event::Text(text) if text.starts_with(['*', '`', '[']) && is_escaped(&source, range.start) => {
+                builder.skip(range.start - 1, range.start);
+            }
             _ => {}
         }
         previous_end = range.end;
@@ -56,6 +59,11 @@ pub(crate) fn parse(paragraph: &str) -> Vec<CaptionSpan> {
 
     builder.skip(source.len(), source.len());
     builder.spans
+}
+
+/// Returns whether the character at `index` follows a backslash that is not itself escaped.
+fn is_escaped(source: &str, index: usize) -> bool {
+    source[..index].bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
 }
 
 /// Returns whether a URL may be the target of a link. Other schemes could run scripts or open local files.
@@ -126,6 +134,8 @@ mod tests {
             ("[the *paper*](https://a.example/x)!", "{https://a.example/x the }{https://a.example/x {em:paper}}!"),
             ("<http://a.example>", "{http://a.example http://a.example}"),
             ("See https://a.example/x_y.", "See {https://a.example/x_y https://a.example/x_y}."),
+            (r"\*a\* and *2 \* 3*", "*a* and {em:2 }{em:* 3}"),
+            (r"\`a\` \[b] `\*`", r"`a` [b] {code:\*}"),
             ("1. *first*", "1. {em:first}"),
         ];
         for (paragraph, expected) in cases {
@@ -143,7 +153,7 @@ mod tests {
             "**bold** and _underlined_",
             "2 * 3 * 4",
             "one ` tick",
-            "<b>tag</b> &amp; \\*",
+            "<b>tag</b> &amp; C:\\dir\\_a",
             "[a](javascript:alert(1)) [b](file:///etc) [c](/d)",
             "<me@a.example> ftp://a.example",
         ];

@@ -165,3 +165,18 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
         ("replay-network", network()),
     ]
 }
+
+#[test]
+fn markup_of_a_caption_is_rendered_live_and_in_a_replay() {
+    let caption = r"# *All* {k} run `get`, 2 \* 3 times. See [the paper](https://a.example).";
+    let live = lookups::scored().with_script(&[caption, "#! slide"]);
+    let mut recorded = lookups::scored();
+    recorded.demo.caption = view::recorded_caption(&live.scene(&Theme::color()));
+
+    for world in [live, recorded.in_replay()] {
+        assert_shows(&world.screen(120, 40), "All 20 run get, 2 * 3 times. See the paper (https://a.example).");
+        let buffer = world.draw(120, 40, &Theme::color()).buffer;
+        let italic = buffer.content.iter().filter(|cell| cell.modifier.contains(ratatui::style::Modifier::ITALIC));
+        assert_eq!(italic.map(Cell::symbol).collect::<String>(), "All");
+    }
+}
