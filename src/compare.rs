@@ -28,6 +28,7 @@ use kadscope_engine::{
     format::{escape_unsafe_chars, pluralize, sanitize_input},
     session,
 };
+pub use plot::Metric;
 use plot::Plot;
 use summary::Row;
 use trial::RunOutcome;
@@ -47,8 +48,9 @@ pub struct Config {
     /// The number of runs that execute at the same time.
     pub jobs: usize,
     pub format: Format,
-    /// Where to save a plot of the success rate.
+    /// Where to save a plot.
     pub plot_path: Option<PathBuf>,
+    pub plot_metric: Metric,
 }
 
 /// The output format.

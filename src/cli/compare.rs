@@ -8,7 +8,7 @@ use super::{
     Run,
     values::{parse_bucket_size, parse_duration_or_zero, parse_node_count, parse_slow_after, path_parser},
 };
-use crate::compare::{Config, Format, Grid, NodeLimit, Variable};
+use crate::compare::{Config, Format, Grid, Metric, NodeLimit, Variable};
 use kadscope_engine::{
     demo::{MAX_PLAIN_NODES, MAX_RUNNING_NODES, max_parallel_networks},
     node::SlowAfter,
@@ -75,9 +75,13 @@ pub(super) struct Compare {
     #[arg(long)]
     json: bool,
 
-    /// Plot the success rate and its 95% CI to FILE. The x axis shows the first --vary variable
+    /// Plot the results to FILE. The x axis shows the first --vary variable, or else the first option with several values
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
     svg: Option<PathBuf>,
+
+    /// What the y axis of the plot shows
+    #[arg(long, value_name = "WHAT", value_enum, default_value_t, requires = "svg")]
+    plot: Metric,
 
     #[command(flatten)]
     forwarded: ForwardedArgs,
@@ -122,6 +126,7 @@ impl Compare {
             jobs,
             format,
             plot_path: self.svg,
+            plot_metric: self.plot,
         }
     }
 

@@ -1,8 +1,10 @@
-//! Plots the success rate for `--svg`. This file decides what is shown, and `figure` draws it.
+//! Plots the results for `--svg`. This file decides what is shown, and `figure` draws it.
 
 mod axis;
 mod figure;
+mod metric;
 mod style;
+mod y_axis;
 
 use std::{
     fs::{self, OpenOptions},
@@ -24,6 +26,8 @@ use kadscope_engine::{
     files,
     format::{describe_io_error, escape_unsafe_chars, pluralize},
 };
+pub use metric::Metric;
+use y_axis::YAxis;
 
 /// Limit on the lines of a plot. With more, neither their styles nor their error bars can be told apart.
 const MAX_SERIES: usize = 16;
@@ -36,6 +40,7 @@ const MAX_COMMANDS_CHARS: usize = 100;
 pub(super) struct Plot<'a> {
     path: &'a Path,
     commands: &'a [String],
+    metric: Metric,
     x_setting: Setting<'a>,
     /// The settings whose combinations each get a line.
     series_settings: Vec<Setting<'a>>,
@@ -57,7 +62,14 @@ impl<'a> Plot<'a> {
         let x_setting = choose_x_setting(&settings, conditions);
         settings.retain(|&setting| setting != x_setting);
         let (series_settings, fixed_settings) = settings.into_iter().partition(|setting| setting.varies(conditions));
-        let plot = Self { path, commands: &config.commands, x_setting, series_settings, fixed_settings };
+        let plot = Self {
+            path,
+            commands: &config.commands,
+            metric: config.plot_metric,
+            x_setting,
+            series_settings,
+            fixed_settings,
+        };
 
         let series_count = distinct(conditions.iter().map(|condition| plot.series_key(condition))).len();
         if series_count > MAX_SERIES {
@@ -93,13 +105,17 @@ impl<'a> Plot<'a> {
 
         let kind = rows[0].kind();
         let has_one_kind = rows.iter().all(|row| row.kind() == kind);
-        let query = if has_one_kind { format!(" of “{}”", kind.word()) } else { String::new() };
+        let y_max = match self.metric {
+            Metric::Success => 100.0,
+            metric => rows.iter().map(|row| metric.estimate(row).high).fold(0.0, f64::max),
+        };
 
         Figure {
             x_title: self.format_x_title(&x_axis),
-            y_title: format!("success rate{query} (%)"),
+            y_title: self.metric.title(has_one_kind.then(|| kind.word())),
             caption: self.caption(rows),
             x_axis,
+            y_axis: YAxis::new(y_max),
             series,
         }
     }
@@ -116,7 +132,7 @@ impl<'a> Plot<'a> {
         vec![
             format!("Commands: {}", truncate_chars(&commands, MAX_COMMANDS_CHARS)),
             format!("Setup: {setup}{} per point", format_run_count(rows)),
-            format!("Error bars: 95% CI (Wilson).{offset}"),
+            format!("Error bars: {}.{offset}", self.metric.describe_error_bars()),
         ]
     }
 
@@ -129,9 +145,7 @@ impl<'a> Plot<'a> {
         let rows: Vec<&Row> = rows.iter().filter(|row| self.series_key(&row.condition) == key).collect();
         let to_point = |row: &&Row| Point {
             position: x_axis.position(&self.x_setting.value(&row.condition)),
-            rate: row.success_rate(),
-            low: row.rate_low,
-            high: row.rate_high,
+            estimate: self.metric.estimate(row),
         };
 
         let mut points: Vec<Point> = rows.iter().map(to_point).collect();

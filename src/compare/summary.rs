@@ -8,6 +8,14 @@ use kadscope_engine::{dht::Kind, format::count_to_f64, state::requests::percenti
 /// The z-score for a 95% confidence interval.
 const Z_95: f64 = 1.96;
 
+/// A measured value with the ends of its error bar.
+#[derive(Clone, Copy)]
+pub(super) struct Estimate {
+    pub(super) value: f64,
+    pub(super) low: f64,
+    pub(super) high: f64,
+}
+
 /// The statistics of all runs with the same condition.
 #[derive(Serialize)]
 pub(super) struct Row {
@@ -27,6 +35,8 @@ pub(super) struct Row {
     #[serde(rename = "steps")]
     pub(super) mean_steps: f64,
     pub(super) median_ms: f64,
+    #[serde(skip)]
+    pub(super) p10_ms: f64,
     pub(super) p90_ms: f64,
     /// The number of runs whose `get` found the value in the node's own store.
     #[serde(rename = "own_copy")]
@@ -58,6 +68,7 @@ impl Row {
             mean_failed: mean(&measurements, |run| run.failed),
             mean_steps: mean(&measurements, |run| run.rounds.into()),
             median_ms: percentile(&durations, 50).unwrap_or_default(),
+            p10_ms: percentile(&durations, 10).unwrap_or_default(),
             p90_ms: percentile(&durations, 90).unwrap_or_default(),
             own_copies: measurements.iter().filter(|run| run.own_copy).count(),
             measurements,
@@ -72,6 +83,15 @@ impl Row {
     /// Returns the fraction of the runs whose query succeeded.
     pub(super) fn success_rate(&self) -> f64 {
         count_to_f64(self.ok) / count_to_f64(self.runs)
+    }
+
+    /// Returns the mean of a count, plus and minus its standard error. A single run has no error.
+    pub(super) fn mean_with_error(&self, field: fn(&Measurement) -> u32) -> Estimate {
+        let value = mean(&self.measurements, field);
+        let squares: f64 = self.measurements.iter().map(|run| (f64::from(field(run)) - value).powi(2)).sum();
+        let variance = squares / count_to_f64((self.runs - 1).max(1));
+        let error = (variance / count_to_f64(self.runs)).sqrt();
+        Estimate { value, low: value - error, high: value + error }
     }
 }
 

@@ -1,11 +1,14 @@
-//! Draws a plot of success rates as SVG. All lengths are in pixels.
+//! Draws a plot with error bars as SVG. All lengths are in pixels.
 //!
 //! Styles are attributes rather than CSS, because some converters to PDF ignore style sheets.
 
 use std::f64::consts::FRAC_1_SQRT_2;
 
-use super::{MAX_LABEL_CHARS, axis::Axis, style::Style};
-use crate::view::{display_width, escape_xml};
+use super::{MAX_LABEL_CHARS, axis::Axis, style::Style, y_axis::YAxis};
+use crate::{
+    compare::summary::Estimate,
+    view::{display_width, escape_xml},
+};
 use kadscope_engine::{dht::truncate_chars, format::count_to_f64};
 
 /// The length of the x axis, unless the error bars need more room.
@@ -13,14 +16,13 @@ const MIN_PLOT_WIDTH: f64 = 420.0;
 /// Limit on the length of the x axis, beyond which the text would be too small on a page.
 const MAX_PLOT_WIDTH: f64 = 900.0;
 const PLOT_HEIGHT: f64 = 270.0;
-/// The space between the ends of the y axis and the rates 0% and 100%, which keeps markers off the x axis.
+/// The space between the ends of the y axis and its outermost ticks, which keeps markers off the x axis.
 const Y_PADDING: f64 = 10.0;
 /// The space around the whole figure.
 const OUTER_MARGIN: f64 = 12.0;
-/// The space for the labels and the title of the y axis.
-const Y_LABELS_WIDTH: f64 = 54.0;
+/// The space for the ticks and the title of the y axis, not counting its labels.
+const Y_TITLE_WIDTH: f64 = 30.0;
 const TICK_LENGTH: f64 = 5.0;
-const Y_TICK_PERCENTAGES: [u8; 6] = [0, 20, 40, 60, 80, 100];
 
 const FONT_SIZE: f64 = 13.0;
 const TITLE_FONT_SIZE: f64 = 14.0;
@@ -47,6 +49,7 @@ const LEGEND_SAMPLE_WIDTH: f64 = 36.0;
 
 pub(super) struct Figure {
     pub(super) x_axis: Axis,
+    pub(super) y_axis: YAxis,
     pub(super) x_title: String,
     pub(super) y_title: String,
     pub(super) series: Vec<Series>,
@@ -60,13 +63,10 @@ pub(super) struct Series {
     pub(super) points: Vec<Point>,
 }
 
-/// A success rate with the bounds of its confidence interval. All fields are fractions from 0 to 1.
 pub(super) struct Point {
-    /// The position on the x axis.
+    /// The position on the x axis, from 0 to 1.
     pub(super) position: f64,
-    pub(super) rate: f64,
-    pub(super) low: f64,
-    pub(super) high: f64,
+    pub(super) estimate: Estimate,
 }
 
 /// The positions and sizes that depend on the data.
@@ -101,7 +101,7 @@ impl Layout {
         let slanted_extent = if has_slanted_labels { label_width * FRAC_1_SQRT_2 } else { 0.0 };
 
         Self {
-            left: OUTER_MARGIN + Y_LABELS_WIDTH.max(slanted_extent - first_position * plot_width),
+            left: OUTER_MARGIN + figure.y_axis_width().max(slanted_extent - first_position * plot_width),
             plot_width,
             series_spacing,
             has_slanted_labels,
@@ -118,8 +118,8 @@ impl Layout {
         self.left + position * self.plot_width
     }
 
-    fn y(rate: f64) -> f64 {
-        Self::PLOT_BOTTOM - Y_PADDING - rate * (PLOT_HEIGHT - 2.0 * Y_PADDING)
+    fn y(position: f64) -> f64 {
+        Self::PLOT_BOTTOM - Y_PADDING - position * (PLOT_HEIGHT - 2.0 * Y_PADDING)
     }
 
     fn legend_label_x(&self) -> f64 {
@@ -175,17 +175,27 @@ impl Figure {
         end + OUTER_MARGIN
     }
 
+    /// Returns the space that the ticks, the labels and the title of the y axis take.
+    fn y_axis_width(&self) -> f64 {
+        Y_TITLE_WIDTH + widest(self.y_axis.ticks().map(|tick| self.y_axis.label(tick)), FONT_SIZE)
+    }
+
+    /// Returns the y coordinate of a value.
+    fn y(&self, value: f64) -> f64 {
+        Layout::y(self.y_axis.position(value))
+    }
+
     fn draw_y_axis(&self, layout: &Layout, elements: &mut Vec<String>) {
         let left = layout.left;
-        for percent in Y_TICK_PERCENTAGES {
-            let y = Layout::y(f64::from(percent) / 100.0);
+        for tick in self.y_axis.ticks() {
+            let y = self.y(tick);
             elements.push(format!(r##"<path d="M{left:.1} {y:.1}H{:.1}" stroke="#e2e2e2"/>"##, layout.right()));
             elements.push(format!(r#"<path d="M{left:.1} {y:.1}h-{TICK_LENGTH}" stroke="black"/>"#));
             let label_x = left - TICK_LENGTH - 4.0;
-            elements.push(text(label_x, y + BASELINE_OFFSET, r#"text-anchor="end""#, &percent.to_string()));
+            elements.push(text(label_x, y + BASELINE_OFFSET, r#"text-anchor="end""#, &self.y_axis.label(tick)));
         }
 
-        let x = left - Y_LABELS_WIDTH + TITLE_FONT_SIZE;
+        let x = left - self.y_axis_width() + TITLE_FONT_SIZE;
         let y = Layout::y(0.5);
         let attributes = format!(r#"text-anchor="middle" font-size="{TITLE_FONT_SIZE}" {}"#, rotate(-90, x, y));
         elements.push(text(x, y, &attributes, &self.y_title));
@@ -231,8 +241,9 @@ impl Figure {
             let mut vertices = Vec::new();
             for point in &series.points {
                 let x = layout.x(point.position) + offset;
-                let y = Layout::y(point.rate);
-                elements.push(style.error_bar(x, Layout::y(point.high), Layout::y(point.low)));
+                let Estimate { value, low, high } = point.estimate;
+                let y = self.y(value);
+                elements.push(style.error_bar(x, self.y(high), self.y(low)));
                 markers.push(style.marker(x, y));
                 vertices.push(format!("{x:.1},{y:.1}"));
             }

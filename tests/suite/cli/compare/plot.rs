@@ -72,6 +72,52 @@ fn plot_has_a_line_for_each_other_setting() {
     assert!(positions.windows(2).all(|pair| pair[1] - pair[0] > 6.0), "error bars overlap: {positions:?}");
 }
 
+/// Returns the values of the first line's points, as a reader would take them from the y axis.
+fn plotted_values(svg: &str) -> Vec<f64> {
+    let parse = |text: &str| text.parse::<f64>().expect(text);
+    let top_label = parse(texts_after(svg, r#"text-anchor="end">"#, '<').last().expect("the axis should have labels"));
+    let grid_lines = svg.lines().filter(|line| line.contains("#e2e2e2"));
+    let grid: Vec<f64> = grid_lines.filter_map(|line| line.split([' ', 'H']).nth(2)).map(parse).collect();
+    let (bottom, top) = (grid[0], grid[grid.len() - 1]);
+
+    let points = y_coordinates(texts_after(svg, r#"<polyline points=""#, '"')[0]);
+    points.into_iter().map(|y| (bottom - parse(y)) / (bottom - top) * top_label).collect()
+}
+
+#[test]
+fn y_axis_shows_the_chosen_measurement() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = dir.path().join("plot.svg");
+    for (metric, field, title) in [
+        ("hops", "steps", ">mean hops of “closest”<"),
+        ("requests", "requests", ">mean requests of “closest”<"),
+        ("time", "median_ms", ">median time of “closest” (ms)<"),
+    ] {
+        let output = run_with_plot(&path, &format!("--demo 3,60 --k 2 --json --plot {metric}"), &["closest a"]);
+        assert_eq!(output.exit_code, Some(0), "{output:?}");
+        let svg = fs::read_to_string(&path).expect("failed to read the plot");
+        assert_contains(&svg, title);
+
+        let plotted = plotted_values(&svg);
+        assert_eq!(plotted.len(), 2, "{svg}");
+        let tolerance = plotted[0].max(plotted[1]) / 500.0;
+        for (row, value) in output.stdout.lines().zip(plotted) {
+            let row: serde_json::Value = serde_json::from_str(row).expect("a row should be JSON");
+            let measured = row[field].as_f64().expect("the field should be a number");
+            assert!((value - measured).abs() <= tolerance, "{metric}: {measured} is plotted at {value}");
+        }
+    }
+}
+
+#[test]
+fn plot_option_needs_a_file() {
+    let output = kadscope().args(["compare", "--plot", "hops", "-c", "closest a"]).output();
+    let output = output.expect("failed to run kadscope");
+
+    assert_eq!(output.status.code(), Some(2));
+    assert_contains(&stderr_text(&output), "--svg <FILE>");
+}
+
 #[test]
 fn numbers_and_durations_are_drawn_to_scale() {
     for (values, expected_ratio, is_logarithmic) in
