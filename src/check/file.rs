@@ -108,6 +108,8 @@ impl<'a, W: Write> FileChecker<'a, W> {
             Some("no `session` event found; it must be the first line")
         } else if self.totals.is_empty() {
             Some("no lookups found")
+        } else if self.totals.judged == 0 && self.totals.without_requests > 0 {
+            Some("no lookup sent a request; log each request as an `rpc` event, and the initial peers as `known`")
         } else if self.totals.judged == 0 && self.has_unfinished_lookup {
             Some("no finished lookups found; each needs a `query_finished` event")
         } else {
@@ -299,7 +301,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
         } else if self.has_unclear_positions {
             Judgment::UnclearPositions
         } else {
-            Judgment::new(query, state.effective_rules())
+            Judgment::new(query, state)
         };
         self.totals.add(judgment, rules);
         self.has_unfinished_lookup |= judgment == Judgment::Unfinished;

@@ -40,19 +40,23 @@ pub(super) enum Judgment {
     UnclearPositions,
     /// The lookup has broken no rule so far, but it has neither finished nor found a value.
     Unfinished,
+    /// The lookup sent no request, and it is unknown whether it could have.
+    NoRequests,
 }
 
 impl Judgment {
     /// Judges a lookup whose lines could all be read.
-    pub(super) fn new(query: &Query, rules: RuleSet) -> Self {
+    pub(super) fn new(query: &Query, state: &State) -> Self {
         if query.has_gaps {
             Self::HasGaps
-        } else if rules == RuleSet::Unknown {
+        } else if state.effective_rules() == RuleSet::Unknown {
             Self::UnknownRules
         } else if !query.violations.is_empty() {
             Self::Failed
         } else if query.finished.is_none() && query.values.is_empty() {
             Self::Unfinished
+        } else if state.is_idle_without_reason(query) {
+            Self::NoRequests
         } else {
             Self::Passed
         }
@@ -101,7 +105,7 @@ pub(super) enum FileOutcome {
     /// No rule is broken, but the file has unreadable lines or unclear positions.
     Incomplete,
     Failed,
-    /// The file cannot be opened, or contains no finished lookup.
+    /// The file cannot be opened, or contains no finished lookup with requests.
     NotChecked,
 }
 
@@ -123,8 +127,10 @@ pub(super) struct Totals {
     pub(super) judged: usize,
     /// The judged lookups that break a rule.
     pub(super) broken: usize,
-    /// The lookups that follow unknown rules, or were not recorded completely.
+    /// The lookups that follow unknown rules, were not recorded completely, or sent no request.
     pub(super) not_judged: usize,
+    /// The lookups that were not judged because they sent no request.
+    pub(super) without_requests: usize,
     /// The lines that could not be read, or only in part.
     pub(super) unreadable_lines: usize,
     #[serde(skip)]
@@ -138,6 +144,7 @@ impl Totals {
     pub(super) fn add(&mut self, judgment: Judgment, rules: Option<AppliedRules>) {
         if !judgment.is_judged() {
             self.not_judged += 1;
+            self.without_requests += usize::from(judgment == Judgment::NoRequests);
             return;
         }
 

@@ -281,6 +281,7 @@ impl CheckedLookup<'_> {
             }
             Judgment::UnknownRules => "this implementation has its own rules (use --rules to judge the lookup anyway)",
             Judgment::Unfinished => "it never finished",
+            Judgment::NoRequests => "it sent no request",
             Judgment::HasGaps => "some of its messages were not recorded",
             Judgment::HasUnreadableLines => "it has unreadable lines",
             Judgment::UnclearPositions => "the positions are unclear",
@@ -304,7 +305,7 @@ impl CheckedLookup<'_> {
 }
 
 fn format_summary(totals: &Totals) -> String {
-    let Totals { judged, broken, not_judged, unreadable_lines, .. } = *totals;
+    let Totals { judged, broken, not_judged, without_requests, unreadable_lines, .. } = *totals;
     let is_complete = not_judged == 0 && unreadable_lines == 0;
     let mut parts = vec![match (judged, broken) {
         (0, _) => "no lookup was judged".to_owned(),
@@ -318,6 +319,9 @@ fn format_summary(totals: &Totals) -> String {
 
     if not_judged > 0 && judged > 0 {
         parts.push(format!("{not_judged} not judged"));
+    }
+    if without_requests > 0 {
+        parts.push(format!("{} without requests", pluralize(without_requests, "lookup")));
     }
     if unreadable_lines > 0 {
         parts.push(pluralize(unreadable_lines, "unreadable line"));

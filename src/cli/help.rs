@@ -64,8 +64,8 @@ pub(super) const RUN_EXAMPLES: &str = r#"Examples:
   kadscope run lecture.kad --demo 60 --html lecture.html"#;
 
 pub(super) const COMPARE_EXAMPLES: &str = r#"Examples:
-  # Measure how the cost of a lookup grows with the network
-  kadscope compare --demo 50,200,800 -c "closest {word}"
+  # Plot how the number of hops grows with the network
+  kadscope compare --demo 50,500,5000 --plot hops --svg hops.svg -c "closest {word}"
 
   # Measure how alpha affects lookup time, and print the results as CSV
   kadscope compare --alpha 1,3,10 --latency 50ms --csv -c "closest {word}"
@@ -100,7 +100,7 @@ pub(super) const CHECK_EXAMPLES: &str = "\
 Exit status:
   0  No rule is broken
   1  A lookup breaks a rule
-  2  A file has no finished lookups, or has unreadable lines or unclear positions
+  2  A file has no finished lookups with requests, or has unreadable lines or unclear positions
 
 Examples:
   # Check an event log

@@ -89,14 +89,16 @@ impl State {
     /// Explains why an external program's routing table is empty, and how to fix its code. Returns `None` for
     /// kadscope's own nodes.
     pub fn explain_empty_program_table(&self) -> Option<String> {
-        self.session.program.as_ref()?;
+        if self.is_routing_table_unknown() {
+            let reason = if self.program.is_awaiting_first_poll() {
+                "This program has not responded yet"
+            } else {
+                "This program does not report its routing table"
+            };
+            return Some(reason.to_owned());
+        }
 
-        if self.program.is_awaiting_first_poll() {
-            return Some("This program has not responded yet".to_owned());
-        }
-        if !self.program.has_table {
-            return Some("This program does not report its routing table".to_owned());
-        }
+        self.session.program.as_ref()?;
         Some(self.explain_excluded_servers().unwrap_or_else(|| self.explain_missing_servers()))
     }
 

@@ -37,6 +37,27 @@ impl State {
         if self.shows_violations() { &query.violations } else { &[] }
     }
 
+    /// Returns whether a query sent no request, and the generic rules cannot tell whether it should have.
+    ///
+    /// The first node of a network has no peer to query, but a program that does nothing writes the same events.
+    pub fn is_idle_without_reason(&self, query: &Query) -> bool {
+        if !self.effective_rules().is_generic() || query.lookups.iter().any(Lookup::has_queried_any) {
+            return false;
+        }
+
+        let mut holders = query.values.iter().flat_map(|found| &found.holders);
+        let has_local_value = holders.any(|holder| holder.is_none_or(|peer| peer == self.session.peer));
+        let has_local_result = has_local_value || !query.providers.is_empty();
+        // With initial peers, the rules decide, unless a timeout has excused the lookup from them.
+        let is_checked = query.lookup().is_some_and(Lookup::lists_initial_peers) && !query.outcome.timed_out;
+        !has_local_result && !is_checked
+    }
+
+    /// Returns whether the events come from another implementation that has not reported its routing table.
+    pub fn is_routing_table_unknown(&self) -> bool {
+        self.is_other_program() && !self.program.has_table
+    }
+
     /// Returns whether this node is known to hold the record that `query` stores.
     ///
     /// libp2p-kad always stores a record locally before it publishes it. Other implementations need not.
@@ -82,6 +103,9 @@ impl State {
         if matches!(kind, Kind::Get | Kind::Providers) {
             lookup.allow_caching();
         }
+        if rules == RuleSet::Paper && matches!(kind, Kind::Republish | Kind::Replicate | Kind::Reprovide) {
+            lookup.allow_skipping_lookup();
+        }
         lookup
     }
 
@@ -100,7 +124,11 @@ impl State {
 
     fn shows_violations(&self) -> bool {
         let is_tapped = self.snapshot_at.is_some();
-        !is_tapped && (self.session.program.is_some() || self.has_custom_name())
+        !is_tapped && self.is_other_program()
+    }
+
+    fn is_other_program(&self) -> bool {
+        self.session.program.is_some() || self.has_custom_name()
     }
 
     fn has_custom_name(&self) -> bool {

@@ -30,6 +30,12 @@ pub(super) fn example_with_missing_copy() -> String {
     without_lines(&example_log(), &["STORE", "node1"])
 }
 
+/// Returns `log` with a second copy of each line that contains `text`.
+#[cfg(unix)]
+fn repeat_lines(log: &str, text: &str) -> String {
+    log.split_inclusive('\n').map(|line| line.repeat(if line.contains(text) { 2 } else { 1 })).collect()
+}
+
 #[test]
 fn example_has_the_documented_results() {
     let documented = code_blocks("text");
@@ -45,7 +51,7 @@ fn example_has_the_documented_results() {
 
 #[cfg(unix)]
 #[test]
-fn grading_script_awards_points_only_for_correct_lookups() {
+fn grading_script_deducts_points_per_rule() {
     use std::{fs, process::Command};
 
     use crate::common::{
@@ -61,12 +67,15 @@ fn grading_script_awards_points_only_for_correct_lookups() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let submissions = dir.path().join("submissions");
     fs::create_dir(&submissions).expect("failed to create a directory");
+    let idle = without_lines(&example_log(), &["\"rpc\""]);
     for (name, log) in [
         ("correct", example_log()),
         ("crashed", example_log().split_once("{\"t\":2.00").expect("the log should have a get").0.to_owned()),
         ("empty", String::new()),
-        ("idle", without_lines(&example_log(), &["\"rpc\""])),
+        ("idle", idle.clone()),
+        ("idle-without-known", idle.replace("\"known\"", "\"unknown\"")),
         ("missing-copy", example_with_missing_copy()),
+        ("repeated-requests", repeat_lines(&example_log(), "\"phase\":\"asked\",\"peer\":\"node3\"")),
         ("unreadable", example_log().replace("\"FIND_VALUE\"", "\"FETCH\"")),
     ] {
         fs::write(submissions.join(format!("{name}.jsonl")), log).expect("failed to write the log");
@@ -76,11 +85,19 @@ fn grading_script_awards_points_only_for_correct_lookups() {
     let output =
         clean_command("sh").args(["-c", &script]).current_dir(dir.path()).output().expect("failed to run the script");
 
-    let expected = "submissions/correct.jsonl\t10\n\
-                    submissions/crashed.jsonl\t3.3\n\
-                    submissions/empty.jsonl\t0\n\
-                    submissions/idle.jsonl\t0\n\
-                    submissions/missing-copy.jsonl\t6.7\n\
-                    submissions/unreadable.jsonl\t6.7\n";
-    assert_eq!(stdout_text(&output), expected, "{}", stderr_text(&output));
+    let expected = [
+        "submissions/correct.jsonl\t10\t",
+        "submissions/crashed.jsonl\t3.3\t",
+        "submissions/empty.jsonl\t0\t",
+        "submissions/idle-without-known.jsonl\t0\t",
+        "submissions/idle.jsonl\t0\tended_early",
+        "submissions/missing-copy.jsonl\t6\ttoo_few_copies",
+        "submissions/repeated-requests.jsonl\t9\tasked_twice",
+        "submissions/unreadable.jsonl\t6.7\t",
+    ];
+    let grades = stdout_text(&output);
+    // The order of the files depends on the locale.
+    let mut lines: Vec<&str> = grades.lines().collect();
+    lines.sort_unstable();
+    assert_eq!(lines, expected, "{}", stderr_text(&output));
 }

@@ -13,7 +13,9 @@ const JOIN_ADVICE: &str = "To join through any other running peer, `dial` its ad
 /// Explains why a query sent no requests.
 pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
     let table_size = state.buckets.entry_count();
-    if table_size == 0 {
+    if state.is_routing_table_unknown() {
+        "No request was logged".to_owned()
+    } else if table_size == 0 {
         explain_empty_table(state)
     } else if query.lookups.first().is_some_and(|lookup| lookup.peers.is_empty()) {
         format!(

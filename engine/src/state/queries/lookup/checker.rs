@@ -53,6 +53,8 @@ pub(super) struct RuleChecker {
     store_candidates: Option<Vec<Distance>>,
     /// Whether a store request may be an attempt to cache a record that the lookup has found.
     may_cache: bool,
+    /// Whether the record may be sent to the initial peers without a lookup.
+    may_skip_lookup: bool,
     violations: Vec<RuleViolation>,
 }
 
@@ -68,6 +70,7 @@ impl RuleChecker {
             has_just_failed: false,
             store_candidates: None,
             may_cache: false,
+            may_skip_lookup: false,
             violations: Vec::new(),
         }
     }
@@ -102,6 +105,17 @@ impl Lookup {
     /// Exempts store requests from the rules. In the paper, a lookup that has found a value caches it at a peer.
     pub(in crate::state) fn allow_caching(&mut self) {
         self.checker.may_cache = true;
+    }
+
+    /// Lets the query send its record straight to the closest peers in the routing table. Section 2.5 of the paper
+    /// allows this for republishing, once the node has refreshed its buckets.
+    pub(in crate::state) fn allow_skipping_lookup(&mut self) {
+        self.checker.may_skip_lookup = true;
+    }
+
+    /// Returns whether the program listed at least one peer that the lookup started with.
+    pub(in crate::state) fn lists_initial_peers(&self) -> bool {
+        self.checker.initial_peers == InitialPeers::Listed
     }
 
     /// Records that the node knows peers, so the lookup has to send a request even if it lists no initial peer.
@@ -393,6 +407,13 @@ impl Lookup {
     fn check_store(&mut self, peer: PeerId, distance: &Distance, local_id: &PeerId, now: Timestamp) {
         // A program may store its own copy before it starts the lookup.
         if self.checker.may_cache || peer == *local_id {
+            return;
+        }
+
+        if self.checker.may_skip_lookup && !self.has_queried_any() {
+            // The initial peers take the place of the lookup's result, so each of the closest must get a copy.
+            let initial_peers = self.peers.iter().map(|(distance, _)| *distance);
+            self.checker.store_candidates.get_or_insert_with(|| initial_peers.collect());
             return;
         }
 
