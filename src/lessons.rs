@@ -13,9 +13,11 @@ impl Lesson {
 }
 
 /// All lessons. Each builds on the ones before it.
-const LESSONS: [Lesson; 7] = [
+const LESSONS: [Lesson; 9] = [
     Lesson { name: "distance", script: include_str!("../assets/lessons/distance.txt") },
     Lesson { name: "lookup", script: include_str!("../assets/lessons/lookup.txt") },
+    Lesson { name: "buckets", script: include_str!("../assets/lessons/buckets.txt") },
+    Lesson { name: "scale", script: include_str!("../assets/lessons/scale.txt") },
     Lesson { name: "copies", script: include_str!("../assets/lessons/copies.txt") },
     Lesson { name: "providers", script: include_str!("../assets/lessons/providers.txt") },
     Lesson { name: "expiry", script: include_str!("../assets/lessons/expiry.txt") },

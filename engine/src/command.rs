@@ -44,6 +44,11 @@ pub enum Command {
 }
 
 impl Command {
+    /// Returns whether this is `pause`, `step` or `resume`.
+    pub fn controls_stepping(&self) -> bool {
+        matches!(self, Self::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume))
+    }
+
     /// Returns `true` if the command starts a query, possibly after reading a file.
     pub fn starts_query(&self) -> bool {
         match self {

@@ -29,7 +29,12 @@ mod unreachable;
 pub use memory::max_parallel_networks;
 pub use tables::SettledTables;
 
-use std::{collections::VecDeque, io, net::IpAddr, time::Duration};
+use std::{
+    collections::{HashSet, VecDeque},
+    io,
+    net::IpAddr,
+    time::Duration,
+};
 
 use tokio::{
     sync::{mpsc, watch},
@@ -53,7 +58,7 @@ use memory::Footprint;
 use oracle::{LastTarget, ObservedNode};
 use plan::Plan;
 use sleeping::SleepState;
-use statistics::{RefreshTimer, StatisticsCollector};
+use statistics::{ClockReading, RefreshTimer, StatisticsCollector};
 use supervisor::{NodeFailure, Supervisor};
 
 /// Limit on the size of a demo network. More nodes would take gigabytes even while they sleep.
@@ -247,6 +252,8 @@ struct Network {
     rng: fastrand::Rng,
     /// The indices of the nodes that are waiting to join.
     join_queue: VecDeque<NodeIndex>,
+    /// Those of them that wait for a `bootstrap` command once they have started.
+    paused_joins: HashSet<NodeIndex>,
     next_join_at: Instant,
     sleep: SleepState,
 }
@@ -256,7 +263,8 @@ impl Network {
         let plan = Plan::new(config);
         let observed = ObservedNode::new(NodeIndex::FIRST, observers.observer_of(&config.session_info()));
         let (events_tx, pending_events) = mpsc::unbounded_channel();
-        let statistics = StatisticsCollector::new(demo.clone(), events_tx, plan.paths.clone());
+        let clock = ClockReading { instant: Instant::now(), timestamp: observers.now() };
+        let statistics = StatisticsCollector::new(demo.clone(), events_tx, plan.paths.clone(), clock);
         let plot = LiarSet::default();
 
         Self {
@@ -269,6 +277,7 @@ impl Network {
             churn: Churn::new(config.seed),
             rng: fastrand::Rng::with_seed(config.seed.rotate_left(17)),
             join_queue: VecDeque::new(),
+            paused_joins: HashSet::new(),
             next_join_at: Instant::now(),
             sleep: SleepState::disabled(),
             plan,
@@ -374,9 +383,17 @@ impl Network {
         let Some(node_index) = self.join_queue.pop_front() else { return };
 
         let bootstrap_nodes = self.rng.choose_multiple(self.honest_servers(), BOOTSTRAP_PEER_COUNT);
-        let peers = bootstrap_nodes.into_iter().map(|other| self.plan.dial_address(other)).collect();
         self.plan.joined_nodes.insert(node_index);
-        self.start_node(node_index, node::Config { peers, ..self.plan.node_config(node_index) });
+        let config = if self.paused_joins.remove(&node_index) {
+            // A node that sleeps with an unchanged table is assumed to have a settled one.
+            self.sleep.keep_awake(node_index);
+            let table = bootstrap_nodes.into_iter().map(|other| self.plan.table_entry(other)).collect();
+            self.plan.node_config_with_table(node_index, table)
+        } else {
+            let peers = bootstrap_nodes.into_iter().map(|other| self.plan.dial_address(other)).collect();
+            node::Config { peers, ..self.plan.node_config(node_index) }
+        };
+        self.start_node(node_index, config);
 
         self.demo.send_modify(|demo| {
             let started = (node_index.0 + 1).min(demo.initial_size);

@@ -108,6 +108,8 @@ pub(super) struct RunState {
     pending_node_index: Option<NodeIndex>,
     /// The number of requests that the last step of the current command has sent, if it took one.
     step_request_count: Option<usize>,
+    /// The quiz that the next query answers.
+    prediction: Option<lecture::Prediction>,
 }
 
 struct PendingCommand {
@@ -230,6 +232,7 @@ impl Runner {
             self.wait_for_all_commands().await;
         }
         self.wait_for_stepped_queries().await;
+        self.reveal_prediction();
         ControlFlow::Continue(())
     }
 

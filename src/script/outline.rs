@@ -230,7 +230,8 @@ impl Parser {
             }
             ["no-steps"] => self.pending.skips_steps = true,
             ["show", name] => {
-                let spotlight = name.parse().map_err(|_| unknown_word("view", name, Spotlight::VARIANTS))?;
+                let spotlight =
+                    Spotlight::from_name(name).ok_or_else(|| unknown_word("view", name, Spotlight::VARIANTS))?;
                 let slide = if self.follows_slide { self.outline.cues.last_mut() } else { None };
                 slide.unwrap_or(&mut self.pending).spotlight = Some(spotlight);
             }
@@ -278,6 +279,15 @@ mod tests {
             let cues = outline(&format!("# One.\n{directives}\n\n# Two.\n#! slide\n\n#! show peers\nget a")).cues;
             let spotlights: Vec<_> = cues.iter().map(|cue| cue.spotlight).collect();
             assert_eq!(spotlights, [Some(Spotlight::Xor), None, Some(Spotlight::Peers), None], "{directives}");
+        }
+    }
+
+    #[test]
+    fn bucket_is_shown_by_its_number() {
+        let shown = |name: &str| outline(&format!("#! show {name}\nget a")).cues[0].spotlight;
+        assert_eq!(shown("bucket:12"), Some(Spotlight::Bucket(12)));
+        for name in ["bucket:256", "bucket:", "bucket"] {
+            assert_eq!(shown(name), None, "{name}");
         }
     }
 

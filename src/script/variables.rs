@@ -1,9 +1,11 @@
 //! Evaluates the variables that scripts show in captions and ask for in quizzes.
 
+use std::ops::RangeInclusive;
+
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable, SessionCommand},
     dht::Key,
-    format::{find_similar, list_names},
+    format::{find_similar, list_names, pluralize},
     state::{
         DemoNetwork, Query, State,
         demo::{LifecycleState, RecordKind},
@@ -65,14 +67,25 @@ pub fn quiz_feedback(
 ) -> String {
     let correct = evaluate(variable, state, demo, record);
     let explanation = explain_value(variable, state, demo, record).map(|text| format!(" ({text})")).unwrap_or_default();
-    let tolerance = correct / 8;
+    // The question of a prediction is no longer on the screen, so its feedback has to say what it is about.
+    let solution = match variable {
+        ScriptVariable::Hops => format!("lookup took {}", pluralize(correct, "hop")),
+        _ => format!("answer is {correct}{explanation}"),
+    };
 
     match given {
-        None => format!("The answer is {correct}{explanation}."),
+        None => format!("The {solution}."),
+        Some(given) if given == correct && variable.is_prediction() => format!("Yes, the {solution}."),
         Some(given) if given == correct => format!("Yes, {correct}."),
-        Some(given) if given.abs_diff(correct) <= tolerance => format!("Close! The answer is {correct}{explanation}."),
-        Some(_) => format!("No, the answer is {correct}{explanation}."),
+        Some(given) if close_answers(variable, correct).contains(&given) => format!("Close! The {solution}."),
+        Some(_) => format!("No, the {solution}."),
     }
+}
+
+/// Returns the answers to a quiz that count as close.
+pub fn close_answers(variable: ScriptVariable, correct: usize) -> RangeInclusive<usize> {
+    let tolerance = (correct / 8).max(variable.is_prediction().into());
+    correct.saturating_sub(tolerance)..=correct + tolerance
 }
 
 /// A word in braces that is probably a misspelled variable.
@@ -104,7 +117,7 @@ fn closest_variable_name(word: &str) -> Option<&'static str> {
 }
 
 /// Returns the most recent query that a command started.
-fn last_user_query(state: &State) -> Option<&Query> {
+pub fn last_user_query(state: &State) -> Option<&Query> {
     state.queries.iter().filter(|query| query.is_from_command()).max_by_key(|query| query.id)
 }
 
@@ -126,7 +139,7 @@ fn explain_value(
             let sum = format_sum((1..=lookup.steps.last).map(requests_in_step))?;
             Some(format!("{sum}, step by step"))
         }
-        ScriptVariable::Nodes | ScriptVariable::K => None,
+        ScriptVariable::Nodes | ScriptVariable::K | ScriptVariable::Hops => None,
     }
 }
 
@@ -161,5 +174,8 @@ pub fn evaluate(variable: ScriptVariable, state: &State, demo: &DemoNetwork, rec
         ScriptVariable::Far => demo.count_running_with_cpl(&state.position, 0),
         ScriptVariable::FarPeers => state.buckets.get(0).map_or(0, |bucket| bucket.entries.len()),
         ScriptVariable::Asked => last_user_query(state).map_or(0, |query| query.requests as usize),
+        ScriptVariable::Hops => {
+            last_user_query(state).and_then(Query::lookup).map_or(0, |lookup| lookup.rounds().into())
+        }
     }
 }

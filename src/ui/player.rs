@@ -9,13 +9,17 @@ pub(super) mod stepping;
 use std::{mem, time::Duration};
 
 use super::{
-    Focus, Page, Script, Spotlight, Ui, action::Effect, node_command_effect, script::QUERY_COOLDOWN,
+    Focus, Page, Script, Spotlight, Ui,
+    action::Effect,
+    node_command_effect,
+    script::{Prediction, QUERY_COOLDOWN},
     status_message::StatusMessage,
 };
 use crate::script::variables;
 use guess::{Guess, GuessError};
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand, parse},
+    dht::Kind,
     replay::{PlayerCommand, SeekDirection, UNAVAILABLE_IN_REPLAY_MESSAGE},
     session::NEEDS_DEMO_MESSAGE,
     state::{DemoNetwork, State, resolve_peer_name},
@@ -204,7 +208,12 @@ impl Ui {
         let Some(script) = &mut self.script else { return };
         let Some(variable) = script.quiz() else { return };
 
-        let feedback = variables::quiz_feedback(given, variable, state, demo, script.last_record_target().as_ref());
+        let feedback = if variable.is_prediction() {
+            script.prediction = Some(Prediction { variable, given });
+            given.map(|given| format!("You predict {given}.")).unwrap_or_default()
+        } else {
+            variables::quiz_feedback(given, variable, state, demo, script.last_record_target().as_ref())
+        };
         script.advance();
         script.feedback = feedback;
     }
@@ -215,7 +224,10 @@ impl Ui {
         let query_id = active_query.query(state)?.id;
         let guess = self.try_create_guess(Some(query_id), state)?;
 
-        self.script.as_mut()?.active_query.as_mut()?.is_guessing = true;
+        let script = self.script.as_mut()?;
+        script.active_query.as_mut()?.is_guessing = true;
+        // The feedback on the previous guess could be mistaken for that on this one.
+        script.feedback.clear();
         self.stepping.guess = Some(guess);
         self.open_page(Page::Query(query_id), state, demo);
         None
@@ -236,7 +248,7 @@ impl Ui {
 
         // A command that the user typed in the meantime has discarded the guess.
         let guess = self.stepping.guess.take()?;
-        script.feedback = format!("{}.", guess.format_result(demo));
+        script.feedback = guess.feedback(demo);
         guess.is_incomplete().then(|| node_command_effect(NodeCommand::Step { steps: 1 }))
     }
 
@@ -350,6 +362,7 @@ impl Ui {
     /// Lets the script's query run freely before `command` runs. Otherwise the command would be blocked by the pause.
     pub(super) fn release_script_query(&mut self, command: &Command) {
         let Some(script) = &mut self.script else { return };
+        script.is_user_stepping |= command.controls_stepping();
         let is_resume = *command == Command::Node(NodeCommand::Resume);
         match (command, &mut script.active_query) {
             (Command::Session(_) | Command::Node(NodeCommand::Step { .. }), _) => return,
@@ -387,7 +400,7 @@ impl Ui {
         if let Some(effect) = self.drive_script_query(state, demo) {
             return Some(effect);
         }
-        self.finish_script_query(state);
+        self.finish_script_query(state, demo);
 
         let script = self.script.as_mut()?;
         if script.cooldown_until.is_some_and(|deadline| deadline <= self.now) {
@@ -427,6 +440,11 @@ impl Ui {
             active_query.is_guessing_done = true;
         }
 
+        // After its own ID, a bootstrap looks up a key for each bucket. Stepping through those would teach nothing new.
+        if query.kind == Kind::Bootstrap && query.lookups.len() > 1 && mem::take(&mut script.has_paused) {
+            return Some(node_command_effect(NodeCommand::Resume));
+        }
+
         // Once the record is stored, the last step only ends the query and has nothing to show.
         let is_last_step = query.finished.is_none() && query.is_store_phase_done();
         if is_last_step && state.paused.is_some() && active_query.last_step_request != state.paused {
@@ -437,7 +455,7 @@ impl Ui {
     }
 
     /// Moves the script past its query if that query has ended.
-    fn finish_script_query(&mut self, state: &State) {
+    fn finish_script_query(&mut self, state: &State, demo: &DemoNetwork) {
         let now = self.now;
         let Some(script) = &mut self.script else { return };
         let Some(ended) =
@@ -447,6 +465,10 @@ impl Ui {
         };
 
         script.end_query(&ended);
+        let has_result = !ended.should_repeat && ended.query(state).is_some();
+        if let Some(Prediction { variable, given }) = script.prediction.take_if(|_| has_result) {
+            script.feedback = variables::quiz_feedback(given, variable, state, demo, None);
+        }
         // Any status message was about waiting for this query.
         self.status.message = None;
 

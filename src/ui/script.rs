@@ -25,7 +25,9 @@ const TOUR_STOPPED_NODES: usize = 2;
 /// Replaces the tour's last slide, which says that the value survived, if those nodes may have held every copy.
 const VALUE_AT_RISK_CAPTION: &str = "{verdict}. More copies would be safer; real networks store 20 copies.";
 /// The caption shown while a query continues after the last guess.
-const NO_GUESS_LEFT_CAPTION: &str = "Press Enter to finish the lookup step by step.";
+const NO_GUESS_LEFT_CAPTION: &str = "Follow the lookup to its end.";
+/// Explains why a query is suggested again.
+const REPEAT_FEEDBACK: &str = "Your command needed the paused lookup to finish, so that lookup starts over.";
 /// The weight of a stepped query in the progress bar. Few lookups take more key presses than this.
 const PRESSES_PER_STEPPED_QUERY: usize = 9;
 /// How long Enter is ignored after a query ends, since the user may have meant it for another step.
@@ -78,12 +80,16 @@ pub struct Script {
     pub(super) origin: ScriptOrigin,
     /// Feedback on the user's last guess or quiz answer.
     pub(super) feedback: String,
+    /// The quiz that the next query answers.
+    pub(super) prediction: Option<Prediction>,
     /// Whether the user pressed Enter without answering the quiz. Another Enter reveals the answer.
     pub(super) confirming_reveal: bool,
     /// The query that the script is running.
     pub(super) active_query: Option<ScriptQuery>,
     /// Whether the script has paused the queries and must resume them.
     pub(super) has_paused: bool,
+    /// Whether the user has paused, stepped or resumed the queries, and so expects to see the results of that.
+    pub(super) is_user_stepping: bool,
     pub(super) is_closed: bool,
     /// Whether the user has paused the tour by typing a command.
     pub(super) is_suspended: bool,
@@ -99,6 +105,14 @@ pub struct Script {
     pub(super) wait_deadline: Option<Timestamp>,
     /// The lesson that the user can start once this script has ended.
     pub(super) next_lesson: Option<&'static str>,
+}
+
+/// The user's answer to a quiz about the next query.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Prediction {
+    pub(super) variable: ScriptVariable,
+    /// This is `None` if the user skipped the question.
+    pub(super) given: Option<usize>,
 }
 
 /// A query that a script has started or is about to start.
@@ -233,6 +247,11 @@ impl Script {
         self.cues[..self.cue_index].iter().rev().find_map(Cue::record_target)
     }
 
+    /// Returns the key of the record that the script last stored or looked up, or else of the next such record.
+    pub fn current_key(&self) -> Option<Key> {
+        self.last_record_target().map(|record| record.key).or_else(|| self.upcoming_key())
+    }
+
     /// Returns the key of the next command that stores or fetches a record.
     pub fn upcoming_key(&self) -> Option<Key> {
         self.cues[self.cue_index..].iter().find_map(Cue::record_target).map(|record| record.key)
@@ -299,7 +318,7 @@ impl Script {
         match step {
             Some(0) if self.is_tour() => Some(Spotlight::BucketsAndQueries),
             Some(1) if self.is_tour() => Some(Spotlight::PeersAndQueries),
-            _ => default,
+            _ => self.current_cue()?.spotlight.filter(|spotlight| spotlight.lasts_during_query()).or(default),
         }
     }
 
@@ -475,6 +494,7 @@ impl Script {
     pub(super) fn end_query(&mut self, ended: &ScriptQuery) {
         if ended.should_repeat {
             self.cue_index = ended.cue_index;
+            REPEAT_FEEDBACK.clone_into(&mut self.feedback);
         } else {
             let feedback = mem::take(&mut self.feedback);
             self.advance();

@@ -10,8 +10,8 @@ impl Spotlight {
             Self::All => true,
             Self::Peers => pane == Pane::Peers,
             Self::Buckets => pane == Pane::Buckets,
-            Self::Queries | Self::Keyspace => pane == Pane::Queries,
-            Self::Xor | Self::BucketsAndQueries => pane != Pane::Peers,
+            Self::Queries | Self::Keyspace | Self::Copies | Self::Hops => pane == Pane::Queries,
+            Self::Xor | Self::BucketsAndQueries | Self::Map | Self::Bucket(_) => pane != Pane::Peers,
             Self::PeersAndQueries => pane != Pane::Buckets,
         }
     }

@@ -45,6 +45,7 @@ impl Ui {
 
     /// Returns the visible notices, newest first. Presentations and the tour show only results. Query results are
     /// hidden during the tour, whose diagram already shows them, and during a quiz, whose answer they could reveal.
+    /// A script pauses and resumes queries without mentioning it.
     pub fn visible_notices<'a>(
         &self,
         state: &'a State,
@@ -53,12 +54,14 @@ impl Ui {
         let cleared_at = self.status.cleared_at;
         let shows_only_results = self.is_presenting() || self.is_in_tour();
         let hides_query_results = self.is_in_tour() || self.is_quiz_active() || self.quiz(demo).is_some();
+        let hides_stepping = self.script.as_ref().is_some_and(|script| !script.is_user_stepping);
 
         state
             .notices
             .newest_first()
             .take_while(move |notice| cleared_at.is_none_or(|time| notice.at > time))
             .filter(move |notice| !shows_only_results || notice.kind.is_result())
+            .filter(move |notice| !(hides_stepping && state.notices.is_about_stepping(notice)))
             .filter(move |notice| !(hides_query_results && matches!(notice.kind, NoticeKind::QueryFinished { .. })))
     }
 

@@ -25,6 +25,8 @@ pub enum DemoCommand {
     Spawn {
         /// The number of nodes, which is at least 1.
         count: usize,
+        /// Whether the nodes only get their first peers, and wait for a `bootstrap` command.
+        paused: bool,
     },
     /// Stop nodes.
     Kill {
@@ -195,8 +197,13 @@ impl fmt::Display for DemoCommand {
         match self {
             Self::Be { node, disjoint_paths: true } => write!(f, "be {node} --disjoint-paths"),
             Self::Be { node, disjoint_paths: false } => write!(f, "be {node}"),
-            Self::Spawn { count: 1 } => f.write_str("spawn"),
-            Self::Spawn { count } => write!(f, "spawn {count}"),
+            Self::Spawn { count, paused } => {
+                f.write_str(if *paused { "spawn --paused" } else { "spawn" })?;
+                if *count > 1 {
+                    write!(f, " {count}")?;
+                }
+                Ok(())
+            }
             Self::Kill { silent: true, nodes } => write!(f, "kill --silent {}", format_selectors(nodes)),
             Self::Kill { silent: false, nodes } => write!(f, "kill {}", format_selectors(nodes)),
             Self::Restart { nodes } => write!(f, "restart {}", format_selectors(nodes)),

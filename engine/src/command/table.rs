@@ -207,10 +207,13 @@ pub const COMMANDS: &[CommandSpec] = &[
     CommandSpec {
         name: "spawn",
         aliases: &[],
-        arguments: "[N]",
+        arguments: "[--paused] [N]",
         example: "spawn 10",
         about: "start and bootstrap N new demo nodes (default: 1)",
-        parse: |args| Ok(Demo(DemoCommand::Spawn { count: args.optional_count("nodes")?.unwrap_or(1) })),
+        parse: |args| {
+            let paused = args.eat_flag("--paused");
+            Ok(Demo(DemoCommand::Spawn { count: args.optional_count("nodes")?.unwrap_or(1), paused }))
+        },
     },
     CommandSpec {
         name: "kill",
@@ -304,7 +307,7 @@ pub const COMMANDS: &[CommandSpec] = &[
     CommandSpec {
         name: "quiz",
         aliases: &[],
-        arguments: "nodes|k|holders|peers|far|far-peers|asked TEXT",
+        arguments: "nodes|k|holders|peers|far|far-peers|asked|hops TEXT",
         example: "quiz holders How many nodes hold the value now?",
         about: "in scripts: ask for a number, then reveal the answer",
         parse: |args| Ok(Session(SessionCommand::Quiz { variable: args.variable()?, text: args.text()? })),

@@ -17,6 +17,8 @@ kadscope_tap::enum_with_words! {
         FarPeers = "far-peers",
         /// The number of peers that the last query sent a request to.
         Asked = "asked",
+        /// The number of hops that the last query took.
+        Hops = "hops",
     }
 }
 
@@ -24,5 +26,10 @@ impl ScriptVariable {
     /// Looks up a number by its name, ignoring case.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|variable| variable.word().eq_ignore_ascii_case(name))
+    }
+
+    /// Returns whether a quiz about this number refers to the next query, and is answered when that query has ended.
+    pub fn is_prediction(self) -> bool {
+        self == Self::Hops
     }
 }

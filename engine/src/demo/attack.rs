@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     command::{PlainKey, format_key},
-    dht::{Distance, Position, SizeEstimator},
+    dht::{Distance, Position},
     event::{Event, NodeIndex, NodeRoles},
     format::pluralize,
     node,
@@ -176,13 +176,7 @@ impl Network {
 
         self.supervisor.kill(node_index).await;
         self.plan.disjoint_path_nodes.insert(node_index);
-        let mut config = node::Config { initial_table: Some(table), ..self.plan.node_config(node_index) };
-        if self.plan.joined_nodes.contains(&node_index) {
-            // The table is too sparse to estimate the size of the network from, so the node has to sample its lookups.
-            let size_estimator = Some(Box::new(SizeEstimator::new(self.plan.peer(node_index), config.k)));
-            config.saved_state = Some(node::SavedState { size_estimator, ..node::SavedState::default() });
-        }
-        self.start_node(node_index, config);
+        self.start_node(node_index, self.plan.node_config_with_table(node_index, table));
         Ok(())
     }
 

@@ -42,18 +42,19 @@ impl Network {
         }
     }
 
-    /// Fills in the address if a direct query targets a demo node, so that the observed node need not know it.
+    /// Fills in the address if a direct query or a `dial` targets a demo node, so that the observed node need not know it.
     ///
     /// If the query reads the target's routing table, this also emits the true table for comparison.
     async fn prepare_direct_query(&mut self, command: &mut NodeCommand) {
-        let NodeCommand::Ask { target, query } = command else { return };
+        let reads_table = matches!(command, NodeCommand::Ask { query: DirectQuery::Table, .. });
+        let (NodeCommand::Ask { target, .. } | NodeCommand::Dial(target)) = command else { return };
         let Some(peer) = target.peer() else { return };
         let Some(node_index) = self.demo.borrow().index_of(&peer) else { return };
 
         if matches!(target, DialTarget::Peer(_)) {
             *target = DialTarget::Address(self.plan.dial_address(node_index));
         }
-        if *query == DirectQuery::Table && node_index != self.observed.node_index {
+        if reads_table && node_index != self.observed.node_index {
             self.wake(node_index);
             if let Some(entries) = self.supervisor.routing_table(node_index).await {
                 self.emit(Event::TrueTable { peer, entries });
@@ -87,7 +88,7 @@ impl Network {
                     Err(message) => Err(message),
                 }
             }
-            DemoCommand::Spawn { count } => self.spawn(count),
+            DemoCommand::Spawn { count, paused } => self.spawn(count, paused),
             DemoCommand::Kill { silent, nodes } => {
                 self.kill(&nodes, if silent { LifecycleState::Silent } else { LifecycleState::Stopped }).await
             }
@@ -183,7 +184,7 @@ impl Network {
         }
     }
 
-    fn spawn(&mut self, count: usize) -> CommandResult {
+    fn spawn(&mut self, count: usize, is_paused: bool) -> CommandResult {
         let current_count = self.other_alive_nodes().len() + 1 + self.join_queue.len();
         let max_count = self.plan.config.max_nodes().saturating_sub(current_count);
         self.check_resources(count, Footprint::Joining, max_count).map_err(with_prefix("spawn"))?;
@@ -197,6 +198,12 @@ impl Network {
             node_indices.push(node_index);
         }
 
+        if is_paused {
+            self.paused_joins.extend(&node_indices);
+            let names = format_node_names(&node_indices);
+            let first = node_indices[0];
+            return Ok(format!("starting {names} without bootstrapping; run `be {first}` and `bootstrap` to join"));
+        }
         Ok(match node_indices[..] {
             [node_index] => format!("starting {node_index}, which joins by bootstrapping"),
             _ => format!(
@@ -293,6 +300,7 @@ impl Network {
                 self.stop_node(node_index, LifecycleState::Stopped).await;
             }
             self.churn.on_restarted(node_index);
+            self.paused_joins.remove(&node_index);
             self.demo.send_modify(|demo| demo.set_state(node_index, LifecycleState::Waiting));
         }
         self.join_queue.extend(&node_indices);

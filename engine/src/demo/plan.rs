@@ -13,7 +13,7 @@ use libp2p::multiaddr::Protocol;
 use super::{Config, keys::identity};
 use crate::{
     command::ModeChoice,
-    dht::{Multiaddr, PeerId},
+    dht::{Multiaddr, PeerId, SizeEstimator},
     event::NodeIndex,
     node::{self, link::Paths},
 };
@@ -161,6 +161,21 @@ impl Plan {
             config.external = Vec::new();
             config.mdns = false;
             config.mode = ModeChoice::Server;
+        }
+        config
+    }
+
+    /// Returns the configuration of a node that starts with a routing table, and therefore does not bootstrap.
+    pub(super) fn node_config_with_table(
+        &self,
+        node_index: NodeIndex,
+        table: Vec<(PeerId, Multiaddr)>,
+    ) -> node::Config {
+        let mut config = node::Config { initial_table: Some(table), ..self.node_config(node_index) };
+        if self.joined_nodes.contains(&node_index) {
+            // The table is too sparse to estimate the size of the network from, so the node has to sample its lookups.
+            let size_estimator = Some(Box::new(SizeEstimator::new(self.peer(node_index), config.k)));
+            config.saved_state = Some(node::SavedState { size_estimator, ..node::SavedState::default() });
         }
         config
     }

@@ -19,7 +19,7 @@ use tokio::{
 
 use super::expiry::{ExpiryQueue, HeldRecord};
 use crate::{
-    dht::{Key, Mode, NodeEvent, RemovalReason, strip_peer_id},
+    dht::{Key, Mode, NodeEvent, RemovalReason, Timestamp, strip_peer_id},
     event::{Event, NodeIndex},
     node::{Statistic, StatisticsSink, link::Paths},
     state::{
@@ -40,6 +40,20 @@ pub(super) struct StatisticsCollector {
     changed: Arc<Notify>,
     pub(super) expiry: Arc<Mutex<ExpiryQueue>>,
     paths: Paths,
+    clock: ClockReading,
+}
+
+/// One moment on both the system's clock and the session's.
+#[derive(Clone, Copy)]
+pub(super) struct ClockReading {
+    pub(super) instant: Instant,
+    pub(super) timestamp: Timestamp,
+}
+
+impl ClockReading {
+    fn now(self) -> Timestamp {
+        self.timestamp.after(self.instant.elapsed())
+    }
 }
 
 /// Identifies one run of a node. Once the token is revoked, the statistics of that run are ignored.
@@ -57,8 +71,13 @@ impl RunToken {
 }
 
 impl StatisticsCollector {
-    pub(super) fn new(demo: watch::Sender<DemoNetwork>, events_tx: mpsc::UnboundedSender<Event>, paths: Paths) -> Self {
-        Self { demo, events_tx, changed: Arc::default(), expiry: Arc::default(), paths }
+    pub(super) fn new(
+        demo: watch::Sender<DemoNetwork>,
+        events_tx: mpsc::UnboundedSender<Event>,
+        paths: Paths,
+        clock: ClockReading,
+    ) -> Self {
+        Self { demo, events_tx, changed: Arc::default(), expiry: Arc::default(), paths, clock }
     }
 
     /// Creates the sink for a node's statistics. The sink sends a message on `ready_tx` when the node is ready.
@@ -82,7 +101,7 @@ impl StatisticsCollector {
     fn on_statistic(&self, node_index: NodeIndex, token: &RunToken, statistic: Statistic) {
         self.demo.send_if_modified(|demo| {
             if !token.is_revoked()
-                && let Some(event) = apply_statistic(demo, &self.expiry, node_index, statistic)
+                && let Some(event) = apply_statistic(demo, self, node_index, statistic)
             {
                 // The receiver is gone while the network shuts down.
                 let _ = self.events_tx.send(event);
@@ -140,7 +159,7 @@ impl RefreshTimer {
 /// Applies a statistic to `demo`. Returns an event if a node has started, or a guest has joined or left.
 fn apply_statistic(
     demo: &mut DemoNetwork,
-    expiry: &Mutex<ExpiryQueue>,
+    collector: &StatisticsCollector,
     node_index: NodeIndex,
     statistic: Statistic,
 ) -> Option<Event> {
@@ -155,7 +174,7 @@ fn apply_statistic(
         Statistic::Connections(count) => demo.nodes[node_index].connection_count = count,
         Statistic::Table(entries) => demo.nodes[node_index].table_size = entries,
         Statistic::RequestReceived => demo.nodes[node_index].requests_served += 1,
-        Statistic::Store(event) => apply_store_event(demo, &mut expiry.lock(), node_index, &event),
+        Statistic::Store(event) => apply_store_event(demo, collector, node_index, &event),
         Statistic::PeerConnected { peer, address } => {
             let address = strip_peer_id(address);
             let is_guest = demo.index_of(&peer).is_none();
@@ -178,7 +197,13 @@ fn apply_statistic(
 }
 
 /// Updates which records a node holds, and when they expire, after a change in its store.
-fn apply_store_event(demo: &mut DemoNetwork, expiry: &mut ExpiryQueue, node_index: NodeIndex, event: &NodeEvent) {
+fn apply_store_event(
+    demo: &mut DemoNetwork,
+    collector: &StatisticsCollector,
+    node_index: NodeIndex,
+    event: &NodeEvent,
+) {
+    let mut expiry = collector.expiry.lock();
     let mut update_expiry = |key: &Key, provider, expires_in: Option<Duration>| {
         let record = HeldRecord { node_index, provider, key: key.clone() };
         match expires_in {
@@ -195,6 +220,8 @@ fn apply_store_event(demo: &mut DemoNetwork, expiry: &mut ExpiryQueue, node_inde
                 demo.on_value_overwritten(node_index, &record.key);
             }
             demo.set_publisher(node_index, &record.key, is_publisher);
+            let expires_at = record.expires_in.map(|remaining| collector.clock.now().after(remaining));
+            demo.set_value_expiry(node_index, &record.key, expires_at);
             update_expiry(&record.key, None, record.expires_in);
         }
         NodeEvent::RecordExpired { key, why } if *why != Some(RemovalReason::Replaced) => {

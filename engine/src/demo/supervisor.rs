@@ -223,16 +223,17 @@ impl Supervisor {
 
 #[cfg(test)]
 mod tests {
-    use tokio::sync::watch;
+    use tokio::{sync::watch, time::Instant};
 
     use super::*;
-    use crate::{node::link::Paths, state::DemoNetwork};
+    use crate::{demo::statistics::ClockReading, dht::Timestamp, node::link::Paths, state::DemoNetwork};
 
     #[tokio::test]
     async fn set_observer_waits_for_inbox_capacity() {
         let (demo, _) = watch::channel(DemoNetwork::new(1));
         let (events_tx, _) = mpsc::unbounded_channel();
-        let statistics = StatisticsCollector::new(demo, events_tx, Paths::new(0));
+        let clock = ClockReading { instant: Instant::now(), timestamp: Timestamp::default() };
+        let statistics = StatisticsCollector::new(demo, events_tx, Paths::new(0), clock);
         let mut supervisor = Supervisor::new(statistics, LiarSet::default());
         let (orders, mut inbox) = mpsc::channel(1);
         let task = tokio::spawn(std::future::pending::<()>()).abort_handle();

@@ -10,7 +10,7 @@ pub use nodes::DemoNodes;
 pub use position_index::{DistanceOrder, Halves, PositionIndex};
 
 use std::{
-    collections::{BTreeSet, HashMap, HashSet},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     mem,
     ops::{Range, RangeInclusive},
     sync::Arc,
@@ -20,7 +20,7 @@ use std::{
 use super::{State, filter::matches_filter};
 use crate::{
     command::parse_node_index,
-    dht::{Key, Kind, PeerId, Position},
+    dht::{Key, Kind, PeerId, Position, Timestamp},
     event::{Caption, NodeIndex, NodeRoles},
 };
 use guests::Guests;
@@ -71,7 +71,8 @@ pub struct DemoNetwork {
 /// The nodes that hold a value or a provider record for one key.
 #[derive(Clone, Debug)]
 struct Holders {
-    nodes: BTreeSet<NodeIndex>,
+    /// The nodes, each with the time at which its copy of a value expires, if that is known.
+    nodes: BTreeMap<NodeIndex, Option<Timestamp>>,
     /// The logical time at which the first of the nodes received the record.
     first_stored_at: u64,
 }
@@ -321,7 +322,7 @@ impl DemoNetwork {
     /// Removes a stopped node from all sets of holders and publishers.
     fn discard_records(&mut self, node_index: NodeIndex) {
         self.holders.retain(|record, holders| {
-            let was_holder = holders.nodes.remove(&node_index);
+            let was_holder = holders.nodes.remove(&node_index).is_some();
             if was_holder && holders.nodes.is_empty() {
                 self.lost_records.insert(record.clone());
             }
@@ -364,19 +365,33 @@ impl DemoNetwork {
             self.lost_records.remove(&record);
             let holders = self.holders.entry(record).or_insert_with(|| {
                 self.logical_clock += 1;
-                Holders { nodes: BTreeSet::new(), first_stored_at: self.logical_clock }
+                Holders { nodes: BTreeMap::new(), first_stored_at: self.logical_clock }
             });
-            if holders.nodes.insert(node_index) {
+            if holders.nodes.insert(node_index, None).is_none() {
                 node.record_count += 1;
             }
         } else if let Some(holders) = self.holders.get_mut(&record) {
-            if holders.nodes.remove(&node_index) {
+            if holders.nodes.remove(&node_index).is_some() {
                 node.record_count -= 1;
             }
             if holders.nodes.is_empty() {
                 self.holders.remove(&record);
             }
         }
+    }
+
+    /// Sets when a node's copy of a value expires. This does nothing unless the node holds the value.
+    pub fn set_value_expiry(&mut self, node_index: NodeIndex, key: &Key, expires_at: Option<Timestamp>) {
+        if let Some(holders) = self.holders.get_mut(&(RecordKind::Value, key.clone()))
+            && let Some(expiry) = holders.nodes.get_mut(&node_index)
+        {
+            *expiry = expires_at;
+        }
+    }
+
+    /// Returns when a node's copy of a value expires. The publisher's copy never does, and recordings do not say.
+    pub fn value_expiry(&self, node_index: NodeIndex, key: &Key) -> Option<Timestamp> {
+        *self.holders.get(&(RecordKind::Value, key.clone()))?.nodes.get(&node_index)?
     }
 
     /// Sets whether a node holds the record of one particular provider of a key.
@@ -468,7 +483,7 @@ impl DemoNetwork {
 
         let record = (kind, key.clone());
         let previous_holders = self.holders.get(&record).map(|holders| holders.nodes.clone()).unwrap_or_default();
-        for index in previous_holders {
+        for index in previous_holders.into_keys() {
             self.set_holder(index, kind, key, false);
         }
         for peer in holders {
@@ -489,7 +504,7 @@ impl DemoNetwork {
         self.holders
             .get(&(kind, key.clone()))
             .into_iter()
-            .flat_map(|holders| &holders.nodes)
+            .flat_map(|holders| holders.nodes.keys())
             .copied()
             .filter(|&index| matches!(self.nodes[index].role, NodeRole::Honest | NodeRole::Unreachable))
     }

@@ -11,7 +11,7 @@ use crate::{
 };
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable},
-    dht::{PeerId, STEP_TIMEOUT},
+    dht::{PeerId, QueryId, STEP_TIMEOUT},
 };
 
 /// How the user responded to a quiz question.
@@ -22,11 +22,25 @@ enum QuizAnswer {
     Number(usize),
 }
 
+/// A quiz about a query that has not ended yet.
+pub(super) struct Prediction {
+    variable: ScriptVariable,
+    given: Option<usize>,
+    /// The newest query when the question was asked.
+    previous_query: Option<QueryId>,
+}
+
 impl Runner {
     /// Asks a quiz question if the script is a lecture. Returns the text that reveals the correct answer.
     pub(super) async fn run_quiz(&mut self, variable: ScriptVariable, question: &str) -> String {
         let question = self.fill_placeholders(question);
         let answer = self.read_quiz_answer(&question).await;
+        if variable.is_prediction() {
+            let given = if let QuizAnswer::Number(number) = answer { Some(number) } else { None };
+            let previous_query = self.with_state(|state| variables::last_user_query(state).map(|query| query.id));
+            self.run_state.prediction = Some(Prediction { variable, given, previous_query });
+            return format!("{question} The answer follows the next query.");
+        }
 
         let record = self.run_state.last_record.as_ref();
         self.with_view(|SessionView { state, demo, .. }| match answer {
@@ -34,6 +48,20 @@ impl Runner {
             QuizAnswer::Skipped => variables::quiz_feedback(None, variable, state, demo, record),
             QuizAnswer::NotAsked => format!("{question} {}", variables::evaluate(variable, state, demo, record)),
         })
+    }
+
+    /// Prints the answer to a prediction once its query has ended.
+    pub(super) fn reveal_prediction(&mut self) {
+        let Some(Prediction { variable, given, previous_query }) = self.run_state.prediction else { return };
+        let feedback = self.with_view(|SessionView { state, demo, .. }| {
+            let query = variables::last_user_query(state)?;
+            let has_ended = Some(query.id) != previous_query && query.finished.is_some();
+            has_ended.then(|| variables::quiz_feedback(given, variable, state, demo, None))
+        });
+        if let Some(feedback) = feedback {
+            self.run_state.prediction = None;
+            self.printer.print(Stream::Stdout, &format!("\n{feedback}"));
+        }
     }
 
     async fn read_quiz_answer(&mut self, question: &str) -> QuizAnswer {

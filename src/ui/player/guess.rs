@@ -1,15 +1,15 @@
 //! Lets the user guess which peers the next step of a lookup will query.
 //!
-//! The diagram offers a few candidates without revealing how many are correct, since that is part of the question. The
-//! user marks peers with Enter on the query's page, and the last mark triggers the step.
+//! The diagram offers a few candidates with the first bits of their hashes. The user marks peers with Enter on the
+//! query's page, and the last mark triggers the step.
 
 use std::collections::BTreeMap;
 
 use crate::ui::{Page, Script, Ui, action::Effect, node_command_effect};
 use kadscope_engine::{
     command::NodeCommand,
-    dht::{PeerId, QueryId, Timestamp, short_id},
-    format::{list_names, pluralize},
+    dht::{PeerId, Position, QueryId, Timestamp, short_id},
+    format::{inflect, list_with_commas, pluralize},
     state::{
         DemoNetwork, Lookup, Query, State,
         queries::lookup::{LookupPeer, PeerStage, StepReason},
@@ -34,11 +34,13 @@ pub struct Guess {
     pub required_marks: usize,
     /// The peers that the user has marked.
     pub marked: Vec<PeerId>,
-    /// The peers to choose from, ordered like the rows of the diagram, with the closest last.
+    /// The peers to choose from, ordered like the rows of the diagram. Within a row, their order gives nothing away.
     pub choices: Vec<PeerId>,
     /// The peers that the next step will query, closest first.
     solution: Vec<PeerId>,
     rule: StepReason,
+    /// The hash of the key.
+    target: Position,
 }
 
 /// The reason why a guess is not possible.
@@ -83,7 +85,15 @@ impl Guess {
         let required = solution.len().min(MAX_REQUIRED_MARKS);
         let rule = lookup.step_reason(now);
         let choices = pick_choices(lookup, &solution, required, rule);
-        Ok(Self { query: query.id, required_marks: required, marked: Vec::new(), choices, solution, rule })
+        Ok(Self {
+            query: query.id,
+            required_marks: required,
+            marked: Vec::new(),
+            choices,
+            solution,
+            rule,
+            target: lookup.target,
+        })
     }
 
     /// Completes the guess with the given peers, ignoring duplicates.
@@ -128,64 +138,70 @@ impl Guess {
         if !self.is_incomplete() {
             return self.format_result(demo);
         }
-        match self.marked.len() {
-            0 => format!("{GUESS_QUESTION} {INSTRUCTIONS}"),
-            marked => format!("{marked} marked. Which other peers? {INSTRUCTIONS}"),
-        }
+        format!("{GUESS_QUESTION} {} of {} marked. {INSTRUCTIONS}", self.marked.len(), self.required_marks)
+    }
+
+    /// Returns the result as complete sentences.
+    pub fn feedback(&self, demo: &DemoNetwork) -> String {
+        format!("{}.", self.format_result(demo))
     }
 
     /// Describes which peers the step queried and why, and how many of the marked peers were correct.
-    pub(in crate::ui) fn format_result(&self, demo: &DemoNetwork) -> String {
+    fn format_result(&self, demo: &DemoNetwork) -> String {
         let peer_name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| short_id(peer));
-        let list_peers = |peers: &[PeerId]| list_names(peers.iter().map(peer_name), MAX_LISTED_PEERS, 0);
+        let list_peers = |peers: &[PeerId]| list_with_commas(peers.iter().map(peer_name), MAX_LISTED_PEERS, 0);
 
         let wrong: Vec<PeerId> = self.marked.iter().copied().filter(|peer| !self.is_correct(peer)).collect();
         let score = match self.marked.len() {
             0 => String::new(),
             total => format!("{} of {total} right. ", total - wrong.len()),
         };
-        let correction = match wrong.as_slice() {
-            [] => String::new(),
-            [peer] => format!(". {} is farther from the key", peer_name(peer)),
-            peers => format!(". {} are farther from the key", list_peers(peers)),
+        let correction = match (&wrong[..], self.solution.last()) {
+            ([], _) => String::new(),
+            ([peer], Some(rival)) if self.loses_within_row(peer, rival) => {
+                let bit = Position::from_peer(peer).common_prefix(&Position::from_peer(rival)) + 1;
+                format!(". At bit {bit}, {} matches the key and {} does not", peer_name(rival), peer_name(peer))
+            }
+            (peers, _) => format!(". {} {} farther from the key", list_peers(peers), inflect(peers.len(), "is", "are")),
         };
-        format!("{score}The step asked {}: {}{correction}", list_peers(&self.solution), self.describe_rule())
+        let subject = if self.rule == StepReason::Stalled { "The stalled lookup" } else { "The lookup" };
+        format!("{score}{subject} queried {} ({}){correction}", self.describe_rule(), list_peers(&self.solution))
+    }
+
+    /// Returns whether `peer` is farther from the key than `rival`, although both share as many bits with it.
+    fn loses_within_row(&self, peer: &PeerId, rival: &PeerId) -> bool {
+        let [distance, rival_distance] = [peer, rival].map(|id| Position::from_peer(id).distance(&self.target));
+        distance > rival_distance && distance.leading_zeros() == rival_distance.leading_zeros()
     }
 
     fn describe_rule(&self) -> String {
-        let count = self.solution.len();
-        match self.rule {
-            StepReason::Finished(_) => "the closest peers that responded, which receive the record".to_owned(),
-            StepReason::Stalled => {
-                format!("the {count} closest peers not yet queried. A stalled lookup queries up to k peers at once")
-            }
-            _ if count == 1 => "the closest peer not yet queried".to_owned(),
-            _ => format!("the {count} closest peers not yet queried"),
+        match (self.rule, self.solution.len()) {
+            (StepReason::Finished(_), _) => "the closest responders again, to store the record".to_owned(),
+            (_, 1) => "the closest new peer".to_owned(),
+            (_, count) => format!("the {count} closest new peers"),
         }
     }
 }
 
 /// Picks `required` peers from the solution, and adds plausible decoys.
 ///
-/// Decoys come from other rows of the diagram where possible, because the user cannot see which of two peers in the
-/// same row is closer.
+/// The first decoy is the peer that most narrowly misses the step, so a guess may take more than comparing rows.
 fn pick_choices(lookup: &Lookup, solution: &[PeerId], required: usize, rule: StepReason) -> Vec<PeerId> {
     let eligible_stage =
         if matches!(rule, StepReason::Finished(_)) { PeerStage::Responded } else { PeerStage::Discovered };
     let (correct, mut decoys): (Vec<&LookupPeer>, Vec<&LookupPeer>) =
         lookup.peers.values().filter(|hop| hop.stage == eligible_stage).partition(|hop| solution.contains(&hop.id));
 
-    // Spread the decoys over the rows: each row's first peer comes before any row's second.
+    // Spread the decoys over the rows: each row's closest peer comes before any row's second.
     let mut decoys_per_row: BTreeMap<u16, usize> = BTreeMap::new();
     decoys.sort_by_cached_key(|decoy| {
         let position_in_row = decoys_per_row.entry(decoy.cpl).or_default();
         *position_in_row += 1;
-        let shares_row_with_solution = correct.iter().any(|hop| hop.cpl == decoy.cpl);
-        (shares_row_with_solution, *position_in_row)
+        *position_in_row
     });
 
     let mut choices: Vec<&LookupPeer> = correct.into_iter().take(required).chain(decoys).take(MAX_CHOICES).collect();
-    choices.sort_by_key(|hop| hop.cpl);
+    choices.sort_by_key(|hop| (hop.cpl, hop.id));
     choices.into_iter().map(|hop| hop.id).collect()
 }
 

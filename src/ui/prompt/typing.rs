@@ -158,9 +158,9 @@ impl Ui {
         }
 
         self.release_script_query(&command);
-        let controls_stepping =
-            matches!(command, Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume));
-        if !controls_stepping && let Some(script) = &mut self.script {
+        if !command.controls_stepping()
+            && let Some(script) = &mut self.script
+        {
             script.on_user_command();
         }
         if self.is_presenting() && matches!(command, Command::Node(_) | Command::Demo(_)) {

@@ -1,6 +1,7 @@
 //! Scripts on the screen: what they offer and run, when, and what ends them.
 
 use super::*;
+use kadscope_engine::event::{CommandId, CommandReply};
 
 const LECTURE: &str = "\
     #!/usr/bin/env -S kadscope run --demo 60\n\
@@ -263,6 +264,8 @@ fn script_waits_while_viewer_does_something_else() {
         Some("put greeting hello"),
         "the viewer has not seen its steps, so the query is offered again"
     );
+    let caption = harness.ui.active_script().expect("it plays").caption().joined();
+    assert!(caption.contains("starts over"), "{caption}");
     harness.press_enter();
     harness.start_query(4, Kind::Put);
     assert_eq!(harness.perform(Action::TogglePause), ["resume"]);
@@ -328,6 +331,35 @@ fn wrong_answer_to_question_is_cleared_and_explained() {
     harness.perform(Action::Paste("0".to_owned()));
     harness.perform(Action::Submit);
     assert_eq!(harness.ui.suggested_script_line(), Some("put a b"), "a number is an answer");
+}
+
+#[test]
+fn prediction_is_judged_after_the_next_query() {
+    let mut harness = Harness::playing(Script::new(&["quiz hops How many?", "closest a", "# The end."]));
+    let feedback = |harness: &Harness| harness.ui.active_script().expect("it plays").caption().feedback.to_owned();
+    harness.perform(Action::Paste("5".to_owned()));
+    harness.perform(Action::Submit);
+    assert_eq!(feedback(&harness), "You predict 5.");
+
+    harness.press_enter();
+    harness.start_query(1, Kind::Closest);
+    harness.finish_query(1);
+    harness.perform(Action::Tick);
+    assert_eq!(feedback(&harness), "No, the lookup took 0 hops.");
+}
+
+#[test]
+fn script_hides_its_own_pauses_but_not_those_of_the_user() {
+    let mut harness = Harness::new();
+    let command_id = CommandId(1);
+    harness.apply(&Event::Command { command_id, line: "resume".to_owned() });
+    harness.apply(&Event::CommandFinished { command_id, answer: CommandReply::ok("resumed") });
+    let notice_count = |harness: &Harness| harness.ui.visible_notices(&harness.state, &harness.demo).count();
+    assert_eq!(notice_count(&harness), 0);
+
+    harness.perform(Action::Paste("resume".to_owned()));
+    harness.perform(Action::Submit);
+    assert_eq!(notice_count(&harness), 2);
 }
 
 #[test]

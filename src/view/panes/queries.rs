@@ -1,5 +1,7 @@
 //! The Queries pane: the list of queries and incoming requests, and below it one lookup or the map.
 
+mod copies;
+mod hops;
 pub(crate) mod idle;
 pub(crate) mod incoming;
 mod table;

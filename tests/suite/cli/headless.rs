@@ -184,8 +184,11 @@ fn guess_is_compared_with_next_step() {
     };
 
     let results = run_during_paused_lookup(&["guess n40 n1", "step"]);
-    let Some(rest) = results[1].strip_prefix("not ok: 1 of 2 right. The step asked ") else { panic!("{results:?}") };
-    let queried_nodes = rest.split(':').next().unwrap_or_default();
+    let Some(rest) = results[1].strip_prefix("not ok: 1 of 2 right. The lookup queried the 3 closest new peers (")
+    else {
+        panic!("{results:?}")
+    };
+    let queried_nodes = rest.split(')').next().unwrap_or_default().replace(',', "");
 
     let results = run_during_paused_lookup(&[&format!("guess {queried_nodes}"), "resume"]);
     assert_eq!(results[0], "ok: step 1: 3 requests sent");

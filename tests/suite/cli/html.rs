@@ -117,8 +117,8 @@ fn answers_appear_in_the_step_after_their_question() {
 
     let question = find_step(&page, "Which peers does the next step query?");
     assert!(find_step(&page, "▸") > question, "the next peers are marked before the guess");
-    assert_eq!(find_step(&page, "The step asked n"), question + 1);
-    assert_eq!(page.matches("The step asked").count(), 1, "{steps:#?}");
+    assert_eq!(find_step(&page, "closest new peers (n"), question + 1);
+    assert_eq!(page.matches("The lookup queried").count(), 1, "{steps:#?}");
     assert_contains(&steps.concat(), "✓ closest tea");
     assert_lacks(&steps.concat(), "Enter");
 }

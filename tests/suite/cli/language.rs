@@ -173,7 +173,7 @@ fn demo_commands() -> impl Strategy<Value = DemoCommand> {
         node_selections()
             .prop_filter("one node", NodeSelector::is_single)
             .prop_map(|node| DemoCommand::Be { disjoint_paths: false, node }),
-        (1..10_000_usize).prop_map(|count| DemoCommand::Spawn { count }),
+        (1..10_000_usize, any::<bool>()).prop_map(|(count, paused)| DemoCommand::Spawn { count, paused }),
         (any::<bool>(), selections()).prop_map(|(silent, nodes)| DemoCommand::Kill { silent, nodes }),
         selections().prop_map(|nodes| DemoCommand::Restart { nodes }),
         option::of(1..=6_000_u32).prop_map(|per_minute| DemoCommand::Churn { per_minute }),

@@ -337,6 +337,28 @@ async fn spawned_nodes_join_the_network() {
     network.run_ok("put from-a-newcomer x").await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn paused_node_joins_only_on_command() {
+    let mut network = NodeHarness::start_demo_with_config(demo_config(60)).await;
+    assert_starts_with(&network.run_ok("spawn --paused").await, "starting n60 without bootstrapping");
+    network.wait_for_demo(|demo| demo.nodes.len() == 61 && demo.nodes[NodeIndex(60)].table_size == 3).await;
+    select_node(&mut network, NodeIndex(60)).await;
+
+    // libp2p-kad would bootstrap after half a second.
+    assert!(network.starts_no_query_for(Duration::from_secs(2)).await, "the node bootstrapped by itself");
+    assert_eq!(network.state.buckets.entry_count(), 3);
+
+    network.run_ok("bootstrap").await;
+    network.wait_for_table_size(20).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dialing_a_demo_node_needs_no_lookup() {
+    let mut network = NodeHarness::demo(200, |config| config.k = 4).await;
+    assert_starts_with(&network.run_ok("dial n65").await, "connected to ");
+    assert_eq!(network.state.queries.len(), 0);
+}
+
 /// By default, libp2p-kad would bootstrap a second time, because the node initially knows too few peers.
 #[tokio::test(flavor = "multi_thread")]
 async fn joining_node_bootstraps_only_once() {

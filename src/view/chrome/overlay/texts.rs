@@ -58,7 +58,7 @@ fn lookup(scene: &Scene, query: &Query) -> Explanation {
         glyphs: diagram.map(|diagram| diagram.legend()).unwrap_or_default(),
         notes: &[
             "Requests are never forwarded: your node sends each one.",
-            "Only one peer's referrals are drawn per column. The bright path leads to the closest peer.",
+            "Only one peer's referrals are drawn per column. Bright lines lead to the closest peers.",
         ],
         keys: &[(";", "diagram or timeline"), ("Alt-P", "pause, then Space to step")],
     }

@@ -12,7 +12,7 @@ use crate::{
     ui::{Row, player::guess::Guess},
     view::{
         Scene,
-        widgets::{names, query_status::next_peers},
+        widgets::{bits, names, query_status::next_peers, text},
     },
 };
 use kadscope_engine::{
@@ -23,6 +23,9 @@ use kadscope_engine::{
         queries::lookup::{LookupPeer, StoreStatus},
     },
 };
+
+/// The hashes of a guess's candidates are cut after this many bits, which tell the nodes of any real network apart.
+const MAX_CANDIDATE_BITS: u16 = 32;
 
 /// A column and its peers.
 type ColumnContents = (GridColumn, Vec<(PeerId, PeerState)>);
@@ -36,9 +39,8 @@ pub(super) fn build_grid(scene: &Scene, query: &Query, lookup: &Lookup) -> Grid 
     columns.extend(request_columns(scene, query, lookup));
     columns.extend(skipped_column(scene, query, lookup));
     columns.extend(next_column(scene, query, lookup, &next));
-    let holders = holders(scene, query, lookup);
-    if !holders.is_empty() && !scene.hides_holders() {
-        columns.push((GridColumn::new(ColumnKind::Holders, holder_label(query.kind)), holders));
+    if !scene.hides_holders() {
+        columns.extend(holder_columns(scene, query, lookup));
     }
 
     let path = highlighted_path(scene, lookup, &next);
@@ -73,6 +75,39 @@ pub(super) fn build_grid(scene: &Scene, query: &Query, lookup: &Lookup) -> Grid 
     Grid::new(columns.into_iter().map(|(column, _)| column).collect(), rows)
 }
 
+/// Gives each candidate of a guess a line of its own, and writes the start of its hash below that of the key.
+///
+/// If `height` lines are too few for that, the candidates are only put in order.
+pub(super) fn add_candidate_hashes(grid: &mut Grid, scene: &Scene, lookup: &Lookup, height: usize) {
+    let Some(column) = grid.columns.iter().position(|column| column.kind == ColumnKind::Guess) else { return };
+    let Some(guess) = scene.ui.guess() else { return };
+    // An order by distance would give the answer away.
+    let rank = |mark: &Mark| guess.choices.iter().position(|choice| *choice == mark.peer);
+    for row in &mut grid.rows {
+        row.cells[column].sort_by_key(rank);
+    }
+    let marks: Vec<&Mark> = grid.rows.iter().flat_map(|row| &row.cells[column]).collect();
+    if marks.len() > height {
+        return;
+    }
+
+    let position = |mark: &Mark| scene.state.peers.position(&mark.peer);
+    let mut positions: Vec<_> = marks.iter().map(|mark| position(mark)).chain([lookup.target]).collect();
+    positions.sort_unstable();
+    positions.dedup();
+    let shared_bits = positions.windows(2).map(|pair| pair[0].common_prefix(&pair[1])).max().unwrap_or(0);
+    let bit_count = (shared_bits + 1).next_multiple_of(4).min(MAX_CANDIDATE_BITS);
+    let title = grid.columns[column].title.clone();
+    let name_width = marks.iter().map(|mark| text::width(&mark.name)).fold(text::width(&title), usize::max);
+
+    let key_bits = bits::format_bits(lookup.target.bytes(), bit_count);
+    grid.columns[column] = GridColumn::new(ColumnKind::Guess, format!("{title:name_width$} ◆{key_bits}"));
+    for mark in grid.rows.iter_mut().flat_map(|row| &mut row.cells[column]) {
+        mark.name = format!("{:name_width$} {}", mark.name, bits::format_bits(position(mark).bytes(), bit_count));
+    }
+    grid.stack_column(column, height, rank);
+}
+
 /// Returns one column per step if the lookup was stepped through, and one per hop otherwise.
 fn request_columns(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<ColumnContents> {
     let is_stepped = lookup.steps.was_paused();
@@ -100,7 +135,7 @@ fn skipped_column(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<Colum
 /// Returns the column of a guess, or else of the peers that the next step queries.
 fn next_column(scene: &Scene, query: &Query, lookup: &Lookup, next: &[PeerId]) -> Option<ColumnContents> {
     if let Some(guess) = scene.ui.guess().filter(|guess| guess.query == query.id) {
-        let title = if guess.is_incomplete() { "next?" } else { "your guess" };
+        let title = if guess.is_incomplete() { "next?" } else { "guess" };
         return Some((GridColumn::new(ColumnKind::Guess, title), guessed_peers(guess)));
     }
     if next.is_empty() {
@@ -112,16 +147,38 @@ fn next_column(scene: &Scene, query: &Query, lookup: &Lookup, next: &[PeerId]) -
 }
 
 /// Returns the peers that led to the selected peer, or else to the closest one that has responded or is next.
+/// For a lookup that is stepped through, see [`stepped_path`].
 fn highlighted_path(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Vec<PeerId> {
     let selected = match scene.ui.selected_page_row() {
         Some(Row::Peer(peer)) if !scene.ui.is_guessing() => lookup.peer(&peer),
         _ => None,
     };
+    if selected.is_none() && lookup.steps.was_paused() {
+        return stepped_path(lookup, next);
+    }
     let responder = closest_responder(lookup).map(|hop| hop.id);
     let closest = || lookup.peers.values().find(|hop| Some(hop.id) == responder || next.contains(&hop.id));
     let closest_queried = || lookup.peers.values().find(|hop| hop.step > 0);
     let end: Option<&LookupPeer> = selected.or_else(closest).or_else(closest_queried);
     end.map_or_else(Vec::new, |end| referral_path(lookup, end).iter().map(|hop| hop.id).collect())
+}
+
+/// Returns the closest peer that each step learned of from the step before, and the peer that referred to it.
+///
+/// Unlike the path to the closest peer, this never changes for steps that the viewer has already seen.
+fn stepped_path(lookup: &Lookup, next: &[PeerId]) -> Vec<PeerId> {
+    let next_step = lookup.steps.last + 1;
+    let step_of = |hop: &LookupPeer| if hop.step == 0 && next.contains(&hop.id) { next_step } else { hop.step };
+    let referrer_step = |hop: &LookupPeer| hop.referrer.and_then(|peer| lookup.peer(&peer)).map_or(0, |peer| peer.step);
+
+    let mut path = Vec::new();
+    for step in 1..=next_step {
+        if let Some(hop) = lookup.peers.values().find(|hop| step_of(hop) == step && referrer_step(hop) + 1 == step) {
+            path.push(hop.id);
+            path.extend(hop.referrer);
+        }
+    }
+    path
 }
 
 /// Returns a row for each common prefix length that some node has with the key.
@@ -179,6 +236,18 @@ pub(super) fn holder_label(kind: Kind) -> &'static str {
         Kind::Closest => "closest",
         _ => "has it",
     }
+}
+
+/// Returns the column of the holders, and another for attackers that only pretended to store the value.
+fn holder_columns(scene: &Scene, query: &Query, lookup: &Lookup) -> impl Iterator<Item = ColumnContents> {
+    let is_put = matches!(query.kind, Kind::Put | Kind::Republish | Kind::Replicate);
+    let (attackers, holders): (Vec<_>, Vec<_>) = holders(scene, query, lookup)
+        .into_iter()
+        .partition(|(_, state)| is_put && matches!(state, PeerState::Sybil | PeerState::Liar));
+    [(holder_label(query.kind), holders), ("discarded", attackers)]
+        .into_iter()
+        .filter(|(_, peers)| !peers.is_empty())
+        .map(|(title, peers)| (GridColumn::new(ColumnKind::Holders, title), peers))
 }
 
 /// Returns the nodes that hold the record or were sent it, including this node.

@@ -76,7 +76,9 @@ impl<'a> Diagram<'a> {
         let mut grid = contents::build_grid(scene, query, lookup);
 
         let has_key_line = height >= 6;
-        grid.fit_height(height.saturating_sub(1 + usize::from(has_key_line)));
+        let grid_height = height.saturating_sub(1 + usize::from(has_key_line));
+        grid.fit_height(grid_height);
+        contents::add_candidate_hashes(&mut grid, scene, lookup, grid_height);
         let deepest = grid.rows.iter().rev().map(|row| *row.cpls.end()).find(|cpl| *cpl < KEY_BITS).unwrap_or(0);
         // The row of an exact match needs room for its label.
         let has_exact_match = grid.rows.last().is_some_and(|row| *row.cpls.start() == KEY_BITS);
@@ -115,6 +117,7 @@ impl<'a> Diagram<'a> {
         }
 
         diagram.grid = contents::build_grid(scene, query, lookup);
+        contents::add_candidate_hashes(&mut diagram.grid, scene, lookup, usize::MAX);
         let offset = diagram.grid_offset();
         let needed = diagram.grid.wrap_cells(diagram.width.saturating_sub(offset));
         diagram.width = diagram.width.max(offset + needed);

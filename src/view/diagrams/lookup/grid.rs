@@ -146,14 +146,43 @@ impl Grid {
             if index + 1 >= self.rows.len() {
                 index = 0;
             }
-            let outer = self.rows.remove(index);
-            let row = &mut self.rows[index];
-            row.cpls = *outer.cpls.start()..=*row.cpls.end();
-            row.node_count += outer.node_count;
-            for (cell, marks) in row.cells.iter_mut().zip(outer.cells) {
-                cell.extend(marks);
-            }
+            self.merge_into_next_row(index);
             index += 1;
+        }
+    }
+
+    fn merge_into_next_row(&mut self, index: usize) {
+        let outer = self.rows.remove(index);
+        let row = &mut self.rows[index];
+        row.cpls = *outer.cpls.start()..=*row.cpls.end();
+        row.node_count += outer.node_count;
+        for (cell, marks) in row.cells.iter_mut().zip(outer.cells) {
+            cell.extend(marks);
+        }
+    }
+
+    /// Gives each peer in one column a row of its own. Rows without such a peer are merged to fit into `height`.
+    /// The peers of one cell are ordered by `rank`.
+    pub(super) fn stack_column(&mut self, column: usize, height: usize, rank: impl Fn(&Mark) -> Option<usize>) {
+        let stacked_height = |grid: &Self| grid.rows.iter().map(|row| row.cells[column].len().max(1)).sum::<usize>();
+        while stacked_height(self) > height {
+            let pairs = self.rows.windows(2).map(|pair| (pair[0].cells[column].len(), pair[1].cells[column].len()));
+            let mergeable = pairs.enumerate().filter(|(_, (outer, inner))| *outer == 0 || *inner == 0);
+            let Some((index, _)) = mergeable.min_by_key(|(_, (outer, inner))| outer + inner) else { break };
+            self.merge_into_next_row(index);
+        }
+
+        for mut row in std::mem::take(&mut self.rows) {
+            let cell = &mut row.cells[column];
+            cell.sort_by_key(&rank);
+            let further_marks = cell.split_off(cell.len().min(1));
+            let blank_row = GridRow { cells: vec![Vec::new(); row.cells.len()], ..row.clone() };
+            self.rows.push(row);
+            for mark in further_marks {
+                let mut continuation = blank_row.clone();
+                continuation.cells[column].push(mark);
+                self.rows.push(continuation);
+            }
         }
     }
 

@@ -39,7 +39,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) ->
     let prefix_width = 2 + bits::width(prefix_bits);
     let description = format!("hash of “{}”", scene.state.key_label(key));
     canvas.print(header, area.x, area.y, &key_spans(scene, &target, prefix_bits, &description, area.width.into()));
-    let titles = format!("{:prefix_width$}{:>COUNT_WIDTH$}", "  prefix", "nodes");
+    let titles = format!("{:prefix_width$}{:>COUNT_WIDTH$}  ↓ closer to the key", "  prefix", "nodes");
     canvas.print(header, area.x, area.y + 1, &[Span::styled(titles, theme.quiet)]);
 
     let dots_x = area.x.saturating_add(to_u16(prefix_width + COUNT_WIDTH + 2));

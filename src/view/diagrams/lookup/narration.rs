@@ -115,7 +115,19 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
         text = format!("“{text}”");
     }
     let conflict = if query.values.len() > 1 { " Other peers have a different value." } else { "" };
-    Some(format!("Found {text} on {}.{}{conflict}", list_with_self(scene, &holders), stopped_since(scene, &holders)))
+    let remarks = stopped_since(scene, &holders) + conflict + &unqueried_publisher(scene, query, &holders);
+    Some(format!("Found {text} on {}.{remarks}", list_with_self(scene, &holders)))
+}
+
+/// Returns a sentence about the copy on a demo node that published the value, if the lookup ended without it. The
+/// sentence has a leading blank.
+fn unqueried_publisher(scene: &Scene, query: &Query, found_on: &[PeerId]) -> String {
+    let held_at_end = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.holders.contains(peer));
+    let publisher = scene.demo.publishers(&query.key).first().map(|index| scene.demo.nodes[*index].peer);
+    match publisher.filter(|peer| held_at_end(peer) && !found_on.contains(peer)) {
+        Some(peer) => format!(" Its publisher, {}, also has a copy.", names::short(scene, &peer)),
+        None => String::new(),
+    }
 }
 
 fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
@@ -242,7 +254,7 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         return Some("The lookup follows several disjoint paths, so its next requests cannot be predicted.".to_owned());
     }
     if state.paused.is_none() {
-        return Some(explain_running(query, lookup));
+        return Some(explain_running(scene, query, lookup));
     }
 
     let awaited = lookup.awaited_responses(now);
@@ -281,15 +293,22 @@ fn final_peers(lookup: &Lookup) -> String {
     }
 }
 
+/// Formats how many peers a lookup looks for. That is k, except in a bootstrap, which always looks for 20.
+fn format_result_count(scene: &Scene, lookup: &Lookup) -> String {
+    let symbol = if lookup.num_results == scene.state.session.k { " (k)" } else { "" };
+    format!("{}{symbol}", lookup.num_results)
+}
+
 /// Explains how many requests a running lookup sends at once, and when it will end.
-fn explain_running(query: &Query, lookup: &Lookup) -> String {
+fn explain_running(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let Lookup { num_results, alpha, .. } = *lookup;
     if lookup.is_stalled() && num_results > alpha {
         let candidates = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed).take(num_results);
         let responded = candidates.filter(|hop| hop.stage == PeerStage::Responded).count();
         return format!(
-            "The lookup has stalled and now queries up to {num_results} (k) peers at once; {responded} of the closest \
-             peers have responded."
+            "The lookup has stalled and now queries up to {} peers at once; {responded} of the closest peers have \
+             responded.",
+            format_result_count(scene, lookup)
         );
     }
     if query.kind == Kind::Get && query.best_value().is_some() {
@@ -327,6 +346,7 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
             let sequel = match query.kind {
                 kind if kind.is_provide() => " Next, you announce yourself to them (▸).",
                 kind if kind.stores() => " Next, you send them the value (▸).",
+                Kind::Bootstrap if query.lookups.len() == 1 => " Next, the bootstrap refreshes the distant buckets.",
                 Kind::Bootstrap => " The bootstrap may start another lookup.",
                 _ => "",
             };
@@ -345,15 +365,23 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
     let closer: Vec<_> = closer.collect();
     let referrer = closer.first()?.referrer?;
 
-    let referrals: Vec<PeerId> = closer.iter().filter(|hop| hop.referrer == Some(referrer)).map(|hop| hop.id).collect();
-    let verb = inflect(referrals.len(), "is", "are");
+    // The diagram draws a line to each of the next peers that this referrer returned, whether it is closer or not.
+    let is_referral = |peer: &PeerId| lookup.peer(peer).is_some_and(|hop| hop.referrer == Some(referrer));
+    let referrals: Vec<PeerId> = next.iter().copied().filter(is_referral).collect();
+    let closer_referrals: Vec<PeerId> = closer.iter().map(|hop| hop.id).filter(is_referral).collect();
+    let subject = if closer_referrals.len() == referrals.len() {
+        ", which".to_owned()
+    } else {
+        format!(", of which {}", list(scene, &closer_referrals))
+    };
+    let verb = inflect(closer_referrals.len(), "is", "are");
     let queried = match next.len() {
-        count if count > referrals.len() => format!("the {count} closest new peers"),
+        count if count > closer_referrals.len() => format!("the {count} closest new peers"),
         1 => "it".to_owned(),
         _ => "them".to_owned(),
     };
     Some(format!(
-        "{} referred you to {}, which {verb} closer to the key. Next, you query {queried} (▸).",
+        "{} referred you to {}{subject} {verb} closer to the key. Next, you query {queried} (▸).",
         names::short(scene, &referrer),
         list(scene, &referrals)
     ))
@@ -363,10 +391,11 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
 fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> String {
     let best = closest_responder(lookup).map(|hop| names::short(scene, &hop.id)).unwrap_or_default();
     let wanted = lookup.num_results;
+    let width = format_result_count(scene, lookup);
     let queried = list(scene, next);
     if next.len() > lookup.alpha {
         format!(
-            "No live peer closer than {best} has turned up, so the lookup may now query {wanted} (k) peers at once \
+            "No live peer closer than {best} has turned up, so the lookup may now query {width} peers at once \
              instead of {} (α) to finish sooner. Next, you query {queried} (▸).",
             lookup.alpha
         )

@@ -11,7 +11,7 @@
 //! Drawing every referral would be unreadable. Each column gets the lines of a single referrer, which stands at the right
 //! end of its own cell. Where possible, that is a peer on the highlighted path.
 
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::grid::{self, Grid, Mark};
 use kadscope_engine::dht::PeerId;
@@ -84,7 +84,16 @@ fn referrer_for(grid: &Grid, column: usize) -> Option<Referrer> {
     let on_path = |column: usize| marks_in(grid, column).filter(|(_, mark)| mark.is_on_path);
     let path_continues = (column..grid.columns.len()).any(|later| on_path(later).next().is_some());
 
-    let (cell, mark) = if path_continues {
+    // Rows and cells are still in their first order here: the last row is the closest, and so is the first of a cell.
+    let direct_referrer = on_path(column)
+        .filter_map(|(cell, mark)| {
+            Some((cell.row, on_path(column - 1).find(|(_, by)| mark.referrer == Some(by.peer))?))
+        })
+        .min_by_key(|(row, _)| Reverse(*row));
+
+    let (cell, mark) = if let Some((_, referrer)) = direct_referrer {
+        referrer
+    } else if path_continues {
         // The path crosses the gap before this column, and lines of another referrer would merge with it.
         (0..column)
             .rev()

@@ -34,6 +34,20 @@ const MERGE_WINDOW: Duration = Duration::from_secs(5);
 const MAX_NAMED: usize = 3;
 
 pub(super) fn detail(scene: &Scene, cpl: u16, width: u16) -> Detail {
+    let mut detail = overview(scene, cpl, width);
+    let mut page = PageWriter::compact(scene, width);
+    page.lines = detail.lines;
+    page.heading("Range");
+    write_range(&mut page, scene, cpl);
+    detail.lines = page.lines;
+    if scene.demo.exists() {
+        detail.legend.push("*", scene.theme.quiet, "demo only");
+    }
+    detail
+}
+
+/// Returns the bucket's state, its queue and its history, without the facts about its range.
+pub(in crate::view::panes) fn overview(scene: &Scene, cpl: u16, width: u16) -> Detail {
     let Scene { state, theme, .. } = *scene;
     let bucket = state.buckets.get(cpl);
     let entries = bucket.map_or(&[][..], |bucket| &bucket.entries);
@@ -48,8 +62,6 @@ pub(super) fn detail(scene: &Scene, cpl: u16, width: u16) -> Detail {
     }
     page.heading("History");
     write_history(&mut page, scene, cpl);
-    page.heading("Range");
-    write_range(&mut page, scene, cpl);
 
     let mut legend = Legend::default();
     for status in
@@ -60,9 +72,6 @@ pub(super) fn detail(scene: &Scene, cpl: u16, width: u16) -> Detail {
     }
     if entries.len() < state.session.k {
         legend.push("·", theme.quiet, "free slot");
-    }
-    if scene.demo.exists() {
-        legend.push("*", theme.quiet, "demo only");
     }
 
     let title = vec![

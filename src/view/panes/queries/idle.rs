@@ -6,20 +6,23 @@ use ratatui::{
     text::{Line, Span},
 };
 
+use super::{copies, hops};
 use crate::{
     ui::{Pane, Script, Spotlight},
     view::{
         Scene,
         diagrams::{lookup, map},
+        panes::details::bucket,
         widgets::{
             canvas::{Canvas, padded, split_top},
+            detail::Detail,
             frame::{self, Legend},
-            names, text,
+            line, names, text,
             xor::{self, Operand},
         },
     },
 };
-use kadscope_engine::{dht::Mode, state::demo::LifecycleState};
+use kadscope_engine::{dht::Mode, format::pluralize, state::demo::LifecycleState};
 
 /// In a demo network up to this size, every node may know all others, so that lookups have only one hop.
 const MAX_FULL_MESH_SIZE: usize = 64;
@@ -95,8 +98,39 @@ pub(crate) fn draw_lesson_figure(canvas: &mut Canvas, area: Rect, scene: &Scene)
             draw_xor_examples(canvas, area, scene);
             Some(Legend::default())
         }
+        Spotlight::Map if map::fits(area) => Some(map::draw_own_table(canvas, area, scene, Pane::Peers)),
+        // This would give away the answer to most quizzes.
+        Spotlight::Bucket(cpl) if scene.quiz().is_none() => {
+            Some(draw_detail(canvas, area, scene, bucket::overview(scene, cpl, area.width)))
+        }
+        Spotlight::Copies if scene.demo.exists() && !scene.hides_holders() => {
+            let key = scene.ui.active_script()?.current_key()?;
+            Some(draw_detail(canvas, area, scene, copies::detail(scene, &key, area.width)))
+        }
+        Spotlight::Hops if scene.demo.exists() => {
+            let detail = hops::detail(scene, scene.ui.followed_query(scene.state)?, area.width)?;
+            Some(draw_detail(canvas, area, scene, detail))
+        }
         _ => None,
     }
+}
+
+/// Draws a detail as a figure, which cannot be scrolled. Returns its legend.
+fn draw_detail(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Detail) -> Legend {
+    let Detail { title, mut lines, legend } = detail;
+    if !title.is_empty() {
+        lines.insert(0, line::fit(title, &Span::styled(" · ", scene.theme.quiet), area.width.into()));
+    }
+    let height = usize::from(area.height);
+    if lines.len() > height {
+        lines.retain(|line| !line.spans.is_empty());
+    }
+    if lines.len() > height {
+        let hidden = lines.split_off(height.saturating_sub(1)).len();
+        lines.push(Line::styled(format!("… {} in a taller window", pluralize(hidden, "more line")), scene.theme.quiet));
+    }
+    canvas.write_lines(area, lines);
+    legend
 }
 
 /// Works out the distance to the closest peer in the routing table, and to some in other buckets.

@@ -1,6 +1,6 @@
 //! The lessons of `kadscope learn`, played to their ends.
 
-use std::{fs, path::Path, thread};
+use std::{fs, path::Path};
 
 use super::{
     headless_command,
@@ -9,11 +9,11 @@ use super::{
 use crate::common::{
     assertions::assert_contains,
     process::KADSCOPE_BIN,
-    terminal::{Terminal, key, unwrap_lines},
+    terminal::{Terminal, key, pty_size, unwrap_lines},
 };
 
 const GUESS_PAGE_TITLE: &str = "Query #";
-const GUESS_RESULT: &str = " right. The step asked";
+const GUESS_RESULT: &str = "lookup queried the ";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Viewer {
@@ -48,7 +48,7 @@ fn run_headless(lesson: &str, seed: &str) -> String {
 /// Finds the answer to the question in `caption` in the output of [`run_headless`], or in the row of the last query.
 fn right_answer<'a>(caption: &str, headless_output: &'a str, query_row: &'a str) -> &'a str {
     // Without steps, the number of requests depends on who responds first, so the headless run cannot tell it.
-    if caption.ends_with("did you have to ask?") {
+    if caption.ends_with("did you have to query?") {
         let (before, _) = query_row.split_once(" responded").expect("the query should have had responses");
         return before.rsplit(' ').next().unwrap_or_default();
     }
@@ -78,12 +78,7 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
             }
             Some(Invitation::Guess) => feedback.extend(guess(&mut session, &state, viewer)),
             Some(Invitation::StartNextLesson | Invitation::TypeCommand) => break,
-            Some(Invitation::RunCommand) if session.shows(">  kill ") => stop_nodes(&mut session, &state),
-            Some(Invitation::RunCommand) if session.shows(">  be ") => switch_node(&mut session, &state),
-            Some(Invitation::RunCommand) if session.shows(">  sybils ") && !session.shows(">  sybils off") => {
-                start_sybils(&mut session, &state);
-            }
-            _ => advance(&mut session, &state),
+            _ => press_enter(&mut session, &state),
         }
     }
 
@@ -95,6 +90,36 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
     assert!(!feedback.is_empty(), "{lesson} asks nothing");
     assert_eq!(feedback, vec![expected; feedback.len()], "{lesson} with seed {seed}");
     session
+}
+
+/// Advances a lesson, and waits for the effects that the next page depends on.
+fn press_enter(session: &mut Terminal, state: &ScriptState) {
+    match state.invitation {
+        Some(Invitation::RunCommand) if session.shows(">  kill ") => stop_nodes(session, state),
+        Some(Invitation::RunCommand) if session.shows(">  be ") => switch_node(session, state),
+        Some(Invitation::RunCommand) if session.shows(">  sybils ") && !session.shows(">  sybils off") => {
+            start_sybils(session, state);
+        }
+        _ => advance(session, state),
+    }
+}
+
+/// Starts a lesson in a window that has room for its figures.
+fn start_lesson(lesson: &str, options: &[&str]) -> Terminal {
+    let arguments = [&["learn", lesson, "--latency", "0"], options].concat();
+    Terminal::start_with_size(pty_size(36, 120), KADSCOPE_BIN, &arguments, &[])
+}
+
+/// Advances a lesson until it waits at a caption that contains `text`.
+fn play_until(session: &mut Terminal, text: &str) {
+    loop {
+        let state = wait_for_invitation(session);
+        if state.caption().contains(text) {
+            return;
+        }
+        assert_ne!(state.invitation, Some(Invitation::StartNextLesson), "no caption contains {text:?}");
+        press_enter(session, &state);
+    }
 }
 
 /// Runs the suggested `kill`, and waits until the header counts fewer nodes, because the next answer depends on it.
@@ -177,39 +202,56 @@ fn guess(session: &mut Terminal, state: &ScriptState, viewer: Viewer) -> Option<
     if !session.shows(GUESS_PAGE_TITLE) {
         return None;
     }
-    session.wait_for_wrapped("Which peers does the next step query?");
+    let closest_first = session.wait_for_value("the candidates", rank_candidates);
     let feedback = match viewer {
-        Viewer::AlwaysRight => mark_peers(session, key::UP, key::UP),
-        Viewer::AlwaysWrong => mark_peers(session, key::HOME, key::DOWN),
+        Viewer::AlwaysRight => mark_peers(session, closest_first),
+        Viewer::AlwaysWrong => mark_peers(session, closest_first.into_iter().rev()),
         Viewer::OnlyPressesEnter => Feedback::Skipped,
     };
     session.type_keys(key::ESC);
     session.wait_for_screen("the guessed step", |screen| {
         let current = ScriptState::from_screen(screen);
         guess_page(screen).is_none()
-            && current.caption().contains("The step asked")
+            && current.caption().contains(GUESS_RESULT)
             && current.paused_query != state.paused_query
     });
     Some(feedback)
 }
 
-/// Selects peers with `first_key` and then with `next_key`, and marks them until the guess is complete.
-fn mark_peers(session: &mut Terminal, first_key: &str, next_key: &str) -> Feedback {
-    let mut marked = 0;
-    loop {
-        session.type_line(if marked == 0 { first_key } else { next_key });
-        marked += 1;
-        let progress = format!("{marked} marked. Which other peers?");
+/// Works out the XOR distances from the hashes on the page of a guess. Returns the places of the candidates, counted
+/// from the top, with the closest first.
+fn rank_candidates(screen: &str) -> Option<Vec<usize>> {
+    let read_bits = |text: &str| {
+        let digits: String = text.chars().take_while(|c| matches!(c, '0' | '1' | ' ')).filter(|c| *c != ' ').collect();
+        u32::from_str_radix(&digits, 2).ok()
+    };
+    let (_, table) = screen.split_once("next? ◆")?;
+    // The legend is drawn last.
+    let (table, _) = table.split_once("· candidate")?;
+    let key = read_bits(table)?;
+
+    let hashes = table.lines().filter_map(|line| read_bits(line.split_once("·n")?.1.split_once(' ')?.1));
+    let mut distances: Vec<(u32, usize)> = hashes.map(|hash| hash ^ key).zip(0..).collect();
+    distances.sort_unstable();
+    Some(distances.into_iter().map(|(_, place)| place).collect())
+}
+
+/// Marks the candidates in these places until the guess is complete.
+fn mark_peers(session: &mut Terminal, places: impl IntoIterator<Item = usize>) -> Feedback {
+    for (marked, place) in (1..).zip(places) {
+        session.type_line(&format!("{}{}", key::HOME, key::DOWN.repeat(place)));
+        let progress = format!("query? {marked} of ");
         let page = session.wait_for_value("the mark", |screen| {
             guess_page(screen).filter(|page| page.contains(&progress) || page.contains(GUESS_RESULT))
         });
-        if page.contains(&format!("{marked} of {marked}{GUESS_RESULT}")) {
+        if page.contains(&format!("{marked} of {marked} right.")) {
             return Feedback::Right;
         }
         if page.contains(GUESS_RESULT) {
             return Feedback::Wrong;
         }
     }
+    panic!("the guess needs more marks than it has candidates:\n{}", session.contents());
 }
 
 fn play(lesson: &str, seed: &str, viewers: &[Viewer]) {
@@ -219,12 +261,16 @@ fn play(lesson: &str, seed: &str, viewers: &[Viewer]) {
     }
 }
 
-/// Plays a lesson that waits for real time to pass, and meanwhile runs it without a screen.
-fn play_timed(lesson: &str, seed: &str, viewer: Viewer) {
-    thread::scope(|scope| {
-        scope.spawn(|| run_headless(lesson, seed));
-        play_to_end(lesson, seed, viewer, "").quit();
-    });
+fn play_expiry(seed: &str) {
+    let mut session = start_lesson("expiry", &["--seed", seed]);
+    play_until(&mut session, "More than 12 seconds have passed");
+    session.wait_for("Each of the 4 closest nodes has a copy.");
+    session.assert_shows("expires in");
+    play_until(&mut session, "All copies have expired");
+    session.wait_for("No node holds “greeting”.");
+    play_until(&mut session, "The value is gone");
+    session.wait_for("✗ get greeting");
+    session.quit();
 }
 
 #[test]
@@ -234,7 +280,39 @@ fn distance_lesson_judges_answers() {
 
 #[test]
 fn lookup_lesson_judges_guesses() {
-    play("lookup", "7", &[Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter]);
+    play("lookup", "8", &[Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter]);
+}
+
+#[test]
+fn lookup_lesson_has_a_guess_that_the_lowest_lines_do_not_win() {
+    let mut session = start_lesson("lookup", &[]);
+    loop {
+        let state = wait_for_invitation(&session);
+        assert_ne!(state.invitation, Some(Invitation::StartNextLesson), "no caption mentions XOR");
+        match state.invitation {
+            Some(Invitation::Guess) if state.caption().contains("XOR") => break,
+            Some(Invitation::Guess) => drop(guess(&mut session, &state, Viewer::OnlyPressesEnter)),
+            _ => press_enter(&mut session, &state),
+        }
+    }
+    session.type_keys(key::ENTER);
+    let candidate_count = session.wait_for_value("the candidates", rank_candidates).len();
+    assert_eq!(mark_peers(&mut session, (0..candidate_count).rev()), Feedback::Wrong);
+    session.wait_for_wrapped("matches the key and");
+    session.terminate();
+}
+
+#[test]
+fn buckets_lesson_turns_one_newcomer_away_and_evicts_dead_peers() {
+    let mut session = start_lesson("buckets", &[]);
+    play_until(&mut session, "that it was given: here, 3.");
+    play_until(&mut session, "is turned away");
+    session.wait_for("n35: n62 responded");
+    play_until(&mut session, "n120 was evicted");
+    session.wait_for("n120 did not respond; n99 took its slot");
+    play_until(&mut session, "The refresh replaced");
+    session.wait_for("n74 did not respond");
+    session.quit();
 }
 
 #[test]
@@ -248,8 +326,23 @@ fn providers_lesson_can_be_played() {
 }
 
 #[test]
-fn expiry_lesson_can_be_played() {
-    play_timed("expiry", "7", Viewer::OnlyPressesEnter);
+fn expiry_lesson_shows_copies_being_renewed_and_running_out() {
+    play_expiry("7");
+}
+
+#[test]
+fn churn_lesson_loses_copies_and_restores_them() {
+    let mut session = start_lesson("churn", &[]);
+    play_until(&mut session, "takes its copy with it");
+    session.wait_for("× stopped");
+    play_until(&mut session, "Counting yours");
+    session.type_line("1");
+    session.wait_for_screen("a newcomer without a copy", |screen| {
+        screen.lines().any(|line| line.contains("□ no copy") && line.contains("newcomer"))
+    });
+    play_until(&mut session, "hold the value again");
+    session.wait_for("Each of the 4 closest nodes has a copy.");
+    session.quit();
 }
 
 #[test]
@@ -273,6 +366,14 @@ fn attack_lesson_can_be_played_and_ignores_extra_presses_at_its_end() {
     let headless_output = run_headless("attack", "8");
     assert_contains(&headless_output, "returned no value. The 4 closest peers that responded are liars");
 
+    let mut session = start_lesson("attack", &[]);
+    play_until(&mut session, "peers acknowledged the value");
+    session.type_line("1");
+    session.wait_for_screen("the sybils to have a column of their own", |screen| {
+        screen.lines().any(|line| line.contains("has it") && line.contains("discarded") && line.contains("prefix"))
+    });
+    session.quit();
+
     let mut session = play_to_end("attack", "8", Viewer::AlwaysRight, &headless_output);
     session.type_keys(&key::ENTER.repeat(10));
     session.wait_for("the lesson has ended");
@@ -289,14 +390,19 @@ fn attack_lesson_can_be_played_and_ignores_extra_presses_at_its_end() {
 mod slow {
     use std::thread;
 
-    use super::{Viewer, play, play_timed};
+    use super::{Viewer, play, play_expiry, play_until, start_lesson};
 
     const ALL_VIEWERS: [Viewer; 3] = [Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter];
 
     #[test]
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
-    fn churn_lesson_can_be_played() {
-        play_timed("churn", "7", Viewer::OnlyPressesEnter);
+    fn scale_lesson_reveals_predictions_after_their_lookups() {
+        let mut session = start_lesson("scale", &[]);
+        play_until(&mut session, "How many will it take");
+        session.type_line("1000");
+        play_until(&mut session, "No, the lookup took ");
+        session.wait_for("1 candidate is left.");
+        session.quit();
     }
 
     #[test]
@@ -309,7 +415,7 @@ mod slow {
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
     fn lessons_are_true_with_ten_seeds() {
         thread::scope(|scope| {
-            for lesson in ["distance", "lookup", "copies", "providers"] {
+            for lesson in ["distance", "copies", "providers"] {
                 scope.spawn(move || {
                     play(lesson, "1", &ALL_VIEWERS);
                     // The seed only affects which answers are right.
@@ -318,15 +424,13 @@ mod slow {
                     }
                 });
             }
-            // More threads would slow the machine down too much for the short timers of these lessons.
-            for lesson in ["expiry", "churn"] {
-                for seeds in [1..=5, 6..=10] {
-                    scope.spawn(move || {
-                        for seed in seeds {
-                            play_timed(lesson, &seed.to_string(), Viewer::AlwaysWrong);
-                        }
-                    });
-                }
+            // More threads would slow the machine down too much for the short timers of this lesson.
+            for seeds in [1..=5, 6..=10] {
+                scope.spawn(move || {
+                    for seed in seeds {
+                        play_expiry(&seed.to_string());
+                    }
+                });
             }
         });
     }

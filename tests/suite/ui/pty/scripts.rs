@@ -147,9 +147,10 @@ fn next_peers_are_hidden_while_they_can_be_guessed() {
     // The first press of Up selects the closest candidate.
     let mark_next = [key::UP, key::ENTER].concat();
     session.type_keys(&mark_next.repeat(2));
-    session.wait_for("2 marked. Which other peers?");
-    session.type_keys(&mark_next);
-    session.wait_for("3 of 3 right. The step asked");
+    session.wait_for("2 of 3 marked.");
+    // Of the two candidates in the next row, the upper one is closer.
+    session.type_keys(&[key::UP, &mark_next].concat());
+    session.wait_for("3 of 3 right. The lookup queried");
     session.wait_for("✓ right");
     session.wait_for("3 responded");
     session.assert_hides(NEXT_GLYPH);

@@ -13,7 +13,21 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
         ("tour-start", tour()),
         ("script-spotlight", lookups::scored().with_script(&["# These are your peers.", "#! show peers", "#! slide"])),
         ("script-guess", guessing()),
+        ("script-bucket", showing_figure("bucket:0")),
+        ("script-copies", showing_figure("copies")),
+        ("script-hops", showing_figure("hops")),
     ]
+}
+
+/// Returns a script that shows a figure before its `get`. Copies last 30 seconds.
+fn showing_figure(name: &str) -> World {
+    let mut world = lookups::scored().at_prompt();
+    let key = Key::new("greeting");
+    world.state.session.record_ttl = Duration::from_secs(30);
+    for (index, seconds) in world.demo.closest(&key.position(), 20, None).into_iter().zip(1..) {
+        world.demo.set_value_expiry(index, &key, Some(world.now.after(Duration::from_secs(seconds))));
+    }
+    world.with_script(&["# Look.", &format!("#! show {name}"), "get greeting"])
 }
 
 fn tour() -> World {
@@ -63,6 +77,8 @@ fn each_quiz_hides_its_answer_in_all_panes() {
             ScriptVariable::Far => &["of 100 known", "100 nodes", "nodes*"],
             ScriptVariable::FarPeers => &["20/20+", "20 of 100 known"],
             ScriptVariable::Asked => &["├ Requests", "By type"],
+            // The query that this asks about has not started yet.
+            ScriptVariable::Hops => &[],
         };
         let quiz = format!("quiz {} How many?", variable.word());
         let asking = world.clone().with_script(&[&quiz]);
@@ -117,6 +133,34 @@ fn guess_hides_next_peers_in_all_panes() {
         assert_shows(&open, giveaway);
         assert!(!hidden.contains(giveaway), "{}", line_with(&hidden, giveaway));
     }
+}
+
+/// Returns the peers at which the lines of the diagram start.
+fn drawn_referrers(world: &World) -> Vec<String> {
+    let screen = world.clone().at_prompt().with_zoomed(Pane::Queries).screen(200, 60);
+    let referrer = |text: &str| {
+        let (name, rest) = text.split_at(text.find(|c: char| !c.is_ascii_alphanumeric())?);
+        rest.trim_start_matches(' ').starts_with('─').then(|| name.to_owned())
+    };
+    screen.split('●').skip(1).filter_map(referrer).collect()
+}
+
+#[test]
+fn referral_lines_stay_with_their_peers_from_step_to_step() {
+    let mut line_count = 0;
+    for key in ["greeting", "coffee", "tea", "film", "color", "a", "b", "c"] {
+        let mut simulation = Simulation::paused(Kind::Closest, key);
+        let mut previous = Vec::new();
+        while !simulation.next_peers().is_empty() {
+            simulation.step();
+            let current = drawn_referrers(&simulation.world);
+            let has_kept_lines = previous.iter().all(|peer| current.contains(peer));
+            assert!(has_kept_lines, "{key}: {previous:?}, then\n{}", simulation.world.screen(200, 60));
+            previous = current;
+        }
+        line_count += previous.len();
+    }
+    assert!(line_count >= 8, "only {line_count} lines were found");
 }
 
 #[test]

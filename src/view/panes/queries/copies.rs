@@ -1,0 +1,145 @@
+//! A lesson's figure of the demo nodes that hold a value or ought to, and of the time that each copy has left.
+//!
+//! ```text
+//! node  rank  copy       expires in
+//! n14     #1  ■ has it   0:09 ━━━━━━━━━━━━────
+//! n31     #2  □ no copy
+//! n0          ■ has it   never                  publisher
+//! ```
+
+use std::time::Duration;
+
+use ratatui::text::{Line, Span};
+
+use crate::view::{
+    Scene,
+    panes::records::format_remaining,
+    widgets::{
+        columns::Columns,
+        detail::Detail,
+        frame::Legend,
+        names,
+        page_writer::{Answer, PageWriter},
+        text,
+    },
+};
+use kadscope_engine::{
+    dht::{Key, Kind},
+    event::NodeIndex,
+    format::{count_to_f64, inflect, pluralize},
+    state::demo::RecordKind,
+};
+
+/// Copies that last longer than this do not visibly age, so their expiry is left out.
+const MAX_SHOWN_TTL: Duration = Duration::from_secs(3_600);
+/// The width of a remaining time such as `59:55`, and of the blank after it.
+const TIME_WIDTH: usize = 6;
+const MAX_GAUGE_WIDTH: usize = 30;
+const MAX_KEY_WIDTH: usize = 24;
+
+struct NodeRow {
+    index: NodeIndex,
+    /// The node's place among the k closest running nodes, counted from 1.
+    rank: Option<usize>,
+    has_copy: bool,
+}
+
+pub(super) fn detail(scene: &Scene, key: &Key, width: u16) -> Detail {
+    let rows = rows(scene, key);
+    let columns = columns(scene, key);
+
+    let mut page = PageWriter::compact(scene, width);
+    page.answer(&answer(scene, key, &rows));
+    page.blank_line();
+    page.line(columns.titles(width, scene.theme.quiet, |_, _| None));
+    page.lines.extend(rows.iter().map(|row| columns.line(width, row)));
+
+    let legend = Legend::default().with("#1", scene.theme.strong, "the running node closest to the key");
+    Detail { title: Vec::new(), lines: page.lines, legend }
+}
+
+/// Returns the k closest nodes, all other holders, and the stopped recipients of the last `put`, closest first.
+fn rows(scene: &Scene, key: &Key) -> Vec<NodeRow> {
+    let Scene { state, demo, .. } = *scene;
+    let target = key.position();
+    // A publisher sends the value to the k closest nodes other than itself.
+    let publisher = demo.publishers(key).first().map(|index| demo.nodes[*index].peer);
+    let closest = demo.closest(&target, state.session.k, publisher.as_ref());
+    let holders: Vec<NodeIndex> = demo.holders(RecordKind::Value, key).collect();
+
+    let puts = state.queries.iter().filter(|query| query.kind == Kind::Put && query.key == *key);
+    let recipients = puts.max_by_key(|query| query.id).into_iter().flat_map(|query| &query.stored_at);
+    let stopped = recipients.filter(|peer| scene.is_stopped(peer)).filter_map(|peer| demo.index_of(peer));
+
+    let mut indices: Vec<NodeIndex> = closest.iter().chain(&holders).copied().chain(stopped).collect();
+    indices.sort_by_cached_key(|index| demo.nodes[*index].position.distance(&target));
+    indices.dedup();
+    let to_row = |index| NodeRow {
+        index,
+        rank: closest.iter().position(|close| *close == index).map(|position| position + 1),
+        has_copy: holders.contains(&index),
+    };
+    indices.into_iter().map(to_row).collect()
+}
+
+fn answer(scene: &Scene, key: &Key, rows: &[NodeRow]) -> Answer {
+    let label = text::truncate(&scene.state.key_label(key), MAX_KEY_WIDTH).into_owned();
+    let holder_count = rows.iter().filter(|row| row.has_copy).count();
+    if holder_count == 0 {
+        return Answer::new(format!("No node holds “{label}”."), "");
+    }
+
+    let closest_count = rows.iter().filter(|row| row.rank.is_some()).count();
+    let explanation = match rows.iter().filter(|row| row.rank.is_some() && !row.has_copy).count() {
+        0 => format!("Each of the {closest_count} closest nodes has a copy."),
+        missing => format!("Of the {closest_count} closest, {missing} {} no copy.", inflect(missing, "has", "have")),
+    };
+    let verb = inflect(holder_count, "holds", "hold");
+    Answer::new(format!("{} {verb} “{label}”.", pluralize(holder_count, "node")), explanation)
+}
+
+fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
+    let Scene { state, demo, theme, .. } = *scene;
+    let is_publisher = move |row: &NodeRow| demo.publishers(key).contains(&row.index);
+    let expiry_widths =
+        if state.session.record_ttl <= MAX_SHOWN_TTL { [TIME_WIDTH + 6, TIME_WIDTH + MAX_GAUGE_WIDTH] } else { [0, 0] };
+
+    Columns::<NodeRow>::new()
+        .text("node", [names::demo_name_width(scene) + 1; 2], 0, |row, _| row.index.to_string())
+        .text("rank", [5, 5], 3, |row, _| row.rank.map(|rank| format!("#{rank}")))
+        .text("copy", [10, 10], 1, move |row, _| {
+            if row.has_copy {
+                Line::styled("■ has it", theme.mark)
+            } else if scene.is_stopped(&demo.nodes[row.index].peer) {
+                Line::styled("× stopped", theme.bad)
+            } else {
+                Line::styled("□ no copy", theme.quiet)
+            }
+        })
+        .text("expires in", expiry_widths, 2, move |row, width| match demo.value_expiry(row.index, key) {
+            Some(expires_at) => countdown(scene, expires_at.since(scene.now), width),
+            None if is_publisher(row) => Line::raw("never"),
+            None => Line::default(),
+        })
+        .text("", [9, 9], 4, move |row, _| {
+            if is_publisher(row) {
+                "publisher"
+            } else if demo.started_after_record(row.index, RecordKind::Value, key) {
+                "newcomer"
+            } else {
+                ""
+            }
+        })
+}
+
+/// Returns a remaining time, and a gauge of the share of a copy's lifetime that it is.
+fn countdown(scene: &Scene, remaining: Duration, width: usize) -> Line<'static> {
+    let gauge_width = width.saturating_sub(TIME_WIDTH);
+    let fraction = remaining.as_secs_f64() / scene.state.session.record_ttl.as_secs_f64().max(1.0);
+    let filled = text::bar_columns((fraction * count_to_f64(gauge_width)).ceil()).min(gauge_width);
+    Line::from(vec![
+        Span::raw(format!("{:TIME_WIDTH$}", format_remaining(remaining))),
+        Span::styled("━".repeat(filled), scene.theme.active),
+        Span::styled("─".repeat(gauge_width - filled), scene.theme.frame),
+    ])
+}

@@ -1,0 +1,124 @@
+//! A lesson's figure of how each hop of a lookup narrows down the demo nodes that can be closest to the key.
+//!
+//! ```text
+//!        node    hash            shared  candidates
+//! ◆ key          0011 0111 0010
+//! start  you     1010 0110 1101       0      100000 ━━━━━━━━━━━━━━━━
+//! hop 1  n88     0010 1100 0111       3       12480 ━━━━━━━━━━━━━
+//! hop 2  n40211  0011 0110 1000       7         775 ━━━━━━━━━
+//! ```
+
+use ratatui::text::{Line, Span};
+
+use crate::view::{
+    Scene,
+    widgets::{
+        bits,
+        canvas::to_u16,
+        columns::Columns,
+        detail::Detail,
+        frame::Legend,
+        names,
+        page_writer::{Answer, PageWriter},
+        text,
+    },
+};
+use kadscope_engine::{
+    command::ScriptVariable,
+    dht::{KEY_BITS, PeerId, Position},
+    format::{count_to_f64, inflect, pluralize},
+    state::{Lookup, Query, demo::LifecycleState, queries::lookup::PeerStage},
+};
+
+const MAX_BAR_WIDTH: usize = 30;
+/// The hashes show this many bits more than it takes to number all nodes, which is enough for the closest node.
+const EXTRA_BITS: u16 = 3;
+
+/// The key, or the closest node that a lookup had reached after some hops.
+struct HopRow {
+    label: String,
+    position: Position,
+    /// This is `None` for the key.
+    progress: Option<Progress>,
+}
+
+#[derive(Clone, Copy)]
+struct Progress {
+    node: PeerId,
+    shared_bits: u16,
+    /// The number of running nodes that share at least as many bits with the key.
+    candidates: usize,
+}
+
+pub(super) fn detail(scene: &Scene, query: &Query, width: u16) -> Option<Detail> {
+    let lookup = query.lookup()?;
+    let rows = rows(scene, lookup);
+    let columns = columns(scene);
+    let mut page = PageWriter::compact(scene, width);
+    page.line(columns.titles(width, scene.theme.quiet, |_, _| None));
+    page.lines.extend(rows.iter().map(|row| columns.line(width, row)));
+    page.blank_line();
+    page.answer(&answer(scene, query, rows.last()?.progress?.candidates));
+
+    let legend = Legend::default().with("━", scene.theme.accent, "candidates, on a log scale");
+    Some(Detail { title: Vec::new(), lines: page.lines, legend })
+}
+
+fn rows(scene: &Scene, lookup: &Lookup) -> Vec<HopRow> {
+    let node_row = |label: String, node: PeerId| {
+        let position = scene.state.peers.position(&node);
+        let shared_bits = position.common_prefix(&lookup.target);
+        let candidates = scene.demo.count_running_in_subtrees(&lookup.target, &(shared_bits..=KEY_BITS));
+        HopRow { label, position, progress: Some(Progress { node, shared_bits, candidates }) }
+    };
+    let responders = || lookup.peers.values().filter(|peer| peer.stage == PeerStage::Responded);
+
+    let mut rows = vec![
+        HopRow { label: "◆ key".to_owned(), position: lookup.target, progress: None },
+        node_row("start".to_owned(), scene.state.session.peer),
+    ];
+    for hop in 1..=responders().map(|peer| peer.depth.saturating_add(1)).max().unwrap_or(0) {
+        rows.extend(responders().find(|peer| peer.depth < hop).map(|peer| node_row(format!("hop {hop}"), peer.id)));
+    }
+    rows
+}
+
+fn answer(scene: &Scene, query: &Query, candidates: usize) -> Answer {
+    let headline = format!("{} {} left.", pluralize(candidates, "candidate"), inflect(candidates, "is", "are"));
+    let requests = pluralize(query.requests as usize, "request");
+    let explanation = if scene.quiz() == Some(ScriptVariable::Asked) {
+        String::new()
+    } else if query.finished.is_some() {
+        format!("The lookup ended after {requests}.")
+    } else {
+        format!("The lookup has sent {requests}, and ends when the {} closest have responded.", scene.state.session.k)
+    };
+    Answer::new(headline, explanation)
+}
+
+fn columns<'a>(scene: &'a Scene<'a>) -> Columns<'a, HopRow> {
+    let theme = scene.theme;
+    let total_bits = count_to_f64(scene.demo.count(LifecycleState::Running)).log2().max(1.0);
+    let bit_count = (to_u16(text::bar_columns(total_bits)) + EXTRA_BITS).next_multiple_of(4);
+
+    Columns::<HopRow>::new()
+        .text("", [6, 6], 0, move |row, _| {
+            Line::styled(row.label.clone(), if row.progress.is_some() { theme.quiet } else { theme.mark })
+        })
+        .text("node", [names::demo_name_width(scene); 2], 3, move |row, _| {
+            row.progress.map(|progress| names::short_or_you(scene, &progress.node))
+        })
+        .text("hash", [bits::width(bit_count); 2], 5, move |row, _| {
+            let shared_bits = row.progress.map_or(KEY_BITS, |progress| progress.shared_bits);
+            Line::from(bits::with_shared_prefix(theme, &row.position, shared_bits, bit_count))
+        })
+        .number("shared", [6, 6], 2, |row, _| row.progress.map(|progress| progress.shared_bits.to_string()))
+        .number("candidates", [10, 10], 1, move |row, _| {
+            row.progress.map(|progress| Line::styled(progress.candidates.to_string(), theme.strong))
+        })
+        .text("", [8, MAX_BAR_WIDTH], 4, move |row, width| {
+            let fraction = count_to_f64(row.progress?.candidates).log2() / total_bits;
+            let length = text::bar_columns(fraction * count_to_f64(width)).clamp(1, width);
+            Some(Line::from(Span::styled("━".repeat(length), theme.accent)))
+        })
+}
