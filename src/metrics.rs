@@ -20,6 +20,7 @@ use tokio::sync::watch;
 
 use kadscope_engine::{
     dht::{Direction, Failure, PeerId, RpcKind},
+    event::Reachability,
     session::ObservedState,
     state::{RequestLog, State, records::RecordCounts},
 };
@@ -84,6 +85,13 @@ fn encode_state(encoder: &mut DescriptorEncoder, state: &State) -> fmt::Result {
     });
     let help = "Peers in the routing table by common prefix length";
     encode_family(encoder, Gauge, "routing_table_peers", help, bucket_sizes)?;
+
+    let verdicts = Reachability::ALL.map(|result| {
+        let count = state.reachability.iter().filter(|check| check.result == result).count();
+        ([("result", result.word())], count as u64)
+    });
+    let help = "Public addresses of this node by the result of the latest reachability check";
+    encode_family(encoder, Gauge, "public_addresses", help, verdicts)?;
 
     let RecordCounts { values, providers } = state.records.counts();
     let lost_peers = state.peers.iter().filter(|peer| peer.lost_at.is_some()).count();

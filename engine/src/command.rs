@@ -111,9 +111,13 @@ pub enum NodeCommand {
         kind: CopyKind,
         /// The interval between checks, or `None` to check only once.
         interval: Option<Duration>,
+        /// Whether the command fails unless a provider is reached.
+        needs_reachable: bool,
     },
     /// Stop the repeated checks of all keys.
     StopCopies,
+    /// Ask connected peers to dial this node's public addresses.
+    Reachable,
     /// Crawl the whole network.
     Crawl(CrawlPlan),
     /// Stop the crawl.
@@ -154,6 +158,7 @@ impl NodeCommand {
             | Self::Resume
             | Self::Ask { .. }
             | Self::StopCopies
+            | Self::Reachable
             | Self::Crawl(_)
             | Self::StopCrawl => false,
         }

@@ -11,7 +11,9 @@ mod quirks;
 mod region;
 mod signed;
 
-pub use address::{AddressScope, is_reachable_from_outside, is_safe_to_dial, peer_id_from_address, strip_peer_id};
+pub use address::{
+    AddressScope, Circuit, is_reachable_from_outside, is_safe_to_dial, peer_id_from_address, strip_peer_id,
+};
 pub use defaults::{
     LAN_PROTOCOL, LISTEN_TIMEOUT, MAX_REPORTED_VALUE, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, STEP_TIMEOUT,
 };

@@ -3,6 +3,7 @@
 //! The JSON Lines format is derived from both enums, and fields are written in declaration order. A field that older
 //! recordings lack must have a default.
 
+mod addresses;
 mod caption;
 mod copies;
 mod crawl;
@@ -12,12 +13,15 @@ mod ids;
 mod lookup_details;
 mod mdns;
 mod own_record;
+mod provider_check;
 mod query;
+mod reachability;
 mod reply;
 mod reports;
 pub mod verdict;
 mod warning;
 
+pub use addresses::{AddressReport, DialStatus, MAX_PEER_ADDRESSES, was_dialed};
 pub use caption::{Caption, CaptionSpan, CuePosition};
 pub use copies::{CopyKind, CopyReport, CopyStatus, PeerCopy};
 pub use crawl::{
@@ -31,7 +35,9 @@ pub use mdns::{
     Announcement, IgnoredResponse, MDNS_GRACE_PERIOD, MdnsInterface, MdnsReport, UnusableReason, format_mdns_counts,
 };
 pub use own_record::OwnRecord;
+pub use provider_check::{MAX_DIALED_PROVIDERS, ProviderCheck, ProviderStatus};
 pub use query::{GroundTruth, LyingPeers, Quorum, StoreCheck};
+pub use reachability::{AddressCheck, Reachability, UncheckedReason, reachability_advice};
 pub use reply::{CommandReply, ReplyDetail};
 pub use reports::{
     IDENTIFY_TIMEOUT, KEY_REPORT_REQUESTS, KeyReport, PING_ROUND_TRIPS, PingReport, RemoteBucket, RemoteEntry,
@@ -96,6 +102,16 @@ pub enum Event {
         peer: PeerId,
     },
     Mdns(MdnsReport),
+    /// A response returned new addresses for a peer, or some of its addresses were dialed.
+    PeerAddresses {
+        #[serde(with = "field")]
+        peer: PeerId,
+        addresses: Vec<AddressReport>,
+    },
+    /// The verdicts on this node's public addresses have changed. The event replaces all earlier ones.
+    Reachability {
+        addresses: Vec<AddressCheck>,
+    },
     /// A peer is pending for a full bucket. When the time is up, it replaces the least recently connected entry, unless
     /// that entry has reconnected.
     EvictionScheduled {

@@ -88,8 +88,13 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
         "quorum": state.quorum,
         "paused": state.paused.is_some(),
         "listening": state.listen_addresses,
+        "reachability": state.reachability,
         "requests_served": state.requests.received_count(),
         "peers": state.peers.iter().map(|peer| peer_json(peer, state, demo)).collect::<Vec<_>>(),
+        "peer_addresses": state.address_log.iter().map(|(peer, addresses)| json!({
+            "peer": peer_id_string(&peer),
+            "addresses": addresses,
+        })).collect::<Vec<_>>(),
         "mdns": {
             "interfaces": state.mdns.interfaces,
             "ignored": state.mdns.ignored.iter().map(|(ignored, at)| json!({

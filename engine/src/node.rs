@@ -4,7 +4,7 @@
 //!   SubmittedCommand ──► run_command ──► Swarm ──► on_swarm_event ──► Event
 //! ```
 //!
-//! A node consists of six parts with private state, which share a context. `Node` owns them, runs the event loop, and
+//! A node consists of seven parts with private state, which share a context. `Node` owns them, runs the event loop, and
 //! passes each command or event to the parts that it concerns. Parts emit events at once and never queue them, because
 //! their order is visible to users.
 //!
@@ -27,6 +27,7 @@
 //! | `listeners` | listen addresses, external addresses and network interfaces |
 //! | `routing` | changes to the routing table, and reports of them |
 //! | `peers` | discovery by identify and mDNS, dials, redials, connections and evictions |
+//! | `reachability` | `reachable`, and automatic checks of this node's addresses |
 //! | `cache` | saving and restoring known peers and other peers' records |
 //! | `probes` | `ping`, `ask`, `table` and `crawl`, which bypass kad |
 //! | `queries` | kad's queries and their follow-ups: `copies`, regions, IPNS and republishing |
@@ -49,6 +50,7 @@ mod peers;
 mod policy;
 mod probes;
 mod queries;
+mod reachability;
 mod routing;
 mod sleep;
 mod statistics;
@@ -99,6 +101,7 @@ use listeners::Listeners;
 use peers::Peers;
 use probes::Probes;
 use queries::Queries;
+use reachability::ReachabilityChecks;
 use routing::{Routing, table};
 use timing::{await_if_some, sleep_until_some};
 
@@ -185,6 +188,8 @@ struct Node {
     listeners: Listeners,
     routing: Routing,
     peers: Peers,
+    /// This is `None` for a demo node.
+    reachability: Option<Box<ReachabilityChecks>>,
     /// This is `None` if the node has no data directory.
     cache: Option<Box<Cache>>,
     probes: Probes,
@@ -204,6 +209,7 @@ impl Node {
             listeners: Listeners::new(&ctx.config),
             routing: Routing::default(),
             peers: Peers::default(),
+            reachability: (!ctx.config.is_demo()).then(Box::default),
             cache: Cache::new(&ctx.config).map(Box::new),
             probes: Probes::new(),
             queries: Queries::new(&ctx.config, saved.size_estimator, saved.quorum),
@@ -251,6 +257,9 @@ impl Node {
                 }
                 event = self.peers.next_event() => {
                     self.peers.on_event(&mut self.ctx, &self.listeners, &mut self.routing, event);
+                }
+                event = await_if_some(self.reachability.as_deref_mut().map(ReachabilityChecks::next_event)) => {
+                    self.on_reachability_event(event);
                 }
                 event = await_if_some(self.cache.as_deref_mut().map(Cache::next_event)) => {
                     if let Some(cache) = &mut self.cache {
@@ -431,6 +440,9 @@ impl Node {
     fn update_announced_addresses(&mut self) {
         self.peers.update_mdns_addresses(&self.ctx);
         listeners::update_external_addresses(&mut self.ctx);
+        if let Some(reachability) = &mut self.reachability {
+            reachability.update_addresses(&mut self.ctx);
+        }
     }
 
     /// Emits an event for each record that the store has added, removed or rejected since the last call.
@@ -501,6 +513,7 @@ impl Node {
         let mut events: Vec<Event> = events.into_iter().map(Event::Node).collect();
         events.extend(self.ctx.config.swarm_key_event());
         events.extend(self.routing.scheduled_evictions());
+        events.extend(self.reachability.as_deref().and_then(ReachabilityChecks::to_event));
         if self.queries.quorum != Quorum::One {
             // A script continues once the request counters have arrived, so this must come before them.
             events.insert(1, Event::QuorumChanged { quorum: self.queries.quorum });

@@ -40,12 +40,12 @@ use std::{hash::Hash, num::NonZeroUsize, time::SystemTime};
 
 use crate::{
     dht::{Multiaddr, PeerId, Position, QueryId, SessionInfo, Timestamp},
-    event::Quorum,
+    event::{AddressCheck, Quorum},
 };
 use crawl::CrawlHistory;
 pub use history::HistoryStart;
 use kadscope_tap::internal::push_bounded;
-use peers::{changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables};
+use peers::{addresses::AddressLog, changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables};
 use queries::{lookup::RuleSet, typed_cids::TypedCids};
 use records::copies::CopyHistory;
 
@@ -62,11 +62,14 @@ pub struct State {
     /// This node's position in the keyspace.
     pub position: Position,
     pub listen_addresses: Vec<Multiaddr>,
+    /// The latest verdicts on whether peers can dial this node's public addresses.
+    pub reachability: Vec<AddressCheck>,
     /// The fingerprint of the swarm key, if the node belongs to a private network.
     pub swarm_key_fingerprint: Option<String>,
     /// How many matching values or acknowledgments a query needs to succeed.
     pub quorum: Quorum,
     pub peers: Peers,
+    pub address_log: AddressLog,
     pub buckets: Buckets,
     pub queries: Queries,
     /// The rules that the node's lookups are checked against. If `None`, they are derived from the session.
@@ -120,9 +123,11 @@ impl State {
             position,
             wall_clock_anchor: None,
             listen_addresses: Vec::new(),
+            reachability: Vec::new(),
             swarm_key_fingerprint: None,
             quorum: Quorum::One,
             peers: Peers::new(session.peer),
+            address_log: AddressLog::default(),
             buckets: Buckets::default(),
             queries: Queries::default(),
             rule_set: None,

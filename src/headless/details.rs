@@ -5,16 +5,33 @@ use std::collections::HashSet;
 use crate::report::{SessionView, peer_name};
 use kadscope_engine::{
     dht::{Key, Kind, Multiaddr, PeerId, QueryId, SignedValue, format_if_shortened, short_id},
-    event::CopyStatus,
+    event::{CopyReport, CopyStatus, ProviderStatus},
     format::{format_value, preview_value},
     session::CommandOutcome,
-    state::{DemoNetwork, Query, State, notices::NoticeKind},
+    state::{DemoNetwork, PeerStatus, Query, State, notices::NoticeKind},
 };
 
 /// Lists the peers of a result.
 pub(super) fn format_peers(outcome: &CommandOutcome, SessionView { state, demo, .. }: SessionView) -> Vec<String> {
     match &outcome.notice {
         NoticeKind::QueryFinished { query, kind, .. } if kind.asks_each() => format_copies(state, demo, *query),
+        NoticeKind::QueryFinished { query, .. } => {
+            let mut lines: Vec<String> =
+                outcome.peers.iter().flat_map(|(peer, addresses)| format_found_peer(state, peer, addresses)).collect();
+            let target = state
+                .queries
+                .get(*query)
+                .filter(|query| query.kind == Kind::Closest)
+                .and_then(|query| query.target_peer);
+            if let Some(target) = target
+                && outcome.peers.iter().all(|(peer, _)| *peer != target)
+                && !state.address_log.get(&target).is_empty()
+            {
+                lines.push(format!("  target {target}"));
+                lines.extend(format_dial_results(state, &target));
+            }
+            lines
+        }
         NoticeKind::Stepped { .. } => {
             let short_name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| short_id(peer));
             outcome.peers.iter().map(|(peer, _)| format!("  to {}", short_name(peer))).collect()
@@ -54,6 +71,32 @@ pub(super) fn format_whole_key(query: &Query, state: &State) -> Option<String> {
     (label != query.format_short_target()).then(|| format!("  key: {label}"))
 }
 
+/// Formats a peer that a query has found. Unless it is connected, each of its addresses gets a line with its result.
+fn format_found_peer(state: &State, peer: &PeerId, addresses: &[Multiaddr]) -> Vec<String> {
+    let is_connected = state.peers.get(peer).is_some_and(|peer| peer.status == PeerStatus::Connected);
+    if is_connected || state.address_log.get(peer).is_empty() {
+        return vec![format_peer(peer, addresses)];
+    }
+    std::iter::once(format_peer(peer, &[])).chain(format_dial_results(state, peer)).collect()
+}
+
+fn format_dial_results(state: &State, peer: &PeerId) -> impl Iterator<Item = String> {
+    state.format_addresses(peer).into_iter().map(|line| format!("    {line}"))
+}
+
+/// Lists the result for each provider. One that was not reached also gets a line for each of its addresses.
+fn format_provider_checks(state: &State, demo: &DemoNetwork, copies: &CopyReport) -> Vec<String> {
+    let mut lines = Vec::new();
+    for check in copies.provider_checks(&state.session.peer) {
+        lines.push(format!("  provider {} {}", peer_name(demo, &check.peer), check.describe()));
+        if check.status != ProviderStatus::Reached {
+            lines.extend(check.addresses.iter().map(|report| format!("    {report}")));
+        }
+    }
+    lines.extend(copies.describe_excess_providers().map(|excess| format!("  {excess}")));
+    lines
+}
+
 /// Formats a peer and all of its addresses as one indented line.
 fn format_peer(peer: &PeerId, addresses: &[Multiaddr]) -> String {
     let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
@@ -87,5 +130,6 @@ fn format_copies(state: &State, demo: &DemoNetwork, query: QueryId) -> Vec<Strin
         let failure = copy.failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
         lines.push(format!("  #{rank:<3} {} {}{value}{failure}", peer_name(demo, &copy.peer), mark.label(rounds.kind)));
     }
+    lines.extend(format_provider_checks(state, demo, copies));
     lines
 }

@@ -272,6 +272,7 @@ impl CandidateKind {
                 "light" | "--light" => "dark text on a light background, as in light themes",
                 "--picture" => "only the lookup diagram",
                 "--providers" => "check which of them know a provider",
+                "--reachable" => "dial the providers, and fail unless one is reached",
                 "--every" => "repeat the check at this interval, until `copies off`",
                 "--region" => "also send to nearby peers to resist sybils (must precede KEY)",
                 "--file" => "store the bytes of a file: put --file PATH KEY",

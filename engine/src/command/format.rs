@@ -54,15 +54,17 @@ impl fmt::Display for NodeCommand {
             Self::Ask { target, query: DirectQuery::Ping } => write!(f, "ping {target}"),
             Self::Ask { target, query: DirectQuery::Key(key) } => write!(f, "ask {target} {}", format_key(key)),
             Self::Ask { target, query: DirectQuery::Table } => write!(f, "table {target}"),
-            Self::Copies { key, kind, interval } => {
+            Self::Copies { key, kind, interval, needs_reachable } => {
                 let providers = if *kind == CopyKind::Provider { " --providers" } else { "" };
+                let reachable = if *needs_reachable { " --reachable" } else { "" };
                 write!(
                     f,
-                    "copies{providers} {}{}",
+                    "copies{providers}{reachable} {}{}",
                     format_key_avoiding_off(key),
                     format_duration_option("--every", *interval)
                 )
             }
+            Self::Reachable => f.write_str("reachable"),
             Self::StopCopies => f.write_str("copies off"),
             Self::Crawl(plan) => {
                 let tables = if plan.read_tables { " --tables" } else { "" };

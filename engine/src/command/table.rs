@@ -181,10 +181,18 @@ pub const COMMANDS: &[CommandSpec] = &[
     CommandSpec {
         name: "copies",
         aliases: &["holders"],
-        arguments: "[--providers] KEY|off [--every DUR]",
+        arguments: "[--providers] [--reachable] KEY|off [--every DUR]",
         example: "copies greeting --every 30s",
         about: "check which of the closest peers hold a key",
         parse: |args| Ok(Node(args.copies()?)),
+    },
+    CommandSpec {
+        name: "reachable",
+        aliases: &[],
+        arguments: "",
+        example: "reachable",
+        about: "ask peers to dial this node's public addresses",
+        parse: |_| Ok(Node(NodeCommand::Reachable)),
     },
     CommandSpec {
         name: "crawl",

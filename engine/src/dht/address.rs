@@ -29,6 +29,13 @@ impl AddressScope {
         }
     }
 
+    /// Returns the scope of a peer that is connected at `address`. It is public if its location is unknown, as with a
+    /// DNS name or a relay.
+    pub fn of_peer_at(address: &Multiaddr) -> Self {
+        let is_relayed = address.iter().any(|protocol| protocol == Protocol::P2pCircuit);
+        Self::from_address(address).filter(|_| !is_relayed).unwrap_or(Self::Public)
+    }
+
     /// Returns the scope of an IP address. An IPv6 address that embeds an IPv4 address (mapped, NAT64, 6to4) has the
     /// scope of the embedded address.
     fn from_ip(ip: IpAddr) -> Option<Self> {
@@ -81,6 +88,29 @@ impl AddressScope {
         } else {
             Some(Self::Public)
         }
+    }
+}
+
+/// The way to a peer through a relay.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Circuit {
+    pub relay: PeerId,
+    /// The relay's address, without its peer ID.
+    pub relay_address: Multiaddr,
+}
+
+impl Circuit {
+    /// Parses an address of the form `ADDRESS/p2p/RELAY/p2p-circuit`, which may end with the ID of the target.
+    pub fn from_address(address: &Multiaddr) -> Option<Self> {
+        let mut relay_address = strip_peer_id(address.clone());
+        let Protocol::P2pCircuit = relay_address.pop()? else { return None };
+        let Protocol::P2p(relay) = relay_address.pop()? else { return None };
+        let has_other_peer = relay_address.iter().any(|part| matches!(part, Protocol::P2p(_) | Protocol::P2pCircuit));
+        (!has_other_peer).then_some(Self { relay, relay_address })
+    }
+
+    pub fn to_address(&self) -> Multiaddr {
+        self.relay_address.clone().with(Protocol::P2p(self.relay)).with(Protocol::P2pCircuit)
     }
 }
 

@@ -7,9 +7,13 @@ use std::{
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::dht::{
-    Failure, Key, Kind, PeerId, SignedValue,
-    field::{self, deserialize_if_known, deserialize_optional_failure, is_default, seconds},
+use super::provider_check::{MAX_DIALED_PROVIDERS, ProviderCheck, ProviderStatus};
+use crate::{
+    dht::{
+        Failure, Key, Kind, PeerId, SignedValue,
+        field::{self, deserialize_if_known, deserialize_optional_failure, is_default, seconds},
+    },
+    format::inflect,
 };
 
 kadscope_tap::enum_with_words! {
@@ -41,6 +45,10 @@ pub struct CopyReport {
     pub is_stored_locally: bool,
     /// The few providers that were dialed, each with the failure if it was unreachable.
     pub providers: Vec<(PeerId, Option<Failure>)>,
+    /// The details for each of `providers`. Older recordings have none.
+    pub checks: Vec<ProviderCheck>,
+    /// Whether the command fails unless a provider was reached.
+    pub needs_reachable: bool,
 }
 
 /// The record that one of the closest peers holds for a key.
@@ -131,6 +139,37 @@ impl CopyStatus {
 }
 
 impl CopyReport {
+    /// Creates a report in which no provider was dialed.
+    pub fn new(kind: CopyKind, closest: Vec<PeerCopy>, is_stored_locally: bool) -> Self {
+        Self { kind, closest, is_stored_locally, providers: Vec::new(), checks: Vec::new(), needs_reachable: false }
+    }
+
+    #[must_use]
+    pub fn with_checks(self, checks: Vec<ProviderCheck>) -> Self {
+        let providers = checks.iter().map(|check| (check.peer, check.failure.clone())).collect();
+        Self { providers, checks, ..self }
+    }
+
+    /// Returns the result for each of `providers`, also if the report has no details.
+    pub fn provider_checks(&self, local_peer: &PeerId) -> Vec<ProviderCheck> {
+        if !self.checks.is_empty() {
+            return self.checks.clone();
+        }
+        let to_check = |(peer, failure): &(PeerId, Option<Failure>)| match failure {
+            Some(failure) => ProviderCheck::from_failure(*peer, failure.clone()),
+            None if peer == local_peer => ProviderCheck::new(*peer, ProviderStatus::ThisNode),
+            None => ProviderCheck::new(*peer, ProviderStatus::Reached),
+        };
+        self.providers.iter().map(to_check).collect()
+    }
+
+    /// Says how many providers were not dialed because there are too many, if any.
+    pub fn describe_excess_providers(&self) -> Option<String> {
+        let count = self.distinct_provider_count().saturating_sub(self.providers.len());
+        let verb = inflect(count, "was", "were");
+        (count > 0).then(|| format!("{count} more {verb} not dialed (the limit is {MAX_DIALED_PROVIDERS})"))
+    }
+
     /// Returns how many of the closest peers hold the record.
     pub fn holder_count(&self) -> usize {
         self.closest.iter().filter(|copy| copy.has_record).count()
@@ -184,6 +223,10 @@ struct SerializedCopies {
     providers: Vec<PeerId>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     unreached: Option<Vec<UnreachableProvider>>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    checks: Vec<ProviderCheck>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    needs_reachable: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -216,8 +259,16 @@ impl Serialize for CopyReport {
         }
         let unreached = if providers.is_empty() { None } else { Some(unreached) };
 
-        SerializedCopies { what: Some(self.kind), here: self.is_stored_locally, closest, providers, unreached }
-            .serialize(serializer)
+        SerializedCopies {
+            what: Some(self.kind),
+            here: self.is_stored_locally,
+            closest,
+            providers,
+            unreached,
+            checks: self.checks.clone(),
+            needs_reachable: self.needs_reachable,
+        }
+        .serialize(serializer)
     }
 }
 
@@ -233,6 +284,8 @@ impl<'de> Deserialize<'de> for CopyReport {
             closest: serialized.closest.into_iter().map(|ranked| ranked.copy).collect(),
             is_stored_locally: serialized.here,
             providers: serialized.providers.into_iter().map(|peer| (peer, find_failure(peer))).collect(),
+            checks: serialized.checks,
+            needs_reachable: serialized.needs_reachable,
         })
     }
 }

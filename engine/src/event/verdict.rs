@@ -39,6 +39,8 @@ kadscope_tap::enum_with_words! {
         Invalid = "invalid" => "the IPNS record or public key has expired or does not match its name",
         Unseen = "unseen" => "the query finished while another node was selected",
         OpenFiles = "open_files" => "the open file limit is too low for the connections needed",
+        NotReachable = "not_reachable" => "no provider was reached (`copies --reachable`), or no address of this node (`reachable`)",
+        NotChecked = "not_checked" => "no address of this node could be checked (`reachable`)",
         Failed = "failed" => "a command other than a query failed",
     }
 }

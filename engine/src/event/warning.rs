@@ -5,8 +5,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::{
     dht::{Failure, Key, name::display_key, peer_id_from_address, short_id, strip_peer_id},
-    event::DataWarning,
-    format::pluralize,
+    event::{DataWarning, reachability_advice},
+    format::{list_with_commas, pluralize},
 };
 
 /// A problem that is not the result of a command. A warning's code is its variant name in snake case, unless a `strum`
@@ -190,6 +190,13 @@ pub enum Warning {
         "the certificate in {file} expired at {time}. Peers cannot connect over secure WebSocket until it is renewed"
     )]
     CertificateExpired { file: String, time: String },
+    /// AutoNAT servers could not dial these addresses of this node.
+    #[error(
+        "this node is not reachable at {}: peers tried to dial it there, and failed. {}",
+        list_with_commas(.addresses.iter().map(ToString::to_string), usize::MAX, 0),
+        reachability_advice(*.should_be_client)
+    )]
+    NotReachable { addresses: Vec<Multiaddr>, should_be_client: bool },
     /// A warning of which only the message is known, because it comes from a recording or its reader.
     #[error("{0}")]
     #[strum(serialize = "other")]
@@ -260,7 +267,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 41] {
+    pub fn samples() -> [Self; 42] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -321,6 +328,10 @@ impl Warning {
             Self::Data(DataWarning::CacheUnreadable { file: file(), reason: reason() }),
             Self::Data(DataWarning::CacheNotWritten { file: file(), reason: reason() }),
             Self::Data(DataWarning::CacheOverLimit { count: 7, limit: 1_024 }),
+            Self::NotReachable {
+                addresses: vec!["/ip4/5.6.7.8/tcp/4001".parse().expect("a multiaddr")],
+                should_be_client: true,
+            },
         ]
     }
 }

@@ -64,6 +64,7 @@ pub(super) fn copies_json(state: &State) -> Vec<Value> {
             "at": to_seconds(round.at),
             "query": round.query,
             "here": round.copies.is_stored_locally,
+            "checks": round.copies.checks,
             "closest": round.copies.closest.iter().map(|copy| json!({
                 "peer": peer_id_string(&copy.peer),
                 "has": copy.has_record,

@@ -1,5 +1,6 @@
-//! The network behaviour of a node: Kademlia (wrapped by the tap), identify, ping, mDNS and connection limits.
+//! The network behaviour of a node: Kademlia (wrapped by the tap), identify, ping, AutoNAT, mDNS and connection limits.
 
+mod autonat;
 mod boxed_identify;
 mod keep_alive;
 
@@ -17,9 +18,11 @@ use libp2p::{
 
 use super::{Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store, wire};
 use crate::command::ModeChoice;
+use autonat::AutoNat;
 use boxed_identify::BoxedIdentify;
 use keep_alive::KeepAlive;
 
+pub(super) use autonat::{DIAL_REQUEST_PROTOCOL, DialBack};
 pub(super) use keep_alive::KeepReason;
 
 /// How often mDNS queries for peers once it has found one. With the default of five minutes, a program that starts
@@ -48,6 +51,8 @@ pub(super) struct Behaviour {
     /// Sends requests for clients that borrow one of this node's connections. It is disabled on demo nodes, which
     /// never refuse a new connection.
     pub(super) lent: Toggle<request_response::Behaviour<wire::Codec>>,
+    /// This is disabled on demo nodes.
+    pub(super) autonat: Toggle<AutoNat>,
     /// Only used to send mDNS queries and responses. The `peers::mdns` module reads incoming packets itself.
     mdns: Toggle<mdns::tokio::Behaviour>,
 }
@@ -59,7 +64,7 @@ impl Behaviour {
         let mdns = config.mdns.then(|| mdns::tokio::Behaviour::new(mdns_config, me)).transpose()?;
         Ok(Self {
             limits: build_connection_limits(config).into(),
-            kad: Kademlia::new(me, build_kad(config)?, config.slow_after),
+            kad: Kademlia::new(me, build_kad(config)?, config),
             identify: BoxedIdentify::new(&config.identity),
             ping: ping::Behaviour::new(ping::Config::new()),
             keep_alive: build_keep_alive(config).into(),
@@ -69,6 +74,7 @@ impl Behaviour {
                 .then(|| wire::outbound_behaviour(&config.protocol))
                 .transpose()?
                 .into(),
+            autonat: (!config.is_demo()).then(AutoNat::default).into(),
             mdns: mdns.into(),
         })
     }

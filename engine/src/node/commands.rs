@@ -5,7 +5,8 @@ use libp2p::kad::{RoutingUpdate, store::RecordStore as _};
 use super::{
     Node, SubmittedCommand, behaviour,
     message_size::{self, MAX_MESSAGE_SIZE},
-    queries::{self, PeerSearch, RecordScope, key_too_long_answer, write_error_answer},
+    queries::{self, CopyTarget, PeerSearch, RecordScope, key_too_long_answer, write_error_answer},
+    reachability::not_checked_reply,
     store::record_key,
 };
 use crate::{
@@ -20,16 +21,20 @@ impl Node {
         let SubmittedCommand { command_id, line, command } = submitted;
         self.ctx.emit(Event::Command { command_id, line });
 
-        match PeerSearch::for_command(command_id, &command).filter(|search| self.needs_lookup(search.peer())) {
+        match PeerSearch::for_command(command_id, &command).filter(|search| self.needs_lookup(search)) {
             Some(search) => self.queries.start_peer_search(&mut self.ctx, search),
             None => self.dispatch(command_id, command),
         }
     }
 
     /// Returns whether only a lookup can tell how to reach a peer.
-    fn needs_lookup(&mut self, peer: PeerId) -> bool {
+    fn needs_lookup(&mut self, search: &PeerSearch) -> bool {
+        let peer = search.peer();
+        let returned = self.peers.returned();
+        let addresses = if self.ctx.kademlia().is_paused() { returned.get(&peer) } else { returned.get_fresh(&peer) };
         peer != self.ctx.local_peer_id
             && !self.ctx.swarm.is_connected(&peer)
+            && !search.can_use_any(addresses)
             && self.peers.addresses(&mut self.ctx, peer).is_empty()
     }
 
@@ -54,13 +59,20 @@ impl Node {
                 let scope = if in_region { RecordScope::Region } else { RecordScope::Closest };
                 self.queries.provide(ctx, command_id, &key, scope);
             }
-            NodeCommand::Providers { key } => self.queries.find_providers(ctx, command_id, &key),
+            NodeCommand::Providers { key } => {
+                self.peers.keep_provider_addresses(ctx, &key);
+                self.queries.find_providers(ctx, command_id, &key);
+            }
             NodeCommand::Closest { key } => self.queries.find_closest(ctx, command_id, &key),
             NodeCommand::Bootstrap => self.queries.bootstrap(ctx, command_id),
-            NodeCommand::Copies { key, kind, interval } => {
-                self.queries.start_copy_check(ctx, command_id, key, kind, interval);
+            NodeCommand::Copies { key, kind, interval, needs_reachable } => {
+                self.queries.start_copy_check(ctx, command_id, CopyTarget { key, kind, needs_reachable }, interval);
             }
             NodeCommand::StopCopies => self.queries.stop_copy_checks(ctx, command_id),
+            NodeCommand::Reachable => match &mut self.reachability {
+                Some(reachability) => reachability.run_command(ctx, command_id),
+                None => ctx.finish_command(command_id, not_checked_reply("demo nodes do not use AutoNAT")),
+            },
             NodeCommand::Pause => queries::pause(ctx, command_id),
             NodeCommand::Step { steps } => self.queries.step(ctx, command_id, steps),
             NodeCommand::Resume => self.queries.resume(ctx, command_id),
@@ -86,6 +98,7 @@ impl Node {
         }
 
         let update = self.routing.add_address(&mut self.ctx, &peer, address.clone(), ChangeCause::Added);
+        self.peers.trust_typed_relay(peer, &address);
         self.ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address] });
         self.routing.schedule_report();
 

@@ -9,7 +9,7 @@ use super::{
     statistics::Statistic, store::Store, transport,
 };
 use crate::{
-    dht::{Failure, Mode, NodeEvent, PeerId},
+    dht::{Failure, Mode, NodeEvent, PeerId, Way},
     event::{CommandId, CommandReply, Event, Warning},
 };
 
@@ -111,6 +111,9 @@ impl Context {
         }
         if answer.failure == Some(Failure::Unreachable) && !self.config.is_demo() && interfaces::has_only_ipv6() {
             answer.text.push_str(". This machine has only IPv6 addresses, so it cannot reach IPv4 peers");
+        }
+        if matches!(&answer.failure, Some(Failure::NoTransport(ways)) if ways.contains(&Way::Relay)) {
+            answer.text.push_str(". Only `ping`, `ask` and `table` dial through a relay");
         }
         self.emit(Event::CommandFinished { command_id, answer });
     }

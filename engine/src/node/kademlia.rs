@@ -9,6 +9,7 @@ mod announce;
 mod behaviour;
 mod connections;
 mod early_end;
+mod exact_match;
 mod handler;
 mod in_flight;
 mod moved;
@@ -32,11 +33,21 @@ use libp2p::{
 };
 use tokio::time::{Instant, Interval};
 
-use super::{SlowAfter, lies::ResponseForger, message_size, store::Store};
-use crate::dht::{Direction, Key, Kind, Phase, Rpc, RpcKind};
+use super::{
+    Config,
+    lies::ResponseForger,
+    message_size::{self, MAX_KEPT_CLOSER_PEERS, MAX_KEPT_PROVIDERS},
+    store::Store,
+    wire::ReturnedPeer,
+};
+use crate::{
+    dht::{Direction, Key, Kind, Multiaddr, Phase, Reply, Rpc, RpcKind},
+    event::MAX_PEER_ADDRESSES,
+};
 use address_filter::AddressFilter;
 use announce::{LearnedAddresses, PendingAnnouncement};
 use connections::Connections;
+use exact_match::ExactMatches;
 use handler::Handler;
 use in_flight::{Delivery, InFlightRequest, RequestId};
 use moved::MovedPeers;
@@ -57,6 +68,8 @@ pub(super) enum Event {
     ValueReturned { id: QueryId, response_size: usize },
     /// A message was sent or received, or a request failed. `id` identifies the query; `rpc.query` is not set yet.
     Rpc { id: Option<QueryId>, rpc: Rpc },
+    /// A response contained these peers. Demo nodes do not report this.
+    PeersReturned { sender: PeerId, peers: Vec<ReturnedPeer> },
     /// A request of a lookup has become slow.
     RequestSlow { id: QueryId, peer: PeerId },
     /// A lookup is about to end without these slow peers, which are among the k closest.
@@ -107,6 +120,9 @@ pub(super) struct Kademlia {
     external_addresses: ExternalAddresses,
     address_filter: AddressFilter,
     moved_peers: MovedPeers,
+    reports_returned_peers: bool,
+    /// This is `None` for a demo node, which responds exactly as kad does.
+    exact_matches: Option<Box<ExactMatches>>,
     queries: HashMap<QueryId, RunningQuery>,
     requests: HashMap<RequestId, InFlightRequest>,
     /// Closed connections that kad has not been told about, because their peers are being redialed.
@@ -129,7 +145,7 @@ pub(super) struct Kademlia {
 }
 
 impl Kademlia {
-    pub(super) fn new(local_peer_id: PeerId, kad: kad::Behaviour<Store>, slow_after: SlowAfter) -> Self {
+    pub(super) fn new(local_peer_id: PeerId, kad: kad::Behaviour<Store>, config: &Config) -> Self {
         Self {
             local_peer_id,
             tap: Tap::new(kad).peer_id(local_peer_id).reporting(),
@@ -137,6 +153,8 @@ impl Kademlia {
             external_addresses: ExternalAddresses::default(),
             address_filter: AddressFilter::default(),
             moved_peers: MovedPeers::default(),
+            reports_returned_peers: !config.is_demo(),
+            exact_matches: (!config.is_demo()).then(Box::default),
             queries: HashMap::new(),
             requests: HashMap::new(),
             deferred_closes: HashMap::new(),
@@ -147,7 +165,7 @@ impl Kademlia {
             timeout_interval: None,
             suppressed_bootstraps: HashSet::new(),
             pause: PauseState::default(),
-            slow_detector: SlowDetector::new(slow_after),
+            slow_detector: SlowDetector::new(config.slow_after),
             forger: None,
         }
     }
@@ -170,6 +188,15 @@ impl Kademlia {
     /// Returns whether `peer` is connected from another machine.
     pub(super) fn is_remote_peer(&self, peer: &PeerId) -> bool {
         self.address_filter.is_remote(peer)
+    }
+
+    /// Sets the addresses that are returned to whoever looks up a connected peer.
+    pub(super) fn set_connected_addresses(&mut self, peer: PeerId, addresses: &[Multiaddr]) {
+        if let Some(exact_matches) = &mut self.exact_matches
+            && self.connections.newest(&peer).is_some()
+        {
+            exact_matches.set_addresses(peer, addresses);
+        }
     }
 
     /// Starts a query for a command. The query is reported even if it ends without contacting any peer.
@@ -249,7 +276,8 @@ impl Kademlia {
             }
             // The tap reports inbound requests, and includes the peer.
             ToSwarm::GenerateEvent(kad::Event::InboundRequest { .. }) => {}
-            ToSwarm::NotifyHandler { peer_id, handler, event } => {
+            ToSwarm::NotifyHandler { peer_id, handler, mut event } => {
+                self.add_exact_match(peer_id, &mut event);
                 self.pause.on_outbound_message(&event);
                 let awaits_redial =
                     self.deferred_closes.contains_key(&peer_id) && kadscope_tap::outbound_request(&event).is_some();
@@ -262,6 +290,17 @@ impl Kademlia {
                 self.pending_events.push_back(ToSwarm::Dial { opts });
             }
             other => self.pending_events.push_back(other.map_out(Event::Kad)),
+        }
+    }
+
+    /// Adds a connected peer to the response to a request for its ID, and corrects the tap's report of that response.
+    fn add_exact_match(&mut self, requester: PeerId, message: &mut ToHandler) {
+        let Some(exact_matches) = &mut self.exact_matches else { return };
+        if exact_matches.complete_response(requester, message)
+            && let Some(ToSwarm::GenerateEvent(Event::Rpc { rpc, .. })) = self.pending_events.back_mut()
+            && let Some(Reply::Closer(count)) = &mut rpc.reply
+        {
+            *count += 1;
         }
     }
 
@@ -400,11 +439,30 @@ impl Kademlia {
         }
     }
 
+    fn report_returned_peers(&mut self, sender: PeerId, event: &FromHandler) {
+        let (closer, providers) = match event {
+            _ if !self.reports_returned_peers => return,
+            FromHandler::FindNodeRes { closer_peers, .. } | FromHandler::GetRecordRes { closer_peers, .. } => {
+                (closer_peers, &[][..])
+            }
+            FromHandler::GetProvidersRes { closer_peers, provider_peers, .. } => (closer_peers, &provider_peers[..]),
+            _ => return,
+        };
+        let peers = closer.iter().take(MAX_KEPT_CLOSER_PEERS).chain(providers.iter().take(MAX_KEPT_PROVIDERS));
+        let peers =
+            peers.map(|peer| (peer.node_id, peer.multiaddrs.iter().take(MAX_PEER_ADDRESSES).cloned().collect()));
+        self.emit(Event::PeersReturned { sender, peers: peers.collect() });
+    }
+
     /// Inspects an event from a connection handler before it is passed to kad.
     fn inspect_handler_event(&mut self, peer: PeerId, event: &FromHandler) {
         self.pause.on_inbound_message(event);
         self.track_unreported_result(event);
+        self.report_returned_peers(peer, event);
         self.dial_moved_peers(event);
+        if let Some(exact_matches) = &mut self.exact_matches {
+            exact_matches.on_request(peer, event);
+        }
         if let Some((id, _)) = kadscope_tap::inbound_response(event)
             && let Some(early_end) = self.early_end_mut(id)
         {

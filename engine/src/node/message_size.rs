@@ -17,6 +17,12 @@ pub(super) const MAX_REQUEST_SIZE: usize = 1024 * 1024;
 
 /// The limit on addresses accepted for a single peer. An honest node has fewer addresses that are worth dialing.
 pub(super) const MAX_REPORTED_ADDRESSES: usize = 16;
+/// The size limit for a stored address. That of a relay with WebTransport or a long DNS name has about half this size.
+pub(super) const MAX_ADDRESS_SIZE: usize = 320;
+/// The number of closer peers per response whose addresses are stored. Honest peers return 20.
+pub(super) const MAX_KEPT_CLOSER_PEERS: usize = 40;
+/// The number of providers per response whose addresses are stored, which is as many as a result lists.
+pub(super) const MAX_KEPT_PROVIDERS: usize = 200;
 
 /// The tags of fields 666 and 777 take two bytes.
 const LONG_TAG_SIZE: usize = 2;

@@ -12,9 +12,11 @@ mod names;
 mod pending_dials;
 mod redial;
 mod remembered;
+mod returned;
 mod warnings;
 
 pub(super) use connected_peer::{ConnectedPeer, ConnectionStatus, IdentifyInfo};
+pub(super) use returned::SourcedAddress;
 
 use std::collections::HashMap;
 

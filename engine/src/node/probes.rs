@@ -5,13 +5,17 @@
 mod client;
 mod crawl;
 mod dial_candidates;
+mod dialer;
 mod lending;
+mod relay;
 mod requester;
 mod table_reader;
+mod target;
 
-pub(super) use client::{Client, ClientConfig, PingSupport, QueryTarget};
-pub(super) use dial_candidates::DialCandidates;
+pub(super) use client::{ClientConfig, PingSupport};
+pub(super) use dialer::{DialOutcome, Dialer};
 pub(super) use requester::Requester;
+pub(super) use target::QueryTarget;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -20,17 +24,18 @@ use tokio::{sync::mpsc, task::JoinSet};
 
 use super::{
     context::Context,
-    peers::{ConnectionStatus, Peers},
+    peers::{ConnectionStatus, Peers, SourcedAddress},
     statistics::Statistic,
     wire,
 };
 use crate::{
     command::{DialTarget, DirectQuery},
-    dht::{Failure, Multiaddr, PeerId, QueryId, short_id},
+    dht::{Circuit, Failure, Multiaddr, PeerId, QueryId, Way, short_id},
     event::{CLOSED_HANDSHAKE_HINT, CommandId, CommandReply, Event, ReplyDetail, verdict::OutcomeCode},
 };
 use crawl::RunningCrawl;
 use lending::{LoanRequest, Loans};
+use requester::ReturnedPeers;
 pub(super) use requester::failure_report;
 
 /// The maximum number of concurrent direct queries.
@@ -45,17 +50,20 @@ pub(super) struct Probes {
     loans: Loans,
 }
 
-/// The tasks of all probes, and the channel through which they report. Dropping this aborts the tasks.
+/// The tasks of all probes, and the channels through which they report. Dropping this aborts the tasks.
 struct Tasks {
     running: JoinSet<()>,
     event_tx: mpsc::UnboundedSender<Event>,
     event_rx: mpsc::UnboundedReceiver<Event>,
+    returned_tx: mpsc::UnboundedSender<ReturnedPeers>,
+    returned_rx: mpsc::UnboundedReceiver<ReturnedPeers>,
 }
 
 impl Tasks {
     fn new() -> Self {
         let (event_tx, event_rx) = mpsc::unbounded_channel();
-        Self { running: JoinSet::new(), event_tx, event_rx }
+        let (returned_tx, returned_rx) = mpsc::unbounded_channel();
+        Self { running: JoinSet::new(), event_tx, event_rx, returned_tx, returned_rx }
     }
 }
 
@@ -63,6 +71,8 @@ impl Tasks {
 pub(super) enum ProbesEvent {
     /// A task has something to report.
     Reported(Event),
+    /// A task has received a response with the addresses of other peers.
+    PeersReturned(ReturnedPeers),
     /// A client wants to use one of the node's connections.
     LoanRequested(LoanRequest),
 }
@@ -80,10 +90,13 @@ impl Probes {
 
     /// Waits for a message from a task. This method is cancel safe.
     pub(super) async fn next_event(&mut self) -> ProbesEvent {
-        // Neither channel can close, because this struct holds a sender for each.
+        // No channel can close, because this struct holds a sender for each.
         tokio::select! {
-            Some(event) = self.tasks.event_rx.recv() => ProbesEvent::Reported(event),
+            // The addresses from a response must be stored before its command ends, because the next one may use them.
+            biased;
+            Some(returned) = self.tasks.returned_rx.recv() => ProbesEvent::PeersReturned(returned),
             Some(request) = self.loans.next_request() => ProbesEvent::LoanRequested(request),
+            Some(event) = self.tasks.event_rx.recv() => ProbesEvent::Reported(event),
         }
     }
 
@@ -96,6 +109,10 @@ impl Probes {
     ) -> Option<FollowUpResult> {
         match event {
             ProbesEvent::Reported(event) => self.on_task_event(ctx, peers, event),
+            ProbesEvent::PeersReturned(returned) => {
+                peers.keep_returned_addresses(ctx, returned.peers, returned.source_scope);
+                None
+            }
             ProbesEvent::LoanRequested(request) => {
                 self.loans.on_request(ctx, peers, request);
                 None
@@ -116,6 +133,7 @@ impl Probes {
                 self.on_direct_query_finished(peers, command_id, &mut answer);
                 ctx.finish_command(command_id, answer);
             }
+            Event::PeerAddresses { .. } if ctx.config.is_demo() => {}
             _ => ctx.emit(event),
         }
         None
@@ -154,11 +172,21 @@ impl Probes {
         target: DialTarget,
     ) {
         let peer = target.peer();
-        let addresses = match target {
-            DialTarget::Address(address) => vec![address],
-            DialTarget::Peer(peer) => peers.addresses(ctx, peer),
+        let quic = ctx.config.security.quic_support();
+        let target = match (target, peer) {
+            (DialTarget::Peer(peer), _) => QueryTarget::new(peer, &peers.sourced_addresses(ctx, peer), quic),
+            (DialTarget::Address(address), _) if Way::from_address(&address) != Way::Relay => {
+                QueryTarget::direct(peer, vec![address])
+            }
+            (DialTarget::Address(address), Some(peer)) if Circuit::from_address(&address).is_some() => {
+                QueryTarget::new(peer, &[SourcedAddress::trusted(address)], quic)
+            }
+            (DialTarget::Address(_), _) => {
+                let text = "a relay address must have the form ADDRESS/p2p/RELAY/p2p-circuit/p2p/PEER";
+                ctx.finish_command(command_id, CommandReply::failed(text));
+                return;
+            }
         };
-        let target = QueryTarget { peer, addresses };
 
         if let Some(answer) = self.direct_query_refusal(ctx, &target) {
             if let Some(failure) = answer.failure.clone()
@@ -170,7 +198,7 @@ impl Probes {
             return;
         }
 
-        self.commands.insert(command_id, target.addresses.clone());
+        self.commands.insert(command_id, target.dialed_addresses().collect());
         let requester = self.new_requester(ctx, target);
         self.spawn(async move {
             let answer = requester.run(query).await;
@@ -179,7 +207,12 @@ impl Probes {
     }
 
     fn new_requester(&self, ctx: &Context, target: QueryTarget) -> Requester {
-        Requester { config: self.new_client_config(ctx), target, event_tx: self.tasks.event_tx.clone() }
+        Requester {
+            config: self.new_client_config(ctx),
+            target,
+            event_tx: self.tasks.event_tx.clone(),
+            returned_tx: self.tasks.returned_tx.clone(),
+        }
     }
 
     /// Returns a requester that dials the known addresses of `peer`, or `fallback_addresses` if there are none.
@@ -194,7 +227,7 @@ impl Probes {
         if addresses.is_empty() {
             addresses.extend_from_slice(fallback_addresses);
         }
-        self.new_requester(ctx, QueryTarget { peer: Some(peer), addresses })
+        self.new_requester(ctx, QueryTarget::direct(Some(peer), addresses))
     }
 
     /// Returns client settings with a newly generated identity.
@@ -219,7 +252,7 @@ impl Probes {
             return Some(CommandReply { failure: Some(Failure::Ourselves), ..CommandReply::failed(text) });
         }
 
-        if target.addresses.is_empty()
+        if target.is_empty()
             && let Some(peer) = target.peer
         {
             let short_id = short_id(&peer);

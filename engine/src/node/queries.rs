@@ -5,6 +5,7 @@ mod copies;
 mod ipns;
 mod network_size;
 mod peer_search;
+mod provider_checks;
 mod region;
 mod republish;
 mod running_commands;
@@ -16,6 +17,7 @@ mod tests;
 mod unsent;
 
 pub(super) use commands::{key_too_long_answer, write_error_answer};
+pub(super) use copies::CopyTarget;
 pub(super) use peer_search::PeerSearch;
 pub(super) use region::RecordScope;
 pub(super) use steps::pause;
@@ -42,7 +44,7 @@ use crate::{
     dht::{Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind, SizeEstimator, name::display_key},
     event::{CommandId, Event, Quorum},
 };
-use copies::{CopyChecks, CopyRound, CopyTarget};
+use copies::{CopyChecks, CopyRound};
 use ipns::IpnsCheck;
 use region::RegionJob;
 use republish::RepublishQueue;
@@ -345,7 +347,6 @@ impl Queries {
 
         self.update_republish_queue(ctx, id, result.as_ref(), answered);
         self.finish_publication(ctx, id);
-        self.finish_peer_search(ctx, id);
         self.on_initial_query_finished(ctx, id, observed_query);
 
         let found = result.as_ref().map(closest_peers).unwrap_or_default();

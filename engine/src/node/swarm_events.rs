@@ -11,6 +11,7 @@ use super::{
     behaviour::BehaviourEvent,
     kademlia, listeners,
     peers::{ClosedConnection, OpenedConnection},
+    reachability::ReachabilityEvent,
     routing::bootstrap,
     statistics::Statistic,
 };
@@ -21,6 +22,23 @@ use crate::{
 
 impl Node {
     pub(super) fn on_swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
+        let Some(reachability) = self.reachability.as_mut().filter(|reachability| reachability.is_screening()) else {
+            self.dispatch_swarm_event(event);
+            return;
+        };
+        for event in reachability.screen(event) {
+            self.dispatch_swarm_event(event);
+        }
+    }
+
+    pub(super) fn on_reachability_event(&mut self, event: ReachabilityEvent) {
+        let Some(reachability) = &mut self.reachability else { return };
+        for released in reachability.on_event(&mut self.ctx, event) {
+            self.dispatch_swarm_event(released);
+        }
+    }
+
+    fn dispatch_swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
         let ctx = &mut self.ctx;
         match event {
             SwarmEvent::Behaviour(event) => self.on_behaviour_event(event),
@@ -49,6 +67,9 @@ impl Node {
                 let was_last = num_established == 0;
                 let connection = ClosedConnection { peer: peer_id, id: connection_id, cause: cause.as_ref(), was_last };
                 self.peers.on_connection_closed(ctx, &mut self.routing, &connection);
+                if let Some(reachability) = &mut self.reachability {
+                    reachability.on_connection_closed(connection_id);
+                }
             }
             SwarmEvent::IncomingConnectionError { send_back_addr, error: ListenError::LocalPeerId { .. }, .. } => {
                 self.peers.on_incoming_refused(ctx, &send_back_addr);
@@ -58,6 +79,9 @@ impl Node {
             }
             SwarmEvent::OutgoingConnectionError { connection_id, peer_id, error } => {
                 self.peers.on_dial_failed(ctx, &mut self.routing, connection_id, peer_id, &error);
+                if let Some(peer) = peer_id {
+                    self.peers.report_failed_addresses(ctx, peer, error);
+                }
             }
             // Pending connections and external address candidates are not reported.
             _ => {}
@@ -69,12 +93,20 @@ impl Node {
         match event {
             BehaviourEvent::Kad(event) => self.on_kademlia_event(event),
             BehaviourEvent::Identify(event) => {
+                if let Some(reachability) = &mut self.reachability {
+                    reachability.on_identify_event(&self.peers, &event);
+                }
                 self.peers.on_identify_event(ctx, &self.listeners, &mut self.routing, event);
             }
             // The `peers::mdns` module receives the same announcements on its own socket.
             BehaviourEvent::Mdns(_) => {}
             BehaviourEvent::Ping(event) => self.peers.on_ping_event(ctx, &mut self.routing, event),
             BehaviourEvent::Lent(event) => self.probes.on_lent_connection_event(event),
+            BehaviourEvent::Autonat(dial_back) => {
+                if let Some(reachability) = &mut self.reachability {
+                    reachability.on_dial_back(dial_back);
+                }
+            }
             BehaviourEvent::Limits(never) | BehaviourEvent::KeepAlive(never) => match never {},
         }
     }
@@ -89,6 +121,9 @@ impl Node {
             kademlia::Event::ValueReturned { id, response_size } => self.queries.on_value_returned(id, response_size),
             kademlia::Event::QueryProgressed { id, result } => self.queries.on_query_progressed(ctx, id, &result),
             kademlia::Event::Rpc { id, rpc } => self.on_rpc(id, rpc),
+            kademlia::Event::PeersReturned { sender, peers } => {
+                self.peers.keep_returned_addresses(ctx, peers, self.peers.scope_of(&sender));
+            }
             kademlia::Event::RequestSlow { id, peer } => {
                 if let Some(query) = self.queries.reported_id(id) {
                     ctx.emit(Event::RequestSlow { query, peer });
@@ -101,7 +136,11 @@ impl Node {
             }
             kademlia::Event::Stepped(step) => self.queries.on_stepped(ctx, step),
             kademlia::Event::QueryFinished(finished) => {
+                let search = self.queries.finish_peer_search(ctx, &self.peers, finished.end.id);
                 self.queries.on_query_finished(ctx, &mut self.routing, &self.peers, &mut self.probes, finished);
+                if let Some(search) = search {
+                    self.dispatch(search.command_id, search.command);
+                }
             }
         }
     }
@@ -139,11 +178,14 @@ impl Node {
             self.peers.on_inbound_request(ctx, &rpc);
         } else if rpc.kind == RpcKind::AddProvider {
             self.last_announced_at = Some(Instant::now());
+            if let Some(reachability) = &mut self.reachability {
+                reachability.schedule();
+            }
         }
         let mut finished_search = None;
         if let Some(id) = id {
             self.queries.on_query_rpc(ctx, &self.peers, id, &rpc);
-            finished_search = self.queries.on_peer_search_rpc(ctx, id, &rpc);
+            finished_search = self.queries.on_peer_search_rpc(ctx, &self.peers, id, &rpc);
         }
 
         // A query that started without an observer has no ID, and its requests are not reported.

@@ -2,7 +2,9 @@
 
 mod certificates;
 mod checked_stream;
+mod circuit;
 mod diagnostics;
+mod dial_log;
 mod dialing;
 mod dnsaddr;
 mod handshake;
@@ -38,7 +40,9 @@ use libp2p::{
 use socket2::{Domain, Socket, Type};
 
 pub use certificates::{CertificateError, Certificates, ServerCertificate};
+pub(super) use circuit::{CircuitError, build_circuit_transport};
 pub(super) use diagnostics::Diagnostics;
+pub(super) use dial_log::{DialLog, failed_addresses};
 use dialing::DialPolicy;
 use dnsaddr::DnsaddrTransport;
 use handshake::Handshaker;

@@ -12,7 +12,10 @@ use libp2p::{
 use prost::Message as _;
 
 use super::message_size::{MAX_REPORTED_ADDRESSES, MAX_RESPONSE_SIZE};
-use crate::dht::{Failure, Key, Multiaddr, PeerId, RpcKind, strip_peer_id};
+use crate::{
+    dht::{Failure, Key, Multiaddr, PeerId, RpcKind, strip_peer_id},
+    event::MAX_PEER_ADDRESSES,
+};
 
 #[derive(Clone, Debug)]
 pub(super) struct Request {
@@ -92,8 +95,9 @@ const MAX_PROVIDERS: usize = 20_000;
 fn decode_response(bytes: &[u8]) -> io::Result<Response> {
     let message = Message::decode(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
     let mut response = Response {
-        closer: decode_peers(message.closer, MAX_CLOSER_PEERS),
-        providers: decode_peers(message.providers, MAX_PROVIDERS),
+        closer: decode_peers(message.closer, MAX_CLOSER_PEERS, MAX_REPORTED_ADDRESSES),
+        // A provider may list its relays last.
+        providers: decode_peers(message.providers, MAX_PROVIDERS, MAX_PEER_ADDRESSES),
         ..Response::default()
     };
 
@@ -106,11 +110,11 @@ fn decode_response(bytes: &[u8]) -> io::Result<Response> {
     Ok(response)
 }
 
-fn decode_peers(peers: Vec<Peer>, limit: usize) -> Vec<ReturnedPeer> {
-    peers.into_iter().filter_map(decode_peer).take(limit).collect()
+fn decode_peers(peers: Vec<Peer>, max_peers: usize, max_addresses: usize) -> Vec<ReturnedPeer> {
+    peers.into_iter().filter_map(|peer| decode_peer(peer, max_addresses)).take(max_peers).collect()
 }
 
-fn decode_peer(peer: Peer) -> Option<ReturnedPeer> {
+fn decode_peer(peer: Peer, max_addresses: usize) -> Option<ReturnedPeer> {
     let id = PeerId::from_bytes(&peer.id).ok()?;
     let addresses = peer
         .addresses
@@ -118,7 +122,7 @@ fn decode_peer(peer: Peer) -> Option<ReturnedPeer> {
         .filter_map(|bytes| Multiaddr::try_from(bytes).ok())
         .map(strip_peer_id)
         .filter(|address| !address.is_empty())
-        .take(MAX_REPORTED_ADDRESSES)
+        .take(max_addresses)
         .collect();
     Some((id, addresses))
 }
@@ -173,9 +177,7 @@ impl request_response::Codec for Codec {
     where
         T: AsyncRead + Unpin + Send,
     {
-        let mut bytes = vec![0; read_length_prefix(io).await?];
-        io.read_exact(&mut bytes).await?;
-        decode_response(&bytes)
+        decode_response(&read_message(io, MAX_RESPONSE_SIZE).await?)
     }
 
     async fn write_request<T>(&mut self, _: &StreamProtocol, io: &mut T, request: Request) -> io::Result<()>
@@ -196,15 +198,22 @@ impl request_response::Codec for Codec {
     }
 }
 
-/// Reads the varint that precedes a message. Fails if it is longer than four bytes or exceeds [`MAX_RESPONSE_SIZE`].
-async fn read_length_prefix(io: &mut (impl AsyncRead + Unpin)) -> io::Result<usize> {
+/// Reads a message with its length prefix. Fails if it has more than `max_size` bytes.
+pub(super) async fn read_message(io: &mut (impl AsyncRead + Unpin), max_size: usize) -> io::Result<Vec<u8>> {
+    let mut bytes = vec![0; read_length_prefix(io, max_size).await?];
+    io.read_exact(&mut bytes).await?;
+    Ok(bytes)
+}
+
+/// Reads the varint that precedes a message. Fails if it is longer than four bytes or exceeds `max_size`.
+async fn read_length_prefix(io: &mut (impl AsyncRead + Unpin), max_size: usize) -> io::Result<usize> {
     let mut length = 0_usize;
     let mut byte = [0_u8];
     for index in 0..4 {
         io.read_exact(&mut byte).await?;
         length |= usize::from(byte[0] & 0x7f) << (7 * index);
         let is_last = byte[0] < 0x80;
-        if is_last && length <= MAX_RESPONSE_SIZE {
+        if is_last && length <= max_size {
             return Ok(length);
         }
     }

@@ -29,12 +29,18 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
     for address in &state.listen_addresses {
         events.push(Event::Node(NodeEvent::Listening { address: address.clone() }));
     }
+    if !state.reachability.is_empty() {
+        events.push(Event::Reachability { addresses: state.reachability.clone() });
+    }
     if state.quorum != Quorum::One {
         events.push(Event::QuorumChanged { quorum: state.quorum });
     }
 
     for peer in state.peers.iter() {
         push_peer_events(peer, &mut events);
+    }
+    for (peer, addresses) in state.address_log.iter() {
+        events.push(Event::PeerAddresses { peer, addresses: addresses.to_vec() });
     }
     if !state.mdns.interfaces.is_empty() {
         events.push(Event::Mdns(state.mdns.to_report(now)));

@@ -52,6 +52,8 @@ impl State {
             Event::PeerExpired { peer } => self.peers.on_mdns_expired(*peer),
             Event::PeerForgotten { peer } => self.on_peer_forgotten(peer),
             Event::Mdns(report) => self.on_mdns_report(report, now),
+            Event::PeerAddresses { peer, addresses } => self.address_log.merge(*peer, addresses),
+            Event::Reachability { addresses } => set_if_changed(&mut self.reachability, addresses.clone()),
             Event::EvictionScheduled { peer, due_in } => {
                 let cpl = self.position.common_prefix(&self.peers.position(peer));
                 self.buckets.on_eviction_scheduled(cpl, *peer, now.after(*due_in), now);
@@ -126,10 +128,14 @@ impl State {
                 self.peers.on_discovered(*peer, *via, addresses.clone(), now)
             }
             NodeEvent::Connected { peer, direction, address } => {
+                self.address_log.on_connected(*peer, (*direction == Direction::Out).then_some(address));
                 self.on_connected(*peer, *direction, address.clone(), now)
             }
             NodeEvent::Disconnected { peer, failure } => self.peers.on_disconnected(*peer, failure.clone(), now),
-            NodeEvent::DialFailed { peer, failure } => self.on_dial_failed(*peer, failure, now),
+            NodeEvent::DialFailed { peer, failure } => {
+                self.address_log.on_dial_failed(peer);
+                self.on_dial_failed(*peer, failure, now)
+            }
             NodeEvent::Identified { peer, agent, protocols, addresses } => {
                 self.record_identify_latency(peer, now);
                 self.peers.on_identified(
@@ -362,6 +368,7 @@ impl State {
         }
 
         self.listen_addresses.clear();
+        self.reachability.clear();
         self.swarm_key_fingerprint = None;
         self.quorum = Quorum::One;
         self.paused = None;
@@ -516,6 +523,9 @@ impl State {
             return peer_changed || log_changed;
         }
 
+        if rpc.phase == Phase::Dialing {
+            self.address_log.on_dialing(&rpc.peer);
+        }
         if let Phase::Answered { closer, .. } = &rpc.phase {
             self.peers.on_message(rpc.peer, now);
             for peer in closer {
@@ -601,6 +611,11 @@ impl State {
 
     fn on_copies(&mut self, query_id: QueryId, key: &Key, copies: &CopyReport, now: Timestamp) -> bool {
         let wall_time = self.wall_clock_at(now);
+        if !self.session.is_demo() {
+            for check in &copies.checks {
+                self.address_log.merge(check.peer, &check.addresses);
+            }
+        }
         let holders_changed = self.copy_history.add_round(query_id, key, copies, now, wall_time);
         let has_query = self.add_follow_up_result(query_id, |query| query.copies = Some(Box::new(copies.clone())), now);
         if holders_changed {

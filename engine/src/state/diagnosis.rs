@@ -4,6 +4,7 @@ mod density;
 pub(super) mod firewall;
 mod ipv6;
 mod losses;
+mod own_address;
 pub mod program;
 pub(super) mod rules;
 pub(super) mod verdict;

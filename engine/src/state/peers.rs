@@ -1,5 +1,6 @@
 //! The peers that the node knows, indexed by ID and sorted for display.
 
+pub mod addresses;
 pub mod buckets;
 pub mod changes;
 pub mod mdns;

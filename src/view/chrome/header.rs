@@ -20,7 +20,7 @@ use crate::view::{
 use kadscope_engine::{
     command::ScriptVariable,
     dht::{Mode, RECORD_TTL, is_reachable_from_outside, short_id},
-    event::Quorum,
+    event::{Quorum, Reachability},
     format::pluralize,
     replay::{LinkState, PlaybackState},
     state::demo::LifecycleState,
@@ -127,6 +127,12 @@ fn facts(scene: &Scene) -> Vec<Part> {
     if session.mode == Mode::Server && !session.is_demo() {
         facts.push(quiet(4, "server".to_owned()));
     }
+    match Reachability::overall(&state.reachability) {
+        Some(Reachability::Reachable) => facts.push(part(1, "reachable", theme.good)),
+        Some(Reachability::NotChecked) => facts.push(quiet(4, "reachability not checked".to_owned())),
+        // This gets a badge.
+        Some(Reachability::NotReachable) | None => {}
+    }
     if !ui.is_presenting() {
         facts.push(quiet(6, text::escape(&session.protocol).into_owned()));
     }
@@ -189,6 +195,9 @@ fn badges(scene: &Scene) -> Vec<Part> {
         Mode::Server => {}
         Mode::Client if state.is_tapped() => add(1, "client: call set_mode(Some(Mode::Server)) to serve", theme.active),
         Mode::Client => add(2, "client", theme.active),
+    }
+    if Reachability::overall(&state.reachability) == Some(Reachability::NotReachable) {
+        add(1, "not reachable", theme.bad);
     }
     if demo.has_user_seed && state.listen_addresses.iter().any(is_reachable_from_outside) {
         add(0, "seeded keys: anyone can derive them", theme.bad);

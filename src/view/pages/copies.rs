@@ -13,7 +13,7 @@ use crate::{
 use kadscope_engine::{
     command::format_key,
     dht::{Key, SignedValue, Timestamp},
-    event::{CopyKind, CopyStatus, PeerCopy},
+    event::{CopyKind, CopyStatus, PeerCopy, ProviderStatus},
     format::preview_value_with_limit,
     state::{
         Peer, Query,
@@ -211,16 +211,22 @@ fn write_providers(page: &mut PageWriter, scene: &Scene, round: &RoundResult) {
         return;
     }
     page.heading("Providers found");
-    for (peer, failure) in &round.copies.providers {
-        let status = match failure {
-            None => Span::styled("reached", scene.theme.good),
-            Some(failure) => Span::styled(failure.to_string(), scene.theme.bad),
+    for check in round.copies.provider_checks(&scene.state.session.peer) {
+        let peer = &check.peer;
+        let style = match check.status {
+            ProviderStatus::Reached => scene.theme.good,
+            ProviderStatus::Unreachable => scene.theme.bad,
+            ProviderStatus::NotDialed | ProviderStatus::ThisNode | ProviderStatus::Connected => scene.theme.active,
         };
+        let status = Span::styled(text::escape(&check.describe()).into_owned(), style);
         let holder_count = round.copies.closest.iter().filter(|copy| copy.providers.contains(peer)).count();
         let name = names::full(scene, peer);
         let padding = " ".repeat(24_usize.saturating_sub(text::width(&name)));
         let holders =
             Span::styled(format!("{holder_count:>3}/{:<4}", round.copies.response_count()), scene.theme.quiet);
-        page.line(Line::from(vec![Span::raw(format!("  {name}{padding}")), holders, status]));
+        page.row(Row::Peer(*peer), vec![Line::from(vec![Span::raw(format!("  {name}{padding}")), holders, status])]);
+    }
+    if let Some(excess) = round.copies.describe_excess_providers() {
+        page.paragraph(&excess);
     }
 }

@@ -23,7 +23,10 @@ const TIMELINE_SECTION: &str = "request timeline";
 /// The commands by task. A test checks that every command is in exactly one group.
 const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
     ("Store and find data", &["put", "get", "provide", "providers"]),
-    ("Manage this node", &["id", "dial", "bootstrap", "add", "forget", "remove", "unprovide", "mode", "quorum"]),
+    (
+        "Manage this node",
+        &["id", "dial", "bootstrap", "add", "forget", "remove", "unprovide", "mode", "quorum", "reachable"],
+    ),
     ("Inspect peers and the network", &["closest", "ping", "ask", "table", "copies", "crawl", "census"]),
     ("Follow a lookup step by step", &["pause", "step", "guess", "resume"]),
     (

@@ -167,11 +167,10 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     });
     page.optional_field("last connection", direction);
     page.optional_field("why not connected", peer.last_failure.as_ref());
-    page.optional_field("reachable", peer.unsupported_transport().map(|way| format!("only {way}")));
     if peer.status == PeerStatus::Unreachable {
         page.optional_field("not reached", state.loopback_only_advice(&peer.id));
     }
-    page.list("addresses", &peer.addresses);
+    page.list("addresses", &state.format_addresses(&peer.id));
 
     let last_seen = peer.last_seen.map(|seen| text::format_ago(seen, now));
     page.field("last seen", last_seen.as_deref().unwrap_or("never (only returned by other peers)"));

@@ -23,10 +23,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{
-        Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, is_reachable_from_outside,
-        short_id,
-    },
+    dht::{Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, short_id},
     event::{IDENTIFY_TIMEOUT, Warning},
     format::count_to_f64,
     state::{
@@ -148,14 +145,16 @@ fn title(scene: &Scene) -> Vec<Part> {
     title
 }
 
-/// Shows the address at which other machines can reach this node, if there are spare lines at the bottom of `area`.
+/// Shows this node's address for other machines, if there are spare lines at the bottom of `area`.
 fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, theme, .. } = *scene;
-    let Some(address) = state.listen_addresses.iter().find(|address| is_reachable_from_outside(address)) else {
-        return;
+    let (label, address) = match (state.reachable_address(), state.outward_listen_address()) {
+        (Some(address), _) => ("Others can reach you at", address),
+        (None, Some(address)) => ("Listening on", address),
+        (None, None) => return,
     };
     let area = padded(area);
-    let mut lines = vec![Line::styled("Others can reach you at", theme.quiet)];
+    let mut lines = vec![Line::styled(label, theme.quiet)];
     lines.extend(text::wrap_escaped(&address.to_string(), area.width.into()));
     let height = to_u16(lines.len());
     if area.height > height && !ui.is_presenting() {

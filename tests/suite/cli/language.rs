@@ -116,6 +116,7 @@ fn commands() -> impl Strategy<Value = Command> {
         keys().prop_map(|key| NodeCommand::Closest { key }),
         peers().prop_map(|peer| NodeCommand::Closest { key: Key::new(peer.to_bytes()) }),
         Just(NodeCommand::Bootstrap),
+        Just(NodeCommand::Reachable),
         addresses().prop_map(|address| NodeCommand::Dial(DialTarget::Address(address))),
         peers().prop_map(|peer| NodeCommand::Dial(DialTarget::Peer(peer))),
         (peers(), addresses()).prop_map(|(peer, address)| NodeCommand::Add { peer, address }),

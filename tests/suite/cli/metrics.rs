@@ -14,6 +14,7 @@ use kadscope_engine::{
     command::{NameMatch, parse},
     demo,
     dht::{Direction, RpcKind},
+    event::Reachability,
     node,
     session::{self, CommandSender, ObservedState, Session},
     state::{State, records::RecordCounts},
@@ -132,6 +133,11 @@ fn expected_samples(state: &State) -> Samples {
     for cpl in 0..state.buckets.depth() {
         let entries = state.buckets.get(cpl).map_or(0, |bucket| bucket.entries.len());
         samples.insert(format!("kadscope_routing_table_peers{{cpl=\"{cpl}\"}}"), entries as f64);
+    }
+
+    for result in Reachability::ALL {
+        let count = state.reachability.iter().filter(|check| check.result == result).count();
+        samples.insert(format!("kadscope_public_addresses{{result=\"{}\"}}", result.word()), count as f64);
     }
 
     let RecordCounts { values, providers } = state.records.counts();

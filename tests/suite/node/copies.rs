@@ -197,7 +197,7 @@ async fn copies_dials_every_reported_provider() {
     let CopiesResult { text, copies, .. } = run_copies(&mut network, "copies --providers a").await;
     let unreachable: Vec<_> = copies.providers.iter().filter(|(_, failure)| failure.is_some()).collect();
     assert_eq!(unreachable, [&(n5, Some(Failure::NoListener))], "{text}");
-    assert_contains(&text, "know 2 providers (1 unreachable)");
+    assert_contains(&text, "know 2 providers; 1 of 2 reachable");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -46,6 +46,9 @@ impl Kademlia {
             }
             FromSwarm::ConnectionClosed(closed) if closed.remaining_established == 0 => {
                 self.connections.by_peer.remove(&closed.peer_id);
+                if let Some(exact_matches) = &mut self.exact_matches {
+                    exact_matches.on_disconnected(&closed.peer_id);
+                }
                 self.connections.expected_duplicates.retain(|source, _| source.peer != closed.peer_id);
             }
             FromSwarm::ConnectionClosed(closed) => self.fail_over(closed.peer_id, closed.connection_id),

@@ -2,10 +2,19 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::Peers;
+use libp2p::{kad::store::RecordStore as _, swarm::DialError};
+
+use super::{
+    Peers,
+    returned::{ReturnedAddresses, SourcedAddress},
+};
 use crate::{
-    dht::{Direction, Multiaddr, PeerId, strip_peer_id},
-    node::{context::Context, message_size::MAX_REPORTED_ADDRESSES},
+    dht::{AddressScope, Circuit, Direction, Key, Multiaddr, PeerId},
+    event::{AddressReport, DialStatus, Event, MAX_PEER_ADDRESSES},
+    node::{
+        context::Context, message_size::MAX_REPORTED_ADDRESSES, routing::table, store::record_key, transport,
+        wire::ReturnedPeer,
+    },
 };
 
 /// The maximum number of peers whose addresses are cached from direct queries.
@@ -15,11 +24,13 @@ const MAX_PROBED_PEERS: usize = 1_000;
 #[derive(Default)]
 pub(super) struct AddressBook {
     /// The listen addresses that peers have reported through identify.
-    identified: HashMap<PeerId, Vec<Multiaddr>>,
+    identified: HashMap<PeerId, Vec<SourcedAddress>>,
     /// The addresses of peers that have responded to a direct query, so that the user only has to type them once.
     probed: HashMap<PeerId, Vec<Multiaddr>>,
     /// The address at which the last crawl reached each peer, or else one that another peer returned for it.
     crawled: HashMap<PeerId, Multiaddr>,
+    /// The addresses in responses. Demo nodes store none.
+    returned: ReturnedAddresses,
 }
 
 impl Peers {
@@ -28,22 +39,98 @@ impl Peers {
     /// The address at which it was dialed comes first, followed by those from kad, identify, mDNS, earlier direct
     /// queries and the last crawl.
     pub(in crate::node) fn addresses(&self, ctx: &mut Context, peer: PeerId) -> Vec<Multiaddr> {
-        let mut addresses = Vec::new();
-        if let Some(connected) = self.connected.get(&peer)
-            && connected.direction == Direction::Out
-        {
-            addresses.push(connected.address.clone());
-        }
-        addresses.extend(ctx.swarm.behaviour_mut().known_addresses(peer));
-        addresses.extend(self.address_book.identified.get(&peer).cloned().unwrap_or_default());
-        addresses.extend(self.announced_addresses(&peer));
-        addresses.extend(self.address_book.probed.get(&peer).cloned().unwrap_or_default());
-        addresses.extend(self.address_book.crawled.get(&peer).cloned());
-
+        let from_kad = ctx.swarm.behaviour_mut().known_addresses(peer);
+        let mut addresses: Vec<_> =
+            self.collect_addresses(peer, from_kad).into_iter().map(|known| known.address).collect();
         let mut seen = HashSet::new();
-        addresses.retain(|address| seen.insert(strip_peer_id(address.clone())));
+        addresses.retain(|address| seen.insert(address.clone()));
         addresses.truncate(MAX_REPORTED_ADDRESSES);
         addresses
+    }
+
+    /// Returns the known addresses of `peer` and those from responses. An address appears once for each source.
+    pub(in crate::node) fn sourced_addresses(&self, ctx: &mut Context, peer: PeerId) -> Vec<SourcedAddress> {
+        // kad would add the addresses from the responses to running queries, without their source.
+        let from_kad = if ctx.config.is_demo() {
+            ctx.swarm.behaviour_mut().known_addresses(peer)
+        } else {
+            table::addresses(ctx, &peer).unwrap_or_default()
+        };
+        let mut addresses = self.collect_addresses(peer, from_kad);
+        addresses.extend(self.address_book.returned.get(&peer).iter().rev().cloned());
+        addresses
+    }
+
+    fn collect_addresses(&self, peer: PeerId, from_kad: Vec<Multiaddr>) -> Vec<SourcedAddress> {
+        let book = &self.address_book;
+        let from_anyone = |address| SourcedAddress::known(address, AddressScope::Public);
+        let dialed = self.connected.get(&peer).filter(|connected| connected.direction == Direction::Out);
+
+        let mut addresses = Vec::from_iter(dialed.map(|connected| from_anyone(connected.address.clone())));
+        addresses.extend(from_kad.into_iter().map(from_anyone));
+        addresses.extend(book.identified.get(&peer).into_iter().flatten().cloned());
+        addresses.extend(self.announced_addresses(&peer).into_iter().map(from_anyone));
+        addresses.extend(book.probed.get(&peer).into_iter().flatten().cloned().map(SourcedAddress::trusted));
+        addresses.extend(book.crawled.get(&peer).cloned().map(from_anyone));
+        addresses
+    }
+
+    /// Returns the scope of a connected peer. Any other peer counts as public.
+    pub(in crate::node) fn scope_of(&self, peer: &PeerId) -> AddressScope {
+        self.connected.get(peer).map_or(AddressScope::Public, |connected| AddressScope::of_peer_at(&connected.address))
+    }
+
+    pub(in crate::node) fn returned(&self) -> &ReturnedAddresses {
+        &self.address_book.returned
+    }
+
+    /// Stores the addresses in a response from a peer in `source_scope`, and reports the new ones.
+    pub(in crate::node) fn keep_returned_addresses(
+        &mut self,
+        ctx: &mut Context,
+        peers: Vec<ReturnedPeer>,
+        source_scope: AddressScope,
+    ) {
+        if ctx.config.is_demo() {
+            return;
+        }
+        let local_peer_id = ctx.local_peer_id;
+        for (peer, addresses) in peers.into_iter().filter(|(peer, _)| *peer != local_peer_id) {
+            let added = self.address_book.returned.insert(peer, addresses, source_scope);
+            if !added.is_empty() {
+                let addresses = added.into_iter().map(|address| AddressReport::new(address, DialStatus::NotTried));
+                ctx.emit(Event::PeerAddresses { peer, addresses: addresses.collect() });
+            }
+        }
+    }
+
+    /// Treats the provider records in this node's store like a response. kad reports only their peer IDs.
+    pub(in crate::node) fn keep_provider_addresses(&mut self, ctx: &mut Context, key: &Key) {
+        for record in ctx.kad().store_mut().providers(&record_key(key)) {
+            let source_scope = self.scope_of(&record.provider);
+            self.keep_returned_addresses(ctx, vec![(record.provider, record.addresses)], source_scope);
+        }
+    }
+
+    /// Reports how the dial of each address has failed, if responses have returned addresses for the peer.
+    pub(in crate::node) fn report_failed_addresses(&self, ctx: &mut Context, peer: PeerId, error: DialError) {
+        if self.address_book.returned.get(&peer).is_empty() {
+            return;
+        }
+        let mut addresses = transport::failed_addresses(error);
+        addresses.truncate(MAX_PEER_ADDRESSES);
+        if !addresses.is_empty() {
+            ctx.emit(Event::PeerAddresses { peer, addresses });
+        }
+    }
+
+    /// Allows direct queries to dial the relay in an address that the user has typed.
+    pub(in crate::node) fn trust_typed_relay(&mut self, peer: PeerId, address: &Multiaddr) {
+        if Circuit::from_address(address).is_some() {
+            let earlier = self.address_book.probed.remove(&peer).unwrap_or_default();
+            let addresses = std::iter::once(address.clone()).chain(earlier).take(MAX_PEER_ADDRESSES);
+            self.cache_probed_addresses(peer, addresses.collect());
+        }
     }
 
     /// Caches a peer's listen addresses, so that it can later be dialed by its peer ID alone.
@@ -54,7 +141,10 @@ impl Peers {
             self.address_book.identified.clear();
         }
         if ctx.config.policy.address_cache_size > 0 {
-            self.address_book.identified.insert(peer, addresses.iter().take(MAX_REPORTED_ADDRESSES).cloned().collect());
+            let scope = self.scope_of(&peer);
+            let addresses = addresses.iter().take(MAX_PEER_ADDRESSES).cloned();
+            let addresses = addresses.map(|address| SourcedAddress::known(address, scope));
+            self.address_book.identified.insert(peer, addresses.collect());
         }
     }
 

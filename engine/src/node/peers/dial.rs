@@ -50,7 +50,10 @@ impl Peers {
             }
             DialTarget::Peer(peer) => {
                 info!(target: log_target::DIAL, node = %ctx.local_peer_id, %peer, "dialing for a command");
-                DialOpts::peer_id(peer).addresses(self.addresses(ctx, peer)).build()
+                // This node cannot dial a relay, but the error should mention it.
+                let known = self.sourced_addresses(ctx, peer).into_iter();
+                let addresses = known.filter(|known| known.is_safe() || known.is_relayed()).map(|known| known.address);
+                DialOpts::peer_id(peer).addresses(addresses.collect()).build()
             }
         };
         let id = opts.connection_id();

@@ -41,6 +41,7 @@ impl Peers {
         let is_server = protocols.contains(&ctx.config.protocol);
         let addresses = self.filter_addresses(ctx, &peer, info.listen_addrs);
         self.cache_listen_addresses(ctx, peer, &addresses);
+        ctx.kademlia_mut().set_connected_addresses(peer, &addresses);
 
         if is_server {
             let is_inbound = self.connected.get(&peer).is_some_and(|connection| connection.direction == Direction::In);

@@ -17,20 +17,24 @@ use libp2p::{
     identity::Keypair,
     ping,
     request_response::{self, OutboundRequestId},
-    swarm::{NetworkBehaviour, SwarmEvent, behaviour::toggle::Toggle, dial_opts::DialOpts},
+    swarm::{DialError, NetworkBehaviour, SwarmEvent, behaviour::toggle::Toggle, dial_opts::DialOpts},
 };
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::lending::{ConnectionInfo, Lender};
+use super::{
+    lending::{ConnectionInfo, Lender},
+    relay::RelayConnection,
+    target::QueryTarget,
+};
 use crate::{
     dht::{Failure, Key, Multiaddr, PeerId, RpcKind, strip_peer_id},
-    event::IDENTIFY_TIMEOUT,
+    event::{AddressReport, DialStatus, IDENTIFY_TIMEOUT},
     node::{
         behaviour,
         link::PathEnd,
         peers::IdentifyInfo,
         timing::lenient_timeout,
-        transport::{self, Connection, SharedTransport},
+        transport::{self, CircuitError, Connection, DialLog, SharedTransport, Transport},
         wire::{self, Codec, Request, Response},
     },
 };
@@ -40,7 +44,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const PING_INTERVAL: Duration = Duration::from_millis(100);
 const PING_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay before redialing after a reset. js-libp2p accepts only five connections per second from one host.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+pub(super) const RETRY_DELAY: Duration = Duration::from_secs(1);
 const IDLE_CONNECTION_TIMEOUT: Duration = Duration::from_secs(60);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -62,12 +66,12 @@ pub(in crate::node) struct ClientConfig {
     pub(in crate::node) transport: Arc<OnceLock<Result<SharedTransport<Connection>, Failure>>>,
 }
 
-/// The peer to query, and its possible addresses.
-#[derive(Clone, Debug)]
-pub(in crate::node) struct QueryTarget {
-    /// If this is `None`, any peer at the address is accepted.
-    pub(in crate::node) peer: Option<PeerId>,
-    pub(in crate::node) addresses: Vec<Multiaddr>,
+/// The reason why a dial through a relay has failed.
+pub(super) enum CircuitFailure {
+    /// The relay did not open a circuit.
+    Relay(CircuitError),
+    /// The handshake over the circuit failed.
+    Peer(Failure),
 }
 
 /// Whether a client runs the ping protocol. Only a client that measures round trips needs it.
@@ -92,6 +96,8 @@ pub(in crate::node) struct Client {
     pub(in crate::node) address: Multiaddr,
     /// How long the dial and the handshake took, or `None` if the connection is borrowed.
     pub(in crate::node) connect_time: Option<Duration>,
+    /// Keeps the connection to the relay open, if the peer was reached through one.
+    relay: Option<Arc<RelayConnection>>,
     identify_info: Option<IdentifyInfo>,
     is_identify_pending: bool,
 }
@@ -120,26 +126,22 @@ pub(super) struct LatencySamples {
 }
 
 impl Client {
-    /// Connects to `target`. The `timeout` applies to each attempt, across all addresses.
-    ///
-    /// With a swarm key, the timeout is extended until the transport gives up. A peer that lacks the key may just stay
-    /// silent, and only the transport's error names the key as a possible cause.
+    /// Connects to the direct addresses of `target`. The `timeout` applies to each attempt, across all addresses.
     ///
     /// If the peer resets the connection, the client retries once and then falls back to the main node's connection.
-    pub(in crate::node) async fn connect(
+    pub(super) async fn connect(
         config: &ClientConfig,
         target: &QueryTarget,
         ping_support: PingSupport,
         timeout: Duration,
+        log: &DialLog,
     ) -> Result<Self, Failure> {
-        let has_swarm_key = config.security.swarm_key.is_some();
-        let timeout = if has_swarm_key { timeout.max(transport::MAX_DIAL_DURATION) } else { timeout };
-
         for attempt in 0..2 {
             if attempt > 0 {
                 sleep(RETRY_DELAY).await;
             }
-            let result = lenient_timeout(timeout, Self::dial(config, target, ping_support)).await;
+            let dial = Self::dial_directly(config, target, ping_support, log);
+            let result = lenient_timeout(config.dial_timeout(timeout), dial).await;
             match result.unwrap_or(Err(Failure::TimedOut)) {
                 Err(Failure::ClosedThere) => {}
                 result => return result,
@@ -154,15 +156,46 @@ impl Client {
             peer,
             address,
             connect_time: None,
+            relay: None,
             identify_info: identified,
             is_identify_pending: false,
         })
     }
 
-    async fn dial(config: &ClientConfig, target: &QueryTarget, ping_support: PingSupport) -> Result<Self, Failure> {
-        let mut swarm = Box::new(build_swarm(config, ping_support)?);
+    /// Connects to `peer` at `address`, which leads through `relay`.
+    pub(super) async fn connect_through(
+        config: &ClientConfig,
+        relay: &Arc<RelayConnection>,
+        address: Multiaddr,
+        peer: PeerId,
+        ping_support: PingSupport,
+    ) -> Result<Self, CircuitFailure> {
+        let swarm = build_swarm(config, relay.circuits.clone().boxed(), ping_support).map_err(CircuitFailure::Peer)?;
+        let opts = DialOpts::peer_id(peer).addresses(vec![address]).build();
+        let mut client = Self::dial(swarm, opts).await.map_err(|error| match CircuitError::find_in(&error) {
+            Some(error) => CircuitFailure::Relay(error),
+            None => CircuitFailure::Peer(reason::from_dial_error(&error)),
+        })?;
+        client.connect_time = client.connect_time.map(|time| time + relay.connect_time);
+        client.relay = Some(Arc::clone(relay));
+        Ok(client)
+    }
+
+    async fn dial_directly(
+        config: &ClientConfig,
+        target: &QueryTarget,
+        ping_support: PingSupport,
+        log: &DialLog,
+    ) -> Result<Self, Failure> {
+        let swarm = build_swarm(config, log.wrap(config.shared_transport()?), ping_support)?;
+        let client = Self::dial(swarm, dial_opts(target)).await.map_err(|error| reason::from_dial_error(&error))?;
+        log.record(AddressReport::new(client.address.clone(), DialStatus::Reached));
+        Ok(client)
+    }
+
+    async fn dial(mut swarm: Box<Swarm<Behaviour>>, opts: DialOpts) -> Result<Self, DialError> {
         let started_at = Instant::now();
-        swarm.dial(target.dial_opts()).map_err(|error| reason::from_dial_error(&error))?;
+        swarm.dial(opts)?;
 
         loop {
             match swarm.select_next_some().await {
@@ -172,11 +205,12 @@ impl Client {
                         peer: peer_id,
                         connect_time: Some(started_at.elapsed()),
                         address: strip_peer_id(endpoint.get_remote_address().clone()),
+                        relay: None,
                         identify_info: None,
                         is_identify_pending: true,
                     });
                 }
-                SwarmEvent::OutgoingConnectionError { error, .. } => return Err(reason::from_dial_error(&error)),
+                SwarmEvent::OutgoingConnectionError { error, .. } => return Err(error),
                 _ => {}
             }
         }
@@ -297,20 +331,24 @@ impl Client {
     }
 }
 
-impl QueryTarget {
-    fn dial_opts(&self) -> DialOpts {
-        if let Some(peer) = self.peer {
-            return DialOpts::peer_id(peer).addresses(self.addresses.clone()).build();
-        }
-        // No transport supports the empty address, so the dial fails if there is no other.
-        let address = self.addresses.first().cloned().unwrap_or_else(Multiaddr::empty);
-        DialOpts::unknown_peer_id().address(address).build()
+fn dial_opts(target: &QueryTarget) -> DialOpts {
+    if let Some(peer) = target.peer {
+        return DialOpts::peer_id(peer).addresses(target.addresses.clone()).build();
     }
+    // No transport supports the empty address, so the dial fails if there is no other.
+    let address = target.addresses.first().cloned().unwrap_or_else(Multiaddr::empty);
+    DialOpts::unknown_peer_id().address(address).build()
 }
 
 impl ClientConfig {
+    /// Returns how long to wait for a dial. With a swarm key, `timeout` is extended until the transport gives up: a peer
+    /// that lacks the key may just stay silent, and only the transport's error names the key as a possible cause.
+    pub(super) fn dial_timeout(&self, timeout: Duration) -> Duration {
+        if self.security.swarm_key.is_some() { timeout.max(transport::MAX_DIAL_DURATION) } else { timeout }
+    }
+
     /// Returns the shared transport, building it on first use.
-    fn shared_transport(&self) -> Result<SharedTransport<Connection>, Failure> {
+    pub(super) fn shared_transport(&self) -> Result<SharedTransport<Connection>, Failure> {
         let transport = self.transport.get_or_init(|| {
             transport::build(&self.identity, &self.listen_addresses, self.link.as_ref(), &self.security)
                 .map(SharedTransport::from)
@@ -320,18 +358,22 @@ impl ClientConfig {
     }
 }
 
-fn build_swarm(config: &ClientConfig, ping_support: PingSupport) -> Result<Swarm<Behaviour>, Failure> {
+fn build_swarm(
+    config: &ClientConfig,
+    transport: Transport,
+    ping_support: PingSupport,
+) -> Result<Box<Swarm<Behaviour>>, Failure> {
     let ping_config = ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT);
     let behaviour = Behaviour {
         dht: wire::outbound_behaviour(&config.protocol).map_err(|error| reason::from_error_chain(&error))?,
-        identify: identify::Behaviour::new(behaviour::identify_config(&config.identity)),
+        // With a cache, a request after a lost connection would dial whatever addresses the peer has reported.
+        identify: identify::Behaviour::new(behaviour::identify_config(&config.identity).with_cache_size(0)),
         ping: (ping_support == PingSupport::Enabled).then(|| ping::Behaviour::new(ping_config)).into(),
     };
 
     let swarm_config =
         libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(IDLE_CONNECTION_TIMEOUT);
-    let transport = config.shared_transport()?.boxed();
-    Ok(Swarm::new(transport, behaviour, config.identity.public().to_peer_id(), swarm_config))
+    Ok(Box::new(Swarm::new(transport, behaviour, config.identity.public().to_peer_id(), swarm_config)))
 }
 
 fn classify_ping_error(error: &ping::Failure) -> Failure {

@@ -1,4 +1,4 @@
-//! Collects the addresses at which a peer may be dialed.
+//! Collects the addresses at which a crawl may dial a peer.
 //!
 //! Addresses reported by another peer are rejected if they are DNS names, or if their scope is narrower than that of
 //! the reporting peer.

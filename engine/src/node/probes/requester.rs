@@ -8,17 +8,25 @@ use tokio::{
 };
 
 use super::{
-    client::{Client, ClientConfig, LatencySamples, PingSupport, QueryTarget},
+    client::{Client, ClientConfig, LatencySamples, PingSupport},
+    dialer::{DialOutcome, Dialer},
     table_reader::TableReader,
+    target::QueryTarget,
 };
 use crate::{
     command::DirectQuery,
-    dht::{AddressScope, AgentQuirks, Direction, Failure, Key, NodeEvent, PeerId, Phase, Rpc, RpcKind},
+    dht::{
+        AddressScope, AgentQuirks, Circuit, Direction, Failure, Key, NodeEvent, PeerId, Phase, Rpc, RpcKind, short_id,
+    },
     event::{
         CommandReply, Event, KEY_REPORT_REQUESTS, KeyReport, PING_ROUND_TRIPS, PingReport, RemoteEntry, RemoteTable,
         ReplyDetail, StoreCheck, group_into_buckets, verdict::OutcomeCode,
     },
-    node::{timing::lenient_timeout, wire},
+    node::{
+        message_size::{MAX_KEPT_CLOSER_PEERS, MAX_KEPT_PROVIDERS},
+        timing::lenient_timeout,
+        wire,
+    },
 };
 
 /// The timeout for connecting, across all addresses. The transport dials several at once, each with its own timeout.
@@ -35,6 +43,13 @@ pub(in crate::node) struct Requester {
     pub(super) config: ClientConfig,
     pub(super) target: QueryTarget,
     pub(super) event_tx: mpsc::UnboundedSender<Event>,
+    pub(super) returned_tx: mpsc::UnboundedSender<ReturnedPeers>,
+}
+
+/// The peers in a response, and the scope of its sender.
+pub(in crate::node) struct ReturnedPeers {
+    pub(super) peers: Vec<wire::ReturnedPeer>,
+    pub(super) source_scope: AddressScope,
 }
 
 impl Requester {
@@ -42,7 +57,11 @@ impl Requester {
     pub(super) async fn run(&self, query: DirectQuery) -> CommandReply {
         let started_at = Instant::now();
         let ping_support = if query == DirectQuery::Ping { PingSupport::Enabled } else { PingSupport::Disabled };
-        let client = match Client::connect(&self.config, &self.target, ping_support, CONNECT_TIMEOUT).await {
+        let DialOutcome { client, addresses } = self.dial(ping_support).await;
+        if let Some(peer) = self.target.peer {
+            self.emit(Event::PeerAddresses { peer, addresses });
+        }
+        let client = match client {
             Ok(client) => client,
             Err(failure) => {
                 let peer = self.target.peer;
@@ -53,11 +72,16 @@ impl Requester {
             }
         };
 
-        match query {
+        let circuit = Circuit::from_address(&client.address);
+        let mut answer = match query {
             DirectQuery::Ping => self.ping(client).await,
             DirectQuery::Key(key) => self.query_key(client, key).await,
             DirectQuery::Table => self.read_table(client).await,
+        };
+        if let Some(circuit) = circuit {
+            answer.text = format!("{}. Reached through relay {}", answer.text, short_id(&circuit.relay));
         }
+        answer
     }
 
     /// Connects and sends a single request.
@@ -70,14 +94,10 @@ impl Requester {
         self.request(&mut client, kind, key.clone()).await
     }
 
-    /// Returns the widest scope of the peer's addresses. A DNS name could resolve to anything, so it counts as public.
+    /// Returns the widest scope of the peer's addresses.
     pub(in crate::node) fn address_scope(&self) -> AddressScope {
-        let scopes = self
-            .target
-            .addresses
-            .iter()
-            .map(|address| AddressScope::from_address(address).unwrap_or(AddressScope::Public));
-        scopes.max().unwrap_or(AddressScope::Public)
+        let direct = self.target.addresses.iter().filter(|address| Circuit::from_address(address).is_none());
+        direct.map(AddressScope::of_peer_at).max().unwrap_or(AddressScope::Public)
     }
 
     /// Checks whether the peer holds `expected` under `key`.
@@ -97,7 +117,11 @@ impl Requester {
     }
 
     async fn connect(&self) -> Result<Client, Failure> {
-        Client::connect(&self.config, &self.target, PingSupport::Disabled, CONNECT_TIMEOUT).await
+        self.dial(PingSupport::Disabled).await.client
+    }
+
+    async fn dial(&self, ping_support: PingSupport) -> DialOutcome {
+        Dialer::new(self.config.clone(), ping_support, CONNECT_TIMEOUT).connect(&self.target).await
     }
 
     async fn ping(&self, mut client: Client) -> CommandReply {
@@ -192,6 +216,9 @@ impl Requester {
         self.emit_rpc(client.peer, kind, &key, Phase::Asked { after_dial: false });
         let mut result = client.send_request(kind, key.clone()).await;
         self.emit_rpc(client.peer, kind, &key, outcome_phase(&result));
+        if let Ok(response) = &result {
+            self.report_returned_peers(client, response);
+        }
 
         // py-libp2p echoes the TTL that it originally received, but does not enforce it.
         if let Ok(wire::Response {
@@ -204,6 +231,13 @@ impl Requester {
             }
         }
         result
+    }
+
+    fn report_returned_peers(&self, client: &Client, response: &wire::Response) {
+        let closer = response.closer.iter().take(MAX_KEPT_CLOSER_PEERS);
+        let peers = closer.chain(response.providers.iter().take(MAX_KEPT_PROVIDERS)).cloned().collect();
+        // Sending fails only if the node has shut down.
+        let _ = self.returned_tx.send(ReturnedPeers { peers, source_scope: AddressScope::of_peer_at(&client.address) });
     }
 
     fn emit_rpc(&self, peer: PeerId, kind: RpcKind, key: &Key, phase: Phase) {

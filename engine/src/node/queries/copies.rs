@@ -12,22 +12,21 @@ use libp2p::kad::{self, store::RecordStore as _};
 use tokio::time::{Instant, sleep_until};
 use tracing::info;
 
-use super::{FollowUp, Queries};
+use super::{
+    FollowUp, Queries,
+    provider_checks::{FoundProviders, ProviderChecker},
+};
 use crate::{
-    dht::{
-        AddressScope, Failure, Key, Kind, Multiaddr, PeerId, Phase, Position, QueryId, Rpc, RpcKind, name::display_key,
-    },
+    dht::{Failure, Key, Kind, PeerId, Phase, Position, QueryId, Rpc, RpcKind, name::display_key},
     event::{CommandId, CommandReply, CopyKind, CopyReport, Event, PeerCopy},
     format::pluralize,
     node::{
         context::Context,
         log_target,
         peers::Peers,
-        probes::{Client, ClientConfig, DialCandidates, PingSupport, Probes, QueryTarget, Requester},
-        routing::table,
+        probes::{Probes, Requester},
         store::record_key,
         timing::lenient_timeout,
-        transport::QuicSupport,
         wire,
     },
 };
@@ -36,12 +35,8 @@ use crate::{
 const MAX_REPEATED_CHECKS: usize = 16;
 /// The timeout for the request to each of the closest peers.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// The timeout for testing whether a provider is reachable.
-const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Providers beyond this number in a single response are only counted.
 const MAX_PROVIDERS_PER_RESPONSE: usize = 200;
-/// The maximum number of providers whose reachability is tested in a round.
-const MAX_DIALED_PROVIDERS: usize = 20;
 
 /// The state of all running and scheduled `copies` checks.
 #[derive(Default)]
@@ -54,8 +49,10 @@ pub(super) struct CopyChecks {
 /// The record whose copies are counted.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(in crate::node) struct CopyTarget {
-    key: Key,
-    kind: CopyKind,
+    pub(in crate::node) key: Key,
+    pub(in crate::node) kind: CopyKind,
+    /// Whether the check fails unless a provider is reached.
+    pub(in crate::node) needs_reachable: bool,
 }
 
 /// A single lookup and the requests that follow it.
@@ -143,13 +140,13 @@ impl Queries {
         &mut self,
         ctx: &mut Context,
         command_id: CommandId,
-        key: Key,
-        kind: CopyKind,
+        target: CopyTarget,
         interval: Option<Duration>,
     ) {
-        let target = CopyTarget { key, kind };
         if interval.is_some() {
-            self.copy_checks.repeated.retain(|check| check.target != target);
+            self.copy_checks
+                .repeated
+                .retain(|check| check.target.key != target.key || check.target.kind != target.kind);
             if self.copy_checks.repeated.len() >= MAX_REPEATED_CHECKS {
                 let text = format!(
                     "{MAX_REPEATED_CHECKS} keys are already being checked periodically; run `copies off` first"
@@ -238,31 +235,17 @@ impl Queries {
         self.copy_checks.pending_rounds.insert(query, round.clone());
         self.commands.expect_result(query);
 
-        let CopyTarget { key, kind } = round.target.clone();
+        let CopyTarget { key, kind, needs_reachable } = round.target.clone();
         let is_stored_locally = holds_locally(ctx, &key, kind);
-        let client_config = probes.new_client_config(ctx);
-        let fallback_addresses = match kind {
-            CopyKind::Provider => provider_fallback_addresses(ctx, peers, &round),
-            CopyKind::Value => HashMap::new(),
-        };
+        let checker = (kind == CopyKind::Provider).then(|| ProviderChecker::new(ctx, peers, probes, &round.closest));
 
         probes.spawn(async move {
-            let (held, providers) =
-                request_from_all(requesters, &key, kind, client_config.security.quic_support()).await;
+            let (held, providers) = request_from_all(requesters, &key, kind).await;
             let closest = round.merge_unresponsive(held);
-
-            let dials = providers.into_iter().map(|Provider { peer, candidates }| {
-                let addresses = if peer == me {
-                    Ok(Vec::new())
-                } else {
-                    // Many provider records contain no address.
-                    candidates.into_addresses().or_else(|failure| fallback_addresses.get(&peer).cloned().ok_or(failure))
-                };
-                check_reachable(&client_config, peer, addresses)
-            });
-            let providers = futures::future::join_all(dials).await;
-
-            let copies = CopyReport { kind, closest, is_stored_locally, providers };
+            let mut copies = CopyReport { needs_reachable, ..CopyReport::new(kind, closest, is_stored_locally) };
+            if let Some(checker) = checker {
+                copies = copies.with_checks(checker.check_all(providers).await);
+            }
             Event::Copies { query, key, copies: Box::new(copies) }
         });
         recipients
@@ -271,33 +254,13 @@ impl Queries {
     /// Reports all running rounds as canceled. Their tasks must have been aborted.
     pub(super) fn cancel_copy_rounds(&mut self, ctx: &mut Context) {
         for (query, round) in std::mem::take(&mut self.copy_checks.pending_rounds) {
-            let CopyTarget { key, kind } = round.target.clone();
+            let CopyTarget { key, kind, .. } = round.target.clone();
             let canceled = round.closest.iter().map(|info| PeerCopy::failed(info.peer_id, Failure::GivenUp)).collect();
             let closest = round.merge_unresponsive(canceled);
-            let copies =
-                CopyReport { kind, closest, is_stored_locally: holds_locally(ctx, &key, kind), providers: Vec::new() };
+            let copies = CopyReport::new(kind, closest, holds_locally(ctx, &key, kind));
             self.commands.emit_result(ctx, query, Event::Copies { query, key, copies: Box::new(copies) });
         }
     }
-}
-
-/// Returns the addresses of all peers that are among the closest, in the routing table, or connected. A connected
-/// peer that cannot be dialed maps to an empty list.
-fn provider_fallback_addresses(ctx: &mut Context, peers: &Peers, round: &CopyRound) -> HashMap<PeerId, Vec<Multiaddr>> {
-    let mut known: HashMap<_, _> = round
-        .closest
-        .iter()
-        .filter(|info| !info.addrs.is_empty())
-        .map(|info| (info.peer_id, info.addrs.clone()))
-        .collect();
-
-    let mut candidates = table::peers(ctx);
-    candidates.extend(peers.connected().keys());
-    for peer in candidates {
-        let addresses = peers.addresses(ctx, peer);
-        known.entry(peer).or_insert(addresses);
-    }
-    known
 }
 
 fn holds_locally(ctx: &mut Context, key: &Key, kind: CopyKind) -> bool {
@@ -309,38 +272,12 @@ fn holds_locally(ctx: &mut Context, key: &Key, kind: CopyKind) -> bool {
     }
 }
 
-/// A provider that appeared in at least one response, with the addresses reported for it.
-struct Provider {
-    peer: PeerId,
-    candidates: DialCandidates,
-}
-
-/// Dials a provider, and returns its ID together with the failure if it is unreachable.
-///
-/// An empty address list stands for this node or a connected peer, which counts as reachable without a dial.
-async fn check_reachable(
-    client_config: &ClientConfig,
-    peer: PeerId,
-    addresses: Result<Vec<Multiaddr>, Failure>,
-) -> (PeerId, Option<Failure>) {
-    let failure = match addresses {
-        Ok(addresses) if addresses.is_empty() => None,
-        Ok(addresses) => {
-            let target = QueryTarget { peer: Some(peer), addresses };
-            Client::connect(client_config, &target, PingSupport::Disabled, DIAL_TIMEOUT).await.err()
-        }
-        Err(failure) => Some(failure),
-    };
-    (peer, failure)
-}
-
 /// Queries all peers concurrently. Returns what each peer holds, and the distinct providers in their responses.
 async fn request_from_all(
     requesters: Vec<(PeerId, Requester)>,
     key: &Key,
     kind: CopyKind,
-    quic: QuicSupport,
-) -> (Vec<PeerCopy>, Vec<Provider>) {
+) -> (Vec<PeerCopy>, FoundProviders) {
     let rpc_kind = match kind {
         CopyKind::Value => RpcKind::GetValue,
         CopyKind::Provider => RpcKind::GetProviders,
@@ -351,11 +288,11 @@ async fn request_from_all(
     let responses = futures::future::join_all(requests).await;
 
     let mut copies = Vec::new();
-    let mut providers = Vec::new();
+    let mut providers = FoundProviders::default();
     for ((peer, requester), response) in requesters.iter().zip(responses) {
         match response.unwrap_or(Err(Failure::TimedOut)) {
             Ok(response) => {
-                merge_providers(&mut providers, &response, requester.address_scope(), quic);
+                providers.add(&response.providers, requester.address_scope());
                 copies.push(parse_response(*peer, key, kind, response));
             }
             Err(failure) => copies.push(PeerCopy::failed(*peer, failure)),
@@ -379,26 +316,6 @@ fn parse_response(peer: PeerId, key: &Key, kind: CopyKind, response: wire::Respo
             let more_providers = providers.len().saturating_sub(MAX_PROVIDERS_PER_RESPONSE);
             providers.truncate(MAX_PROVIDERS_PER_RESPONSE);
             PeerCopy { has_record: !providers.is_empty(), providers, more_providers, ..no_copy }
-        }
-    }
-}
-
-/// Merges the providers in a response into `providers`. `source_scope` is the address scope of the responding peer.
-fn merge_providers(
-    providers: &mut Vec<Provider>,
-    response: &wire::Response,
-    source_scope: AddressScope,
-    quic: QuicSupport,
-) {
-    for (peer, addresses) in &response.providers {
-        let is_new = !providers.iter().any(|provider| provider.peer == *peer);
-        if is_new && providers.len() < MAX_DIALED_PROVIDERS {
-            providers.push(Provider { peer: *peer, candidates: DialCandidates::new(quic) });
-        }
-        if let Some(provider) = providers.iter_mut().find(|provider| provider.peer == *peer) {
-            for address in addresses {
-                provider.candidates.add_reported(address, source_scope);
-            }
         }
     }
 }

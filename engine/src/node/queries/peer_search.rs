@@ -9,7 +9,11 @@ use crate::{
     command::{DialTarget, NodeCommand},
     dht::{Failure, PeerId, Phase, Rpc, short_id},
     event::{CommandId, CommandReply},
-    node::{context::Context, probes::failure_report},
+    node::{
+        context::Context,
+        peers::{Peers, SourcedAddress},
+        probes::failure_report,
+    },
 };
 
 /// A command that waits for a lookup of its target.
@@ -32,6 +36,15 @@ impl PeerSearch {
 
     pub(in crate::node) fn peer(&self) -> PeerId {
         self.peer
+    }
+
+    /// Returns whether the command may dial one of these addresses.
+    pub(in crate::node) fn can_use_any(&self, addresses: &[SourcedAddress]) -> bool {
+        addresses.iter().any(|known| known.is_safe() && (self.uses_relays() || !known.is_relayed()))
+    }
+
+    fn uses_relays(&self) -> bool {
+        matches!(self.command, NodeCommand::Ask { .. })
     }
 
     /// Ends the command because no address was found.
@@ -65,19 +78,20 @@ impl Queries {
         }
     }
 
-    /// Ends a search once its lookup has connected to the peer, or has failed to. Returns it if its command can run now.
+    /// Ends a search once its lookup has connected to the peer, has failed to, or has found a relay that the command can
+    /// use. Returns the search if its command can run now.
     pub(in crate::node) fn on_peer_search_rpc(
         &mut self,
         ctx: &mut Context,
+        peers: &Peers,
         id: kad::QueryId,
         rpc: &Rpc,
     ) -> Option<PeerSearch> {
-        if self.peer_searches.get(&id)?.peer != rpc.peer {
-            return None;
-        }
+        let search = self.peer_searches.get(&id).filter(|search| search.peer == rpc.peer)?;
+        let has_relay = search.uses_relays() && peers.returned().get(&rpc.peer).iter().any(SourcedAddress::is_relayed);
         let is_connected = ctx.swarm.is_connected(&rpc.peer);
         let failure = match &rpc.phase {
-            _ if is_connected => None,
+            _ if is_connected || has_relay => None,
             Phase::Failed { failure } => Some(failure),
             _ => return None,
         };
@@ -90,11 +104,26 @@ impl Queries {
         None
     }
 
-    /// Fails the command of a lookup that has ended without reaching its peer.
-    pub(super) fn finish_peer_search(&mut self, ctx: &mut Context, id: kad::QueryId) {
-        if let Some(search) = self.peer_searches.remove(&id) {
-            let advice = "a lookup did not reach it either. Specify an address, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID";
-            search.fail_without_address(ctx, advice);
+    /// Ends the search of a lookup that has not reached its peer. Returns the search if its command can still try the
+    /// addresses from earlier responses, and fails the command otherwise.
+    pub(in crate::node) fn finish_peer_search(
+        &mut self,
+        ctx: &mut Context,
+        peers: &Peers,
+        id: kad::QueryId,
+    ) -> Option<PeerSearch> {
+        let search = self.peer_searches.remove(&id)?;
+        let returned = peers.returned().get(&search.peer);
+        if search.can_use_any(returned) || returned.iter().any(SourcedAddress::is_relayed) {
+            return Some(search);
         }
+
+        let advice = "Specify an address, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID";
+        if returned.is_empty() {
+            search.fail_without_address(ctx, &format!("a lookup did not reach it either. {advice}"));
+        } else {
+            search.fail(ctx, Failure::NotFollowed, format!("could not connect: {}. {advice}", Failure::NotFollowed));
+        }
+        None
     }
 }

@@ -217,11 +217,8 @@ impl CommandTracker {
 /// Returns the peers that a `closest` or `providers` query found, with their addresses.
 fn found_peers(query: &Query, state: &State) -> Vec<(PeerId, Vec<Multiaddr>)> {
     let with_addresses = |peer: &PeerId| {
-        let addresses = match state.peers.get(peer) {
-            Some(known) => known.addresses.clone(),
-            None if *peer == state.session.peer => state.listen_addresses.clone(),
-            None => Vec::new(),
-        };
+        let addresses =
+            if *peer == state.session.peer { state.listen_addresses.clone() } else { state.all_addresses(peer) };
         (*peer, addresses)
     };
 

@@ -159,6 +159,7 @@ fn estimate_size(event: &Event) -> usize {
             // The estimate includes the derived data.
             ITEM_BYTES * (4 + 2 * outcome.closest.len() + outcome.unconfirmed.len())
         }
+        Event::PeerAddresses { addresses, .. } => 2 * ITEM_BYTES * addresses.len(),
         Event::StoreChecked { checks, .. } => ITEM_BYTES * checks.len(),
         Event::Node(NodeEvent::RecordFound { value, .. }) => value.len(),
         Event::Truth { truth, .. } => ITEM_BYTES * (truth.closest.len() + truth.holders.len() + truth.guests.len()),
@@ -169,7 +170,8 @@ fn estimate_size(event: &Event) -> usize {
         Event::Copies { copies, .. } => {
             let providers: usize = copies.closest.iter().map(|copy| copy.providers.len()).sum();
             let values: usize = copies.closest.iter().filter_map(|copy| copy.value.as_ref()).map(Vec::len).sum();
-            ITEM_BYTES * (copies.closest.len() + copies.providers.len() + providers) + values
+            let addresses: usize = copies.checks.iter().map(|check| 2 * (1 + check.addresses.len())).sum();
+            ITEM_BYTES * (copies.closest.len() + copies.providers.len() + providers + addresses) + values
         }
         Event::Crawled(found) => ITEM_BYTES * (2 + found.protocols.len() + found.table.as_ref().map_or(0, Vec::len)),
         Event::TrueTable { entries, .. } => ITEM_BYTES * entries.len(),

@@ -24,6 +24,8 @@ use kadscope_engine::{
 
 /// A value is cut off after this many characters, which is a few screens.
 const MAX_VALUE_LENGTH: usize = 4_000;
+/// The limit on providers whose addresses are listed. The page of each peer has them too.
+const MAX_PEERS_WITH_ADDRESSES: usize = 20;
 const MAX_LISTED_FAILURES: usize = 60;
 /// The number of missed peers that are listed by name for each reason.
 const MAX_NAMED_MISSES: usize = 6;
@@ -137,6 +139,10 @@ fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
     }
     if !query.providers.is_empty() {
         page.field("providers", &format_peers(scene, query.providers.iter(), query.dropped_providers));
+    }
+    let has_addresses = |peer: &&PeerId| !scene.state.address_log.get(peer).is_empty();
+    for peer in query.providers.iter().chain(&query.target_peer).filter(has_addresses).take(MAX_PEERS_WITH_ADDRESSES) {
+        page.list(&format!("{} is at", names::short(scene, peer)), &scene.state.format_addresses(peer));
     }
     if query.providers_without_address > 0 {
         let providers = pluralize(query.providers_without_address as usize, "provider");

@@ -96,14 +96,15 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     page.field_line("status", status);
 
     if !ui.is_presenting() {
-        let listed = &peer.addresses[..peer.addresses.len().min(MAX_LISTED_ADDRESSES)];
+        let addresses = scene.state.all_addresses(&peer.id);
+        let listed = &addresses[..addresses.len().min(MAX_LISTED_ADDRESSES)];
         if listed.is_empty() {
             page.field("address", "not reported");
         } else {
             page.list(if listed.len() == 1 { "address" } else { "addresses" }, listed);
         }
-        if peer.addresses.len() > listed.len() {
-            page.field_line("", Line::styled(format_omitted(peer.addresses.len() - listed.len()), theme.quiet));
+        if addresses.len() > listed.len() {
+            page.field_line("", Line::styled(format_omitted(addresses.len() - listed.len()), theme.quiet));
         }
     }
 

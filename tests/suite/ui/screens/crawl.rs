@@ -123,7 +123,7 @@ fn add_copies_round(world: &mut World, seconds: f64, query: u64, kind: CopyKind,
         CopyKind::Value => vec![],
         CopyKind::Provider => vec![(id(5), None), (id(9), Some(Failure::Refused))],
     };
-    let copies = Box::new(CopyReport { kind, closest, is_stored_locally: false, providers });
+    let copies = Box::new(CopyReport { providers, ..CopyReport::new(kind, closest, false) });
     world.apply(seconds + 0.4, Event::Copies { query: QueryId(query), key: Key::new("greeting"), copies });
 }
 

@@ -40,7 +40,7 @@ fn expired_value(pane: Pane) -> World {
         PeerCopy { has_record: true, value, expires_in, ..PeerCopy::empty(*peer) }
     };
     let closest = closest.iter().map(held).collect();
-    let copies = Box::new(CopyReport { kind: CopyKind::Value, closest, is_stored_locally: true, providers: vec![] });
+    let copies = Box::new(CopyReport::new(CopyKind::Value, closest, true));
     world.apply(78.1, Event::Copies { query: QueryId(2), key, copies });
     world.with_pane(pane)
 }

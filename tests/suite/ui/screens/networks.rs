@@ -1,7 +1,7 @@
 //! The view of the whole demo network on `F6`, and what the header says about that network.
 
 use kadscope::ui::lists::node_list::{NodeColumn, NodesView};
-use kadscope_engine::event::{NodeIndex, NodeRoles};
+use kadscope_engine::event::{AddressCheck, AddressReport, DialStatus, NodeIndex, NodeRoles, Reachability};
 
 use super::*;
 
@@ -183,4 +183,47 @@ fn header_shows_start_of_swarm_key_fingerprint() {
     let mut world = World::real(false);
     world.apply(0.0, Event::SwarmKey { fingerprint: "45fc986bbc9388a11d939df26f730f0c".to_owned() });
     assert_shows(&world.screen(80, 24), "swarm key 45fc986b ");
+}
+
+#[test]
+fn node_is_called_reachable_only_on_its_own_network_or_after_a_check() {
+    let connected_to = |peer_address: &str| {
+        let mut world = World::real(false);
+        world.apply(0.0, NodeEvent::Listening { address: multiaddr("/ip4/192.168.12.2/tcp/4001") });
+        let address = multiaddr(peer_address);
+        world.apply(1.0, NodeEvent::Connected { peer: id(1), direction: Direction::Out, address });
+        world
+    };
+    let checked = |result| Event::Reachability {
+        addresses: vec![AddressCheck { address: multiaddr("/ip4/5.12.0.2/tcp/4001"), result, why: None }],
+    };
+    assert_shows(&connected_to("/ip4/192.168.12.3/tcp/4001").screen(120, 40), "Others can reach you at");
+
+    let mut world = connected_to("/ip4/5.1.0.2/tcp/4001");
+    assert_shows(&world.screen(120, 40), "Listening on");
+    assert_hides(&world.screen(120, 40), "Others can reach you");
+
+    world.apply(2.0, checked(Reachability::NotReachable));
+    assert_shows(line_with(&world.screen(120, 40), "kadscope"), "not reachable");
+    assert_hides(&world.screen(120, 40), "Others can reach you");
+
+    world.apply(3.0, checked(Reachability::Reachable));
+    for text in ["· reachable", "Others can reach you at", "/ip4/5.12.0.2/tcp/4001"] {
+        assert_shows(&world.screen(120, 40), text);
+    }
+}
+
+#[test]
+fn page_of_peer_lists_result_of_each_address() {
+    let mut world = World::real(false);
+    world.apply(0.0, NodeEvent::PeerDiscovered { peer: id(1), via: Via::Kad, addresses: Vec::new() });
+    let addresses = vec![
+        AddressReport::from_failure(multiaddr("/ip4/5.11.0.2/tcp/4001"), Failure::TimedOut),
+        AddressReport::new(multiaddr("/ip4/5.11.0.2/tcp/4002"), DialStatus::NotTried),
+    ];
+    world.apply(1.0, Event::PeerAddresses { peer: id(1), addresses });
+
+    let screen = world.with_page(Page::Peer(id(1))).screen(120, 60);
+    assert_shows(line_with(&screen, "/ip4/5.11.0.2/tcp/4001"), "timed out");
+    assert_shows(line_with(&screen, "/ip4/5.11.0.2/tcp/4002"), "not tried");
 }

@@ -30,14 +30,16 @@ impl ArgumentReader<'_> {
             return Ok(NodeCommand::StopCopies);
         }
 
-        // `--providers` changes how the key is parsed, so it has to be found first.
-        let checks_providers = self.words.clone().any(|word| matches_flag(&word, "--providers"));
+        // These options change how the key is parsed, so they have to be found first.
+        let has_flag = |flag| self.words.clone().any(|word| matches_flag(&word, flag));
+        let needs_reachable = has_flag("--reachable");
+        let checks_providers = needs_reachable || has_flag("--providers");
         let kind = if checks_providers { CopyKind::Provider } else { CopyKind::Value };
 
         let interval_before_key = self.copies_options()?;
         let key = if checks_providers { self.content_key()? } else { self.record_key()? };
         let interval = self.copies_options()?.or(interval_before_key);
-        Ok(NodeCommand::Copies { key, kind, interval })
+        Ok(NodeCommand::Copies { key, kind, interval, needs_reachable })
     }
 
     /// Consumes consecutive options of `copies`, and returns the interval of the last `--every` among them.
@@ -46,7 +48,7 @@ impl ArgumentReader<'_> {
         loop {
             if self.eat_flag("--every") {
                 interval = Some(self.copies_interval()?);
-            } else if !self.eat_flag("--providers") {
+            } else if !self.eat_flag("--providers") && !self.eat_flag("--reachable") {
                 self.reject_unknown_option()?;
                 return Ok(interval);
             }

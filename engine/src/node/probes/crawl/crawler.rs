@@ -17,10 +17,12 @@ use crate::{
         host::open_files,
         peers::IdentifyInfo,
         probes::{
-            Client, ClientConfig, PingSupport, QueryTarget,
+            QueryTarget,
+            client::{Client, ClientConfig, PingSupport},
             table_reader::{MAX_PREFIX_BITS, TableReader, key_near},
         },
         timing::{delaying_interval, lenient_timeout},
+        transport::DialLog,
     },
 };
 
@@ -153,8 +155,8 @@ impl Crawler {
     }
 
     async fn connect(&self, visit: &PendingVisit) -> Result<Client, Failure> {
-        let target = QueryTarget { peer: Some(visit.peer), addresses: visit.addresses.clone()? };
-        Client::connect(&self.client_config, &target, PingSupport::Disabled, DIAL_TIMEOUT).await
+        let target = QueryTarget::direct(Some(visit.peer), visit.addresses.clone()?);
+        Client::connect(&self.client_config, &target, PingSupport::Disabled, DIAL_TIMEOUT, &DialLog::default()).await
     }
 
     /// Reads a peer's routing table. Unless the plan asks for whole tables, stops once a response has no new peers, and
@@ -194,8 +196,7 @@ impl Crawler {
 
     /// Requests the peers closest to `key`, and adds them to the frontier.
     async fn find_node(&self, client: &mut Client, key: Key) -> Result<Discovery, Failure> {
-        // A DNS name has no scope, and could resolve to anything.
-        let scope = AddressScope::from_address(&client.address).unwrap_or(AddressScope::Public);
+        let scope = AddressScope::of_peer_at(&client.address);
         let peers = client.send_request(RpcKind::FindNode, key).await?.closer;
 
         let mut frontier = self.frontier.lock();

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap, VecDeque};
 use crate::{
     dht::{AddressScope, Failure, Multiaddr, PeerId, Position},
     event::CrawlCounts,
-    node::{probes::DialCandidates, transport::QuicSupport},
+    node::{probes::dial_candidates::DialCandidates, transport::QuicSupport},
 };
 
 /// The number of leading bits by which the frontier tells regions of the keyspace apart.

@@ -10,17 +10,18 @@ use std::{
 
 use crate::{
     dht::{
-        Bucket, Cause, Change, ChangeCause, Direction, EarlierChange, Entry, Failure, Key, Kind, Mode, Multiaddr,
-        NodeEvent, Obstacle, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RecordOrigin, RegionPutSummary,
-        RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind, SessionInfo, SizeEstimate,
-        StoredProvider, StoredRecord, Via,
+        Bucket, Cause, Change, ChangeCause, Circuit, Direction, EarlierChange, Entry, Failure, Key, Kind, Mode,
+        Multiaddr, NodeEvent, Obstacle, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RecordOrigin,
+        RegionPutSummary, RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind, SessionInfo,
+        SizeEstimate, StoredProvider, StoredRecord, Via, Way,
     },
     event::{
-        Announcement, Caption, CaptionSpan, CommandId, CommandReply, CopyKind, CopyReport, CrawlCounts, CrawlEnd,
-        CrawlPlan, CrawlSummary, CuePosition, DataWarning, EarlierNotice, Event, GroundTruth, History, IgnoredResponse,
-        KeyReport, LostPeer, LyingPeers, MdnsInterface, MdnsReport, NodeIndex, NodeRoles, PeerCopy, PingReport, Quorum,
-        RemoteBucket, RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, UnusableReason, VisitedPeer, Warning,
-        verdict::OutcomeCode,
+        AddressCheck, AddressReport, Announcement, Caption, CaptionSpan, CommandId, CommandReply, CopyKind, CopyReport,
+        CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, CuePosition, DataWarning, DialStatus, EarlierNotice, Event,
+        GroundTruth, History, IgnoredResponse, KeyReport, LostPeer, LyingPeers, MdnsInterface, MdnsReport, NodeIndex,
+        NodeRoles, PeerCopy, PingReport, ProviderCheck, ProviderStatus, Quorum, Reachability, RemoteBucket,
+        RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, UncheckedReason, UnusableReason, VisitedPeer,
+        Warning, verdict::OutcomeCode,
     },
     recording::line::{Derived, FinishedQuery},
 };
@@ -30,12 +31,16 @@ const QUERY_ID: QueryId = QueryId(7);
 const BINARY_DATA: [u8; 4] = [0xff, 0, 1, 0xab];
 const LOCAL_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
 
-// The sample warnings appear in the golden file in six groups. These are the indices at which the later groups start.
+// The sample warnings appear in the golden file in seven groups. These are the indices at which the later groups start.
 const SECOND_WARNING_GROUP: usize = 18;
 const THIRD_WARNING_GROUP: usize = 28;
 const FOURTH_WARNING_GROUP: usize = 32;
 const FIFTH_WARNING_GROUP: usize = 33;
 const SIXTH_WARNING_GROUP: usize = 37;
+const SEVENTH_WARNING_GROUP: usize = 41;
+
+/// The outcome codes whose samples are at the end of the golden file.
+const REACHABILITY_CODES: [OutcomeCode; 2] = [OutcomeCode::NotReachable, OutcomeCode::NotChecked];
 
 const SHORT_DURATION: Duration = Duration::from_nanos(1_250_001);
 const LONG_DURATION: Duration = Duration::from_secs(48 * 60 * 60);
@@ -123,9 +128,54 @@ fn appended_events() -> Vec<Event> {
     let cue = Some(CuePosition { number: 2, total: 5 });
     events.push(Event::Caption(Caption { cue, ..Caption::plain("2 of 5  The caption") }.into()));
     events.push(Event::EarlierCrawl { ago: LONG_DURATION });
-    events.extend(notices().skip(SIXTH_WARNING_GROUP));
+    events.extend(notices().take(SEVENTH_WARNING_GROUP).skip(SIXTH_WARNING_GROUP));
     events.push(Event::EvictionScheduled { peer: peer(2), due_in: LONG_DURATION });
     events.push(Event::History(history().into()));
+    events.extend(reachability_events());
+    events.extend(notices().skip(SEVENTH_WARNING_GROUP));
+    events
+}
+
+/// Returns the events about relays, the addresses of other peers, and this node's reachability.
+fn reachability_events() -> Vec<Event> {
+    let direct = || address("/ip4/5.6.7.8/tcp/4001");
+    let relayed = Circuit { relay: peer(4), relay_address: direct() }.to_address();
+    let mut addresses: Vec<_> = DialStatus::ALL.map(|status| AddressReport::new(relayed.clone(), status)).into();
+    let failures = [
+        Failure::WrongIdentity(peer(7)),
+        Failure::Idle(Duration::from_secs(10)),
+        Failure::NoTransport(vec![Way::Relay, Way::WebSocket]),
+        Failure::OpenFiles(256),
+    ];
+    addresses.extend(failures.map(|failure| AddressReport::from_failure(direct(), failure)));
+
+    let mut checks = vec![
+        ProviderCheck {
+            address: Some(relayed.clone()),
+            connect_time: Some(SHORT_DURATION),
+            addresses: vec![AddressReport::new(relayed, DialStatus::Reached)],
+            ..ProviderCheck::new(peer(5), ProviderStatus::Reached)
+        },
+        ProviderCheck::from_failure(peer(6), Failure::Refused),
+        ProviderCheck::from_failure(peer(7), Failure::NoAddress),
+    ];
+    checks.extend(
+        [(1, ProviderStatus::ThisNode), (2, ProviderStatus::Connected)]
+            .map(|(index, status)| ProviderCheck::new(peer(index), status)),
+    );
+    let copies = CopyReport { needs_reachable: true, ..CopyReport::new(CopyKind::Provider, Vec::new(), false) };
+
+    let check = |result, why| AddressCheck { address: direct(), result, why };
+    let mut verdicts = vec![check(Reachability::Reachable, None), check(Reachability::NotReachable, None)];
+    verdicts.extend(UncheckedReason::ALL.map(|why| check(Reachability::NotChecked, Some(why))));
+
+    let mut events = vec![
+        Event::PeerAddresses { peer: peer(2), addresses },
+        Event::Copies { query: QUERY_ID, key: key(), copies: Box::new(copies.with_checks(checks)) },
+        Event::Reachability { addresses: verdicts },
+    ];
+    let finished = |code| Event::CommandFinished { command_id: CommandId(1), answer: CommandReply::new(code, "done") };
+    events.extend(REACHABILITY_CODES.map(finished));
     events
 }
 
@@ -181,7 +231,7 @@ fn events_with_rare_fields() -> Vec<Event> {
     for failure in Failure::samples().into_iter().filter(has_details) {
         let failed = Phase::Failed { failure: failure.clone() };
         let closest = vec![PeerCopy::failed(peer(3), failure.clone())];
-        let copies = CopyReport { kind: CopyKind::Value, closest, is_stored_locally: false, providers: Vec::new() };
+        let copies = CopyReport::new(CopyKind::Value, closest, false);
         events.extend([
             Event::Node(NodeEvent::DialFailed { peer: peer(2), failure: failure.clone() }),
             Event::Node(NodeEvent::Rpc(rpc(Direction::Out, RpcKind::FindNode, failed))),
@@ -612,8 +662,7 @@ fn query_events() -> Vec<(Event, Derived)> {
         Outcome { timed_out: true, closest: vec![peer(2)], unseen: true, unconfirmed: vec![peer(3)], is_unused: true };
     let unresponsive = PeerCopy::failed(peer(3), Failure::Idle(Duration::from_secs(10)));
 
-    let copies =
-        CopyReport { kind: CopyKind::Value, closest: Vec::new(), is_stored_locally: false, providers: Vec::new() };
+    let copies = CopyReport::new(CopyKind::Value, Vec::new(), false);
     let provider_copies = CopyReport {
         kind: CopyKind::Provider,
         closest: vec![
@@ -629,6 +678,8 @@ fn query_events() -> Vec<(Event, Derived)> {
         ],
         is_stored_locally: true,
         providers: vec![(peer(5), None), (peer(6), Some(Failure::Refused))],
+        checks: Vec::new(),
+        needs_reachable: false,
     };
     let minimal_derived = derived_query(None, OutcomeCode::Ok);
     let full_derived = derived_query(Some(CommandId(1)), OutcomeCode::QuorumMissed);
@@ -677,7 +728,8 @@ fn command_events() -> Vec<(Event, Derived)> {
     let finished_with_code = |code| finished(CommandReply::new(code, "done"));
     let stepped = || Event::Stepped { step: 2, queried_peers: vec![peer(2)] };
     let mut events = vec![Event::Command { command_id: CommandId(1), line: "get greeting".to_owned() }];
-    events.extend(OutcomeCode::ALL.map(finished_with_code));
+    events
+        .extend(OutcomeCode::ALL.into_iter().filter(|code| !REACHABILITY_CODES.contains(code)).map(finished_with_code));
     events.extend([finished(refused_result()), Event::Paused, Event::Resumed, stepped()]);
     let mut events: Vec<_> = without_derived(events).collect();
     events.push((stepped(), Derived::Step { command_id: CommandId(3), verdict: "step 2".to_owned() }));

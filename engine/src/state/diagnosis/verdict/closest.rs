@@ -6,6 +6,7 @@ use super::{
     success,
 };
 use crate::{
+    dht::Way,
     event::Verdict,
     format::to_clause,
     state::{
@@ -53,7 +54,12 @@ fn target_peer_suffix(query: &Query, state: &State, failures: &FailureSummary) -
     if !has_responded && is_client && (is_connected || lookup_entry.is_some()) {
         return format!(". Target peer found{location}; it is a DHT client and does not respond to requests");
     }
+    let has_relay = state.all_addresses(&peer_id).iter().any(|address| Way::from_address(address) == Way::Relay);
     match lookup_entry {
+        Some(_) if !has_responded && has_relay => {
+            ". The target peer is known but did not respond. It has a relay address, which only `ping` and `ask` use"
+                .to_owned()
+        }
         Some(entry) if !has_responded => {
             let new_failure = entry.failure.as_ref().filter(|failure| !failures.is_only_cause(failure));
             let reason = new_failure.map(|failure| format!(": {}", to_clause(&failure.to_string())));

@@ -4,14 +4,16 @@ use std::{collections::BTreeMap, fmt::Write as _};
 
 use super::{failures::explain_no_response, is_invalid_record, success};
 use crate::{
-    dht::{Failure, PeerId, SignedValue, Way, describe_record_value},
-    event::{CopyKind, CopyReport, Verdict, verdict::OutcomeCode},
+    dht::{PeerId, SignedValue, describe_record_value},
+    event::{CopyKind, CopyReport, ProviderCheck, ProviderStatus, Verdict, verdict::OutcomeCode},
     format::{inflect, list_short_ids, pluralize},
     state::{Query, State},
 };
 
 /// Limit on the peers listed in each group of exceptions.
 const MAX_LISTED_PEERS: usize = 3;
+/// Limit on the distinct results of providers in a verdict. The lines below it have all of them.
+const MAX_PROVIDER_GROUPS: usize = 4;
 
 /// Returns the verdict on a `copies` query, which is preliminary while the closest peers are still being checked.
 pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
@@ -23,9 +25,12 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
     };
 
     let best_value = copies.best_value(&query.key, query.wall_clock_start);
+    let checks = copies.provider_checks(&state.session.peer);
     let code = if copies.holder_count() > 0 {
         if best_value.is_some_and(|value| is_invalid_record(query, value)) {
             OutcomeCode::Invalid
+        } else if copies.needs_reachable && !checks.iter().any(|check| check.status == ProviderStatus::Reached) {
+            OutcomeCode::NotReachable
         } else {
             OutcomeCode::Ok
         }
@@ -38,7 +43,7 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
     };
 
     let mut text = format_holder_count(copies);
-    append_provider_reachability(&mut text, copies);
+    append_provider_checks(&mut text, copies, &checks);
     append_local_copy(&mut text, query, copies, best_value, state);
     append_differing_values(&mut text, query, copies, best_value);
     append_peers_without_copy(&mut text, query, copies);
@@ -81,53 +86,26 @@ fn format_holder_count(copies: &CopyReport) -> String {
     }
 }
 
-/// Whether, and how, other nodes might reach a provider that this node failed to dial.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum ProviderReachability {
-    Unreachable,
-    RelayOnly,
-    UnsupportedTransport,
-    NoAddress,
-}
-
-impl ProviderReachability {
-    fn from_failure(failure: &Failure) -> Self {
-        match failure {
-            Failure::NoTransport(transports) if transports.contains(&Way::Relay) => Self::RelayOnly,
-            Failure::NoTransport(transports) if !transports.contains(&Way::Spoken) => Self::UnsupportedTransport,
-            Failure::NoAddress => Self::NoAddress,
-            _ => Self::Unreachable,
-        }
+/// Appends how many providers were reached, and names those that were not reached directly.
+fn append_provider_checks(text: &mut String, copies: &CopyReport, checks: &[ProviderCheck]) {
+    let count = |status| checks.iter().filter(|check| check.status == status).count();
+    let reached = count(ProviderStatus::Reached);
+    let total = reached + count(ProviderStatus::Unreachable) + count(ProviderStatus::NotDialed);
+    if total > 0 {
+        let _ = write!(text, "; {reached} of {total} reachable");
     }
 
-    fn description(self) -> &'static str {
-        match self {
-            Self::Unreachable => "unreachable",
-            Self::RelayOnly => "reachable only through a relay",
-            Self::UnsupportedTransport => "reachable only over unsupported transports",
-            Self::NoAddress => "without a known address",
-        }
+    let mut groups: BTreeMap<(ProviderStatus, String), Vec<PeerId>> = BTreeMap::new();
+    for check in checks.iter().filter(|check| check.status != ProviderStatus::Reached || check.relay().is_some()) {
+        groups.entry((check.status, check.describe_status())).or_default().push(check.peer);
     }
-}
-
-/// Appends the number of providers that could not be dialed, grouped by reason.
-fn append_provider_reachability(text: &mut String, copies: &CopyReport) {
-    let mut counts: BTreeMap<ProviderReachability, usize> = BTreeMap::new();
-    for failure in copies.providers.iter().filter_map(|(_, failure)| failure.as_ref()) {
-        *counts.entry(ProviderReachability::from_failure(failure)).or_default() += 1;
+    for ((status, description), peers) in groups.iter().rev().take(MAX_PROVIDER_GROUPS) {
+        let was_dialed = matches!(status, ProviderStatus::Reached | ProviderStatus::Unreachable);
+        let (singular, plural) = if was_dialed { ("is", "are") } else { ("was", "were") };
+        append_group(text, peers, &format!("{singular} {description}"), &format!("{plural} {description}"));
     }
-    let Some(first) = counts.keys().next() else { return };
-
-    let known_count = copies.distinct_provider_count();
-    let dialed_count = copies.providers.len();
-    let groups: Vec<String> =
-        counts.iter().map(|(reason, count)| format!("{count} {}", reason.description())).collect();
-    if known_count == 1 && dialed_count == 1 {
-        let _ = write!(text, ", which is {}", first.description());
-    } else if dialed_count == known_count {
-        let _ = write!(text, " ({})", groups.join(", "));
-    } else {
-        let _ = write!(text, " ({dialed_count} dialed, {})", groups.join(", "));
+    if let Some(excess) = copies.describe_excess_providers() {
+        let _ = write!(text, "; {excess}");
     }
 }
 

@@ -59,8 +59,7 @@ fn one_holder_makes_copies_succeed() {
             "held by none of the 1 closest; this node holds a copy",
         ),
     ] {
-        let scenario =
-            run_copies(CopyReport { kind: CopyKind::Value, closest, is_stored_locally: here, providers: vec![] });
+        let scenario = run_copies(CopyReport::new(CopyKind::Value, closest, here));
         let text = scenario.result_text();
         assert_eq!(scenario.verdict().is_ok(), is_ok, "{text}");
         assert_eq!(scenario.verdict().code, code, "{text}");
@@ -72,8 +71,7 @@ fn one_holder_makes_copies_succeed() {
 fn peers_with_minority_value_are_listed() {
     let other = PeerCopy { value: Some(b"w".to_vec()), ..holder(3) };
     let closest = vec![holder(1), holder(2), other];
-    let scenario =
-        run_copies(CopyReport { kind: CopyKind::Value, closest, is_stored_locally: false, providers: vec![] });
+    let scenario = run_copies(CopyReport::new(CopyKind::Value, closest, false));
 
     let text = scenario.result_text();
     assert!(scenario.verdict().is_ok(), "{text}");
@@ -89,25 +87,29 @@ fn providers_are_counted_with_unreachable_ones() {
     };
     let refused = Some(Failure::Refused);
     for (closest, providers, expected) in [
-        (vec![knows(1, vec![5]), non_holder(2)], vec![(peer_id(5), None)], "1 of the 2 closest knows 1 provider; "),
+        (
+            vec![knows(1, vec![5]), non_holder(2)],
+            vec![(peer_id(5), None)],
+            "1 of the 2 closest knows 1 provider; 1 of 1 reachable; ",
+        ),
         (
             vec![knows(1, vec![5])],
             vec![(peer_id(5), refused.clone())],
-            "1 of the 1 closest knows 1 provider, which is unreachable",
+            "1 of the 1 closest knows 1 provider; 0 of 1 reachable; keJovT is unreachable: connection refused",
         ),
         (
             vec![knows(1, vec![5, 6]), knows(2, vec![6])],
             vec![(peer_id(5), refused.clone()), (peer_id(6), None)],
-            "2 of the 2 closest know at least one of 2 providers, and 1 knows all of them (1 unreachable)",
+            "2 of the 2 closest know at least one of 2 providers, and 1 knows all of them; 1 of 2 reachable; keJovT is unreachable",
         ),
         (
             vec![PeerCopy { more_providers: 40, ..knows(1, vec![5, 6]) }],
             vec![(peer_id(5), refused)],
-            "1 of the 1 closest knows 42 providers (1 dialed, 1 unreachable)",
+            "1 of the 1 closest knows 42 providers; 0 of 1 reachable; keJovT is unreachable: connection refused; 41 more were not dialed",
         ),
     ] {
-        let text = run_copies(CopyReport { kind: CopyKind::Provider, closest, is_stored_locally: false, providers })
-            .result_text();
+        let text =
+            run_copies(CopyReport { providers, ..CopyReport::new(CopyKind::Provider, closest, false) }).result_text();
         assert!(text.starts_with(&format!("copies --providers k: {expected}")), "{text}");
     }
 }

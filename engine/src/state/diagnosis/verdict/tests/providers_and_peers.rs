@@ -1,7 +1,10 @@
 //! Tests for the verdicts on providers and peers, for the truncation of long texts, and for the remembered keys.
 
 use super::*;
-use crate::{dht::StoredRecord, event::CommandId};
+use crate::{
+    dht::StoredRecord,
+    event::{CommandId, CopyKind, CopyReport, PeerCopy, ProviderCheck},
+};
 
 #[test]
 fn provide_counts_peers_that_were_told() {
@@ -169,7 +172,12 @@ fn every_outcome_code_occurs() {
     let finish = |scenario: Scenario| scenario.finish_with_closest(peer_ids(1..=20));
     // This key contains a peer ID whose bytes are valid text.
     let ipns = format!("/ipns/\0$\u{8}\u{1}\u{12} {}", "a".repeat(32));
+    let holder = PeerCopy { has_record: true, providers: peer_ids([5]), ..PeerCopy::empty(peer_id(1)) };
+    let copies = CopyReport { needs_reachable: true, ..CopyReport::new(CopyKind::Provider, vec![holder], false) };
+    let copies = Box::new(copies.with_checks(vec![ProviderCheck::from_failure(peer_id(5), Failure::Refused)]));
+    let health_check = Scenario::new().with_table(1..=20).start(Kind::ProviderCopies, "k", 1..=20).finish();
     let cases = vec![
+        (health_check.apply(Event::Copies { query: QUERY_ID, key: Key::new("k"), copies }), OutcomeCode::NotReachable),
         (finish(start_get().find_value([1], "v")), OutcomeCode::Ok),
         (
             finish(Scenario::new().with_table(1..=20).start(Kind::Get, ipns.as_str(), 1..=20).find_value([1], "v")),
@@ -204,5 +212,5 @@ fn every_outcome_code_occurs() {
     }
     let covered: Vec<_> = cases.iter().map(|(_, code)| *code).collect();
     let missing: Vec<_> = OutcomeCode::ALL.into_iter().filter(|code| !covered.contains(code)).collect();
-    assert_eq!(missing, [OutcomeCode::Failed], "only `Failed` should never be the code of a query");
+    assert_eq!(missing, [OutcomeCode::NotChecked, OutcomeCode::Failed], "only these are never the code of a query");
 }

@@ -1,0 +1,87 @@
+//! The result of dialing a provider, for `copies --providers`.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::addresses::{AddressReport, describe_obstacle, was_dialed};
+use crate::{
+    dht::{
+        Circuit, Failure, Multiaddr, PeerId,
+        field::{self, deserialize_optional_failure, millis},
+        short_id,
+    },
+    format::format_short_duration,
+};
+
+/// The limit on providers that are dialed in one round.
+pub const MAX_DIALED_PROVIDERS: usize = 20;
+
+kadscope_tap::enum_with_words! {
+    /// Whether a provider was reached.
+    pub enum ProviderStatus(word) as "the status of a provider" or NotDialed {
+        Reached = "reached",
+        Unreachable = "unreachable",
+        /// The provider has no address that this node can or may dial.
+        NotDialed = "not_dialed",
+        ThisNode = "this_node",
+        /// The provider is connected to this node, but has no address to dial.
+        Connected = "connected",
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ProviderCheck {
+    #[serde(with = "field")]
+    pub peer: PeerId,
+    #[serde(rename = "result")]
+    pub status: ProviderStatus,
+    /// The address at which the provider was reached.
+    #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
+    pub address: Option<Multiaddr>,
+    /// How long it took to connect, including the connection to a relay.
+    #[serde(rename = "connect_ms", default, with = "millis", skip_serializing_if = "Option::is_none")]
+    pub connect_time: Option<Duration>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub addresses: Vec<AddressReport>,
+    #[serde(flatten, deserialize_with = "deserialize_optional_failure")]
+    pub failure: Option<Failure>,
+}
+
+impl ProviderCheck {
+    pub fn new(peer: PeerId, status: ProviderStatus) -> Self {
+        Self { peer, status, address: None, connect_time: None, addresses: Vec::new(), failure: None }
+    }
+
+    /// Creates the result for a provider that was not reached.
+    pub fn from_failure(peer: PeerId, failure: Failure) -> Self {
+        let status = if was_dialed(&failure) { ProviderStatus::Unreachable } else { ProviderStatus::NotDialed };
+        Self { failure: Some(failure), ..Self::new(peer, status) }
+    }
+
+    /// Returns the relay through which the provider was reached, if any.
+    pub fn relay(&self) -> Option<PeerId> {
+        Some(Circuit::from_address(self.address.as_ref()?)?.relay)
+    }
+
+    /// Describes the status and its cause. The text can follow a form of "to be".
+    pub fn describe_status(&self) -> String {
+        let cause =
+            self.failure.as_ref().map(|failure| format!(": {}", describe_obstacle(failure))).unwrap_or_default();
+        match (self.status, self.relay()) {
+            (ProviderStatus::Reached, Some(relay)) => format!("reachable through relay {}", short_id(&relay)),
+            (ProviderStatus::Reached, None) => "reachable".to_owned(),
+            (ProviderStatus::Unreachable, _) => format!("unreachable{cause}"),
+            (ProviderStatus::NotDialed, _) => format!("not dialed{cause}"),
+            (ProviderStatus::ThisNode, _) => "not dialed: it is this node (check it with `reachable`)".to_owned(),
+            (ProviderStatus::Connected, _) => "not dialed: connected, but without an address".to_owned(),
+        }
+    }
+
+    /// Describes the status, and where and how fast the provider was reached.
+    pub fn describe(&self) -> String {
+        let time = self.connect_time.map(|time| format!(" in {}", format_short_duration(time))).unwrap_or_default();
+        let place = self.address.as_ref().map(|address| format!(" at {address}")).unwrap_or_default();
+        format!("{}{time}{place}", self.describe_status())
+    }
+}

@@ -1,0 +1,188 @@
+//! Sorts the addresses of a peer into those to dial directly, those to dial through a relay, and those to skip.
+
+use std::collections::BTreeSet;
+
+use crate::{
+    dht::{Circuit, Failure, Multiaddr, PeerId, Way, strip_peer_id},
+    event::{AddressReport, DialStatus, MAX_PEER_ADDRESSES},
+    node::{message_size::MAX_REPORTED_ADDRESSES, peers::SourcedAddress, transport::QuicSupport},
+};
+
+/// The limit on relays per peer. Kubo uses two.
+const MAX_RELAYS: usize = 4;
+/// The limit on addresses per relay, which matches the number that libp2p dials concurrently.
+const MAX_RELAY_ADDRESSES: usize = 8;
+
+/// The peer to query, and the ways to reach it. No address ends with the peer's ID.
+#[derive(Clone, Debug, Default)]
+pub(in crate::node) struct QueryTarget {
+    /// If this is `None`, any peer at the address is accepted.
+    pub(super) peer: Option<PeerId>,
+    /// The addresses to dial directly.
+    pub(super) addresses: Vec<Multiaddr>,
+    pub(super) relays: Vec<RelayRoute>,
+    /// The addresses that must not or cannot be dialed.
+    skipped: Vec<AddressReport>,
+}
+
+/// A relay, and the addresses at which it may be dialed.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct RelayRoute {
+    pub(super) relay: PeerId,
+    pub(super) addresses: BTreeSet<Multiaddr>,
+}
+
+impl RelayRoute {
+    /// Returns the address that leads through the relay at `relay_address`.
+    pub(super) fn circuit_address(&self, relay_address: &Multiaddr) -> Multiaddr {
+        Circuit { relay: self.relay, relay_address: relay_address.clone() }.to_address()
+    }
+
+    pub(super) fn circuit_addresses(&self) -> impl Iterator<Item = Multiaddr> {
+        self.addresses.iter().map(|address| self.circuit_address(address))
+    }
+}
+
+impl QueryTarget {
+    /// Creates a target that is dialed at exactly these addresses, without relays.
+    pub(super) fn direct(peer: Option<PeerId>, addresses: Vec<Multiaddr>) -> Self {
+        Self { peer, addresses: addresses.into_iter().map(strip_peer_id).collect(), ..Self::default() }
+    }
+
+    /// Creates a target from the addresses that are supported and safe to dial. One safe source per address is enough.
+    pub(in crate::node) fn new(peer: PeerId, known: &[SourcedAddress], quic: QuicSupport) -> Self {
+        let mut target = Self { peer: Some(peer), ..Self::default() };
+        let mut skipped = Vec::new();
+        for sourced in known {
+            if let Err(failure) = target.add(sourced, quic) {
+                skipped.push(AddressReport::from_failure(sourced.address.clone(), failure));
+            }
+        }
+
+        let mut seen: BTreeSet<Multiaddr> = target.dialed_addresses().collect();
+        skipped.retain(|report| seen.insert(report.address.clone()));
+        skipped.truncate(MAX_PEER_ADDRESSES);
+        Self { skipped, ..target }
+    }
+
+    fn add(&mut self, sourced: &SourcedAddress, quic: QuicSupport) -> Result<(), Failure> {
+        let address = strip_peer_id(sourced.address.clone());
+        let circuit = Circuit::from_address(&address);
+        let first_hop = circuit.as_ref().map_or(&address, |circuit| &circuit.relay_address);
+        match Way::from_address(first_hop) {
+            Way::Spoken if quic.rules_out(first_hop) => return Err(Failure::NoTransport(vec![Way::Spoken])),
+            Way::Spoken if !sourced.is_safe() => return Err(Failure::NotFollowed),
+            Way::Spoken => {}
+            Way::NoPlace => return Err(Failure::NoAddress),
+            // The address has several relays, no relay ID, or a protocol on top of the circuit.
+            Way::Relay => return Err(Failure::NoTransport(vec![Way::Other])),
+            unsupported => return Err(Failure::NoTransport(vec![unsupported])),
+        }
+
+        match circuit {
+            Some(circuit) => self.add_circuit(circuit),
+            None if self.addresses.len() < MAX_REPORTED_ADDRESSES && !self.addresses.contains(&address) => {
+                self.addresses.push(address);
+            }
+            None => {}
+        }
+        Ok(())
+    }
+
+    fn add_circuit(&mut self, Circuit { relay, relay_address }: Circuit) {
+        if let Some(route) = self.relays.iter_mut().find(|route| route.relay == relay) {
+            if route.addresses.len() < MAX_RELAY_ADDRESSES {
+                route.addresses.insert(relay_address);
+            }
+        } else if self.relays.len() < MAX_RELAYS {
+            self.relays.push(RelayRoute { relay, addresses: BTreeSet::from([relay_address]) });
+        }
+    }
+
+    /// Returns the direct and relay addresses that may be dialed.
+    pub(super) fn dialed_addresses(&self) -> impl Iterator<Item = Multiaddr> {
+        self.addresses.iter().cloned().chain(self.relays.iter().flat_map(RelayRoute::circuit_addresses))
+    }
+
+    pub(in crate::node) fn is_dialable(&self) -> bool {
+        !self.addresses.is_empty() || !self.relays.is_empty()
+    }
+
+    /// Returns whether there are no addresses at all, not even skipped ones.
+    pub(super) fn is_empty(&self) -> bool {
+        !self.is_dialable() && self.skipped.is_empty()
+    }
+
+    /// Returns the state of all addresses before the dial.
+    pub(super) fn initial_reports(&self) -> Vec<AddressReport> {
+        let untried = self.dialed_addresses().map(|address| AddressReport::new(address, DialStatus::NotTried));
+        untried.chain(self.skipped.iter().cloned()).collect()
+    }
+
+    /// Explains why there is no address to dial.
+    pub(super) fn skip_reason(&self) -> Failure {
+        let mut ways = BTreeSet::new();
+        for report in &self.skipped {
+            match &report.failure {
+                Some(Failure::NotFollowed) => return Failure::NotFollowed,
+                Some(Failure::NoTransport(unsupported)) => ways.extend(unsupported.iter().copied()),
+                _ => {}
+            }
+        }
+        if ways.is_empty() { Failure::NoAddress } else { Failure::NoTransport(ways.into_iter().collect()) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::dht::AddressScope::{self, Private, Process, Public};
+
+    const RELAY: &str = "12D3KooWKSjQwXJfnhxsjEbKLmbnxnL6qPZzNezfncM9nMstmPS7";
+
+    fn target(addresses: &[(&str, Option<AddressScope>)]) -> QueryTarget {
+        let to_sourced = |&(text, source_scope): &(&str, Option<AddressScope>)| SourcedAddress {
+            address: text.replace("RELAY", RELAY).parse().expect(text),
+            source_scope,
+        };
+        QueryTarget::new(PeerId::random(), &addresses.iter().map(to_sourced).collect::<Vec<_>>(), QuicSupport::Enabled)
+    }
+
+    #[test]
+    fn relay_is_dialed_only_if_its_address_is_safe() {
+        for (address, source, is_dialed) in [
+            ("/ip4/8.8.8.8/tcp/1/p2p/RELAY/p2p-circuit", Some(Public), true),
+            ("/ip4/192.168.1.1/tcp/1/p2p/RELAY/p2p-circuit", Some(Public), false),
+            ("/ip4/127.0.0.1/tcp/1/p2p/RELAY/p2p-circuit", Some(Public), false),
+            ("/ip4/192.168.1.1/tcp/1/p2p/RELAY/p2p-circuit", Some(Private), true),
+            ("/ip4/8.8.8.8/tcp/1/ip4/10.0.0.1/tcp/1/p2p/RELAY/p2p-circuit", Some(Public), false),
+            ("/ip4/8.8.8.8/tcp/1/p2p/RELAY/ip4/10.0.0.1/tcp/1/p2p-circuit", Some(Public), false),
+            ("/ip4/8.8.8.8/tcp/1/p2p/RELAY/p2p-circuit/ip4/10.0.0.1/tcp/1", Some(Public), false),
+            ("/ip4/8.8.8.8/tcp/1/p2p/RELAY/p2p-circuit/p2p/RELAY/p2p-circuit", Some(Public), false),
+            ("/dns4/example.com/tcp/1/p2p/RELAY/p2p-circuit", Some(Process), false),
+            ("/dnsaddr/example.com/p2p/RELAY/p2p-circuit", Some(Process), false),
+            ("/dns4/example.com/tcp/1/p2p/RELAY/p2p-circuit", None, true),
+        ] {
+            assert_eq!(target(&[(address, source)]).is_dialable(), is_dialed, "{address} from {source:?}");
+        }
+    }
+
+    #[test]
+    fn one_safe_source_is_enough() {
+        let address = "/ip4/10.0.0.1/tcp/1";
+        assert_eq!(target(&[(address, Some(Public))]).skip_reason(), Failure::NotFollowed);
+
+        let reports = target(&[(address, Some(Public)), (address, Some(Private))]).initial_reports();
+        assert_eq!(reports, [AddressReport::new(address.parse().expect(address), DialStatus::NotTried)]);
+    }
+
+    #[test]
+    fn unsupported_address_of_relay_is_skipped() {
+        let target = target(&[
+            ("/ip4/8.8.8.8/udp/1/quic-v1/webtransport/p2p/RELAY/p2p-circuit", Some(Public)),
+            ("/ip4/8.8.8.8/tcp/1/p2p/RELAY/p2p-circuit", Some(Public)),
+        ]);
+        let dialed: Vec<String> = target.relays[0].addresses.iter().map(ToString::to_string).collect();
+        assert_eq!(dialed, ["/ip4/8.8.8.8/tcp/1"]);
+    }
+}
