@@ -44,6 +44,20 @@ pub enum StartupScript {
     File(PathBuf),
 }
 
+impl StartupScript {
+    /// Loads the script for a session that has not started yet.
+    fn load(&self, session: &session::Config) -> Result<Script, Error> {
+        Ok(match self {
+            Self::Tour => {
+                let SessionInfo { peer, k, .. } = session.session_info();
+                Script::tour(&Position::from_peer(&peer), k)
+            }
+            Self::Lesson(text) => Script::lesson(text),
+            Self::File(path) => script::load(path, &|name| session.peer_by_name(name))?.into(),
+        })
+    }
+}
+
 /// Options that affect only how the screen looks and behaves.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Settings {
@@ -74,15 +88,7 @@ pub struct Config {
 /// Returns an error if the session, the recording or the terminal fails.
 pub async fn start(config: Config) -> Result<ExitReason, Error> {
     let shutdown = shutdown_signal()?;
-    let script = match config.script {
-        Some(StartupScript::Tour) => {
-            let SessionInfo { peer, k, .. } = config.session.session_info();
-            Some(Script::tour(&Position::from_peer(&peer), k))
-        }
-        Some(StartupScript::Lesson(text)) => Some(Script::lesson(text)),
-        Some(StartupScript::File(path)) => Some(script::load(&path, &|name| config.session.peer_by_name(name))?.into()),
-        None => None,
-    };
+    let script = config.script.map(|script| script.load(&config.session)).transpose()?;
 
     // The recording starts first, so that its errors are printed before the screen opens.
     let (session, ()) = lifecycle::start_session(config.session, config.record.as_ref(), |_| Ok(()))?;

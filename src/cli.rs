@@ -5,6 +5,7 @@ mod compare;
 mod complete;
 mod config;
 mod conflicts;
+mod course;
 mod help;
 mod log_file;
 mod man;
@@ -26,7 +27,7 @@ use clap::{Args, CommandFactory, Parser, Subcommand, builder::TypedValueParser a
 use clap_complete::Shell;
 
 use crate::{
-    app::{self, EventSource, StartupScript},
+    app::{self, EventSource, StartupScript, lecture::PageOptions},
     headless::{self, ScriptSource},
     lessons,
     lifecycle::Error,
@@ -174,6 +175,9 @@ struct Demo {
     /// options
     #[arg(long, value_name = "FILE", value_parser = path_parser().map(StartupScript::File))]
     script: Option<StartupScript>,
+    /// The web page that `learn --html` saves instead of opening the explorer.
+    #[arg(skip)]
+    page: Option<PageOptions>,
     #[command(flatten)]
     setup: DemoOptions,
     #[command(flatten)]
@@ -185,6 +189,12 @@ struct Learn {
     /// Name of a lesson, or path to a lesson file. Omit it to list the lessons
     #[arg(value_name = "NAME|FILE", value_parser = parse_lesson)]
     lesson: Option<StartupScript>,
+    /// Save the lesson as a web page. Without a lesson, save the tour and all lessons to a directory
+    #[arg(long, value_name = "FILE|DIR", value_parser = path_parser(), conflicts_with = "metrics")]
+    html: Option<PathBuf>,
+    /// Title of the web page [default: the name of the lesson or the page]
+    #[arg(long, value_name = "TEXT", requires = "html", requires = "lesson")]
+    title: Option<String>,
     #[command(flatten)]
     setup: DemoOptions,
     #[command(flatten)]
@@ -280,8 +290,10 @@ pub enum Task {
     Show { settings: app::Settings, shown: EventSource },
     /// Plays a script and saves it as a web page.
     ExportScript(app::lecture::Config),
+    /// Saves the tour and all lessons as a website.
+    ExportCourse(app::lecture::CourseConfig),
     /// Saves a recording as a web page.
-    ExportRecording { recording: PathBuf, page: app::lecture::PageOptions },
+    ExportRecording { recording: PathBuf, page: PageOptions },
     /// Connects standard input and output to a running node.
     Forward(AttachTarget),
     /// Runs commands on a node in another process, and prints their results.
@@ -406,8 +418,9 @@ impl Subcommands {
     /// Turns `learn LESSON` into the equivalent `demo --script LESSON`.
     fn expand_lesson(self) -> Self {
         match self {
-            Self::Learn(Learn { lesson: Some(lesson), setup, options }) => {
-                Self::Demo(Demo { nodes: None, expert: false, script: Some(lesson), setup, options })
+            Self::Learn(Learn { lesson: Some(lesson), html, title, setup, options }) => {
+                let page = html.map(|path| PageOptions { path, title });
+                Self::Demo(Demo { nodes: None, expert: false, script: Some(lesson), page, setup, options })
             }
             other => other,
         }
@@ -431,6 +444,7 @@ impl Arguments {
     pub fn needs_terminal(&self) -> bool {
         let has_screen = match &self.subcommand {
             Some(Subcommands::Run(_) | Subcommands::Replay { html: Some(_), .. } | Subcommands::Serve(_)) => false,
+            Some(Subcommands::Demo(demo)) => demo.page.is_none(),
             Some(Subcommands::Attach(attach)) => !attach.lines && attach.run.is_empty(),
             _ => self.uses_config_file(),
         };
@@ -558,7 +572,10 @@ impl Arguments {
                 let session = options.into_session(&explorer, None)?;
                 Task::Explore(app::Config { settings, session, script: None, record, rerun_command: None, metrics })
             }
-            Some(Subcommands::Demo(demo)) => {
+            Some(Subcommands::Demo(mut demo)) => {
+                if let Some(page) = demo.page.take() {
+                    return demo.into_page_config(page, options, record).map(Task::ExportScript);
+                }
                 let DemoSession { session, opening, rerun_command } =
                     demo.into_session(options, &explorer, &self.raw_args)?;
                 Task::Explore(app::Config { settings, session, script: opening, record, rerun_command, metrics })
@@ -577,7 +594,7 @@ impl Arguments {
                 Task::Serve(serve::Config { session, record, socket, read_only, metrics, certificates })
             }
             Some(Subcommands::Replay { file, html: Some(path), title }) => {
-                Task::ExportRecording { recording: file, page: app::lecture::PageOptions { path, title } }
+                Task::ExportRecording { recording: file, page: PageOptions { path, title } }
             }
             Some(Subcommands::Replay { file, html: None, .. }) => {
                 Task::Show { settings, shown: EventSource::Recording(file) }
@@ -587,6 +604,9 @@ impl Arguments {
             Some(Subcommands::Compare(compare)) => {
                 let ascii = self.ascii || !crate::terminal::supports_utf8();
                 Task::Compare(compare.into_config(ascii))
+            }
+            Some(Subcommands::Learn(Learn { html: Some(directory), .. })) => {
+                Task::ExportCourse(course::course_config(directory)?)
             }
             Some(Subcommands::Learn(_)) => Task::Print(lessons::format_list()),
             Some(Subcommands::Config) => Task::Print(config::TEMPLATE.to_owned()),
@@ -692,7 +712,8 @@ impl Run {
 
         let script = match (self.script, self.html) {
             (Some(script), Some(path)) => {
-                let page = app::lecture::PageOptions { path, title: self.title };
+                let script = StartupScript::File(script);
+                let page = PageOptions { path, title: self.title };
                 return Ok(Task::ExportScript(app::lecture::Config { session, script, page, record, ready, timeout }));
             }
             (Some(path), None) if path.as_os_str() == "-" => ScriptSource::Stdin,

@@ -81,6 +81,7 @@ fn run_command(arguments: cli::Arguments) -> Result<ExitReason, Error> {
         Task::Explore(config) => runtime.block_on(app::start(config)),
         Task::Show { settings, shown } => runtime.block_on(app::replay(settings, shown)),
         Task::ExportScript(config) => runtime.block_on(app::lecture::export_script(config)),
+        Task::ExportCourse(config) => runtime.block_on(app::lecture::export_course(config)),
         Task::ExportRecording { recording, page } => app::lecture::export_recording(&recording, &page),
         Task::Forward(target) => forward(&target),
         Task::RunRemote(config) => runtime.block_on(headless::attach(config)),

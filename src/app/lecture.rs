@@ -1,9 +1,11 @@
 //! Implements `--html`: plays a script or a recording without a terminal, and saves its steps as a web page.
+//! The course is a directory of such pages.
 
 use std::{
     collections::HashMap,
-    io,
+    fs, io,
     path::{Path, PathBuf},
+    pin::pin,
     time::Duration,
 };
 
@@ -14,6 +16,7 @@ use tokio::{
 };
 
 use super::{
+    StartupScript,
     display::DisplayState,
     event_loop::{run_session_command, settled_caption},
     shutdown_signal,
@@ -24,12 +27,15 @@ use crate::{
     script,
     stderr::{ProgressLine, print_message},
     ui::{
-        ScreenMode, Script, Source, Ui, UiOptions,
+        Pane, ScreenMode, Script, Source, Ui, UiOptions,
         action::{Action, AppAction, Effect},
     },
     view::{
         Theme,
-        export::html::{MAX_STEPS, Page},
+        export::html::{
+            MAX_STEPS, Page,
+            course::{self, Chapter, Links},
+        },
         scene::Scene,
     },
 };
@@ -47,8 +53,11 @@ use kadscope_engine::{
 const TICK_INTERVAL: Duration = Duration::from_millis(10);
 /// A step must stay complete for this many ticks, because demo nodes report their records with a short delay.
 const SETTLE_TICKS: u32 = 12;
+/// A node reports its routing table at most twice per second, so a change can take this long to appear.
+const TABLE_REPORT_DELAY: Duration = Duration::from_millis(500);
 
 /// The web page to write.
+#[derive(Debug)]
 pub struct PageOptions {
     pub path: PathBuf,
     /// The title of the page. The default is the name of its file.
@@ -66,7 +75,7 @@ impl PageOptions {
         }
     }
 
-    fn save(&self, page: &Page) -> Result<ExitReason, Error> {
+    fn save(&self, page: &Page, links: Option<Links>) -> Result<ExitReason, Error> {
         if page.is_too_long() {
             return Err(
                 self.error(&format!("the page would exceed {MAX_STEPS} steps; use a shorter recording or script"))
@@ -75,7 +84,7 @@ impl PageOptions {
 
         let file_name = self.path.file_stem().unwrap_or_default().to_string_lossy();
         let title = self.title.as_deref().filter(|title| !title.trim().is_empty()).unwrap_or(&file_name);
-        let (html, step_count) = page.render(title);
+        let (html, step_count) = page.render(title, links);
         files::replace(&self.path, html.as_bytes()).map_err(|error| Error::SavePage(self.path.clone(), error))?;
         print_message(&format!("saved {}: {}", self.path.display(), pluralize(step_count, "step")));
         Ok(ExitReason::Done)
@@ -89,13 +98,20 @@ impl PageOptions {
 /// The settings for exporting a script.
 pub struct Config {
     pub session: session::Config,
-    pub script: PathBuf,
+    pub script: StartupScript,
     pub page: PageOptions,
     pub record: Option<RecordingOptions>,
     /// How long to wait for the first peer.
     pub ready: Duration,
     /// The time limit for each step.
     pub timeout: Duration,
+}
+
+/// The settings for exporting the tour and all lessons.
+pub struct CourseConfig {
+    pub directory: PathBuf,
+    /// The pages in reading order, each of which is saved in `directory`.
+    pub pages: Vec<(Chapter, Config)>,
 }
 
 /// Saves a recording as a web page.
@@ -116,7 +132,7 @@ pub fn export_recording(recording: &Path, options: &PageOptions) -> Result<ExitR
     };
     replay::for_each_stop(recording, add_step)
         .map_err(|reason| Error::ReadEvents { file: recording.display().to_string(), reason })?;
-    options.save(&page)
+    options.save(&page, None)
 }
 
 /// Plays a script and saves it as a web page.
@@ -124,18 +140,55 @@ pub fn export_recording(recording: &Path, options: &PageOptions) -> Result<ExitR
 /// # Errors
 /// Returns an error if the script cannot be played or the page cannot be written.
 pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
+    export_page(config, None, shutdown_signal()?).await
+}
+
+/// Plays the tour and all lessons, one after another, and saves them with an index.
+///
+/// # Errors
+/// Returns an error if a lesson cannot be played or a file cannot be written.
+pub async fn export_course(CourseConfig { directory, pages }: CourseConfig) -> Result<ExitReason, Error> {
+    fs::create_dir_all(&directory).map_err(|error| Error::SavePage(directory.clone(), error))?;
+    let mut stop = pin!(shutdown_signal()?);
+
+    let chapters: Vec<Chapter> = pages.iter().map(|(chapter, _)| *chapter).collect();
+    for (index, (_, config)) in pages.into_iter().enumerate() {
+        let links = Links { next: chapters.get(index + 1).copied() };
+        let exit_reason = export_page(config, Some(links), &mut stop).await?;
+        if exit_reason != ExitReason::Done {
+            return Ok(exit_reason);
+        }
+    }
+
+    let path = directory.join(course::INDEX_FILE);
+    let index = course::render_index(&chapters);
+    files::replace(&path, index.as_bytes()).map_err(|error| Error::SavePage(path.clone(), error))?;
+    print_message(&format!("saved {}", path.display()));
+    Ok(ExitReason::Done)
+}
+
+/// Plays a script and saves it, unless `stop` completes first.
+async fn export_page(
+    config: Config,
+    links: Option<Links>,
+    stop: impl Future<Output = Result<ExitReason, Error>>,
+) -> Result<ExitReason, Error> {
     let Config { session, script, page: options, record, ready, timeout } = config;
     options.check_extension()?;
-    if script.as_os_str() == "-" {
-        return Err(options.error("the script must be a file, not standard input"));
-    }
-    let outline = script::load(&script, &|name| session.peer_by_name(name))?;
-    for warning in &outline.warnings {
-        print_message(warning);
-    }
-    let script = Script::from(outline);
+    let script = match script {
+        StartupScript::File(path) if path.as_os_str() == "-" => {
+            return Err(options.error("the script must be a file, not standard input"));
+        }
+        StartupScript::File(path) => {
+            let outline = script::load(&path, &|name| session.peer_by_name(name))?;
+            for warning in &outline.warnings {
+                print_message(warning);
+            }
+            Script::from(outline)
+        }
+        built_in => built_in.load(&session)?,
+    };
 
-    let stop = shutdown_signal()?;
     let (Session { mut task, observed, demo, commands }, progress) =
         lifecycle::start_session(session, record.as_ref(), |hub| Ok(hub.subscribe_progress()))?;
     let hub = commands.hub.clone();
@@ -155,7 +208,7 @@ pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
         biased;
         end = stop => end,
         played = presenter.play(ready, timeout) => match played {
-            Ok(page) => options.save(&page),
+            Ok(page) => options.save(&page, links),
             Err(error) => Err(options.error(&error.to_string())),
         },
         ended = &mut task => return lifecycle::flatten_task_result(ended).and(Err(Error::Panicked)),
@@ -201,6 +254,9 @@ impl Presenter {
         let mut follows_command = false;
         loop {
             self.settle(page.step_count() + 1, step_timeout, &mut status).await?;
+            if self.display.with_scene(&self.ui, is_about_changed_table) {
+                sleep(TABLE_REPORT_DELAY).await;
+            }
             if let Some(caption) = self.display.with_scene(&self.ui, settled_caption) {
                 // The event puts the caption into the recording, if there is one.
                 self.commands.hub.emit(Event::Caption(caption.into()));
@@ -328,4 +384,11 @@ impl Presenter {
         let is_script_idle = !script.needs_ticks() || script.remaining_wait(now).is_some();
         has_switched_node && self.pending.is_empty() && is_script_idle
     }
+}
+
+/// Returns whether the caption refers to the routing table, and the state may not have its latest change yet.
+fn is_about_changed_table(scene: &Scene) -> bool {
+    let Scene { state, ui, now, .. } = *scene;
+    let is_shown = ui.spotlight(state).is_some_and(|spotlight| spotlight.includes(Pane::Buckets));
+    is_shown && state.routing_changes.newest_first(now, Some(TABLE_REPORT_DELAY)).next().is_some()
 }

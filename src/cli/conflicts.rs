@@ -5,7 +5,7 @@ use std::{net::IpAddr, path::Path};
 use libp2p::multiaddr::Protocol;
 
 use super::{
-    Arguments, DEFAULT_NODE_COUNT, Demo, Inspect, Run, Subcommands,
+    Arguments, DEFAULT_NODE_COUNT, Demo, Inspect, Learn, Run, Subcommands,
     options::{DemoOptions, Options, is_quic, local_ip},
     peers::PeerList,
 };
@@ -109,6 +109,7 @@ impl Arguments {
         let subcommand_conflict = match &self.subcommand {
             Some(Subcommands::Inspect(_)) => find_inspect_conflict(options),
             Some(Subcommands::Run(run)) => find_run_conflict(run),
+            Some(Subcommands::Learn(Learn { html: Some(directory), .. })) => self.find_course_conflict(directory),
             _ => None,
         };
         if subcommand_conflict.is_some() {
@@ -133,6 +134,19 @@ impl Arguments {
             return Some("--data cannot be used with demo, because a demo network keeps its records only in memory");
         }
         None
+    }
+
+    /// Finds a mistake in `learn --html DIR`, which saves all lessons.
+    fn find_course_conflict(&self, directory: &Path) -> Option<&'static str> {
+        if directory.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("html")) {
+            return Some(
+                "--html needs a directory to save all lessons; to save one, name it: `kadscope learn NAME --html FILE`",
+            );
+        }
+        // Each lesson sets up the network that its text describes.
+        let has_other_options = self.raw_args.iter().any(|arg| arg.starts_with('-') && !arg.starts_with("--html"));
+        has_other_options
+            .then_some("--html DIR takes no other options; to change a lesson's network, save that lesson alone")
     }
 
     /// Finds a `--peer` that a demo network cannot reach, because its nodes only use the in-memory transport.

@@ -40,7 +40,13 @@ Examples:
   kadscope learn lookup
 
   # Play your own lesson
-  kadscope learn lecture.kad";
+  kadscope learn lecture.kad
+
+  # Save one lesson as a web page
+  kadscope learn lookup --html lookup.html
+
+  # Save the tour and all lessons as a website
+  kadscope learn --html site";
 
 pub(super) const INSPECT_EXAMPLES: &str = "\
 Examples:

@@ -46,7 +46,8 @@ pub fn capture(scene: &Scene, drawing: ScreenFormat, width: u16, height: u16) ->
 fn render_figure(scene: &Scene, width: u16) -> Buffer {
     let mut buffer = render_cropped(Size::new(width, FIGURE_HEIGHT), |canvas, area| {
         let (figure, legend_line) = split_top(area, area.height - 1);
-        let legend = draw_figure(canvas, figure, scene);
+        let legend = queries::idle::draw_lesson_figure(canvas, split_top(figure, MAP_HEIGHT).0, scene)
+            .unwrap_or_else(|| draw_lookup_or_map(canvas, figure, scene));
         canvas.render_widget(legend.to_line(scene, width.into()), legend_line);
     });
     ascii::replace(&mut buffer, scene.theme.charset);
@@ -64,11 +65,8 @@ fn to_text(buffer: &Buffer) -> String {
 }
 
 /// Draws only the diagram of the followed lookup, or else the map of the routing table. Returns its legend.
-pub(crate) fn draw_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
+pub(crate) fn draw_lookup_or_map(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let (compact_area, _) = split_top(area, MAP_HEIGHT);
-    if let Some(legend) = queries::idle::draw_lesson_figure(canvas, compact_area, scene) {
-        return legend;
-    }
     match scene.ui.followed_query(scene.state) {
         Some(query) => lookup::draw_diagram(canvas, area, scene, query),
         None if scene.state.buckets.entry_count() > 0 && map::fits(compact_area) => {

@@ -3,15 +3,19 @@
 //! The styles and the script are in `assets/page.html`. All text from users and peers is escaped.
 
 mod captions;
+pub mod course;
 mod figure;
+mod questions;
 
-use std::{collections::HashSet, fmt::Write as _};
+use std::{collections::HashSet, fmt::Write as _, mem};
 
 use super::svg;
 use crate::{
-    ui::{player::guess::GUESS_QUESTION, prompt::key_names::describe_notice},
+    ui::prompt::key_names::describe_notice,
     view::{Scene, chrome::card, diagrams::lookup::narration, widgets::text},
 };
+use course::Links;
+use figure::Choice;
 use kadscope_engine::{
     command::is_pacing_line,
     dht::Timestamp,
@@ -21,6 +25,7 @@ use kadscope_engine::{
         notices::{NoticeKind, Tone},
     },
 };
+use questions::Questions;
 
 const TEMPLATE: &str = include_str!("../../../assets/page.html");
 /// A page with this many steps has several megabytes, and is longer than anybody will read.
@@ -30,12 +35,21 @@ const MAX_PARAGRAPH_WIDTH: usize = 2_000;
 
 /// What the presenter sees between two key presses.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 struct Step {
     /// The caption that the terminal shows at this point. The page may show it later; see [`captions`].
     caption: Caption,
     /// Whether a command has run since the previous step.
     follows_command: bool,
     has_running_query: bool,
+    /// Whether the script has chosen the figure for the caption, so that both belong together.
+    has_chosen_figure: bool,
+    /// Whether the step comes from a script rather than a recording.
+    is_scripted: bool,
+    /// The HTML of the answers to earlier questions.
+    answers: String,
+    /// The HTML of the form in which the reader answers a question.
+    form: String,
     /// The HTML of the sentence about the diagram, and of the diagram itself.
     body: String,
     /// The HTML of the commands and results since the previous step.
@@ -48,6 +62,7 @@ pub struct Page {
     steps: Vec<Step>,
     /// The time of the newest notice that a step has covered.
     newest_notice: Option<Timestamp>,
+    questions: Questions,
 }
 
 impl Page {
@@ -58,14 +73,70 @@ impl Page {
         let caption = card::recorded_caption(scene);
         // The results could give the answer of a quiz away, so they wait for the next step.
         let results = if caption.quiz.is_some() { String::new() } else { self.take_results(scene) };
-        let body = paragraph("narration", &narrate(scene)) + &figure::render(scene);
+        let choice = Choice::from_scene(scene, &caption);
+        let body = render_body(scene, choice);
+
+        let mut answers = self.questions.take_answers(scene, &caption.answer);
+        if answers.is_empty() {
+            answers = paragraph("answer", &caption.answer);
+        }
+        let form = self.questions.ask(scene);
 
         let is_unchanged = self.steps.last().is_some_and(|last| last.caption == caption && last.body == body);
-        if is_unchanged && results.is_empty() {
+        if is_unchanged && results.is_empty() && form.is_empty() {
             return;
         }
         let has_running_query = scene.state.queries.running().any(Query::is_from_command);
-        self.steps.push(Step { caption, follows_command, has_running_query, body, results });
+        let has_chosen_figure = choice.is_some();
+        let is_scripted = scene.ui.active_script().is_some();
+        let mut step = Step {
+            caption,
+            follows_command,
+            has_running_query,
+            has_chosen_figure,
+            is_scripted,
+            answers,
+            form,
+            body,
+            results,
+        };
+
+        if scene.ui.is_guessing() {
+            self.absorb_pause_before_guess(&mut step);
+        } else if let Some(choice) = choice {
+            self.split_off_effect(&mut step, choice, scene);
+        }
+        self.steps.push(step);
+    }
+
+    /// Merges a guess with the step before it, in which the terminal waits for a key to show the candidates.
+    fn absorb_pause_before_guess(&mut self, step: &mut Step) {
+        let is_pause = |last: &mut Step| last.form.is_empty() && last.caption.is_same_cue(&step.caption);
+        if let Some(pause) = self.steps.pop_if(is_pause) {
+            step.follows_command = pause.follows_command;
+            step.answers = pause.answers;
+            step.results.insert_str(0, &pause.results);
+        }
+    }
+
+    /// Gives the outcome of the previous step a step of its own, because the figure of `step` is about something else.
+    fn split_off_effect(&mut self, step: &mut Step, choice: Choice, scene: &Scene) {
+        let Some(last) = self.steps.last() else { return };
+        let ends_command = (step.follows_command || last.has_running_query) && !step.has_running_query;
+        let is_needed = match choice {
+            Choice::Nothing => ends_command || !step.answers.is_empty(),
+            // A command that has a figure of its own is followed by that figure's next state.
+            _ => ends_command && !last.has_chosen_figure,
+        };
+        if is_needed {
+            self.steps.push(Step {
+                follows_command: mem::take(&mut step.follows_command),
+                answers: mem::take(&mut step.answers),
+                body: render_body(scene, None),
+                results: mem::take(&mut step.results),
+                ..Step::default()
+            });
+        }
     }
 
     /// Returns the HTML of the commands, results and errors that no step has shown yet.
@@ -77,7 +148,7 @@ impl Page {
             // The result of a query can be amended, and only its newest version is shown.
             let is_outdated =
                 matches!(&notice.kind, NoticeKind::QueryFinished { query, .. } if !ended_queries.insert(*query));
-            if !is_outdated {
+            if !is_outdated && !is_about_key_press(notice, scene) {
                 notices.push(notice);
             }
         }
@@ -106,29 +177,47 @@ impl Page {
         self.steps.len() > MAX_STEPS
     }
 
-    /// Returns the whole document, and the number of steps in it.
-    pub fn render(&self, title: &str) -> (String, usize) {
-        let (head, tail) = TEMPLATE.split_once("{steps}").unwrap_or_default();
-        let mut html = head.replace("{title}", &svg::escape(&text::escape(title)));
+    /// Returns the whole document, and the number of steps in it. Only a page of the course has `links`.
+    pub fn render(&self, title: &str, links: Option<Links>) -> (String, usize) {
+        let mut html = head(title);
+        if links.is_some() {
+            html += &Links::render_top();
+        }
+        html += "<main>\n";
 
         let sections = captions::pair(&self.steps);
         let total = sections.len();
         for (number, (captions, step)) in (1..).zip(sections) {
             let _ = writeln!(html, "<section id={number}><h2><a href=#{number}>Step {number} of {total}</a></h2>");
-            let _ = writeln!(html, "<header>\n{captions}</header>\n{}{}</section>", step.body, step.results);
+            let _ = write!(html, "<header>\n{captions}");
+            html.extend(links.filter(|_| number == total).map(Links::render_last));
+            let _ = writeln!(html, "</header>\n{}{}{}</section>", step.form, step.body, step.results);
         }
-        (html + tail, total)
+
+        let (_, tail) = TEMPLATE.split_once("{main}").unwrap_or_default();
+        (html + "</main>" + tail, total)
+    }
+}
+
+/// Returns the start of a document, up to its heading.
+fn head(title: &str) -> String {
+    let (head, _) = TEMPLATE.split_once("{main}").unwrap_or_default();
+    head.replace("{title}", &escape(title))
+}
+
+/// Returns the HTML of a figure, after the sentence about it.
+fn render_body(scene: &Scene, choice: Option<Choice>) -> String {
+    match choice {
+        Some(choice) => figure::render_choice(scene, choice),
+        None => paragraph("narration", &narrate(scene)) + &figure::render(scene),
     }
 }
 
 /// Returns the sentences that explain the diagram.
 fn narrate(scene: &Scene) -> String {
     let Scene { state, ui, .. } = *scene;
-    if figure::shows_page_or_pane(scene) || figure::shows_lesson_figure(scene) {
+    if figure::shows_page_or_pane(scene) || ui.is_guessing() {
         return String::new();
-    }
-    if ui.is_guessing() {
-        return GUESS_QUESTION.to_owned();
     }
     let Some(query) = ui.followed_query(state) else {
         let sentence = match state.buckets.entry_count() {
@@ -149,6 +238,15 @@ fn narrate(scene: &Scene) -> String {
         }
     }
     narration
+}
+
+/// Returns whether a notice is the reply to a command that a script sent for a key press, such as `step`.
+fn is_about_key_press(notice: &Notice, scene: &Scene) -> bool {
+    let notices = &scene.state.notices;
+    let previous = notice.number.checked_sub(1).and_then(|number| notices.get(number));
+    let echo = previous.filter(|previous| matches!(previous.kind, NoticeKind::CommandEntered(_)));
+    let is_reply = matches!(notice.kind, NoticeKind::CommandResult(_));
+    scene.ui.active_script().is_some() && is_reply && echo.is_some_and(|echo| notices.is_about_stepping(echo))
 }
 
 /// Returns whether a notice belongs below the diagram.
@@ -177,5 +275,10 @@ fn paragraph(class: &str, text: &str) -> String {
     if text.trim().is_empty() {
         return String::new();
     }
-    format!("<p class={class}>{}</p>\n", svg::escape(&text::escape_truncated(text.trim(), MAX_PARAGRAPH_WIDTH)))
+    format!("<p class={class}>{}</p>\n", escape(text.trim()))
+}
+
+/// Escapes a text for use as the content of an element.
+fn escape(text: &str) -> String {
+    svg::escape(&text::escape_truncated(text, MAX_PARAGRAPH_WIDTH))
 }

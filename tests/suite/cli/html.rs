@@ -1,6 +1,12 @@
 //! Lectures as web pages, and diagrams that are saved without the screen around them.
 
-use std::{fmt::Write as _, process::Command};
+#[cfg(unix)]
+mod browser;
+mod course;
+#[cfg(unix)]
+mod questions;
+
+use std::{fmt::Write as _, path::Path, process::Command};
 
 use serde_json::{Value, json};
 
@@ -91,18 +97,55 @@ fn captions_appear_with_the_effect_of_their_command() {
     let bytes_per_step = page.len() / steps.len();
     assert!(bytes_per_step < 10_000, "a step has {bytes_per_step} bytes on average");
 
-    assert_eq!(step_texts(&lecture.export_recording()), steps);
+    // A recording also has a step for the network before the first command.
+    assert_eq!(put, 0);
+    assert_eq!(step_texts(&lecture.export_recording())[1..], steps);
     lecture.downgrade_recording();
-    assert_eq!(step_texts(&lecture.export_recording()), steps);
+    assert_eq!(step_texts(&lecture.export_recording())[1..], steps);
 }
 
 #[test]
-fn slides_stay_with_the_current_diagram() {
+fn slide_has_a_figure_only_if_it_asks_for_one() {
     let lecture = Lecture::new("# First.\n#! slide\n# Stop one.\nkill n9\n# Last.\n#! slide\n# The end.\n");
+    let positions =
+        |page: &str| ["First.", "Stop one.", "&gt; kill n9", "Last.", "The end."].map(|text| find_step(page, text));
+    let has_figures = |page: &str| sections(page).iter().map(|step| step.contains("<figure")).collect::<Vec<_>>();
+
     let page = lecture.export_script();
-    let positions = ["First.", "Stop one.", "&gt; kill n9", "Last.", "The end."].map(|text| find_step(&page, text));
-    assert_eq!(positions, [0, 1, 1, 1, 2]);
-    assert_eq!(step_texts(&lecture.export_recording()), step_texts(&page));
+    assert_eq!(positions(&page), [0, 1, 1, 2, 3]);
+    assert_eq!(has_figures(&page), [false, true, false, true]);
+
+    // A recording does not say which slides have a figure.
+    let page = lecture.export_recording();
+    assert_eq!(positions(&page), [0, 1, 1, 1, 2]);
+    assert_eq!(has_figures(&page), [true; 3]);
+}
+
+#[test]
+fn figure_is_shown_with_its_own_caption() {
+    let script = "# First.\n#! slide\n\n# Second.\n#! show keyspace\nput a b\n\n# Third.\n#! show xor\n#! slide\n\n# Fourth.\nkill n9\n";
+    let page = Lecture::new(script).export_script();
+    let sections = sections(&page);
+    let steps_with =
+        |text: &str| (0..sections.len()).filter(|index| sections[*index].contains(text)).collect::<Vec<_>>();
+
+    assert_eq!(steps_with("First."), [0]);
+    assert_eq!(find_step(&page, "Second."), 1);
+    assert_contains(sections[1], "hash of");
+    assert_contains(sections[find_step(&page, "✓ put a")], "Second.");
+    assert_eq!(steps_with("Third."), steps_with("Your distance to"));
+    assert_eq!(steps_with("Fourth."), steps_with("&gt; kill n9"));
+}
+
+#[test]
+fn recording_has_no_forms() {
+    let lecture = Lecture::new("quiz nodes How many run?\nclosest tea\nguess\n");
+    assert_eq!(lecture.export_script().matches("<form ").count(), 2);
+
+    let page = lecture.export_recording();
+    assert_lacks(&page, "<form ");
+    assert_lacks(&page, "<details");
+    assert_contains(&page, "<p class=answer>The answer is 60.</p>");
 }
 
 #[test]
@@ -118,7 +161,7 @@ fn answers_appear_in_the_step_after_their_question() {
     let question = find_step(&page, "Which peers does the next step query?");
     assert!(find_step(&page, "▸") > question, "the next peers are marked before the guess");
     assert_eq!(find_step(&page, "closest new peers (n"), question + 1);
-    assert_eq!(page.matches("The lookup queried").count(), 1, "{steps:#?}");
+    assert_eq!(steps.concat().matches("The lookup queried").count(), 1, "{steps:#?}");
     assert_contains(&steps.concat(), "✓ closest tea");
     assert_lacks(&steps.concat(), "Enter");
 }
@@ -273,6 +316,14 @@ fn refusals_are_shown_and_results_are_not_repeated() {
 }
 
 #[test]
+fn replies_to_steps_are_not_shown() {
+    // With latency, a `provide` is still running when its last step has been made.
+    let page = Lecture::new("provide a\n").export(&["run", "lecture.kad", "--latency", "50ms"]);
+    assert_contains(&page, "✓ provide a");
+    assert_lacks(&page, "<p class=bad>");
+}
+
+#[test]
 fn diagram_is_saved_alone_and_cropped() {
     let lecture = Lecture::new("put a b\nscreen x.svg --picture\nscreen x.txt --picture\nscreen x.png --picture\n");
     let output = lecture.run(&["run", "lecture.kad"]).output;
@@ -348,25 +399,35 @@ onload = () => {
 }
 </script>";
 
-#[test]
-fn page_works_in_browser() {
+/// Returns the command that starts a browser without a window or network access, with its profile in `dir`.
+fn browser_command(dir: &Path) -> Option<Command> {
     let is_installed =
         |name: &&str| Command::new(name).arg("--version").output().is_ok_and(|output| output.status.success());
-    let Some(browser_name) = ["chromium", "google-chrome"].into_iter().find(is_installed) else {
-        return report_missing_tool("Chromium");
+    // Chrome comes first, because Ubuntu denies its sandbox to the Chromium snapshot on GitHub's runners.
+    let Some(browser_name) = ["google-chrome", "chromium"].into_iter().find(is_installed) else {
+        report_missing_tool("Chromium");
+        return None;
     };
-    let lecture = Lecture::new(SCRIPT_WITH_HTML);
-    lecture.write("test.html", &(lecture.export_script() + READER_SCRIPT));
 
     let mut browser = Command::new(browser_name);
     #[cfg(unix)]
     if rustix::process::geteuid().is_root() {
         browser.arg("--no-sandbox");
     }
-    browser.args(["--headless", "--disable-gpu", "--no-first-run", "--dump-dom", "--enable-logging=stderr"]);
+    browser.args(["--headless", "--disable-gpu", "--no-first-run"]);
     browser.args(["--disable-background-networking", "--disable-component-update"]);
     browser.arg("--host-resolver-rules=MAP * ~NOTFOUND");
-    browser.arg(format!("--user-data-dir={}", lecture.dir.path().join("profile").display()));
+    browser.arg(format!("--user-data-dir={}", dir.join("profile").display()));
+    Some(browser)
+}
+
+#[test]
+fn page_works_in_browser() {
+    let lecture = Lecture::new(SCRIPT_WITH_HTML);
+    let Some(mut browser) = browser_command(lecture.dir.path()) else { return };
+    lecture.write("test.html", &(lecture.export_script() + READER_SCRIPT));
+
+    browser.args(["--dump-dom", "--enable-logging=stderr"]);
     browser.arg(format!("file://{}#3", lecture.dir.path().join("test.html").display()));
     let output = browser.output().expect("failed to start the browser");
 

@@ -98,8 +98,9 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         _ if !is_finished => None,
         Kind::Put | Kind::Republish | Kind::Replicate => Some(stored_value(scene, query, lookup)),
         Kind::Provide | Kind::Reprovide => {
-            Some(format!("Announced to {}.", closest_phrase(query.stored_at.len(), lookup)))
+            Some(format!("Announced to {}.", recipients_phrase(scene, query, lookup, query.stored_at.len())))
         }
+        Kind::Closest if breaks_rule(scene, query) => None,
         Kind::Closest => Some(found_closest(scene, query, lookup)),
         Kind::Copies | Kind::ProviderCopies | Kind::Bootstrap => Some(outcome()),
     }
@@ -135,7 +136,7 @@ fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let attackers: Vec<PeerState> =
         stored.iter().filter_map(|peer| PeerState::for_attacker(scene, query, peer)).collect();
     let attacker_noun = if attackers.contains(&PeerState::Sybil) { "sybil" } else { "liar" };
-    let recipients = closest_phrase(stored.len(), lookup);
+    let recipients = recipients_phrase(scene, query, lookup, stored.len());
 
     let sentence = if attackers.is_empty() {
         let is_own_copy = query.kind != Kind::Replicate && scene.state.holds_own_copy(query);
@@ -173,8 +174,16 @@ fn stopped_since(scene: &Scene, peers: &[PeerId]) -> String {
     }
 }
 
-/// Returns a phrase for `count` of the closest peers that responded.
-fn closest_phrase(count: usize, lookup: &Lookup) -> String {
+/// Returns whether the lookup breaks a rule, in which case the peers that it found may not be the closest.
+fn breaks_rule(scene: &Scene, query: &Query) -> bool {
+    !scene.state.visible_violations(query).is_empty()
+}
+
+/// Returns a phrase for `count` peers that were sent the record.
+fn recipients_phrase(scene: &Scene, query: &Query, lookup: &Lookup, count: usize) -> String {
+    if breaks_rule(scene, query) {
+        return format_peer_count(count);
+    }
     match lookup.closest_responders().count() {
         total if total < count || total < lookup.num_results && total == count => format_peer_count(count),
         1 if count == 1 => "the closest peer".to_owned(),
@@ -240,10 +249,13 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
     if query.finished.is_some()
         && let Some(end) = lookup.end_reason
     {
+        if lookup.peers.is_empty() && state.is_routing_table_unknown() {
+            return Some("No initial peers and no requests were logged.".to_owned());
+        }
         return Some(explain_end(query, lookup, end));
     }
     if query.store_requests > 0 {
-        let recipients = closest_phrase(query.store_requests as usize, lookup);
+        let recipients = recipients_phrase(scene, query, lookup, query.store_requests as usize);
         return Some(if query.kind.is_provide() {
             format!("Announcing this node to {recipients}: {} sent so far.", query.stored_at.len())
         } else {

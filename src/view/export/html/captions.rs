@@ -2,9 +2,10 @@
 //!
 //! The terminal shows the caption of a command before the command runs, and a speaker bridges the gap. A reader needs it
 //! beside the command's effect, so it moves to the next step, and stays while that command's lookup is stepped through.
-//! Slides, questions, answers and the closing caption describe the current diagram, so they do not move.
+//! Slides, questions, answers, the closing caption and captions with a figure of their own describe what is shown with
+//! them, so they do not move.
 
-use super::{MAX_PARAGRAPH_WIDTH, Step, paragraph};
+use super::{Step, escape, paragraph};
 use crate::view::{
     export::svg,
     widgets::{markup, text},
@@ -28,25 +29,43 @@ pub(super) fn pair(steps: &[Step]) -> Vec<(String, &Step)> {
         let precedes_command = steps.get(index + 1).is_some_and(|next| next.follows_command);
         let is_same_command = step.has_running_query
             && command_caption.is_some_and(|caption| caption.position() == step.caption.position());
-        let own = if precedes_command || is_same_command { String::new() } else { render(&step.caption) };
-        if !own.is_empty() && !step.follows_command {
+        let moves_on = precedes_command && !step.has_chosen_figure;
+        let own = if moves_on || is_same_command { String::new() } else { render(&step.caption) };
+        let has_shown_command = !step.follows_command || previous.is_some_and(|previous| previous.has_chosen_figure);
+        if !own.is_empty() && has_shown_command {
             command_caption = None;
         }
 
-        let mut html = paragraph("answer", &step.caption.answer);
+        let mut html = step.answers.clone();
         html.extend(command_caption.map(render).filter(|moved| *moved != own));
         html += &own;
 
-        if let Some(previous) = previous.filter(|previous| html.is_empty() && is_pause(previous, step)) {
-            if previous.caption.slide && previous.body == step.body && step.results.is_empty() {
-                // All that was new in this step is the caption that has moved on.
-                continue;
-            }
+        // A step that brings its own figure or question does not continue the previous one.
+        let is_bare = html.is_empty() && !step.has_chosen_figure && step.form.is_empty();
+        if is_bare && step.results.is_empty() && is_redundant(previous, step, precedes_command) {
+            continue;
+        }
+        if let Some(previous) = previous.filter(|previous| is_bare && is_pause(previous, step)) {
             html = render(&previous.caption);
         }
         sections.push((html, step));
     }
     sections
+}
+
+/// Returns whether all that is new in a step without text is the caption that has moved on.
+fn is_redundant(previous: Option<&Step>, step: &Step, precedes_command: bool) -> bool {
+    if step.follows_command || previous.is_some_and(|previous| previous.has_running_query) {
+        return false;
+    }
+    if !step.is_scripted {
+        return previous.is_some_and(|previous| previous.caption.slide && previous.body == step.body);
+    }
+    match previous {
+        None => precedes_command,
+        // Otherwise, the step shows what has happened during a `wait`.
+        Some(previous) => previous.caption.slide || previous.has_chosen_figure || !previous.form.is_empty(),
+    }
 }
 
 /// Returns whether the script went from one step to the next without running anything, as it does after a slide or `wait`.
@@ -70,7 +89,7 @@ fn render(caption: &Caption) -> String {
 }
 
 fn render_span(span: &CaptionSpan) -> String {
-    let mut html = svg::escape(&text::escape_truncated(&span.text, MAX_PARAGRAPH_WIDTH));
+    let mut html = escape(&span.text);
     if span.code {
         html = format!("<code>{html}</code>");
     }

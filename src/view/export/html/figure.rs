@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use ratatui::layout::Size;
+use ratatui::{buffer::Buffer, layout::Size};
 
 use crate::{
     ui::{Pane, Spotlight},
@@ -12,9 +12,11 @@ use crate::{
         draw_page_or_pane,
         export::{capture, svg},
         is_body_covered,
+        panes::{self, queries::idle},
         widgets::frame::Legend,
     },
 };
+use kadscope_engine::event::Caption;
 
 const WIDE_COLUMNS: u16 = 92;
 /// On a screen of 390 pixels, this many columns still have a font size of 11 pixels.
@@ -23,11 +25,65 @@ const NARROW_COLUMNS: u16 = 54;
 const PAGE_HEIGHT: u16 = 120;
 /// The height of figures and panes with a map, which fills whatever height it gets.
 const MAP_HEIGHT: u16 = 24;
+const LESSON_FIGURE_HEIGHT: u16 = 20;
+
+/// What a script wants to show with a caption, instead of the current lookup or the map.
+#[derive(Clone, Copy)]
+pub(super) enum Choice {
+    /// A slide that has only text.
+    Nothing,
+    Pane(Pane),
+    LessonFigure,
+}
+
+impl Choice {
+    pub(super) fn from_scene(scene: &Scene, caption: &Caption) -> Option<Self> {
+        // A recording does not say what the script has chosen.
+        scene.ui.active_script()?;
+        match scene.ui.spotlight(scene.state) {
+            None if caption.slide => Some(Self::Nothing),
+            Some(Spotlight::Peers) => Some(Self::Pane(Pane::Peers)),
+            Some(Spotlight::Buckets) => Some(Self::Pane(Pane::Buckets)),
+            // A figure may have nothing to show yet, or be hidden during a quiz.
+            Some(spotlight) if spotlight.is_figure() => {
+                draw_lesson_figure(scene, WIDE_COLUMNS).map(|_| Self::LessonFigure)
+            }
+            _ => None,
+        }
+    }
+}
+
+/// A figure of one width.
+struct Drawing {
+    buffer: Buffer,
+    legend: Legend,
+}
+
+/// Returns the HTML of the open page or pane, or else of the followed lookup, or else of the map.
+pub(super) fn render(scene: &Scene) -> String {
+    let Scene { state, ui, .. } = *scene;
+    let figure = render_forms(|columns| draw_current(scene, columns));
+    // Without a lookup, the map already shows the routing table. The tour refers to the panes only in the terminal.
+    let adds_table = ui.spotlight(state) == Some(Spotlight::BucketsAndQueries)
+        && ui.followed_query(state).is_some()
+        && !ui.is_in_tour();
+    if adds_table { render_choice(scene, Choice::Pane(Pane::Buckets)) + &figure } else { figure }
+}
+
+pub(super) fn render_choice(scene: &Scene, choice: Choice) -> String {
+    match choice {
+        Choice::Nothing => String::new(),
+        Choice::Pane(pane) => render_forms(|columns| draw_pane(scene, pane, columns)),
+        Choice::LessonFigure => {
+            render_forms(|columns| draw_lesson_figure(scene, columns).unwrap_or_else(|| draw_current(scene, columns)))
+        }
+    }
+}
 
 /// Returns the HTML of both forms. The style sheet selects one of them.
-pub(super) fn render(scene: &Scene) -> String {
-    let wide = render_form(scene, WIDE_COLUMNS);
-    let narrow = render_form(scene, NARROW_COLUMNS);
+fn render_forms(draw: impl Fn(u16) -> Drawing) -> String {
+    let wide = draw(WIDE_COLUMNS).to_html();
+    let narrow = draw(NARROW_COLUMNS).to_html();
     if wide == narrow {
         return format!("<figure>{wide}</figure>\n");
     }
@@ -44,19 +100,33 @@ pub(super) fn shows_page_or_pane(scene: &Scene) -> bool {
     }
 }
 
-/// Returns whether the script has asked for a figure of its own with `#! show`.
-pub(super) fn shows_lesson_figure(scene: &Scene) -> bool {
-    matches!(scene.ui.spotlight(scene.state), Some(Spotlight::Keyspace | Spotlight::Xor))
+fn draw_lesson_figure(scene: &Scene, columns: u16) -> Option<Drawing> {
+    // Text must not be cut off, whereas the other figures would fill any height.
+    let is_text =
+        matches!(scene.ui.spotlight(scene.state), Some(Spotlight::Bucket(_) | Spotlight::Copies | Spotlight::Hops));
+    let size = Size::new(columns, if is_text { PAGE_HEIGHT } else { LESSON_FIGURE_HEIGHT });
+    let mut legend = None;
+    let buffer = capture::render_cropped(size, |canvas, area| legend = idle::draw_lesson_figure(canvas, area, scene));
+    Some(Drawing { buffer, legend: legend? })
 }
 
-fn render_form(scene: &Scene, columns: u16) -> String {
+fn draw_pane(scene: &Scene, pane: Pane, columns: u16) -> Drawing {
+    let size = Size::new(columns, pane_height(pane));
+    let buffer = capture::render_cropped(size, |canvas, area| panes::draw(canvas, area, scene, pane));
+    Drawing { buffer, legend: Legend::default() }
+}
+
+fn pane_height(pane: Pane) -> u16 {
+    if matches!(pane, Pane::Buckets | Pane::Nodes) { MAP_HEIGHT } else { PAGE_HEIGHT }
+}
+
+fn draw_current(scene: &Scene, columns: u16) -> Drawing {
     let ui = scene.ui;
     let mut legend = Legend::default();
-    let followed = if shows_lesson_figure(scene) { None } else { ui.followed_query(scene.state) };
+    let followed = ui.followed_query(scene.state);
 
     let buffer = if shows_page_or_pane(scene) {
-        let has_map = ui.top_page().is_none() && matches!(ui.pane(), Pane::Buckets | Pane::Nodes);
-        let size = Size::new(columns, if has_map { MAP_HEIGHT } else { PAGE_HEIGHT });
+        let size = Size::new(columns, if ui.top_page().is_some() { PAGE_HEIGHT } else { pane_height(ui.pane()) });
         capture::render_cropped(size, |canvas, area| draw_page_or_pane(canvas, area, scene))
     } else if let Some(mut diagram) = followed.and_then(|query| lookup::Diagram::with_all_names(scene, query, columns))
     {
@@ -67,14 +137,19 @@ fn render_form(scene: &Scene, columns: u16) -> String {
         capture::render_cropped(diagram.size(), |canvas, area| diagram.draw(canvas, area))
     } else {
         let size = Size::new(columns, MAP_HEIGHT);
-        capture::render_cropped(size, |canvas, area| legend = capture::draw_figure(canvas, area, scene))
+        capture::render_cropped(size, |canvas, area| legend = capture::draw_lookup_or_map(canvas, area, scene))
     };
+    Drawing { buffer, legend }
+}
 
-    let mut html = format!("<div>{}</div><figcaption>", svg::render_inline(&buffer));
-    for (glyph, meaning) in legend.entries() {
-        let class = svg::color_class(glyph.style);
-        let glyph = svg::escape(&glyph.content);
-        let _ = write!(html, "<span><b class=\"{class}\">{glyph}</b> {}</span> ", svg::escape(meaning));
+impl Drawing {
+    fn to_html(&self) -> String {
+        let mut html = format!("<div>{}</div><figcaption>", svg::render_inline(&self.buffer));
+        for (glyph, meaning) in self.legend.entries() {
+            let class = svg::color_class(glyph.style);
+            let glyph = svg::escape(&glyph.content);
+            let _ = write!(html, "<span><b class=\"{class}\">{glyph}</b> {}</span> ", svg::escape(meaning));
+        }
+        html + "</figcaption>"
     }
-    html + "</figcaption>"
 }

@@ -55,6 +55,7 @@ fn lookup_that_breaks_a_rule_has_no_check_mark_and_shows_the_skipped_peer() {
     assert_contains(&screen, "✗ put whale");
     assert_contains(&screen, "✗node1");
     assert_contains(&screen, "✗ skipped");
+    assert_contains(&screen, "Stored on 1 peer.");
 }
 
 #[test]
@@ -80,4 +81,16 @@ fn unclear_positions_cause_only_a_warning() {
 
     assert_contains(&screen, "does not fit in the 7 bits");
     assert_contains(&screen, "put whale: acknowledged by 2 of 2 peers");
+}
+
+#[test]
+fn routing_table_that_was_not_logged_is_not_called_empty() {
+    let log = edited_example(&[
+        (r#""known":["node3","node4"],"#, ""),
+        (r#""asked":6,"answered":5,"failed":1"#, r#""asked":0,"answered":0,"failed":0"#),
+    ]);
+    let screen = screen_of_put(&without_lines(&log, &["\"rpc\""]));
+
+    assert_contains(&screen, "put whale: not stored on any peer. No request was logged");
+    assert_not_contains(&screen, "to query");
 }

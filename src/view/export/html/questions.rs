@@ -1,0 +1,152 @@
+//! The quizzes and guesses that a reader can answer.
+//!
+//! A question is a form. Its answer is in a later step, with the feedback for every possible reply, so the script of
+//! the page only has to pick one.
+
+use std::{fmt::Write as _, ops::RangeInclusive};
+
+use super::escape;
+use crate::{
+    script::variables,
+    ui::{
+        Script,
+        player::guess::{GUESS_QUESTION, Guess},
+    },
+    view::{Scene, widgets::names},
+};
+use kadscope_engine::{command::ScriptVariable, dht::PeerId};
+
+/// The questions of a page that have been asked, but not answered yet.
+#[derive(Default)]
+pub(super) struct Questions {
+    count: usize,
+    /// The HTML of the answer to the question in the latest step.
+    next_answer: String,
+    /// The quiz that a later query answers.
+    prediction: Option<Prediction>,
+}
+
+#[derive(Clone, Copy)]
+struct Prediction {
+    number: usize,
+    variable: ScriptVariable,
+}
+
+impl Questions {
+    /// Returns the form for the question that the scene asks, or nothing if it asks none. A recording never does.
+    pub(super) fn ask(&mut self, scene: &Scene) -> String {
+        let number = self.count + 1;
+        let fields = if let Some(guess) = scene.ui.guess().filter(|guess| guess.is_incomplete()) {
+            self.next_answer = guess_answer(scene, guess, number);
+            guess_fields(scene, guess)
+        } else if let Some(variable) = scene.ui.active_script().and_then(Script::quiz) {
+            if variable.is_prediction() {
+                self.prediction = Some(Prediction { number, variable });
+            } else {
+                self.next_answer = quiz_answer(scene, variable, number);
+            }
+            "<label>Your answer <input type=number min=0 required inputmode=numeric></label>".to_owned()
+        } else {
+            return String::new();
+        };
+
+        self.count = number;
+        // With this method, a form is not sent anywhere, even if the page's script does not run.
+        format!("<form id=q{number} method=dialog autocomplete=off>{fields} <button hidden>Answer</button></form>\n")
+    }
+
+    /// Returns the HTML of the answers that the scene reveals. `feedback` is what the terminal would show.
+    pub(super) fn take_answers(&mut self, scene: &Scene, feedback: &str) -> String {
+        let mut html = std::mem::take(&mut self.next_answer);
+        let is_revealed = |prediction: &mut Prediction| feedback == quiz_feedback(scene, prediction.variable, None);
+        if let Some(Prediction { number, variable }) = self.prediction.take_if(is_revealed) {
+            html += &quiz_answer(scene, variable, number);
+        }
+        html
+    }
+}
+
+/// The replies that get the same feedback.
+enum Reply {
+    Number(RangeInclusive<usize>),
+    /// The indices of the marked candidates, in ascending order.
+    Marks(Vec<usize>),
+    Other,
+}
+
+/// How good a reply is. This is the class of its feedback.
+#[derive(Clone, Copy, strum::Display)]
+#[strum(serialize_all = "lowercase")]
+enum Grade {
+    Right,
+    Close,
+    Wrong,
+}
+
+struct Feedback {
+    reply: Reply,
+    grade: Grade,
+    text: String,
+}
+
+fn quiz_feedback(scene: &Scene, variable: ScriptVariable, given: Option<usize>) -> String {
+    let record = scene.ui.active_script().and_then(Script::last_record_target);
+    variables::quiz_feedback(given, variable, scene.state, scene.demo, record.as_ref())
+}
+
+fn quiz_answer(scene: &Scene, variable: ScriptVariable, number: usize) -> String {
+    let record = scene.ui.active_script().and_then(Script::last_record_target);
+    let correct = variables::evaluate(variable, scene.state, scene.demo, record.as_ref());
+    let close = variables::close_answers(variable, correct);
+    let feedback = |reply, grade, given| Feedback { reply, grade, text: quiz_feedback(scene, variable, Some(given)) };
+
+    let mut replies = vec![feedback(Reply::Number(correct..=correct), Grade::Right, correct)];
+    if *close.end() > correct {
+        replies.push(feedback(Reply::Number(close.clone()), Grade::Close, correct + 1));
+    }
+    replies.push(feedback(Reply::Other, Grade::Wrong, close.end() + 1));
+    render_answer(number, &quiz_feedback(scene, variable, None), &replies)
+}
+
+fn guess_fields(scene: &Scene, guess: &Guess) -> String {
+    let marks = guess.required_marks;
+    let mut html = format!("<fieldset data-marks={marks}><legend>{GUESS_QUESTION} Mark {marks}.</legend>");
+    for (index, peer) in guess.choices.iter().enumerate() {
+        let name = escape(&names::short(scene, peer));
+        let _ = write!(html, "<label><input type=checkbox value={index}>{name}</label>");
+    }
+    html + "</fieldset><output></output>"
+}
+
+fn guess_answer(scene: &Scene, guess: &Guess, number: usize) -> String {
+    let feedback = |indices: Vec<usize>| {
+        let peers: Vec<PeerId> = indices.iter().map(|index| guess.choices[*index]).collect();
+        let guess = guess.clone().with_peers(&peers);
+        let grade = if guess.is_all_correct() { Grade::Right } else { Grade::Wrong };
+        Feedback { reply: Reply::Marks(indices), grade, text: guess.feedback(scene.demo) }
+    };
+
+    // A guess has only a handful of candidates, so there are few ways to mark them.
+    let count = guess.choices.len();
+    let subsets = (0..1_usize << count).map(|mask| (0..count).filter(|index| mask & (1 << index) != 0).collect());
+    let replies: Vec<Feedback> =
+        subsets.filter(|indices: &Vec<usize>| indices.len() == guess.required_marks).map(feedback).collect();
+    render_answer(number, &guess.feedback(scene.demo), &replies)
+}
+
+/// Returns the folded solution to a question, with the feedback for each reply. The first one that matches applies.
+fn render_answer(number: usize, solution: &str, replies: &[Feedback]) -> String {
+    let mut html = format!("<details id=q{number}-answer><summary>Show the answer</summary>\n");
+    let _ = write!(html, "<p class=answer>{}</p>\n<template>", escape(solution));
+    for Feedback { reply, grade, text } in replies {
+        let condition = match reply {
+            Reply::Number(range) => format!(" data-min={} data-max={}", range.start(), range.end()),
+            Reply::Marks(indices) => {
+                format!(" data-marks={}", indices.iter().map(usize::to_string).collect::<Vec<_>>().join(","))
+            }
+            Reply::Other => String::new(),
+        };
+        let _ = write!(html, "<p class=\"answer {grade}\"{condition}>{}</p>", escape(text));
+    }
+    html + "</template></details>\n"
+}
