@@ -108,9 +108,8 @@ pub(crate) fn start_session(config: session::Config) -> Session {
     session
 }
 
-/// Returns a socket that is bound but does not listen, and its TCP port. The port refuses connections until the socket
-/// is dropped.
-pub(crate) fn bind_refusing_port() -> (Socket, u16) {
+/// Returns a socket that is bound but does not listen, and its TCP port.
+fn bind_unused_port() -> (Socket, u16) {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("failed to create a socket");
     socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).expect("failed to bind a port");
     let address = socket.local_addr().expect("the socket should have an address");
@@ -118,10 +117,17 @@ pub(crate) fn bind_refusing_port() -> (Socket, u16) {
     (socket, port)
 }
 
-/// Returns a TCP port that refuses connections until kadscope listens on it, and a socket that keeps the system from
-/// assigning the port to another test. Only Linux lets kadscope bind such a port, so there is no socket elsewhere.
+/// Returns a TCP port that refuses connections, and a socket that keeps the system from assigning the port to another
+/// test. macOS drops connection attempts to such a socket instead of refusing them, so there is no socket there.
+pub(crate) fn bind_refusing_port() -> (Option<Socket>, u16) {
+    let (socket, port) = bind_unused_port();
+    (cfg!(not(target_os = "macos")).then_some(socket), port)
+}
+
+/// Like [`bind_refusing_port`], but kadscope may listen on the port. Only Linux lets it do so while the port is bound,
+/// so there is no socket elsewhere.
 pub(crate) fn reserve_port() -> (Option<Socket>, u16) {
-    let (socket, port) = bind_refusing_port();
+    let (socket, port) = bind_unused_port();
     socket.set_reuse_address(true).expect("failed to set SO_REUSEADDR");
     (cfg!(target_os = "linux").then_some(socket), port)
 }

@@ -94,12 +94,20 @@ fn forward_stdin(mut writer: Box<dyn Write + Send>, on_sent: &dyn Fn(&str), end_
 /// long time away.
 #[cfg(unix)]
 fn watch_stdout(end_tx: &Sender<RelayEnd>) {
-    use rustix::event::{PollFd, PollFlags, poll};
+    use rustix::{
+        event::{PollFd, PollFlags, poll},
+        io::Errno,
+    };
 
     let stdout = io::stdout();
-    // A signal can interrupt the call.
-    while poll(&mut [PollFd::new(&stdout, PollFlags::empty())], None).is_err() {}
-    let _ = end_tx.send(RelayEnd::ReaderLeft);
+    // Linux always reports a hangup, but macOS only if it is requested.
+    let mut poll_fds = [PollFd::new(&stdout, PollFlags::HUP)];
+    while poll(&mut poll_fds, None) == Err(Errno::INTR) {}
+
+    // macOS also returns at once for a device that it cannot poll. The next write then has to notice the end.
+    if poll_fds[0].revents().intersects(PollFlags::HUP | PollFlags::ERR) {
+        let _ = end_tx.send(RelayEnd::ReaderLeft);
+    }
 }
 
 /// Decides whether and when this process may read standard input.

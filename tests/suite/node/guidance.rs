@@ -88,7 +88,9 @@ async fn get_explains_an_empty_value() {
 }
 
 /// Starts a node with two bootstrap addresses that refuse connections, and waits until it has reported both.
-async fn start_with_dead_bootstrap_peers(address_suffix: impl Fn() -> String) -> (NodeHarness, [(Socket, u16); 2]) {
+async fn start_with_dead_bootstrap_peers(
+    address_suffix: impl Fn() -> String,
+) -> (NodeHarness, [(Option<Socket>, u16); 2]) {
     let sockets = [bind_refusing_port(), bind_refusing_port()];
     let addresses = sockets.iter().map(|(_, port)| format!("/ip4/127.0.0.1/tcp/{port}{}", address_suffix()));
     let peers = addresses.map(|address| address.parse().expect("the address is valid")).collect();

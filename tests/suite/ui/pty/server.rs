@@ -4,7 +4,7 @@ use std::{
     fs::{self, OpenOptions},
     io::Write as _,
     os::unix::net::UnixStream,
-    process::{Child, Stdio},
+    process::{Child, Command, Stdio},
 };
 
 use tempfile::TempDir;
@@ -128,9 +128,23 @@ impl Drop for Server {
     }
 }
 
+/// Prepares to run kadscope in a new session, where it has no controlling terminal.
+fn detached_command() -> Command {
+    if cfg!(target_os = "linux") {
+        return headless_command("setsid", &[KADSCOPE_BIN]);
+    }
+
+    // macOS has no `setsid` program, and making the system call between fork and exec would need unsafe code.
+    let mut command = headless_command("perl", &["-MPOSIX", "-e", "setsid(); exec @ARGV or die $!", KADSCOPE_BIN]);
+    // Perl would otherwise warn if the system lacks the locale of the tests.
+    command.env("PERL_BADLANG", "0");
+    command
+}
+
 fn spawn(folder: &TempDir, arguments: &[&str]) -> Child {
     let notices = OpenOptions::new().create(true).append(true).open(path_in(folder, "notices"));
-    headless_command("setsid", &[KADSCOPE_BIN, "serve"])
+    detached_command()
+        .arg("serve")
         .args(LOOPBACK_ONLY)
         .args(["--identity", &path_in(folder, "key"), "--socket", &path_in(folder, "socket")])
         .args(arguments)
