@@ -4,7 +4,7 @@ use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::{
-    dht::{Failure, Key, name::display_key, peer_id_from_address, short_id, strip_peer_id},
+    dht::{AddressScope, Failure, Key, name::display_key, peer_id_from_address, short_id, strip_peer_id},
     event::{DataWarning, reachability_advice},
     format::{list_with_commas, pluralize},
 };
@@ -210,6 +210,10 @@ pub const CLOSED_HANDSHAKE_HINT: &str = ". The peer may limit connections per IP
 /// A hint that is appended when a connected peer closed a second connection.
 pub const CONNECTION_LIMIT_HINT: &str = ". The peer may limit connections per IP address (Kubo allows 8)";
 
+/// A hint that is appended on macOS, which reports a missing permission for the local network as "no route to host".
+const LOCAL_NETWORK_HINT: &str = ". On macOS 15 and later, check that your terminal is allowed under System Settings > \
+     Privacy & Security > Local Network";
+
 /// Explains why dialing an address failed.
 pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {
     match (address.iter().next(), failure) {
@@ -218,8 +222,15 @@ pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {
              records. If your router is one of them, use a peer's IP address (with --network, pass it to --bootstrap)"
         ),
         (_, Failure::ClosedThere) => format!("{failure}{CLOSED_HANDSHAKE_HINT}"),
+        (_, Failure::Unreachable) if cfg!(target_os = "macos") && is_on_local_network(address) => {
+            format!("{failure}{LOCAL_NETWORK_HINT}")
+        }
         _ => failure.to_string(),
     }
+}
+
+fn is_on_local_network(address: &Multiaddr) -> bool {
+    matches!(AddressScope::from_address(address), Some(AddressScope::Link | AddressScope::Private))
 }
 
 fn describe_new_peer_id(address: &Multiaddr, old: &PeerId, new: &PeerId) -> String {

@@ -4,8 +4,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use hickory_proto::{
-    op::{Message, MessageType},
-    rr::{Name, RData, Record},
+    op::{Message, MessageType, OpCode, Query},
+    rr::{Name, RData, Record, RecordType},
 };
 
 use crate::{
@@ -76,6 +76,13 @@ pub(super) fn parse(bytes: &[u8]) -> Option<Packet> {
     }
 }
 
+/// Encodes a query for peers.
+pub(super) fn encode_query() -> Option<Vec<u8>> {
+    let mut message = Message::new(0, MessageType::Query, OpCode::Query);
+    message.queries = vec![Query::query(Name::from_ascii(SERVICE_NAME).ok()?, RecordType::PTR)];
+    message.to_vec().ok()
+}
+
 /// Returns whether `name` is within `service`, or is the target of one of its PTR records.
 ///
 /// rust-libp2p announces names outside the service. Accepting every name would not do, because private networks use
@@ -121,13 +128,7 @@ fn mentions_libp2p(bytes: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use hickory_proto::{
-        op::{OpCode, Query},
-        rr::{
-            RecordType,
-            rdata::{PTR, TXT},
-        },
-    };
+    use hickory_proto::rr::rdata::{PTR, TXT};
 
     use super::*;
 
@@ -241,7 +242,7 @@ mod tests {
             message.queries = vec![Query::query(name(service), RecordType::PTR)];
             parse(&message.to_vec().expect("valid message"))
         };
-        assert_eq!(parse_query(SERVICE_NAME), Some(Packet::Query));
+        assert_eq!(parse(&encode_query().expect("valid message")), Some(Packet::Query));
         assert_eq!(parse_query("_P2P._udp.LOCAL."), Some(Packet::Query));
         assert_eq!(parse_query("_ipp._tcp.local."), None);
     }

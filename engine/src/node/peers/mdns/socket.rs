@@ -12,7 +12,10 @@ use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tokio::{sync::mpsc, time::sleep};
 
 use super::packet::{self, Packet};
-use crate::dht::plain_error_message;
+use crate::{
+    dht::{Failure, plain_error_message},
+    event::describe_dial_failure,
+};
 
 /// The mDNS multicast group (RFC 6762, section 3).
 const MULTICAST_GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
@@ -81,6 +84,17 @@ async fn send(datagram: Datagram) -> io::Result<()> {
     Ok(())
 }
 
+/// Sends a query to find out whether macOS keeps this process off the local network, and returns the failure if so.
+///
+/// The socket would just stay silent in that case, and libp2p only logs the errors of its own queries.
+async fn check_local_network_permission(network: Ipv4Net) -> Option<SocketEvent> {
+    let error = send(Datagram { interface: network.addr(), payload: packet::encode_query()? }).await.err()?;
+    (error.kind() == io::ErrorKind::HostUnreachable).then(|| SocketEvent::ListenFailed {
+        network: Some(network),
+        reason: describe_dial_failure(&network.addr().into(), &Failure::Unreachable),
+    })
+}
+
 struct SocketTask {
     socket: tokio::net::UdpSocket,
     interface_watcher: IfWatcher,
@@ -120,10 +134,16 @@ impl SocketTask {
                 () = self.event_tx.closed() => return,
             };
 
-            if let Some(event) = event
-                && self.event_tx.send(event).await.is_err()
-            {
-                return;
+            let permission_failure = match event {
+                Some(SocketEvent::InterfaceUp(network)) if cfg!(target_os = "macos") => {
+                    check_local_network_permission(network).await
+                }
+                _ => None,
+            };
+            for event in event.into_iter().chain(permission_failure) {
+                if self.event_tx.send(event).await.is_err() {
+                    return;
+                }
             }
         }
     }
