@@ -580,7 +580,7 @@ fn read_journal(file: File) -> io::Result<Option<JournalContents>> {
     let mut has_newline = true;
     let mut line = Vec::new();
 
-    for line_number in 1.. {
+    for line_number in 1..=u64::MAX {
         let is_first_line = line_number == 1;
         line.clear();
         let bytes_read = reader.by_ref().take(MAX_LINE_BYTES as u64).read_until(b'\n', &mut line)?;

@@ -164,7 +164,8 @@ fn drain_utf16(bytes: &mut Vec<u8>, byte_order: ByteOrder) -> Vec<u8> {
         ByteOrder::LittleEndian => u16::from_le_bytes,
         ByteOrder::BigEndian => u16::from_be_bytes,
     };
-    let mut code_units: Vec<u16> = bytes.chunks_exact(2).map(|pair| to_code_unit([pair[0], pair[1]])).collect();
+    let (pairs, _) = bytes.as_chunks();
+    let mut code_units: Vec<u16> = pairs.iter().copied().map(to_code_unit).collect();
 
     // The first half of a surrogate pair stays in the buffer until the second half arrives.
     code_units.pop_if(|last| HIGH_SURROGATES.contains(last));

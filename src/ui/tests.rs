@@ -179,7 +179,7 @@ fn tab_completes_known_keys_and_peers() {
     assert_eq!(ui.prompt().candidates.len(), 9);
     perform(&mut ui, &state, [Action::Back]);
     assert!(ui.prompt().candidates.is_empty());
-    assert!(ui.focus() == Focus::Prompt);
+    assert_eq!(ui.focus(), Focus::Prompt);
 }
 
 #[test]

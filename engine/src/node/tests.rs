@@ -21,7 +21,7 @@ async fn node_with_full_buckets() -> Node {
     node.listeners.listen(&mut node.ctx).expect("failed to listen");
     node.load_initial_table(Vec::new()).await; // waits for the listener
 
-    for port in 1_u64.. {
+    for port in 1..=u64::MAX {
         if table::len(&mut node.ctx) == 8 {
             break;
         }

@@ -1,7 +1,7 @@
 //! The Kademlia wire format, for direct queries, which bypass kad. It follows the libp2p kad-dht specification, to
 //! which rust-libp2p adds a publisher and a TTL in each record.
 
-use std::{io, time::Duration};
+use std::{future, io, time::Duration};
 
 use futures::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use kadscope_tap::reason;
@@ -166,11 +166,11 @@ impl request_response::Codec for Codec {
     type Request = Request;
     type Response = Response;
 
-    async fn read_request<T>(&mut self, _: &StreamProtocol, _: &mut T) -> io::Result<Request>
+    fn read_request<T>(&mut self, _: &StreamProtocol, _: &mut T) -> impl Future<Output = io::Result<Request>> + Send
     where
         T: AsyncRead + Unpin + Send,
     {
-        Err(io::ErrorKind::Unsupported.into())
+        future::ready(Err(io::ErrorKind::Unsupported.into()))
     }
 
     async fn read_response<T>(&mut self, _: &StreamProtocol, io: &mut T) -> io::Result<Response>
@@ -190,11 +190,16 @@ impl request_response::Codec for Codec {
         io.close().await
     }
 
-    async fn write_response<T>(&mut self, _: &StreamProtocol, _: &mut T, _: Response) -> io::Result<()>
+    fn write_response<T>(
+        &mut self,
+        _: &StreamProtocol,
+        _: &mut T,
+        _: Response,
+    ) -> impl Future<Output = io::Result<()>> + Send
     where
         T: AsyncWrite + Unpin + Send,
     {
-        Err(io::ErrorKind::Unsupported.into())
+        future::ready(Err(io::ErrorKind::Unsupported.into()))
     }
 }
 

@@ -234,7 +234,7 @@ fn seeds_by_prefix() -> &'static [u32] {
     SEEDS.get_or_init(|| {
         let mut seeds = vec![NO_SEED; 1 << MAX_PREFIX_BITS];
         let mut missing = seeds.len();
-        for seed in 0.. {
+        for seed in 0..NO_SEED {
             let prefix = usize::from(key_from_seed(seed).position().leading_bits(MAX_PREFIX_BITS));
             if seeds[prefix] == NO_SEED {
                 seeds[prefix] = seed;
