@@ -28,6 +28,12 @@ pub(super) const MODES: [&str; 3] = ["server", "client", "auto"];
 /// in a large network.
 const MIN_RECORDING_BYTES: u64 = 10_000_000;
 
+/// The longest duration that an option accepts, in years. It leaves room for any way to write "forever", and the
+/// system's clock cannot overflow when it is added.
+const MAX_DURATION_YEARS: u64 = 10_000;
+/// The length of the unit `year`, which has 365.25 days.
+const SECONDS_PER_YEAR: u64 = 31_557_600;
+
 /// The ways to refer to the home folder in common shells.
 const HOME_VARIABLES: [&str; 4] = ["$HOME", "${HOME}", "%USERPROFILE%", "$env:USERPROFILE"];
 
@@ -194,10 +200,13 @@ pub(super) fn parse_duration_or_zero(text: &str) -> Result<Duration, String> {
     }
 }
 
-/// Parses a duration that is longer than zero.
+/// Parses a duration that is longer than zero, and no longer than [`MAX_DURATION_YEARS`].
 pub(super) fn parse_duration(text: &str) -> Result<Duration, String> {
     match humantime::parse_duration(text) {
         Ok(Duration::ZERO) => Err("must be greater than zero".to_owned()),
+        Ok(duration) if duration > Duration::from_secs(MAX_DURATION_YEARS * SECONDS_PER_YEAR) => {
+            Err(format!("must be at most {MAX_DURATION_YEARS} years"))
+        }
         Ok(duration) => Ok(duration),
         Err(error) => Err(format!("{error}; expected a duration, e.g. 90s, 5m, 48h")),
     }
@@ -207,9 +216,10 @@ pub(super) fn parse_slow_after(text: &str) -> Result<SlowAfter, String> {
     match text {
         "auto" => Ok(SlowAfter::Auto),
         "off" => Ok(SlowAfter::Off),
-        _ => parse_duration(text)
-            .map(SlowAfter::Fixed)
-            .map_err(|_| "expected auto, off or a duration greater than zero, e.g. 500ms or 2s".to_owned()),
+        _ if humantime::parse_duration(text).is_ok_and(|duration| !duration.is_zero()) => {
+            parse_duration(text).map(SlowAfter::Fixed)
+        }
+        _ => Err("expected auto, off or a duration greater than zero, e.g. 500ms or 2s".to_owned()),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Tests of `kadscope run` without a terminal: scripts, output, exit codes, signals, and full or closed pipes.
 
+mod durations;
 mod results;
 mod slow;
 
