@@ -25,6 +25,8 @@ const SIGNATURE_PREFIX: &[u8] = b"ipns-signature:";
 const MAX_TARGET_CHARS: usize = 200;
 /// The maximum size of an IPNS record according to the specification. Kubo and js-ipns reject larger records.
 const MAX_IPNS_RECORD_BYTES: usize = 10 * 1024;
+/// The only `ValidityType` that is defined. It means that `Validity` is the time at which the record expires.
+const END_OF_LIFE_VALIDITY: u64 = 0;
 /// The multihash code of a peer ID that contains its public key.
 const IDENTITY_HASH_CODE: u64 = 0x00;
 /// The first second that RFC 3339 cannot express.
@@ -37,6 +39,7 @@ pub struct SignedValue {
     content: Option<String>,
     /// The sequence number, which orders the records of an IPNS name.
     sequence: u64,
+    /// When an IPNS record expires, or `None` if it has an unknown type of validity. A public key never expires.
     valid_until: Option<SystemTime>,
     /// Whether the value really comes from the peer named in the key.
     is_genuine: bool,
@@ -50,6 +53,7 @@ pub enum Flaw {
     Expired,
     Forged,
     TooLarge,
+    UnknownValidityType,
     Unreadable,
 }
 
@@ -87,6 +91,8 @@ impl SignedValue {
             Some(Flaw::Forged)
         } else if self.is_too_large {
             Some(Flaw::TooLarge)
+        } else if self.namespace == Namespace::Ipns && self.valid_until.is_none() {
+            Some(Flaw::UnknownValidityType)
         } else if let Some(now) = now
             && let Some(valid_until) = self.valid_until
             && now > valid_until
@@ -112,6 +118,7 @@ impl SignedValue {
             (Some(Flaw::Unreadable), _) => "an unreadable record".to_owned(),
             (Some(Flaw::Forged), _) => "a forged record".to_owned(),
             (Some(Flaw::TooLarge), _) => format!("an oversized record, sequence {}", self.sequence),
+            (Some(Flaw::UnknownValidityType), _) => format!("an invalid record, sequence {}", self.sequence),
             (Some(Flaw::Expired), _) => format!("an expired record, sequence {}", self.sequence),
             (None, Namespace::Ipns) => format!("an older record, sequence {}", self.sequence),
             (None, Namespace::Pk) => "the same key, encoded differently".to_owned(),
@@ -124,6 +131,7 @@ impl SignedValue {
             Some(Flaw::Expired) => "expired: ",
             Some(Flaw::Forged) => "forged: ",
             Some(Flaw::TooLarge) => "too large (IPNS records are limited to 10 KiB): ",
+            Some(Flaw::UnknownValidityType) => "invalid (ValidityType must be 0): ",
             Some(Flaw::Unreadable) | None => "",
         };
         format!("{prefix}{self}")
@@ -231,13 +239,16 @@ impl IpnsEntry {
 fn decode_ipns_record(signer: &PeerId, value: &[u8]) -> Option<SignedValue> {
     let entry = IpnsEntry::decode(value).ok()?;
     let fields = entry.fields()?;
-    let valid_until = parse_validity(fields.validity)?;
+    let valid_until = match fields.validity_type {
+        Some(END_OF_LIFE_VALIDITY) => Some(parse_validity(fields.validity)?),
+        _ => None,
+    };
     let legacy_fields_match = entry.legacy_fields().is_none_or(|legacy| legacy == fields);
 
     Some(SignedValue {
         content: Some(preview_value_with_limit(fields.value, MAX_TARGET_CHARS)),
         sequence: fields.sequence,
-        valid_until: Some(valid_until),
+        valid_until,
         is_genuine: entry.is_signed_by(signer) && legacy_fields_match,
         is_too_large: value.len() > MAX_IPNS_RECORD_BYTES,
         namespace: Namespace::Ipns,
@@ -318,6 +329,10 @@ impl<'a> IpnsFields<'a> {
                 ("Value", Type::Bytes) => value = Some(decoder.bytes().ok()?),
                 ("Validity", Type::Bytes) => validity = Some(decoder.bytes().ok()?),
                 ("Sequence", Type::U8 | Type::U16 | Type::U32 | Type::U64) => sequence = Some(decoder.u64().ok()?),
+                // Kubo converts the number to a signed one before encoding it, and back after decoding it.
+                ("Sequence", Type::I8 | Type::I16 | Type::I32 | Type::I64) => {
+                    sequence = Some(decoder.i64().ok()?.cast_unsigned());
+                }
                 ("ValidityType", Type::U8 | Type::U16 | Type::U32 | Type::U64) => {
                     validity_type = Some(decoder.u64().ok()?);
                 }
@@ -465,16 +480,46 @@ mod tests {
         }
     }
 
-    /// Returns the key and value of a record signed by a new identity. `extra_field` is the CBOR value of an unknown
-    /// field.
-    fn sign_record(extra_field: &[u8]) -> (Key, Vec<u8>) {
+    /// Returns the key and value of a record signed by a new identity. It has a `Value`, a `Validity`, and `fields`,
+    /// each of which is a name and a CBOR value.
+    fn sign_fields(fields: &[(&str, &[u8])]) -> (Key, Vec<u8>) {
+        let header = |major_type: u8, len: usize| major_type << 5 | u8::try_from(len).expect("the length is small");
+        let mut data = vec![header(5, 2 + fields.len())];
+        data.extend(b"\x65Value\x42/a\x68Validity\x542126-12-23T17:15:00Z");
+        for (name, value) in fields {
+            data.push(header(3, name.len()));
+            data.extend([name.as_bytes(), value].concat());
+        }
+
         let keypair = libp2p::identity::Keypair::generate_ed25519();
-        let until = b"2126-12-23T17:15:00Z";
-        let data =
-            [b"\xa4\x65Value\x42/a\x68Validity\x54", &until[..], b"\x68Sequence\x01\x64more", extra_field].concat();
         let signature = keypair.sign(&[SIGNATURE_PREFIX, &data].concat()).expect("Ed25519 signing cannot fail");
         let record = IpnsEntry { signature, data, ..IpnsEntry::default() }.encode_to_vec();
         (record_key(Namespace::Ipns, &keypair.public().to_peer_id().to_base58()), record)
+    }
+
+    /// Signs a valid record. `extra_field` is the CBOR value of an unknown field.
+    fn sign_record(extra_field: &[u8]) -> (Key, Vec<u8>) {
+        sign_fields(&[("Sequence", b"\x01"), ("ValidityType", b"\x00"), ("more", extra_field)])
+    }
+
+    #[test]
+    fn validity_type_must_be_zero() {
+        for field in [("ValidityType", &b"\x01"[..]), ("ValidityType", b"\x20"), ("other", b"\x00")] {
+            let (key, record) = sign_fields(&[("Sequence", b"\x01"), field]);
+            let signed = SignedValue::decode(&key, &record).expect("an IPNS key");
+            assert_eq!(signed.flaw(Some(now())), Some(Flaw::UnknownValidityType), "{field:x?}");
+            assert_eq!(signed.describe(None), "invalid (ValidityType must be 0): /a, sequence 1, signed by this name");
+        }
+    }
+
+    #[test]
+    fn negative_sequence_is_read_as_unsigned() {
+        for (encoded, expected) in [(&b"\x20"[..], u64::MAX), (b"\x3b\x7f\xff\xff\xff\xff\xff\xff\xff", 1 << 63)] {
+            let (key, record) = sign_fields(&[("Sequence", encoded), ("ValidityType", b"\x00")]);
+            let signed = SignedValue::decode(&key, &record).expect("an IPNS key");
+            assert_eq!(signed.flaw(Some(now())), None, "{signed}");
+            assert_eq!(signed.sequence, expected);
+        }
     }
 
     #[test]
