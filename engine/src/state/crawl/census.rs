@@ -136,18 +136,23 @@ fn estimate_network_size(mut distances: Vec<f64>) -> Option<f64> {
     (sum_of_squares > 0.0).then(|| sum_of_products / sum_of_squares)
 }
 
-/// Returns an agent name without its version, such as `kubo` for `kubo/0.34.1/desktop`.
+/// Returns an agent name without its version, such as `kubo` for `kubo/0.34.1/desktop` and `lotus` for `lotus-1.28.1`.
 fn strip_version(agent: &str) -> String {
-    let is_version = |segment: &str| segment.trim_start_matches('v').starts_with(|c: char| c.is_ascii_digit());
-    let segments: Vec<&str> = agent.split('/').collect();
-    let version_index = segments.iter().position(|segment| is_version(segment)).unwrap_or(segments.len());
-    let name = segments[..version_index.max(1)].join("/");
+    let starts_version = |&(index, separator): &(usize, &str)| {
+        let rest = agent[index + separator.len()..].trim_start_matches('v');
+        let after_number = rest.trim_start_matches(|c: char| c.is_ascii_digit());
+        let has_number = after_number.len() < rest.len();
+        match separator {
+            "/" => has_number,
+            // Names contain hyphens too, so a version must have at least two parts here.
+            "-" => has_number && after_number.starts_with('.'),
+            // Go modules append their version or commit after an `@`.
+            _ => true,
+        }
+    };
 
-    // Go modules append their version after an `@`.
-    match name.split_once('@') {
-        Some((module, _)) if !module.is_empty() => module.to_owned(),
-        _ => name,
-    }
+    let version = agent.match_indices(['/', '-', '@']).filter(|(index, _)| *index > 0).find(starts_version);
+    version.map_or(agent, |(index, _)| &agent[..index]).to_owned()
 }
 
 pub fn format_size_estimate(size: f64) -> String {
@@ -175,6 +180,10 @@ mod tests {
             ("rust-libp2p/0.57.1", "rust-libp2p"),
             ("github.com/libp2p/go-libp2p", "github.com/libp2p/go-libp2p"),
             ("github.com/x/y@v0.1", "github.com/x/y"),
+            ("lotus-1.28.1+mainnet+git.0a1b2c3", "lotus"),
+            ("lotus-v1.34.0-rc1+calibnet", "lotus"),
+            ("web-3-node/1.0", "web-3-node"),
+            ("@helia/http/2.0.0", "@helia/http"),
             ("/x", "/x"),
             ("", ""),
         ] {
