@@ -23,8 +23,15 @@ pub struct AgentQuirks {
     pub requires_cid_keys: bool,
     /// The implementation stores providers only for short keys. go-libp2p-kad-dht does this.
     pub limits_key_length: bool,
-    /// The implementation ignores the TTL that is sent with a value and applies its own. All but libp2p-kad do this.
+    /// The implementation ignores the TTL that is sent with a value and applies its own. Those in Go, JavaScript and
+    /// Python do this.
     pub ignores_ttl: bool,
+    /// The implementation takes part in both the public and the LAN DHT of IPFS. Behind NAT, it is a client of the first
+    /// but still serves the second. Kubo does this.
+    pub joins_both_ipfs_dhts: bool,
+    /// The implementation closes a working connection when it has too many, and not because the connection is idle. The
+    /// connection managers of go-libp2p and js-libp2p do this.
+    pub trims_connections: bool,
 }
 
 impl AgentQuirks {
@@ -32,7 +39,8 @@ impl AgentQuirks {
     pub fn from_agent(agent: &str) -> Self {
         let has_prefix = |prefixes: &[&str]| prefixes.iter().any(|prefix| agent.starts_with(prefix));
         let is_js = has_prefix(&["js-libp2p", "js-ipfs", "helia/", "@helia/"]);
-        let is_go = has_prefix(&["kubo/", "go-ipfs/", "go-libp2p", "github.com/libp2p/go-libp2p"]);
+        let is_kubo = has_prefix(&["kubo/", "go-ipfs/"]);
+        let is_go = is_kubo || has_prefix(&["go-libp2p", "github.com/libp2p/go-libp2p"]);
         let is_python = agent.starts_with("py-libp2p");
         let is_old_kubo = agent.starts_with("go-ipfs/")
             || kubo_minor_version(agent).is_some_and(|minor| minor < FIRST_KUBO_WITHOUT_PEER_CHECK);
@@ -43,6 +51,8 @@ impl AgentQuirks {
             requires_cid_keys: is_js,
             limits_key_length: is_go,
             ignores_ttl: is_go || is_js || is_python,
+            joins_both_ipfs_dhts: is_kubo,
+            trims_connections: is_go || is_js,
         }
     }
 

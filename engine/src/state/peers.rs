@@ -23,7 +23,7 @@ use crate::{
     command::MIN_PEER_SUFFIX_LEN,
     dht::{AgentQuirks, Bucket, Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via},
 };
-use peer::{Role, is_kademlia};
+use peer::{Role, serves_other_dht};
 
 /// The limit on stored peers, which exceeds the size of the public network and takes about 60 MB. Beyond it, the last
 /// peer in display order is evicted.
@@ -329,13 +329,14 @@ impl Peers {
     ) -> bool {
         self.upsert(id, now, |peer| {
             peer.sources.insert(Via::Identify);
+            let quirks = AgentQuirks::from_agent(&agent);
             peer.agent = Some(truncate_name(agent));
             peer.identified_at = Some(now);
             peer.last_seen = Some(now);
 
             let is_server = protocols.iter().any(|protocol| protocol == dht_protocol);
             peer.is_server = Some(is_server);
-            peer.is_foreign_server = !is_server && protocols.iter().any(|protocol| is_kademlia(protocol));
+            peer.is_foreign_server = !is_server && serves_other_dht(&protocols, quirks, dht_protocol);
             peer.protocols = protocols.into_iter().take(MAX_PROTOCOLS).map(truncate_name).collect();
 
             if peer.direction == Some(Direction::In) {

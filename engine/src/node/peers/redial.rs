@@ -9,6 +9,7 @@
 //! | A connection breaks                              | After one second, to see if the peer is still up    |
 //! | The peer is up, but soon closes again (as idle)  | After four times the previous delay                 |
 //! | A kept peer closes an idle connection            | Immediately                                         |
+//! | A kept peer closes it because it has too many    | As for a peer that soon closes again                |
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -182,6 +183,17 @@ impl Redials {
         self.schedule(target.clone(), delay, addresses);
         if let Some(redial) = self.entries.get_mut(target) {
             redial.quick_disconnects = quick_disconnects + 1;
+        }
+    }
+
+    /// Schedules a dial after a kept peer has closed a working connection.
+    ///
+    /// A peer that has too many connections would only close the next one too, so it is given increasingly long pauses.
+    fn on_closed_by_kept_peer(&mut self, target: Target, connected: &ConnectedPeer, addresses: Vec<Multiaddr>) {
+        if connected.quirks.trims_connections {
+            self.on_disconnected(&target, connected.connected_at.elapsed(), addresses);
+        } else {
+            self.schedule(target, Duration::ZERO, addresses);
         }
     }
 
@@ -499,7 +511,7 @@ impl Peers {
             targets.push(Target::Peer(peer));
         }
         for target in targets {
-            self.redials.schedule(target, Duration::ZERO, addresses.clone());
+            self.redials.on_closed_by_kept_peer(target, connected, addresses.clone());
         }
     }
 
@@ -531,6 +543,7 @@ impl Peers {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::dht::AgentQuirks;
 
     fn redials_with(target: &Target) -> Redials {
         let mut redials = Redials::default();
@@ -614,6 +627,24 @@ mod tests {
         assert_eq!(delays, [1, 4, 16, 64, 256, 300]);
         redials.on_disconnected(&target, STABLE_CONNECTION_AGE, Vec::new());
         assert_eq!(current_delay(&redials, &target), MIN_REDIAL_DELAY, "a lasting connection resets the pause");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn kept_peer_gets_longer_pauses_only_if_it_trims_connections() {
+        for (agent, expected) in [("kubo/0.40.0", [1, 4, 16, 64, 256, 300]), ("rust-libp2p/0.57.1", [0; 6])] {
+            let target = Target::Peer(PeerId::random());
+            let mut redials = Redials::default();
+            let mut delays = Vec::new();
+            for _ in expected {
+                let mut connected = ConnectedPeer::new(Direction::Out, Multiaddr::empty());
+                connected.quirks = AgentQuirks::from_agent(agent);
+                tokio::time::advance(Duration::from_secs(30)).await;
+
+                redials.on_closed_by_kept_peer(target.clone(), &connected, Vec::new());
+                delays.push(current_delay(&redials, &target).as_secs());
+            }
+            assert_eq!(delays, expected, "{agent}");
+        }
     }
 
     #[tokio::test(start_paused = true)]

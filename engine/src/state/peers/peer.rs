@@ -4,7 +4,10 @@ use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
 use super::{Classification, SortKey};
 use crate::{
-    dht::{Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via, Way, strip_peer_id},
+    dht::{
+        AgentQuirks, Direction, Failure, LAN_PROTOCOL, Multiaddr, PROTOCOL, PeerId, Position, Timestamp, Via, Way,
+        strip_peer_id,
+    },
     state::{DemoNetwork, filter::matches_filter, time_series::TimeSeries},
 };
 
@@ -34,7 +37,7 @@ pub(super) enum Role {
     Unknown,
     /// The peer serves this DHT.
     Server,
-    /// The peer serves no DHT.
+    /// The peer is a client of this DHT, or serves no DHT.
     Client,
     /// The peer serves only another DHT.
     ForeignServer,
@@ -218,10 +221,17 @@ impl Peer {
     }
 }
 
+/// Returns whether a peer that does not serve `dht_protocol` belongs to another DHT, rather than being a client.
+pub(super) fn serves_other_dht(protocols: &[String], quirks: AgentQuirks, dht_protocol: &str) -> bool {
+    let is_also_in_this_dht =
+        |protocol: &str| quirks.joins_both_ipfs_dhts && protocol == LAN_PROTOCOL && dht_protocol == PROTOCOL;
+    protocols.iter().any(|protocol| is_kademlia(protocol) && !is_also_in_this_dht(protocol))
+}
+
 /// Returns whether a protocol belongs to any Kademlia DHT.
 ///
 /// All known protocol names contain `/kad/`, except for Substrate's, which end in `/kad`.
-pub(super) fn is_kademlia(protocol: &str) -> bool {
+fn is_kademlia(protocol: &str) -> bool {
     protocol.contains("/kad/") || protocol.ends_with("/kad")
 }
 
@@ -237,6 +247,17 @@ mod tests {
         for protocol in ["/ipfs/ping/1.0.0", "/my/kadabra", "/x/kad-like"] {
             assert!(!is_kademlia(protocol), "{protocol}");
         }
+    }
+
+    #[test]
+    fn kubo_behind_nat_is_a_client_of_the_public_dht() {
+        let protocols = ["/ipfs/ping/1.0.0", LAN_PROTOCOL].map(str::to_owned);
+        let is_foreign =
+            |agent, dht_protocol| serves_other_dht(&protocols, AgentQuirks::from_agent(agent), dht_protocol);
+
+        assert!(!is_foreign("kubo/0.40.0/desktop", PROTOCOL));
+        assert!(is_foreign("kubo/0.40.0/desktop", "/chat/kad/1.0.0"));
+        assert!(is_foreign("kadscope/0.1.0", PROTOCOL), "other programs join only the DHT that they serve");
     }
 
     #[test]

@@ -140,7 +140,7 @@ fn mixed_lan() -> World {
     world.apply(84.0, Event::PeerExpired { peer: id(4) });
 
     world.apply(85.0, NodeEvent::Connected { peer: id(5), direction: Direction::In, address: lan_address(5) });
-    world.apply(85.0, identified(id(5), "kubo/0.22.0", &["/ipfs/ping/1.0.0", LAN_PROTOCOL]));
+    world.apply(85.0, identified(id(5), "kadscope/0.1.0", &["/ipfs/ping/1.0.0", LAN_PROTOCOL]));
 
     let relayed = multiaddr(&format!("{}/p2p/{}/p2p-circuit", lan_address(5), id(5)));
     world.apply(86.0, NodeEvent::PeerDiscovered { peer: id(6), via: Via::Dial, addresses: vec![relayed] });

@@ -93,11 +93,12 @@ fn explain_unusable_peers(state: &State) -> String {
     let unidentified = total.saturating_sub(servers + clients + in_other_dht);
 
     let protocol = sanitize_message(&state.session.protocol);
+    // A client of this DHT may serve another one, as Kubo does behind NAT.
     let other_protocol =
-        state.peers.filter_candidates().filter(|peer| peer.is_foreign_server).find_map(Peer::kademlia_protocol);
+        state.peers.filter_candidates().filter(|peer| peer.is_server == Some(false)).find_map(Peer::kademlia_protocol);
     let subject = if total == 1 { "the only known peer".to_owned() } else { format!("all {total} known peers") };
 
-    if clients == total {
+    if clients == total && other_protocol.is_none() {
         let predicate = inflect(total, "is a client or does not support", "are clients or do not support");
         return format!("{subject} {predicate} {protocol}. Start a server, or run `mode server` on a client");
     }

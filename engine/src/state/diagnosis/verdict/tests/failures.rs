@@ -26,6 +26,17 @@ fn query_without_peers_explains_why() {
         "the only known peer uses another DHT (/ipfs/lan/kad/1.0.0), not /ipfs/kad/1.0.0. To join it, start \
          kadscope with --network ipfs-lan",
     );
+    let kubo_behind_nat = Event::Node(NodeEvent::Identified {
+        peer: peer_id(1),
+        agent: "kubo/0.40.0/desktop".to_owned(),
+        protocols: vec![lan.to_owned()],
+        addresses: Vec::new(),
+    });
+    assert_reason(
+        Scenario::new().discover([1]).apply(kubo_behind_nat),
+        "the only known peer is not in the routing table (1 client). Wait for a server that supports \
+         /ipfs/kad/1.0.0, or start kadscope with --network ipfs-lan to join /ipfs/lan/kad/1.0.0",
+    );
     assert_reason(
         Scenario::new().discover(1..=3).identify(1..=3, &["/ipfs/ping/1.0.0"]),
         "all 3 known peers are clients or do not support /ipfs/kad/1.0.0. Start a server, \
