@@ -238,6 +238,8 @@ mod tests {
         for (pem, expected) in [
             (key.to_owned(), "expected a certificate"),
             (with_key(include_str!("../tests/keys/p256.pem")), "does not match the first certificate"),
+            (include_str!("../tests/keys/p521.pem").to_owned(), "private key is not supported"),
+            (with_key(include_str!("../tests/keys/rsa-1024.pem")), "private key is not supported"),
             (with_key(include_str!("../tests/keys/encrypted.pem")), "encrypted"),
             (with_key("-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n"), "damaged"),
         ] {

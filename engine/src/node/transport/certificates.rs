@@ -39,7 +39,12 @@ pub enum CertificateError {
     DamagedCertificate,
     #[error("the private key is damaged or encrypted")]
     DamagedKey,
-    #[error("the private key does not match the first certificate, or is too short")]
+    #[error(
+        "the type or size of the private key is not supported; use ECDSA with P-256 or P-384, Ed25519, or RSA with 2,048 \
+         to 4,096 bits"
+    )]
+    UnsupportedKey,
+    #[error("the private key does not match the first certificate")]
     WrongKey,
 }
 
@@ -102,6 +107,7 @@ fn build_server_config(own: &ServerCertificate) -> Result<tls::Config, Certifica
     // libp2p panics if it cannot recognize the DER format of a key, so the format is checked here first.
     let key = own.key.secret_der();
     PrivateKeyDer::try_from(key).map_err(|_| CertificateError::DamagedKey)?;
+    ring::sign::any_supported_type(&own.key).map_err(|_| CertificateError::UnsupportedKey)?;
 
     let chain = own.chain.iter().map(|certificate| tls::Certificate::new(certificate.to_vec()));
     tls::Config::new(tls::PrivateKey::new(key.to_vec()), chain).map_err(|_| CertificateError::WrongKey)
