@@ -36,7 +36,7 @@ jobs:
           dnf install -y diffutils file findutils gcc git gzip make tar
           curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh -s -- -y --default-toolchain none
           echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup toolchain install stable --profile minimal --target "$TARGET"
       - run: rustup default stable
       - name: Build
@@ -51,7 +51,7 @@ jobs:
           if [ "$RUNNER_OS" = Windows ]; then program=kadscope.exe; fi
           cp "target/$TARGET/release/$program" README.md LICENSE-APACHE LICENSE-MIT "$NAME"
           if [ "$RUNNER_OS" = Windows ]; then 7z a "archives/$NAME.zip" "$NAME"; else tar czf "archives/$NAME.tgz" "$NAME"; fi
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.target }}
           path: archives/*
@@ -65,7 +65,7 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       GH_REPO: ${{ github.repository }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - run: sha256sum kadscope-* > SHA256SUMS
