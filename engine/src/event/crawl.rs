@@ -123,20 +123,20 @@ impl CrawlCounts {
     /// Counts a completed visit.
     pub fn record(&mut self, peer: &VisitedPeer) {
         if peer.is_reachable {
-            self.reachable += 1;
+            self.reachable = self.reachable.saturating_add(1);
         } else {
-            self.unreachable += 1;
+            self.unreachable = self.unreachable.saturating_add(1);
         }
     }
 
     /// Returns the number of completed visits.
     pub fn completed(&self) -> usize {
-        self.reachable + self.unreachable
+        self.reachable.saturating_add(self.unreachable)
     }
 
     /// Returns the number of peers that are still waiting to be queried.
     pub fn waiting(&self) -> usize {
-        self.discovered.saturating_sub(self.completed() + self.in_flight)
+        self.discovered.saturating_sub(self.completed()).saturating_sub(self.in_flight)
     }
 }
 

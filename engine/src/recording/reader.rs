@@ -51,7 +51,7 @@ impl ReaderPosition {
     /// Converts the session-relative time of an event into the time since the start of the recording.
     fn rebase_timestamp(&mut self, event: &Event, at: Timestamp) -> Timestamp {
         let is_session_event = matches!(event, Event::Node(NodeEvent::Session(_)));
-        let latest_plausible = at.0.saturating_add(self.session_start_micros + MAX_REORDERING_MICROS);
+        let latest_plausible = at.0.saturating_add(self.session_start_micros).saturating_add(MAX_REORDERING_MICROS);
         if is_session_event && latest_plausible < self.latest_micros {
             // The clock has jumped back, so another session starts here.
             self.session_start_micros = self.latest_micros;

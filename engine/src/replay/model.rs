@@ -153,8 +153,8 @@ impl ReplayModel {
         self.select_node(session.peer);
         if session.is_demo() && !self.demo.exists() {
             let demo = self.demo_mut();
-            demo.initial_size = session.nodes;
-            demo.started_count = session.nodes;
+            demo.initial_size = session.nodes.min(MAX_NODES);
+            demo.started_count = demo.initial_size;
         } else if !session.is_demo() && self.demo.exists() {
             // The file continues with another session, which has no demo network.
             self.demo = Arc::default();
@@ -184,7 +184,7 @@ impl ReplayModel {
         if demo.nodes.len() == started.first.0 {
             demo.extend(started.peers.iter().copied().map(DemoNode::new));
         }
-        for (node_index, peer) in (started.first.0..).map(NodeIndex).zip(&started.peers) {
+        for (node_index, peer) in NodeIndex::range(started.first.0..MAX_NODES).zip(&started.peers) {
             self.set_lifecycle_state(&node_index.to_string(), *peer, LifecycleState::Running);
         }
     }

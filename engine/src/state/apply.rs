@@ -22,6 +22,8 @@ const START_TIME_TOLERANCE: Duration = Duration::from_secs(10);
 /// Limit on the displayed length of an interface name. Operating systems allow fewer characters, but a recording can
 /// contain any name.
 const MAX_INTERFACE_NAME_CHARS: usize = 40;
+/// Limit on the k and α that a recording reports. No real node comes close, and the views compute their layout from them.
+const MAX_REPORTED_PARAMETER: usize = 10_000;
 
 impl State {
     /// Applies an event. Returns whether anything visible has changed.
@@ -205,7 +207,7 @@ impl State {
                 !changes.is_empty()
             }
             NodeEvent::StoreUnread { more, closed } => {
-                self.records.unlisted_count += more;
+                self.records.unlisted_count = self.records.unlisted_count.saturating_add(*more);
                 set_if_changed(&mut self.program.is_store_unreadable, *closed) || *more > 0
             }
             NodeEvent::CopyExpired { key, ago } => self.program.on_copy_expired(key, *ago, now),
@@ -334,7 +336,13 @@ impl State {
         }
 
         self.position = Position::from_peer(&session.peer);
-        let has_changed = set_if_changed(&mut self.session, SessionInfo { up: None, ..session.clone() });
+        let session = SessionInfo {
+            k: session.k.min(MAX_REPORTED_PARAMETER),
+            alpha: session.alpha.min(MAX_REPORTED_PARAMETER),
+            up: None,
+            ..session.clone()
+        };
+        let has_changed = set_if_changed(&mut self.session, session);
         has_changed || had_records
     }
 
@@ -534,7 +542,7 @@ impl State {
         }
 
         // A step is reported after its requests, so this request belongs to the next one.
-        let node_step = self.paused.map(|completed_steps| completed_steps + 1);
+        let node_step = self.paused.map(|completed_steps| completed_steps.saturating_add(1));
         let has_query = self.queries.on_rpc(rpc, &self.peers, node_step, now);
         if has_query && let Some(query_id) = rpc.query {
             self.update_early_verdict(query_id, now);

@@ -410,7 +410,7 @@ impl Records {
             return self.by_id.get_mut(id);
         }
         if self.by_id.len() >= MAX_RECORDS {
-            self.unlisted_count += 1;
+            self.unlisted_count = self.unlisted_count.saturating_add(1);
             return None;
         }
 

@@ -233,8 +233,8 @@ impl RequestLog {
         self.received_totals = RpcKind::ALL.map(|kind| snapshot.total(Direction::In, kind));
         self.sent_totals = RpcKind::ALL.map(|kind| snapshot.total(Direction::Out, kind));
 
-        let first_number = self.received_count().saturating_sub(snapshot.last().count() as u64) + 1;
-        for (request, number) in snapshot.last().zip(first_number..) {
+        let unlisted_count = self.received_count().saturating_sub(snapshot.last().count() as u64);
+        for (request, number) in snapshot.last().zip(unlisted_count.saturating_add(1)..=u64::MAX) {
             if number <= last_known_number {
                 continue;
             }

@@ -23,8 +23,9 @@ pub struct Buckets {
 }
 
 impl Buckets {
-    /// Replaces the whole table. Returns whether it has changed.
+    /// Replaces the whole table, without any buckets that cannot exist. Returns whether it has changed.
     pub fn replace(&mut self, mut buckets: Vec<Bucket>) -> bool {
+        buckets.retain(|bucket| bucket.cpl < KEY_BITS);
         buckets.sort_by_key(|bucket| bucket.cpl);
         crate::state::set_if_changed(&mut self.buckets, buckets)
     }
@@ -79,7 +80,7 @@ impl Buckets {
     ///
     /// Any deeper bucket covers positions that are closer to the local node than every known peer.
     pub fn depth(&self) -> u16 {
-        self.buckets.last().map_or(1, |deepest| (deepest.cpl + 1).min(KEY_BITS))
+        self.buckets.last().map_or(1, |deepest| deepest.cpl + 1)
     }
 
     /// Returns the number of peers in the table.

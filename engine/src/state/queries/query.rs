@@ -28,6 +28,8 @@ const MAX_PROVIDERS_WHILE_RUNNING: usize = 50_000;
 const MAX_TARGET_CHARS: usize = 60;
 /// Limit on the rule violations kept per query. Nobody would read more.
 const MAX_VIOLATIONS: usize = 100;
+/// Limit on the request counts that a recording reports. No real query comes close, and sums of counts cannot overflow.
+const MAX_REPORTED_REQUESTS: u32 = 1_000_000_000;
 
 /// The request counts that kad reports when a query finishes.
 #[derive(Clone, Copy, Debug)]
@@ -403,9 +405,9 @@ impl Query {
         now: Timestamp,
     ) {
         let observed = self.totals();
-        self.requests = reported.requests.saturating_sub(self.providers_without_address);
-        self.responses = reported.responses;
-        self.failures = reported.failures.saturating_sub(self.providers_without_address);
+        self.requests = reported.requests.min(MAX_REPORTED_REQUESTS).saturating_sub(self.providers_without_address);
+        self.responses = reported.responses.min(MAX_REPORTED_REQUESTS);
+        self.failures = reported.failures.min(MAX_REPORTED_REQUESTS).saturating_sub(self.providers_without_address);
         if self.kind == Kind::Replicate {
             // For a replication, kad reports only the number of requests.
             self.responses = self.responses.max(observed.responses);
