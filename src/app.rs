@@ -15,7 +15,7 @@ use crate::{
     history::History,
     lifecycle::{self, Error, ExitReason},
     metrics, script, stderr,
-    terminal::{self, MouseCapture, Screen, Tty},
+    terminal::{self, MouseCapture, Tty},
     ui::{ScreenMode, Script, Source, Ui, UiOptions},
     view::{self, Charset, Colors, Theme, Themes, scene::Scene},
 };
@@ -64,8 +64,8 @@ pub struct Settings {
     pub themes: Themes,
     /// The theme that the user chose. It takes precedence over `NO_COLOR`.
     pub theme: Option<Colors>,
-    /// Whether to leave clicks and scrolling to the terminal.
-    pub no_mouse: bool,
+    /// Whether the explorer receives clicks and scrolling, if the configuration says so.
+    pub mouse: Option<bool>,
     /// Whether to show the reduced screen for an audience.
     pub is_presentation: bool,
     /// Whether to draw lines and symbols in ASCII, regardless of the locale.
@@ -162,10 +162,8 @@ async fn run_in_terminal(
         history: history.lines().to_vec(),
     });
 
-    let mut tty = Tty::enter()?;
-    if settings.no_mouse {
-        tty.set_mouse(MouseCapture::Disabled)?;
-    }
+    let has_mouse = settings.mouse.unwrap_or_else(terminal::has_usable_mouse);
+    let mut tty = Tty::enter(if has_mouse { MouseCapture::Enabled } else { MouseCapture::Disabled })?;
     let theme = initial_theme(&settings);
     let events = terminal::spawn_event_reader()?;
     let channels = Channels { events, observed, demo, backend, replay, history, theme, themes: settings.themes };
@@ -188,7 +186,7 @@ fn combine_results(
 fn initial_theme(settings: &Settings) -> Theme {
     let charset = if !terminal::supports_utf8() {
         Charset::Ascii
-    } else if settings.is_ascii {
+    } else if settings.is_ascii || !terminal::has_symbols() {
         Charset::AsciiSymbols
     } else {
         Charset::Unicode

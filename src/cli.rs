@@ -559,7 +559,7 @@ impl Arguments {
         let cli_theme = self.theme.as_deref().and_then(|name| self.config_file.themes.get(name));
         let settings = app::Settings {
             theme: cli_theme.or(self.config_file.theme),
-            no_mouse: self.config_file.is_mouse_disabled(),
+            mouse: self.config_file.mouse(),
             themes: self.config_file.themes,
             is_presentation: self.present,
             is_ascii: self.ascii,

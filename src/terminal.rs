@@ -5,6 +5,7 @@
 //! they would garble the screen and then vanish with it.
 
 mod clipboard;
+mod escape;
 pub mod guard;
 
 use std::{
@@ -20,11 +21,14 @@ use std::{
 
 use crossterm::{
     clipboard::CopyToClipboard,
-    cursor::{Hide, Show},
-    event::{self, DisableBracketedPaste, EnableBracketedPaste, Event},
+    cursor::{Hide, MoveTo, Show},
+    event::{self, DisableBracketedPaste, EnableBracketedPaste, Event, KeyCode},
     execute, queue,
     style::Print,
-    terminal::{self, BeginSynchronizedUpdate, EndSynchronizedUpdate, EnterAlternateScreen, LeaveAlternateScreen},
+    terminal::{
+        self, BeginSynchronizedUpdate, Clear, ClearType, EndSynchronizedUpdate, EnterAlternateScreen,
+        LeaveAlternateScreen,
+    },
 };
 use parking_lot::Mutex;
 use ratatui::{
@@ -46,6 +50,9 @@ const EVENT_QUEUE_CAPACITY: usize = 64;
 
 /// How often to check for a hangup while no input arrives.
 const HANGUP_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The longest pause between two characters of one escape sequence.
+const ESCAPE_SEQUENCE_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// The size of the output buffer. It holds a whole frame, so that drawing takes few writes.
 const FRAME_BUFFER_BYTES: usize = 64 * 1024;
@@ -197,6 +204,17 @@ fn size_with_fallback(reported: Size, get_var: impl Fn(&str) -> Option<String>) 
     Size::new(dimension(reported.width, "COLUMNS", DEFAULT_COLUMNS), dimension(reported.height, "LINES", DEFAULT_ROWS))
 }
 
+/// Returns whether the mouse is used unless the configuration says otherwise. While GNU screen reports the mouse, it
+/// holds back Esc until the next key is pressed.
+pub fn has_usable_mouse() -> bool {
+    env::var_os("STY").is_none_or(|session| session.is_empty())
+}
+
+/// Returns whether the terminal's font has the symbols that kadscope draws. That of the Linux console does not.
+pub fn has_symbols() -> bool {
+    !env::var("TERM").is_ok_and(|term| term == "linux" || term.starts_with("linux-"))
+}
+
 /// Returns whether the terminal has hung up.
 pub fn has_hung_up() -> bool {
     cfg!(unix) && terminal::window_size().is_err()
@@ -237,13 +255,26 @@ fn forward_events(sender: &mpsc::Sender<Event>) {
 
         if has_event {
             let Ok(event) = event::read() else { return };
+            let is_escape = matches!(event, Event::Key(key) if key.code == KeyCode::Esc);
             if sender.blocking_send(event).is_err() {
                 return;
+            }
+            let following =
+                if is_escape && cfg!(unix) { escape::read_rest_of_sequence(read_immediate_event) } else { Vec::new() };
+            for event in following {
+                if sender.blocking_send(event).is_err() {
+                    return;
+                }
             }
         } else if has_hung_up() {
             return;
         }
     }
+}
+
+/// Returns the next event if it follows sooner than anyone can type.
+fn read_immediate_event() -> Option<Event> {
+    if event::poll(ESCAPE_SEQUENCE_TIMEOUT).ok()? { event::read().ok() } else { None }
 }
 
 /// Waits until any thread panics while the explorer is open.
@@ -266,12 +297,13 @@ impl Tty {
     ///
     /// # Errors
     /// Returns an error if the terminal cannot be set up. Its previous state is then restored.
-    pub fn enter() -> io::Result<Self> {
+    pub fn enter(mouse_capture: MouseCapture) -> io::Result<Self> {
         // The guard must see the settings of the terminal before they change.
         let guard = Guard::spawn().ok();
+        terminal::enable_raw_mode()?;
         defer_panic_messages();
 
-        let terminal = match set_up_terminal().and_then(|()| create_ratatui_terminal()) {
+        let terminal = match set_up_screen().and_then(|()| create_ratatui_terminal()) {
             Ok(terminal) => terminal,
             Err(error) => {
                 restore_terminal();
@@ -280,8 +312,8 @@ impl Tty {
             }
         };
 
-        let mut tty = Self { terminal: ManuallyDrop::new(terminal), mouse_capture: MouseCapture::Disabled, guard };
-        tty.set_mouse(MouseCapture::Enabled)?;
+        let mut tty = Self { terminal: ManuallyDrop::new(terminal), mouse_capture, guard };
+        tty.set_mouse(mouse_capture)?;
         Ok(tty)
     }
 }
@@ -329,7 +361,8 @@ impl Screen for Tty {
         rustix::process::kill_current_process_group(rustix::process::Signal::TSTP)?;
 
         self.guard = Guard::spawn().ok();
-        set_up_terminal()?;
+        terminal::enable_raw_mode()?;
+        set_up_screen()?;
         self.set_mouse(self.mouse_capture)?;
         self.clear()
     }
@@ -361,18 +394,18 @@ fn screen_area() -> Rect {
     Rect::new(0, 0, width, height)
 }
 
-fn set_up_terminal() -> io::Result<()> {
-    terminal::enable_raw_mode()?;
+fn set_up_screen() -> io::Result<()> {
     files::set_terminal_in_use(true);
-    execute!(stdout(), EnterAlternateScreen, EnableBracketedPaste, Hide)
+    // GNU screen and the Linux console may have no alternate screen, so it is cleared on entering and on leaving.
+    execute!(stdout(), EnterAlternateScreen, Clear(ClearType::All), EnableBracketedPaste, Hide)
 }
 
-/// Reverts [`set_up_terminal`]. The steps are separate, so that a failure in one does not skip the others.
+/// Reverts [`set_up_screen`] and raw mode. The steps are separate, so that a failure in one does not skip the others.
 fn restore_terminal() {
     let _ = execute!(stdout(), EndSynchronizedUpdate);
     let _ = disable_mouse_capture();
     let _ = execute!(stdout(), DisableBracketedPaste);
-    let _ = execute!(stdout(), LeaveAlternateScreen);
+    let _ = execute!(stdout(), Clear(ClearType::All), MoveTo(0, 0), LeaveAlternateScreen);
     let _ = execute!(stdout(), Show);
     let _ = terminal::disable_raw_mode();
     files::set_terminal_in_use(false);

@@ -293,9 +293,9 @@ impl ConfigFile {
         Ok(config)
     }
 
-    /// Returns whether clicks and the mouse wheel are left to the terminal.
-    pub(super) fn is_mouse_disabled(&self) -> bool {
-        self.content.mouse == Some(false)
+    /// Returns whether the explorer receives clicks and the mouse wheel, if the file says so.
+    pub(super) fn mouse(&self) -> Option<bool> {
+        self.content.mouse
     }
 
     /// Returns the path of the swarm key of a network that the file defines, if it has one.

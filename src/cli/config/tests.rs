@@ -271,7 +271,7 @@ fn file_is_read_with_any_encoding_but_must_exist_if_named() {
     for bytes in [utf16, b"\xef\xbb\xbftheme = 'dark'\r\nmouse = false\r\n".to_vec()] {
         fs::write(&path, bytes).expect("write the file");
         let config = ConfigFile::load(&required(&path)).expect("is read");
-        assert!(config.is_mouse_disabled());
+        assert_eq!(config.mouse(), Some(false));
         assert_eq!(config.theme, config.themes.get("dark"));
     }
     fs::write(&path, vec![b'#'; 2 << 20]).expect("write the file");

@@ -108,3 +108,24 @@ fn progress_is_shown_only_in_the_foreground() {
     foreground.wait_for("wait 10m: ");
     foreground.terminate();
 }
+
+#[test]
+fn linux_console_gets_ascii_symbols() {
+    let mut session = Terminal::start_small_demo_with(&[], &[("TERM", "linux")]);
+    session.run("put greeting hello", "acknowledged by");
+    let screen = session.contents();
+    assert!(screen.is_ascii(), "{screen}");
+    session.terminate();
+}
+
+#[test]
+fn mouse_starts_off_in_gnu_screen_and_its_reports_are_never_typed() {
+    let mut session = Terminal::start_small_demo_with(&[], &[("STY", "1234.pts-0.host")]);
+    assert_eq!(session.mouse_mode(), vt100::MouseProtocolMode::None);
+    session.run("mouse on", "mouse on:");
+    assert_ne!(session.mouse_mode(), vt100::MouseProtocolMode::None);
+
+    session.type_keys("\x1b\x1b[<0;2;1M\x1b[<0;2;1m");
+    session.run("ping n3", "n3: connected");
+    session.terminate();
+}

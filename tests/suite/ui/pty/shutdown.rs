@@ -4,7 +4,7 @@
 
 use std::{env, fs, thread};
 
-use kadscope::terminal::{Screen as _, Tty};
+use kadscope::terminal::{MouseCapture, Screen as _, Tty};
 use portable_pty::ExitStatus;
 
 use super::{LEAVE_ALTERNATE_SCREEN, SMALL_DEMO, path_in, read_file, record_script};
@@ -148,7 +148,7 @@ fn panicking_program() {
     if env::var_os(PANIC_VARIABLE).is_none() {
         return;
     }
-    let mut tty = Tty::enter().expect("there should be a terminal");
+    let mut tty = Tty::enter(MouseCapture::Enabled).expect("there should be a terminal");
     let task = thread::Builder::new().name("swarm".to_owned()).spawn(|| panic!("a bug in a task"));
     task.expect("failed to start the thread").join().expect_err("the thread should panic");
     tty.draw(|frame| frame.render_widget("drawing continues", frame.area())).expect("failed to draw");
