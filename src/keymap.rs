@@ -22,8 +22,7 @@ const LEADING_HINTS: &[HintLabel] = &[
     HintLabel::Next,
     HintLabel::Step,
     HintLabel::Play,
-    HintLabel::Stop,
-    HintLabel::Hold,
+    HintLabel::PausePlayback,
     HintLabel::Connect,
 ];
 const REPLAY_HINTS: &[HintLabel] = &[HintLabel::Event, HintLabel::Query, HintLabel::StartOrNow, HintLabel::StartOrEnd];
@@ -368,8 +367,7 @@ fn current_label(label: HintLabel, ui: &Ui) -> HintLabel {
         HintLabel::Freeze if ui.is_frozen() => HintLabel::Unfreeze,
         HintLabel::Play => match ui.playback() {
             Some(replay) if replay.is_disconnected() => HintLabel::Connect,
-            Some(replay) if replay.is_playing && is_attached(ui) => HintLabel::Hold,
-            Some(replay) if replay.is_playing => HintLabel::Stop,
+            Some(replay) if replay.is_playing => HintLabel::PausePlayback,
             _ => HintLabel::Play,
         },
         HintLabel::StartOrEnd if is_attached(ui) => HintLabel::StartOrNow,
@@ -417,9 +415,9 @@ pub enum HintLabel {
     Clear,
     Quit,
     Play,
-    Stop,
-    /// Pauses a viewer while the attached node keeps running.
-    Hold,
+    /// Pauses a replay, or a viewer while the attached node keeps running.
+    #[strum(serialize = "pause")]
+    PausePlayback,
     /// Seeks to the start or the end of a recording.
     #[strum(serialize = "start, end")]
     StartOrEnd,

@@ -113,7 +113,7 @@ fn encode_request_counts(encoder: &mut DescriptorEncoder, requests: &RequestLog)
     });
     encode_family(encoder, Counter, "requests_total", "Requests received (in) and sent (out)", totals)?;
 
-    let attempts = RpcKind::ALL.map(|kind| ([("kind", kind.word())], requests.attempts(kind)));
+    let attempts = RpcKind::ALL.map(|kind| ([("kind", kind.word())], requests.sent_or_failed(kind)));
     let help = "Requests attempted, including dial failures";
     encode_family(encoder, Counter, "request_attempts_total", help, attempts)?;
 

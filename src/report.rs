@@ -10,9 +10,9 @@ use std::time::Duration;
 use kadscope_engine::{
     command::{ChangeFilter, SessionCommand},
     dht::{Direction, PeerId, RpcKind, Timestamp, name::display_key},
-    format::{describe_routing_change, format_ago, format_session_time, pluralize},
+    format::{Message, describe_routing_change, format_ago, format_session_time, pluralize},
     state::{
-        DemoNetwork, PeerStatus, State,
+        DemoNetwork, Notice, PeerStatus, State,
         peers::changes::{NO_CHANGES_MESSAGE, NO_MATCHING_CHANGES_MESSAGE},
         records::{RecordCounts, RecordEntry, format_record_counts, format_record_name, format_record_origin},
     },
@@ -143,23 +143,21 @@ fn format_buckets(SessionView { state, demo, .. }: SessionView) -> String {
 }
 
 /// Lists the node's queries, newest first.
-fn format_queries(SessionView { state, .. }: SessionView) -> String {
+fn format_queries(SessionView { state, demo, .. }: SessionView) -> String {
     let mut lines = vec![pluralize(state.queries.len(), "query")];
     for query in state.queries.iter().rev() {
-        lines.push(
-            query
-                .format_result()
-                .unwrap_or_else(|| format!("{} {}: not finished", query.kind.word(), query.format_short_target())),
-        );
+        let unfinished = || Message::from(query.kind.word()) + " " + query.format_short_target() + ": not finished";
+        lines.push(demo.render_for_script(&query.format_result().unwrap_or_else(unfinished)));
     }
     lines.join("\n")
 }
 
 /// Lists the notices, newest first.
-fn format_log(SessionView { state, .. }: SessionView) -> String {
-    let lines =
-        state.notices.newest_first().map(|notice| format!("{} {}", format_session_time(notice.at), notice.kind.text()));
-    lines.collect::<Vec<_>>().join("\n")
+fn format_log(SessionView { state, demo, .. }: SessionView) -> String {
+    let to_line = |notice: &Notice| {
+        format!("{} {}", format_session_time(notice.at), demo.render_for_script(&notice.kind.message()))
+    };
+    state.notices.newest_first().map(to_line).collect::<Vec<_>>().join("\n")
 }
 
 /// Lists the nodes of the demo network. In a real network, this summarizes the last crawl instead.

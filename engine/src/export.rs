@@ -259,7 +259,7 @@ fn query_json(query: &Query) -> Value {
         "late": query.late_responses,
         "ok": query.verdict.as_ref().map(|verdict| verdict.is_ok()),
         "outcome": query.verdict.as_ref().map(|verdict| verdict.code),
-        "verdict": query.format_result(),
+        "verdict": query.format_result().map(String::from),
         "stored": peer_id_strings(&query.stored_at),
         "values": query.values.iter().map(|FoundValue { value, holders }| json!({
             "value": bytes_json(value),

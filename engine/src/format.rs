@@ -2,12 +2,14 @@
 
 pub mod confusable;
 mod counts;
+mod message;
 mod routing_table;
 mod similar;
 mod text;
 mod time;
 
-pub use counts::{count_to_f64, format_omitted, format_peer_count, inflect, list_names, list_with_commas, pluralize};
+pub use counts::{count_to_f64, format_omitted, format_peer_count, inflect, list_names, pluralize};
+pub use message::Message;
 pub use routing_table::describe_routing_change;
 pub use similar::find_similar;
 pub use text::{
@@ -19,5 +21,4 @@ pub use time::{
     format_session_time, format_short_duration,
 };
 
-pub(crate) use counts::list_short_ids;
 pub(crate) use text::{lowercase_first, to_clause};

@@ -133,7 +133,7 @@ impl QueryTracker {
                 self.expects_follow_ups = false;
             }
             RunEvent::CommandFinished(result) if !result.answer.is_ok() => {
-                self.first_failure.get_or_insert(result.answer.text);
+                self.first_failure.get_or_insert(result.answer.text.into());
             }
             _ => {}
         }

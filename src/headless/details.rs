@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use crate::report::{SessionView, peer_name};
 use kadscope_engine::{
-    dht::{Key, Kind, Multiaddr, PeerId, QueryId, SignedValue, format_if_shortened, short_id},
+    dht::{Key, Kind, Multiaddr, PeerId, QueryId, SignedValue, format_if_shortened},
     event::{CopyReport, CopyStatus, ProviderStatus},
     format::{format_value, preview_value},
     session::CommandOutcome,
@@ -33,8 +33,7 @@ pub(super) fn format_peers(outcome: &CommandOutcome, SessionView { state, demo, 
             lines
         }
         NoticeKind::Stepped { .. } => {
-            let short_name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| short_id(peer));
-            outcome.peers.iter().map(|(peer, _)| format!("  to {}", short_name(peer))).collect()
+            outcome.peers.iter().map(|(peer, _)| format!("  to {}", demo.short_name(peer))).collect()
         }
         _ => outcome.peers.iter().map(|(peer, addresses)| format_peer(peer, addresses)).collect(),
     }

@@ -50,9 +50,8 @@ pub fn expand_variables(template: &str, state: &State, demo: &DemoNetwork, recor
     }
 
     if text.contains(VERDICT_PLACEHOLDER) {
-        let verdict =
-            last_user_query(state).and_then(Query::format_result).unwrap_or_else(|| "no result yet".to_owned());
-        text = text.replace(VERDICT_PLACEHOLDER, &verdict);
+        let verdict = last_user_query(state).and_then(Query::format_result).unwrap_or_else(|| "no result yet".into());
+        text = text.replace(VERDICT_PLACEHOLDER, &demo.render(&verdict));
     }
     text
 }

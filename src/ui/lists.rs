@@ -39,7 +39,7 @@ impl Ui {
             (Pane::Peers, _) => self.peer_rows(anchor, state, demo).without_items(),
             (Pane::Buckets, None) => self.bucket_rows(anchor, state, demo).without_items(),
             (Pane::Buckets, Some(cpl)) => self.bucket_peer_rows(cpl, anchor, state, demo).without_items(),
-            (Pane::Queries, _) => self.query_rows(anchor, state).without_items(),
+            (Pane::Queries, _) => self.query_rows(anchor, state, demo).without_items(),
             (Pane::Nodes, _) => match self.visible_crawl(state, demo) {
                 None => NodeList::new(self, state, demo).rows(anchor).without_items(),
                 Some(Some(crawl)) => CrawlList::new(crawl, self, state, demo).rows(anchor).without_items(),
@@ -120,12 +120,15 @@ impl Ui {
         Rows::split_at(entries.filter(matches_filter).map(|entry| (Row::Peer(entry.peer), entry)), anchor)
     }
 
-    pub fn query_rows<'a>(&self, anchor: RowAnchor, state: &'a State) -> Rows<'a, &'a Query> {
-        let filter = self.filter_for(Pane::Queries);
-        let is_match =
-            |query: &&Query| query.matches_filter(filter) || state.typed_cids.matches_filter(&query.key, filter);
-        let matching = state.queries.iter().filter(is_match);
+    pub fn query_rows<'a>(&self, anchor: RowAnchor, state: &'a State, demo: &DemoNetwork) -> Rows<'a, &'a Query> {
+        let matching = state.queries.iter().filter(|query| self.is_query_listed(query, state, demo));
         Rows::split_at(matching.map(|query| (Row::Query(query.id), query)), anchor)
+    }
+
+    /// Returns whether a query passes the filter of the Queries pane.
+    pub fn is_query_listed(&self, query: &Query, state: &State, demo: &DemoNetwork) -> bool {
+        let filter = self.filter_for(Pane::Queries);
+        query.matches_filter(filter, |peer| demo.name(peer)) || state.typed_cids.matches_filter(&query.key, filter)
     }
 
     /// Returns the records. Only the newest [`MAX_FILTERED_RECORDS`] are listed unless they are sorted by arrival.

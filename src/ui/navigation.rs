@@ -130,6 +130,14 @@ impl Navigation {
         self.focus = Focus::Prompt;
     }
 
+    /// Closes the pages and clears the filter that would hide a new query. The log stays, because it shows the result.
+    pub(super) fn make_room_for_query(&mut self) {
+        self.pages.retain(|open| open.page == Page::Notices);
+        if self.pane == Pane::Queries {
+            self.filter.clear();
+        }
+    }
+
     /// Puts a page on top and focuses it. Typed text still goes to the prompt. If the page is already open, it moves.
     pub(super) fn push_page(&mut self, page: OpenPage) {
         if self.pages.is_empty() {
@@ -151,7 +159,7 @@ impl Navigation {
 
     /// Closes the pages and clears the selections that belong to the previously selected node.
     pub(super) fn close_node_pages(&mut self) {
-        self.selected.retain(|pane, _| !matches!(pane, Pane::Records | Pane::Requests));
+        self.selected.retain(|pane, _| !matches!(pane, Pane::Queries | Pane::Records | Pane::Requests));
         self.pages.retain(|open| {
             matches!(
                 open.page,

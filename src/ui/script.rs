@@ -11,7 +11,7 @@ use kadscope_engine::{
     command::{Command, ScriptVariable},
     dht::{Key, PeerId, Position, QueryId, Timestamp},
     event::CuePosition,
-    format::list_with_commas,
+    format::list_names,
     state::{Query, State},
 };
 
@@ -152,7 +152,7 @@ impl Script {
     /// Returns a message about the directives that are ignored, if there are any.
     pub(super) fn warning(&self) -> Option<StatusMessage> {
         let warnings = self.warnings.iter().cloned();
-        (!self.warnings.is_empty()).then(|| StatusMessage::error(list_with_commas(warnings, 1, 0)))
+        (!self.warnings.is_empty()).then(|| StatusMessage::error(list_names(warnings, 1, 0)))
     }
 
     /// Creates the script for a lesson, which ends by offering the next lesson.

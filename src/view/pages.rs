@@ -78,7 +78,7 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
         Page::Glossary(topic) => help::glossary_title(*topic).to_owned(),
         Page::Peer(peer) => format!("Peer {}", names::full(scene, peer)),
         Page::Mdns => "mDNS".to_owned(),
-        Page::Record(_) => "Record".to_owned(),
+        Page::Record(id) => record::title(scene, *id),
         Page::Records(peer) => format!("Records of {}", names::full(scene, peer)),
         Page::Copies { key, kind } => {
             let subject = if *kind == CopyKind::Value { "Copies of" } else { "Provider records for" };

@@ -7,7 +7,7 @@ use crate::{
     command::{KeySelector, NodeSelector, format_key},
     dht::{Key, short_id, truncate_chars},
     event::NodeIndex,
-    format::list_with_commas,
+    format::list_names,
     state::demo::{DistanceOrder, LifecycleState, NodeRole, RecordKind},
 };
 
@@ -267,5 +267,5 @@ pub(super) fn format_node_names(node_indices: &[NodeIndex]) -> String {
 
     let names = listed.iter().map(|range| NodeSelector::Range { first: range[0], last: range[range.len() - 1] });
     let omitted_count = omitted.iter().map(|range| range.len()).sum();
-    list_with_commas(names.map(|range| range.to_string()), MAX_LISTED_RANGES, omitted_count)
+    list_names(names.map(|range| range.to_string()), MAX_LISTED_RANGES, omitted_count)
 }

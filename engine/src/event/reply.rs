@@ -6,9 +6,12 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::verdict::OutcomeCode;
 use crate::{
-    dht::{Failure, Key, field::deserialize_if_known},
+    dht::{
+        Failure, Key,
+        field::{self, deserialize_if_known},
+    },
     event::NodeIndex,
-    format::lowercase_first,
+    format::{Message, lowercase_first},
 };
 
 /// The result of a command.
@@ -16,7 +19,7 @@ use crate::{
 pub struct CommandReply {
     pub code: OutcomeCode,
     /// The complete message for the user.
-    pub text: String,
+    pub text: Message,
     /// The underlying failure, if any.
     pub failure: Option<Failure>,
     /// Structured information for kadscope's own use.
@@ -45,15 +48,15 @@ pub enum ReplyDetail {
 }
 
 impl CommandReply {
-    pub fn new(code: OutcomeCode, text: impl Into<String>) -> Self {
+    pub fn new(code: OutcomeCode, text: impl Into<Message>) -> Self {
         Self { code, text: text.into(), failure: None, detail: None }
     }
 
-    pub fn ok(text: impl Into<String>) -> Self {
+    pub fn ok(text: impl Into<Message>) -> Self {
         Self::new(OutcomeCode::Ok, text)
     }
 
-    pub fn failed(text: impl Into<String>) -> Self {
+    pub fn failed(text: impl Into<Message>) -> Self {
         Self::new(OutcomeCode::Failed, text)
     }
 
@@ -80,15 +83,25 @@ impl From<Result<String, String>> for CommandReply {
     }
 }
 
-/// The serialized form of a command's result. Only the code and the message are read back.
+/// The serialized form of a command's result. Only the code and the message with its mentions are read back.
 #[derive(Serialize, Deserialize)]
 struct SerializedResult {
     ok: bool,
     #[serde(default, deserialize_with = "deserialize_if_known")]
     outcome: Option<OutcomeCode>,
     verdict: String,
+    /// Lets a replay call demo nodes by their names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    mentions: Vec<SerializedMention>,
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     failure: Option<&'static str>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct SerializedMention {
+    #[serde(with = "field")]
+    peer: PeerId,
+    offset: usize,
 }
 
 impl Serialize for CommandReply {
@@ -96,7 +109,8 @@ impl Serialize for CommandReply {
         let fields = SerializedResult {
             ok: self.is_ok(),
             outcome: Some(self.code),
-            verdict: self.text.clone(),
+            verdict: self.text.to_string(),
+            mentions: self.text.mentions().map(|(offset, peer)| SerializedMention { peer, offset }).collect(),
             failure: self.failure.as_ref().map(Failure::code),
         };
         fields.serialize(serializer)
@@ -105,7 +119,7 @@ impl Serialize for CommandReply {
 
 impl<'de> Deserialize<'de> for CommandReply {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let SerializedResult { ok, outcome, verdict, .. } = SerializedResult::deserialize(deserializer)?;
+        let SerializedResult { ok, outcome, verdict, mentions, .. } = SerializedResult::deserialize(deserializer)?;
 
         // If the code is missing, unknown or contradicts `ok`, then `ok` decides.
         let code = match outcome {
@@ -113,6 +127,7 @@ impl<'de> Deserialize<'de> for CommandReply {
             _ if ok => OutcomeCode::Ok,
             _ => OutcomeCode::Failed,
         };
-        Ok(Self::new(code, verdict))
+        let mentions = mentions.into_iter().map(|mention| (mention.offset, mention.peer));
+        Ok(Self::new(code, Message::from_parts(verdict, mentions)))
     }
 }

@@ -1,6 +1,6 @@
 //! Results of direct requests to a single peer: its latency, its records for a key, and its routing table.
 
-use std::{collections::BTreeMap, fmt, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
@@ -9,10 +9,9 @@ use crate::{
         Failure, Key, Multiaddr, PeerId, Position, RpcKind, describe_record_value,
         field::{self, deserialize_optional_failure, is_default, millis, seconds},
         name::display_key,
-        short_id,
     },
     event::CONNECTION_LIMIT_HINT,
-    format::{format_peer_count, format_short_duration, list_short_ids, pluralize},
+    format::{Message, format_peer_count, format_short_duration, pluralize},
 };
 
 /// The maximum number of peers that a message lists.
@@ -108,9 +107,9 @@ impl KeyReport {
         }
     }
 
-    fn describe_providers(&self) -> String {
+    fn describe_providers(&self) -> Message {
         if self.providers.is_empty() && self.unanswered.contains(&RpcKind::GetProviders) {
-            return "no response to GET_PROVIDERS".to_owned();
+            return "no response to GET_PROVIDERS".into();
         }
         describe_peer_list(&self.providers, "provider")
     }
@@ -212,62 +211,62 @@ impl RemoteTable {
     }
 }
 
-impl fmt::Display for PingReport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { peer, connect, identify, round_trips, failure } = self;
-        if let Some(peer) = peer {
-            write!(f, "{}: ", short_id(peer))?;
-        }
+impl From<&PingReport> for Message {
+    fn from(report: &PingReport) -> Self {
+        let PingReport { peer, connect, identify, round_trips, failure } = report;
+        let mut message = peer.map(|peer| Self::from(peer) + ": ").unwrap_or_default();
 
-        match (connect.map(format_short_duration), identify.map(format_short_duration)) {
-            (Some(connect), Some(identify)) => write!(f, "connected in {connect}, identified after {identify}")?,
-            (Some(connect), None) => write!(f, "connected in {connect}, not identified")?,
+        message += match (connect.map(format_short_duration), identify.map(format_short_duration)) {
+            (Some(connect), Some(identify)) => format!("connected in {connect}, identified after {identify}"),
+            (Some(connect), None) => format!("connected in {connect}, not identified"),
             (None, _) if !round_trips.is_empty() => {
-                write!(f, "refused a second connection{CONNECTION_LIMIT_HINT}. On the existing connection")?;
+                format!("refused a second connection{CONNECTION_LIMIT_HINT}. On the existing connection")
             }
             (None, _) => {
-                f.write_str("could not connect")?;
-                if let Some(failure) = failure {
-                    write!(f, ": {failure}")?;
-                }
-                return Ok(());
+                let reason = failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
+                return message + "could not connect" + reason;
             }
-        }
+        };
 
         if !round_trips.is_empty() {
             let formatted: Vec<String> = round_trips.iter().copied().map(format_short_duration).collect();
-            write!(f, ", round trips {}", formatted.join(", "))?;
+            message += format!(", round trips {}", formatted.join(", "));
         }
         match (failure, round_trips.len()) {
-            (None, _) => Ok(()),
-            (Some(failure), 0) => write!(f, "; the first round trip failed: {failure}"),
+            (None, _) => message,
+            (Some(failure), 0) => message + format!("; the first round trip failed: {failure}"),
             (Some(failure), count) => {
-                write!(f, "; {count} of {PING_ROUND_TRIPS} succeeded before one failed: {failure}")
+                message + format!("; {count} of {PING_ROUND_TRIPS} succeeded before one failed: {failure}")
             }
         }
     }
 }
 
-impl fmt::Display for KeyReport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} on {}: ", short_id(&self.peer), display_key(&self.key))?;
-        if !self.has_response()
-            && let Some(failure) = &self.failure
+impl From<&KeyReport> for Message {
+    fn from(report: &KeyReport) -> Self {
+        let mut message = Self::from(report.peer) + format!(" on {}: ", display_key(&report.key));
+        if !report.has_response()
+            && let Some(failure) = &report.failure
         {
-            return write!(f, "no response: {}", explain_no_response(failure));
+            return message + "no response: " + explain_no_response(failure);
         }
 
-        write!(f, "{}; {}", self.describe_value(), self.describe_providers())?;
-        if let Some(failure) = &self.failure {
-            write!(f, " ({failure})")?;
+        message += report.describe_value() + "; ";
+        message += report.describe_providers();
+        if let Some(failure) = &report.failure {
+            message += format!(" ({failure})");
         }
-        write!(f, "; {}; took {}", describe_peer_list(&self.closer, "closer peer"), format_short_duration(self.elapsed))
+        message
+            + "; "
+            + describe_peer_list(&report.closer, "closer peer")
+            + "; took "
+            + format_short_duration(report.elapsed)
     }
 }
 
-impl fmt::Display for RemoteTable {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", short_id(&self.peer), self.describe_completeness())
+impl From<&RemoteTable> for Message {
+    fn from(table: &RemoteTable) -> Self {
+        Self::from(table.peer) + ": " + table.describe_completeness()
     }
 }
 
@@ -280,11 +279,11 @@ fn explain_no_response(failure: &Failure) -> String {
 }
 
 /// Counts the peers and lists the first few, e.g. `2 providers: …` or `no providers`.
-fn describe_peer_list(peer_ids: &[PeerId], noun: &str) -> String {
+fn describe_peer_list(peer_ids: &[PeerId], noun: &str) -> Message {
     if peer_ids.is_empty() {
-        return format!("no {noun}s");
+        return format!("no {noun}s").into();
     }
-    format!("{}: {}", pluralize(peer_ids.len(), noun), list_short_ids(peer_ids, MAX_LISTED_PEERS, 0))
+    Message::from(pluralize(peer_ids.len(), noun)) + ": " + Message::list(peer_ids, MAX_LISTED_PEERS, 0)
 }
 
 /// Groups the entries of a peer's routing table into buckets, farthest first.

@@ -1,27 +1,32 @@
 //! The result of a query, as a message for users and a code for programs. `state::verdict` computes it.
 
-use crate::dht::Kind;
+use crate::{dht::Kind, format::Message};
 
 /// The result of a query.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Verdict {
     pub code: OutcomeCode,
     /// The message, without the leading command and target.
-    pub text: String,
+    pub text: Message,
 }
 
 impl Verdict {
+    pub fn new(code: OutcomeCode, text: impl Into<Message>) -> Self {
+        Self { code, text: text.into() }
+    }
+
     pub fn is_ok(&self) -> bool {
         self.code == OutcomeCode::Ok
     }
 
     /// Returns the complete message, starting with the command and its target.
-    pub fn full_message(&self, kind: Kind, target: &str) -> String {
-        match kind {
-            Kind::Bootstrap => format!("{}: {}", kind.word(), self.text),
-            Kind::ProviderCopies => format!("copies --providers {target}: {}", self.text),
-            _ => format!("{} {target}: {}", kind.word(), self.text),
-        }
+    pub fn full_message(&self, kind: Kind, target: Message) -> Message {
+        let subject = match kind {
+            Kind::Bootstrap => Message::from(kind.word()),
+            Kind::ProviderCopies => Message::from("copies --providers ") + target,
+            _ => Message::from(kind.word()) + " " + target,
+        };
+        subject + ": " + self.text.clone()
     }
 }
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::{
     dht::{AddressScope, Failure, Key, name::display_key, peer_id_from_address, short_id, strip_peer_id},
     event::{DataWarning, reachability_advice},
-    format::{list_with_commas, pluralize},
+    format::{list_names, pluralize},
 };
 
 /// A problem that is not the result of a command. A warning's code is its variant name in snake case, unless a `strum`
@@ -111,9 +111,9 @@ pub enum Warning {
     #[error("{} is not republished: {why}", display_key(.key))]
     NotRepublished { key: Key, why: String },
     /// The history of a demo node was discarded.
-    #[error("discarded the history of …{}: history is kept only for the last {kept} selected nodes", short_id(.peer))]
+    #[error("discarded the history of {name}: history is kept only for the last {kept} selected nodes")]
     NodeForgotten {
-        peer: PeerId,
+        name: String,
         /// The number of nodes whose history is kept.
         kept: usize,
     },
@@ -193,7 +193,7 @@ pub enum Warning {
     /// AutoNAT servers could not dial these addresses of this node.
     #[error(
         "this node is not reachable at {}: peers tried to dial it there, and failed. {}",
-        list_with_commas(.addresses.iter().map(ToString::to_string), usize::MAX, 0),
+        list_names(.addresses.iter().map(ToString::to_string), usize::MAX, 0),
         reachability_advice(*.should_be_client)
     )]
     NotReachable { addresses: Vec<Multiaddr>, should_be_client: bool },
@@ -297,7 +297,7 @@ impl Warning {
             Self::ListenerFailed(reason()),
             Self::ListenerClosed(reason()),
             Self::NodeFailed { number: 7, reason: Some(reason()) },
-            Self::NodeForgotten { peer: peer(), kept: 16 },
+            Self::NodeForgotten { name: "n7".to_owned(), kept: 16 },
             Self::LinesLost { lines: 7, file: file() },
             Self::Incomplete { file: file() },
             Self::NoReader { file: file() },

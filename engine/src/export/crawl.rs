@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{peer_id_string, peer_id_strings, to_seconds};
 use crate::{
-    dht::{Failure, PeerId, is_unsafe_char, short_id},
+    dht::{Failure, PeerId, is_unsafe_char},
     event::CopyStatus,
     state::{
         DemoNetwork, State,
@@ -158,7 +158,7 @@ pub fn escape_formulas(field: &str) -> String {
 pub(super) fn format_dot(crawl: &Crawl, demo: &DemoNetwork) -> String {
     let mut graph = "digraph {\n".to_owned();
     for (index, crawled) in crawl.peers.iter().enumerate() {
-        let name = demo.name(&crawled.peer).unwrap_or_else(|| short_id(&crawled.peer));
+        let name = demo.short_name(&crawled.peer);
         let style = if crawled.reachability == Reachability::Unreachable { ", style=dashed" } else { "" };
         let _ = writeln!(graph, "  p{index} [label=\"{name}\", tooltip=\"{}\"{style}];", crawled.peer);
     }

@@ -1,7 +1,5 @@
 //! Counts with their nouns, and lists that are cut after a few names.
 
-use kadscope_tap::{PeerId, short_id};
-
 /// Formats a count followed by a noun, e.g. `1 request`, `2 entries` or `3 addresses`.
 pub fn pluralize(count: usize, noun: &str) -> String {
     match noun.strip_suffix('y') {
@@ -21,28 +19,9 @@ pub fn format_peer_count(count: usize) -> String {
     pluralize(count, "peer")
 }
 
-/// Lists the short IDs of up to `limit` peers, as [`list_names`] does.
-pub(crate) fn list_short_ids(peer_ids: &[PeerId], limit: usize, already_omitted: usize) -> String {
-    list_names(peer_ids.iter().map(short_id), limit, already_omitted)
-}
-
-/// Lists up to `limit` names with blanks between them, and counts the remaining names plus `already_omitted`.
-pub fn list_names(names: impl Iterator<Item = String>, limit: usize, already_omitted: usize) -> String {
-    join_names(names, " ", limit, already_omitted)
-}
-
-/// Lists names as [`list_names`] does, but with commas.
-pub fn list_with_commas(names: impl Iterator<Item = String>, limit: usize, already_omitted: usize) -> String {
-    join_names(names, ", ", limit, already_omitted)
-}
-
-fn join_names(
-    mut names: impl Iterator<Item = String>,
-    separator: &str,
-    limit: usize,
-    already_omitted: usize,
-) -> String {
-    let listed = names.by_ref().take(limit).collect::<Vec<_>>().join(separator);
+/// Lists up to `limit` names with commas between them, and counts the remaining names plus `already_omitted`.
+pub fn list_names(mut names: impl Iterator<Item = String>, limit: usize, already_omitted: usize) -> String {
+    let listed = names.by_ref().take(limit).collect::<Vec<_>>().join(", ");
     match names.count() + already_omitted {
         0 => listed,
         omitted => format!("{listed} {}", format_omitted(omitted)),
@@ -73,7 +52,7 @@ mod tests {
     #[test]
     fn long_list_counts_the_rest() {
         let names = || ["a", "b", "c"].into_iter().map(str::to_owned);
-        assert_eq!(list_names(names(), 3, 0), "a b c");
-        assert_eq!(list_with_commas(names(), 2, 4), "a, b and 5 more");
+        assert_eq!(list_names(names(), 3, 0), "a, b, c");
+        assert_eq!(list_names(names(), 2, 4), "a, b and 5 more");
     }
 }

@@ -11,8 +11,9 @@ use super::{
 };
 use crate::{
     command::{ModeChoice, NodeCommand},
-    dht::{Change, ChangeCause, Key, Mode, Multiaddr, NodeEvent, PeerId, Via, name::display_key, short_id},
+    dht::{Change, ChangeCause, Key, Mode, Multiaddr, NodeEvent, PeerId, Via, name::display_key},
     event::{CommandId, CommandReply, Event, Quorum},
+    format::Message,
 };
 
 impl Node {
@@ -102,35 +103,31 @@ impl Node {
         self.ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address] });
         self.routing.schedule_report();
 
-        let peer = short_id(&peer);
+        let peer = Message::from(peer);
         let answer = match update {
-            RoutingUpdate::Success => CommandReply::ok(format!("{peer} is in the routing table")),
-            RoutingUpdate::Pending => CommandReply::ok(format!(
-                "{peer} is pending: its bucket is full, so the bucket's least recently connected peer is being dialed"
-            )),
-            RoutingUpdate::Failed => CommandReply::failed(format!(
-                "{peer} was not added: its bucket is full, and only a connected peer can wait for a slot"
-            )),
+            RoutingUpdate::Success => CommandReply::ok(peer + " is in the routing table"),
+            RoutingUpdate::Pending => CommandReply::ok(
+                peer + " is pending: its bucket is full, so the bucket's least recently connected peer is being dialed",
+            ),
+            RoutingUpdate::Failed => CommandReply::failed(
+                peer + " was not added: its bucket is full, and only a connected peer can wait for a slot",
+            ),
         };
         self.ctx.finish_command(command_id, answer);
     }
 
     fn forget(&mut self, command_id: CommandId, peer: PeerId) {
         if self.ctx.kad().remove_peer(&peer).is_none() {
-            self.ctx.finish_command(
-                command_id,
-                CommandReply::failed(format!("{} is not in the routing table", short_id(&peer))),
-            );
+            self.ctx
+                .finish_command(command_id, CommandReply::failed(Message::from(peer) + " is not in the routing table"));
             return;
         }
 
         self.routing.clear_pending(&self.ctx, peer);
         self.peers.forget(&mut self.ctx, peer);
         self.routing.emit_change(&mut self.ctx, peer, Change::Removed, Some(ChangeCause::Forgotten));
-        self.ctx.finish_command(
-            command_id,
-            CommandReply::ok(format!("removed {} from the routing table", short_id(&peer))),
-        );
+        self.ctx
+            .finish_command(command_id, CommandReply::ok(Message::from("removed ") + peer + " from the routing table"));
     }
 
     fn remove(&mut self, command_id: CommandId, key: &Key) {

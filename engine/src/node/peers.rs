@@ -37,8 +37,9 @@ use super::{
     transport::{self, Diagnostics},
 };
 use crate::{
-    dht::{ChangeCause, Direction, Failure, NodeEvent, PeerId, short_id},
+    dht::{ChangeCause, Direction, Failure, NodeEvent, PeerId},
     event::CommandReply,
+    format::Message,
 };
 use addresses::AddressBook;
 use connections::{Connections, close_excess_idle_connections};
@@ -158,7 +159,7 @@ impl Peers {
         // `dial` commands must finish after the `Connected` event, because a script may use the peer right away.
         for command_id in self.pending_dials.resolve(id, Some(peer)) {
             self.keep_dialed_peer(ctx, peer);
-            let text = format!("connected to {} at {address}", short_id(&peer));
+            let text = Message::from("connected to ") + peer + format!(" at {address}");
             ctx.finish_command(command_id, CommandReply::ok(text));
         }
     }

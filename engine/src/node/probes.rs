@@ -30,8 +30,9 @@ use super::{
 };
 use crate::{
     command::{DialTarget, DirectQuery},
-    dht::{Circuit, Failure, Multiaddr, PeerId, QueryId, Way, short_id},
+    dht::{Circuit, Failure, Multiaddr, PeerId, QueryId, Way},
     event::{CLOSED_HANDSHAKE_HINT, CommandId, CommandReply, Event, ReplyDetail, verdict::OutcomeCode},
+    format::Message,
 };
 use crawl::RunningCrawl;
 use lending::{LoanRequest, Loans};
@@ -255,11 +256,12 @@ impl Probes {
         if target.is_empty()
             && let Some(peer) = target.peer
         {
-            let short_id = short_id(&peer);
             let text = if ctx.swarm.is_connected(&peer) {
-                format!("cannot query {short_id} directly: its connection is inbound, and its address is unknown")
+                Message::from("cannot query ")
+                    + peer
+                    + " directly: its connection is inbound, and its address is unknown"
             } else {
-                format!("{short_id} has no known address; specify one, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID")
+                Message::from(peer) + " has no known address; specify one, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID"
             };
             return Some(CommandReply { failure: Some(Failure::NoAddress), ..CommandReply::failed(text) });
         }
@@ -291,9 +293,9 @@ impl Probes {
 /// Returns the result of a direct query that could not connect. `status` describes the node's own connection.
 fn unreachable_answer(peer: Option<PeerId>, failure: Failure, status: Option<ConnectionStatus>) -> CommandReply {
     let text = if let (Some(peer), Some(ConnectionStatus::Silent)) = (peer, status) {
-        format!("{} is connected, but is not responding, and a new connection failed: {failure}", short_id(&peer))
+        Message::from(peer) + format!(" is connected, but is not responding, and a new connection failed: {failure}")
     } else {
-        let destination = peer.map(|peer| format!(" to {}", short_id(&peer))).unwrap_or_default();
+        let destination = peer.map(|peer| Message::from(" to ") + peer).unwrap_or_default();
         let hint = match status {
             Some(ConnectionStatus::Incoming) => {
                 ". The peer's inbound connection is still open, but this node cannot dial it back"
@@ -302,7 +304,7 @@ fn unreachable_answer(peer: Option<PeerId>, failure: Failure, status: Option<Con
             None if failure == Failure::ClosedThere => CLOSED_HANDSHAKE_HINT,
             Some(ConnectionStatus::Silent) | None => "",
         };
-        format!("could not connect{destination}: {failure}{hint}")
+        Message::from("could not connect") + destination + format!(": {failure}{hint}")
     };
 
     let code = if matches!(failure, Failure::OpenFiles(_)) { OutcomeCode::OpenFiles } else { OutcomeCode::NoResponse };

@@ -41,7 +41,10 @@ use super::{
     transport,
 };
 use crate::{
-    dht::{Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind, SizeEstimator, name::display_key},
+    dht::{
+        Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryCall, QueryId, Rpc, RpcKind, SizeEstimator,
+        name::display_key,
+    },
     event::{CommandId, Event, Quorum},
 };
 use copies::{CopyChecks, CopyRound};
@@ -49,6 +52,7 @@ use ipns::IpnsCheck;
 use region::RegionJob;
 use republish::RepublishQueue;
 use running_commands::RunningCommands;
+use tokio::time::Instant;
 use unsent::UnsentQueue;
 
 /// Values larger than this many bytes are read back after a `put`. A response that lists 20 closer peers with about
@@ -66,6 +70,8 @@ pub(super) struct Queries {
     /// The lookups that a `dial` or a direct query is waiting for.
     peer_searches: HashMap<kad::QueryId, PeerSearch>,
     unreported: Vec<UnreportedQuery>,
+    /// The running queries that started while no observer was attached.
+    unobserved: Vec<UnobservedQuery>,
     /// The running commands with `--region`, keyed by their initial query.
     regions: HashMap<kad::QueryId, RegionJob>,
     /// This is `None` for a demo node that started with a complete routing table.
@@ -90,6 +96,15 @@ struct UnreportedQuery {
     asked: u32,
     answered: u32,
     failed: u32,
+}
+
+/// A query whose start has not been reported yet.
+struct UnobservedQuery {
+    id: kad::QueryId,
+    kind: Kind,
+    key: Key,
+    known: Vec<PeerId>,
+    started_at: Instant,
 }
 
 /// State that is collected while a query runs and acted on when it finishes.
@@ -147,6 +162,7 @@ impl Queries {
             follow_ups: HashMap::new(),
             peer_searches: HashMap::new(),
             unreported: Vec::new(),
+            unobserved: Vec::new(),
             regions: HashMap::new(),
             size_estimator,
             store_checks: HashSet::new(),
@@ -173,7 +189,7 @@ impl Queries {
         }
     }
 
-    /// Returns the ID under which a query is reported, or `None` if it started without an observer.
+    /// Returns the ID under which a query is reported, or `None` if no observer has seen it.
     pub(super) fn reported_id(&self, id: kad::QueryId) -> Option<QueryId> {
         self.ids.get(id)
     }
@@ -205,12 +221,40 @@ impl Queries {
         unfinished
     }
 
-    /// Reports the queries that have finished while no observer was attached.
+    /// Reports the queries that have finished while no observer was attached, and the running ones that started then.
     pub(super) fn emit_unreported(&mut self, ctx: &mut Context) {
         for UnreportedQuery { query, asked, answered, failed } in std::mem::take(&mut self.unreported) {
             let outcome = Outcome { unseen: true, ..Outcome::default() };
             self.commands.emit_result(ctx, query, NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
         }
+        for UnobservedQuery { id, kind, key, known, started_at } in std::mem::take(&mut self.unobserved) {
+            let query = self.report_start(ctx, id, self.reported_kind(id, kind), key, known);
+            let ran = Some(started_at.elapsed());
+            let call = QueryCall { query, kad: id.to_string(), source: None, quorum: None, needed: None, ran };
+            ctx.emit(NodeEvent::QueryCalled(Box::new(call)));
+        }
+    }
+
+    /// Returns the kind of command that started a query. Several commands share the `kind` that kad reports.
+    fn reported_kind(&self, id: kad::QueryId, kind: Kind) -> Kind {
+        match self.follow_ups.get(&id) {
+            Some(FollowUp::Copies(round)) => round.query_kind(),
+            _ => self.republish_queue.query_kind(id).unwrap_or(kind),
+        }
+    }
+
+    fn report_start(
+        &mut self,
+        ctx: &mut Context,
+        id: kad::QueryId,
+        kind: Kind,
+        key: Key,
+        known: Vec<PeerId>,
+    ) -> QueryId {
+        let query = self.ids.assign(id);
+        let cause = self.commands.on_query_started(id, query);
+        ctx.emit(NodeEvent::QueryStarted { query, kind, key, cause, known });
+        query
     }
 
     /// Starts a query that does not belong to a command, and registers its follow-up.
@@ -235,18 +279,14 @@ impl Queries {
     ) {
         self.track_publication(ctx, id, kind, &key);
         if !ctx.is_observed() {
-            // A query that starts without an observer is never reported, so it needs no ID.
+            // The query needs an ID only if an observer is attached before it ends.
+            self.unobserved.push(UnobservedQuery { id, kind, key, known, started_at: Instant::now() });
             return;
         }
 
-        let kind = match self.follow_ups.get(&id) {
-            Some(FollowUp::Copies(round)) => round.query_kind(),
-            _ => self.republish_queue.query_kind(id).unwrap_or(kind),
-        };
+        let kind = self.reported_kind(id, kind);
         self.allow_early_end(ctx, id, kind, &key, &known);
-        let query = self.ids.assign(id);
-        let cause = self.commands.on_query_started(id, query);
-        ctx.emit(NodeEvent::QueryStarted { query, kind, key, cause, known });
+        self.report_start(ctx, id, kind, key, known);
 
         // This lookup is reported as automatic, so its event does not tell that a `put` has begun.
         if let Some(FollowUp::IpnsCheck(check)) = self.follow_ups.get(&id)
@@ -330,6 +370,7 @@ impl Queries {
     ) {
         let FinishedQuery { end, timed_out } = finished;
         let QueryEnd { id, counts: [asked, answered, failed], result } = end;
+        self.unobserved.retain(|query| query.id != id);
         let is_bootstrap = matches!(result, Some(QueryResult::Bootstrap(_)));
         if is_bootstrap && !timed_out {
             bootstrap::skip_second_bootstrap(ctx);

@@ -44,6 +44,8 @@ pub struct Milestone {
     pub query_failed: bool,
     /// A peer becomes unreachable.
     pub peer_lost: bool,
+    /// A command changes the demo network, as `kill` and `partition` do.
+    pub network_changed: bool,
     /// The wall-clock time, if a run starts or the system clock is adjusted at this event.
     pub wall_clock: Option<SystemTime>,
 }

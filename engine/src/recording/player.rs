@@ -50,11 +50,14 @@ pub enum TimelineMark {
     Loss,
     /// A query failed.
     Failure,
+    /// A command changed the demo network.
+    NetworkChange,
 }
 
 impl TimelineMark {
     fn from_milestone(milestone: Milestone) -> Option<Self> {
         match milestone {
+            Milestone { network_changed: true, .. } => Some(Self::NetworkChange),
             Milestone { query_failed: true, .. } => Some(Self::Failure),
             Milestone { peer_lost: true, .. } => Some(Self::Loss),
             Milestone { query_started: true, .. } => Some(Self::Query),

@@ -4,10 +4,10 @@
 use std::{collections::HashMap, sync::Arc};
 
 use crate::{
-    command::{Command, NameMatch, NodeCommand, is_pacing_line, parse, parse_node_index},
+    command::{Command, DemoCommand, NameMatch, NodeCommand, is_pacing_line, parse, parse_node_index},
     demo::MAX_NODES,
     dht::{Direction, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
-    event::{Event, LookupDetails, NodeIndex, StartedNodes, Warning},
+    event::{CommandId, Event, LookupDetails, NodeIndex, StartedNodes, Warning},
     recording::{Milestone, Replayable},
     session::MAX_OBSERVED,
     state::{
@@ -69,6 +69,8 @@ pub struct ReplayModel {
     demo: Arc<DemoNetwork>,
     /// The progress of each running query.
     progress: HashMap<QueryId, QueryProgress>,
+    /// The latest command that changes the demo network if it succeeds.
+    network_command: Option<CommandId>,
     /// Whether a command was entered since the caption last changed.
     has_command_since_caption: bool,
     /// The number of commands so far, without those that pause, step or resume queries.
@@ -218,6 +220,17 @@ impl ReplayModel {
             }
             Event::Node(NodeEvent::Session(_)) | Event::Clock { .. } => milestone.wall_clock = state.wall_clock_at(at),
             Event::Stepped { .. } | Event::Caption { .. } => milestone.round_ended = true,
+            Event::Command { command_id, line } => {
+                // It does not matter which node a name stands for.
+                if let Ok(Command::Demo(command)) = parse(line, &|_| NameMatch::One(state.session.peer))
+                    && !matches!(command, DemoCommand::Be { .. })
+                {
+                    self.network_command = Some(*command_id);
+                }
+            }
+            Event::CommandFinished { command_id, answer } => {
+                milestone.network_changed = self.network_command == Some(*command_id) && answer.is_ok();
+            }
             // The query is not over while unconfirmed peers are being checked.
             Event::Node(NodeEvent::QueryFinished { outcome, .. }) if !outcome.unconfirmed.is_empty() => {}
             Event::Node(NodeEvent::QueryFinished { query, .. })

@@ -323,6 +323,10 @@ impl Hub {
         *self.0.observed.lock() = Some(SelectedNode { peer, state });
     }
 
+    pub(super) fn node_name(&self, peer: &PeerId) -> String {
+        self.0.demo.borrow().short_name(peer)
+    }
+
     /// Returns the demo nodes that stopped since the last call.
     pub(super) fn take_stopped_nodes(&self) -> HashSet<PeerId> {
         std::mem::take(&mut self.0.stopped_nodes.lock())

@@ -89,7 +89,7 @@ impl ObservedNodes {
             return None;
         }
         let oldest = self.visited.pop_front()?;
-        Some(Warning::NodeForgotten { peer: oldest.peer, kept: MAX_OBSERVED })
+        Some(Warning::NodeForgotten { name: self.hub.node_name(&oldest.peer), kept: MAX_OBSERVED })
     }
 }
 

@@ -20,8 +20,9 @@ use std::{
 use super::{State, filter::matches_filter};
 use crate::{
     command::parse_node_index,
-    dht::{Key, Kind, PeerId, Position, Timestamp},
+    dht::{Key, Kind, PeerId, Position, Timestamp, short_id},
     event::{Caption, NodeIndex, NodeRoles},
+    format::Message,
 };
 use guests::Guests;
 
@@ -612,13 +613,41 @@ impl DemoNetwork {
         if self.nodes.is_empty() {
             return None;
         }
-        let index = self.position_index.node_at(&Position::from_peer(peer))?;
-        (self.nodes[index].peer == *peer).then_some(index)
+        self.index_at(&Position::from_peer(peer)).filter(|index| self.nodes[*index].peer == *peer)
+    }
+
+    /// Returns the index of the node at a position. Unlike [`Self::index_of`], this computes no hash.
+    pub fn index_at(&self, position: &Position) -> Option<NodeIndex> {
+        self.position_index.node_at(position)
     }
 
     /// Returns a peer's node name, such as `n17`, if the peer is a demo node.
     pub fn name(&self, peer: &PeerId) -> Option<String> {
         self.index_of(peer).map(|index| index.to_string())
+    }
+
+    /// Returns what the screen calls a peer: the name of its demo node, or else the end of its peer ID.
+    pub fn short_name(&self, peer: &PeerId) -> String {
+        self.name(peer).unwrap_or_else(|| short_id(peer))
+    }
+
+    /// Returns the text of a message for the screen, where every demo node has its name.
+    pub fn render(&self, message: &Message) -> String {
+        message.with_names(|peer| self.name(peer))
+    }
+
+    /// Returns the text of a result for a script, which may match the peer IDs in its opening clause.
+    pub fn render_for_script(&self, message: &Message) -> String {
+        message.with_names_after_opening(|peer| self.name(peer))
+    }
+
+    /// Returns whether a partition separates two peers. Peers outside the demo network are never separated.
+    pub fn are_partitioned(&self, one: &PeerId, other: &PeerId) -> bool {
+        if self.conditions.partition_count == 0 {
+            return false;
+        }
+        let side = |peer: &PeerId| self.index_of(peer).map(|index| self.nodes[index].partition);
+        side(one).zip(side(other)).is_some_and(|(one, other)| one != other)
     }
 
     /// Returns the peer ID of the node with this name. Leading zeros are accepted, as in `n007`.

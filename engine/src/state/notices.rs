@@ -7,9 +7,9 @@ pub use crate::event::Tone;
 use super::push_bounded;
 use crate::{
     command::{Command, NameMatch, NodeCommand, SessionCommand, parse},
-    dht::{Failure, Key, Kind, Multiaddr, PeerId, QueryId, Timestamp, name::display_key, short_id, truncate_chars},
+    dht::{Failure, Key, Kind, Multiaddr, PeerId, QueryId, Timestamp, name::display_key, truncate_chars},
     event::{CommandId, CommandReply, ReplyDetail, Verdict, Warning},
-    format::{list_with_commas, pluralize},
+    format::{Message, pluralize},
 };
 
 /// The number of notices to retain. This is enough for a lecture and takes only a few kilobytes.
@@ -56,7 +56,7 @@ pub enum NoticeKind {
         query: QueryId,
         kind: Kind,
         /// The name of the query's target, as it appears in messages.
-        target_name: String,
+        target_name: Message,
         verdict: Arc<Verdict>,
         /// Whether the lookup breaks a rule, in which case even a good result is not shown as a success.
         breaks_rule: bool,
@@ -102,47 +102,49 @@ pub enum NoticeKind {
 }
 
 impl NoticeKind {
-    /// Returns the text to display for this notice.
+    /// Returns the text of this notice, in which every peer is called by its ID.
     pub fn text(&self) -> String {
-        self.text_with_names(&short_id)
+        self.message().into()
     }
 
-    /// Returns the text of this notice, in which `peer_name` names the peer that replaced a value.
-    pub fn text_with_names(&self, peer_name: &dyn Fn(&PeerId) -> String) -> String {
-        let message = match self {
-            Self::CommandEntered(line) => return line.clone(),
+    pub fn message(&self) -> Message {
+        let message: Message = match self {
+            Self::CommandEntered(line) => return line.as_str().into(),
             // The text was truncated when the notice was added.
             Self::CommandResult(answer) => return answer.text.clone(),
             Self::QueryFinished { kind, target_name, verdict, breaks_rule, .. } => {
-                let suffix = if *breaks_rule { ". The lookup breaks a rule" } else { "" };
-                return verdict.full_message(*kind, target_name) + suffix;
+                let result = verdict.full_message(*kind, target_name.clone());
+                return if *breaks_rule {
+                    result + ". " + Message::from("The lookup breaks a rule").into_warning()
+                } else {
+                    result
+                };
             }
-            Self::Stepped { step, request_count } => format_step(*step, *request_count),
-            Self::NodeSelected(name) => format!("switched to {name}"),
+            Self::Stepped { step, request_count } => format_step(*step, *request_count).into(),
+            Self::NodeSelected(name) => format!("switched to {name}").into(),
             Self::PeersLost { peers, failure } => format_lost_peers(peers, failure),
             Self::PeersReconnected { peers } => format_reconnected_peers(peers),
             Self::ValueReplaced { key_name, sender, is_last } => {
                 let limit = if *is_last { ". More replacements within a minute are not reported" } else { "" };
-                format!(
-                    "{} replaced the value that this node published under {key_name}, so this node no longer \
-                     republishes it{limit}",
-                    peer_name(sender)
-                )
+                let replaced = format!(" replaced the value that this node published under {key_name}");
+                Message::from(*sender) + replaced + ", so this node no longer republishes it" + limit
             }
-            Self::GuestJoined(peer) => format!("a guest joined: {}", short_id(peer)),
-            Self::Listening(address) => format!("listening on {address}"),
-            Self::Success(text) | Self::Problem(text) => text.clone(),
-            Self::NotPolled(duration) => format!("the program did not poll its swarm for {} s", duration.as_secs()),
-            Self::Warning(warning) => warning.to_string(),
+            Self::GuestJoined(peer) => Message::from("a guest joined: ") + *peer,
+            Self::Listening(address) => format!("listening on {address}").into(),
+            Self::Success(text) | Self::Problem(text) => text.as_str().into(),
+            Self::NotPolled(duration) => {
+                format!("the program did not poll its swarm for {} s", duration.as_secs()).into()
+            }
+            Self::Warning(warning) => warning.to_string().into(),
         };
-        truncate_chars(&message, MAX_MESSAGE_CHARS)
+        message.truncated(MAX_MESSAGE_CHARS)
     }
 
     /// Truncates texts of unbounded length, such as keys and messages from other programs.
     fn truncated(self) -> Self {
         match self {
             Self::CommandResult(answer) => {
-                Self::CommandResult(CommandReply { text: truncate_chars(&answer.text, MAX_MESSAGE_CHARS), ..answer })
+                Self::CommandResult(CommandReply { text: answer.text.truncated(MAX_MESSAGE_CHARS), ..answer })
             }
             Self::Warning(Warning::Recorded(text)) => {
                 Self::Warning(Warning::Recorded(truncate_chars(&text, MAX_MESSAGE_CHARS)))
@@ -364,29 +366,27 @@ fn format_step(step: u64, request_count: usize) -> String {
     }
 }
 
-fn format_lost_peers(peers: &[PeerWithAddress], failure: &Failure) -> String {
-    match peers {
-        [peer] => format!("lost {}: {failure}", format_peer(peer)),
-        _ => format!("lost {} peers: {}: {failure}", peers.len(), format_peer_list(peers)),
-    }
+fn format_lost_peers(peers: &[PeerWithAddress], failure: &Failure) -> Message {
+    let count = if peers.len() == 1 { String::new() } else { format!("{} peers: ", peers.len()) };
+    Message::from("lost ") + count + format_peer_list(peers) + format!(": {failure}")
 }
 
-fn format_reconnected_peers(peers: &[PeerWithAddress]) -> String {
+fn format_reconnected_peers(peers: &[PeerWithAddress]) -> Message {
     match peers {
-        [peer] => format!("{} is back", format_peer(peer)),
-        _ => format!("{} peers are back: {}", peers.len(), format_peer_list(peers)),
+        [peer] => format_peer(peer) + " is back",
+        _ => Message::from(format!("{} peers are back: ", peers.len())) + format_peer_list(peers),
     }
 }
 
 /// Lists the first few peers by name and counts the rest.
-fn format_peer_list(peers: &[PeerWithAddress]) -> String {
-    list_with_commas(peers.iter().map(format_peer), MAX_NAMED_PEERS, 0)
+fn format_peer_list(peers: &[PeerWithAddress]) -> Message {
+    Message::join(peers.iter().map(format_peer), MAX_NAMED_PEERS, 0)
 }
 
-fn format_peer((peer, address): &PeerWithAddress) -> String {
+fn format_peer((peer, address): &PeerWithAddress) -> Message {
     match address {
-        Some(address) => format!("{} at {address}", short_id(peer)),
-        None => short_id(peer),
+        Some(address) => Message::from(*peer) + format!(" at {address}"),
+        None => Message::from(*peer),
     }
 }
 

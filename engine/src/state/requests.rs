@@ -131,6 +131,8 @@ pub struct RequestLog {
     identify_samples: VecDeque<Duration>,
     /// The number of requests that were never sent because the dial failed.
     dial_failures: PerKind<u64>,
+    /// The number of attempted requests that have not been sent, whatever became of their dial.
+    unsent_totals: PerKind<u64>,
     /// The failed outbound requests by failure code.
     failures: BTreeMap<&'static str, FailureCause>,
     failed_totals: PerKind<u64>,
@@ -174,12 +176,18 @@ impl RequestLog {
         let kind_index = rpc.kind as usize;
         self.outbound.record(rpc, now);
         match &rpc.phase {
-            Phase::Dialing => self.track_pending(key, PendingRequest::Dialing { dialed_at: now }),
+            Phase::Dialing => {
+                increment(&mut self.unsent_totals[kind_index]);
+                self.track_pending(key, PendingRequest::Dialing { dialed_at: now });
+            }
             Phase::Asked { .. } => {
                 increment(&mut self.sent_totals[kind_index]);
                 self.activity.current_mut(now).sent[kind_index] += 1;
                 self.rates.current_mut(now).sent += 1;
                 let dialed_at = self.pending.remove(&key).and_then(PendingRequest::dialed_at);
+                if dialed_at.is_some() {
+                    self.unsent_totals[kind_index] = self.unsent_totals[kind_index].saturating_sub(1);
+                }
                 // `ADD_PROVIDER` is the only request that has no response.
                 if rpc.kind != RpcKind::AddProvider {
                     self.track_pending(key, PendingRequest::Sent { dialed_at, sent_at: now });
@@ -204,7 +212,9 @@ impl RequestLog {
                 self.activity.current_mut(now).failed += 1;
             }
             Phase::NotSent => {
-                self.pending.remove(&key);
+                if self.pending.remove(&key).is_none() {
+                    increment(&mut self.unsent_totals[kind_index]);
+                }
             }
         }
     }
@@ -278,8 +288,14 @@ impl RequestLog {
         }
     }
 
-    /// Returns the number of outbound requests of one kind, including those whose dial failed.
-    pub fn attempts(&self, kind: RpcKind) -> u64 {
+    /// Returns the number of outbound requests of one kind that were attempted. As in a query's counts, this includes
+    /// those that were never sent.
+    pub fn attempted(&self, kind: RpcKind) -> u64 {
+        self.total(Direction::Out, kind).saturating_add(self.unsent_totals[kind as usize])
+    }
+
+    /// Returns the number of outbound requests of one kind that were sent, or whose dial failed.
+    pub fn sent_or_failed(&self, kind: RpcKind) -> u64 {
         self.total(Direction::Out, kind).saturating_add(self.dial_failures[kind as usize])
     }
 

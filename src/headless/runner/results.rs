@@ -39,7 +39,7 @@ impl Runner {
 
         // The value is written first, because the result must not claim success if that fails.
         let saved = query.as_ref().zip(command.destination.as_ref()).and_then(|(query, to)| self.save_value(query, to));
-        let mut lines = vec![outcome.headline.clone()];
+        let mut lines = vec![self.demo.borrow().render_for_script(&outcome.headline)];
         lines.extend(self.format_details(&outcome, &command, query.as_ref()));
         let mut code = outcome.code;
         let is_json = self.printer.format == ResultFormat::Json;
@@ -67,6 +67,8 @@ impl Runner {
             self.printer.failure(command.stream(), &lines.join("\n"));
         }
 
+        // `expect` finds a demo node by its ID too.
+        lines.push(outcome.headline.to_string());
         lines.extend(outcome.values.iter().map(|value| String::from_utf8_lossy(value).into_owned()));
         self.run_state
             .last_result

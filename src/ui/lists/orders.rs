@@ -84,14 +84,14 @@ impl ListOrders {
     pub(super) fn sort_peers(self, peers: &mut [&Peer], demo: &DemoNetwork) {
         match self.peers.column {
             PeerColumn::Status => {}
-            PeerColumn::Name => peers.sort_by_cached_key(|peer| (demo.index_of(&peer.id), name_suffix(peer))),
+            PeerColumn::Name => peers.sort_by_cached_key(|peer| (demo.index_at(&peer.position), name_suffix(peer))),
             PeerColumn::Bucket => peers.sort_by_cached_key(|peer| u16::MAX - peer.cpl),
-            PeerColumn::Ping => peers.sort_by_cached_key(|peer| peer.rtt.unwrap_or(Duration::MAX)),
+            PeerColumn::Ping => peers.sort_by_cached_key(|peer| peer.current_rtt().unwrap_or(Duration::MAX)),
         }
         self.peers.reverse_if_needed(peers);
         match self.peers.column {
             PeerColumn::Bucket => peers.sort_by_key(|peer| !peer.is_in_table),
-            PeerColumn::Ping => peers.sort_by_key(|peer| peer.rtt.is_none()),
+            PeerColumn::Ping => peers.sort_by_key(|peer| peer.current_rtt().is_none()),
             PeerColumn::Status | PeerColumn::Name => {}
         }
     }

@@ -5,7 +5,7 @@ use libp2p::multiaddr::Protocol;
 use crate::ui::{Page, Row, Ui, action::Effect, lists::rows::record_key, status_message::StatusMessage};
 use kadscope_engine::{
     command::format_key,
-    dht::{Key, Multiaddr, PeerId, Way, hex, is_reachable_from_outside, short_id, strip_peer_id},
+    dht::{Key, Multiaddr, PeerId, Way, hex, is_reachable_from_outside, strip_peer_id},
     state::{DemoNetwork, Query, State},
 };
 
@@ -63,7 +63,7 @@ impl Ui {
         let name = if peer == state.session.peer {
             "this node".to_owned()
         } else {
-            format!("peer {}", demo.name(&peer).unwrap_or_else(|| short_id(&peer)))
+            format!("peer {}", demo.short_name(&peer))
         };
         match (wants_address, full_address(peer, state)) {
             (true, Some(address)) => Some(self.copy(address.to_string(), &format!("address of {name}"), "")),

@@ -14,7 +14,7 @@ use crate::ui::{
 };
 use kadscope_engine::{
     command::SessionCommand,
-    dht::{PeerId, QueryId, short_id},
+    dht::{PeerId, QueryId},
     state::{DemoNetwork, Notice, State, demo::LifecycleState, filter::matches_filter, notices::NoticeKind},
 };
 
@@ -197,9 +197,8 @@ impl Ui {
     /// Returns the notices that the Log lists, filtered and sorted.
     pub fn log_rows<'a>(&self, state: &'a State, demo: &DemoNetwork) -> Vec<&'a Notice> {
         let filter = self.active_filter();
-        let peer_name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| short_id(peer));
         let is_match =
-            |notice: &&Notice| filter.is_empty() || matches_filter(filter, &notice.kind.text_with_names(&peer_name));
+            |notice: &&Notice| filter.is_empty() || matches_filter(filter, &demo.render(&notice.kind.message()));
         let mut notices: Vec<&Notice> = self.visible_notices(state, demo).filter(is_match).collect();
         self.navigation.orders.sort_notices(&mut notices);
         notices

@@ -162,6 +162,7 @@ impl Ui {
     fn switch_to_node(&mut self, peer: &PeerId, demo: &DemoNetwork) -> Option<Effect> {
         let node_index = demo.index_of(peer)?;
         self.navigation.unfreeze();
+        self.navigation.close_node_pages();
         self.navigation.pages.clear();
 
         let node = NodeSelector::Range { first: node_index, last: node_index };

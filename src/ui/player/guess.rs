@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use crate::ui::{Page, Script, Ui, action::Effect, node_command_effect};
 use kadscope_engine::{
     command::NodeCommand,
-    dht::{PeerId, Position, QueryId, Timestamp, short_id},
-    format::{inflect, list_with_commas, pluralize},
+    dht::{PeerId, Position, QueryId, Timestamp},
+    format::{inflect, list_names, pluralize},
     state::{
         DemoNetwork, Lookup, Query, State,
         queries::lookup::{LookupPeer, PeerStage, StepReason},
@@ -148,8 +148,8 @@ impl Guess {
 
     /// Describes which peers the step queried and why, and how many of the marked peers were correct.
     fn format_result(&self, demo: &DemoNetwork) -> String {
-        let peer_name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| short_id(peer));
-        let list_peers = |peers: &[PeerId]| list_with_commas(peers.iter().map(peer_name), MAX_LISTED_PEERS, 0);
+        let peer_name = |peer: &PeerId| demo.short_name(peer);
+        let list_peers = |peers: &[PeerId]| list_names(peers.iter().map(peer_name), MAX_LISTED_PEERS, 0);
 
         let wrong: Vec<PeerId> = self.marked.iter().copied().filter(|peer| !self.is_correct(peer)).collect();
         let score = match self.marked.len() {

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use kadscope_engine::{
     command::CommandSpec,
-    dht::short_id,
+    format::Message,
     state::{DemoNetwork, notices::NoticeKind},
 };
 
@@ -50,18 +50,22 @@ pub(crate) fn expand_page_references(definition: &str) -> String {
     text
 }
 
-/// Returns the text of a notice, followed by the key of the page that tells more.
-pub(crate) fn describe_notice(notice: &NoticeKind, demo: &DemoNetwork) -> String {
-    match notice {
-        NoticeKind::ValueReplaced { .. } => {
-            format!("{} (see F7)", notice.text_with_names(&|peer| demo.name(peer).unwrap_or_else(|| short_id(peer))))
-        }
-        NoticeKind::GuestJoined(_) => format!("{} (see F6)", notice.text()),
+/// Returns the message of a notice, followed by the key of the page that tells more.
+pub(crate) fn notice_with_hint(notice: &NoticeKind) -> Message {
+    let hint = match notice {
+        NoticeKind::ValueReplaced { .. } => " (see F7)",
+        NoticeKind::GuestJoined(_) => " (see F6)",
         NoticeKind::QueryFinished { has_shortened_value: true, .. } => {
-            format!("{}. For the whole value, press F4 and Enter, or use `get --output FILE KEY`", notice.text())
+            ". For the whole value, press F4 and Enter, or use `get --output FILE KEY`"
         }
-        _ => notice.text(),
-    }
+        _ => "",
+    };
+    notice.message() + hint
+}
+
+/// Returns the whole text of a notice for the screen.
+pub(crate) fn describe_notice(notice: &NoticeKind, demo: &DemoNetwork) -> String {
+    demo.render(&notice_with_hint(notice))
 }
 
 #[cfg(test)]

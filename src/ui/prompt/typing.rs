@@ -165,6 +165,8 @@ impl Ui {
         }
         if self.is_presenting() && matches!(command, Command::Node(_) | Command::Demo(_)) {
             self.navigation.reveal_queries_pane();
+        } else if command.starts_query() {
+            self.navigation.make_room_for_query();
         }
 
         let warning = free_text_warning(&line);

@@ -32,8 +32,9 @@ const USUAL_CAPTION_WIDTH: usize = 225;
 const MIN_REMAINING_HEIGHT: u16 = 14;
 /// The same for a window that is too small for all panes, or that shows only a diagram.
 const MIN_REMAINING_HEIGHT_UNFRAMED: u16 = 9;
-/// The columns of the top border that the corners and the padding of the title take.
-const TITLE_MARGIN: u16 = 6;
+/// The columns of the top border that the left corner and the padding of the title take.
+const TITLE_MARGIN: u16 = 3;
+
 /// Returns the current caption as a recording stores it: after its position, as in `2 of 5  The caption`.
 ///
 /// The result is empty if there is no caption.
@@ -182,14 +183,14 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return;
     }
 
-    let mut title = part(0, &card.title, theme.strong);
-    if let Some(progress) = card.progress {
-        title.spans.push(Span::raw(" "));
-        // The bar takes the rest of the top border, so that it reaches the corner when the script ends.
-        let bar_width = area.width.saturating_sub(to_u16(title.width()) + TITLE_MARGIN);
-        title.spans.extend(progress_bar(scene, progress, bar_width));
-    }
+    let title = part(0, &card.title, theme.strong);
+    let bar_x = area.x.saturating_add(to_u16(title.width()) + TITLE_MARGIN);
     let inside = frame::draw_frame(canvas, area, scene, Emphasis::Normal, vec![title]);
+    if let Some(progress) = card.progress {
+        // The bar takes the rest of the top border, so that it reaches the corner when the script ends.
+        let bar_width = area.right().saturating_sub(bar_x + 1);
+        canvas.print(padded(area), bar_x, area.y, &[progress_bar(scene, progress, bar_width)]);
+    }
     card.draw_text(canvas, inside);
 
     let hints = key_hints(scene);
@@ -212,12 +213,9 @@ fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     canvas.render_widget(line, padded(area));
 }
 
-fn progress_bar(scene: &Scene, progress: Progress, width: u16) -> [Span<'static>; 2] {
-    let width = usize::from(width);
-    let halves = progress.done.min(progress.total).saturating_mul(2 * width).div_ceil(progress.total.max(1));
-    let filled = "━".repeat(halves / 2) + &"╸".repeat(halves % 2);
-    let empty = "─".repeat(width - halves.div_ceil(2));
-    [Span::styled(filled, scene.theme.accent), Span::styled(empty, scene.theme.frame)]
+fn progress_bar(scene: &Scene, progress: Progress, width: u16) -> Span<'static> {
+    let filled = progress.done.min(progress.total).saturating_mul(width.into()).div_ceil(progress.total.max(1));
+    Span::styled("━".repeat(filled), scene.theme.accent)
 }
 
 /// Returns the keys that continue or leave the script. An audience does not need them.

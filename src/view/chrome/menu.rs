@@ -58,10 +58,10 @@ pub(crate) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
     let x = x.max(prompt_area.x).min(prompt_area.right().saturating_sub(width));
     let area = Rect { x, y: prompt_area.y - height, width, height };
 
-    let counter = if candidates.len() > visible_count {
-        format!(" {} of {} ", selected.map_or(0, |index| index + 1), candidates.len())
-    } else {
-        String::new()
+    let counter = match selected {
+        _ if candidates.len() == visible_count => String::new(),
+        Some(index) => format!(" {} of {} ", index + 1, candidates.len()),
+        None => format!(" {} more ", candidates.len() - visible_count),
     };
     let block = Block::bordered()
         .border_type(BorderType::Rounded)

@@ -2,25 +2,24 @@
 
 use std::iter;
 
-use crate::ui::prompt::key_names::describe_notice;
+use crate::ui::prompt::key_names::notice_with_hint;
 use kadscope_engine::{
-    format::format_omitted,
+    format::{Message, format_omitted},
     state::{
-        DemoNetwork, address_sort_key,
+        address_sort_key,
         notices::{Notice, NoticeKind, Tone},
     },
 };
 
-/// Returns the text and tone of each line, given the notices newest first.
+/// Returns the message and tone of each line, given the notices newest first.
 pub(crate) fn summarize_notices<'a>(
     notices: impl Iterator<Item = &'a Notice>,
-    demo: &DemoNetwork,
-) -> impl Iterator<Item = (String, Tone)> {
+) -> impl Iterator<Item = (Message, Tone)> {
     let mut notices = notices.map(|notice| &notice.kind).peekable();
     iter::from_fn(move || {
         let notice = notices.next()?;
         let NoticeKind::Listening(address) = notice else {
-            return Some((describe_notice(notice, demo), notice.tone()));
+            return Some((notice_with_hint(notice), notice.tone()));
         };
 
         let mut best_address = address;
@@ -38,6 +37,6 @@ pub(crate) fn summarize_notices<'a>(
             0 => notice.text(),
             _ => format!("listening on {best_address} {} (F5 lists all)", format_omitted(other_count)),
         };
-        Some((text, notice.tone()))
+        Some((text.into(), notice.tone()))
     })
 }

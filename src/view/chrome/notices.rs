@@ -16,12 +16,16 @@ use crate::{
         Scene,
         widgets::{
             canvas::{Canvas, to_u16},
+            line,
             notice::{marked_lines, notice_lines},
             text,
         },
     },
 };
-use kadscope_engine::state::notices::{NoticeKind, Tone};
+use kadscope_engine::{
+    format::Message,
+    state::notices::{NoticeKind, Tone},
+};
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let width = usize::from(area.width);
@@ -42,28 +46,42 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         if room == 0 {
             break;
         }
-        // Only the newest notice may be shortened. An older one is shown whole or not at all.
-        let max_lines = if lines.is_empty() { room } else { usize::MAX };
-        let message = text::visible_prefix(&message, width, room);
-        let older = notice_lines(scene.theme, message, tone, width, max_lines);
-        if older.len() > room {
-            break;
-        }
-        lines.splice(0..0, older);
+        lines.splice(0..0, fit_notice(scene, &message, tone, width, room));
     }
     lines.splice(0..0, vec![Line::default(); height.saturating_sub(lines.len())]);
     canvas.write_lines(area, lines);
 }
 
+/// Wraps a notice into at most `max_lines` lines. If it is longer, its warning comes first, and it points to the log.
+fn fit_notice(scene: &Scene, message: &Message, tone: Tone, width: usize, max_lines: usize) -> Vec<Line<'static>> {
+    let wrap = |message: &Message, line_count: usize| {
+        let text = scene.demo.render(message);
+        notice_lines(scene.theme, text::visible_prefix(&text, width, line_count), tone, width, line_count)
+    };
+    let whole = wrap(message, max_lines + 1);
+    if whole.len() <= max_lines {
+        return whole;
+    }
+
+    let mut lines = wrap(&message.with_warning_first(), max_lines);
+    let hint = scene.key_hint(" (F5 shows all)");
+    if let Some(last) = lines.last_mut()
+        && width >= 3 * hint.len()
+    {
+        *last = line::truncate(std::mem::take(last), width - hint.len());
+        last.push_span(Span::styled(hint, scene.theme.quiet));
+    }
+    lines
+}
+
 /// Returns the notices to show, newest first. The in-process address of a demo node is of no use to anyone.
-fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (String, Tone)> + 'a {
+fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (Message, Tone)> + 'a {
     let is_memory_address = |address: &Multiaddr| matches!(address.iter().next(), Some(Protocol::Memory(_)));
     let notices = scene.ui.visible_notices(scene.state, scene.demo);
     summarize_notices(
         notices.filter(
             move |notice| !matches!(&notice.kind, NoticeKind::Listening(address) if is_memory_address(address)),
         ),
-        scene.demo,
     )
 }
 
@@ -77,7 +95,7 @@ pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
         && !scene.ui.is_in_tour()
         && let Some((message, tone)) = messages(scene).next()
     {
-        lines = notice_lines(scene.theme, text::visible_prefix(&message, width, max_lines), tone, width, max_lines);
+        lines = fit_notice(scene, &message, tone, width, max_lines);
     }
     to_u16(lines.len())
 }

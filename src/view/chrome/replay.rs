@@ -1,4 +1,4 @@
-//! The playback line: position, speed, and a timeline with queries, failures and lost peers.
+//! The playback line: position, speed, and a timeline with queries, failures, lost peers and changes to a demo network.
 
 use ratatui::{
     layout::Rect,
@@ -23,7 +23,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, replay: &Play
         speed @ 0.. => format!("{}×", 1_u32 << speed.min(30)),
         speed => format!("1/{}×", 1_u32 << (-speed).min(30)),
     };
-    let glyph = if replay.is_playing { "▶" } else { "■" };
+    let glyph = if replay.is_playing { "▶" } else { "‖" };
     // A plus sign marks totals that may still grow.
     let suffix = if replay.is_fully_read { "" } else { "+" };
     let format_time = if replay.source_name.is_some() { format_session_time } else { format_precise_time };
@@ -76,6 +76,7 @@ fn timeline(scene: &Scene, replay: &PlaybackState, columns: usize) -> Vec<Span<'
     let now = column_at(replay.now.0.saturating_sub(replay.begin.0));
     let span = |(column, mark): (usize, TimelineMark)| match mark {
         _ if column == now => Span::styled("█", theme.strong_accent),
+        TimelineMark::NetworkChange => Span::styled("◆", theme.active),
         TimelineMark::Failure => Span::styled("✗", theme.bad),
         TimelineMark::Loss => Span::styled("▼", theme.bad),
         TimelineMark::Query => Span::styled("●", theme.good),

@@ -10,7 +10,7 @@ mod referrals;
 pub(crate) mod timeline;
 
 use ratatui::{
-    layout::Rect,
+    layout::{Rect, Size},
     text::{Line, Span},
 };
 
@@ -81,7 +81,15 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
         diagram.spread(area.height);
     }
     diagram.draw(canvas, padded(area));
-    diagram.legend()
+    if has_timeline { diagram.legend().merged(timeline.legend()) } else { diagram.legend() }
+}
+
+/// Returns the lines that a lookup needs to show everything, without blank lines between the rows of its diagram.
+pub(crate) fn full_height(scene: &Scene, query: &Query, width: u16) -> u16 {
+    let Some(lookup) = query.lookup() else { return 0 };
+    let request_count = lookup.peers.values().filter(|peer| peer.requested_at.is_some()).count();
+    let diagram = Diagram::new(scene, query, lookup, Size::new(width, u16::MAX));
+    MAX_SENTENCE_LINES.saturating_add(diagram.height()).saturating_add(to_u16(request_count + 3))
 }
 
 /// Draws only the diagram, and returns its legend.

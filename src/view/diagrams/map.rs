@@ -18,6 +18,7 @@ mod crowd;
 mod network;
 mod table;
 
+pub(crate) use crowd::fault_legend;
 pub(crate) use network::draw_network;
 pub(crate) use table::{draw_own_table, draw_remote_table};
 
@@ -170,33 +171,34 @@ impl Map<'_> {
 
     fn draw_dots(&self, canvas: &mut Canvas, area: Rect, dots: &BTreeMap<Position, Dot>) {
         let mut slots = boxes::Slots::new(area, dots.len());
-        // This node is placed first, with room for its label, which it always has.
-        let (own, others): (Vec<&Dot>, Vec<&Dot>) =
-            dots.values().partition(|dot| dot.position == self.scene.state.position);
-        let mut placed = Vec::new();
-        for dot in own {
-            let width = dot.label.as_ref().map_or(1, |label| 2 + text::width(label));
-            placed.extend(slots.take(&dot.position, to_u16(width)).map(|place| (dot, place)));
-        }
-        for dot in others {
-            placed.extend(slots.take(&dot.position, 1).map(|place| (dot, place)));
-        }
+        // Labels get their room before the other nodes are placed, and that of this node comes first.
+        let mut ordered: Vec<&Dot> = dots.values().collect();
+        ordered.sort_by_key(|dot| (dot.position != self.scene.state.position, dot.label.is_none()));
+        let mut spare_cells = (area.area() as usize).saturating_sub(dots.len());
 
-        for (dot, place) in placed {
+        for dot in ordered {
+            let label_width = dot.label.as_ref().map_or(0, |label| text::width(label) + 2);
+            let labeled_place = if (1..=spare_cells).contains(&label_width) {
+                slots.take(&dot.position, to_u16(label_width))
+            } else {
+                None
+            };
+            if labeled_place.is_some() {
+                spare_cells -= label_width;
+            }
+            let Some(place) = labeled_place.or_else(|| slots.take(&dot.position, 1)) else { continue };
+
             let is_selected = self.selected == Some(Row::Peer(dot.peer));
             let style = if is_selected { self.scene.theme.selected } else { dot.glyph.style };
             let mut glyph_area = canvas.print(area, place.x, place.y, &[dot.glyph.clone().style(style)]);
-            if let Some(label) = &dot.label {
-                let label_width = to_u16(text::width(label)) + 1;
-                let label_style = dot.glyph.style.remove_modifier(ratatui::style::Modifier::REVERSED);
-                if place.width > 1 || slots.take_cells(place.right(), place.y, label_width) {
-                    let label = Span::styled(format!(" {label}"), label_style);
-                    glyph_area = glyph_area.union(canvas.print(area, place.x + 1, place.y, &[label]));
-                } else if let Some(x) = place.x.checked_sub(label_width)
-                    && slots.take_cells(x, place.y, label_width)
-                {
-                    canvas.print(area, x, place.y, &[Span::styled(format!("{label} "), label_style)]);
-                }
+            if let Some(label) = &dot.label
+                && labeled_place.is_some()
+            {
+                let label = Span::styled(
+                    format!(" {label}"),
+                    dot.glyph.style.remove_modifier(ratatui::style::Modifier::REVERSED),
+                );
+                glyph_area = glyph_area.union(canvas.print(area, place.x + 1, place.y, &[label]));
             }
             if let Some(target) = dot.on_click {
                 canvas.add_click_target(glyph_area, target);

@@ -12,7 +12,7 @@ use crate::{
         Palette, Scene, Theme,
         diagrams::{lookup, map},
         draw,
-        panes::queries,
+        panes::queries::idle::LessonFigure,
         widgets::{
             ascii,
             canvas::{Canvas, render, split_top, to_u16},
@@ -46,8 +46,11 @@ pub fn capture(scene: &Scene, drawing: ScreenFormat, width: u16, height: u16) ->
 fn render_figure(scene: &Scene, width: u16) -> Buffer {
     let mut buffer = render_cropped(Size::new(width, FIGURE_HEIGHT), |canvas, area| {
         let (figure, legend_line) = split_top(area, area.height - 1);
-        let legend = queries::idle::draw_lesson_figure(canvas, split_top(figure, MAP_HEIGHT).0, scene)
-            .unwrap_or_else(|| draw_lookup_or_map(canvas, figure, scene));
+        let (compact_area, _) = split_top(figure, MAP_HEIGHT);
+        let legend = match LessonFigure::new(scene, compact_area) {
+            Some(lesson_figure) => lesson_figure.draw(canvas, compact_area, scene),
+            None => draw_lookup_or_map(canvas, figure, scene),
+        };
         canvas.render_widget(legend.to_line(scene, width.into()), legend_line);
     });
     ascii::replace(&mut buffer, scene.theme.charset);

@@ -12,7 +12,12 @@ use std::{collections::HashSet, fmt::Write as _, mem};
 use super::svg;
 use crate::{
     ui::prompt::key_names::describe_notice,
-    view::{Scene, chrome::card, diagrams::lookup::narration, widgets::text},
+    view::{
+        Scene,
+        chrome::card,
+        diagrams::lookup::narration,
+        widgets::{names, text},
+    },
 };
 use course::Links;
 use figure::Choice;
@@ -227,7 +232,7 @@ fn narrate(scene: &Scene) -> String {
         return sentence.to_owned();
     };
 
-    let mut narration = format!("{} {}", query.kind.word(), scene.state.target_label(query));
+    let mut narration = format!("{} {}", query.kind.word(), names::target(scene, query));
     // The sentences have numbers that a quiz may be asking for.
     if scene.quiz().is_none()
         && let Some(lookup) = query.lookup()

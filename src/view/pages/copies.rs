@@ -45,6 +45,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyK
 
     let last = &rounds.latest;
     let outcome = scene.state.queries.get(last.query).and_then(Query::format_result);
+    let outcome = outcome.map(|message| scene.demo.render(&message));
     page.optional_field(
         "last round",
         outcome.map(|outcome| format!("{} · {outcome}", text::format_session_time(last.at))),

@@ -85,6 +85,7 @@ pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
         &format!("{} into the session{}", text::format_session_time(notice.at), date.unwrap_or_default()),
     );
     if let NoticeKind::QueryFinished { query, kind, target_name, .. } = &notice.kind {
+        let target_name = scene.demo.render(target_name);
         page.field("about", &format!("query {query}, {} {target_name} (press Enter to open it)", kind.word()));
     }
     page.blank_line();

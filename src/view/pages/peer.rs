@@ -26,7 +26,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Direction, PeerId, Position, hex, kad_index},
-    format::pluralize,
+    format::{Message, pluralize},
     state::{Peer, PeerStatus, State, peers::source_label},
 };
 
@@ -175,7 +175,12 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     let last_seen = peer.last_seen.map(|seen| text::format_ago(seen, now));
     page.field("last seen", last_seen.as_deref().unwrap_or("never (only returned by other peers)"));
     if peer.rtt.is_some() || !peers::is_agent_hidden(scene, peer) {
-        page.field("ping", peer.rtt.map(text::format_short_duration).as_deref().unwrap_or("not measured"));
+        let ping = match (peer.rtt.map(text::format_short_duration), peer.current_rtt()) {
+            (Some(rtt), Some(_)) => rtt,
+            (Some(rtt), None) => format!("none now; the last one took {rtt}"),
+            (None, _) => "not measured".to_owned(),
+        };
+        page.field("ping", &ping);
     }
     if let Some(chart) = pulse::ping_chart(scene, peer, PING_CHART_WIDTH) {
         page.field_line("last two minutes", chart);
@@ -218,13 +223,13 @@ fn write_direct_queries(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
     let Scene { state, now, .. } = *scene;
     let mut results = Vec::new();
     if let Some((time, ping)) = state.peer_reports.latest_ping(peer) {
-        results.push(("ping", *time, ping.to_string()));
+        results.push(("ping", *time, Message::from(ping)));
     }
     if let Some(read) = state.remote_tables.get(peer) {
-        results.push(("table", read.read_at, read.table.to_string()));
+        results.push(("table", read.read_at, Message::from(&*read.table)));
     }
     for (time, report) in state.peer_reports.key_reports(peer) {
-        results.push(("ask", *time, report.to_string()));
+        results.push(("ask", *time, Message::from(report)));
     }
 
     // A tapped program takes no commands.
@@ -236,7 +241,7 @@ fn write_direct_queries(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
         page.paragraph("None yet. Use `ping`, `ask` or `table` to query this peer directly.");
     }
     for (command, time, result) in results {
-        page.field(&format!("{command}, {}", text::format_ago(time, now)), &result);
+        page.field(&format!("{command}, {}", text::format_ago(time, now)), &scene.demo.render(&result));
     }
 }
 

@@ -49,7 +49,7 @@ pub(crate) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
     let theme = scene.theme;
     let mut title = vec![part(0, format!("Query {id}"), theme.strong)];
     if let Some(query) = scene.state.queries.get(id) {
-        let name = format!(" {} {}", query.kind.word(), text::escape_key(&scene.state.target_label(query), 32));
+        let name = format!(" {} {}", query.kind.word(), text::escape_key(&names::target(scene, query), 32));
         title.push(Part {
             priority: 1,
             spans: vec![query_status::glyph(scene, query), Span::styled(name, theme.strong)],
@@ -113,7 +113,9 @@ pub(crate) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene
 
     let mut overflow = Overflow::default();
     if ui.lookup_view() != LookupView::Diagram {
-        overflow = draw_timeline_and_details(canvas, rest, scene, query, lookup);
+        let timeline = Timeline::new(scene, query, lookup, width, Scope::AllPeers);
+        overflow = draw_timeline_and_details(canvas, rest, scene, query, lookup, &timeline);
+        legend = legend.merged(timeline.legend());
     }
     frame::draw_legend(canvas, frame, scene, &legend, overflow);
 }
@@ -130,9 +132,9 @@ fn draw_timeline_and_details(
     scene: &Scene,
     query: &Query,
     lookup: &Lookup,
+    timeline: &Timeline,
 ) -> Overflow {
     let width = padded(area).width;
-    let timeline = Timeline::new(scene, query, lookup, width, Scope::AllPeers);
     let list = timeline.draw_titles(canvas, area);
 
     let reachable = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed);
@@ -145,7 +147,7 @@ fn draw_timeline_and_details(
         items.push(Item::Request(request));
         if scene.ui.selected_page_row() == Some(Row::Peer(request.hop.id)) {
             let start = items.len() - 1;
-            items.extend(expansion(scene, lookup, &timeline, request, width).into_iter().map(Item::Text));
+            items.extend(expansion(scene, lookup, timeline, request, width).into_iter().map(Item::Text));
             selected = Some(start..items.len());
         }
         if is_by_distance && kth_peer == Some(request.hop.id) {

@@ -25,6 +25,15 @@ use kadscope_engine::{
 /// The maximum number of records on another node's page.
 const MAX_LISTED_RECORDS: usize = 200;
 
+pub(crate) fn title(scene: &Scene, id: RecordId) -> String {
+    let records = &scene.state.records;
+    let Some(record) = records.get(id).or_else(|| records.get_removed(id).map(|past| &past.record)) else {
+        return "Record".to_owned();
+    };
+    let kind = if record.identity.provider().is_some() { "Provider record" } else { "Record" };
+    format!("{kind} {}", text::escape_key(&scene.state.key_label(&record.identity.key), super::MAX_KEY_WIDTH))
+}
+
 /// Writes the page of a record.
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene, id: RecordId) {
     let Scene { state, now, .. } = *scene;
@@ -86,8 +95,9 @@ fn write_queries(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
         page.paragraph("No recent queries.");
     }
     for query in key_queries {
-        let label = format!(" {} {} ", query.id, query.kind.word());
-        let max_width = page.width.saturating_sub(label.len() + 2);
+        let key = text::escape_key(&names::target(scene, query), page.width / 4);
+        let label = format!(" {} {} {key}: ", query.id, query.kind.word());
+        let max_width = page.width.saturating_sub(text::width(&label) + 2);
         let outcome = text::truncate(&query_status::outcome(scene, query), max_width).into_owned();
         let mut line = Line::from(query_status::glyph(scene, query));
         line.spans.extend([Span::raw(label), Span::raw(outcome)]);

@@ -33,7 +33,7 @@ use crate::{
 use kadscope_engine::{
     dht::{Bucket, Change, PeerId, kad_index},
     format::pluralize,
-    state::Query,
+    state::{PeerStatus, Query},
 };
 
 /// How long a slot is highlighted after a peer was inserted into it or removed from it.
@@ -48,6 +48,9 @@ const DETAILS_WIDTH: u16 = 60;
 const EXTRA_COLUMNS_WIDTH: usize = 13;
 /// Lines of the latest changes in the details, including their title.
 const CHANGES_HEIGHT: u16 = 6;
+
+/// Stands before the number of a bucket if the rows of empty buckets above it are left out.
+const GAP_MARK: &str = "⋮";
 
 /// Returns the height at which the pane, including its frame, shows everything.
 pub(crate) fn preferred_height(scene: &Scene, width: u16) -> u16 {
@@ -79,7 +82,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         }
         (map::draw_own_table(canvas, map_area, scene, Pane::Buckets), Overflow::default())
     } else {
-        (legend(scene), draw_table(canvas, inside, scene))
+        draw_table(canvas, inside, scene)
     };
     frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
@@ -93,20 +96,34 @@ fn title(scene: &Scene) -> Vec<Part> {
     title
 }
 
-fn legend(scene: &Scene) -> Legend {
+/// Explains the glyphs. `skipped` is the number of empty buckets for which there is no room.
+fn legend(scene: &Scene, skipped: usize) -> Legend {
     let Scene { state, theme, .. } = *scene;
     let mut legend = Legend::default();
     if state.buckets.entry_count() == 0 || scene.hides_peer_counts() {
         return legend;
     }
-    legend.push("●", theme.good, "connected");
-    legend.push("○", theme.quiet, "known");
+    if skipped > 0 {
+        legend.push_either(
+            GAP_MARK,
+            theme.active,
+            [&format!("{skipped} empty not shown"), &format!("{skipped} empty")],
+        );
+    }
+    let entries = || state.buckets.iter().flat_map(|bucket| &bucket.entries);
+    for status in PeerStatus::ALL {
+        if entries().any(|entry| peer_status::entry_status(scene, entry) == status) {
+            let label = peer_status::StatusLabel::new(scene, status);
+            legend.push(label.glyph, label.style, label.word);
+        }
+    }
     if key_bucket(scene).is_some() {
         legend.push("◆", theme.mark, "key");
     }
     if state.buckets.iter().any(|bucket| bucket.pending) {
         legend.push("+", theme.active, "pending");
     }
+    legend.push("·", theme.frame, "free");
     legend
 }
 
@@ -176,8 +193,9 @@ impl TableLayout {
     }
 
     fn titles(&self) -> String {
-        let label = if self.prefix > 0 { "bucket, prefix" } else { "bucket" };
-        let mut titles = format!(" {label:0$}{1:2$}", self.label_width(), "peers", self.slots + 1 + self.count);
+        let label = if self.prefix > 0 { "bucket, prefix  " } else { "bucket  " };
+        let names = format!("{label:0$}peers", self.label_width());
+        let mut titles = format!(" {names:0$}", self.label_width() + self.slots + 1 + self.count);
         if self.has_extra_columns {
             titles.push_str(" index  share");
         }
@@ -191,24 +209,25 @@ fn slots_width(k: usize) -> usize {
 }
 
 /// Draws one row per bucket. If the area is too low, this node's own row goes first, and then the empty buckets.
-fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
+fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
     let Scene { state, demo, ui, theme, .. } = *scene;
     if state.buckets.entry_count() == 0 {
         frame::draw_message(canvas, area, theme.quiet, &table_problem(scene).unwrap_or_default());
-        return Overflow::default();
+        return Default::default();
     }
     let mut cpls: Vec<u16> = ui.bucket_rows(RowAnchor::Top, state, demo).below.map(|(_, cpl)| cpl).collect();
     if cpls.is_empty() {
         frame::draw_no_match(canvas, area, scene, "bucket", Searched::All);
-        return Overflow::default();
+        return Default::default();
     }
 
     let height = usize::from(area.height.saturating_sub(1));
     let selected = ui.selected_bucket(state);
+    let mut skipped = Vec::new();
     while cpls.len() > height
         && let Some(index) = cpls.iter().rposition(|cpl| state.buckets.get(*cpl).is_none() && Some(*cpl) != selected)
     {
-        cpls.remove(index);
+        skipped.push(cpls.remove(index));
     }
     let selected = selected.filter(|cpl| cpls.contains(cpl));
     let above = cpls.iter().copied().filter(|cpl| Some(*cpl) < selected).rev();
@@ -221,6 +240,9 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     for (line_index, &cpl) in (0..).zip(&window.rows) {
         let (row_area, below) = split_top(rest, 1);
         canvas.render_widget(bucket_line(scene, &layout, cpl), row_area);
+        if cpl > 0 && skipped.contains(&(cpl - 1)) {
+            canvas.print(row_area, row_area.x, row_area.y, &[Span::styled(GAP_MARK, theme.active)]);
+        }
         canvas.add_click_target(row_area, ClickTarget::Row(Pane::Buckets, Row::Bucket(cpl), Some(line_index)));
         if let Some(style) = frame::selection_style(scene, Pane::Buckets, Row::Bucket(cpl)) {
             canvas.print(row_area, row_area.x, row_area.y, &[Span::styled("›", theme.strong_accent)]);
@@ -235,7 +257,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     if let Some(note) = table_problem(scene) {
         frame::draw_message(canvas, rest, theme.active, &note);
     }
-    Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow }
+    (legend(scene, skipped.len()), Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow })
 }
 
 fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line<'static> {

@@ -114,6 +114,12 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
             // The expired copies already imply how many are left.
             let priority = if expired.is_some() { 3 } else { 1 };
             title.push(part(priority, format_holders(scene, node_list, target), theme.mark));
+            let is_cut_off =
+                |index: &&NodeIndex| demo.are_partitioned(&demo.nodes[**index].peer, &scene.state.session.peer);
+            let cut_off = node_list.holders.iter().filter(is_cut_off).count();
+            if cut_off > 0 {
+                title.push(part(priority + 1, format!("{cut_off} of them cut off"), theme.active));
+            }
         }
         if let Some(expired) = expired {
             title.push(part(1, expired, theme.active));
@@ -238,10 +244,11 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
 fn status(scene: &Scene, node: &DemoNode) -> Line<'static> {
     let theme = scene.theme;
     let (glyph, style) = match node.state {
-        LifecycleState::Running if matches!(node.role, NodeRole::Sybil | NodeRole::Liar) => ("▲", theme.bad),
-        _ if node.role_label().is_some() => ("◌", theme.quiet),
+        LifecycleState::Running if node.role == NodeRole::Sybil => ("▲", theme.bad),
+        LifecycleState::Running if node.role == NodeRole::Liar => ("△", theme.bad),
+        _ if node.role_label().is_some() => ("○", theme.quiet),
         LifecycleState::Running => ("●", theme.good),
-        LifecycleState::Silent => ("◌", theme.bad),
+        LifecycleState::Silent => ("∅", theme.bad),
         LifecycleState::Stopped => ("×", theme.bad),
         LifecycleState::Waiting => ("…", theme.active),
     };

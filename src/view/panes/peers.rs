@@ -40,6 +40,9 @@ const PING_CHART_WIDTH: usize = 12;
 /// From this width on, the table spells out the status and has the full addresses.
 const MIN_DETAILED_WIDTH: u16 = 70;
 
+/// The priority of the count of connected peers in the title.
+const CONNECTED_PRIORITY: u8 = 3;
+
 /// Returns how many rows the pane could fill.
 pub(crate) fn preferred_rows(scene: &Scene) -> u16 {
     // Without peers, the pane explains why it is empty.
@@ -72,7 +75,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         );
     }
     let shown = window.rows.len();
-    let legend = legend(scene, window.rows.iter().map(|(_, peer)| *peer));
+    let legend = legend(scene, area.width, window.rows.iter().map(|(_, peer)| *peer));
     let rows = window.rows.into_iter().map(|(row, peer)| (row, PeerRow::from(peer)));
     draw_table(canvas, inside, scene, Pane::Peers, rows.collect());
     let (_, mut spare) = split_top(inside, to_u16(shown + 1));
@@ -90,22 +93,25 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
-/// Counts the peers that were only mentioned, and explains the unusual glyphs among the visible peers. The legend of
-/// the routing table has the usual ones.
-fn legend<'a>(scene: &Scene, peers: impl Iterator<Item = &'a Peer>) -> Legend {
+/// Returns the counts that the title lacks, and the unusual glyphs among the visible peers. The legend of the routing
+/// table has the usual ones.
+fn legend<'a>(scene: &Scene, width: u16, peers: impl Iterator<Item = &'a Peer>) -> Legend {
     let mut legend = Legend::default();
+    let connected = scene.state.peers.connected_count();
+    let kept_parts = title(scene).into_iter().filter(|part| part.priority <= CONNECTED_PRIORITY);
+    if connected > 0 && !frame::fits_title(width, kept_parts) {
+        legend.push("●", scene.theme.good, format!("{connected} connected"));
+    }
     let mentioned = scene.state.peers.mentioned_count();
     if mentioned > 0 {
         let wordings = [format!("{mentioned} only mentioned"), format!("{mentioned} mentioned")];
         legend.push_either("·", scene.theme.quiet, [&wordings[0], &wordings[1]]);
     }
 
-    let mut explained = Vec::new();
     for peer in peers.filter(|peer| !peer.is_only_mentioned()) {
         let label = StatusLabel::for_peer(scene, peer, peer.status);
         let is_unusual = label.glyph != StatusLabel::new(scene, peer.status).glyph;
-        if is_unusual && !explained.contains(&label.glyph) {
-            explained.push(label.glyph);
+        if is_unusual {
             legend.push(label.glyph, label.style, label.word);
         }
     }
@@ -137,7 +143,7 @@ fn title(scene: &Scene) -> Vec<Part> {
         title.push(part(0, "firewall?", theme.bad));
     }
     if peers.connected_count() > 0 {
-        title.push(part(3, format!("{} connected", peers.connected_count()), theme.good));
+        title.push(part(CONNECTED_PRIORITY, format!("{} connected", peers.connected_count()), theme.good));
     }
     if listed_count(scene) < peers.len() {
         title.push(part(1, format!("first {MAX_FILTERED_PEERS} sorted"), theme.active));
@@ -208,6 +214,15 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let has_announcements = is_detailed && !state.mdns.announcements.is_empty();
     let active_peers = incoming::recent_senders(scene);
 
+    let widest = |format: fn(&Scene, &Peer) -> String, min_width: usize| {
+        let peers = rows.iter().filter_map(|(_, row)| row.peer);
+        [min_width, peers.map(|peer| text::width(&format(scene, peer))).fold(min_width, usize::max)]
+    };
+    let address_widths = if is_detailed { widest(full_address, if is_demo { 11 } else { 24 }) } else { [13, 40] };
+    let agent_widths = width_if(is_detailed && !ui.is_presenting(), widest(agent, 12));
+    let has_chart = |peer: &Peer| peer.rtt_history.recent(now, PING_CHART_WIDTH).flatten().next().is_some();
+    let has_charts = is_detailed && rows.iter().filter_map(|(_, row)| row.peer).any(has_chart);
+
     let quiet = |text: String| Line::styled(text, theme.quiet);
     let age = |then: Timestamp| quiet(text::format_age(then, now).unwrap_or_else(|| "now".to_owned()));
     let announcement = |row: &PeerRow| state.mdns.announcements.get(&row.id);
@@ -237,7 +252,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         .text("found by", width_if(!is_demo || is_detailed, [9, 10]), if is_demo { 7 } else { 3 }, |row, _| {
             row.peer.map(|peer| found_by(scene, peer))
         })
-        .text("address", width_if(has_addresses, if is_detailed { [24, 44] } else { [13, 40] }), 1, |row, _| {
+        .text("address", width_if(has_addresses, address_widths), 1, |row, _| {
             row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { short_address(scene, peer) })
         })
         .number(
@@ -250,7 +265,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             title!(sort, PeerColumn::Ping, "ping"),
             [6, 7],
             if sort.column == PeerColumn::Ping { 0 } else { 2 },
-            |row, _| row.peer.and_then(|peer| peer.rtt).map(|rtt| quiet(text::format_short_duration(rtt))),
+            |row, _| row.peer.and_then(Peer::current_rtt).map(|rtt| quiet(text::format_short_duration(rtt))),
         )
         .number("seen", width_if(is_detailed, [6, 6]), 5, |row, _| row.peer.and_then(|peer| peer.last_seen).map(age))
         .number("mDNS", width_if(has_announcements, [6, 6]), 9, |row, _| {
@@ -259,23 +274,11 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         .number("TTL", width_if(has_announcements, [6, 6]), 10, |row, _| {
             announcement(row).map(|received| peer_status::format_time_left(scene, received))
         })
-        .text(
-            " ping, last minute",
-            width_if(is_detailed, [PING_CHART_WIDTH + " max 999 ms ".len(); 2]),
-            11,
-            |row, _| {
-                let mut chart = pulse::ping_chart(scene, row.peer?, PING_CHART_WIDTH)?;
-                chart.spans.insert(0, " ".into());
-                Some(chart)
-            },
-        )
+        .text("ping, last minute", width_if(has_charts, [PING_CHART_WIDTH + " max 999 ms".len(); 2]), 11, |row, _| {
+            pulse::ping_chart(scene, row.peer?, PING_CHART_WIDTH)
+        })
         // Demo nodes all report the same agent.
-        .text(
-            "agent",
-            width_if(is_detailed && !ui.is_presenting(), [12, 30]),
-            if is_demo { 12 } else { 8 },
-            |row, _| row.peer.map(|peer| agent(scene, peer)),
-        )
+        .text("agent", agent_widths, if is_demo { 12 } else { 8 }, |row, _| row.peer.map(|peer| agent(scene, peer)))
         .number("since", width_if(is_detailed, [6, 6]), 13, |row, _| row.peer.map(|peer| age(peer.discovered_at)))
         .draw(canvas, area, scene, pane, rows);
 }

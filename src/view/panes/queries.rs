@@ -4,26 +4,28 @@ mod copies;
 mod hops;
 pub(crate) mod idle;
 pub(crate) mod incoming;
+mod rows;
 mod table;
 
 use ratatui::{
-    layout::Rect,
+    layout::{Margin, Rect},
     style::Style,
     text::{Line, Span},
 };
 
+use self::{idle::LessonFigure, rows::VisibleQueries};
 use crate::{
-    ui::{ClickTarget, LookupView, Pane, Row, RowAnchor},
+    ui::{ClickTarget, LookupView, Pane},
     view::{
         Scene,
         diagrams::lookup,
         widgets::{
             canvas::{Canvas, padded, split_left, split_top, to_u16},
             detail::Detail,
-            frame::{self, Legend, Searched},
+            frame::{self, Legend},
             line::{self, Part, part},
-            list::{self, Overflow},
-            pulse,
+            list::Overflow,
+            names, pulse,
             query_status::{animate_if_running, glyph, summary},
             text,
         },
@@ -31,7 +33,6 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Cause, Kind},
-    format::format_omitted,
     state::Query,
 };
 
@@ -39,38 +40,41 @@ use kadscope_engine::{
 const MIN_HEIGHT_FOR_CHARTS: u16 = 48;
 /// A key in a row is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 24;
+
 /// Draws the pane. A `detail` about the selection in another pane takes the place of the lookup.
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Option<Detail>) {
-    let inside = frame::draw(canvas, area, scene, Pane::Queries, title(scene));
+    let title = title(scene, area.inner(Margin::new(1, 1)), detail.is_some());
+    let inside = frame::draw(canvas, area, scene, Pane::Queries, title);
     let (legend, overflow) = match detail {
         Some(detail) => {
-            let rest = draw_list_above_detail(canvas, inside, scene);
-            detail.draw(canvas, rest, scene)
+            let visible = visible_queries(scene, None, list_height(scene, inside, None));
+            let rest = if scene.state.queries.is_empty() {
+                canvas.write_above(inside, vec![Line::styled(" No queries yet.", scene.theme.quiet)])
+            } else {
+                draw_list(canvas, inside, scene, &visible, None)
+            };
+            detail.draw(canvas, rest, scene, &visible.note())
         }
         None => draw_contents(canvas, inside, scene),
     };
     frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
-/// Draws the first rows of the list, which are the running queries. Returns the area below them.
-fn draw_list_above_detail(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
-    let queries = &scene.state.queries;
-    let note = |text: String| vec![Line::styled(format!(" {text}"), scene.theme.quiet)];
-    if queries.is_empty() {
-        return canvas.write_above(area, note("No queries yet.".to_owned()));
-    }
-
-    let rest = draw_list(canvas, area, scene, None);
-    match queries.running_count().saturating_sub((area.height - rest.height).into()) {
-        0 => rest,
-        hidden => canvas.write_above(rest, note(format!("  {} in flight", format_omitted(hidden)))),
-    }
-}
-
-fn title(scene: &Scene) -> Vec<Part> {
+fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
     let Scene { state, theme, .. } = *scene;
+    if !has_detail
+        && !shows_table(scene)
+        && let Some(figure) = LessonFigure::new(scene, padded(inside))
+    {
+        return vec![part(0, figure.title(), theme.strong)];
+    }
+
     let in_flight = state.queries.running_count();
-    let mut title = vec![part(0, "Queries", theme.strong)];
+    let mut title = if state.queries.is_empty() && idle::has_map(scene) && !has_detail {
+        vec![part(0, idle::MAP_TITLE, theme.strong), part(1, "no queries yet", theme.quiet)]
+    } else {
+        vec![part(0, "Queries", theme.strong)]
+    };
     if in_flight > 0 {
         title.push(part(1, format!("{in_flight} in flight"), theme.active));
     }
@@ -93,20 +97,19 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
     if has_charts {
         pulse::draw(canvas, charts, scene);
     }
-    if ui.lookup_view() == LookupView::Hidden && !state.queries.is_empty() {
+    if shows_table(scene) {
         return (Legend::default(), table::draw(canvas, area, scene));
     }
-    if let Some(legend) = idle::draw_lesson_figure(canvas, padded(area), scene) {
-        return (legend, Overflow::default());
+    if let Some(figure) = LessonFigure::new(scene, padded(area)) {
+        return (figure.draw(canvas, padded(area), scene), Overflow::default());
     }
 
-    let followed = ui.followed_query(state);
-    let mut rest = draw_list(canvas, area, scene, followed);
-    rest = incoming::draw(canvas, rest, scene, if area.height < 20 && followed.is_some() { 2 } else { 3 });
-    if rest.height < area.height && area.height >= 12 {
-        frame::draw_divider(canvas, rest, scene, Vec::new());
-        rest = split_top(rest, 1).1;
+    let followed = ui.followed_query(state).filter(|query| ui.is_query_listed(query, state, scene.demo));
+    if followed.is_none() && frame::filter(scene, Pane::Queries).is_some() {
+        return (Legend::default(), table::draw(canvas, area, scene));
     }
+
+    let rest = draw_lists(canvas, area, scene, followed);
     let legend = match followed {
         Some(query) => lookup::draw(canvas, rest, scene, query),
         None => idle::draw(canvas, rest, scene),
@@ -114,38 +117,94 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
     (legend, Overflow::default())
 }
 
-/// Draws one row per query, for as many as fit above a diagram. Returns the area below them.
-fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Query>) -> Rect {
-    let Scene { state, ui, theme, .. } = *scene;
-    let is_filtered = frame::filter(scene, Pane::Queries).is_some();
-    let height = if frame::has_focus(scene, Pane::Queries) || is_filtered {
-        area.height / 3
-    } else if ui.is_presenting() || ui.spotlight(state).is_some() {
-        1
-    } else {
-        (area.height / 8).max(to_u16(state.queries.running_count()).min(area.height / 3))
-    };
+/// Draws the queries, the incoming requests, and a divider that counts the hidden ones. Returns the area below them.
+fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Query>) -> Rect {
+    let mut query_height = list_height(scene, area, followed).min(to_u16(scene.state.queries.len()));
+    let incoming_count = incoming::count(scene, area);
+    let mut incoming_height = incoming_count.min(if area.height < 20 && followed.is_some() { 2 } else { 3 });
 
-    let rows = ui.query_rows(RowAnchor::from(followed.map(|query| Row::Query(query.id))), state);
-    let size = (usize::from(height.max(1)), frame::clicked_line(scene, Pane::Queries));
-    let window = list::window(rows.above, rows.current, rows.below, size, |_| 1);
-    if window.rows.is_empty() && is_filtered {
-        let (message, rest) = split_top(area, 1);
-        frame::draw_no_match(canvas, message, scene, "query", Searched::All);
+    // The lists get the lines that a small lookup would leave blank.
+    let hidden_queries = to_u16(scene.state.queries.len()) - query_height;
+    if let Some(query) = followed
+        && !is_narrated(scene)
+        && (hidden_queries > 0 || incoming_height < incoming_count)
+    {
+        let needed = lookup::full_height(scene, query, padded(area).width);
+        let spare = area.height.saturating_sub(query_height + incoming_height + 1).saturating_sub(needed);
+        let more_queries = hidden_queries.min(spare - (incoming_count - incoming_height).min(spare / 2));
+        query_height += more_queries;
+        incoming_height = incoming_count.min(incoming_height + spare - more_queries);
+    }
+
+    let visible = visible_queries(scene, followed, query_height);
+    let rest = draw_list(canvas, area, scene, &visible, followed);
+    let rest = incoming::draw(canvas, rest, scene, incoming_height);
+
+    let mut notes = vec![visible.note()];
+    if incoming_height < incoming_count {
+        notes.push(format!("{} more incoming", incoming_count - incoming_height));
+    }
+    notes.retain(|note| !note.is_empty() && !is_narrated(scene));
+    if rest.height == area.height || area.height < 12 && notes.is_empty() {
         return rest;
     }
 
-    let name_width = window.rows.iter().map(|(_, query)| text::width(&name(scene, query))).max().unwrap_or(0);
+    let has_map_title = followed.is_none() && idle::has_map(scene) && !scene.state.queries.is_empty();
+    let title = if has_map_title { vec![Span::styled(idle::MAP_TITLE, scene.theme.strong)] } else { Vec::new() };
+    frame::draw_divider(canvas, rest, scene, title);
+    frame::draw_note_on_divider(canvas, rest, scene, &notes.join(" · "));
+    split_top(rest, 1).1
+}
+
+/// Returns whether the user has chosen a table of the queries instead of a lookup.
+fn shows_table(scene: &Scene) -> bool {
+    scene.ui.lookup_view() == LookupView::Hidden && !scene.state.queries.is_empty()
+}
+
+/// Returns whether a script or a presenter is explaining the lookup, which then gets nearly all the room.
+fn is_narrated(scene: &Scene) -> bool {
+    let is_browsed = frame::has_focus(scene, Pane::Queries) || frame::filter(scene, Pane::Queries).is_some();
+    !is_browsed && (scene.ui.is_presenting() || scene.ui.spotlight(scene.state).is_some())
+}
+
+/// Returns the lines that the list of queries may take from a diagram.
+fn list_height(scene: &Scene, area: Rect, followed: Option<&Query>) -> u16 {
+    let height = if is_narrated(scene) {
+        1
+    } else if frame::has_focus(scene, Pane::Queries) || frame::filter(scene, Pane::Queries).is_some() {
+        area.height / 3
+    } else {
+        let wanted =
+            scene.state.queries.running_count() + usize::from(followed.is_some_and(|query| query.finished.is_some()));
+        (area.height / 8).max(to_u16(wanted).min(area.height / 3))
+    };
+    height.max(1)
+}
+
+fn visible_queries<'a>(scene: &Scene<'a>, followed: Option<&Query>, height: u16) -> VisibleQueries<'a> {
+    VisibleQueries::new(scene, followed.map(|query| query.id), height.into(), |_| 1)
+}
+
+/// Draws one row per query. Returns the area below them.
+fn draw_list(
+    canvas: &mut Canvas,
+    area: Rect,
+    scene: &Scene,
+    visible: &VisibleQueries,
+    followed: Option<&Query>,
+) -> Rect {
+    let theme = scene.theme;
+    let name_width = visible.queries.iter().map(|query| text::width(&name(scene, query))).max().unwrap_or(0);
     let mut rest = area;
-    for (line_index, (row, query)) in (0..).zip(&window.rows) {
+    for (line_index, (row, query)) in (0..).zip(visible.rows()) {
         let (row_area, below) = split_top(rest, 1);
         let is_followed = followed.is_some_and(|followed| followed.id == query.id);
         let text_area = padded(row_area);
         canvas.render_widget(list_row(scene, query, is_followed, name_width, text_area.width.into()), text_area);
-        canvas.add_click_target(row_area, ClickTarget::Row(Pane::Queries, *row, Some(line_index)));
+        canvas.add_click_target(row_area, ClickTarget::Row(Pane::Queries, row, Some(line_index)));
         animate_if_running(canvas, scene, query);
 
-        if let Some(style) = frame::selection_style(scene, Pane::Queries, *row) {
+        if let Some(style) = frame::selection_style(scene, Pane::Queries, row) {
             canvas.print(row_area, row_area.x, row_area.y, &[Span::styled("›", theme.strong_accent)]);
             if style == theme.selected {
                 canvas.replace_style(split_left(row_area, 1).1, style);
@@ -160,7 +219,7 @@ fn name(scene: &Scene, query: &Query) -> String {
     if query.kind == Kind::Bootstrap {
         return query.kind.word().to_owned();
     }
-    format!("{} {}", query.kind.word(), text::escape_key(&scene.state.target_label(query), MAX_KEY_WIDTH))
+    format!("{} {}", query.kind.word(), text::escape_key(&names::target(scene, query), MAX_KEY_WIDTH))
 }
 
 fn list_row(scene: &Scene, query: &Query, is_followed: bool, name_width: usize, width: usize) -> Line<'static> {

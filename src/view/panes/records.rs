@@ -83,7 +83,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
     let mut rows = ui.record_rows(ui.anchor_for(Pane::Records), state, scene.demo);
     let first_row = if rows.current.is_none() { rows.below.next() } else { None };
-    let explained = rows.current.or(first_row).map(|(_, record)| record).filter(|_| has_detail(scene, inside));
+    let explained = if has_detail(scene, inside) { rows.current.or(first_row).map(|(_, record)| record) } else { None };
     rows.below = Box::new(first_row.into_iter().chain(rows.below));
 
     let history = history_lines(scene, inside);
@@ -109,9 +109,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
     let (legend, overflow) = match explained {
         Some(record) => {
-            let drawn = detail::detail(scene, record, padded(inside).width).draw(canvas, detail_area, scene);
-            frame::draw_overflow_on_divider(canvas, detail_area, scene, window.overflow);
-            drawn
+            let list_note = window.overflow.hint().unwrap_or_default();
+            detail::detail(scene, record, padded(inside).width).draw(canvas, detail_area, scene, &list_note)
         }
         None => (Legend::default(), window.overflow),
     };
@@ -188,12 +187,12 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
         .number(title!(sort, RecordColumn::Size, "size"), [7, 7], unless_sorted(RecordColumn::Size, 6), |record, _| {
             record.identity.provider().is_none().then(|| format!("{} B", record.size))
         })
-        .text(" origin", [19, 23], 3, |record, width| {
+        .text("origin", [18, 22], 3, |record, width| {
             let origin = if let Some(replacement) = &record.replacement {
-                Span::styled(format!(" replaced by {}", short_name(replacement.sender)), scene.theme.bad)
+                Span::styled(format!("replaced by {}", short_name(replacement.sender)), scene.theme.bad)
             } else {
                 let origin = format_record_origin(record.origin(), record.sender().map(short_name).as_deref());
-                Span::styled(format!(" {origin}"), record_style(scene, record))
+                Span::styled(origin, record_style(scene, record))
             };
             line::truncate(origin.into(), width)
         })
@@ -310,7 +309,10 @@ fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
     }
 
     let mut entries = Vec::new();
-    for removed in state.records.recently_removed(now) {
+    // The row of a record already says that a peer has replaced this node's value.
+    let is_marked =
+        |identity: &RecordIdentity| state.records.find(identity).is_some_and(|record| record.replacement.is_some());
+    for removed in state.records.recently_removed(now).filter(|removed| !is_marked(&removed.record.identity)) {
         let mut subject = item_name(scene, &removed.record.identity);
         let mut replaced_by = None;
         if removed.reason == Some(RemovalReason::Replaced) {

@@ -79,7 +79,9 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
     let [table, beside_table] = columns.areas(middle);
     panels::draw_types(canvas, table, scene);
-    let [failures, senders, keys] = Layout::vertical([Fill(1); 3]).areas(beside_table.union(beside_list));
+    let failures_height = if scene.state.requests.failed_count() == 0 { Length(3) } else { Fill(1) };
+    let [failures, senders, keys] =
+        Layout::vertical([failures_height, Fill(1), Fill(1)]).areas(beside_table.union(beside_list));
     panels::draw_failures(canvas, failures, scene);
     panels::draw_top_senders(canvas, senders, scene);
     panels::draw_top_keys(canvas, keys, scene);
@@ -164,7 +166,7 @@ pub(crate) fn write_node_requests(page: &mut PageWriter, scene: &Scene) {
     for kind in RpcKind::ALL {
         let incoming = log.total(Direction::In, kind);
         let outgoing = log.total(Direction::Out, kind);
-        page.field(kind.word(), &format!("{incoming} in, {outgoing} out"));
+        page.field(kind.word(), &format!("{incoming} in, {outgoing} sent"));
     }
     let columns = request_status::columns(scene, PeerNames::Shown);
     for request in log.newest_first().take(MAX_LISTED_REQUESTS) {

@@ -23,6 +23,12 @@ pub(crate) fn replace(buffer: &mut Buffer, charset: Charset) {
     }
 }
 
+/// Returns what must stand between a glyph and a name, so that a glyph that becomes a letter does not join the name.
+pub(crate) fn name_separator(glyph: &str, charset: Charset) -> &'static str {
+    let becomes_letter = glyph.chars().filter_map(ascii_equivalent).any(|plain| plain.is_ascii_alphanumeric());
+    if charset != Charset::Unicode && becomes_letter { ":" } else { "" }
+}
+
 /// Returns whether a letter is next to another: a single α is a mark.
 fn is_in_word(buffer: &Buffer, at: usize) -> bool {
     let is_letter =
@@ -30,7 +36,8 @@ fn is_in_word(buffer: &Buffer, at: usize) -> bool {
     is_letter(at) && (is_letter(at + 1) || at > 0 && is_letter(at - 1))
 }
 
-/// Returns the most similar ASCII character, for characters that the views draw. The spinner becomes `|/-\`.
+/// Returns the ASCII character for one that the views draw. Glyphs that can appear in the same view get different
+/// ones, and the spinner becomes `|/-\`.
 fn ascii_equivalent(c: char) -> Option<char> {
     Some(match c {
         '━' | '▅' | '▆' => '=',
@@ -43,15 +50,27 @@ fn ascii_equivalent(c: char) -> Option<char> {
         '▁' | '▂' => '_',
         '●' => '*',
         '◆' => '%',
-        '○' | '◇' | '□' => 'o',
-        '◌' | '≈' | '±' => '~',
+        '○' => 'o',
+        '◐' => 'w',
+        '◇' => 's',
+        '∅' => '0',
+        '◦' => ',',
+        '◉' => 'L',
+        '†' => 'T',
+        '□' => '[',
+        '▨' => 'H',
+        '◌' => '&',
+        '△' => 'A',
+        '°' => '\'',
+        '≈' | '±' => '~',
         '⠙' | '⠴' => '/',
         '⠸' | '⠧' => '\\',
-        '▒' | '░' | '\u{2801}'..='\u{28ff}' => ':',
+        '⋮' | '▒' | '░' | '\u{2801}'..='\u{28ff}' => ':',
         '·' | '…' | '•' => '.',
         '✓' | '↓' | '▼' => 'v',
-        '✗' | '×' => 'x',
-        '≠' => '!',
+        '×' => 'x',
+        '✗' => 'X',
+        '≠' => '$',
         '▶' | '▸' | '›' | '→' => '>',
         '◀' | '◂' | '‹' | '←' => '<',
         '↑' | '▲' => '^',

@@ -61,6 +61,39 @@ pub(crate) fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
     widths
 }
 
+/// The place of a column that is shown.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Placement {
+    index: usize,
+    width: u16,
+    /// Whether the column needs a second blank before it, because its title would read as part of the previous one.
+    is_indented: bool,
+}
+
+/// Like [`fit`], but also keeps two blanks between neighboring titles.
+fn place(columns: &[Column], total_width: u16) -> Vec<Placement> {
+    let fills = |column: &Column, width: u16| text::width(column.title) >= usize::from(width);
+    let mut reserved = 0;
+    loop {
+        let mut placements = Vec::with_capacity(columns.len());
+        let mut previous_ends_at_edge = false;
+        for (index, width) in fit(columns, total_width.saturating_sub(reserved)).into_iter().enumerate() {
+            if width == 0 {
+                continue;
+            }
+            let column = &columns[index];
+            let touches =
+                |side: Alignment| !column.title.is_empty() && (column.alignment == side || fills(column, width));
+            placements.push(Placement { index, width, is_indented: previous_ends_at_edge && touches(Alignment::Left) });
+            previous_ends_at_edge = touches(Alignment::Right);
+        }
+        if placements.iter().filter(|placement| placement.is_indented).count() <= usize::from(reserved) {
+            return placements;
+        }
+        reserved += 1;
+    }
+}
+
 /// The content of a table cell.
 ///
 /// Plain text takes the style of its row, and is truncated; a `String` is also escaped.
@@ -158,8 +191,10 @@ impl<'a, T> Columns<'a, T> {
 
     /// Returns the width of a column in an area, 0 if it is left out.
     pub(crate) fn width(&self, title: &str, area: Rect) -> usize {
-        let widths = fit(&self.specs, area.width.saturating_sub(2));
-        self.specs.iter().zip(widths).find(|(column, _)| column.title == title).map_or(0, |(_, width)| width.into())
+        let mut placements = place(&self.specs, area.width.saturating_sub(2)).into_iter();
+        placements
+            .find(|placement| self.specs[placement.index].title == title)
+            .map_or(0, |placement| placement.width.into())
     }
 
     /// Returns the titles as a line. `replace` gets each title and its width, and may return another text for it.
@@ -184,10 +219,7 @@ impl<'a, T> Columns<'a, T> {
     /// Joins cells to a line, each as wide as its column.
     fn join_cells(&self, total_width: u16, cell: impl Fn(usize, usize) -> Text<'static>) -> Line<'static> {
         let mut spans: Vec<Span> = Vec::new();
-        for (index, width) in fit(&self.specs, total_width).into_iter().enumerate() {
-            if width == 0 {
-                continue;
-            }
+        for Placement { index, width, is_indented } in place(&self.specs, total_width) {
             let Text { style, lines, .. } = cell(index, width.into());
             let line = line::truncate(lines.into_iter().next().unwrap_or_default(), width.into());
             let style = style.patch(line.style);
@@ -195,7 +227,7 @@ impl<'a, T> Columns<'a, T> {
             let padding = usize::from(width).saturating_sub(line.width());
             let before = if self.specs[index].alignment == Alignment::Right { padding } else { 0 };
             let after = padding - before;
-            spans.push(Span::raw(" ".repeat(before + usize::from(!spans.is_empty()))));
+            spans.push(Span::raw(" ".repeat(before + usize::from(!spans.is_empty()) + usize::from(is_indented))));
             spans.extend(line.spans.into_iter().map(|span| Span::styled(span.content, style.patch(span.style))));
             spans.push(Span::raw(" ".repeat(after)));
         }
@@ -205,20 +237,31 @@ impl<'a, T> Columns<'a, T> {
     /// Draws rows of a pane below the column titles, with a pointer at the selected one.
     pub(crate) fn draw(&self, canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, T)>) {
         let theme = scene.theme;
-        let widths = fit(&self.specs, area.width.saturating_sub(2));
+        let placements = place(&self.specs, area.width.saturating_sub(2));
         let [pointer_area, table_area] = Layout::horizontal([Constraint::Length(1), Constraint::Fill(1)]).areas(area);
-        let visible_columns = || (0..widths.len()).filter(|index| widths[*index] > 0);
-        let aligned = |cell: Text<'static>, index: usize| cell.alignment(self.specs[index].alignment);
-        let title = |index: usize| aligned(text::truncate(self.specs[index].title, widths[index].into()).into(), index);
-        let header = widgets::Row::new(visible_columns().map(title)).style(theme.quiet);
+        let aligned = |mut cell: Text<'static>, placement: &Placement| {
+            let alignment = self.specs[placement.index].alignment;
+            if placement.is_indented && alignment == Alignment::Left {
+                for line in &mut cell.lines {
+                    line.spans.insert(0, Span::raw(" "));
+                }
+            }
+            cell.alignment(alignment)
+        };
+        let title = |placement: &Placement| {
+            aligned(text::truncate(self.specs[placement.index].title, placement.width.into()).into(), placement)
+        };
+        let header = widgets::Row::new(placements.iter().map(title)).style(theme.quiet);
 
         // The first line of the pointer column is beside the header.
         let mut pointer_lines = vec![Line::default()];
         let mut table_rows = Vec::with_capacity(rows.len());
         for (row, item) in rows {
             let style = (self.style)(&item);
-            let cell = |index: usize| aligned(self.cells[index](&item, widths[index].into(), style), index);
-            let mut cells: Vec<Text> = visible_columns().map(cell).collect();
+            let cell = |placement: &Placement| {
+                aligned(self.cells[placement.index](&item, placement.width.into(), style), placement)
+            };
+            let mut cells: Vec<Text> = placements.iter().map(cell).collect();
             let height = to_u16(cells.iter().map(Text::height).max().unwrap_or(1).max(1));
 
             let offset = to_u16(pointer_lines.len() - 1);
@@ -237,7 +280,8 @@ impl<'a, T> Columns<'a, T> {
         }
 
         canvas.write_lines(pointer_area, pointer_lines);
-        let constraints = visible_columns().map(|index| Constraint::Length(widths[index]));
+        let constraints =
+            placements.iter().map(|placement| Constraint::Length(placement.width + u16::from(placement.is_indented)));
         canvas.render_widget(Table::new(table_rows, constraints).column_spacing(1).header(header), table_area);
     }
 }

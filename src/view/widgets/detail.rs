@@ -10,6 +10,7 @@ use super::{
     frame::{self, Legend},
     line::{self, Part},
     list::Overflow,
+    text,
 };
 use crate::{
     ui::{ClickTarget, ScrollArea},
@@ -28,11 +29,14 @@ pub(crate) struct Detail {
 impl Detail {
     /// Draws a divider with the title, and the lines below it. `area` reaches from one side of the frame to the other.
     ///
-    /// Returns the legend, and how many lines are hidden.
-    pub(crate) fn draw(self, canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
+    /// `list_note` counts the hidden rows of the list above. Returns the legend, and how many lines are hidden.
+    pub(crate) fn draw(self, canvas: &mut Canvas, area: Rect, scene: &Scene, list_note: &str) -> (Legend, Overflow) {
         let Self { title, mut lines, legend } = self;
-        let title = line::fit(title, &Span::styled(" · ", scene.theme.quiet), area.width.saturating_sub(2).into());
+        let note_width = if list_note.is_empty() { 0 } else { text::width(list_note) + 3 };
+        let title_width = usize::from(area.width).saturating_sub(note_width + 2);
+        let title = line::fit(title, &Span::styled(" · ", scene.theme.quiet), title_width);
         frame::draw_divider(canvas, area, scene, title.spans);
+        frame::draw_note_on_divider(canvas, area, scene, list_note);
         canvas.add_click_target(area, ClickTarget::Detail);
 
         let (_, body) = split_top(area, 1);

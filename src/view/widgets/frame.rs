@@ -21,6 +21,7 @@ use crate::{
 
 /// In a small window, a pane that is lower than this has no frame, because its rows matter more.
 const MIN_FRAMED_HEIGHT: u16 = 5;
+const TITLE_SEPARATOR: &str = " · ";
 
 /// The meanings of the glyphs in a pane, most important first.
 #[derive(Clone, Default, Debug)]
@@ -39,15 +40,22 @@ impl Legend {
         self.push_span(Span::styled(glyph, style), meaning);
     }
 
+    /// Adds an entry, unless its glyph already has one.
     pub(crate) fn push_span(&mut self, glyph: Span<'static>, meaning: impl Into<String>) {
         let meaning = meaning.into();
-        self.0.push(LegendEntry { glyph, short_meaning: meaning.clone(), meaning });
+        self.push_entry(LegendEntry { glyph, short_meaning: meaning.clone(), meaning });
+    }
+
+    fn push_entry(&mut self, entry: LegendEntry) {
+        if self.0.iter().all(|other| other.glyph.content != entry.glyph.content) {
+            self.0.push(entry);
+        }
     }
 
     /// Adds an entry with a long and a short wording.
     pub(crate) fn push_either(&mut self, glyph: &'static str, style: Style, [long, short]: [&str; 2]) {
         let glyph = Span::styled(glyph, style);
-        self.0.push(LegendEntry { glyph, meaning: long.to_owned(), short_meaning: short.to_owned() });
+        self.push_entry(LegendEntry { glyph, meaning: long.to_owned(), short_meaning: short.to_owned() });
     }
 
     #[must_use]
@@ -56,20 +64,34 @@ impl Legend {
         self
     }
 
+    /// Appends the entries of `other` whose glyphs are new.
+    #[must_use]
+    pub(crate) fn merged(mut self, other: Self) -> Self {
+        for entry in other.0 {
+            self.push_entry(entry);
+        }
+        self
+    }
+
     /// Returns each glyph with its meaning.
     pub(crate) fn entries(&self) -> impl Iterator<Item = (&Span<'static>, &str)> {
         self.0.iter().map(|entry| (&entry.glyph, entry.meaning.as_str()))
     }
 
-    /// Returns as many entries as fit into `width` columns.
+    /// Returns as many entries as fit into `width` columns. An ellipsis stands for the others, which `?` explains.
     pub(crate) fn to_line(&self, scene: &Scene, width: usize) -> Line<'static> {
-        let entry_width = |meaning: &str| text::width(meaning) + 4;
-        let is_short = self.0.iter().map(|entry| entry_width(&entry.meaning)).sum::<usize>() > width;
+        const ELLIPSIS: &str = " … ";
+
+        let entry_width = |glyph: &Span, meaning: &str| glyph.width() + text::width(meaning) + 3;
+        let is_short = self.0.iter().map(|entry| entry_width(&entry.glyph, &entry.meaning)).sum::<usize>() > width;
 
         let mut line = Line::default();
         for entry in &self.0 {
             let meaning = if is_short { &entry.short_meaning } else { &entry.meaning };
-            if line.width() + entry.glyph.width().saturating_sub(1) + entry_width(meaning) > width {
+            if line.width() + entry_width(&entry.glyph, meaning) > width {
+                if !line.spans.is_empty() && line.width() + text::width(ELLIPSIS) <= width {
+                    line.push_span(Span::styled(ELLIPSIS, scene.theme.quiet));
+                }
                 break;
             }
             line.spans.extend([
@@ -139,6 +161,18 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, m
     draw_frame(canvas, area, scene, has_focus(scene, pane).into(), title)
 }
 
+/// Returns whether a pane that is `width` columns wide has room for its function key and all `parts` of a title.
+pub(crate) fn fits_title(width: u16, parts: impl Iterator<Item = Part>) -> bool {
+    let separator = text::width(TITLE_SEPARATOR);
+    let used = "F2 ".len() + parts.map(|part| part.width() + separator).sum::<usize>();
+    used <= title_width(width) + separator
+}
+
+/// Returns the columns of a frame's top border that remain between the corners and their blanks.
+fn title_width(frame_width: u16) -> usize {
+    usize::from(frame_width).saturating_sub(4)
+}
+
 /// Whether a frame has the keyboard focus.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Emphasis {
@@ -171,7 +205,7 @@ pub(crate) fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene, emphasi
     let inside = block.inner(area);
     canvas.render_widget(block, area);
 
-    let title = line::fit(title, &Span::styled(" · ", theme.quiet), usize::from(area.width).saturating_sub(4));
+    let title = line::fit(title, &Span::styled(TITLE_SEPARATOR, theme.quiet), title_width(area.width));
     print_on_border(canvas, area, area.x + 1, area.y, title.spans);
     inside
 }
@@ -223,11 +257,12 @@ pub(crate) fn draw_divider(canvas: &mut Canvas, area: Rect, scene: &Scene, title
     }
 }
 
-/// Writes the scroll hint of a list into the divider below it, which is the first line of `area`.
-pub(crate) fn draw_overflow_on_divider(canvas: &mut Canvas, area: Rect, scene: &Scene, overflow: Overflow) {
-    if let Some(hint) = overflow.hint() {
-        let x = area.right().saturating_sub(to_u16(text::width(&hint) + 2));
-        canvas.print(area, x, area.y, &[Span::styled(format!(" {hint} "), scene.theme.quiet)]);
+/// Writes a note into the right end of the divider in the first line of `area`.
+pub(crate) fn draw_note_on_divider(canvas: &mut Canvas, area: Rect, scene: &Scene, note: &str) {
+    if !note.is_empty() {
+        let note = format!(" {} ", text::truncate(note, area.width.saturating_sub(2).into()));
+        let x = area.right().saturating_sub(to_u16(text::width(&note)));
+        canvas.print(area, x, area.y, &[Span::styled(note, scene.theme.quiet)]);
     }
 }
 

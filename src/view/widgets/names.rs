@@ -4,6 +4,7 @@ use crate::view::Scene;
 use kadscope_engine::{
     dht::{PeerId, short_id},
     format::list_names,
+    state::Query,
 };
 
 /// Returns a peer's demo node name, if any, and the end of its peer ID. The local node is marked as such.
@@ -22,7 +23,7 @@ pub(crate) fn full_unmarked(scene: &Scene, peer: &PeerId) -> String {
 
 /// Returns the shortest name of a peer: that of its demo node, or else the end of its peer ID.
 pub(crate) fn short(scene: &Scene, peer: &PeerId) -> String {
-    scene.demo.name(peer).unwrap_or_else(|| short_id(peer))
+    scene.demo.short_name(peer)
 }
 
 /// Returns the short names of up to `limit` peers, and the number of the others.
@@ -38,4 +39,9 @@ pub(crate) fn demo_name_width(scene: &Scene) -> usize {
 /// Returns the short name of a peer, or "you" for this node.
 pub(crate) fn short_or_you(scene: &Scene, peer: &PeerId) -> String {
     if *peer == scene.state.session.peer { "you".to_owned() } else { short(scene, peer) }
+}
+
+/// Returns the key or the peer that a query looks for.
+pub(crate) fn target(scene: &Scene, query: &Query) -> String {
+    scene.demo.render(&scene.state.target_label(query))
 }

@@ -33,7 +33,7 @@ impl StatusLabel {
         if peer.is_foreign_server && status == PeerStatus::Connected {
             Self { glyph: "≠", word: "other DHT", style: scene.theme.active }
         } else if peer.is_silent() {
-            Self { glyph: "◌", word: "silent", style: scene.theme.active }
+            Self { glyph: "∅", word: "silent", style: scene.theme.active }
         } else if peer.is_only_mentioned() {
             Self { glyph: "·", word: "mentioned", style: scene.theme.quiet }
         } else {

@@ -74,7 +74,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
     let chart = |name, kind, style, sample| Chart { name, sample, kind, style };
     let all_charts = [
-        chart("out", MetricKind::Counter, theme.good, |pulse| Some(sum(&pulse.sent))),
+        chart("sent", MetricKind::Counter, theme.good, |pulse| Some(sum(&pulse.sent))),
         chart("in", MetricKind::Counter, theme.accent, |pulse| Some(sum(&pulse.received))),
         chart("failed", MetricKind::Counter, theme.bad, |pulse| Some(pulse.failed.into())),
         chart("lost", MetricKind::Counter, theme.bad, |pulse| Some(pulse.peers_lost.into())),

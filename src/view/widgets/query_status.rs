@@ -37,7 +37,9 @@ pub(crate) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
 /// Returns the complete result of a query, or its progress while it runs.
 pub(crate) fn outcome(scene: &Scene, query: &Query) -> String {
     match &query.verdict {
-        Some(verdict) => text::escape(&format!("{}{}", verdict.text, query.late_responses_suffix())).into_owned(),
+        Some(verdict) => {
+            text::escape(&(scene.demo.render(&verdict.text) + &query.late_responses_suffix())).into_owned()
+        }
         None if query.requests == 0 && query.finished.is_none() => "starting…".to_owned(),
         None => summary(scene, query),
     }
@@ -67,11 +69,13 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
     if query.failed_stores > 0 {
         parts.push(format!("{} failed", pluralize(query.failed_stores as usize, "store")));
     }
-    let lookup_failures = counts.failures + counts.timed_out;
-    if lookup_failures > 0 {
-        // After a number of stores, a bare count would read as stores that failed.
-        let phase = if query.store_requests > 0 { " in lookup" } else { "" };
-        parts.push(format!("{lookup_failures} failed{phase}"));
+    // After a number of stores, a bare count would read as stores that failed.
+    let phase = if query.store_requests > 0 { " in lookup" } else { "" };
+    if counts.failures > 0 {
+        parts.push(format!("{} failed{phase}", counts.failures));
+    }
+    if counts.silent > 0 {
+        parts.push(format!("{} silent{phase}", counts.silent));
     }
 
     // The diagram shows the next peers of only one query.
@@ -86,9 +90,9 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
 
 fn short_result(scene: &Scene, query: &Query) -> String {
     let Some(verdict) = &query.verdict else { return "ended".to_owned() };
-    let opening_clause = || verdict.text.split(['.', ';', '(']).next().unwrap_or_default().trim_end().to_owned();
+    let first_statement = || scene.demo.render(&verdict.text.until(&['.', ';', '('])).trim_end().to_owned();
     if !verdict.is_ok() || query.finished_before_attach() || query.is_partly_observed() {
-        return opening_clause();
+        return first_statement();
     }
     match (query.kind, query.best_value()) {
         (Kind::Get, Some((value, _))) => {
@@ -113,7 +117,7 @@ fn short_result(scene: &Scene, query: &Query) -> String {
         }
         // A bootstrap runs several lookups, so the same peer may respond more than once.
         (Kind::Bootstrap, _) => pluralize(query.counts(scene.now).responses as usize, "response"),
-        (Kind::Get | Kind::Copies | Kind::ProviderCopies, _) => opening_clause(),
+        (Kind::Get | Kind::Copies | Kind::ProviderCopies, _) => first_statement(),
     }
 }
 

@@ -40,10 +40,10 @@ pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Column
         .text("peer", name_widths, 0, |request, _| names::short(scene, request.peer()))
         .text("type", [13, 14], 1, |request, _| request.kind().word())
         .text("key", [9, 24], 3, |request, _| format_request_key(scene, *request).map(KeyText))
-        .text(" result", [14, usize::MAX], 2, |request, width| {
-            super::line::truncate(Line::from(vec![Span::raw(" "), result(scene, *request)]), width)
+        .text("result", [13, usize::MAX], 2, |request, width| {
+            super::line::truncate(result(scene, *request).into(), width)
         })
-        .number("time", [6, 6], 5, move |request, _| match request {
+        .number("response", [8, 8], 5, move |request, _| match request {
             ListedRequest::Out(SentRequest { status: SentStatus::Responded { response_time, .. }, .. }) => {
                 Some(Line::styled(text::format_short_duration(*response_time), theme.quiet))
             }
@@ -76,6 +76,7 @@ fn result(scene: &Scene, request: ListedRequest) -> Span<'static> {
         ListedRequest::In(request) => return request.reply.map(|reply| reply_span(scene, reply)).unwrap_or_default(),
         ListedRequest::Out(request) => request,
     };
+
     match &request.status {
         SentStatus::Dialing | SentStatus::Waiting { .. } if scene.now.since(request.at) > MAX_WAIT => {
             Span::styled("no result", theme.quiet)
@@ -88,7 +89,10 @@ fn result(scene: &Scene, request: ListedRequest) -> Span<'static> {
             reply_span(scene, reply.unwrap_or(Reply::Closer(*peer_count)))
         }
         SentStatus::Failed(failure) => Span::styled(format!("× {}", text::escape(&failure.to_string())), theme.bad),
-        SentStatus::NotSent => Span::styled("× not sent", theme.bad),
+        SentStatus::NotSent if matches!(request.kind, RpcKind::PutValue | RpcKind::AddProvider) => {
+            Span::styled("× not sent", theme.bad)
+        }
+        SentStatus::NotSent => Span::styled("not sent: lookup ended", theme.quiet),
     }
 }
 

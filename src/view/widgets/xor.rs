@@ -26,6 +26,13 @@ pub(crate) struct Operand<'a> {
     pub(crate) position: Position,
 }
 
+/// Returns the first `shown` bits of a hash, with the `shared` ones in the accent color.
+fn operand_bits(theme: &Theme, position: &Position, shared: u16, shown: u16) -> Vec<Span<'static>> {
+    let mut prefix = bits::format_bits(position.bytes(), shown);
+    let rest = prefix.split_off(bits::width(shared.min(shown)));
+    vec![Span::styled(prefix, theme.strong_accent), Span::raw(rest)]
+}
+
 /// Returns both hashes, their XOR, and a last line that points to the first differing bit and ends with `conclusion`.
 pub(crate) fn lines(theme: &Theme, operands: [Operand; 2], conclusion: &str, width: usize) -> Vec<Line<'static>> {
     let [first, second] = operands;
@@ -43,7 +50,7 @@ pub(crate) fn lines(theme: &Theme, operands: [Operand; 2], conclusion: &str, wid
     };
     let mut lines: Vec<Line> = operands
         .iter()
-        .map(|operand| row(operand.name, bits::with_shared_prefix(theme, &operand.position, shared, shown)))
+        .map(|operand| row(operand.name, operand_bits(theme, &operand.position, shared, shown)))
         .collect();
 
     let xor = bits::format_bits(&first.position.distance(&second.position).bytes(), shown);

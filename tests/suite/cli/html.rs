@@ -179,7 +179,7 @@ fn quiz_hides_its_answer_in_scripts_and_recordings() {
         assert_contains(sections[holders + 1], "The answer is 5");
 
         let peers = find_step(&page, "How many peers?");
-        assert_lacks(sections[peers], "nodes*");
+        assert_lacks(sections[peers], "nodes°");
         assert_contains(sections[peers + 1], "The answer is");
     }
 }
@@ -188,7 +188,7 @@ fn quiz_hides_its_answer_in_scripts_and_recordings() {
 fn later_liars_do_not_change_an_earlier_diagram() {
     let page = Lecture::new("put a b\n# Now all lie.\nliars 100\n# The end.\n").export_script();
     assert_contains(&step_texts(&page).concat(), "nodes lie");
-    assert_lacks(&page, "▲");
+    assert_lacks(&page, "△");
 }
 
 #[test]

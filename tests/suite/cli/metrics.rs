@@ -122,7 +122,7 @@ fn expected_samples(state: &State) -> Samples {
             samples.insert(name, requests.total(direction, kind) as f64);
         }
         let name = format!("kadscope_request_attempts_total{{kind=\"{}\"}}", kind.word());
-        samples.insert(name, requests.attempts(kind) as f64);
+        samples.insert(name, requests.sent_or_failed(kind) as f64);
         if kind != RpcKind::AddProvider {
             let name = format!("kadscope_request_duration_seconds_count{{kind=\"{}\"}}", kind.word());
             // The session is short, so the log still holds every duration.

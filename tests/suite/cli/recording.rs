@@ -330,6 +330,23 @@ async fn every_query_kind_pause_and_switch_is_replayed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn replay_marks_changes_to_the_network_and_names_its_nodes() {
+    let dir = tempfile::tempdir().expect("failed to create temp dir");
+    for (script, is_marked) in [("ping n3|heal", false), ("ping n3|kill n4", true)] {
+        let path = dir.path().join(format!("{is_marked}.jsonl"));
+        record_session(demo_config(12, 7), &split_script(script), &path).await;
+        let player = open_at_end(&path);
+        assert_eq!(player.overview().marks.contains(&TimelineMark::NetworkChange), is_marked, "{script}");
+
+        let model = player.state();
+        let state = model.state().expect("the recording should have a session");
+        let texts: Vec<String> =
+            state.notices.newest_first().map(|notice| model.demo().render(&notice.kind.message())).collect();
+        assert!(texts.iter().any(|text| text.starts_with("n3: connected")), "{texts:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn restarts_of_selected_nodes_are_replayed() {
     assert_script_replays(RESTART_SCRIPT, 1).await;
 }

@@ -313,7 +313,7 @@ async fn run_in_region(network: &mut NodeHarness, line: &str) -> String {
     let is_done = |query: &Query| query.region.is_some() && query.finished.is_some();
     network.wait_for_state(|state| state.queries.iter().any(is_done)).await;
     let query = network.state.queries.iter().find(|query| is_done(query));
-    query.and_then(Query::format_result).expect("the query should have finished")
+    query.and_then(Query::format_result).expect("the query should have finished").into()
 }
 
 /// Starts a network with k = 20, and selects one more node that joins it.
@@ -396,7 +396,7 @@ async fn unreachable_nodes_can_publish_but_are_in_no_routing_table() {
     network.assert_succeeds(&format!("be {node_index}"), "switched").await;
     network.assert_succeeds("put tea green", "Stored on the 4 closest").await;
     network.assert_succeeds("kill closest:2", "stopped").await;
-    network.assert_succeeds("get tea", "requests went to stopped or unreachable nodes").await;
+    network.assert_succeeds("get tea", "requests failed, because their nodes had stopped").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

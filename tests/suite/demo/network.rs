@@ -372,7 +372,19 @@ async fn joining_node_bootstraps_only_once() {
     network.run_ok("be n60").await;
 
     // A second bootstrap would start after half a second.
-    assert!(network.starts_no_query_for(Duration::from_secs(2)).await, "the node bootstrapped again");
+    network.process_events_for(Duration::from_secs(2)).await;
+    assert!(network.state.queries.iter().all(Query::started_before_attach), "the node bootstrapped again");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bootstrap_that_began_before_its_node_was_selected_is_listed() {
+    let mut network = NodeHarness::start_demo_with_config(demo_config(30)).await;
+    // The new node's bootstrap waits for responses for many seconds.
+    network.run_ok("latency 1s").await;
+    network.run_ok("spawn 1").await;
+    network.wait_for_demo(|demo| demo.count(LifecycleState::Running) == 31).await;
+    network.run_ok("be n30").await;
+    network.wait_for_state(|state| state.queries.running().any(|query| query.kind == Kind::Bootstrap)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -31,7 +31,7 @@ async fn dial_during_automatic_dial(peer: PeerId) -> (NodeHarness, TcpStream) {
 
 async fn wait_for_command_result(node: &mut NodeHarness) -> String {
     match node.wait_for_event(|event| matches!(event, Event::CommandFinished { .. })).await {
-        Event::CommandFinished { answer, .. } => answer.text,
+        Event::CommandFinished { answer, .. } => answer.text.into(),
         other => unreachable!("{other:?} does not finish a command"),
     }
 }

@@ -329,7 +329,7 @@ fn displayed_target(key: Key, known: &[PeerId]) -> String {
 
     let query = QueryId(1);
     state.apply(&query_started(query, Kind::Closest, key), Timestamp(2));
-    state.queries.get(query).expect("the query should exist").format_target()
+    state.queries.get(query).expect("the query should exist").format_target().into()
 }
 
 fn query_started(query: QueryId, kind: Kind, key: Key) -> Event {

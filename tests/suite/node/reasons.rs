@@ -66,7 +66,7 @@ async fn run_without_query(node: &mut NodeHarness, line: &str) -> event::Command
 /// Dials an address that must be unreachable. Returns the failure and the message shown for it.
 pub(crate) async fn failing_dial(node: &mut NodeHarness, address: &str) -> (Failure, String) {
     let result = run_without_query(node, &format!("dial {address}")).await;
-    (result.failure.expect("the dial should fail"), result.text)
+    (result.failure.expect("the dial should fail"), result.text.into())
 }
 
 async fn assert_refused(node: &mut NodeHarness, line: &str, expected: &str) {
@@ -256,7 +256,7 @@ async fn put_and_check(network: &mut StaticNetwork) -> (Verdict, String) {
         network.node.state.queries.iter().find(|query| query.is_from_command()).expect("a command has started a query");
     let verdict = Verdict::clone(query.verdict.as_ref().expect("the query has ended"));
     let output = query.format_result().expect("the query has ended");
-    (verdict, output)
+    (verdict, output.into())
 }
 
 /// Returns the response that acknowledges a `PUT_VALUE` by echoing its record.

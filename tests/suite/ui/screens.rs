@@ -1,6 +1,7 @@
 //! Whole screens as text snapshots, and rules that hold for every screen at any size.
 
 mod colors;
+mod consistency;
 mod crawl;
 mod details;
 mod expiry;

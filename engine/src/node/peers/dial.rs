@@ -7,8 +7,9 @@ use tracing::{debug, field, info};
 use super::{Peers, pending_dials::AwaitedDial};
 use crate::{
     command::DialTarget,
-    dht::{Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address, short_id},
+    dht::{Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address},
     event::{CommandId, CommandReply, describe_dial_failure},
+    format::Message,
     node::{
         context::Context, listeners::is_own_address, log_target, routing::Routing, statistics::Statistic, transport,
     },
@@ -31,7 +32,7 @@ impl Peers {
         {
             self.keep_dialed_peer(ctx, peer);
             let already = if ctx.needed_lookup(command_id) { "" } else { "already " };
-            ctx.finish_command(command_id, CommandReply::ok(format!("{already}connected to {}", short_id(&peer))));
+            ctx.finish_command(command_id, CommandReply::ok(Message::from(already) + "connected to " + peer));
             return;
         }
 
@@ -96,11 +97,11 @@ impl Peers {
             if failure == Failure::NotLibp2p
                 && let Some(reason) = transport::describe_refused_upgrade(error)
             {
-                answer.text = format!("could not connect: {reason}");
+                answer.text = format!("could not connect: {reason}").into();
             } else if let DialError::Transport(attempts) = error
                 && let [(address, _)] = &**attempts
             {
-                answer.text = format!("could not connect: {}", describe_dial_failure(address, &failure));
+                answer.text = format!("could not connect: {}", describe_dial_failure(address, &failure)).into();
             }
             ctx.finish_command(command_id, answer);
         }

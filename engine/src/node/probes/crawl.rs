@@ -175,7 +175,7 @@ fn crawl_answer(summary: &CrawlSummary) -> CommandReply {
         CommandReply { detail: Some(ReplyDetail::CrawlFinished), ..CommandReply::new(code, summary.to_string()) };
     if code == OutcomeCode::OpenFiles {
         let failure = Failure::OpenFiles(open_files::limit());
-        answer.text = format!("{}: {failure}", answer.text);
+        answer.text += format!(": {failure}");
         answer.failure = Some(failure);
     }
     answer

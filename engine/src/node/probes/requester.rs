@@ -15,13 +15,12 @@ use super::{
 };
 use crate::{
     command::DirectQuery,
-    dht::{
-        AddressScope, AgentQuirks, Circuit, Direction, Failure, Key, NodeEvent, PeerId, Phase, Rpc, RpcKind, short_id,
-    },
+    dht::{AddressScope, AgentQuirks, Circuit, Direction, Failure, Key, NodeEvent, PeerId, Phase, Rpc, RpcKind},
     event::{
         CommandReply, Event, KEY_REPORT_REQUESTS, KeyReport, PING_ROUND_TRIPS, PingReport, RemoteEntry, RemoteTable,
         ReplyDetail, StoreCheck, group_into_buckets, verdict::OutcomeCode,
     },
+    format::Message,
     node::{
         message_size::{MAX_KEPT_CLOSER_PEERS, MAX_KEPT_PROVIDERS},
         timing::lenient_timeout,
@@ -79,7 +78,7 @@ impl Requester {
             DirectQuery::Table => self.read_table(client).await,
         };
         if let Some(circuit) = circuit {
-            answer.text = format!("{}. Reached through relay {}", answer.text, short_id(&circuit.relay));
+            answer.text += Message::from(". Reached through relay ") + circuit.relay;
         }
         answer
     }
@@ -135,7 +134,8 @@ impl Requester {
             failure,
         });
 
-        let answer = report_answer(&report, has_responded, report.failure.clone(), ReplyDetail::Responded(client.peer));
+        let answer =
+            report_answer(&*report, has_responded, report.failure.clone(), ReplyDetail::Responded(client.peer));
         self.emit(Event::Pinged(report));
         answer
     }
@@ -156,7 +156,7 @@ impl Requester {
         report.elapsed = started_at.elapsed();
 
         let answer =
-            report_answer(&report, report.has_response(), report.failure.clone(), ReplyDetail::Responded(report.peer));
+            report_answer(&*report, report.has_response(), report.failure.clone(), ReplyDetail::Responded(report.peer));
         self.emit(Event::KeyReport(report));
         answer
     }
@@ -273,13 +273,13 @@ fn outcome_phase(result: &Result<wire::Response, Failure>) -> Phase {
 
 /// Converts the report of a direct query into the result of its command.
 fn report_answer(
-    report: &impl ToString,
+    report: impl Into<Message>,
     has_responded: bool,
     failure: Option<Failure>,
     detail: ReplyDetail,
 ) -> CommandReply {
     let code = if has_responded { OutcomeCode::Ok } else { OutcomeCode::NoResponse };
-    CommandReply { code, text: report.to_string(), failure, detail: Some(detail) }
+    CommandReply { code, text: report.into(), failure, detail: Some(detail) }
 }
 
 /// Merges a response into `report`, ignoring a value that belongs to a different key.

@@ -7,8 +7,9 @@ use libp2p::kad;
 use super::Queries;
 use crate::{
     command::{DialTarget, NodeCommand},
-    dht::{Failure, PeerId, Phase, Rpc, short_id},
+    dht::{Failure, PeerId, Phase, Rpc},
     event::{CommandId, CommandReply},
+    format::Message,
     node::{
         context::Context,
         peers::{Peers, SourcedAddress},
@@ -50,13 +51,13 @@ impl PeerSearch {
     /// Ends the command because no address was found.
     fn fail_without_address(&self, ctx: &mut Context, explanation: &str) {
         let opening = match self.command {
-            NodeCommand::Dial(_) => format!("could not connect: {}", Failure::NoAddress),
-            _ => format!("{} has no known address", short_id(&self.peer)),
+            NodeCommand::Dial(_) => format!("could not connect: {}", Failure::NoAddress).into(),
+            _ => Message::from(self.peer) + " has no known address",
         };
-        self.fail(ctx, Failure::NoAddress, format!("{opening}; {explanation}"));
+        self.fail(ctx, Failure::NoAddress, opening + "; " + explanation);
     }
 
-    fn fail(&self, ctx: &mut Context, failure: Failure, message: String) {
+    fn fail(&self, ctx: &mut Context, failure: Failure, message: impl Into<Message>) {
         if let NodeCommand::Ask { query, .. } = &self.command
             && let Some(report) = failure_report(query, Some(self.peer), Duration::ZERO, failure.clone())
         {

@@ -111,13 +111,13 @@ fn command_result(event: &Event, derived: &Derived) -> Option<CommandResult> {
             Derived::Query(summary),
         ) => Some(CommandResult {
             command_id: summary.command_id?,
-            answer: CommandReply::new(summary.outcome, &summary.verdict),
+            answer: CommandReply::new(summary.outcome, summary.verdict.as_str()),
             query: Some(*query),
             step: None,
         }),
         (Event::Stepped { step, .. }, Derived::Step { command_id, verdict }) => Some(CommandResult {
             command_id: *command_id,
-            answer: CommandReply::ok(verdict),
+            answer: CommandReply::ok(verdict.as_str()),
             query: None,
             step: Some(*step),
         }),

@@ -46,7 +46,7 @@ fn encode_all_events() -> String {
 
     let mut sentences: Vec<_> = Failure::samples().iter().map(ToString::to_string).collect();
     sentences.extend(Warning::samples().iter().map(ToString::to_string));
-    sentences.push(samples::refused_result().text);
+    sentences.push(samples::refused_result().text.into());
     for sentence in sentences.iter().filter(|sentence| *sentence != FREE_TEXT) {
         written = written.replace(&serde_json::to_string(sentence).expect("a string can be serialized"), "\"…\"");
     }

@@ -8,6 +8,7 @@ use super::key_queue::KeyQueue;
 use crate::{
     dht::{Cause, Kind, Multiaddr, NodeEvent, PeerId, QueryId},
     event::{CommandId, CommandReply, Event, ReplyDetail, Warning, verdict::OutcomeCode},
+    format::Message,
     node::CommandSignal,
     recording::line::{CommandResult, Derived, FinishedQuery},
     state::{Lookup, PeerStatus, Query, State, notices::NoticeKind},
@@ -19,7 +20,7 @@ pub struct CommandOutcome {
     pub command_id: CommandId,
     pub code: OutcomeCode,
     /// The first line of the result. For a node in another process, this is the text that the node has written.
-    pub headline: String,
+    pub headline: Message,
     pub notice: NoticeKind,
     pub values: Vec<Vec<u8>>,
     /// The peers that `closest`, `providers` or `table` returned, with their addresses.
@@ -33,7 +34,7 @@ impl CommandOutcome {
     }
 
     fn new(command_id: CommandId, code: OutcomeCode, notice: NoticeKind) -> Self {
-        Self { command_id, code, headline: notice.text(), notice, values: Vec::new(), peers: Vec::new() }
+        Self { command_id, code, headline: notice.message(), notice, values: Vec::new(), peers: Vec::new() }
     }
 
     /// Returns `None` if the query has no result yet.

@@ -21,7 +21,7 @@ use std::fmt::Write as _;
 use crate::{
     dht::{Key, Kind, SignedValue, describe_record_value, hex, name},
     event::{CommandReply, Event, ReplyDetail, Verdict, verdict::OutcomeCode},
-    format::{confusable, format_peer_count, pluralize, sanitize_input},
+    format::{Message, confusable, format_peer_count, pluralize, sanitize_input},
     state::{Query, State, records::unsent::describe_deferral},
 };
 use failures::{FailureSummary, explain_no_response};
@@ -49,7 +49,7 @@ impl State {
             (Some(ReplyDetail::UnknownKey(key)), _) => append_sentence(&mut answer.text, self.lookalike_key_hint(key)),
             (Some(ReplyDetail::CrawlFinished), Some(crawl)) => {
                 append_sentence(&mut answer.text, crawl.describe_health(self.session.k));
-                append_sentence(&mut answer.text, self.sybil_warning_for_recent_keys(crawl));
+                append_sentence(&mut answer.text, self.sybil_warning_for_recent_keys(crawl).map(into_warning));
             }
             _ => {}
         }
@@ -73,28 +73,33 @@ fn as_short_text(key: &Key) -> Option<&str> {
 /// The reason why a query failed.
 struct Explanation {
     code: OutcomeCode,
-    text: String,
+    text: Message,
 }
 
 impl Explanation {
-    fn new(code: OutcomeCode, text: String) -> Self {
-        Self { code, text }
+    fn new(code: OutcomeCode, text: impl Into<Message>) -> Self {
+        Self { code, text: text.into() }
     }
 
     /// Builds a verdict that states `result`, followed by this explanation.
-    fn into_verdict(self, result: &str) -> Verdict {
-        Verdict { code: self.code, text: format!("{result}. {}", self.text) }
+    fn into_verdict(self, result: impl Into<Message>) -> Verdict {
+        Verdict::new(self.code, result.into() + ". " + self.text)
     }
 }
 
-fn success(text: String) -> Verdict {
-    Verdict { code: OutcomeCode::Ok, text }
+fn success(text: impl Into<Message>) -> Verdict {
+    Verdict::new(OutcomeCode::Ok, text)
+}
+
+fn into_warning(sentence: String) -> Message {
+    Message::from(sentence).into_warning()
 }
 
 /// Appends a sentence, if there is one, to a text that does not end with a period.
-fn append_sentence(text: &mut String, sentence: Option<String>) {
+fn append_sentence(text: &mut Message, sentence: Option<impl Into<Message>>) {
     if let Some(sentence) = sentence {
-        let _ = write!(text, ". {sentence}");
+        *text += ". ";
+        *text += sentence;
     }
 }
 
@@ -226,6 +231,8 @@ fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
 fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
     let when = if query.finished_before_attach() {
         "before this viewer attached"
+    } else if query.is_partly_observed() && state.session.is_demo() {
+        "(started before this node was selected)"
     } else if query.is_partly_observed() {
         "(started before this viewer attached)"
     } else if state.session.nodes == 0 {
@@ -240,7 +247,7 @@ fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
     if query.failures > 0 {
         let _ = write!(text, ", {}", pluralize(query.failures as usize, "failure"));
     }
-    Verdict { code: unobserved_code(query), text }
+    Verdict::new(unobserved_code(query), text)
 }
 
 fn unobserved_code(query: &Query) -> OutcomeCode {

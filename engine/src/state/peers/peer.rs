@@ -191,6 +191,11 @@ impl Peer {
         self.status == PeerStatus::Connected && self.last_seen.is_none_or(|last_seen| last_seen < ping_failed_at)
     }
 
+    /// Returns the latest round-trip time, unless the peer is disconnected or has stopped responding since.
+    pub fn current_rtt(&self) -> Option<Duration> {
+        if self.status == PeerStatus::Connected && !self.is_silent() { self.rtt } else { None }
+    }
+
     /// Returns the first Kademlia protocol that the peer supports.
     pub fn kademlia_protocol(&self) -> Option<&str> {
         self.protocols.iter().map(String::as_str).find(|protocol| is_kademlia(protocol))

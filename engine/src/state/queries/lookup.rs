@@ -30,7 +30,7 @@ pub use rule_set::RuleSet;
 pub use sorted_peers::LookupPeers;
 pub use violations::{FailingPeer, RuleViolation};
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use crate::{
     dht::{Distance, Key, PeerId, Phase, Position, Reply, Rpc, RpcKind, STEP_TIMEOUT, Timestamp},
@@ -44,20 +44,31 @@ const MAX_TRACKED_PEERS: usize = 2_000;
 /// Limit on the unqueried peers kept after a lookup has ended. This is enough to fill a tall screen.
 const MAX_UNQUERIED_AFTER_END: usize = 40;
 
-/// A lookup's requests, counted by result.
+/// kad's timer for a request starts before the request is reported. On a busy machine, it can be ahead by this much.
+const MAX_TIMER_LEAD: Duration = Duration::from_secs(2);
+
+/// A lookup's requests, counted by their result at the time when the lookup ended.
+///
+/// `requests` is the sum of `responses`, `failures`, `clients`, `silent` and `pending`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct LookupCounts {
+    /// The requests that were attempted, which begins with a dial if the peer is not connected.
     pub requests: u32,
+    /// The attempted requests that went out over a connection.
+    pub sent: u32,
     pub responses: u32,
+    /// Requests that ended in an error, whether or not they were sent.
     pub failures: u32,
     /// Requests to DHT clients, which never respond.
     pub clients: u32,
     /// Requests that had no result for ten seconds, after which the lookup continued without them.
-    pub timed_out: u32,
+    pub silent: u32,
     /// Requests that have no result yet, or had none when the lookup ended.
     pub pending: u32,
     /// The pending requests whose response arrived after the lookup had ended.
     pub late_responses: u32,
+    /// The silent or pending requests that failed after the lookup had ended.
+    pub late_failures: u32,
 }
 
 /// Assigns step numbers to a lookup's requests, starting at 1. Each step is a column in the lookup diagram.
@@ -125,6 +136,8 @@ pub struct Lookup {
     pub dropped_by_cpl: BTreeMap<u16, usize>,
     /// The number of consecutive responses without a closer peer, capped at α.
     responses_without_progress: usize,
+    /// How much longer than observed the last silent peers had been waited for, when the lookup ended without them.
+    timer_lead: Duration,
     checker: RuleChecker,
 }
 
@@ -155,6 +168,7 @@ impl Lookup {
             dropped: 0,
             dropped_by_cpl: BTreeMap::new(),
             responses_without_progress: 0,
+            timer_lead: Duration::ZERO,
             checker: RuleChecker::new(initial_peers, peers.position(&local_id).distance(&target)),
         };
         for peer in initial_peers.iter().filter(|peer| **peer != local_id) {
@@ -200,24 +214,21 @@ impl Lookup {
             .count()
     }
 
-    /// Returns the number of responses that arrived after the lookup had ended.
-    pub fn late_responses(&self) -> usize {
-        self.peers.values().filter(|peer| peer.is_late && peer.failure.is_none()).count()
+    /// Returns whether the lookup went on without a peer, because its request had no result for ten seconds.
+    pub fn is_silent(&self, peer: &LookupPeer, now: Timestamp) -> bool {
+        let is_unanswered = match peer.stage {
+            PeerStage::Dialing | PeerStage::Requested => !peer.is_late,
+            PeerStage::Failed => peer.is_late,
+            PeerStage::Discovered | PeerStage::Responded => false,
+        };
+        let waited = peer.requested_at.map(|start| self.ended.unwrap_or(now).after(self.timer_lead).since(start));
+        // The generic rules have no timeout of their own.
+        is_unanswered && waited >= Some(peer::PEER_TIMEOUT) && !self.checker.rules.is_generic()
     }
 
-    /// Returns the number of requests that failed after the lookup had ended.
-    pub fn late_failures(&self) -> usize {
-        self.peers.values().filter(|peer| peer.is_late && peer.stage == PeerStage::Failed).count()
-    }
-
-    /// Returns the number of requests that have no result and that kad has stopped waiting for.
-    pub fn timed_out_requests(&self, now: Timestamp) -> usize {
-        let until = self.ended.unwrap_or(now);
-        self.peers
-            .values()
-            .filter(|peer| matches!(peer.stage, PeerStage::Dialing | PeerStage::Requested) && !peer.is_late)
-            .filter(|peer| !self.is_waiting_for(peer, until))
-            .count()
+    /// Returns the peers that are [silent](Self::is_silent).
+    pub fn silent_peers(&self, now: Timestamp) -> impl Iterator<Item = &LookupPeer> {
+        self.peers.values().filter(move |peer| self.is_silent(peer, now))
     }
 
     /// Returns the number of rounds, which is the greatest referral depth of a queried peer plus one.
@@ -375,7 +386,15 @@ impl Lookup {
 
     /// Ends the lookup. If no termination condition holds, it counts as timed out.
     pub(in crate::state) fn finish(&mut self, now: Timestamp) {
-        let reason = self.end_condition(now).unwrap_or(LookupEnd::TimedOut);
+        if self.ended.is_none() {
+            let deadlines =
+                self.outstanding_peers(now).filter_map(|peer| Some(peer.requested_at?.after(peer::PEER_TIMEOUT)));
+            let lead = deadlines.map(|deadline| deadline.since(now)).max().unwrap_or_default();
+            if lead <= MAX_TIMER_LEAD && self.end_condition(now.after(lead)).is_some() {
+                self.timer_lead = lead;
+            }
+        }
+        let reason = self.end_condition(now.after(self.timer_lead)).unwrap_or(LookupEnd::TimedOut);
         self.end_with_reason(reason, now);
     }
 

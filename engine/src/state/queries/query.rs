@@ -10,10 +10,13 @@ use super::lookup::{LookupCounts, LookupPeer, RuleViolation};
 use crate::{
     dht::{
         Cause, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionPutSummary, Rpc,
-        RpcKind, SignedValue, SizeEstimate, Timestamp, format_if_shortened, name, short_id, truncate_chars,
+        RpcKind, SignedValue, SizeEstimate, Timestamp, format_if_shortened, name,
     },
     event::{CopyReport, GroundTruth, StoreCheck, Verdict},
-    state::{Lookup, Peers, crawl::KnownClosest, filter::matches_filter, notices::NoticeKind},
+    format::Message,
+    state::{
+        Lookup, Peers, crawl::KnownClosest, filter::matches_filter, notices::NoticeKind, queries::lookup::PeerStage,
+    },
 };
 
 /// Limit on the lookups kept per bootstrap, which runs one for each bucket beyond the closest non-empty one.
@@ -184,7 +187,7 @@ impl Query {
     }
 
     /// Returns the number of store requests that have no result yet.
-    pub(in crate::state) fn pending_stores(&self) -> usize {
+    pub fn pending_stores(&self) -> usize {
         let completed = self.stored_at.len() + (self.failed_stores + self.unsent_stores) as usize;
         (self.store_requests as usize).saturating_sub(completed)
     }
@@ -207,28 +210,29 @@ impl Query {
         }
     }
 
-    /// Counts the query's requests by result. Store requests are not included.
+    /// Counts the requests of the query's lookups by result. Store requests are not included.
     pub fn counts(&self, now: Timestamp) -> LookupCounts {
-        let to_u32 = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-        let late_responses = to_u32(self.lookups.iter().map(Lookup::late_responses).sum());
-        let late_failures = to_u32(self.lookups.iter().map(Lookup::late_failures).sum());
+        let count =
+            |predicate: fn(&LookupPeer) -> bool| to_u32(self.lookup_peers().filter(|peer| predicate(peer)).count());
 
         let requests = self.requests.saturating_sub(self.store_requests);
-        let responses = self.responses.saturating_sub(to_u32(self.stored_at.len()) + self.unsent_stores);
-        let failures = self.failures.saturating_sub(self.failed_stores) + late_failures;
-        let unresolved = requests.saturating_sub(responses + failures);
+        let responses = self.responses.saturating_sub(to_u32(self.stored_at.len()).saturating_add(self.unsent_stores));
+        let failures = self.failures.saturating_sub(self.failed_stores);
+        let unresolved = requests.saturating_sub(responses).saturating_sub(failures);
 
-        let clients = to_u32(self.lookup_peers().filter(|peer| peer.is_client()).count()).min(failures);
-        let given_up = to_u32(self.lookups.iter().map(|lookup| lookup.timed_out_requests(now)).sum()).min(unresolved);
+        let clients = count(|peer| peer.is_client() && !peer.is_late).min(failures);
+        let silent = to_u32(self.lookups.iter().map(|lookup| lookup.silent_peers(now).count()).sum()).min(unresolved);
 
         LookupCounts {
             requests,
+            sent: requests.saturating_sub(count(LookupPeer::was_only_dialed)),
             responses,
             failures: failures - clients,
             clients,
-            timed_out: given_up,
-            pending: unresolved - given_up,
-            late_responses,
+            silent,
+            pending: unresolved - silent,
+            late_responses: count(|peer| peer.is_late && peer.stage != PeerStage::Failed),
+            late_failures: count(|peer| peer.is_late && peer.stage == PeerStage::Failed),
         }
     }
 
@@ -247,26 +251,27 @@ impl Query {
         !self.outcome.unconfirmed.is_empty() && self.store_checks.is_none() && self.copies.is_none()
     }
 
-    /// Returns whether `filter` equals the query's ID, or occurs in its kind, target or result.
-    pub fn matches_filter(&self, filter: &str) -> bool {
+    /// Returns whether `filter` equals the query's ID, or occurs in its kind, target or result. `name` names the peers.
+    pub fn matches_filter(&self, filter: &str, name: impl Fn(&PeerId) -> Option<String>) -> bool {
+        let is_match = |message: Message| matches_filter(filter, &message.with_names(&name));
         filter.is_empty()
             || self.id.to_string() == filter
             || matches_filter(filter, self.kind.word())
-            || matches_filter(filter, &self.format_target())
-            || self.format_result().is_some_and(|result| matches_filter(filter, &result))
+            || is_match(self.format_target())
+            || self.format_result().is_some_and(is_match)
     }
 
-    /// Formats the query's target for display, as either a key or a short peer ID.
-    pub fn format_target(&self) -> String {
-        match &self.target_peer {
-            Some(peer) => format!("peer {}", short_id(peer)),
-            None => name::display_key(&self.key),
+    /// Formats the query's target for display, as either a key or a peer.
+    pub fn format_target(&self) -> Message {
+        match self.target_peer {
+            Some(peer) => Message::from("peer ") + peer,
+            None => name::display_key(&self.key).into(),
         }
     }
 
     /// Formats the query's target for use in a message. The text is truncated, because a key can be 64 KiB long.
-    pub fn format_short_target(&self) -> String {
-        truncate_chars(&self.format_target(), MAX_TARGET_CHARS)
+    pub fn format_short_target(&self) -> Message {
+        self.format_target().truncated(MAX_TARGET_CHARS)
     }
 
     /// Returns the notice that reports the query's result, if there is a verdict.
@@ -289,8 +294,8 @@ impl Query {
     }
 
     /// Formats the query's result, if there is a verdict.
-    pub fn format_result(&self) -> Option<String> {
-        self.result_notice().map(|notice| notice.text() + &self.late_responses_suffix())
+    pub fn format_result(&self) -> Option<Message> {
+        self.result_notice().map(|notice| notice.message() + self.late_responses_suffix())
     }
 
     /// Describes the responses that arrived after the query had failed. The text is empty if there are none.
@@ -303,7 +308,7 @@ impl Query {
         }
     }
 
-    /// Returns how long the query ran, or how long it has been running.
+    /// Returns how long the query ran, or how long it has been running. This is its duration wherever one is shown.
     pub fn elapsed(&self, now: Timestamp) -> Duration {
         self.finished.unwrap_or(now).since(self.started)
     }
@@ -543,6 +548,10 @@ impl Query {
             self.providers.insert(*local_id);
         }
     }
+}
+
+fn to_u32(count: usize) -> u32 {
+    u32::try_from(count).unwrap_or(u32::MAX)
 }
 
 /// Returns whether `rpc` is the first event of a request.

@@ -5,6 +5,7 @@ use std::{collections::VecDeque, sync::Arc};
 use crate::{
     command::typed_cid,
     dht::{Key, name::display_key},
+    format::Message,
     state::{Query, State, filter::matches_filter, push_bounded},
 };
 
@@ -41,7 +42,7 @@ impl State {
     }
 
     /// Formats the key or the peer that a query looks for, as [`Self::key_label`] does.
-    pub fn target_label(&self, query: &Query) -> String {
-        if query.target_peer.is_some() { query.format_target() } else { self.key_label(&query.key) }
+    pub fn target_label(&self, query: &Query) -> Message {
+        if query.target_peer.is_some() { query.format_target() } else { self.key_label(&query.key).into() }
     }
 }

@@ -62,7 +62,7 @@ fn failed_dials_count_as_attempts_but_not_as_requests() {
             log.record(&rpc(Direction::Out, kind, phase, peer), at(0));
         }
         assert_eq!(log.total(Direction::Out, kind), 2);
-        assert_eq!(log.attempts(kind), 3);
+        assert_eq!(log.sent_or_failed(kind), 3);
     }
     assert_eq!(log.failed_count(), 6);
 }

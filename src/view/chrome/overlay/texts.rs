@@ -6,7 +6,7 @@ use crate::{
     ui::{LookupView, Page, Pane, Topic},
     view::{
         Scene,
-        diagrams::lookup::Diagram,
+        diagrams::{lookup::Diagram, map},
         widgets::{frame::Legend, page_writer::Answer},
     },
 };
@@ -55,7 +55,7 @@ fn lookup(scene: &Scene, query: &Query) -> Explanation {
             "Down is closer to the key.",
             "A lower row shares more leading bits with its hash, so the XOR distance is smaller. Each column is a hop, and hop 1 comes from your routing table.",
         ),
-        glyphs: diagram.map(|diagram| diagram.legend()).unwrap_or_default(),
+        glyphs: diagram.map(|diagram| diagram.legend_of_peers()).unwrap_or_default(),
         notes: &[
             "Requests are never forwarded: your node sends each one.",
             "Only one peer's referrals are drawn per column. Bright lines lead to the closest peers.",
@@ -130,7 +130,7 @@ fn peers(scene: &Scene) -> Explanation {
         ),
         glyphs: peer_glyphs(scene)
             .with("·", theme.quiet, "only mentioned")
-            .with("◌", theme.active, "missed a ping")
+            .with("∅", theme.active, "missed a ping")
             .with("≠", theme.active, "serves another DHT"),
         notes: &[
             "Idle connections close, so most peers are not connected.",
@@ -171,7 +171,8 @@ fn network(scene: &Scene) -> Explanation {
         glyphs: Legend::default()
             .with("■", theme.mark, "holds the key")
             .with("□", theme.active, "close, but no copy")
-            .with("×", theme.bad, "stopped"),
+            .with("×", theme.bad, "stopped")
+            .merged(map::fault_legend(scene)),
         notes: &["Numbers trace the path of the lookup. Only a demo network can show the true state of every node."],
         keys: &[],
     }
@@ -216,14 +217,14 @@ fn requests(scene: &Scene) -> Explanation {
         title: "Reading the requests",
         answer: Answer::new(
             "Incoming requests are above the line, and outgoing ones below it.",
-            "Each side has its own scale.",
+            "Failures are drawn over the outgoing ones.",
         ),
         glyphs: Legend::default()
             .with("←", theme.accent, "received")
             .with("→", theme.good, "sent")
             .with("×", theme.bad, "failed"),
         notes: &[
-            "Response times leave out connecting. A failed dial counts as a failure, but not as a request that went out. ADD_PROVIDER has no response.",
+            "Response times leave out connecting. A request is attempted when its dial starts, and sent only once there is a connection. ADD_PROVIDER has no response.",
         ],
         keys: &[(";", "all, incoming or outgoing requests, or the totals")],
     }

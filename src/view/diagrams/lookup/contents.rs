@@ -12,7 +12,7 @@ use crate::{
     ui::{Row, player::guess::Guess},
     view::{
         Scene,
-        widgets::{bits, names, query_status::next_peers, text},
+        widgets::{ascii, bits, names, query_status::next_peers, text},
     },
 };
 use kadscope_engine::{
@@ -60,6 +60,7 @@ pub(super) fn build_grid(scene: &Scene, query: &Query, lookup: &Lookup) -> Grid 
                 _ if peer == me => "you".to_owned(),
                 _ => names::short(scene, &peer),
             };
+            let name = format!("{}{name}", ascii::name_separator(state.glyph(), scene.theme.charset));
             let is_on_path = column.kind == ColumnKind::ThisNode || hop.is_some() && path.contains(&peer);
             let referrer = hop.map(|hop| hop.referrer.unwrap_or(me));
             let cpl = distance.leading_zeros();

@@ -186,7 +186,9 @@ impl<'a> Diagram<'a> {
         match self.query.kind {
             Kind::Bootstrap if lookups > 1 => format!("a random key (lookup {lookups} of this bootstrap)"),
             Kind::Bootstrap => "hash of this node's ID".to_owned(),
-            _ if self.query.target_peer.is_some() => format!("hash of {}", self.query.format_target()),
+            _ if self.query.target_peer.is_some() => {
+                format!("hash of {}", self.scene.demo.render(&self.query.format_target()))
+            }
             _ => format!("hash of “{}”", truncate_chars(&self.scene.state.key_label(&self.query.key), MAX_KEY_CHARS)),
         }
     }
@@ -201,7 +203,7 @@ impl<'a> Diagram<'a> {
             None => print(0, CPL_TITLE),
         }
         if self.has_counts {
-            let title = if self.scene.demo.exists() { "nodes*" } else { "known" };
+            let title = if self.scene.demo.exists() { "nodes°" } else { "known" };
             print(self.prefix_width() + COUNT_WIDTH - "nodes".len(), title);
         }
         for (index, column) in self.grid.columns.iter().enumerate() {
@@ -256,27 +258,24 @@ impl<'a> Diagram<'a> {
 
     /// Returns the meanings of the glyphs that the diagram contains.
     pub(crate) fn legend(&self) -> Legend {
+        let legend = self.legend_of_peers();
+        if self.has_counts && self.scene.demo.exists() {
+            legend.with("°", self.scene.theme.quiet, "demo only")
+        } else {
+            legend
+        }
+    }
+
+    /// Returns the part of the legend that is the same at every width.
+    pub(crate) fn legend_of_peers(&self) -> Legend {
         let theme = self.scene.theme;
         let marks = self.grid.rows.iter().flat_map(|row| row.cells.iter().flatten());
-        let mut states: Vec<PeerState> = marks
-            .map(|mark| if mark.state == PeerState::Connecting { PeerState::Waiting } else { mark.state })
-            .filter(|state| *state != PeerState::ThisNode)
-            .collect();
-        states.sort_unstable();
-        states.dedup();
-
-        let mut legend = Legend::default();
-        for state in states {
-            let label =
-                if state == PeerState::Holder { contents::holder_label(self.query.kind) } else { state.label() };
-            legend.push(state.glyph(), state.style(theme), label);
-        }
+        let mut legend =
+            PeerState::legend(marks.map(|mark| mark.state), contents::holder_label(self.query.kind), theme);
         if self.referrers.iter().any(|referrer| referrer.peer != self.scene.state.session.peer) {
             legend.push_either("─", theme.accent, ["referred (not forwarded)", "referred"]);
         }
-        if self.has_counts && self.scene.demo.exists() {
-            legend.push("*", theme.quiet, "demo only");
-        }
+
         legend
     }
 }

@@ -135,7 +135,7 @@ fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let stored: Vec<PeerId> = query.stored_at.iter().copied().collect();
     let attackers: Vec<PeerState> =
         stored.iter().filter_map(|peer| PeerState::for_attacker(scene, query, peer)).collect();
-    let attacker_noun = if attackers.contains(&PeerState::Sybil) { "sybil" } else { "liar" };
+    let attacker = if attackers.contains(&PeerState::Sybil) { PeerState::Sybil } else { PeerState::Liar };
     let recipients = recipients_phrase(scene, query, lookup, stored.len());
 
     let sentence = if attackers.is_empty() {
@@ -143,7 +143,11 @@ fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         let own_copy = if is_own_copy { " and on this node" } else { "" };
         format!("Stored on {recipients}{own_copy}.{}", stopped_since(scene, &stored))
     } else {
-        format!("Acknowledged by {recipients}, but {} (▲) discarded it.", pluralize(attackers.len(), attacker_noun))
+        format!(
+            "Acknowledged by {recipients}, but {} ({}) discarded it.",
+            pluralize(attackers.len(), attacker.label()),
+            attacker.glyph()
+        )
     };
     match query.region.map_or(0, |region| region.acknowledged) {
         0 => sentence,
@@ -244,7 +248,8 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         return Some("The query ended before kadscope attached, so its requests are unknown.".to_owned());
     }
     if query.started_before_attach() {
-        return Some("The query began before kadscope attached, so its first requests are unknown.".to_owned());
+        let moment = if state.session.is_demo() { "this node was selected" } else { "kadscope attached" };
+        return Some(format!("The query began before {moment}, so its first requests are unknown."));
     }
     if query.finished.is_some()
         && let Some(end) = lookup.end_reason
@@ -287,10 +292,25 @@ fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
             pluralize(lookup.left_behind.len(), "slow peer")
         ),
         LookupEnd::TimedOut if query.outcome.timed_out => "The lookup timed out.".to_owned(),
-        LookupEnd::TimedOut => "The lookup was stopped early, before it had queried all candidates.".to_owned(),
+        LookupEnd::TimedOut => explain_early_end(query).to_owned(),
         LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),
         LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),
         LookupEnd::ClosestResponded => format!("The lookup ended when {} had responded.", final_peers(lookup)),
+    }
+}
+
+/// Explains why a lookup that did not time out has ended before the closest peers had responded.
+fn explain_early_end(query: &Query) -> &'static str {
+    let has_found_target =
+        query.target_peer.zip(query.lookup()).is_some_and(|(peer, lookup)| lookup.peer(&peer).is_some());
+    if query.outcome.unseen || query.has_gaps {
+        "Some of the lookup's requests were not observed, so the diagram is incomplete."
+    } else if !query.values.is_empty() || !query.providers.is_empty() || has_found_target {
+        "The lookup had found what it was looking for, so it did not query the remaining candidates."
+    } else if query.lookup_peers().any(|peer| matches!(peer.stage, PeerStage::Dialing | PeerStage::Requested)) {
+        "The lookup gave up on the peers that had not responded."
+    } else {
+        "The program ended the lookup before it had queried all candidates."
     }
 }
 
@@ -318,8 +338,8 @@ fn explain_running(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         let candidates = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed).take(num_results);
         let responded = candidates.filter(|hop| hop.stage == PeerStage::Responded).count();
         return format!(
-            "The lookup has stalled and now queries up to {} peers at once; {responded} of the closest peers have \
-             responded.",
+            "No closer peers are turning up, so the lookup now queries up to {} peers at once; {responded} of the \
+             closest have responded.",
             format_result_count(scene, lookup)
         );
     }

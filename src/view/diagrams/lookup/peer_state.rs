@@ -1,8 +1,10 @@
 //! The state of a peer in a lookup. Each state has the same glyph, word and color in the diagram and in the timeline.
 
+use std::collections::BTreeSet;
+
 use ratatui::{style::Style, text::Span};
 
-use crate::view::{Scene, theme::Theme};
+use crate::view::{Scene, theme::Theme, widgets::frame::Legend};
 use kadscope_engine::{
     dht::PeerId,
     state::{
@@ -72,19 +74,16 @@ impl PeerState {
             PeerStage::Discovered if Self::is_skipped(scene, query, hop) => Self::Skipped,
             PeerStage::Discovered => Self::NotQueried,
             PeerStage::Responded => Self::for_attacker(scene, query, &hop.id).unwrap_or(Self::Responded),
-            PeerStage::Failed if hop.is_late && hop.slow_at.is_some() => Self::Slow,
-            PeerStage::Failed if hop.is_client() && serves_other_dht() => Self::OtherDht,
-            PeerStage::Failed if hop.is_client() => Self::Client,
-            PeerStage::Failed => Self::Failed,
+            PeerStage::Failed if !hop.is_late && hop.is_client() && serves_other_dht() => Self::OtherDht,
+            PeerStage::Failed if !hop.is_late && hop.is_client() => Self::Client,
+            PeerStage::Failed if !hop.is_late => Self::Failed,
             PeerStage::Dialing | PeerStage::Requested if hop.is_late => Self::Late,
-            PeerStage::Dialing | PeerStage::Requested if !hop.is_pending(lookup.ended.unwrap_or(scene.now)) => {
-                Self::Silent
-            }
-            PeerStage::Dialing | PeerStage::Requested if hop.slow_at.is_some() => Self::Slow,
-            PeerStage::Dialing | PeerStage::Requested if lookup.end_reason == Some(LookupEnd::ClosestResponded) => {
-                Self::NotNeeded
-            }
-            PeerStage::Dialing | PeerStage::Requested if lookup.ended.is_some() => Self::Abandoned,
+            // A failure after the end of the lookup does not change what the lookup saw.
+            _ if lookup.is_silent(hop, scene.now) => Self::Silent,
+            _ if hop.slow_at.is_some() => Self::Slow,
+            _ if lookup.end_reason == Some(LookupEnd::ClosestResponded) => Self::NotNeeded,
+            _ if lookup.ended.is_some() => Self::Abandoned,
+            PeerStage::Failed => Self::Abandoned,
             PeerStage::Dialing => Self::Connecting,
             PeerStage::Requested => Self::Waiting,
         }
@@ -111,20 +110,25 @@ impl PeerState {
         }
     }
 
+    /// Returns the state's glyph. States share one only if the legend joins them, or if they never occur together.
     pub(super) fn glyph(self) -> &'static str {
         match self {
             Self::ThisNode => "@",
             Self::Responded => "●",
-            Self::Sybil | Self::Liar => "▲",
-            Self::Connecting | Self::Waiting | Self::Silent | Self::NotNeeded | Self::Abandoned => "○",
+            Self::Sybil => "▲",
+            Self::Liar => "△",
+            Self::Connecting | Self::Waiting => "◐",
+            Self::Silent => "∅",
+            Self::NotNeeded | Self::Abandoned => "◦",
             Self::Slow => "◇",
             Self::Next | Self::Missed => "▸",
-            Self::Failed | Self::Stopped => "×",
+            Self::Failed => "×",
+            Self::Stopped => "†",
             Self::BreaksRule => "!",
             Self::Holder => "■",
             Self::OtherValue => "≠",
             Self::Storing => "□",
-            Self::Late => "~",
+            Self::Late => "◉",
             Self::Client | Self::OtherDht => "◌",
             Self::NotQueried | Self::Choice => "·",
             Self::Guessed => "?",
@@ -150,7 +154,7 @@ impl PeerState {
             Self::Holder => "has it",
             Self::OtherValue => "different value",
             Self::Storing => "not acknowledged",
-            Self::Silent => "no response",
+            Self::Silent => "silent",
             Self::NotNeeded => "not needed",
             Self::Abandoned => "abandoned",
             Self::Late => "late",
@@ -185,6 +189,23 @@ impl PeerState {
             }
             Self::Choice => Style::new(),
         }
+    }
+
+    /// Explains each glyph of `states` once. `holder_label` says what the holders have in common.
+    pub(super) fn legend(states: impl Iterator<Item = Self>, holder_label: &'static str, theme: &Theme) -> Legend {
+        let states: BTreeSet<Self> = states.collect();
+        let mut legend = Legend::default();
+        for state in &states {
+            let label = match state {
+                Self::ThisNode => continue,
+                Self::Connecting => Self::Waiting.label(),
+                Self::Client if states.contains(&Self::OtherDht) => "client or other DHT",
+                Self::Holder => holder_label,
+                _ => state.label(),
+            };
+            legend.push(state.glyph(), state.style(theme), label);
+        }
+        legend
     }
 
     pub(super) fn glyph_span(self, theme: &Theme) -> Span<'static> {

@@ -4,18 +4,17 @@
 //! ```text
 //!   peer  rank  referred by  0                   2.8 s
 //! ● n56      8  own table    ──────━━━━━━━             1.2 s ■
-//! ○ n79      3  n56                       ──────━━━━━━ waiting
+//! ◐ n79      3  n56                       ──────━━━━━━ waiting
 //! ```
 
 use std::{collections::HashMap, time::Duration};
 
 use ratatui::{
     layout::Rect,
-    style::Style,
     text::{Line, Span},
 };
 
-use super::{format_oddities, peer_state::PeerState, referral_path};
+use super::{contents, format_oddities, peer_state::PeerState, referral_path};
 use crate::{
     ui::{
         ClickTarget, ScrollArea,
@@ -146,21 +145,28 @@ impl<'a> Timeline<'a> {
             if title != BARS {
                 return None;
             }
-            let total = text::format_short_duration(self.axis.total());
+            let total = self.axis_label();
             Some(format!(" 0{total:>0$} ", width.saturating_sub(3)))
         });
         canvas.write_above(padded(split_top(area, 1).1), vec![titles])
     }
 
-    pub(super) fn legend(&self) -> Legend {
-        let mut states: Vec<PeerState> = self.requests.iter().map(|request| self.state(request)).collect();
-        states.sort_unstable();
-        states.dedup_by_key(|state| state.glyph());
-        let mut legend = Legend::default();
-        for state in states {
-            legend.push(state.glyph(), state.style(self.scene.theme), state.label());
+    /// Returns the duration of the query, or else what the axis covers if it leaves out a noticeable part of that.
+    fn axis_label(&self) -> String {
+        let elapsed = self.query.elapsed(self.scene.now);
+        if self.axis.total() >= elapsed.mul_f32(0.95) {
+            text::format_short_duration(elapsed)
+        } else {
+            format!("{} active", text::format_short_duration(self.axis.total()))
         }
-        legend
+    }
+
+    /// Explains the glyphs at the start of the rows, and those after their results.
+    pub(crate) fn legend(&self) -> Legend {
+        let states = self.requests.iter().map(|request| self.state(request));
+        let records = self.requests.iter().filter_map(|request| self.record_status(request)).map(|record| record.state);
+        let holder_label = contents::holder_label(self.query.kind);
+        PeerState::legend(states.chain(records), holder_label, self.scene.theme)
     }
 
     fn state(&self, request: &Request) -> PeerState {
@@ -179,7 +185,7 @@ impl<'a> Timeline<'a> {
         let quiet = move |text: String| Line::styled(text, theme.quiet);
 
         let name_width = if demo.exists() { names::demo_name_width(self.scene) } else { TAIL };
-        let referrer_width = if state.session.disjoint_paths { 2 * name_width + 4 } else { 0 }.max(12);
+        let referrer_width = if state.session.disjoint_paths { 2 * name_width + 3 } else { 0 }.max(11);
 
         Columns::<Request>::new()
             .text("", [1, 1], 0, move |request, _| Line::from(self.state(request).glyph_span(theme)))
@@ -188,7 +194,7 @@ impl<'a> Timeline<'a> {
                 quiet(request.rank.to_string())
             })
             .number(
-                "true*",
+                "true°",
                 width_if(is_detailed && is_page && !self.true_ranks.is_empty(), 5),
                 9,
                 move |request, _| self.true_ranks.get(&request.hop.id).map(|rank| quiet(rank.to_string())),
@@ -197,9 +203,7 @@ impl<'a> Timeline<'a> {
             .number("hop", width_if(is_detailed, 4), 6, move |request, _| {
                 quiet((u32::from(request.hop.depth) + 1).to_string())
             })
-            .text(" referred by", [referrer_width; 2], 4, move |request, _| {
-                quiet(format!(" {}", self.referrer(request.hop)))
-            })
+            .text("referred by", [referrer_width; 2], 4, move |request, _| quiet(self.referrer(request.hop)))
             .number("new", width_if(is_detailed, 5), 7, move |request, _| {
                 let hop = request.hop;
                 (hop.stage == PeerStage::Responded)
@@ -284,38 +288,38 @@ impl<'a> Timeline<'a> {
 
         let mut line =
             Line::from(Span::styled(format!("{:>6} ", text::format_short_duration(end.since(start))), theme.quiet));
-        if !self.scene.hides_holders()
-            && let Some(record) = self.record_status(request)
-        {
-            line.push_span(Span::styled(record.glyph, record.style));
+        if let Some(record) = self.record_status(request) {
+            line.push_span(record.state.glyph_span(theme));
         }
         line
     }
 
     /// Returns whether a peer returned the record, or what became of the request to store it there.
     fn record_status(&self, request: &Request) -> Option<RecordStatus> {
-        let theme = self.scene.theme;
+        if self.scene.hides_holders() {
+            return None;
+        }
         let hop = request.hop;
         // If a peer does not confirm a store, kadscope asks it afterwards what it holds.
         let check = self.query.store_checks.as_ref().and_then(|held| held.get(&hop.id));
-        let (glyph, label, style) = match (hop.store_status, check) {
+        let (state, label) = match (hop.store_status, check) {
             (Some(StoreStatus::Failed), Some(StoreCheck::Same)) => {
-                ("■", "stored the value without acknowledging", theme.mark)
+                (PeerState::Holder, "stored the value without acknowledging")
             }
-            (Some(_), Some(StoreCheck::Different)) => ("≠", "has a different value", theme.bad),
-            (Some(_), Some(StoreCheck::Missing)) => ("✗", "value not stored", theme.bad),
-            (Some(StoreStatus::Done), _) if self.query.kind.is_provide() => ("■", "announcement sent", theme.mark),
-            (Some(StoreStatus::Done), _) => ("■", "store acknowledged", theme.mark),
-            (Some(StoreStatus::Pending), _) => ("□", "store not acknowledged yet", theme.active),
-            (Some(StoreStatus::Failed), _) => ("✗", "store failed", theme.bad),
-            (Some(StoreStatus::NotSent), _) => ("✗", "store not sent: the connection had closed", theme.bad),
+            (Some(_), Some(StoreCheck::Different)) => (PeerState::OtherValue, "has a different value"),
+            (Some(_), Some(StoreCheck::Missing)) => (PeerState::Failed, "value not stored"),
+            (Some(StoreStatus::Done), _) if self.query.kind.is_provide() => (PeerState::Holder, "announcement sent"),
+            (Some(StoreStatus::Done), _) => (PeerState::Holder, "store acknowledged"),
+            (Some(StoreStatus::Pending), _) => (PeerState::Storing, "store not acknowledged yet"),
+            (Some(StoreStatus::Failed), _) => (PeerState::Failed, "store failed"),
+            (Some(StoreStatus::NotSent), _) => (PeerState::Failed, "store not sent: the connection had closed"),
             (None, _) if hop.stage == PeerStage::Responded && request.is_next => {
-                ("▸", "receives the record next", theme.active)
+                (PeerState::Next, "receives the record next")
             }
-            (None, _) if hop.has_record => ("■", "returned the record", theme.mark),
+            (None, _) if hop.has_record && !hop.is_late => (PeerState::Holder, "returned the record"),
             (None, _) => return None,
         };
-        Some(RecordStatus { glyph, label, style })
+        Some(RecordStatus { state, label })
     }
 
     /// Returns what went wrong with a peer, if anything did.
@@ -326,6 +330,7 @@ impl<'a> Timeline<'a> {
             return Some(rule.describe(|peer| names::short(self.scene, peer)));
         }
         match &hop.failure {
+            Some(failure) if hop.is_late => Some(format!("later: {failure}")),
             Some(failure) => Some(failure.to_string()),
             None if hop.anomalies.is_empty() => None,
             None => Some(format_oddities(&hop.anomalies)),
@@ -365,9 +370,8 @@ impl<'a> Timeline<'a> {
 }
 
 struct RecordStatus {
-    glyph: &'static str,
+    state: PeerState,
     label: &'static str,
-    style: Style,
 }
 
 /// Returns the ranks of the closest running demo nodes. This node takes a rank too, although no lookup returns it.

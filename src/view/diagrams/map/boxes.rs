@@ -85,7 +85,7 @@ impl Slots {
     }
 
     /// Takes `width` cells from a position to the right if all of them are free. Returns whether it did.
-    pub(super) fn take_cells(&mut self, x: u16, y: u16, width: u16) -> bool {
+    fn take_cells(&mut self, x: u16, y: u16, width: u16) -> bool {
         if x < self.area.x || x.saturating_add(width) > self.area.right() {
             return false;
         }

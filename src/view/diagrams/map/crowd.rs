@@ -7,7 +7,10 @@ use ratatui::text::Span;
 use super::Dot;
 use crate::{
     ui::{ClickTarget, Pane, Row},
-    view::{Scene, widgets::peer_status::StatusLabel},
+    view::{
+        Scene,
+        widgets::{frame::Legend, peer_status::StatusLabel},
+    },
 };
 use kadscope_engine::{
     dht::{PeerId, Position},
@@ -130,8 +133,40 @@ pub(super) fn dot(peer: PeerId, position: Position, glyph: Span<'static>, pane: 
 pub(super) fn demo_glyph(scene: &Scene, node: &DemoNode) -> Span<'static> {
     let theme = scene.theme;
     match (node.state, node.role) {
-        (LifecycleState::Stopped | LifecycleState::Silent, _) => Span::styled("×", theme.bad),
-        (LifecycleState::Running, NodeRole::Sybil | NodeRole::Liar) => Span::styled("▲", theme.bad),
+        (LifecycleState::Stopped, _) => Span::styled("×", theme.bad),
+        (LifecycleState::Silent, _) => Span::styled("∅", theme.bad),
+        (LifecycleState::Running, NodeRole::Sybil) => Span::styled("▲", theme.bad),
+        (LifecycleState::Running, NodeRole::Liar) => Span::styled("△", theme.bad),
+        (LifecycleState::Running, _) if is_cut_off(scene, node) => Span::styled("◌", theme.active),
         (LifecycleState::Running | LifecycleState::Waiting, _) => Span::styled("·", theme.quiet),
     }
+}
+
+/// Returns whether a partition separates a node from this one.
+fn is_cut_off(scene: &Scene, node: &DemoNode) -> bool {
+    let demo = scene.demo;
+    demo.conditions.partition_count > 0
+        && demo.index_at(&scene.state.position).is_some_and(|own| demo.nodes[own].partition != node.partition)
+}
+
+/// Explains those glyphs of [`demo_glyph`] that stand for a fault of the network.
+pub(crate) fn fault_legend(scene: &Scene) -> Legend {
+    let Scene { demo, theme, .. } = *scene;
+    let mut legend = Legend::default();
+    if demo.conditions.partition_count > 0 {
+        legend.push("◌", theme.active, "cut off");
+    }
+    if demo.sybils().next().is_some() {
+        legend.push("▲", theme.bad, "sybil");
+    }
+    if !demo.roles().liars.is_empty() {
+        legend.push("△", theme.bad, "liar");
+    }
+    if demo.count(LifecycleState::Silent) > 0 {
+        legend.push("∅", theme.bad, "silent");
+    }
+    if demo.count(LifecycleState::Stopped) > 0 {
+        legend.push("×", theme.bad, "stopped");
+    }
+    legend
 }

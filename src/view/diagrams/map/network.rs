@@ -6,7 +6,7 @@ use ratatui::{layout::Rect, style::Style, text::Span};
 
 use super::{
     BoxLabels, Dot, Map, boxes,
-    crowd::{Crowd, demo_glyph, dot},
+    crowd::{Crowd, demo_glyph, dot, fault_legend},
     lay_out,
 };
 use crate::{
@@ -25,7 +25,7 @@ use kadscope_engine::{
     dht::{KEY_BITS, PeerId, Position},
     format::pluralize,
     state::{
-        Query,
+        PeerStatus, Query,
         demo::{LifecycleState, RecordKind},
         queries::lookup::{PeerStage, StoreStatus},
     },
@@ -82,9 +82,7 @@ pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Le
 
     match map.crowd {
         Crowd::Demo { .. } => {
-            if demo.count(LifecycleState::Stopped) + demo.count(LifecycleState::Silent) > 0 {
-                legend.push("×", theme.bad, "stopped");
-            }
+            legend = legend.merged(fault_legend(scene));
             legend.push("·", theme.quiet, "other node");
         }
         Crowd::Crawled { .. } => {
@@ -93,6 +91,9 @@ pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Le
         }
         Crowd::Known { .. } if state.peers.len() <= MAX_NAMED_PEERS => legend.push("○", Style::new(), "known peer"),
         Crowd::Known { .. } | Crowd::None => legend.push("·", theme.quiet, "known peer"),
+    }
+    if !demo.exists() && state.peers.filter_candidates().any(|peer| peer.status == PeerStatus::Unreachable) {
+        legend.push("×", theme.bad, "failed");
     }
     if has_shading {
         legend.push("░", theme.frame, "many nodes");
@@ -142,7 +143,11 @@ impl Markers<'_> {
             self.add_path(query, &holders);
         }
         let has_providers = target.is_some_and(|target| target.kind == RecordKind::Provider);
-        self.add(&holders, Span::styled("■", theme.mark), if has_providers { "has the record" } else { "has it" });
+        let (cut_off, reachable): (Vec<PeerId>, Vec<PeerId>) =
+            holders.iter().partition(|holder| demo.are_partitioned(holder, &state.session.peer));
+        let has_it = if has_providers { "has the record" } else { "has it" };
+        self.add(&reachable, "■", theme.mark, [has_it, "has it"]);
+        self.add(&cut_off, "▨", theme.active, ["has it, but cut off", "cut-off copy"]);
 
         if !holders.is_empty()
             && let Some(target) = target
@@ -153,14 +158,12 @@ impl Markers<'_> {
                 .map(|index| demo.nodes[index].peer)
                 .filter(|peer| !holders.contains(peer))
                 .collect();
-            self.add(&missing, Span::styled("□", theme.active.patch(theme.strong)), "close, but no copy");
+            self.add(&missing, "□", theme.active.patch(theme.strong), ["close, but no copy", "no copy"]);
         }
         let sybils: Vec<PeerId> =
             demo.sybils().take(MAX_HIGHLIGHTS_PER_KIND).map(|index| demo.nodes[index].peer).collect();
-        self.add(&sybils, Span::styled("▲", theme.bad), "sybil");
-        if sybils.is_empty() && !demo.roles().liars.is_empty() {
-            self.legend.push("▲", theme.bad, "liar");
-        }
+        self.add(&sybils, "▲", theme.bad, ["sybil"; 2]);
+
         if let Some(lookup) = query.and_then(Query::lookup) {
             let hops = || lookup.peers.values().take(MAX_HIGHLIGHTS_PER_KIND);
             let responders: Vec<PeerId> =
@@ -206,12 +209,13 @@ impl Markers<'_> {
         self.legend.push("1", theme.selected, "lookup path");
     }
 
-    fn add(&mut self, peers: &[PeerId], glyph: Span<'static>, meaning: &str) {
+    /// Adds peers with one glyph, whose meaning has a long and a short wording.
+    fn add(&mut self, peers: &[PeerId], glyph: &'static str, style: Style, wordings: [&str; 2]) {
         for peer in peers {
-            self.insert(*peer, glyph.clone());
+            self.insert(*peer, Span::styled(glyph, style));
         }
         if !peers.is_empty() {
-            self.legend.push_span(glyph, meaning);
+            self.legend.push_either(glyph, style, wordings);
         }
     }
 
@@ -223,6 +227,9 @@ impl Markers<'_> {
         for peer in peers {
             let node = demo.index_of(&peer).map(|index| &demo.nodes[index]);
             let glyph = match node {
+                Some(node) if demo.are_partitioned(&peer, &self.scene.state.session.peer) => {
+                    demo_glyph(self.scene, node)
+                }
                 Some(node)
                     if meaning.is_none() || node.state != LifecycleState::Running || !node.is_honest_server() =>
                 {

@@ -6,7 +6,7 @@ use ratatui::{layout::Rect, style::Style, text::Span};
 
 use super::{
     BoxLabels, Dot, Map, MapBox,
-    crowd::{Crowd, dot},
+    crowd::{Crowd, dot, fault_legend},
     lay_out,
 };
 use crate::{
@@ -49,6 +49,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
         let has_stopped = demo.count(LifecycleState::Stopped) > 0 && scene.is_stopped(&entry.peer);
         let glyph = match (has_stopped, entry.connected) {
             (true, _) => Span::styled("×", theme.bad),
+            (false, _) if demo.are_partitioned(&entry.peer, &state.session.peer) => Span::styled("◌", theme.active),
             (false, true) => Span::styled("●", theme.good),
             (false, false) => Span::raw("○"),
         };
@@ -85,9 +86,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
     if state.buckets.connected_count() > 0 {
         legend.push("●", theme.good, "connected");
     }
-    if demo.count(LifecycleState::Stopped) > 0 {
-        legend.push("×", theme.bad, "stopped");
-    }
+    legend = legend.merged(fault_legend(scene));
     if demo.exists() {
         legend.push_either("·", theme.quiet, ["unknown to you (demo only)", "unknown to you"]);
     } else if state.peers.len() > state.buckets.entry_count() {
@@ -142,7 +141,7 @@ pub(crate) fn draw_remote_table(
         .with("○", Style::new(), "known")
         .with("×", theme.bad, "failed")
         .with("?", theme.quiet, "unknown");
-    if demo.exists() { legend.with("·", theme.quiet, "not returned") } else { legend }
+    if demo.exists() { legend.with("·", theme.quiet, "not returned").merged(fault_legend(scene)) } else { legend }
 }
 
 /// Returns the number and the prefix of a box's bucket, and how many of its nodes are in the table.

@@ -12,7 +12,7 @@ use crate::{
         draw_page_or_pane,
         export::{capture, svg},
         is_body_covered,
-        panes::{self, queries::idle},
+        panes::{self, queries::idle::LessonFigure},
         widgets::frame::Legend,
     },
 };
@@ -106,7 +106,9 @@ fn draw_lesson_figure(scene: &Scene, columns: u16) -> Option<Drawing> {
         matches!(scene.ui.spotlight(scene.state), Some(Spotlight::Bucket(_) | Spotlight::Copies | Spotlight::Hops));
     let size = Size::new(columns, if is_text { PAGE_HEIGHT } else { LESSON_FIGURE_HEIGHT });
     let mut legend = None;
-    let buffer = capture::render_cropped(size, |canvas, area| legend = idle::draw_lesson_figure(canvas, area, scene));
+    let buffer = capture::render_cropped(size, |canvas, area| {
+        legend = LessonFigure::new(scene, area).map(|figure| figure.draw(canvas, area, scene));
+    });
     Some(Drawing { buffer, legend: legend? })
 }
 

@@ -16,11 +16,17 @@ use kadscope_engine::{
     state::{Lookup, Query},
 };
 
+/// More names than this fit into no line.
+const MAX_NAMED: usize = 60;
+
 /// Returns one line per fact. The details at the end of the page have whatever does not fit.
 pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -> Vec<Line<'static>> {
     let mut page = PageWriter::compact(scene, width);
     page.field_line("time", time(scene, query, lookup));
-    page.field_line("failures", failures(scene, query));
+    page.field_line("failed", failures(scene, query));
+    if let Some(silent) = silent_peers(scene, query) {
+        page.field_line("silent", silent);
+    }
     if let Some((label, peers)) = holders(scene, query) {
         page.field_line(label, peer_list(scene, &peers));
     }
@@ -45,35 +51,52 @@ fn time(scene: &Scene, query: &Query, lookup: &Lookup) -> Line<'static> {
         phases.push((query.finished.unwrap_or(scene.now).since(start), "storing"));
     }
 
+    let elapsed = query.elapsed(scene.now);
+    let idle = elapsed.saturating_sub(phases.iter().map(|(time, _)| *time).sum());
+    if !phases.is_empty() && idle > elapsed / 50 {
+        phases.push((idle, if lookup.steps.was_paused() { "paused" } else { "between requests" }));
+    }
+
     let phases = phases.into_iter().filter(|(time, _)| time.as_micros() >= 50);
     let phases: Vec<String> =
         phases.map(|(time, name)| format!("{} {name}", text::format_short_duration(time))).collect();
     let explanation =
         if query.finished.is_none() && phases.is_empty() { "so far".to_owned() } else { phases.join(", ") };
-    fact(&text::format_short_duration(query.elapsed(scene.now)), scene.theme.strong, &explanation)
+    fact(&text::format_short_duration(elapsed), scene.theme.strong, &explanation)
 }
 
 fn failures(scene: &Scene, query: &Query) -> Line<'static> {
-    let mut by_cause: BTreeMap<String, Vec<PeerId>> = BTreeMap::new();
-    for peer in query.lookup_peers().filter(|peer| !peer.is_client()) {
-        if let Some(failure) = &peer.failure {
-            by_cause.entry(failure.to_string()).or_default().push(peer.id);
-        }
-    }
-    let counts = query.counts(scene.now);
-    let total = counts.failures + counts.timed_out + query.failed_stores;
+    let in_lookup = query.counts(scene.now).failures;
+    let total = in_lookup.saturating_add(query.failed_stores);
     if total == 0 {
         return Line::raw("none");
     }
 
-    let name_list =
-        |peers: &[PeerId]| peers.iter().map(|peer| names::short(scene, peer)).collect::<Vec<_>>().join(", ");
-    let mut causes: Vec<String> =
-        by_cause.iter().map(|(cause, peers)| format!("{cause}: {}", name_list(peers))).collect();
-    if counts.timed_out > 0 {
-        causes.insert(0, format!("{} without a response", counts.timed_out));
+    let mut by_cause: BTreeMap<String, Vec<PeerId>> = BTreeMap::new();
+    for peer in query.lookup_peers().filter(|peer| !peer.is_client() && !peer.is_late) {
+        if let Some(failure) = &peer.failure {
+            by_cause.entry(failure.to_string()).or_default().push(peer.id);
+        }
     }
-    fact(&total.to_string(), scene.theme.bad.patch(scene.theme.strong), &causes.join("; "))
+    let mut parts: Vec<String> = by_cause
+        .iter()
+        .map(|(cause, peers)| format!("{cause}: {}", names::format_list(scene, peers, MAX_NAMED)))
+        .collect();
+    if query.store_requests > 0 {
+        parts.insert(0, format!("{in_lookup} in lookup, {} while storing", query.failed_stores));
+    }
+    fact(&total.to_string(), scene.theme.bad.patch(scene.theme.strong), &parts.join("; "))
+}
+
+fn silent_peers(scene: &Scene, query: &Query) -> Option<Line<'static>> {
+    let count = query.counts(scene.now).silent;
+    if count == 0 {
+        return None;
+    }
+    let silent = query.lookups.iter().flat_map(|lookup| lookup.silent_peers(scene.now));
+    let peers: Vec<PeerId> = silent.map(|peer| peer.id).collect();
+    let explanation = format!("no response within 10 s: {}", names::format_list(scene, &peers, MAX_NAMED));
+    Some(fact(&count.to_string(), scene.theme.bad.patch(scene.theme.strong), &explanation))
 }
 
 /// Returns the peers that hold what the query stored or looked for, with a label for them.
@@ -96,9 +119,6 @@ fn holders(scene: &Scene, query: &Query) -> Option<(&'static str, Vec<PeerId>)> 
 }
 
 fn peer_list(scene: &Scene, peers: &[PeerId]) -> Line<'static> {
-    /// More names than this fit into no line.
-    const MAX_NAMED: usize = 60;
-
     if peers.is_empty() {
         return Line::raw("none");
     }

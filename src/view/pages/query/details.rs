@@ -38,12 +38,9 @@ pub(crate) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -
         write_records(&mut page, scene, query);
     }
     page.optional_field("lookup", narration::progress(scene, query, lookup).map(|sentence| sentence.content));
-    page.field("requests", &format_counts(scene, query));
+    write_counts(&mut page, scene, query);
     page.field("hops", &format_hops(scene, lookup));
-    if lookup.rounds() > 0 {
-        page.optional_field("lookup time", lookup.time_breakdown());
-    }
-    page.optional_field("stalled", format_stalls(lookup));
+    page.optional_field("wider round", format_stalls(lookup));
     if !scene.hides_holders()
         && let Some(score) = score_query(query, scene.state)
     {
@@ -73,7 +70,7 @@ fn write_origin(page: &mut PageWriter, query: &Query) {
     }
 }
 
-fn format_counts(scene: &Scene, query: &Query) -> String {
+fn write_counts(page: &mut PageWriter, scene: &Scene, query: &Query) {
     let counts = query.counts(scene.now);
     let unfinished = match query.lookup().and_then(|lookup| lookup.end_reason) {
         Some(_) if query.lookup().is_some_and(|lookup| !lookup.left_behind.is_empty()) => "not awaited",
@@ -83,19 +80,45 @@ fn format_counts(scene: &Scene, query: &Query) -> String {
         None => "waiting",
     };
 
-    let mut parts = vec![format!("{} sent", counts.requests), format!("{} responded", counts.responses)];
-    for (count, label) in [
+    let results = [
+        (counts.responses, "responded"),
         (counts.failures, "failed"),
         (counts.clients, "not serving this DHT"),
-        (counts.timed_out, "without a response"),
+        (counts.silent, "silent"),
         (counts.pending, unfinished),
-        (counts.late_responses, "of those responded late"),
-    ] {
-        if count > 0 {
-            parts.push(format!("{count} {label}"));
-        }
+    ];
+    page.field("requests", &format_attempts(counts.requests, &results));
+    if counts.sent < counts.requests {
+        let unsent = counts.requests - counts.sent;
+        page.field("sent", &format!("{} of them; no connection was ready for the other {unsent}", counts.sent));
     }
+    if counts.late_responses + counts.late_failures > 0 {
+        let late = [(counts.late_responses, "responded"), (counts.late_failures, "failed")];
+        page.field("after the lookup", &format_breakdown(&late));
+    }
+
+    if query.store_requests > 0 {
+        let stored = u32::try_from(query.stored_at.len()).unwrap_or(u32::MAX);
+        let results = [
+            (stored, if query.kind.is_provide() { "sent" } else { "acknowledged" }),
+            (query.failed_stores, "failed"),
+            (query.unsent_stores, "not sent"),
+            (u32::try_from(query.pending_stores()).unwrap_or(u32::MAX), "without a result"),
+        ];
+        page.field("store requests", &format_attempts(query.store_requests, &results));
+    }
+}
+
+/// Lists the counts that are not zero after a colon. The text is empty if there are none.
+fn format_breakdown(counts: &[(u32, &str)]) -> String {
+    let parts: Vec<String> =
+        counts.iter().filter(|(count, _)| *count > 0).map(|(count, label)| format!("{count} {label}")).collect();
     parts.join(", ")
+}
+
+fn format_attempts(total: u32, results: &[(u32, &str)]) -> String {
+    let breakdown = format_breakdown(results);
+    if breakdown.is_empty() { format!("{total} attempted") } else { format!("{total} attempted: {breakdown}") }
 }
 
 /// Returns the number of hops, and why it is lower than the textbook's logarithm if it is.
@@ -181,7 +204,10 @@ fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &Quer
 
     let mut by_reason: BTreeMap<(MissReason, bool), Vec<PeerId>> = BTreeMap::new();
     for (peer, reason) in &score.missed {
-        by_reason.entry((*reason, is_cut_off(scene, peer))).or_default().push(*peer);
+        by_reason
+            .entry((*reason, scene.demo.are_partitioned(peer, &scene.state.session.peer)))
+            .or_default()
+            .push(*peer);
     }
     for ((reason, is_cut_off), peers) in by_reason {
         let reason = match reason {
@@ -196,18 +222,13 @@ fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &Quer
     }
 }
 
-/// Returns whether a partition currently separates a peer from this node.
-fn is_cut_off(scene: &Scene, peer: &PeerId) -> bool {
-    let side = |peer: &PeerId| scene.demo.index_of(peer).map_or(0, |index| scene.demo.nodes[index].partition);
-    side(peer) != side(&scene.state.session.peer)
-}
-
 fn write_failures(page: &mut PageWriter, scene: &Scene, lookup: &Lookup) {
     let notable = lookup.peers.values().filter(|hop| hop.failure.is_some() || !hop.anomalies.is_empty());
     for hop in notable.take(MAX_LISTED_FAILURES) {
         let name = names::full(scene, &hop.id);
         if let Some(failure) = &hop.failure {
-            page.field("failed", &format!("{name}: {failure}{}", format_whereabouts(scene, hop).unwrap_or_default()));
+            let label = if hop.is_late { "failed later" } else { "failed" };
+            page.field(label, &format!("{name}: {failure}{}", format_whereabouts(scene, hop).unwrap_or_default()));
         }
         if !hop.anomalies.is_empty() {
             page.field("odd response", &format!("{name}: {}", format_oddities(&hop.anomalies)));

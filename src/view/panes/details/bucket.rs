@@ -41,7 +41,7 @@ pub(super) fn detail(scene: &Scene, cpl: u16, width: u16) -> Detail {
     write_range(&mut page, scene, cpl);
     detail.lines = page.lines;
     if scene.demo.exists() {
-        detail.legend.push("*", scene.theme.quiet, "demo only");
+        detail.legend.push("°", scene.theme.quiet, "demo only");
     }
     detail
 }
@@ -58,7 +58,7 @@ pub(in crate::view::panes) fn overview(scene: &Scene, cpl: u16, width: u16) -> D
     page.lines.extend(Queue::new(scene, cpl, page.width).lines());
     if let Some(note) = bucket.and_then(|bucket| explain_failed_peers(scene, bucket)) {
         page.blank_line();
-        page.paragraph(&note);
+        page.note(&note);
     }
     page.heading("History");
     write_history(&mut page, scene, cpl);
@@ -129,7 +129,7 @@ fn explain_failed_peers(scene: &Scene, bucket: &Bucket) -> Option<String> {
     let cause = cause.filter(|_| failed.len() == 1).map(|failure| format!(" ({failure})")).unwrap_or_default();
 
     let rule = if state.session.is_demo() {
-        "In a demo network, a dead peer stays until a newcomer needs its slot; a regular node evicts it without waiting."
+        "A demo node keeps a dead peer until a newcomer needs its slot; a regular node does not."
     } else if state.session.program.is_some() {
         "libp2p-kad keeps a dead peer until a newcomer needs its slot."
     } else {
@@ -170,7 +170,7 @@ fn write_history(page: &mut PageWriter, scene: &Scene, cpl: u16) {
 
     for group in groups.iter().take(MAX_HISTORY_ROWS) {
         let (verb, description) = describe_group(scene, group);
-        let verb = Span::styled(format!("{:<12}", verb.content), verb.style);
+        let verb = Span::styled(format!("{:<13}", verb.content), verb.style);
         page.field_line(&text::format_ago(group.at, scene.now), Line::from(vec![verb, Span::raw(description)]));
     }
     match groups.len().saturating_sub(MAX_HISTORY_ROWS) {
@@ -231,7 +231,7 @@ fn write_range(page: &mut PageWriter, scene: &Scene, cpl: u16) {
         } else {
             String::new()
         };
-        page.field("nodes*", &format!("{running} running{by_design}"));
+        page.field("nodes°", &format!("{running} running{by_design}"));
     }
     page.field("policy", "libp2p-kad dials the oldest peer; the paper pings it");
 }

@@ -108,11 +108,11 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
         }
     }
 
-    if peer.status != PeerStatus::Unreachable
-        && let Some(rtt) = peer.rtt
-    {
+    if let Some(rtt) = peer.current_rtt() {
         let mut ping = Line::from(Span::raw(format!("{:<7}", text::format_short_duration(rtt))));
-        let columns = page.value_width().saturating_sub(ping.width() + " max 999 ms".len()).min(PING_CHART_WIDTH);
+        // The chart starts with the first ping that it can show.
+        let measured = peer.rtt_history.recent(now, PING_CHART_WIDTH).skip_while(Option::is_none).count();
+        let columns = page.value_width().saturating_sub(ping.width() + " max 999 ms".len()).min(measured);
         ping.spans.extend(pulse::ping_chart(scene, peer, columns).unwrap_or_default().spans);
         page.field_line("ping", ping);
     }

@@ -24,7 +24,7 @@ use crate::view::{
 use kadscope_engine::{
     dht::{Bucket, Entry, PeerId},
     format::count_to_f64,
-    state::{PeerStatus, peers::buckets::PendingPeer},
+    state::{Peer, PeerStatus, peers::buckets::PendingPeer},
 };
 
 const MAX_CARD_WIDTH: usize = 15;
@@ -98,7 +98,7 @@ impl<'a> Queue<'a> {
             };
             let is_threatened = slot == 0 && self.has_pending;
             let border = Border {
-                style: if is_threatened { theme.active } else { theme.frame },
+                style: if is_threatened { self.threat_style() } else { theme.frame },
                 is_dashed: false,
                 has_stem: is_threatened,
             };
@@ -125,12 +125,19 @@ impl<'a> Queue<'a> {
         rows
     }
 
+    /// Returns the color of the first peer's card while a pending peer waits for its slot.
+    fn threat_style(&self) -> Style {
+        let has_failed =
+            self.entries.first().is_some_and(|entry| entry_status(self.scene, entry) == PeerStatus::Unreachable);
+        if has_failed { self.scene.theme.bad } else { self.scene.theme.active }
+    }
+
     fn pending_status(&self, pending: &PendingPeer) -> PeerStatus {
         self.scene.state.peers.get(&pending.peer).map_or(PeerStatus::Known, |peer| peer.status)
     }
 
     fn card_contents(&self, peer: &PeerId, status: PeerStatus) -> [Line<'static>; 2] {
-        let rtt = self.scene.state.peers.get(peer).and_then(|peer| peer.rtt);
+        let rtt = self.scene.state.peers.get(peer).and_then(Peer::current_rtt);
         let note = match (status, rtt) {
             (PeerStatus::Connected, Some(rtt)) => text::format_short_duration(rtt),
             (PeerStatus::Connected, None) => String::new(),
@@ -225,7 +232,7 @@ impl<'a> Queue<'a> {
 
         let indent = stem + 2;
         let lines = text::wrap_escaped(&sentence, self.width.saturating_sub(indent));
-        let mut lines = line::hanging_indent(&format!("{:stem$}╰ ", ""), indent, theme.active, lines);
+        let mut lines = line::hanging_indent(&format!("{:stem$}╰ ", ""), indent, self.threat_style(), lines);
         if let Some(PendingPeer { since, deadline: Some(deadline), .. }) = self.pending
             && let Some(last) = lines.last_mut()
         {

@@ -8,7 +8,7 @@ use ratatui::{
 
 use super::{copies, hops};
 use crate::{
-    ui::{Pane, Script, Spotlight},
+    ui::{Pane, Spotlight},
     view::{
         Scene,
         diagrams::{lookup, map},
@@ -22,17 +22,27 @@ use crate::{
         },
     },
 };
-use kadscope_engine::{dht::Mode, format::pluralize, state::demo::LifecycleState};
+use kadscope_engine::{
+    dht::{Key, Mode},
+    format::pluralize,
+    state::demo::LifecycleState,
+};
 
 /// In a demo network up to this size, every node may know all others, so that lookups have only one hop.
 const MAX_FULL_MESH_SIZE: usize = 64;
 /// With buckets this small, the user has already chosen to keep the tables incomplete.
 const SMALL_K: usize = 4;
 
+pub(super) const MAP_TITLE: &str = "Bucket map";
+
+pub(super) fn has_map(scene: &Scene) -> bool {
+    scene.state.buckets.entry_count() > 0
+}
+
 /// Draws a hint and the map, and returns the legend.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
-    let Scene { state, demo, ui, .. } = *scene;
-    let has_map = state.buckets.entry_count() > 0;
+    let Scene { demo, ui, .. } = *scene;
+    let has_map = has_map(scene);
     let hint = if demo.is_starting() {
         text::format_startup_progress(demo)
     } else if ui.active_script().is_some() || !demo.caption.is_empty() {
@@ -84,34 +94,63 @@ fn is_full_mesh(scene: &Scene) -> bool {
         && demo.running_nodes().all(|(_, node)| node.table_size >= others)
 }
 
-/// Draws the figure that the current caption of a script asks for, if there is one, and returns its legend.
-pub(crate) fn draw_lesson_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Option<Legend> {
-    if scene.demo.is_starting() {
-        return None;
+/// What a caption of a script shows in place of the queries.
+pub(crate) enum LessonFigure {
+    Keyspace(Key),
+    Xor,
+    Map,
+    Bucket(u16),
+    Copies(Key),
+    Hops(Detail),
+}
+
+impl LessonFigure {
+    /// Returns the figure that the current caption asks for, if it can be shown in `area`.
+    pub(crate) fn new(scene: &Scene, area: Rect) -> Option<Self> {
+        let Scene { state, demo, ui, .. } = *scene;
+        if demo.is_starting() {
+            return None;
+        }
+        match ui.spotlight(state)? {
+            Spotlight::Keyspace if demo.exists() => ui.active_script()?.upcoming_key().map(Self::Keyspace),
+            Spotlight::Xor => Some(Self::Xor),
+            Spotlight::Map if map::fits(area) => Some(Self::Map),
+            // This would give away the answer to most quizzes.
+            Spotlight::Bucket(cpl) if scene.quiz().is_none() => Some(Self::Bucket(cpl)),
+            Spotlight::Copies if demo.exists() && !scene.hides_holders() => {
+                ui.active_script()?.current_key().map(Self::Copies)
+            }
+            Spotlight::Hops if demo.exists() => {
+                hops::detail(scene, ui.followed_query(state)?, area.width).map(Self::Hops)
+            }
+            _ => None,
+        }
     }
-    match scene.ui.spotlight(scene.state)? {
-        Spotlight::Keyspace if scene.demo.exists() => {
-            let key = scene.ui.active_script().and_then(Script::upcoming_key)?;
-            Some(lookup::keyspace::draw(canvas, area, scene, &key))
+
+    pub(super) fn title(&self) -> &'static str {
+        match self {
+            Self::Keyspace(_) => "Keyspace",
+            Self::Xor => "XOR distance",
+            Self::Map => MAP_TITLE,
+            Self::Bucket(_) => "One bucket",
+            Self::Copies(_) => "Copies",
+            Self::Hops(_) => "Hops",
         }
-        Spotlight::Xor => {
-            draw_xor_examples(canvas, area, scene);
-            Some(Legend::default())
+    }
+
+    /// Draws the figure, and returns its legend.
+    pub(crate) fn draw(self, canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
+        match self {
+            Self::Keyspace(key) => lookup::keyspace::draw(canvas, area, scene, &key),
+            Self::Xor => {
+                draw_xor_examples(canvas, area, scene);
+                Legend::default()
+            }
+            Self::Map => map::draw_own_table(canvas, area, scene, Pane::Peers),
+            Self::Bucket(cpl) => draw_detail(canvas, area, scene, bucket::overview(scene, cpl, area.width)),
+            Self::Copies(key) => draw_detail(canvas, area, scene, copies::detail(scene, &key, area.width)),
+            Self::Hops(detail) => draw_detail(canvas, area, scene, detail),
         }
-        Spotlight::Map if map::fits(area) => Some(map::draw_own_table(canvas, area, scene, Pane::Peers)),
-        // This would give away the answer to most quizzes.
-        Spotlight::Bucket(cpl) if scene.quiz().is_none() => {
-            Some(draw_detail(canvas, area, scene, bucket::overview(scene, cpl, area.width)))
-        }
-        Spotlight::Copies if scene.demo.exists() && !scene.hides_holders() => {
-            let key = scene.ui.active_script()?.current_key()?;
-            Some(draw_detail(canvas, area, scene, copies::detail(scene, &key, area.width)))
-        }
-        Spotlight::Hops if scene.demo.exists() => {
-            let detail = hops::detail(scene, scene.ui.followed_query(scene.state)?, area.width)?;
-            Some(draw_detail(canvas, area, scene, detail))
-        }
-        _ => None,
     }
 }
 

@@ -15,7 +15,7 @@ use crate::{
     view::{
         Scene,
         widgets::{
-            canvas::{Canvas, padded, split_top},
+            canvas::{Canvas, padded, split_top, to_u16},
             line, names, text,
         },
     },
@@ -51,10 +51,21 @@ pub(crate) fn recent_senders(scene: &Scene) -> Vec<PeerId> {
     if is_busy(scene) { Vec::new() } else { recent(scene, HIGHLIGHTED_FOR).map(|request| request.peer).collect() }
 }
 
-/// Draws up to `max_rows` of the latest requests, or their rate. Returns the area below them.
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: usize) -> Rect {
+/// Returns the number of rows that would list everything in a pane of this size.
+pub(super) fn count(scene: &Scene, area: Rect) -> u16 {
     // A script is about this node's own queries.
     if scene.ui.spotlight(scene.state).is_some() || area.height < 8 {
+        0
+    } else if is_busy(scene) {
+        1
+    } else {
+        to_u16(recent(scene, LISTED_FOR).count())
+    }
+}
+
+/// Draws up to `max_rows` of the latest requests, or their rate. Returns the area below them.
+pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: u16) -> Rect {
+    if max_rows == 0 {
         return area;
     }
     if is_busy(scene) {
@@ -65,7 +76,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: usi
     }
 
     let mut rest = area;
-    for request in recent(scene, LISTED_FOR).take(max_rows) {
+    for request in recent(scene, LISTED_FOR).take(max_rows.into()) {
         let (row, below) = split_top(rest, 1);
         canvas.render_widget(request_line(scene, request, padded(row).width.into()), padded(row));
         canvas.add_click_target(row, ClickTarget::Row(Pane::Requests, Row::Request(request.number), None));

@@ -5,15 +5,17 @@ use ratatui::{
     text::{Line, Text},
 };
 
+use super::rows::VisibleQueries;
 use crate::{
-    ui::{Pane, Row},
+    ui::Pane,
     view::{
         Scene,
         widgets::{
             canvas::Canvas,
             columns::{Columns, KeyText},
             frame::{self, Searched},
-            list::{self, Overflow},
+            list::Overflow,
+            names,
             query_status::{animate_if_running, glyph, outcome},
             text,
         },
@@ -32,16 +34,15 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let number_width = widest(&|query| query.id.to_string().len()).unwrap_or(0).clamp(2, 8);
     let kind_width = widest(&|query| query.kind.word().len()).unwrap_or(0).clamp(4, 9);
     let max_key_width = usize::from(area.width / 6).clamp(10, 40);
-    let key_width = widest(&|query| text::width(&text::escape(&scene.state.target_label(query))))
-        .unwrap_or(0)
-        .clamp(6, max_key_width);
+    let key_width =
+        widest(&|query| text::width(&text::escape(&names::target(scene, query)))).unwrap_or(0).clamp(6, max_key_width);
 
     let columns = Columns::<QueryRow>::new()
         .text("", [1, 1], 0, |row, _| Line::from(glyph(scene, row.query)))
         .number("#", [number_width; 2], 4, |row, _| row.query.id.to_string())
         .text("kind", [kind_width; 2], 2, |row, _| row.query.kind.word())
-        .text("key", [key_width; 2], 3, |row, _| KeyText(scene.state.target_label(row.query)))
-        .number("sent", [4, 4], 6, |row, _| row.query.counts(now).requests.to_string())
+        .text("key", [key_width; 2], 3, |row, _| KeyText(names::target(scene, row.query)))
+        .number("attempted", [9, 9], 6, |row, _| row.query.counts(now).requests.to_string())
         .number("responded", [9, 9], 7, |row, _| row.query.counts(now).responses.to_string())
         .number("failed", [6, 6], 8, |row, _| row.query.counts(now).failures.to_string())
         .number("time", [6, 6], 5, |row, _| text::format_short_duration(row.query.elapsed(now)))
@@ -51,27 +52,24 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
 
     let result_width = columns.width("result", area);
     let followed = ui.followed_query(state).map(|query| query.id);
-    let to_row = |(row, query): (Row, _)| {
+    let wrap_result = |query: &Query| {
         // Only one result takes as many lines as it needs.
-        let max_lines = if followed.is_none_or(|id| row == Row::Query(id)) { usize::MAX } else { 1 };
-        (row, QueryRow { query, result: text::wrap_limited(&labeled_outcome(scene, query), result_width, max_lines) })
+        let max_lines = if followed.is_none_or(|id| id == query.id) { usize::MAX } else { 1 };
+        text::wrap_limited(&labeled_outcome(scene, query), result_width, max_lines)
     };
-    let rows = ui.query_rows(ui.anchor_for(Pane::Queries), state);
-    let size = (area.height.saturating_sub(1).into(), frame::clicked_line(scene, Pane::Queries));
-    let window =
-        list::window(rows.above.map(to_row), rows.current.map(to_row), rows.below.map(to_row), size, |(_, row)| {
-            row.result.len()
-        });
+    let height = area.height.saturating_sub(1).into();
+    let visible = VisibleQueries::new(scene, ui.selected_query(), height, |query| wrap_result(query).len());
 
-    if window.rows.is_empty() {
+    if visible.queries.is_empty() {
         frame::draw_no_match(canvas, area, scene, "query", Searched::All);
         return Overflow::default();
     }
-    for (_, row) in &window.rows {
-        animate_if_running(canvas, scene, row.query);
+    for query in &visible.queries {
+        animate_if_running(canvas, scene, query);
     }
-    columns.draw(canvas, area, scene, Pane::Queries, window.rows);
-    window.overflow
+    let rows = visible.rows().map(|(row, query)| (row, QueryRow { query, result: wrap_result(query) }));
+    columns.draw(canvas, area, scene, Pane::Queries, rows.collect());
+    visible.overflow
 }
 
 fn labeled_outcome(scene: &Scene, query: &Query) -> String {

@@ -71,7 +71,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     };
 
     let when = text::format_ago(query.finished.unwrap_or(now), now);
-    page.note(&format!("As seen by {} {}, {when}", query.kind.word(), query.id));
+    page.note(&format!("Last seen {when}, by {} {}", query.kind.word(), query.id));
     let position = key.position();
     copies.sort_by_cached_key(|copy| state.peers.position(&copy.peer).distance(&position));
     let cell = |copy: &SeenCopy| {

@@ -32,21 +32,22 @@ use kadscope_engine::{
 
 /// The width of the labels on the vertical axis, with a blank after them.
 const AXIS_WIDTH: u16 = 6;
-/// A session that is younger than this many seconds gets a graph of that length.
-const SHORT_PERIOD_SECS: usize = 60;
+/// The graph covers the shortest of these periods that reaches back to the start of the session.
+const PERIODS_SECS: [usize; 3] = [30, 60, RATE_HISTORY_SECS];
 
 type Measure = fn(&RateSample) -> u32;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
     let samples = recent_samples(scene);
-    let minutes = samples.len() / 60;
+    let period =
+        if samples.len() < 60 { format!("{} s", samples.len()) } else { format!("{} min", samples.len() / 60) };
 
     let mut name = part(0, "Requests", theme.strong);
     if !scene.ui.is_web_page() {
         name.spans.insert(0, Span::styled("F8 ", theme.strong_accent));
     }
-    let title = vec![name, part(1, format!("per second, last {minutes} min"), theme.quiet)];
+    let title = vec![name, part(1, format!("per second, last {period}"), theme.quiet)];
     let inside = padded(frame::draw_frame(canvas, area, scene, Emphasis::Normal, title));
 
     let half = Constraint::Length(inside.height.saturating_sub(1) / 2);
@@ -54,13 +55,12 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         Layout::vertical([half, Constraint::Length(1), half, Constraint::Fill(1)]).areas(inside);
     let lower = lower.union(spare);
     let peak = |measure: Measure| samples.iter().map(measure).max().unwrap_or(0);
-    let in_scale = round_up_scale(peak(|sample| sample.received));
-    let out_scale = round_up_scale(peak(|sample| sample.sent.max(sample.failed)));
+    let scale = round_up_scale(peak(|sample| sample.received.max(sample.sent).max(sample.failed)));
 
-    draw_baseline(canvas, baseline, scene, minutes);
-    let half_graph = |area, scale, sign| HalfGraph { area, samples: &samples, scale, sign };
-    half_graph(upper, in_scale, 1.0).draw(canvas, scene, &[(|sample| sample.received, theme.accent)]);
-    half_graph(lower, out_scale, -1.0).draw(
+    draw_baseline(canvas, baseline, scene, &period);
+    let half_graph = |area, sign| HalfGraph { area, samples: &samples, scale, sign };
+    half_graph(upper, 1.0).draw(canvas, scene, &[(|sample| sample.received, theme.accent)]);
+    half_graph(lower, -1.0).draw(
         canvas,
         scene,
         &[(|sample| sample.sent, theme.good), (|sample| sample.failed, theme.bad)],
@@ -68,7 +68,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
     let note = |canvas: &mut Canvas, area: Rect, direction: &str| {
         let (row, _) = split_top(split_top(area, area.height / 2).1, 1);
-        let text = format!("no {direction} requests in the last {minutes} min");
+        let text = format!("no {direction} requests in the last {period}");
         let row = Rect { x: row.x + AXIS_WIDTH, width: row.width.saturating_sub(AXIS_WIDTH), ..row };
         canvas.render_widget(Line::styled(text, theme.quiet).centered(), row);
     };
@@ -85,7 +85,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 fn recent_samples(scene: &Scene) -> Vec<RateSample> {
     let rates = &scene.state.requests.rates;
     let elapsed = scene.now.since(Timestamp::default()).as_secs();
-    let length = if elapsed < SHORT_PERIOD_SECS as u64 { SHORT_PERIOD_SECS } else { RATE_HISTORY_SECS };
+    let length = PERIODS_SECS.into_iter().find(|period| elapsed < *period as u64).unwrap_or(RATE_HISTORY_SECS);
 
     // Without new requests, the graph moves only as often as the rest of an idle screen changes.
     let since_step = usize::try_from(elapsed % SAMPLE_INTERVAL.as_secs()).unwrap_or(0);
@@ -105,9 +105,9 @@ fn round_up_scale(peak: u32) -> u32 {
     peak.div_ceil(magnitude).saturating_mul(magnitude).max(5)
 }
 
-fn draw_baseline(canvas: &mut Canvas, area: Rect, scene: &Scene, minutes: usize) {
+fn draw_baseline(canvas: &mut Canvas, area: Rect, scene: &Scene, period: &str) {
     let theme = scene.theme;
-    let start = format!(" {minutes} min ago ");
+    let start = format!(" {period} ago ");
     let rule_width = usize::from(area.width.saturating_sub(AXIS_WIDTH)).saturating_sub(start.len() + " now".len() + 1);
     let line = Line::from(vec![
         Span::styled(format!("{:>1$} ", 0, usize::from(AXIS_WIDTH - 1)), theme.quiet),
@@ -172,7 +172,7 @@ fn legend(scene: &Scene, samples: &[RateSample]) -> Legend {
     let total = |measure: Measure| samples.iter().map(|sample| u64::from(measure(sample))).sum::<u64>();
     let mut legend = Legend::default();
     let directions: [(&str, Style, &str, Measure); 2] =
-        [("▲", theme.accent, "in", |sample| sample.received), ("▼", theme.good, "out", |sample| sample.sent)];
+        [("▲", theme.accent, "in", |sample| sample.received), ("▼", theme.good, "sent", |sample| sample.sent)];
     for (glyph, style, name, measure) in directions {
         let short = format!("{} {name}", total(measure));
         let long = format!("{short}, peak {}/s", samples.iter().map(measure).max().unwrap_or(0));

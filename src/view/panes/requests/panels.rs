@@ -68,8 +68,7 @@ fn draw_bars(canvas: &mut Canvas, area: Rect, inside: Rect, scene: &Scene, bars:
         let mut line = line::pad(Line::styled(bar.label.clone(), text_style), label_width);
         line.spans.extend([
             Span::styled(format!(" {}", BAR.repeat(filled)), style),
-            Span::styled("▁".repeat(bar_width - filled), theme.frame),
-            Span::styled(format!(" {:>count_width$}", bar.count), text_style),
+            Span::styled(format!("{}{}", if filled > 0 { " " } else { "" }, bar.count), text_style),
         ]);
         line
     };
@@ -142,9 +141,9 @@ fn histogram(times: &[Duration], max_rows: usize) -> Vec<Bar> {
 pub(super) fn draw_failures(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, theme, .. } = *scene;
     let failed = state.requests.failed_count();
-    let attempts = state.requests.outbound.attempt_count().max(failed);
-    let rate =
-        (failed > 0).then(|| Span::styled(format!("{}% of {attempts}", (failed * 100 / attempts).max(1)), theme.bad));
+    let attempts =
+        RpcKind::ALL.into_iter().map(|kind| state.requests.attempted(kind)).fold(0, u64::saturating_add).max(failed);
+    let rate = (failed > 0).then(|| Span::styled(format!("{failed} of {attempts} attempted"), theme.bad));
     let inside = draw_panel(canvas, area, scene, "Failures", rate);
     if failed == 0 {
         let note = match attempts {
@@ -196,8 +195,8 @@ fn draw_ranking_panel(canvas: &mut Canvas, area: Rect, scene: &Scene, name: &str
 /// A row of the table by type.
 struct TypeRow {
     name: &'static str,
-    /// The requests received, sent and failed. Connecting and identify are not requests.
-    counts: Option<[u64; 3]>,
+    /// The requests received, attempted, sent and failed. Connecting and identify are not requests.
+    counts: Option<[u64; 4]>,
     percentiles: Option<Percentiles>,
 }
 
@@ -211,7 +210,12 @@ pub(super) fn draw_types(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
     let request_row = |kind: RpcKind| TypeRow {
         name: kind.word(),
-        counts: Some([log.total(Direction::In, kind), log.total(Direction::Out, kind), log.failed_total(kind)]),
+        counts: Some([
+            log.total(Direction::In, kind),
+            log.attempted(kind),
+            log.total(Direction::Out, kind),
+            log.failed_total(kind),
+        ]),
         percentiles: log.percentiles(kind),
     };
     let connect_times = RpcKind::ALL.into_iter().flat_map(|kind| log.timings(kind)).filter_map(|timing| timing.connect);
@@ -228,12 +232,13 @@ pub(super) fn draw_types(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         Some(time) => Line::raw(text::format_short_duration(time)),
         None => Line::styled("–", theme.quiet),
     };
-    let widths = [6, usize::from(inside.width.saturating_sub(13) / 6).saturating_sub(1).clamp(6, 12)];
+    let widths = [6, usize::from(inside.width.saturating_sub(16) / 7).saturating_sub(1).clamp(6, 12)];
     let columns = Columns::<TypeRow>::styled(|row| if row.counts.is_some() { Style::new() } else { theme.quiet })
         .text("type", [13, 13], 0, |row, _| row.name)
         .number("in", widths, 1, |row, _| count(row, 0, theme.accent))
-        .number("out", widths, 1, |row, _| count(row, 1, theme.good))
-        .number("failed", widths, 2, |row, _| count(row, 2, theme.bad))
+        .number("attempted", widths.map(|width| width.max(9)), 2, |row, _| count(row, 1, Style::new()))
+        .number("sent", widths, 1, |row, _| count(row, 2, theme.good))
+        .number("failed", widths, 2, |row, _| count(row, 3, theme.bad))
         .number("50%", widths, 3, |row, _| time(row, |times| times.p50))
         .number("90%", widths, 4, |row, _| time(row, |times| times.p90))
         .number("99%", widths, 5, |row, _| time(row, |times| times.p99));

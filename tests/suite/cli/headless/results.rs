@@ -182,12 +182,20 @@ fn captions_omit_the_header_and_mistyped_directives_are_reported() {
 }
 
 #[test]
+fn demo_node_is_named_after_the_opening_clause() {
+    let lines = result_lines(&run(&["--demo=20", "--seed=7"], &["ping n3", "provide a", "be n5", "providers a"]));
+    assert_starts_with(&lines[0], "ok: LVFCZ8: connected in  ");
+    assert_ends_with(&lines[0], "  (LVFCZ8 is n3)");
+    assert_starts_with(&lines[3], "ok: providers a: 1 peer (n0)");
+}
+
+#[test]
 fn dial_looks_up_an_unknown_peer() {
     // This node's routing table has only a few of the nodes, and n400 is not among them.
     let large_demo = ["--demo=500", "--seed=7", "--k=4"];
     let lines = result_lines(&run(&large_demo, &["dial n400"]));
     assert_starts_with(&lines[0], "ok: connected to ");
-    assert_ends_with(&lines[0], ". Its address was found by a lookup");
+    assert_contains(&lines[0], ". Its address was found by a lookup");
 
     let lines = result_lines(&run(&large_demo, &["kill n400", "dial n400"]));
     assert_starts_with(&lines[1], "not ok: could not connect: ");

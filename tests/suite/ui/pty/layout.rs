@@ -19,7 +19,9 @@ pub(super) fn count_visible_peers(screen: &str) -> usize {
 
 pub(super) fn visible_buckets(screen: &str) -> Vec<u8> {
     let rows = left_pane_rows(screen, "F3 Routing table");
-    rows.iter().filter_map(|row| row.strip_prefix('#')?.split(' ').next()?.parse().ok()).collect()
+    rows.iter()
+        .filter_map(|row| row.trim_start_matches('⋮').strip_prefix('#')?.split(' ').next()?.parse().ok())
+        .collect()
 }
 
 /// Returns the screen after a `put` in the default demo network.

@@ -51,7 +51,7 @@ pub(super) fn open_at_end(path: &str) -> (Terminal, u64) {
     session.type_keys("}");
     let total = session.wait_for_value("the end of the recording", |screen| {
         let counter = EventCounter::from_screen(screen)?;
-        (counter.current == counter.total && screen.contains("■ 1×")).then_some(counter.total)
+        (counter.current == counter.total && screen.contains("‖ 1×")).then_some(counter.total)
     });
     (session, total)
 }
@@ -109,17 +109,17 @@ fn replay_keeps_speed_and_stops_at_end() {
     let (mut session, total) = open_at_end(&record_script(&folder, &["put a b", "wait 2s", "get a"]));
     assert_eq!(move_with(&mut session, "{"), 1);
     session.type_keys("]]]]]]]]");
-    session.wait_for("■ 64×");
+    session.wait_for("‖ 64×");
     session.type_keys(" ");
     wait_for_event(&session, |event| event == total);
-    session.wait_for("■ 64×");
+    session.wait_for("‖ 64×");
 
     session.type_keys("{[[[[[[[[[[[");
-    session.wait_for("■ 1/8×");
+    session.wait_for("‖ 1/8×");
     session.type_keys(" ");
     session.wait_for("▶ 1/8×");
     session.type_keys(" ");
-    session.wait_for("■ 1/8×");
+    session.wait_for("‖ 1/8×");
     wait_for_event(&session, |event| event < total);
     session.type_keys(key::CTRL_C);
     session.assert_succeeds();
@@ -136,7 +136,7 @@ fn replay_at_end_plays_again() {
     session.type_keys("\t");
     session.wait_for("Space play");
     session.type_keys("[[[");
-    session.wait_for("■ 1/8×");
+    session.wait_for("‖ 1/8×");
     session.type_keys(" ");
     wait_for_event(&session, |event| event < total);
     session.terminate();

@@ -31,7 +31,7 @@ const TERMINAL_PALETTES: [(&str, u32, u32); 10] = [
 const TEXTS_BY_ROLE: [(&str, &[&str]); 7] = [
     ("accent", &["@ you", "F2 Peers", "F6 Network", "─ referred"]),
     ("good", &["✓", "● connected", "● responded", "● running"]),
-    ("active", &["1 in flight", "○ waiting", "▸ next", "□ close, but no copy", "+ pending"]),
+    ("active", &["1 in flight", "◐ waiting", "▸ next", "□ close, but no copy", "+ pending"]),
     ("mark", &["◆ key", "◆ 0001", "■you", "■ holds", "around “"]),
     ("bad", &["✗", "× failed", "× not reached", "× stopped", "≠ another  ", "Not found."]),
     ("quiet", &["hash of “", "referred by ", "bucket, prefix", "type a command", "↓ more"]),

@@ -364,7 +364,7 @@ fn query_page_starts_with_the_answer_and_draws_the_store_phase() {
     let text = screen(&press_all(world, &[KeyCode::F(4), KeyCode::Enter]));
     let (answer, timeline) = text.split_once("─ connecting").expect("the page should have a timeline");
     assert_shows(line_with(answer, "│ time"), "2.0 s storing");
-    assert_shows(line_with(answer, "│ failures"), "connection refused: n2");
+    assert_shows(line_with(answer, "│ failed"), "connection refused: n2");
     assert_shows(line_with(answer, "│ stored on"), "n1");
     assert_shows(line_with(timeline, "● n1 "), "━═");
 }

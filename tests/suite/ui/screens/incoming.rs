@@ -68,3 +68,17 @@ fn find_node_requests_are_only_counted() {
     assert_shows(&queries, "30 incoming");
     assert_hides(&queries, "←");
 }
+
+#[test]
+fn requests_fill_lines_that_small_lookup_leaves_and_the_rest_is_counted() {
+    let mut world = lan(1..=3);
+    world.start_query(1.0, 1, Kind::Get, "a");
+    world.finish_query(2.0, 1, 0, 0);
+    for index in 0..8 {
+        world.receive(10.0 + f64::from(index), RpcKind::GetValue, id(1), Key::new("123"), Some(Reply::Value));
+    }
+
+    assert_eq!(world.screen(120, 40).matches("fetched 123").count(), 8);
+    let small = queries_pane(&world);
+    assert_shows(&small, &format!("{} more incoming", 8 - small.matches("fetched 123").count()));
+}

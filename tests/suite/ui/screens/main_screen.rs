@@ -2,7 +2,11 @@
 
 use crossterm::event::KeyCode;
 use kadscope::{ui::ScreenMode, view::Palette};
-use kadscope_engine::command::ScreenFormat;
+use kadscope_engine::{
+    command::ScreenFormat,
+    event::{CommandId, CommandReply},
+    format::Message,
+};
 
 use super::{
     simulation::{QUERY, lookup},
@@ -147,5 +151,60 @@ fn saved_picture_is_light_in_light_theme() {
         let picture =
             view::capture(&world.scene(&theme), ScreenFormat::Svg { is_light: false, diagram_only: false }, 100, 30);
         assert_eq!(picture.contains(Palette::LIGHT.background), is_light, "{name}");
+    }
+}
+
+#[test]
+fn typed_query_replaces_page_and_filter_of_earlier_one() {
+    let world = lookups::done();
+    let query = world.ui.followed_query(&world.state).expect("there should be a query").id;
+    let filtered = world.with_pane(Pane::Queries).with_filter("no such query");
+    let screen = filtered.screen(120, 36);
+    assert_shows(&screen, "No query matches");
+    assert_hides(&screen, "hash of");
+
+    let world = filtered.after(AppAction::OpenPage(Page::Query(query)));
+    let world = world.after(Action::Paste("get key9".to_owned())).after(Action::Submit);
+    assert_eq!(world.ui.top_page(), None);
+    assert_eq!(world.ui.filter(), "");
+}
+
+#[test]
+fn result_that_does_not_fit_starts_with_its_warning() {
+    let warning = Message::from("This is possibly a Sybil attack").into_warning();
+    let answer = CommandReply::ok(Message::from("crawl: a long result. ".repeat(30)) + warning);
+    let mut world = panes::lan(1..=3);
+    world.apply(88.0, Event::CommandFinished { command_id: CommandId(1), answer });
+    let newest = world.screen(80, 24);
+    world.apply(89.0, Event::Command { command_id: CommandId(2), line: "get a".to_owned() });
+
+    for screen in [newest, world.screen(80, 24)] {
+        assert_shows(&screen, "✓ This is possibly a Sybil attack. crawl:");
+        assert_shows(&screen, "(F5 shows all)");
+    }
+}
+
+#[test]
+fn title_names_bucket_map_until_first_query() {
+    assert_shows(&panes::demo_network(40).screen(120, 36), "F4 Bucket map · no queries yet");
+    assert_shows(&lookups::done().at_prompt().screen(120, 36), "F4 Queries");
+}
+
+#[test]
+fn disconnected_peer_has_no_ping() {
+    let mut world = panes::lan(1..=1);
+    world.apply(80.0, NodeEvent::Rtt { peer: id(1), rtt: Duration::from_millis(123) });
+    assert_shows(&world.screen(120, 36), "123 ms");
+    world.apply(85.0, NodeEvent::Disconnected { peer: id(1), failure: Failure::Closed });
+    assert_hides(&world.screen(120, 36), "123 ms");
+}
+
+#[test]
+fn ascii_glyphs_do_not_join_names() {
+    for Fixture { name, world, snapshot_size: (width, height) } in FIXTURES.iter() {
+        let screen = world.draw(*width, *height, &Theme::plain().with_charset(Charset::Ascii)).text();
+        let is_joined = |word: &&str| word.get(1..).is_some_and(|rest| world.demo.peer_by_name(rest).is_some());
+        let joined = screen.split(|c: char| !c.is_ascii_alphanumeric()).find(is_joined);
+        assert_eq!(joined, None, "{name}:\n{screen}");
     }
 }

@@ -83,7 +83,7 @@ fn map_of_crawl_tells_reached_from_unreached_peers() {
     let frame = world.draw(100, 40, &Theme::color());
 
     let glyphs: Vec<String> = node_areas(&frame).values().map(|area| frame.text_in(*area)).collect();
-    let count = |glyph: &str| glyphs.iter().filter(|other| *other == glyph).count();
+    let count = |glyph: &str| glyphs.iter().filter(|other| other.starts_with(glyph)).count();
     assert_eq!(count("○"), crawl.counts.reachable, "{}", frame.text());
     assert_eq!(count("×"), crawl.counts.unreachable, "{}", frame.text());
 }
@@ -117,7 +117,7 @@ fn large_network_is_shaded_and_keeps_nodes_that_matter() {
 
 #[test]
 fn nodes_keep_their_places() {
-    let mut world = network_map(lookups::scored());
+    let mut world = network_map(lookups::done());
     let places = |world: &World| -> BTreeMap<PeerId, _> {
         let areas = node_areas(&world.draw(120, 40, &Theme::color()));
         areas.into_iter().map(|(peer, area)| (peer, area.as_position())).collect()
@@ -163,6 +163,31 @@ fn close_nodes_without_copy_stand_out() {
     let closest = world.demo.closest(&Key::new("greeting").position(), 20, Some(&id(0)));
     for (rank, index) in closest.into_iter().enumerate() {
         let glyph = frame.buffer[nodes[&world.demo.nodes[index].peer].as_position()].symbol();
-        assert_eq!(glyph, if rank < 3 { "□" } else { "■" }, "{index}\n{}", frame.text());
+        let holder = if world.demo.nodes[index].partition == 0 { "■" } else { "▨" };
+        assert_eq!(glyph, if rank < 3 { "□" } else { holder }, "{index}\n{}", frame.text());
     }
+}
+
+#[test]
+fn partition_is_shown_on_map_and_in_count_of_holders() {
+    let mut world = network_map(lookups::scored());
+    let query = world.ui.followed_query(&world.state).expect("there should be a query");
+    let key = query.key.clone();
+    let holders = world.demo.closest(&key.position(), 6, Some(&id(0)));
+    for holder in &holders {
+        world.demo.set_holder(*holder, RecordKind::Value, &key, true);
+    }
+    for node in world.demo.nodes.iter_mut() {
+        node.partition = 0;
+    }
+    world.demo.recount_partitions();
+    assert_hides(&world.screen(160, 48), "cut off");
+
+    for holder in &holders[3..] {
+        world.demo.nodes[*holder].partition = 1;
+    }
+    world.demo.recount_partitions();
+    let screen = world.screen(160, 48);
+    assert_shows(&screen, "3 of them cut off");
+    assert_shows(&screen, "▨ has it, but cut off");
 }

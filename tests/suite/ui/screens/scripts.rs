@@ -74,7 +74,7 @@ fn each_quiz_hides_its_answer_in_all_panes() {
             ScriptVariable::K => &["k 20", "16/20", "20 of 100 known", "20 closest"],
             ScriptVariable::Holders => &["stored on 20", "Stored on the 20", "held by you", "■"],
             ScriptVariable::Peers => &["87 peers", "87 in table", "Table 87", "16/20"],
-            ScriptVariable::Far => &["of 100 known", "100 nodes", "nodes*"],
+            ScriptVariable::Far => &["of 100 known", "100 nodes", "nodes°"],
             ScriptVariable::FarPeers => &["20/20+", "20 of 100 known"],
             ScriptVariable::Asked => &["├ Requests", "By type"],
             // The query that this asks about has not started yet.
@@ -166,13 +166,9 @@ fn referral_lines_stay_with_their_peers_from_step_to_step() {
 #[test]
 fn progress_bar_of_tour_moves_with_every_enter() {
     let mut simulation = Simulation::idle(tour());
-    let filled_halves = |world: &World| {
-        let screen = world.screen(80, 24);
-        let border = line_with(&screen, "Tour");
-        2 * border.matches('━').count() + border.matches('╸').count()
-    };
+    let filled_columns = |world: &World| line_with(&world.screen(80, 24), "Tour").matches('━').count();
 
-    let mut progress = vec![filled_halves(&simulation.world)];
+    let mut progress = vec![filled_columns(&simulation.world)];
     let mut next_query = 2;
     while !simulation.world.screen(80, 24).contains("That was the tour.") {
         for action in [Action::AdvanceScript, Action::Tick, Action::Tick, Action::Tick, Action::Tick] {
@@ -193,13 +189,13 @@ fn progress_bar_of_tour_moves_with_every_enter() {
             simulation.wait(1.0);
         }
 
-        let halves = filled_halves(&simulation.world);
-        assert!(progress.last() < Some(&halves), "{progress:?}\n{}", simulation.world.screen(80, 24));
-        progress.push(halves);
+        let columns = filled_columns(&simulation.world);
+        assert!(progress.last() < Some(&columns), "{progress:?}\n{}", simulation.world.screen(80, 24));
+        progress.push(columns);
     }
     assert!(progress.len() > 10, "{progress:?}");
     let screen = simulation.world.screen(80, 24);
-    assert_eq!(line_with(&screen, "Tour"), format!("╭ Tour {} ──╮", "━".repeat(69)), "the bar should be full");
+    assert_eq!(line_with(&screen, "Tour"), format!("╭ Tour {}╮", "━".repeat(72)), "the bar should be full");
 }
 
 #[test]

@@ -23,6 +23,7 @@ use crate::{
         RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, UncheckedReason, UnusableReason, VisitedPeer,
         Warning, verdict::OutcomeCode,
     },
+    format::Message,
     recording::line::{Derived, FinishedQuery},
 };
 
@@ -132,6 +133,8 @@ fn appended_events() -> Vec<Event> {
     events.push(Event::EvictionScheduled { peer: peer(2), due_in: LONG_DURATION });
     events.push(Event::History(history().into()));
     events.extend(reachability_events());
+    let answer = CommandReply::ok(Message::from("connected to ") + peer(2));
+    events.push(Event::CommandFinished { command_id: CommandId(1), answer });
     events.extend(notices().skip(SEVENTH_WARNING_GROUP));
     events
 }

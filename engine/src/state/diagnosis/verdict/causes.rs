@@ -1,13 +1,13 @@
 //! Adds the circumstances to a verdict: why the query was slow or failed, and whether its key seems to be under attack.
 
-use std::{fmt::Write as _, time::Duration};
+use std::time::Duration;
 
-use super::{append_sentence, failures::describe_undialable_peer, no_peers::advise_on_joining};
+use super::{append_sentence, failures::describe_undialable_peer, into_warning, no_peers::advise_on_joining};
 use crate::{
-    dht::{Kind, MAX_K, RegionPutSummary, short_id},
+    dht::{Kind, MAX_K, RegionPutSummary},
     event::Verdict,
-    format::{format_short_duration, inflect, list_short_ids, pluralize},
-    state::{Query, State, diagnosis::program::ExpiryReport},
+    format::{Message, format_short_duration, inflect, pluralize},
+    state::{Query, State, diagnosis::program::ExpiryReport, queries::lookup::LookupCounts},
 };
 
 /// How long a lookup must have waited for unresponsive peers before the delay is explained.
@@ -17,7 +17,11 @@ const MAX_LISTED_PEERS: usize = 3;
 
 /// Appends a sentence to `verdict` for each circumstance that applies.
 pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State) {
-    let main_cause = if verdict.is_ok() { describe_delay(query, state) } else { describe_expired_copy(query, state) };
+    let main_cause = if verdict.is_ok() {
+        describe_delay(query, state)
+    } else {
+        describe_expired_copy(query, state).map(Message::from)
+    };
     let sybil_warning = state.density_from_query(query).and_then(|density| density.sybil_warning());
 
     let text = &mut verdict.text;
@@ -26,21 +30,18 @@ pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State)
     append_sentence(text, main_cause);
     append_sentence(text, describe_unreachable_peer(query, state));
     append_sentence(text, advise_on_joining(query, state));
-    append_sentence(text, sybil_warning);
+    append_sentence(text, sybil_warning.map(into_warning));
 }
 
 /// Says how many of the closest peers the lookup did not wait for. They are listed if the result consists of peers.
-pub(super) fn describe_slow_peers(query: &Query) -> Option<String> {
+pub(super) fn describe_slow_peers(query: &Query) -> Option<Message> {
     let lookup = query.lookup().filter(|lookup| !lookup.left_behind.is_empty())?;
     let slow_peers = &lookup.left_behind;
 
     let closest_count = lookup.num_results.min(lookup.closest_responders().count() + slow_peers.len());
-    let mut text =
-        format!("Did not wait for {} among the {closest_count} closest", pluralize(slow_peers.len(), "slow peer"));
-    if query.kind == Kind::Closest {
-        let _ = write!(text, ": {}", list_short_ids(slow_peers, MAX_K, 0));
-    }
-    Some(text)
+    let slow_count = pluralize(slow_peers.len(), "slow peer");
+    let text = Message::from(format!("Did not wait for {slow_count} among the {closest_count} closest"));
+    Some(if query.kind == Kind::Closest { text + ": " + Message::list(slow_peers, MAX_K, 0) } else { text })
 }
 
 fn describe_region_store(query: &Query) -> Option<String> {
@@ -63,17 +64,17 @@ fn describe_stale_entries(query: &Query, state: &State) -> Option<String> {
         return None;
     }
 
-    let client_count = query.lookup_peers().filter(|peer| peer.is_client()).count();
-    let stale_count = (query.failures as usize).saturating_sub(client_count);
-    (stale_count > 0)
-        .then(|| format!("{stale_count} of {} requests went to stopped or unreachable nodes", query.requests))
+    let LookupCounts { requests, failures, .. } = query.counts(query.finished?);
+    (failures > 0).then(|| {
+        format!("{failures} of {requests} requests failed, because their nodes had stopped or were unreachable")
+    })
 }
 
 /// Names a peer that could not be reached because it announces only loopback addresses, or is behind a router.
-fn describe_unreachable_peer(query: &Query, state: &State) -> Option<String> {
+fn describe_unreachable_peer(query: &Query, state: &State) -> Option<Message> {
     for peer in query.lookup_peers().filter(|peer| peer.failure.is_some() && !peer.is_client()) {
         if let Some(advice) = state.loopback_only_advice(&peer.id) {
-            return Some(format!("{} {advice}", short_id(&peer.id)));
+            return Some(Message::from(peer.id) + format!(" {advice}"));
         }
     }
 
@@ -81,7 +82,7 @@ fn describe_unreachable_peer(query: &Query, state: &State) -> Option<String> {
     if query.requests > 1 { describe_undialable_peer(query, state) } else { None }
 }
 
-fn describe_delay(query: &Query, state: &State) -> Option<String> {
+fn describe_delay(query: &Query, state: &State) -> Option<Message> {
     let elapsed = query.finished?.since(query.started);
     if elapsed < NOTICEABLE_DELAY || state.paused.is_some() {
         return None;
@@ -91,8 +92,8 @@ fn describe_delay(query: &Query, state: &State) -> Option<String> {
     if breakdown.wasted < NOTICEABLE_DELAY {
         return None;
     }
-    let unresponsive = list_short_ids(&breakdown.unresponsive_peers, MAX_LISTED_PEERS, 0);
-    Some(format!("Took {} because {unresponsive} did not respond", format_short_duration(elapsed)))
+    let unresponsive = Message::list(&breakdown.unresponsive_peers, MAX_LISTED_PEERS, 0);
+    Some(Message::from(format!("Took {} because ", format_short_duration(elapsed))) + unresponsive + " did not respond")
 }
 
 /// Describes when a tapped program's own copy expired, if its `get` found nothing.

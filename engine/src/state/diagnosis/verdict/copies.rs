@@ -6,7 +6,7 @@ use super::{failures::explain_no_response, is_invalid_record, success};
 use crate::{
     dht::{PeerId, SignedValue, describe_record_value},
     event::{CopyKind, CopyReport, ProviderCheck, ProviderStatus, Verdict, verdict::OutcomeCode},
-    format::{inflect, list_short_ids, pluralize},
+    format::{Message, inflect, pluralize},
     state::{Query, State},
 };
 
@@ -42,7 +42,7 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
         OutcomeCode::NotFound
     };
 
-    let mut text = format_holder_count(copies);
+    let mut text = Message::from(format_holder_count(copies));
     append_provider_checks(&mut text, copies, &checks);
     append_local_copy(&mut text, query, copies, best_value, state);
     append_differing_values(&mut text, query, copies, best_value);
@@ -87,7 +87,7 @@ fn format_holder_count(copies: &CopyReport) -> String {
 }
 
 /// Appends how many providers were reached, and names those that were not reached directly.
-fn append_provider_checks(text: &mut String, copies: &CopyReport, checks: &[ProviderCheck]) {
+fn append_provider_checks(text: &mut Message, copies: &CopyReport, checks: &[ProviderCheck]) {
     let count = |status| checks.iter().filter(|check| check.status == status).count();
     let reached = count(ProviderStatus::Reached);
     let total = reached + count(ProviderStatus::Unreachable) + count(ProviderStatus::NotDialed);
@@ -110,7 +110,7 @@ fn append_provider_checks(text: &mut String, copies: &CopyReport, checks: &[Prov
 }
 
 /// Appends what this node holds, if anything.
-fn append_local_copy(text: &mut String, query: &Query, copies: &CopyReport, best_value: Option<&[u8]>, state: &State) {
+fn append_local_copy(text: &mut Message, query: &Query, copies: &CopyReport, best_value: Option<&[u8]>, state: &State) {
     if !copies.is_stored_locally {
         return;
     }
@@ -130,7 +130,7 @@ fn append_local_copy(text: &mut String, query: &Query, copies: &CopyReport, best
 }
 
 /// Appends the peers that hold a value other than the best one. Holders of signed records are grouped by record.
-fn append_differing_values(text: &mut String, query: &Query, copies: &CopyReport, best_value: Option<&[u8]>) {
+fn append_differing_values(text: &mut Message, query: &Query, copies: &CopyReport, best_value: Option<&[u8]>) {
     let mut signed_holders: BTreeMap<String, Vec<PeerId>> = BTreeMap::new();
     let mut unsigned_holders = Vec::new();
     for copy in &copies.closest {
@@ -150,7 +150,7 @@ fn append_differing_values(text: &mut String, query: &Query, copies: &CopyReport
 }
 
 /// Appends the peers that hold nothing, and those that did not respond.
-fn append_peers_without_copy(text: &mut String, query: &Query, copies: &CopyReport) {
+fn append_peers_without_copy(text: &mut Message, query: &Query, copies: &CopyReport) {
     let started_later = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.late_joiners.contains(peer));
     let (newcomers, others): (Vec<PeerId>, Vec<PeerId>) = copies
         .closest
@@ -175,9 +175,11 @@ fn append_peers_without_copy(text: &mut String, query: &Query, copies: &CopyRepo
 }
 
 /// Appends a list of peers and the predicate that describes them, unless the list is empty.
-fn append_group(text: &mut String, peers: &[PeerId], singular: &str, plural: &str) {
+fn append_group(text: &mut Message, peers: &[PeerId], singular: &str, plural: &str) {
     if !peers.is_empty() {
-        let _ =
-            write!(text, "; {} {}", list_short_ids(peers, MAX_LISTED_PEERS, 0), inflect(peers.len(), singular, plural));
+        *text += Message::from("; ")
+            + Message::list(peers, MAX_LISTED_PEERS, 0)
+            + " "
+            + inflect(peers.len(), singular, plural);
     }
 }

@@ -7,9 +7,9 @@ use super::{
     no_peers::{self, timeout_suffix},
 };
 use crate::{
-    dht::{Failure, short_id},
+    dht::Failure,
     event::verdict::OutcomeCode,
-    format::{format_peer_count, inflect, pluralize, to_clause},
+    format::{Message, format_peer_count, inflect, pluralize, to_clause},
     state::{
         PeerStatus, Query, State,
         queries::lookup::{LookupPeer, PeerStage, StoreStatus},
@@ -144,7 +144,7 @@ pub(super) fn explain_no_response(query: &Query, state: &State) -> Explanation {
     if query.requests == 1
         && let Some(reason) = describe_undialable_peer(query, state)
     {
-        return Explanation::new(code, format!("{text}. {reason}"));
+        return Explanation::new(code, Message::from(text) + ". " + reason);
     }
 
     if failures.count == query.requests {
@@ -172,7 +172,9 @@ fn no_response_advice(query: &Query, state: &State, failures: &FailureSummary) -
         return Some("Peers must be in server mode and use the same --protocol".to_owned());
     }
 
-    if let Some(hint) = state.explain_ipv6_only().filter(|_| failures.main_failure == Some(Failure::Unreachable)) {
+    if failures.main_failure == Some(Failure::Unreachable)
+        && let Some(hint) = state.explain_ipv6_only()
+    {
         return Some(hint.to_owned());
     }
 
@@ -195,29 +197,26 @@ fn no_response_advice(query: &Query, state: &State, failures: &FailureSummary) -
 /// Names a peer that could not be dialed because it is behind a router.
 ///
 /// A refused connection does not count. It shows that the host was reached, and that the peer has stopped.
-pub(super) fn describe_undialable_peer(query: &Query, state: &State) -> Option<String> {
+pub(super) fn describe_undialable_peer(query: &Query, state: &State) -> Option<Message> {
     if state.session.program.is_some() {
         return None;
     }
 
     let is_unanswered_dial = |peer: &LookupPeer| {
         let is_unreachable = matches!(peer.failure, None | Some(Failure::TimedOut | Failure::Unreachable));
-        let was_only_dialed = peer.requested_at.is_some() && peer.sent_at.is_none();
+
         // If no peer responded, kad has given up on all of them. A peer can still appear to be pending, because kad's
         // timeout starts slightly before the request is reported.
         let has_given_up = query.finished.is_some_and(|end| query.responses == 0 || !peer.is_pending(end));
-        is_unreachable && was_only_dialed && has_given_up
+        is_unreachable && peer.was_only_dialed() && has_given_up
     };
     let peer = query
         .lookup_peers()
         .filter(|peer| is_unanswered_dial(peer))
         .filter_map(|peer| state.peers.get(&peer.id))
         .find(|peer| peer.is_behind_nat())?;
-    Some(format!(
-        "{} does not accept incoming connections (it may be behind NAT or in WSL); `dial` this node from that peer \
-         instead",
-        short_id(&peer.id)
-    ))
+    let advice = "`dial` this node from that peer instead";
+    Some(Message::from(peer.id) + " does not accept incoming connections (it may be behind NAT or in WSL); " + advice)
 }
 
 fn are_queried_peers_connected(query: &Query, state: &State) -> bool {

@@ -10,9 +10,9 @@ use super::{
     values::{explain_not_found, explain_nothing_sent, unsent_suffix},
 };
 use crate::{
-    dht::{AgentQuirks, Kind, PeerId, short_id},
+    dht::{AgentQuirks, Kind, PeerId},
     event::{Verdict, verdict::OutcomeCode},
-    format::{format_peer_count, inflect, list_short_ids, pluralize},
+    format::{Message, format_peer_count, inflect, pluralize},
     state::{Query, State, queries::lookup::StoreStatus},
 };
 
@@ -66,7 +66,7 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
     } else {
         OutcomeCode::Ok
     };
-    Verdict { code, text }
+    Verdict::new(code, text)
 }
 
 /// Counts the peers that dropped the announcement because they keep only the first k providers of a key.
@@ -145,12 +145,9 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
 
     let informed_count = count_nodes_knowing_only_local_provider(query);
     if informed_count > 0 {
-        return success(format!(
-            "this peer ({}) is the only provider. {} {} the record, but responses never list the requester",
-            short_id(&local_id),
-            pluralize(informed_count, "node"),
-            inflect(informed_count, "holds", "hold")
-        ));
+        let holders = format!("{} {}", pluralize(informed_count, "node"), inflect(informed_count, "holds", "hold"));
+        let explanation = format!("{holders} the record, but responses never list the requester");
+        return success(Message::from("this peer (") + local_id + ") is the only provider. " + explanation);
     }
     if query.providers.is_empty() {
         return explain_not_found(query, state, "returned no providers").into_verdict("none known");
@@ -159,14 +156,14 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
     let is_local_provider = query.providers.contains(&local_id);
     let remote_providers: Vec<PeerId> = query.providers.iter().copied().filter(|peer| *peer != local_id).collect();
     let remote_count = remote_providers.len() + query.dropped_providers;
-    let list = list_short_ids(&remote_providers, MAX_LISTED_PROVIDERS, query.dropped_providers);
+    let list = Message::list(&remote_providers, MAX_LISTED_PROVIDERS, query.dropped_providers);
     let mut text = match (is_local_provider, remote_count) {
-        (true, 0) => format!("this peer ({})", short_id(&local_id)),
-        (true, _) => format!("this peer and {} ({list})", format_peer_count(remote_count)),
-        (false, _) => format!("{} ({list})", format_peer_count(remote_count)),
+        (true, 0) => Message::from("this peer (") + local_id + ")",
+        (true, _) => Message::from(format!("this peer and {} (", format_peer_count(remote_count))) + list + ")",
+        (false, _) => Message::from(format_peer_count(remote_count)) + " (" + list + ")",
     };
     if query.responses == 0 && remote_count == 0 && state.session.program.is_some() {
-        return explain_no_response(query, state).into_verdict(&text);
+        return explain_no_response(query, state).into_verdict(text);
     }
 
     let k = state.session.k;

@@ -204,7 +204,7 @@ impl Scenario {
     }
 
     fn result_text(&self) -> String {
-        self.query().format_result().expect("the query should have a verdict")
+        self.query().format_result().expect("the query should have a verdict").into()
     }
 
     #[track_caller]

@@ -9,9 +9,9 @@ use super::{
     no_peers::timeout_suffix,
 };
 use crate::{
-    dht::{Failure, PeerId, SignedValue, describe_record_value, short_id},
+    dht::{Failure, PeerId, SignedValue, describe_record_value},
     event::{StoreCheck, Verdict, verdict::OutcomeCode},
-    format::{format_peer_count, inflect, list_short_ids, pluralize, preview_value_with_limit},
+    format::{Message, format_peer_count, inflect, pluralize, preview_value_with_limit},
     state::{
         FoundValue, Query, State,
         queries::lookup::{PeerStage, StoreStatus},
@@ -38,9 +38,9 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
 
     let formatted_value = describe_record_value(&query.key, value, query.wall_clock_start);
     let empty_note = if value.is_empty() { "empty value, " } else { "" };
-    let location = if has_other_values { format_location_with_ids(holders) } else { format_location(holders) };
+    let location = if has_other_values { format_location_with_ids(holders) } else { format_location(holders).into() };
     let sender = sender_suffix(query, state, holders);
-    let mut text = format!("{formatted_value} ({empty_note}found {location}{sender})");
+    let mut text = Message::from(format!("{formatted_value} ({empty_note}found ")) + location + sender + ")";
 
     if !has_quorum {
         let _ = write!(text, ", but the quorum requires {} matching values (got {holder_count})", query.quorum_size);
@@ -48,7 +48,8 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     if has_other_values {
         let is_signed = SignedValue::decode(&query.key, value).is_some();
         let label = if is_signed { "Also found" } else { "Peers disagree; also found" };
-        let _ = write!(text, ". {label}: {}", format_other_values(query, value));
+        text += format!(". {label}: ");
+        text += format_other_values(query, value);
     } else if !has_quorum {
         text.push_str(". Use `quorum one` to accept this result");
     }
@@ -61,18 +62,18 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     } else {
         OutcomeCode::QuorumMissed
     };
-    Verdict { code, text }
+    Verdict::new(code, text)
 }
 
 /// Names the peer that stored a value here, if the value was found only in the local store.
-fn sender_suffix(query: &Query, state: &State, holders: &Holders) -> String {
+fn sender_suffix(query: &Query, state: &State, holders: &Holders) -> Message {
     if matches!(holders, [None])
         && let Some(record) = state.records.find_value(&query.key)
         && let Some(sender) = record.sender()
     {
-        format!(", stored by {}", short_id(&sender))
+        Message::from(", stored by ") + sender
     } else {
-        String::new()
+        Message::default()
     }
 }
 
@@ -87,17 +88,18 @@ fn format_location(holders: &Holders) -> String {
 }
 
 /// Like [`format_location`], but also lists the first few peers.
-fn format_location_with_ids(holders: &Holders) -> String {
-    let mut text = format_location(holders);
+fn format_location_with_ids(holders: &Holders) -> Message {
+    let location = Message::from(format_location(holders));
     let remote_holders: Vec<PeerId> = holders.iter().flatten().copied().collect();
-    if !remote_holders.is_empty() {
-        let _ = write!(text, ": {}", list_short_ids(&remote_holders, MAX_LISTED_HOLDERS, 0));
+    if remote_holders.is_empty() {
+        location
+    } else {
+        location + ": " + Message::list(&remote_holders, MAX_LISTED_HOLDERS, 0)
     }
-    text
 }
 
 /// Lists the values that differ from `best_value`, each with its holders.
-fn format_other_values(query: &Query, best_value: &[u8]) -> String {
+fn format_other_values(query: &Query, best_value: &[u8]) -> Message {
     let others: Vec<_> = query.values.iter().filter(|found| found.value != best_value).collect();
 
     let mut items = Vec::new();
@@ -106,14 +108,14 @@ fn format_other_values(query: &Query, best_value: &[u8]) -> String {
             Some(signed) => signed.describe_briefly(query.wall_clock_start),
             None => preview_value_with_limit(value, MAX_OTHER_VALUE_CHARS),
         };
-        items.push(format!("{value} ({})", format_location_with_ids(holders)));
+        items.push(Message::from(value) + " (" + format_location_with_ids(holders) + ")");
     }
 
     let omitted = others.len() - items.len();
     if omitted > 0 {
-        items.push(pluralize(omitted, "more value"));
+        items.push(pluralize(omitted, "more value").into());
     }
-    items.join(", ")
+    Message::join(items.into_iter(), usize::MAX, 0)
 }
 
 /// Explains why a query found nothing. `finding` says what the peers that responded were lacking.
@@ -169,7 +171,7 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
              are limited to 16 KiB, including the list of closer peers; keep values under about 8 KiB",
             results.acknowledged
         );
-        return Verdict { code, text };
+        return Verdict::new(code, text);
     }
 
     let mut text = results.format_summary();
@@ -196,7 +198,7 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
         let advice = missed_quorum_advice(query, state, &results);
         let _ = write!(text, ", but the quorum requires {} (got {holder_count}){cause}. {advice}", query.quorum_size);
     }
-    Verdict { code, text }
+    Verdict::new(code, text)
 }
 
 /// Returns the verdict on an automatic republication or replication.
@@ -207,10 +209,7 @@ pub(super) fn republish_verdict(query: &Query, state: &State) -> Verdict {
 
     let results = StoreResults::from_query(query);
     let code = if results.holder_count() > 0 { OutcomeCode::Ok } else { results.failure_code() };
-    Verdict {
-        code,
-        text: format!("{}{}{}", results.format_summary(), results.failures.cause_suffix(), timeout_suffix(query)),
-    }
+    Verdict::new(code, results.format_summary() + &results.failures.cause_suffix() + timeout_suffix(query))
 }
 
 /// Explains why too few peers stored a value, and what to do about it.

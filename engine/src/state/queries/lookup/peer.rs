@@ -133,6 +133,11 @@ impl LookupPeer {
         self.stage == PeerStage::Failed && self.failure == Some(Failure::NoProtocol)
     }
 
+    /// Returns whether the request to the peer has not been sent, because no connection was made.
+    pub fn was_only_dialed(&self) -> bool {
+        self.requested_at.is_some() && self.sent_at.is_none() && self.stage != PeerStage::Responded
+    }
+
     /// Returns whether kad is still waiting for the peer's response. It gives up after ten seconds.
     pub fn is_pending(&self, now: Timestamp) -> bool {
         matches!(self.stage, PeerStage::Dialing | PeerStage::Requested)

@@ -325,6 +325,16 @@ fn response_with_many_providers_is_not_anomalous() {
 }
 
 #[test]
+fn peer_that_kad_gave_up_on_a_moment_early_is_silent() {
+    let initial_peers = sorted_peers(&key(), 1);
+    let mut fixture = Fixture::new(&initial_peers, 1, 3);
+    fixture.send_request(initial_peers[0], at(0));
+    fixture.lookup.finish(at(10).before(std::time::Duration::from_millis(5)));
+    assert_eq!(fixture.lookup.end_reason, Some(LookupEnd::NoPeersLeft));
+    assert_eq!(fixture.lookup.silent_peers(at(20)).count(), 1);
+}
+
+#[test]
 fn failure_after_end_is_not_a_late_response() {
     let initial_peers = sorted_peers(&key(), 1);
     let mut fixture = Fixture::new(&initial_peers, 1, 3);
@@ -334,9 +344,8 @@ fn failure_after_end_is_not_a_late_response() {
     let entry = fixture.entry(initial_peers[0]);
     assert_eq!(entry.stage, PeerStage::Failed);
     assert_eq!(entry.failure, Some(Failure::TimedOut));
-    assert_eq!(fixture.lookup.late_failures(), 1);
-    assert_eq!(fixture.lookup.late_responses(), 0);
-    assert_eq!(fixture.lookup.timed_out_requests(at(20)), 0);
+    assert!(entry.is_late);
+    assert_eq!(fixture.lookup.silent_peers(at(20)).count(), 0, "the lookup waited for only a second");
 }
 
 #[test]
@@ -430,7 +439,8 @@ fn lookup_requests_are_counted_apart_from_stores() {
         apply_and_count(rpc(RpcKind::FindNode, peer, response()), at(1));
     }
     let counts = apply_and_count(rpc(RpcKind::FindNode, peers[3], Phase::Failed { failure: Failure::Closed }), at(1));
-    let expected = LookupCounts { requests: 6, responses: 3, failures: 1, pending: 2, ..LookupCounts::default() };
+    let expected =
+        LookupCounts { requests: 6, sent: 6, responses: 3, failures: 1, pending: 2, ..LookupCounts::default() };
     assert_eq!(counts, expected);
 
     for &peer in &peers[..3] {
@@ -444,6 +454,14 @@ fn lookup_requests_are_counted_apart_from_stores() {
     assert_eq!(counts, expected, "a late acknowledgment should not count as a lookup response");
 
     let counts = apply_and_count(late_rpc(RpcKind::FindNode, peers[4], response()), at(11));
-    let expected = LookupCounts { timed_out: 1, pending: 1, late_responses: 1, ..expected };
+    let expected = LookupCounts { silent: 1, pending: 1, late_responses: 1, ..expected };
     assert_eq!(counts, expected, "the other pending request should have timed out");
+
+    let failure = Phase::Failed { failure: Failure::TimedOut };
+    let counts = apply_and_count(late_rpc(RpcKind::FindNode, peers[5], failure), at(12));
+    assert_eq!(
+        counts,
+        LookupCounts { late_failures: 1, ..expected },
+        "the result does not count a late failure either"
+    );
 }

@@ -1,12 +1,9 @@
 //! Breaks the duration of a lookup down by what it was waiting for.
 
-use std::{cmp::Reverse, fmt, time::Duration};
+use std::{cmp::Reverse, time::Duration};
 
 use super::{Lookup, LookupEnd, PeerStage, peer::PEER_TIMEOUT};
-use crate::{
-    dht::{PeerId, Timestamp},
-    format::{format_short_duration, pluralize},
-};
+use crate::dht::{PeerId, Timestamp};
 
 /// Limit on the unresponsive peers examined. This is more than a lookup can wait for in its 60 seconds.
 const MAX_UNRESPONSIVE_PEERS: usize = 200;
@@ -129,20 +126,4 @@ fn union_duration(intervals: impl IntoIterator<Item = Interval>) -> Duration {
         total += covered_until.since(start);
     }
     total
-}
-
-impl fmt::Display for TimeBreakdown {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: ", format_short_duration(self.wasted + self.responses + self.connecting))?;
-        if !self.unresponsive_peers.is_empty() {
-            let unresponsive = pluralize(self.unresponsive_peers.len(), "unresponsive peer");
-            write!(f, "{} waiting for {unresponsive}, ", format_short_duration(self.wasted))?;
-        }
-        write!(
-            f,
-            "{} for responses, {} connecting",
-            format_short_duration(self.responses),
-            format_short_duration(self.connecting)
-        )
-    }
 }

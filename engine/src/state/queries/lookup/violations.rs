@@ -2,7 +2,7 @@
 
 use crate::{
     dht::PeerId,
-    format::{list_with_commas, pluralize},
+    format::{list_names, pluralize},
 };
 
 /// Limit on the peers stored in a violation. It equals the usual k.
@@ -155,5 +155,5 @@ fn format_closest(count: usize) -> String {
 }
 
 fn format_list(peers: &[PeerId], name: &impl Fn(&PeerId) -> String) -> String {
-    list_with_commas(peers.iter().map(name), MAX_LISTED_PEERS, 0)
+    list_names(peers.iter().map(name), MAX_LISTED_PEERS, 0)
 }

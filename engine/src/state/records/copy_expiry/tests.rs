@@ -85,7 +85,7 @@ fn run_copies(state: &mut State, id: u64, seconds: u64, holders: &[(u8, u64)]) -
     let copies = Box::new(CopyReport::new(CopyKind::Value, closest, false));
     let query = QueryId(id);
     state.apply(&Event::Copies { query, key: Key::new("a"), copies }, at(seconds));
-    state.queries.get(query).and_then(Query::format_result).expect("the query has finished")
+    state.queries.get(query).and_then(Query::format_result).expect("the query has finished").into()
 }
 
 fn expiry_message(state: &State, seconds: u64) -> Option<String> {

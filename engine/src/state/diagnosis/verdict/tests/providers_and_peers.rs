@@ -63,7 +63,7 @@ fn providers_are_counted_and_listed() {
     found(vec![0, 3]).finish().assert_success("providers k: this peer and 1 peer (bg4WzE)");
     found((1..=8).collect())
         .finish()
-        .assert_success("providers k: 8 peers (c6LSK4 ZoC3xp WyXkF7 emRaJE bg4WzE and 3 more)");
+        .assert_success("providers k: 8 peers (c6LSK4, ZoC3xp, WyXkF7, emRaJE, bg4WzE and 3 more)");
 }
 
 #[test]

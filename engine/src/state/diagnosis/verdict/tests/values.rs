@@ -25,8 +25,8 @@ fn get_lists_holders_and_other_values() {
              without a response. The query timed out after 60 s",
         );
     start_get().find_value(1..=5, "new").find_value([6, 7], "old").finish().assert_success(
-        "get k: new (found at 5 peers: WyXkF7 ZoC3xp bg4WzE and 2 more). Peers disagree; also found: old (at 2 \
-         peers: c6LSK4 to4Az7)",
+        "get k: new (found at 5 peers: WyXkF7, ZoC3xp, bg4WzE and 2 more). Peers disagree; also found: old (at 2 \
+         peers: c6LSK4, to4Az7)",
     );
     start_get()
         .find_value([0], "mine")
@@ -54,7 +54,7 @@ fn get_lists_holders_and_other_values() {
         .find_value([6], "old")
         .finish()
         .assert_failure(
-            "get k: new (found at 5 peers: WyXkF7 ZoC3xp bg4WzE and 2 more), but the quorum requires 20 matching \
+            "get k: new (found at 5 peers: WyXkF7, ZoC3xp, bg4WzE and 2 more), but the quorum requires 20 matching \
              values (got 5). Peers disagree; also found: old (at 1 peer: c6LSK4)",
         );
     start_get().find_value([1], &"x".repeat(100)).finish().assert_success(

@@ -1,0 +1,257 @@
+//! Messages that know where they mention peers, so that each reader can get the names that it uses elsewhere.
+
+use std::{
+    fmt,
+    ops::{Add, AddAssign, Deref, Range},
+};
+
+use kadscope_tap::{PeerId, short_id};
+
+use super::counts::format_omitted;
+
+/// A text for the user. As a string, it calls each peer by the end of its ID.
+///
+/// Messages are put together with `+` from strings, peer IDs and other messages.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Message {
+    text: String,
+    /// The byte range of each peer's ID in the text, in order.
+    mentions: Vec<(Range<usize>, PeerId)>,
+    /// The byte range of a sentence that must stay visible if the message is shortened.
+    warning: Option<Range<usize>>,
+}
+
+impl Message {
+    /// Lists up to `limit` peers, and counts the remaining ones plus `already_omitted`.
+    pub fn list(peers: &[PeerId], limit: usize, already_omitted: usize) -> Self {
+        Self::join(peers.iter().copied().map(Self::from), limit, already_omitted)
+    }
+
+    /// Joins up to `limit` items with commas, and counts the remaining ones plus `already_omitted`.
+    pub fn join(mut items: impl Iterator<Item = Self>, limit: usize, already_omitted: usize) -> Self {
+        let mut list = Self::default();
+        for (index, item) in items.by_ref().take(limit).enumerate() {
+            if index > 0 {
+                list += ", ";
+            }
+            list += item;
+        }
+        match items.count() + already_omitted {
+            0 => list,
+            omitted => list + " " + format_omitted(omitted),
+        }
+    }
+
+    /// Restores a message from its text and its [`mentions`](Self::mentions). Those that do not match are ignored.
+    pub fn from_parts(text: String, mentions: impl IntoIterator<Item = (usize, PeerId)>) -> Self {
+        let mut message = Self::from(text);
+        let mut end = 0;
+        for (start, peer) in mentions {
+            let id = short_id(&peer);
+            if start >= end && message.text.get(start..).is_some_and(|rest| rest.starts_with(&id)) {
+                end = start + id.len();
+                message.mentions.push((start..end, peer));
+            }
+        }
+        message
+    }
+
+    /// Returns each peer that is mentioned, with the byte offset of its ID in the text.
+    pub fn mentions(&self) -> impl Iterator<Item = (usize, PeerId)> {
+        self.mentions.iter().map(|(range, peer)| (range.start, *peer))
+    }
+
+    pub fn as_str(&self) -> &str {
+        &self.text
+    }
+
+    pub fn push_str(&mut self, text: &str) {
+        self.text.push_str(text);
+    }
+
+    /// Marks the whole message as a warning. See [`Self::with_warning_first`].
+    #[must_use]
+    pub fn into_warning(self) -> Self {
+        Self { warning: Some(0..self.text.len()), ..self }
+    }
+
+    /// Moves the sentence that is a warning to the front, for a place where the end of the message will be cut off.
+    #[must_use]
+    pub fn with_warning_first(&self) -> Self {
+        let Some(warning) = self.warning.clone().filter(|warning| warning.start > 0) else { return self.clone() };
+        let before = self.text[..warning.start].trim_end_matches(['.', ' ']);
+        self.slice(warning.clone()) + ". " + self.slice(0..before.len()) + self.slice(warning.end..self.text.len())
+    }
+
+    /// Cuts the message after `max_chars` characters, and then ends it with an ellipsis.
+    #[must_use]
+    pub fn truncated(self, max_chars: usize) -> Self {
+        match self.text.char_indices().nth(max_chars) {
+            Some((end, _)) => self.slice(0..end) + "…",
+            None => self,
+        }
+    }
+
+    /// Returns the text with a name in place of each peer ID for which `name` has one.
+    pub fn with_names(&self, name: impl Fn(&PeerId) -> Option<String>) -> String {
+        let mut text = String::with_capacity(self.text.len());
+        let mut end = 0;
+        for (range, peer) in &self.mentions {
+            if let Some(name) = name(peer) {
+                text.push_str(&self.text[end..range.start]);
+                text.push_str(&name);
+                end = range.end;
+            }
+        }
+        text + &self.text[end..]
+    }
+
+    /// Like [`Self::with_names`], but keeps the opening clause, which scripts match. The names of the peers in that
+    /// clause are added at the end.
+    pub fn with_names_after_opening(&self, name: impl Fn(&PeerId) -> Option<String>) -> String {
+        let opening = self.until(&['.', ',', ';', '(']);
+        let rest = self.slice(opening.len()..self.text.len());
+
+        let mut text = opening.text + &rest.with_names(&name);
+        for (range, peer) in opening.mentions {
+            if let Some(name) = name(&peer) {
+                text = format!("{text} ({} is {name})", &self.text[range]);
+            }
+        }
+        text
+    }
+
+    /// Returns the message up to the first of the `delimiters`.
+    #[must_use]
+    pub fn until(&self, delimiters: &[char]) -> Self {
+        self.slice(0..self.text.find(delimiters).unwrap_or(self.text.len()))
+    }
+
+    /// Returns a part of the message, without the mentions that reach beyond it.
+    fn slice(&self, bounds: Range<usize>) -> Self {
+        let shift = |range: &Range<usize>| {
+            let is_inside = bounds.start <= range.start && range.end <= bounds.end;
+            is_inside.then(|| range.start - bounds.start..range.end - bounds.start)
+        };
+        Self {
+            text: self.text[bounds.clone()].to_owned(),
+            mentions: self.mentions.iter().filter_map(|(range, peer)| Some((shift(range)?, *peer))).collect(),
+            warning: self.warning.as_ref().and_then(shift),
+        }
+    }
+}
+
+impl From<String> for Message {
+    fn from(text: String) -> Self {
+        Self { text, ..Self::default() }
+    }
+}
+
+impl From<&str> for Message {
+    fn from(text: &str) -> Self {
+        text.to_owned().into()
+    }
+}
+
+impl From<PeerId> for Message {
+    fn from(peer: PeerId) -> Self {
+        let text = short_id(&peer);
+        Self { mentions: vec![(0..text.len(), peer)], text, warning: None }
+    }
+}
+
+impl From<Message> for String {
+    fn from(message: Message) -> Self {
+        message.text
+    }
+}
+
+impl<T: Into<Self>> AddAssign<T> for Message {
+    fn add_assign(&mut self, other: T) {
+        let Self { text, mentions, warning } = other.into();
+        let offset = self.text.len();
+        let shift = |range: Range<usize>| range.start + offset..range.end + offset;
+        self.text.push_str(&text);
+        self.mentions.extend(mentions.into_iter().map(|(range, peer)| (shift(range), peer)));
+        self.warning = self.warning.take().or(warning.map(shift));
+    }
+}
+
+impl<T: Into<Self>> Add<T> for Message {
+    type Output = Self;
+
+    fn add(mut self, other: T) -> Self {
+        self += other;
+        self
+    }
+}
+
+impl Deref for Message {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        &self.text
+    }
+}
+
+impl PartialEq<&str> for Message {
+    fn eq(&self, other: &&str) -> bool {
+        self.text == *other
+    }
+}
+
+impl fmt::Display for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.text.fmt(f)
+    }
+}
+
+impl fmt::Write for Message {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        self.push_str(text);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn name_only(named: PeerId) -> impl Fn(&PeerId) -> Option<String> {
+        move |peer| (*peer == named).then(|| "n3".to_owned())
+    }
+
+    #[test]
+    fn value_that_looks_like_an_id_is_not_renamed() {
+        let [peer, other] = [PeerId::random(), PeerId::random()];
+        let message = Message::from(format!("{} (found at ", short_id(&peer))) + Message::list(&[peer, other], 2, 1);
+        let expected = format!("{} (found at n3, {} and 1 more", short_id(&peer), short_id(&other));
+        assert_eq!(message.with_names(name_only(peer)), expected);
+    }
+
+    #[test]
+    fn opening_clause_keeps_its_id() {
+        let peer = PeerId::random();
+        let message = Message::from(peer) + ": connected; 1 provider: " + peer;
+        let id = short_id(&peer);
+        let expected = format!("{id}: connected; 1 provider: n3 ({id} is n3)");
+        assert_eq!(message.with_names_after_opening(name_only(peer)), expected);
+    }
+
+    #[test]
+    fn warning_moves_to_the_front_with_its_peers() {
+        let peer = PeerId::random();
+        let warning = (Message::from(peer) + " lies").into_warning();
+        let message = Message::from("get a: not found. ") + warning + ". Try again";
+        assert_eq!(message.with_warning_first().with_names(name_only(peer)), "n3 lies. get a: not found. Try again");
+    }
+
+    #[test]
+    fn mentions_that_do_not_match_the_text_are_ignored() {
+        let peer = PeerId::random();
+        let text = format!("é {}", short_id(&peer));
+        let message = Message::from_parts(text, [(1, peer), (0, peer), (3, peer), (3, peer), (usize::MAX, peer)]);
+        assert_eq!(message.with_names(name_only(peer)), "é n3");
+        assert_eq!(message.truncated(4).mentions().count(), 0);
+    }
+}

@@ -1,0 +1,72 @@
+//! Chooses the queries to list when not all of them fit.
+
+use crate::{
+    ui::{Pane, Row, RowAnchor},
+    view::{
+        Scene,
+        widgets::{
+            canvas::to_u16,
+            frame,
+            list::{self, Overflow},
+        },
+    },
+};
+use kadscope_engine::{dht::QueryId, state::Query};
+
+/// The queries that fit into a list, and the numbers of those that do not.
+pub(super) struct VisibleQueries<'a> {
+    pub(super) queries: Vec<&'a Query>,
+    pub(super) overflow: Overflow,
+    hidden_running: usize,
+}
+
+impl<'a> VisibleQueries<'a> {
+    /// Fills `height` lines, first with the `pinned` query, then with the running ones, and last with the finished
+    /// ones around the pinned one. `height_of` returns the lines that a query takes.
+    pub(super) fn new(
+        scene: &Scene<'a>,
+        pinned: Option<QueryId>,
+        height: usize,
+        height_of: impl Fn(&Query) -> usize,
+    ) -> Self {
+        let listed = scene.ui.query_rows(RowAnchor::Top, scene.state, scene.demo).below.map(|(_, query)| query);
+        let (running, finished): (Vec<&Query>, Vec<&Query>) = listed.partition(|query| query.finished.is_none());
+        let window = |queries: &[&'a Query], height: usize, lead: Option<u16>| {
+            let index = queries.iter().position(|query| Some(query.id) == pinned);
+            let (before, rest) = queries.split_at(index.unwrap_or(0));
+            let mut after = rest.iter().copied();
+            let selected = if index.is_some() { after.next() } else { None };
+            list::window(before.iter().rev().copied(), selected, after, (height, lead), |query| height_of(query))
+        };
+
+        let is_pinned = |query: &&&Query| Some(query.id) == pinned;
+        let reserved = finished.iter().find(is_pinned).map_or(0, |query| height_of(query));
+        let clicked_line = frame::clicked_line(scene, Pane::Queries);
+        let upper = window(&running, height.saturating_sub(reserved), clicked_line);
+        let hidden_running = running.len() - upper.rows.len();
+
+        let used: usize = upper.rows.iter().map(|query| height_of(query)).sum();
+        let remaining = if hidden_running > 0 { reserved } else { height.saturating_sub(used) };
+        let lower = window(&finished, remaining, clicked_line.map(|line| line.saturating_sub(to_u16(used))));
+        let overflow = Overflow {
+            above: upper.overflow.above || lower.overflow.above,
+            below: upper.overflow.below || lower.overflow.below,
+            hidden: Some(hidden_running + finished.len() - lower.rows.len()),
+        };
+        Self { queries: [upper.rows, lower.rows].concat(), overflow, hidden_running }
+    }
+
+    pub(super) fn rows(&self) -> impl Iterator<Item = (Row, &'a Query)> {
+        self.queries.iter().map(|query| (Row::Query(query.id), *query))
+    }
+
+    /// Counts the hidden queries. The text is empty if there are none.
+    pub(super) fn note(&self) -> String {
+        match (self.overflow.hidden.unwrap_or(0), self.hidden_running) {
+            (0, _) => String::new(),
+            (hidden, 0) => format!("{hidden} more done"),
+            (hidden, running) if running == hidden => format!("{hidden} more in flight"),
+            (hidden, running) => format!("{running} more in flight, {} done", hidden - running),
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! The screen agrees with itself in random sessions of a real demo network.
+
+use std::collections::HashSet;
+
+use fastrand::Rng;
+use kadscope_engine::{
+    glossary::GLOSSARY,
+    state::{Query, demo::LifecycleState},
+};
+
+use super::*;
+use crate::common::NodeHarness;
+
+const NODE_COUNT: usize = 40;
+const KEYS: [&str; 3] = ["tea", "coffee", "milk"];
+/// This window shows the whole page of any query.
+const PAGE_SIZE: Size = (160, 260);
+const MAIN_SIZES: [Size; 2] = [(80, 24), (120, 36)];
+
+/// Whether a session has faults that make queries wait for real timeouts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Timeouts {
+    Avoided,
+    Included,
+}
+
+fn random_query(rng: &mut Rng) -> String {
+    let key = KEYS[rng.usize(..KEYS.len())];
+    match rng.u8(..8) {
+        0 | 1 => format!("put {key} {}", rng.u8(..)),
+        2 | 3 => format!("get {key}"),
+        4 => format!("provide {key}"),
+        5 => format!("providers {key}"),
+        6 => format!("copies {key}"),
+        _ => format!("closest n{}", rng.usize(1..NODE_COUNT)),
+    }
+}
+
+fn random_command(rng: &mut Rng, timeouts: Timeouts) -> String {
+    let node = format!("n{}", rng.usize(1..NODE_COUNT));
+    match rng.u8(..if timeouts == Timeouts::Included { 16 } else { 13 }) {
+        0 => format!("ping {node}"),
+        1 => format!("ask {node} {}", KEYS[0]),
+        2 => format!("dial {node}"),
+        3 | 4 => "kill random:4".to_owned(),
+        5 => "liars 10%".to_owned(),
+        13 => "kill --silent random:4".to_owned(),
+        14 => "partition n30-n39".to_owned(),
+        15 => "heal".to_owned(),
+        _ => random_query(rng),
+    }
+}
+
+fn to_world(network: &NodeHarness) -> World {
+    let demo = network.demo.borrow().clone();
+    World { state: network.state.clone(), demo, ui: Ui::default(), now: network.now(), events: Vec::new() }
+}
+
+async fn run_session(seed: u64, command_count: usize, timeouts: Timeouts) {
+    let mut rng = Rng::with_seed(seed);
+    let k = [3, 8, 20][rng.usize(..3)];
+    let mut network = NodeHarness::demo(NODE_COUNT, |config| config.k = k).await;
+    network.wait_for_demo(|demo| demo.count(LifecycleState::Running) == NODE_COUNT).await;
+    network.run_ok("latency 2ms").await;
+
+    for _ in 0..command_count {
+        network.run(&random_command(&mut rng, timeouts)).await;
+        let world = to_world(&network);
+        check_screens(&world);
+        if let Some(query) = world.ui.followed_query(&world.state) {
+            check_counts(&world, query);
+        }
+    }
+
+    // Paused queries stay in flight, above the finished ones.
+    network.run_ok("pause").await;
+    let running = network.state.queries.running_count() + rng.usize(2..12);
+    for index in network.state.queries.running_count()..running {
+        network.submit(&format!("get key{index}")).await;
+    }
+    network.wait_for_state(|state| state.queries.running_count() >= running).await;
+    let world = to_world(&network);
+    check_screens(&world);
+    let oldest = world.state.queries.iter().next_back().expect("there should be queries").id;
+    check_screens(&world.clone().with_selection(Pane::Queries, Row::Query(oldest)));
+    check_total_attempts(&world);
+}
+
+fn check_screens(world: &World) {
+    for (width, height) in MAIN_SIZES {
+        let frame = world.draw(width, height, &Theme::color());
+        check_listed_queries(world, &frame);
+        check_names(world, &frame.text());
+        check_glyphs(&frame.text());
+    }
+    check_names(world, &world.clone().with_page(Page::Notices).screen(120, 60));
+    for pane in [Pane::Nodes, Pane::Records, Pane::Requests] {
+        check_glyphs(&world.clone().with_pane(pane).screen(120, 36));
+    }
+}
+
+/// No running query is hidden while a finished one is listed, other than the one that is drawn.
+fn check_listed_queries(world: &World, frame: &world::Frame) {
+    let targets = frame.drawn.click_targets.iter().filter_map(|(_, target)| match target {
+        ClickTarget::Row(Pane::Queries, Row::Query(id), _) => Some(*id),
+        _ => None,
+    });
+    let listed: HashSet<QueryId> = targets.collect();
+    let queries = &world.state.queries;
+    let drawn = world.ui.followed_query(&world.state).map(|query| query.id);
+
+    let hidden_running = queries.running().filter(|query| !listed.contains(&query.id)).count();
+    if hidden_running > 0 {
+        assert_shows(&frame.text(), &format!("{hidden_running} more in flight"));
+        let mut finished = queries.iter().filter(|query| query.finished.is_some() && Some(query.id) != drawn);
+        assert!(!finished.any(|query| listed.contains(&query.id)), "{}", frame.text());
+    } else if listed.len() < queries.len() {
+        assert_shows(&frame.text(), &format!("{} more done", queries.len() - listed.len()));
+    }
+}
+
+/// The panes call demo nodes by their names, so no message may call one by its ID.
+fn check_names(world: &World, screen: &str) {
+    let words: HashSet<&str> = screen.split(|c: char| !c.is_ascii_alphanumeric()).collect();
+    for (index, node) in world.demo.nodes.enumerate() {
+        assert!(!words.contains(&*short_id(&node.peer)), "{index} is called by its ID in\n{screen}");
+    }
+}
+
+fn check_glyphs(screen: &str) {
+    let entries = || GLOSSARY.iter().flat_map(|section| &section.entries);
+    // Lines, bars, charts and quotation marks need no explanation.
+    let is_glyph =
+        |c: &char| !c.is_ascii() && !matches!(c, '\u{2500}'..='\u{259f}' | '\u{2800}'..='\u{28ff}' | '“' | '”' | '–');
+    let glyphs: BTreeSet<char> = screen.chars().filter(is_glyph).collect();
+    for glyph in glyphs {
+        let is_in_help = entries().any(|entry| entry.term.contains(glyph) || entry.definition.contains(glyph))
+            || kadscope::keymap::BINDINGS.iter().any(|binding| binding.keys.contains(glyph));
+        assert!(is_in_help, "{glyph} is not explained:\n{screen}");
+    }
+}
+
+/// Returns the number that precedes `label` in a text, or 0 if the label does not follow a number.
+fn count_before(text: &str, label: &str) -> usize {
+    let mut numbers =
+        text.match_indices(label).filter_map(|(end, _)| text[..end].split_whitespace().next_back()?.parse().ok());
+    numbers.next().unwrap_or(0)
+}
+
+/// A query's page, its timeline, its row and its result have the same counts.
+fn check_counts(world: &World, query: &Query) {
+    let frame = world.clone().with_page(Page::Query(query.id)).draw(PAGE_SIZE.0, PAGE_SIZE.1, &Theme::color());
+    let page = frame.text();
+    check_glyphs(&page);
+    let (_, timeline) = page.split_once("├ Requests").expect("the page should have a timeline");
+    let (timeline, details) = timeline.split_once("│ Details").expect("the page should have details");
+    let rows_with = |glyphs: &str| {
+        timeline.lines().filter(|line| line.chars().nth(2).is_some_and(|glyph| glyphs.contains(glyph))).count()
+    };
+    let counts = line_with(details, "│ requests ");
+    let count = |label: &str| count_before(counts, label);
+
+    let unfinished = count(" not needed") + count(" not awaited") + count(" abandoned") + count(" waiting");
+    let results = [
+        (count(" responded"), "●▲△"),
+        (count(" failed"), "×"),
+        (count(" silent"), "∅"),
+        (count(" not serving"), "◌"),
+        (unfinished, "◐◇◦◉"),
+    ];
+    for (expected, glyphs) in results {
+        assert_eq!(rows_with(glyphs), expected, "rows with {glyphs} in\n{page}");
+    }
+    assert_eq!(results.iter().map(|(count, _)| count).sum::<usize>(), count(" attempted"), "{page}");
+
+    let main_screen = world.screen(250, 70);
+    let row = line_with(&main_screen, &format!(" {} ", query.id));
+    assert_eq!(count_before(row, " silent"), count(" silent"), "{row}\n{counts}");
+    let row_label = if query.store_requests > 0 { " failed in lookup" } else { " failed" };
+    assert_eq!(count_before(row, row_label), count(" failed"), "{row}\n{counts}");
+
+    let result = query.format_result().unwrap_or_default();
+    if result.contains(" requests failed") {
+        assert_shows(&result, &format!("{} of {} requests failed", count(" failed"), count(" attempted")));
+    } else if query.values.is_empty() && matches!(query.kind, Kind::Get | Kind::Closest) && query.responses > 0 {
+        assert_eq!(count_before(&result, " failed"), count(" failed"), "{result}\n{counts}");
+    }
+
+    let duration = kadscope_engine::format::format_short_duration(query.elapsed(world.now));
+    for line in [row, line_with(&page, "╭ Query"), line_with(&page, "│ time ")] {
+        assert_shows(line, &duration);
+    }
+}
+
+/// The dashboard counts the same attempts as the queries do.
+fn check_total_attempts(world: &World) {
+    let attempted: u32 =
+        world.state.queries.iter().map(|query| query.counts(world.now).requests + query.store_requests).sum();
+    let dashboard = world.clone().with_pane(Pane::Requests).screen(160, 48);
+    assert_shows(&dashboard, &format!("of {attempted} attempted"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn screen_agrees_with_itself_in_random_sessions() {
+    for seed in 0..3 {
+        run_session(seed, 10, Timeouts::Avoided).await;
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "waits for silent peers: cargo test -- --ignored slow::"]
+    async fn screen_agrees_with_itself_with_silent_peers_and_partitions() {
+        futures::future::join_all((10..14).map(|seed| run_session(seed, 14, Timeouts::Included))).await;
+    }
+}
