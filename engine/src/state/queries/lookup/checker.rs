@@ -33,6 +33,17 @@ enum InitialPeers {
     Inherited,
 }
 
+/// When a query may send store requests.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum StoreRule {
+    /// Once the lookup is complete.
+    AfterLookup,
+    /// Also without a lookup, to the initial peers.
+    LookupOptional,
+    /// At any time, because they may cache a record that the lookup has found.
+    Caching,
+}
+
 /// The state needed to check a lookup's requests.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct RuleChecker {
@@ -51,10 +62,7 @@ pub(super) struct RuleChecker {
     has_just_failed: bool,
     /// The peers that had responded when the store phase began, closest first, or `None` before that phase.
     store_candidates: Option<Vec<Distance>>,
-    /// Whether a store request may be an attempt to cache a record that the lookup has found.
-    may_cache: bool,
-    /// Whether the record may be sent to the initial peers without a lookup.
-    may_skip_lookup: bool,
+    store_rule: StoreRule,
     violations: Vec<RuleViolation>,
 }
 
@@ -69,8 +77,7 @@ impl RuleChecker {
             has_new_result: false,
             has_just_failed: false,
             store_candidates: None,
-            may_cache: false,
-            may_skip_lookup: false,
+            store_rule: StoreRule::AfterLookup,
             violations: Vec::new(),
         }
     }
@@ -104,13 +111,13 @@ impl Lookup {
 
     /// Exempts store requests from the rules. In the paper, a lookup that has found a value caches it at a peer.
     pub(in crate::state) fn allow_caching(&mut self) {
-        self.checker.may_cache = true;
+        self.checker.store_rule = StoreRule::Caching;
     }
 
     /// Lets the query send its record straight to the closest peers in the routing table. Section 2.5 of the paper
     /// allows this for republishing, once the node has refreshed its buckets.
     pub(in crate::state) fn allow_skipping_lookup(&mut self) {
-        self.checker.may_skip_lookup = true;
+        self.checker.store_rule = StoreRule::LookupOptional;
     }
 
     /// Returns whether the program listed at least one peer that the lookup started with.
@@ -406,11 +413,11 @@ impl Lookup {
 
     fn check_store(&mut self, peer: PeerId, distance: &Distance, local_id: &PeerId, now: Timestamp) {
         // A program may store its own copy before it starts the lookup.
-        if self.checker.may_cache || peer == *local_id {
+        if self.checker.store_rule == StoreRule::Caching || peer == *local_id {
             return;
         }
 
-        if self.checker.may_skip_lookup && !self.has_queried_any() {
+        if self.checker.store_rule == StoreRule::LookupOptional && !self.has_queried_any() {
             // The initial peers take the place of the lookup's result, so each of the closest must get a copy.
             let initial_peers = self.peers.iter().map(|(distance, _)| *distance);
             self.checker.store_candidates.get_or_insert_with(|| initial_peers.collect());
