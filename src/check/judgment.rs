@@ -55,7 +55,7 @@ impl Judgment {
             Self::Failed
         } else if query.finished.is_none() && query.values.is_empty() {
             Self::Unfinished
-        } else if state.is_idle_without_reason(query) {
+        } else if state.has_nothing_to_judge(query) {
             Self::NoRequests
         } else {
             Self::Passed

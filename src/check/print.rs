@@ -320,8 +320,10 @@ fn format_summary(totals: &Totals) -> String {
     if not_judged > 0 && judged > 0 {
         parts.push(format!("{not_judged} not judged"));
     }
-    if without_requests > 0 {
-        parts.push(format!("{} without requests", pluralize(without_requests, "lookup")));
+    if without_requests > 0
+        && let Some(not_judged) = parts.last_mut()
+    {
+        *not_judged = format!("{not_judged} ({without_requests} sent no request)");
     }
     if unreadable_lines > 0 {
         parts.push(pluralize(unreadable_lines, "unreadable line"));

@@ -40,14 +40,17 @@ impl State {
     /// Returns whether a query sent no request, and the generic rules cannot tell whether it should have.
     ///
     /// The first node of a network has no peer to query, but a program that does nothing writes the same events.
-    pub fn is_idle_without_reason(&self, query: &Query) -> bool {
+    pub fn has_nothing_to_judge(&self, query: &Query) -> bool {
         if !self.effective_rules().is_generic() || query.lookups.iter().any(Lookup::has_queried_any) {
             return false;
         }
 
         let mut holders = query.values.iter().flat_map(|found| &found.holders);
-        let has_local_value = holders.any(|holder| holder.is_none_or(|peer| peer == self.session.peer));
-        let has_local_result = has_local_value || !query.providers.is_empty();
+        let has_local_result = match query.kind {
+            Kind::Get => holders.any(|holder| holder.is_none_or(|peer| peer == self.session.peer)),
+            Kind::Providers => !query.providers.is_empty(),
+            _ => false,
+        };
         // With initial peers, the rules decide, unless a timeout has excused the lookup from them.
         let is_checked = query.lookup().is_some_and(Lookup::lists_initial_peers) && !query.outcome.timed_out;
         !has_local_result && !is_checked

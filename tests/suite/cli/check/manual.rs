@@ -59,6 +59,10 @@ fn grading_script_deducts_points_per_rule() {
         report_missing_tool,
     };
 
+    const LAST_RESPONSES: &str = r#"{"t":3.02"#;
+    const THIRD_REQUEST: &str =
+        r#"{"t":3,"event":"rpc","query":3,"direction":"out","kind":"FIND_NODE","phase":"asked","peer":"node2"}"#;
+
     if Command::new("jq").arg("--version").output().is_err() {
         report_missing_tool("jq");
         return;
@@ -74,6 +78,7 @@ fn grading_script_deducts_points_per_rule() {
         ("empty", String::new()),
         ("idle", idle.clone()),
         ("idle-without-known", idle.replace("\"known\"", "\"unknown\"")),
+        ("ignores-alpha", example_log().replace(LAST_RESPONSES, &format!("{THIRD_REQUEST}\n{LAST_RESPONSES}"))),
         ("missing-copy", example_with_missing_copy()),
         ("repeated-requests", repeat_lines(&example_log(), "\"phase\":\"asked\",\"peer\":\"node3\"")),
         ("unreadable", example_log().replace("\"FIND_VALUE\"", "\"FETCH\"")),
@@ -91,6 +96,7 @@ fn grading_script_deducts_points_per_rule() {
         "submissions/empty.jsonl\t0\t",
         "submissions/idle-without-known.jsonl\t0\t",
         "submissions/idle.jsonl\t0\tended_early",
+        "submissions/ignores-alpha.jsonl\t9\ttoo_many",
         "submissions/missing-copy.jsonl\t6\ttoo_few_copies",
         "submissions/repeated-requests.jsonl\t9\tasked_twice",
         "submissions/unreadable.jsonl\t6.7\t",

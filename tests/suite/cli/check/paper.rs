@@ -183,13 +183,14 @@ fn lookup_must_send_a_request_unless_the_value_is_stored_locally() {
 #[test]
 fn node_that_never_sends_a_request_does_not_pass() {
     let get = || LookupLog::new("get", &[]);
-    for lookup in [closest_lookup(&[]), LookupLog::new("put", &[]), get(), get().value_found_at(Some(0))] {
+    let put = || LookupLog::new("put", &[]);
+    for lookup in [closest_lookup(&[]), put(), put().value_found_at(None), get(), get().value_found_at(Some(0))] {
         let log = lookup.finish();
         for log in [log.replace(r#""known":[],"#, ""), log] {
             for rules in GENERIC_RULES {
                 let result = check_logs_with(&[&log], |config| config.rules = Some(rules));
                 assert_contains(&result.output, "not judged: it sent no request\n");
-                assert_contains(&result.output, "no lookup was judged · 1 lookup without requests\n");
+                assert_contains(&result.output, "no lookup was judged (1 sent no request)\n");
                 assert_eq!(result.outcome, Outcome::NotChecked);
             }
         }
@@ -205,7 +206,7 @@ fn paper_allows_republishing_without_a_lookup() {
         let query = || LookupLog::new(kind, &[0, 1, 2, 3]);
 
         assert_eq!(query().store_at(&[0, 1, 2, 3]).violations(RuleSet::Paper), []);
-        assert_eq!(query().store_at(&[0, 1, 2, 7]).codes(RuleSet::Paper), ["too_few_copies"]);
+        assert_eq!(query().store_at(&[0, 1, 2, 7]).codes(RuleSet::Paper), ["stored_elsewhere", "too_few_copies"]);
         assert_eq!(query().codes(RuleSet::Paper), ["ended_early"]);
         // A lookup that has begun must be completed.
         assert_eq!(query().exchanges(&[0]).store_at(&[0]).codes(RuleSet::Paper), ["ended_early"]);
@@ -268,7 +269,7 @@ fn declared_positions_do_not_show_that_the_node_knows_peers() {
 
         let result = check_logs(&[&without_lines(&log, &[r#""rpc","query":1"#])]);
 
-        assert_contains(&result.output, "2 lookups follow the rules · 1 not judged · 1 lookup without requests");
+        assert_contains(&result.output, "2 lookups follow the rules · 1 not judged (1 sent no request)");
         assert_eq!(result.outcome, Outcome::Passed);
     }
 }

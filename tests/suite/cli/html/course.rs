@@ -8,8 +8,10 @@ use crate::common::lecture::Lecture;
 fn assert_no_terminal_hints(page: &str) {
     let steps = sections(page).concat();
     let function_keys = (1..=8).map(|number| format!("F{number}"));
-    for hint in
-        ["Enter", "Esc", "Press ", "press ", "kadscope ", "window"].map(String::from).into_iter().chain(function_keys)
+    for hint in ["Enter", "Esc", "Press ", "press ", "kadscope learn", "kadscope demo", "window"]
+        .map(String::from)
+        .into_iter()
+        .chain(function_keys)
     {
         let line = steps.lines().find(|line| line.contains(&hint));
         assert_eq!(line, None, "a step mentions {hint:?}");

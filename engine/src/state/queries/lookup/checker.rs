@@ -421,6 +421,12 @@ impl Lookup {
             // The initial peers take the place of the lookup's result, so each of the closest must get a copy.
             let initial_peers = self.peers.iter().map(|(distance, _)| *distance);
             self.checker.store_candidates.get_or_insert_with(|| initial_peers.collect());
+
+            // The replacement for a peer that has failed may come from the part of the table that was not listed.
+            let has_failure = self.peers.values().any(|peer| peer.store_status == Some(StoreStatus::Failed));
+            if self.lists_initial_peers() && !has_failure && !self.may_receive_record(distance) {
+                self.checker.report(RuleViolation::StoredElsewhere { peer, wanted: self.num_results });
+            }
             return;
         }
 
