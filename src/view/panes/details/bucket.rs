@@ -177,7 +177,7 @@ fn write_history(page: &mut PageWriter, scene: &Scene, cpl: u16) {
         0 if log.evicted_count > 0 => page.note("Older changes are no longer retained."),
         0 if groups.is_empty() => page.note("No changes since kadscope began to watch this node."),
         0 => {}
-        hidden => page.note(&format!("{}; type `changes` to list them", format_omitted(hidden))),
+        hidden => page.note(&format!("{}{}", format_omitted(hidden), scene.key_hint("; type `changes` to list them"))),
     }
 }
 

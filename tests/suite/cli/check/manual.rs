@@ -91,15 +91,15 @@ fn grading_script_deducts_points_per_rule() {
         clean_command("sh").args(["-c", &script]).current_dir(dir.path()).output().expect("failed to run the script");
 
     let expected = [
-        "submissions/correct.jsonl\t10\t",
-        "submissions/crashed.jsonl\t3.3\t",
-        "submissions/empty.jsonl\t0\t",
-        "submissions/idle-without-known.jsonl\t0\t",
-        "submissions/idle.jsonl\t0\tended_early",
-        "submissions/ignores-alpha.jsonl\t9\ttoo_many",
-        "submissions/missing-copy.jsonl\t6\ttoo_few_copies",
-        "submissions/repeated-requests.jsonl\t9\tasked_twice",
-        "submissions/unreadable.jsonl\t6.7\t",
+        "submissions/correct.jsonl\t10\t3\t",
+        "submissions/crashed.jsonl\t3.3\t1\t",
+        "submissions/empty.jsonl\t0\t0\t",
+        "submissions/idle-without-known.jsonl\t0\t0\t",
+        "submissions/idle.jsonl\t0\t0\tended_early",
+        "submissions/ignores-alpha.jsonl\t9\t3\ttoo_many",
+        "submissions/missing-copy.jsonl\t6\t3\ttoo_few_copies",
+        "submissions/repeated-requests.jsonl\t9\t3\tasked_twice",
+        "submissions/unreadable.jsonl\t6.7\t2\t",
     ];
     let grades = stdout_text(&output);
     // The order of the files depends on the locale.

@@ -1,4 +1,4 @@
-//! Controls Chromium through its DevTools protocol, which delivers keys, clicks and touches as a user's would arrive.
+//! Controls Chromium through its debugging protocol, which delivers keys, clicks and touches as a user's would arrive.
 
 use std::{
     env, fs,

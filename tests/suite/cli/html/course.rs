@@ -8,7 +8,7 @@ use crate::common::lecture::Lecture;
 fn assert_no_terminal_hints(page: &str) {
     let steps = sections(page).concat();
     let function_keys = (1..=8).map(|number| format!("F{number}"));
-    for hint in ["Enter", "Esc", "Press ", "press ", "kadscope learn", "kadscope demo", "window"]
+    for hint in ["Enter", "Esc", "Press ", "press ", "kadscope learn", "kadscope demo", "type `", "window"]
         .map(String::from)
         .into_iter()
         .chain(function_keys)
