@@ -21,7 +21,7 @@ mod reports;
 pub mod verdict;
 mod warning;
 
-pub use addresses::{AddressReport, DialStatus, MAX_PEER_ADDRESSES, was_dialed};
+pub use addresses::{AddressReport, DialStatus, MAX_PEER_ADDRESSES, RELAY_HINT, was_dialed};
 pub use caption::{Caption, CaptionSpan, CuePosition};
 pub use copies::{CopyKind, CopyReport, CopyStatus, PeerCopy};
 pub use crawl::{

@@ -6,7 +6,7 @@ use crate::report::{SessionView, peer_name};
 use kadscope_engine::{
     dht::{Key, Kind, Multiaddr, PeerId, QueryId, SignedValue, format_if_shortened},
     event::{CopyReport, CopyStatus, ProviderStatus},
-    format::{format_value, preview_value},
+    format::{escape, format_value, preview_value},
     session::CommandOutcome,
     state::{DemoNetwork, PeerStatus, Query, State, notices::NoticeKind},
 };
@@ -80,7 +80,7 @@ fn format_found_peer(state: &State, peer: &PeerId, addresses: &[Multiaddr]) -> V
 }
 
 fn format_dial_results(state: &State, peer: &PeerId) -> impl Iterator<Item = String> {
-    state.format_addresses(peer).into_iter().map(|line| format!("    {line}"))
+    state.format_addresses(peer).into_iter().map(|line| format!("    {}", escape(&line)))
 }
 
 /// Lists the result for each provider. One that was not reached also gets a line for each of its addresses.
@@ -89,7 +89,7 @@ fn format_provider_checks(state: &State, demo: &DemoNetwork, copies: &CopyReport
     for check in copies.provider_checks(&state.session.peer) {
         lines.push(format!("  provider {} {}", peer_name(demo, &check.peer), check.describe()));
         if check.status != ProviderStatus::Reached {
-            lines.extend(check.addresses.iter().map(|report| format!("    {report}")));
+            lines.extend(check.addresses.iter().map(|report| format!("    {}", escape(&report.to_string()))));
         }
     }
     lines.extend(copies.describe_excess_providers().map(|excess| format!("  {excess}")));
@@ -99,7 +99,7 @@ fn format_provider_checks(state: &State, demo: &DemoNetwork, copies: &CopyReport
 /// Formats a peer and all of its addresses as one indented line.
 fn format_peer(peer: &PeerId, addresses: &[Multiaddr]) -> String {
     let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-    format!("  {peer} {}", addresses.join(" ")).trim_end().to_owned()
+    format!("  {peer} {}", escape(&addresses.join(" "))).trim_end().to_owned()
 }
 
 /// Lists what each of the closest peers holds, according to `query`.

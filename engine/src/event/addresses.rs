@@ -13,6 +13,9 @@ use crate::dht::{
 /// The limit on addresses per peer. Kubo behind NAT lists about eight of its own, and eight for each of two relays.
 pub const MAX_PEER_ADDRESSES: usize = 32;
 
+/// A hint that is appended when a relay address was not used.
+pub const RELAY_HINT: &str = ". Only `ping`, `ask`, `table` and `copies --providers` dial through a relay";
+
 kadscope_tap::enum_with_words! {
     /// The result of dialing one address.
     pub enum DialStatus(word) as "the result of a dial" or NotTried {
@@ -22,6 +25,8 @@ kadscope_tap::enum_with_words! {
         Failed = "failed",
         /// The relay did not respond, so nothing is known about the peer behind it.
         RelayUnreachable = "relay_unreachable",
+        /// The relay turned this node away because of its limits.
+        RelayBusy = "relay_busy",
         Pending = "pending",
         /// The dial was abandoned, because another address responded first.
         Canceled = "canceled",
@@ -65,6 +70,7 @@ impl AddressReport {
                 Some(circuit) => format!("cannot connect to relay {}{cause}", short_id(&circuit.relay)),
                 None => format!("cannot connect to the relay{cause}"),
             },
+            (DialStatus::RelayBusy, _) => "the relay is limiting connections, so try again in a minute".to_owned(),
             (DialStatus::Pending, _) => "no response yet".to_owned(),
             (DialStatus::Canceled, _) => "canceled, because another address responded first".to_owned(),
             (DialStatus::NotTried, _) => format!("not tried{cause}"),
@@ -87,7 +93,7 @@ pub fn was_dialed(failure: &Failure) -> bool {
 pub(super) fn describe_obstacle(failure: &Failure) -> String {
     match failure {
         Failure::NotFollowed => "another peer supplied a private or DNS address".to_owned(),
-        Failure::NoTransport(ways) if *ways == [Way::Relay] => "lookups and `dial` do not use relays".to_owned(),
+        Failure::NoTransport(ways) if *ways == [Way::Relay] => "use `ping` to dial through the relay".to_owned(),
         Failure::NoTransport(ways) if !ways.is_empty() && !ways.contains(&Way::Spoken) => {
             let ways: Vec<String> = ways.iter().map(Way::to_string).collect();
             format!("this node cannot dial {}", ways.join(" or "))

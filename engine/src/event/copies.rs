@@ -146,7 +146,7 @@ impl CopyReport {
 
     #[must_use]
     pub fn with_checks(self, checks: Vec<ProviderCheck>) -> Self {
-        let providers = checks.iter().map(|check| (check.peer, check.failure.clone())).collect();
+        let providers = checks.iter().map(|check| (check.peer, check.direct_failure())).collect();
         Self { providers, checks, ..self }
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::addresses::{AddressReport, describe_obstacle, was_dialed};
+use super::addresses::{AddressReport, DialStatus, describe_obstacle, was_dialed};
 use crate::{
     dht::{
         Circuit, Failure, Multiaddr, PeerId,
@@ -22,7 +22,7 @@ kadscope_tap::enum_with_words! {
     pub enum ProviderStatus(word) as "the status of a provider" or NotDialed {
         Reached = "reached",
         Unreachable = "unreachable",
-        /// The provider has no address that this node can or may dial.
+        /// The provider has no address that this node can or may dial, or its relay is busy.
         NotDialed = "not_dialed",
         ThisNode = "this_node",
         /// The provider is connected to this node, but has no address to dial.
@@ -59,6 +59,17 @@ impl ProviderCheck {
         Self { failure: Some(failure), ..Self::new(peer, status) }
     }
 
+    /// Returns why the direct addresses failed. If none was dialed, returns the overall failure.
+    pub(super) fn direct_failure(&self) -> Option<Failure> {
+        let failure = self.failure.as_ref()?;
+        let direct = self.addresses.iter().filter(|report| Circuit::from_address(&report.address).is_none());
+        let failed =
+            direct.filter(|report| report.status == DialStatus::Failed).filter_map(|report| report.failure.as_ref());
+        // The overall failure is the most telling one if it is among them. Any response says more than silence.
+        let rank = |other: &&Failure| (*other != failure, matches!(other, Failure::TimedOut | Failure::Unreachable));
+        Some(failed.min_by_key(rank).unwrap_or(failure).clone())
+    }
+
     /// Returns the relay through which the provider was reached, if any.
     pub fn relay(&self) -> Option<PeerId> {
         Some(Circuit::from_address(self.address.as_ref()?)?.relay)
@@ -74,7 +85,7 @@ impl ProviderCheck {
             (ProviderStatus::Unreachable, _) => format!("unreachable{cause}"),
             (ProviderStatus::NotDialed, _) => format!("not dialed{cause}"),
             (ProviderStatus::ThisNode, _) => "not dialed: it is this node (check it with `reachable`)".to_owned(),
-            (ProviderStatus::Connected, _) => "not dialed: connected, but without an address".to_owned(),
+            (ProviderStatus::Connected, _) => "not dialed: connected, but without a usable address".to_owned(),
         }
     }
 

@@ -56,8 +56,9 @@ pub struct AddressCheck {
 /// reachable at any address.
 pub fn reachability_advice(should_be_client: bool) -> &'static str {
     if should_be_client {
-        "Forward the port on your router and allow it in the firewall, or restart with --mode client"
+        "Check the address, forward its port to the one in --listen and allow it in the firewall, or restart with \
+         --mode client"
     } else {
-        "Forward the port on your router and allow it in the firewall"
+        "Check the address, forward its port to the one in --listen and allow it in the firewall"
     }
 }

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     dht::{Failure, Mode, NodeEvent, PeerId, Way},
-    event::{CommandId, CommandReply, Event, Warning},
+    event::{CommandId, CommandReply, Event, RELAY_HINT, Warning},
 };
 
 /// The state that every part of a node may use.
@@ -113,7 +113,7 @@ impl Context {
             answer.text.push_str(". This machine has only IPv6 addresses, so it cannot reach IPv4 peers");
         }
         if matches!(&answer.failure, Some(Failure::NoTransport(ways)) if ways.contains(&Way::Relay)) {
-            answer.text.push_str(". Only `ping`, `ask` and `table` dial through a relay");
+            answer.text.push_str(RELAY_HINT);
         }
         self.emit(Event::CommandFinished { command_id, answer });
     }

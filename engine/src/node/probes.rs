@@ -282,8 +282,10 @@ impl Probes {
                 peers.cache_probed_addresses(*peer, addresses);
             }
             (_, Some(ReplyDetail::Unreachable(Some(peer))), Some(failure)) => {
-                let status = peers.connected().get(peer).map(|connected| connected.connection_status(failure));
-                *answer = unreachable_answer(Some(*peer), failure.clone(), status);
+                if let Some(connected) = peers.connected().get(peer) {
+                    let status = connected.connection_status(failure);
+                    *answer = unreachable_answer(Some(*peer), failure.clone(), Some(status));
+                }
             }
             _ => {}
         }

@@ -6,7 +6,7 @@ mod check;
 mod newcomers;
 mod protocol;
 
-use std::time::Duration;
+use std::{collections::HashMap, time::Duration};
 
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{identify, kad::store::RecordStore as _, swarm::ConnectionId};
@@ -41,6 +41,8 @@ const START_DELAY: Duration = Duration::from_secs(2);
 const CHECK_INTERVAL: Duration = Duration::from_secs(30 * 60);
 /// The interval after a check that has found no reachable address.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10 * 60);
+/// How long a verdict stays in place of later checks that give none.
+const VERDICT_TTL: Duration = Duration::from_secs(60 * 60);
 
 /// The running check, and the schedule of automatic checks.
 #[derive(Default)]
@@ -50,6 +52,8 @@ pub(super) struct ReachabilityChecks {
     addresses: Vec<Multiaddr>,
     /// The results of the latest check.
     results: Vec<AddressCheck>,
+    /// When each address last got a verdict.
+    verdict_times: HashMap<Multiaddr, Instant>,
     running: Option<Check>,
     /// The commands that wait for the running check.
     commands: Vec<CommandId>,
@@ -254,6 +258,9 @@ impl ReachabilityChecks {
         // If no server was asked, the next one that connects starts another check.
         let was_asked = results.iter().any(|check| check.why != Some(UncheckedReason::NoServer));
         self.due = was_asked.then(|| Instant::now() + interval);
+        for check in results.iter().filter(|check| check.result != Reachability::NotChecked) {
+            self.verdict_times.insert(check.address.clone(), Instant::now());
+        }
         self.set_results(ctx, results);
 
         if self.commands.is_empty() && !failed.is_empty() {
@@ -267,6 +274,16 @@ impl ReachabilityChecks {
     /// Stores the results for the addresses that the node still has, and reports them if they have changed.
     fn set_results(&mut self, ctx: &mut Context, mut results: Vec<AddressCheck>) {
         results.retain(|check| self.addresses.contains(&check.address));
+        self.verdict_times.retain(|address, time| self.addresses.contains(address) && time.elapsed() < VERDICT_TTL);
+        for check in &mut results {
+            if check.result == Reachability::NotChecked
+                && self.verdict_times.contains_key(&check.address)
+                && let Some(earlier) = self.results.iter().find(|earlier| earlier.address == check.address)
+            {
+                check.clone_from(earlier);
+            }
+        }
+
         if results != self.results {
             self.results.clone_from(&results);
             ctx.emit(Event::Reachability { addresses: results });

@@ -189,7 +189,7 @@ async fn start_node(port: u16, external: &[Multiaddr], mode: ModeChoice, server:
 async fn run_reachable(node: &mut NodeHarness) -> (OutcomeCode, String) {
     node.submit("reachable").await;
     match node.wait_for_event(|event| matches!(event, Event::CommandFinished { .. })).await {
-        Event::CommandFinished { answer, .. } => (answer.code, answer.text.to_string()),
+        Event::CommandFinished { answer, .. } => (answer.code, answer.text.as_str().to_owned()),
         event => unreachable!("{event:?} does not match the predicate"),
     }
 }

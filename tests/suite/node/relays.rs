@@ -30,9 +30,10 @@ use crate::common::{
     NodeHarness, TEST_TIMEOUT,
     assertions::assert_contains,
     bind_refusing_port, default_node_config,
+    process::kadscope,
     scripted::{
-        CLOSER_PEERS_FIELD, FIND_NODE, GET_PROVIDERS, KEY_FIELD, PROVIDER_PEERS_FIELD, ScriptedClient, ScriptedPeer,
-        ScriptedResponse, encode_field, encode_message, encode_peer,
+        ADD_PROVIDER, CLOSER_PEERS_FIELD, FIND_NODE, GET_PROVIDERS, KEY_FIELD, PROVIDER_PEERS_FIELD, ScriptedClient,
+        ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_peer,
     },
     wait::wait_until_async,
 };
@@ -209,6 +210,11 @@ async fn provider_check_tells_running_provider_from_stopped_provider_and_stopped
         assert!(checks[0].addresses.contains(&expected), "{checks:?}");
     }
 
+    let unreached = &node.state.copy_history.iter().next().expect("the round should be stored").latest.copies.providers;
+    assert_eq!(*unreached, [(provider.id, Some(Failure::Refused))], "this field keeps the direct failure");
+    node.assert_fails(&format!("ping {}", provider.id), "connection refused. Through its relay: the relay has no")
+        .await;
+
     stop(relay.task).await;
     let (code, text, _) = check_providers(&mut node, "").await;
     assert_eq!(code, OutcomeCode::Ok, "only `--reachable` changes the outcome: {text}");
@@ -221,11 +227,14 @@ async fn provider_check_tells_running_provider_from_stopped_provider_and_stopped
 #[tokio::test(flavor = "multi_thread")]
 async fn twenty_providers_share_one_connection_to_their_relay() {
     let relay = Relay::start().await;
+    let closed_ports = [(); 3].map(|()| bind_refusing_port());
     let mut providers = Vec::new();
     for index in 0..22 {
         let is_running = index % 4 != 0;
         let id = if is_running { HiddenPeer::start(&relay).await.id } else { PeerId::random() };
-        providers.push((id, vec![relay.circuit()]));
+        // The providers list different addresses for the relay.
+        let closed_port = relay.circuit_at(loopback(closed_ports[index % 3].1));
+        providers.push((id, vec![closed_port, relay.circuit()]));
     }
     let mut node = start_node_with_providers(&providers).await;
     let connections_before = relay.opened_connections.load(SeqCst);
@@ -237,7 +246,7 @@ async fn twenty_providers_share_one_connection_to_their_relay() {
     for (index, check) in checks.iter().enumerate() {
         let expected = if index % 4 == 0 { DialStatus::NoReservation } else { DialStatus::Reached };
         assert_eq!(check.peer, providers[index].0);
-        assert_eq!(check.addresses, [AddressReport::new(relay.circuit(), expected)]);
+        assert!(check.addresses.contains(&AddressReport::new(relay.circuit(), expected)), "{check:?}");
     }
     assert_eq!(relay.opened_connections.load(SeqCst), connections_before + 1);
 }
@@ -276,7 +285,7 @@ async fn providers_reports_each_address_and_ping_uses_them() {
         node.state.format_addresses(&provider.id),
         [
             format!("{}  connection refused", loopback(refusing_port)),
-            format!("{}  not tried: lookups and `dial` do not use relays", relay.circuit()),
+            format!("{}  not tried: use `ping` to dial through the relay", relay.circuit()),
         ]
     );
     assert_eq!(relay.opened_connections.load(SeqCst), 1, "only the provider should have dialed the relay");
@@ -303,7 +312,9 @@ async fn ping_looks_up_a_peer_behind_a_relay() {
 async fn relay_with_a_dns_name_is_dialed_only_if_the_user_typed_it() {
     let relay = Relay::start().await;
     let provider = HiddenPeer::start(&relay).await;
-    let mut node = start_node_with_providers(&[(provider.id, vec![relay.circuit_by_name()])]).await;
+    // TCP would dial the host at the end of this address.
+    let disguised = relay.circuit().iter().chain(relay.address.iter()).collect();
+    let mut node = start_node_with_providers(&[(provider.id, vec![relay.circuit_by_name(), disguised])]).await;
 
     let (code, text, checks) = check_providers(&mut node, "--reachable").await;
     assert_eq!(code, OutcomeCode::NotReachable, "{text}");
@@ -376,4 +387,22 @@ async fn connected_client_is_returned_for_its_exact_id() {
         )
         .await;
     assert_eq!(count_entries(client_id.to_bytes(), client_id).await, 0, "the client has disconnected");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn line_break_in_an_address_does_not_start_a_line_of_output() {
+    let forged = Multiaddr::from(Protocol::Dns4("a\nforged".into())).with(Protocol::Tcp(1)).with(Protocol::P2pCircuit);
+    let server = NodeHarness::start_isolated(|_| {}).await;
+    let provider = ScriptedClient::connect(server.address()).await;
+    let record = encode_field(PROVIDER_PEERS_FIELD, encode_peer(&provider.peer_id.to_bytes(), &[forged.to_vec()]));
+    provider.request(encode_message(ADD_PROVIDER, &[encode_field(KEY_FIELD, b"film".to_vec()), record])).await;
+
+    let mut command = kadscope();
+    command.args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", &server.address().to_string()]);
+    command.args(["-c", "providers film", "-c", "copies --providers film"]);
+    let output = tokio::task::spawn_blocking(move || command.output()).await.expect("the task failed");
+    let stdout = String::from_utf8(output.expect("failed to run kadscope").stdout).expect("the output should be UTF-8");
+
+    assert_eq!(stdout.matches("forged").count(), 2, "{stdout}");
+    assert!(!stdout.lines().any(|line| line.starts_with("forged")), "{stdout}");
 }

@@ -12,7 +12,11 @@ use crate::{
     dht::{AddressScope, Circuit, Direction, Key, Multiaddr, PeerId},
     event::{AddressReport, DialStatus, Event, MAX_PEER_ADDRESSES},
     node::{
-        context::Context, message_size::MAX_REPORTED_ADDRESSES, routing::table, store::record_key, transport,
+        context::Context,
+        message_size::{MAX_ADDRESS_SIZE, MAX_REPORTED_ADDRESSES},
+        routing::table,
+        store::record_key,
+        transport,
         wire::ReturnedPeer,
     },
 };
@@ -118,6 +122,7 @@ impl Peers {
             return;
         }
         let mut addresses = transport::failed_addresses(error);
+        addresses.retain(|report| report.address.len() <= MAX_ADDRESS_SIZE);
         addresses.truncate(MAX_PEER_ADDRESSES);
         if !addresses.is_empty() {
             ctx.emit(Event::PeerAddresses { peer, addresses });

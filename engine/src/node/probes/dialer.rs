@@ -2,7 +2,10 @@
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
-use futures::{FutureExt as _, StreamExt as _, stream::FuturesUnordered};
+use futures::{
+    FutureExt as _,
+    future::{self, Either},
+};
 use parking_lot::Mutex;
 use tokio::{
     sync::{Mutex as AsyncMutex, Semaphore},
@@ -31,6 +34,9 @@ const MIN_CIRCUIT_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_CIRCUITS: usize = 4;
 /// How often a circuit is requested from a busy relay, which may still count circuits that have just closed.
 const MAX_CIRCUIT_ATTEMPTS: usize = 3;
+/// The pauses before redialing a relay that has reset the connection. After a burst, Kubo accepts one connection from an
+/// IP address every five seconds.
+const RELAY_RETRY_DELAYS: [Duration; 2] = [RETRY_DELAY, Duration::from_secs(5)];
 
 /// Connects to any number of peers. Those behind the same relay share one connection to it, because Kubo accepts only
 /// eight from one IP address.
@@ -39,26 +45,40 @@ pub(in crate::node) struct Dialer {
     ping_support: PingSupport,
     /// The timeout for the direct addresses, and separately for each relay.
     timeout: Duration,
-    relays: Mutex<HashMap<RelayRoute, Arc<SharedRelay>>>,
+    relays: Mutex<HashMap<PeerId, Arc<SharedRelay>>>,
 }
 
 /// The result of [`Dialer::connect`].
 pub(in crate::node) struct DialOutcome {
+    /// The error is that of the direct addresses, unless none was dialed.
     pub(in crate::node) client: Result<Client, Failure>,
+    /// Why no relay has led to the peer, if one was tried.
+    pub(in crate::node) relay_failure: Option<Failure>,
     pub(in crate::node) addresses: Vec<AddressReport>,
 }
 
 struct SharedRelay {
     circuits: Semaphore,
-    /// This is `None` until the relay has been dialed.
-    dial: AsyncMutex<Option<RelayDial>>,
+    /// The dials so far. Peers may list different addresses for the same relay.
+    dials: AsyncMutex<Vec<RelayDial>>,
 }
 
 #[derive(Clone)]
 struct RelayDial {
+    route: RelayRoute,
     connection: Result<Arc<RelayConnection>, Failure>,
     /// The result for each of the relay's own addresses.
     addresses: Vec<AddressReport>,
+}
+
+impl RelayDial {
+    /// Returns whether this dial makes another one for `route` unnecessary.
+    fn covers(&self, route: &RelayRoute) -> bool {
+        match &self.connection {
+            Ok(relay) => route.addresses.contains(&relay.address) && !relay.is_clogged(),
+            Err(_) => route.addresses.is_subset(&self.route.addresses),
+        }
+    }
 }
 
 impl Dialer {
@@ -71,32 +91,35 @@ impl Dialer {
         let log = DialLog::new(target.initial_reports());
         let client = self.connect_first(target, &log).await;
         let addresses = log.finish();
-        DialOutcome { client: client.map_err(|failure| relay_failure(&addresses).unwrap_or(failure)), addresses }
+        let relay_failure = relay_failure(&addresses).filter(|_| client.is_err());
+        let client =
+            client.map_err(|failure| relay_failure.clone().filter(|_| !was_dialed(&failure)).unwrap_or(failure));
+        DialOutcome { client, relay_failure, addresses }
     }
 
-    /// Returns the first connection that any route yields.
+    /// Returns the first connection that any route yields, or else the failure of the direct addresses.
     async fn connect_first(&self, target: &QueryTarget, log: &DialLog) -> Result<Client, Failure> {
         let mut direct = self.connect_directly(target, log).boxed();
         let Some(peer) = target.peer.filter(|_| !target.relays.is_empty()) else { return direct.await };
 
-        let mut failures = Vec::new();
-        let mut attempts = FuturesUnordered::new();
-        match timeout(DIRECT_HEAD_START, &mut direct).await {
-            Ok(Ok(client)) => return Ok(client),
-            Ok(Err(failure)) => failures.push(failure),
-            Err(_elapsed) => attempts.push(direct),
-        }
-        for route in &target.relays {
-            attempts.push(self.connect_through(route, peer, log).boxed());
+        let early_result = timeout(DIRECT_HEAD_START, &mut direct).await;
+        if let Ok(result) = early_result {
+            if result.is_ok() {
+                return result;
+            }
+            direct = future::ready(result).boxed();
         }
 
-        while let Some(result) = attempts.next().await {
-            match result {
-                Ok(client) => return Ok(client),
-                Err(failure) => failures.push(failure),
-            }
+        let relayed =
+            future::select_ok(target.relays.iter().map(|route| self.connect_through(route, peer, log).boxed()));
+        match future::select(direct, relayed).await {
+            Either::Left((Ok(client), _)) | Either::Right((Ok((client, _)), _)) => Ok(client),
+            Either::Left((Err(failure), relayed)) => relayed
+                .await
+                .map(|(client, _)| client)
+                .map_err(|other| if target.addresses.is_empty() && !was_dialed(&other) { other } else { failure }),
+            Either::Right((Err(_), direct)) => direct.await,
         }
-        Err(failures.into_iter().max_by_key(was_dialed).unwrap_or(Failure::NoAddress))
     }
 
     async fn connect_directly(&self, target: &QueryTarget, log: &DialLog) -> Result<Client, Failure> {
@@ -138,6 +161,10 @@ impl Dialer {
                     log.record(AddressReport::new(address, DialStatus::NoReservation));
                     return Err(Failure::Other(error.to_string()));
                 }
+                Some(Err(CircuitFailure::Relay(error @ CircuitError::Busy))) => {
+                    log.record(AddressReport::new(address, DialStatus::RelayBusy));
+                    return Err(Failure::Other(error.to_string()));
+                }
                 Some(Err(CircuitFailure::Relay(error))) => Failure::Other(error.to_string()),
                 Some(Err(CircuitFailure::Peer(failure))) => failure,
                 None => {
@@ -152,8 +179,8 @@ impl Dialer {
 
     fn shared_relay(&self, route: &RelayRoute) -> Arc<SharedRelay> {
         let new_relay =
-            || Arc::new(SharedRelay { circuits: Semaphore::new(MAX_CIRCUITS), dial: AsyncMutex::new(None) });
-        Arc::clone(self.relays.lock().entry(route.clone()).or_insert_with(new_relay))
+            || Arc::new(SharedRelay { circuits: Semaphore::new(MAX_CIRCUITS), dials: AsyncMutex::default() });
+        Arc::clone(self.relays.lock().entry(route.relay).or_insert_with(new_relay))
     }
 
     /// Returns the connection to a relay, and dials it if necessary. Records the results of its addresses in `log`.
@@ -163,33 +190,42 @@ impl Dialer {
         shared: &SharedRelay,
         log: &DialLog,
     ) -> Result<Arc<RelayConnection>, Failure> {
-        let mut slot = shared.dial.lock().await;
-        let reusable = slot.clone().filter(|dial| !dial.connection.as_ref().is_ok_and(|relay| relay.is_clogged()));
-        let dial = match reusable {
-            Some(dial) => dial,
-            None => self.dial_relay(route).await,
+        let mut dials = shared.dials.lock().await;
+        let dial = if let Some(dial) = dials.iter().find(|dial| dial.covers(route)) {
+            dial.clone()
+        } else {
+            dials.retain(|dial| !dial.connection.as_ref().is_ok_and(|relay| relay.is_clogged()));
+            let dial = self.dial_relay(route).await;
+            dials.push(dial.clone());
+            dial
         };
-        *slot = Some(dial.clone());
 
-        for AddressReport { address, status, failure } in dial.addresses {
-            let status = if status == DialStatus::Failed { DialStatus::RelayUnreachable } else { status };
+        let reports = dial.addresses.into_iter().filter(|report| route.addresses.contains(&report.address));
+        for AddressReport { address, status, failure } in reports {
+            let status = match (status, &dial.connection) {
+                (DialStatus::Failed, Err(Failure::ClosedThere)) => DialStatus::RelayBusy,
+                (DialStatus::Failed, _) => DialStatus::RelayUnreachable,
+                _ => status,
+            };
             log.record(AddressReport { address: route.circuit_address(&address), status, failure });
         }
         dial.connection
     }
 
-    /// Dials a relay, and tries once more if it resets the connection.
+    /// Dials a relay, and tries again if it resets the connection.
     async fn dial_relay(&self, route: &RelayRoute) -> RelayDial {
         let log = DialLog::default();
         let mut result = self.open_relay(route, &log).await;
-        if matches!(result, Err(Failure::ClosedThere)) {
-            sleep(RETRY_DELAY).await;
-            result = self.open_relay(route, &log).await;
+        for delay in RELAY_RETRY_DELAYS {
+            if matches!(result, Err(Failure::ClosedThere)) {
+                sleep(delay).await;
+                result = self.open_relay(route, &log).await;
+            }
         }
         if result.is_err() {
             log.time_out(&route.addresses.iter().cloned().collect::<Vec<_>>());
         }
-        RelayDial { connection: result.map(Arc::new), addresses: log.finish() }
+        RelayDial { route: route.clone(), connection: result.map(Arc::new), addresses: log.finish() }
     }
 
     async fn open_relay(&self, route: &RelayRoute, log: &DialLog) -> Result<RelayConnection, Failure> {
@@ -206,9 +242,8 @@ fn relay_failure(addresses: &[AddressReport]) -> Option<Failure> {
     let circuits = || addresses.iter().filter(|report| Circuit::from_address(&report.address).is_some());
     let find = |status| circuits().filter(|report| report.status == status).min_by_key(|report| &report.failure);
 
-    if let Some(failure) = find(DialStatus::Failed).and_then(|report| report.failure.clone()) {
-        return Some(failure);
-    }
-    let report = find(DialStatus::NoReservation).or_else(|| find(DialStatus::RelayUnreachable))?;
-    Some(Failure::Other(report.describe_result()))
+    let statuses = [DialStatus::RelayBusy, DialStatus::Failed, DialStatus::NoReservation, DialStatus::RelayUnreachable];
+    let report = statuses.into_iter().find_map(find)?;
+    let own_failure = report.failure.clone().filter(|_| report.status == DialStatus::Failed);
+    Some(own_failure.unwrap_or_else(|| Failure::Other(report.describe_result())))
 }

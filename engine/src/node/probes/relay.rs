@@ -67,9 +67,9 @@ impl RelayConnection {
         let mut task = JoinSet::new();
         let kept_transport = circuits.clone();
         task.spawn(async move {
-            while swarm.next().await.is_some() {}
             // The behaviour must not be polled without its transport.
-            drop(kept_transport);
+            let _transport = kept_transport;
+            while swarm.next().await.is_some() {}
         });
         Ok(Self {
             address: strip_peer_id(address),

@@ -1,6 +1,6 @@
 //! Queries one peer directly, and reports the results.
 
-use std::{sync::Arc, time::Duration};
+use std::{fmt::Write as _, sync::Arc, time::Duration};
 
 use tokio::{
     sync::mpsc,
@@ -56,7 +56,7 @@ impl Requester {
     pub(super) async fn run(&self, query: DirectQuery) -> CommandReply {
         let started_at = Instant::now();
         let ping_support = if query == DirectQuery::Ping { PingSupport::Enabled } else { PingSupport::Disabled };
-        let DialOutcome { client, addresses } = self.dial(ping_support).await;
+        let DialOutcome { client, relay_failure, addresses } = self.dial(ping_support).await;
         if let Some(peer) = self.target.peer {
             self.emit(Event::PeerAddresses { peer, addresses });
         }
@@ -67,7 +67,12 @@ impl Requester {
                 if let Some(event) = failure_report(&query, peer, started_at.elapsed(), failure.clone()) {
                     self.emit(event);
                 }
-                return super::unreachable_answer(peer, failure, None);
+                let relay_failure = relay_failure.filter(|other| *other != failure);
+                let mut answer = super::unreachable_answer(peer, failure, None);
+                if let Some(failure) = relay_failure {
+                    let _ = write!(answer.text, ". Through its relay: {failure}");
+                }
+                return answer;
             }
         };
 

@@ -89,10 +89,13 @@ impl Queries {
         rpc: &Rpc,
     ) -> Option<PeerSearch> {
         let search = self.peer_searches.get(&id).filter(|search| search.peer == rpc.peer)?;
-        let has_relay = search.uses_relays() && peers.returned().get(&rpc.peer).iter().any(SourcedAddress::is_relayed);
+        let returned = if search.uses_relays() { peers.returned().get_fresh(&rpc.peer) } else { &[] };
+        let has_safe_relay = returned.iter().any(|known| known.is_relayed() && known.is_safe());
         let is_connected = ctx.swarm.is_connected(&rpc.peer);
         let failure = match &rpc.phase {
-            _ if is_connected || has_relay => None,
+            _ if is_connected || has_safe_relay => None,
+            // The command explains why it does not use the relay.
+            Phase::Failed { .. } if returned.iter().any(SourcedAddress::is_relayed) => None,
             Phase::Failed { failure } => Some(failure),
             _ => return None,
         };

@@ -1,14 +1,18 @@
 //! Dials the providers that a round of `copies --providers` has found.
 
-use std::{collections::HashMap, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    time::Duration,
+};
 
 use libp2p::kad;
 
 use crate::{
-    dht::{AddressScope, PeerId},
-    event::{MAX_DIALED_PROVIDERS, ProviderCheck, ProviderStatus},
+    dht::{AddressScope, Direction, PeerId},
+    event::{DialStatus, MAX_DIALED_PROVIDERS, ProviderCheck, ProviderStatus},
     node::{
         context::Context,
+        message_size::MAX_ADDRESS_SIZE,
         peers::{Peers, SourcedAddress},
         probes::{DialOutcome, Dialer, PingSupport, Probes, QueryTarget},
         routing::table,
@@ -37,7 +41,8 @@ impl FoundProviders {
                 && !seen.contains(peer)
             {
                 seen.push(*peer);
-                known.extend(addresses.iter().map(|address| SourcedAddress::returned(address.clone(), source_scope)));
+                let addresses = addresses.iter().filter(|address| address.len() <= MAX_ADDRESS_SIZE);
+                known.extend(addresses.map(|address| SourcedAddress::returned(address.clone(), source_scope)));
             }
         }
     }
@@ -51,6 +56,8 @@ pub(super) struct ProviderChecker {
     /// The addresses of all peers that are among the closest, in the routing table, or connected. They are used for
     /// provider records without a usable address. The list is empty for a connected peer that cannot be dialed.
     fallback_addresses: HashMap<PeerId, Vec<SourcedAddress>>,
+    /// The peers that have dialed this node. Their connections do not show that they are reachable.
+    inbound_peers: HashSet<PeerId>,
 }
 
 impl ProviderChecker {
@@ -70,7 +77,9 @@ impl ProviderChecker {
             fallback_addresses.entry(peer).or_default().extend(peers.sourced_addresses(ctx, peer));
         }
 
+        let inbound = peers.connected().iter().filter(|(_, connected)| connected.direction == Direction::In);
         Self {
+            inbound_peers: inbound.map(|(peer, _)| *peer).collect(),
             local_peer_id: ctx.local_peer_id,
             dialer: Dialer::new(probes.new_client_config(ctx), PingSupport::Disabled, DIAL_TIMEOUT),
             quic: ctx.config.security.quic_support(),
@@ -99,8 +108,11 @@ impl ProviderChecker {
             target = QueryTarget::new(peer, &known, self.quic);
         }
 
-        let DialOutcome { client, addresses } = self.dialer.connect(&target).await;
+        let DialOutcome { client, relay_failure, addresses } = self.dialer.connect(&target).await;
         match client {
+            Ok(client) if client.connect_time.is_none() && self.inbound_peers.contains(&peer) => {
+                ProviderCheck { addresses, ..ProviderCheck::new(peer, ProviderStatus::Connected) }
+            }
             Ok(client) => ProviderCheck {
                 // The address of a borrowed connection may be a source port.
                 address: client.connect_time.map(|_| client.address.clone()),
@@ -108,7 +120,13 @@ impl ProviderChecker {
                 addresses,
                 ..ProviderCheck::new(peer, ProviderStatus::Reached)
             },
-            Err(failure) => ProviderCheck { addresses, ..ProviderCheck::from_failure(peer, failure) },
+            Err(failure) => {
+                let mut check = ProviderCheck::from_failure(peer, relay_failure.unwrap_or(failure));
+                if addresses.iter().any(|report| report.status == DialStatus::RelayBusy) {
+                    check.status = ProviderStatus::NotDialed;
+                }
+                ProviderCheck { addresses, ..check }
+            }
         }
     }
 }

@@ -23,7 +23,7 @@ pub(in crate::node) enum CircuitError {
     Busy,
     #[error("the relay denied the request")]
     Denied,
-    #[error("the peer that it names as its relay is not a relay")]
+    #[error("the relay does not support circuit relay v2")]
     NotARelay,
     #[error("the relay did not complete the request")]
     Interrupted,

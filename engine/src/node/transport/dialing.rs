@@ -10,6 +10,7 @@
 //! - An address that this machine also has is tried last, because a local program might respond there. Every machine
 //!   with Docker has 172.17.0.1, and homes with the same router model share addresses such as 192.168.1.5.
 //! - If another program uses this node's port on another address of this machine, the dial uses a new source port.
+//! - An address with a relay is never dialed. Direct queries dial the relay itself, after checking its address.
 //! - If the process is out of file descriptors, the dial waits for a connection to close.
 
 use std::{
@@ -35,7 +36,7 @@ use tokio::{
 
 use super::{Connection, Transport, ip_address};
 use crate::{
-    dht::{Failure, peer_id_from_address, strip_peer_id},
+    dht::{Failure, Way, peer_id_from_address, strip_peer_id},
     node::host::interfaces,
 };
 
@@ -154,6 +155,11 @@ impl libp2p::Transport for DialPolicy {
     }
 
     fn dial(&mut self, address: Multiaddr, opts: DialOpts) -> Result<Self::Dial, TransportError<io::Error>> {
+        // The inner transports would resolve a name before `/p2p-circuit`, or dial a host that follows it.
+        if Way::from_address(&address) == Way::Relay {
+            return Err(TransportError::MultiaddrNotSupported(address));
+        }
+
         let is_here = ip_address(&address).is_some_and(interfaces::has_address);
         let expected_peer = peer_id_from_address(&address);
         let bare_address = strip_peer_id(address.clone());

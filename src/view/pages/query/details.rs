@@ -165,7 +165,7 @@ fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
     }
     let has_addresses = |peer: &&PeerId| !scene.state.address_log.get(peer).is_empty();
     for peer in query.providers.iter().chain(&query.target_peer).filter(has_addresses).take(MAX_PEERS_WITH_ADDRESSES) {
-        page.list(&format!("{} is at", names::short(scene, peer)), &scene.state.format_addresses(peer));
+        page.list(&format!("addresses of {}", names::short(scene, peer)), &scene.state.format_addresses(peer));
     }
     if query.providers_without_address > 0 {
         let providers = pluralize(query.providers_without_address as usize, "provider");

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     dht::Way,
-    event::Verdict,
+    event::{RELAY_HINT, Verdict},
     format::to_clause,
     state::{
         PeerStatus, Query, State,
@@ -56,14 +56,11 @@ fn target_peer_suffix(query: &Query, state: &State, failures: &FailureSummary) -
     }
     let has_relay = state.all_addresses(&peer_id).iter().any(|address| Way::from_address(address) == Way::Relay);
     match lookup_entry {
-        Some(_) if !has_responded && has_relay => {
-            ". The target peer is known but did not respond. It has a relay address, which only `ping` and `ask` use"
-                .to_owned()
-        }
         Some(entry) if !has_responded => {
             let new_failure = entry.failure.as_ref().filter(|failure| !failures.is_only_cause(failure));
             let reason = new_failure.map(|failure| format!(": {}", to_clause(&failure.to_string())));
-            format!(". The target peer is known but did not respond{}", reason.unwrap_or_default())
+            let hint = if has_relay { RELAY_HINT } else { "" };
+            format!(". The target peer is known but did not respond{}{hint}", reason.unwrap_or_default())
         }
         None if !is_connected => ". The target peer was not found in any response".to_owned(),
         _ => format!(". Target peer found{location}"),
