@@ -27,7 +27,7 @@ const VALUE_AT_RISK_CAPTION: &str = "{verdict}. More copies would be safer; real
 /// The caption shown while a query continues after the last guess.
 const NO_GUESS_LEFT_CAPTION: &str = "Follow the lookup to its end.";
 /// Explains why a query is suggested again.
-const REPEAT_FEEDBACK: &str = "Your command needed the paused lookup to finish, so that lookup starts over.";
+const REPEAT_FEEDBACK: &str = "Your command interrupted the lookup, so it starts over.";
 /// The weight of a stepped query in the progress bar. Few lookups take more key presses than this.
 const PRESSES_PER_STEPPED_QUERY: usize = 9;
 /// How long Enter is ignored after a query ends, since the user may have meant it for another step.
@@ -487,6 +487,7 @@ impl Script {
 
     /// Marks the query of the current cue as pending.
     pub(super) fn begin_query(&mut self) {
+        self.is_user_stepping = false;
         self.active_query = Some(ScriptQuery { cue_index: self.cue_index, ..ScriptQuery::default() });
     }
 

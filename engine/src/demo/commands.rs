@@ -31,6 +31,11 @@ impl Network {
     pub(super) async fn on_order(&mut self, order: DemoOrder) {
         match order {
             DemoOrder::Node(mut request) => {
+                if let NodeCommand::Dial(DialTarget::Address(address)) = &mut request.command
+                    && let Some(own_address) = self.plan.relocate(address)
+                {
+                    *address = own_address;
+                }
                 self.prepare_direct_query(&mut request.command).await;
                 self.forward_to_observed_node(request);
             }
@@ -42,19 +47,18 @@ impl Network {
         }
     }
 
-    /// Fills in the address if a direct query or a `dial` targets a demo node, so that the observed node need not know it.
+    /// Fills in the address if a direct query targets a demo node, so that the observed node need not know it.
     ///
     /// If the query reads the target's routing table, this also emits the true table for comparison.
     async fn prepare_direct_query(&mut self, command: &mut NodeCommand) {
-        let reads_table = matches!(command, NodeCommand::Ask { query: DirectQuery::Table, .. });
-        let (NodeCommand::Ask { target, .. } | NodeCommand::Dial(target)) = command else { return };
+        let NodeCommand::Ask { target, query } = command else { return };
         let Some(peer) = target.peer() else { return };
         let Some(node_index) = self.demo.borrow().index_of(&peer) else { return };
 
         if matches!(target, DialTarget::Peer(_)) {
             *target = DialTarget::Address(self.plan.dial_address(node_index));
         }
-        if reads_table && node_index != self.observed.node_index {
+        if *query == DirectQuery::Table && node_index != self.observed.node_index {
             self.wake(node_index);
             if let Some(entries) = self.supervisor.routing_table(node_index).await {
                 self.emit(Event::TrueTable { peer, entries });

@@ -127,6 +127,15 @@ impl Plan {
         }
     }
 
+    /// Translates the address that a node has in the first network of a process, such as `/memory/1` for n0, to its
+    /// address in this network. This lets a script dial the same addresses, whichever networks ran before it.
+    pub(super) fn relocate(&self, address: &Multiaddr) -> Option<Multiaddr> {
+        let mut protocols = address.iter();
+        let (Some(Protocol::Memory(port)), None) = (protocols.next(), protocols.next()) else { return None };
+        let index = usize::try_from(port.checked_sub(1)?).ok()?;
+        (index < self.len() && self.config.tcp_ip.is_none()).then(|| self.address(NodeIndex(index)))
+    }
+
     /// Returns a node as an entry of a routing table.
     pub(super) fn table_entry(&self, node_index: NodeIndex) -> (PeerId, Multiaddr) {
         (self.peer(node_index), self.address(node_index))

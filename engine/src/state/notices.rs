@@ -320,13 +320,11 @@ impl Notices {
         self.entries.drain(kept..).map(|notice| notice.kind).collect()
     }
 
-    /// Returns whether a notice echoes `pause`, `step` or `resume`, or reports that such a command has succeeded.
+    /// Returns whether a notice echoes `pause`, `step` or `resume`, or reports the result of such a command.
     pub fn is_about_stepping(&self, notice: &Notice) -> bool {
         let echo = match &notice.kind {
             NoticeKind::Stepped { .. } => return true,
-            NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::Incidental), .. }) => {
-                notice.number.checked_sub(1).and_then(|number| self.get(number))
-            }
+            NoticeKind::CommandResult(_) => notice.number.checked_sub(1).and_then(|number| self.get(number)),
             _ => Some(notice),
         };
         let Some(Notice { kind: NoticeKind::CommandEntered(line), .. }) = echo else { return false };

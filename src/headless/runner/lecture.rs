@@ -12,6 +12,7 @@ use crate::{
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable},
     dht::{PeerId, QueryId, STEP_TIMEOUT},
+    event::CommandReply,
 };
 
 /// How the user responded to a quiz question.
@@ -61,6 +62,8 @@ impl Runner {
         if let Some(feedback) = feedback {
             self.run_state.prediction = None;
             self.printer.print(Stream::Stdout, &format!("\n{feedback}"));
+            // With --json and in recordings, only events are kept.
+            self.commands.run_local(format!("quiz {}", variable.word()), || CommandReply::ok(feedback));
         }
     }
 
@@ -99,8 +102,11 @@ impl Runner {
         self.run_state.pending.insert(command_id, PendingCommand::new(line));
         self.wait_for_command(command_id).await;
 
+        if peers.is_empty() {
+            return Ok(guess.describe_step(&self.demo.borrow()));
+        }
         let message = guess.status_text(&self.demo.borrow());
-        if peers.is_empty() || guess.is_all_correct() { Ok(message) } else { Err(message) }
+        if guess.is_all_correct() { Ok(message) } else { Err(message) }
     }
 
     /// Waits until the newest query has received all outstanding responses, which determines its next step.

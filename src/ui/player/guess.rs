@@ -141,6 +141,12 @@ impl Guess {
         format!("{GUESS_QUESTION} {} of {} marked. {INSTRUCTIONS}", self.marked.len(), self.required_marks)
     }
 
+    /// Describes the step without a score, for `kadscope run`. Scripts match the opening clause.
+    pub fn describe_step(&self, demo: &DemoNetwork) -> String {
+        let names: Vec<String> = self.solution.iter().map(|peer| demo.short_name(peer)).collect();
+        format!("The step asked {}: {}", names.join(" "), self.describe_rule())
+    }
+
     /// Returns the result as complete sentences.
     pub fn feedback(&self, demo: &DemoNetwork) -> String {
         format!("{}.", self.format_result(demo))

@@ -351,15 +351,19 @@ fn prediction_is_judged_after_the_next_query() {
 #[test]
 fn script_hides_its_own_pauses_but_not_those_of_the_user() {
     let mut harness = Harness::new();
-    let command_id = CommandId(1);
-    harness.apply(&Event::Command { command_id, line: "resume".to_owned() });
-    harness.apply(&Event::CommandFinished { command_id, answer: CommandReply::ok("resumed") });
+    // The last step of a script fails if its query has just ended without it.
+    for (id, line, answer) in
+        [(1, "step", CommandReply::failed("no query")), (2, "resume", CommandReply::ok("resumed"))]
+    {
+        harness.apply(&Event::Command { command_id: CommandId(id), line: line.to_owned() });
+        harness.apply(&Event::CommandFinished { command_id: CommandId(id), answer });
+    }
     let notice_count = |harness: &Harness| harness.ui.visible_notices(&harness.state, &harness.demo).count();
     assert_eq!(notice_count(&harness), 0);
 
     harness.perform(Action::Paste("resume".to_owned()));
     harness.perform(Action::Submit);
-    assert_eq!(notice_count(&harness), 2);
+    assert_eq!(notice_count(&harness), 4);
 }
 
 #[test]

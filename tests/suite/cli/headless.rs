@@ -195,6 +195,9 @@ fn guess_is_compared_with_next_step() {
     assert_eq!(results[0], "ok: step 1: 3 requests sent");
     assert_starts_with(&results[1], "ok: 3 of 3 right");
 
+    let results = run_during_paused_lookup(&["guess", "resume"]);
+    assert_starts_with(&results[1], &format!("ok: The step asked {queried_nodes}: "));
+
     let results = run_during_paused_lookup(&["resume", "guess n1"]);
     assert_contains(results.last().expect("the commands should print results"), "nothing to guess: run `pause`");
 }

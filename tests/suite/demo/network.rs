@@ -353,10 +353,15 @@ async fn paused_node_joins_only_on_command() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn dialing_a_demo_node_needs_no_lookup() {
-    let mut network = NodeHarness::demo(200, |config| config.k = 4).await;
-    assert_starts_with(&network.run_ok("dial n65").await, "connected to ");
-    assert_eq!(network.state.queries.len(), 0);
+async fn every_network_of_a_process_can_be_dialed_at_the_same_addresses() {
+    let _first = NodeHarness::demo(2, |_| {}).await;
+    let mut network = NodeHarness::demo(10, |_| {}).await;
+    network.run_ok("dial /memory/6").await;
+
+    let peer = network.demo.borrow().nodes[NodeIndex(5)].peer;
+    network
+        .wait_for_state(|state| state.peers.get(&peer).is_some_and(|peer| peer.status == PeerStatus::Connected))
+        .await;
 }
 
 /// By default, libp2p-kad would bootstrap a second time, because the node initially knows too few peers.

@@ -54,7 +54,7 @@ pub(super) fn detail(scene: &Scene, key: &Key, width: u16) -> Detail {
     page.line(columns.titles(width, scene.theme.quiet, |_, _| None));
     page.lines.extend(rows.iter().map(|row| columns.line(width, row)));
 
-    let legend = Legend::default().with("#1", scene.theme.strong, "the running node closest to the key");
+    let legend = Legend::default().with("#1", scene.theme.strong, "closest to the key, publisher aside");
     Detail { title: Vec::new(), lines: page.lines, legend }
 }
 

@@ -30,6 +30,7 @@ use kadscope_engine::{
     state::{Lookup, Query, demo::LifecycleState, queries::lookup::PeerStage},
 };
 
+const HASH_TITLE: &str = "hash";
 const MAX_BAR_WIDTH: usize = 30;
 /// The hashes show this many bits more than it takes to number all nodes, which is enough for the closest node.
 const EXTRA_BITS: u16 = 3;
@@ -55,12 +56,20 @@ pub(super) fn detail(scene: &Scene, query: &Query, width: u16) -> Option<Detail>
     let rows = rows(scene, lookup);
     let columns = columns(scene);
     let mut page = PageWriter::compact(scene, width);
-    page.line(columns.titles(width, scene.theme.quiet, |_, _| None));
-    page.lines.extend(rows.iter().map(|row| columns.line(width, row)));
+    let titles = columns.titles(width, scene.theme.quiet, |_, _| None);
+    // The key's row has nothing but its hash, for which a narrow figure has no room.
+    let has_hashes = titles.spans.iter().any(|span| span.content == HASH_TITLE);
+    page.line(titles);
+    page.lines
+        .extend(rows.iter().filter(|row| has_hashes || row.progress.is_some()).map(|row| columns.line(width, row)));
     page.blank_line();
     page.answer(&answer(scene, query, rows.last()?.progress?.candidates));
 
-    let legend = Legend::default().with("━", scene.theme.accent, "candidates, on a log scale");
+    let legend = Legend::default().with("━", scene.theme.accent, "log scale").with(
+        "shared:",
+        scene.theme.quiet,
+        "leading bits that match the key",
+    );
     Some(Detail { title: Vec::new(), lines: page.lines, legend })
 }
 
@@ -77,7 +86,10 @@ fn rows(scene: &Scene, lookup: &Lookup) -> Vec<HopRow> {
         HopRow { label: "◆ key".to_owned(), position: lookup.target, progress: None },
         node_row("start".to_owned(), scene.state.session.peer),
     ];
-    for hop in 1..=responders().map(|peer| peer.depth.saturating_add(1)).max().unwrap_or(0) {
+    // A hop gets its row with its first response, or else when the lookup ends.
+    let responded_hops = responders().map(|peer| peer.depth.saturating_add(1)).max().unwrap_or(0);
+    let hop_count = if lookup.ended.is_some() { lookup.rounds() } else { responded_hops };
+    for hop in 1..=hop_count {
         rows.extend(responders().find(|peer| peer.depth < hop).map(|peer| node_row(format!("hop {hop}"), peer.id)));
     }
     rows
@@ -108,12 +120,12 @@ fn columns<'a>(scene: &'a Scene<'a>) -> Columns<'a, HopRow> {
         .text("node", [names::demo_name_width(scene); 2], 3, move |row, _| {
             row.progress.map(|progress| names::short_or_you(scene, &progress.node))
         })
-        .text("hash", [bits::width(bit_count); 2], 5, move |row, _| {
+        .text(HASH_TITLE, [bits::width(bit_count); 2], 5, move |row, _| {
             let shared_bits = row.progress.map_or(KEY_BITS, |progress| progress.shared_bits);
             Line::from(bits::with_shared_prefix(theme, &row.position, shared_bits, bit_count))
         })
         .number("shared", [6, 6], 2, |row, _| row.progress.map(|progress| progress.shared_bits.to_string()))
-        .number("candidates", [10, 10], 1, move |row, _| {
+        .number("candidates", [12, 12], 1, move |row, _| {
             row.progress.map(|progress| Line::styled(progress.candidates.to_string(), theme.strong))
         })
         .text("", [8, MAX_BAR_WIDTH], 4, move |row, width| {

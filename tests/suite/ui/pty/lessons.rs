@@ -305,7 +305,7 @@ fn lookup_lesson_has_a_guess_that_the_lowest_lines_do_not_win() {
 #[test]
 fn buckets_lesson_turns_one_newcomer_away_and_evicts_dead_peers() {
     let mut session = start_lesson("buckets", &[]);
-    play_until(&mut session, "that it was given: here, 3.");
+    play_until(&mut session, "knows only the 3 peers");
     play_until(&mut session, "is turned away");
     session.wait_for("n35: n62 responded");
     play_until(&mut session, "n120 was evicted");
@@ -338,7 +338,7 @@ fn churn_lesson_loses_copies_and_restores_them() {
     play_until(&mut session, "Counting yours");
     session.type_line("1");
     session.wait_for_screen("a newcomer without a copy", |screen| {
-        screen.lines().any(|line| line.contains("□ no copy") && line.contains("newcomer"))
+        screen.lines().any(|line| ["#1", "□ no copy", "newcomer"].iter().all(|text| line.contains(text)))
     });
     play_until(&mut session, "hold the value again");
     session.wait_for("Each of the 4 closest nodes has a copy.");
@@ -402,6 +402,9 @@ mod slow {
         session.type_line("1000");
         play_until(&mut session, "No, the lookup took ");
         session.wait_for("1 candidate is left.");
+        play_until(&mut session, "How many hops will the lookup");
+        session.type_line("6");
+        play_until(&mut session, "Yes, the lookup took 6 hops.");
         session.quit();
     }
 
