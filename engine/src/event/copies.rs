@@ -96,7 +96,7 @@ impl PeerCopy {
 
     /// Returns the number of providers that the peer returned, including those that were not stored.
     fn provider_count(&self) -> usize {
-        self.providers.len() + self.more_providers
+        self.providers.len().saturating_add(self.more_providers)
     }
 }
 

@@ -1,6 +1,8 @@
 //! Property tests with random event sequences: the state stays consistent and bounded, and the screen changes only when
 //! `State::apply` reports a change.
 
+mod extremes;
+
 use std::sync::LazyLock;
 
 use fastrand::Rng;
