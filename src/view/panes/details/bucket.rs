@@ -135,7 +135,10 @@ fn explain_failed_peers(scene: &Scene, bucket: &Bucket) -> Option<String> {
     } else {
         "A dead peer is evicted once another peer's response shows that this machine is online, unless you configured it."
     };
-    Some(format!("{} failed{cause}. {rule}", format_peers(scene, &failed)))
+    let is_oldest_failed =
+        bucket.entries.first().is_some_and(|entry| entry_status(scene, entry) == PeerStatus::Unreachable);
+    let too = if bucket.pending && is_oldest_failed { " too" } else { "" };
+    Some(format!("{} failed{too}{cause}. {rule}", format_peers(scene, &failed)))
 }
 
 fn format_peers(scene: &Scene, peers: &[PeerId]) -> String {

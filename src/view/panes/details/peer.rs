@@ -34,6 +34,8 @@ const MAX_LISTED_ADDRESSES: usize = 3;
 const MAX_LISTED_REQUESTS: usize = 12;
 /// The ping chart covers two minutes.
 pub(crate) const PING_CHART_WIDTH: usize = 24;
+/// A narrower chart would only repeat the last ping.
+const MIN_PING_CHART_WIDTH: usize = 3;
 
 pub(super) fn detail(scene: &Scene, peer: &Peer, width: u16) -> Detail {
     let mut page = PageWriter::compact(scene, width);
@@ -113,7 +115,9 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
         // The chart starts with the first ping that it can show.
         let measured = peer.rtt_history.recent(now, PING_CHART_WIDTH).skip_while(Option::is_none).count();
         let columns = page.value_width().saturating_sub(ping.width() + " max 999 ms".len()).min(measured);
-        ping.spans.extend(pulse::ping_chart(scene, peer, columns).unwrap_or_default().spans);
+        if columns >= MIN_PING_CHART_WIDTH {
+            ping.spans.extend(pulse::ping_chart(scene, peer, columns).unwrap_or_default().spans);
+        }
         page.field_line("ping", ping);
     }
     page.optional_field("found by", describe_discovery(scene, peer));

@@ -44,7 +44,7 @@ pub(super) fn format_time_left(scene: &Scene, pending: &PendingPeer) -> String {
 /// Returns a peer's status glyph and its name.
 pub(super) fn name_line(scene: &Scene, peer: &PeerId, status: PeerStatus) -> Line<'static> {
     let label = StatusLabel::new(scene, status);
-    let style = if status == PeerStatus::Known { Style::new() } else { label.style };
+    let style = if status == PeerStatus::Unreachable { label.style } else { Style::new() };
     Line::from(vec![
         Span::styled(label.glyph, label.style),
         Span::styled(format!(" {}", names::short(scene, peer)), style),
