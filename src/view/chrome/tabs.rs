@@ -41,7 +41,10 @@ fn item_count(scene: &Scene, pane: Pane) -> usize {
         Pane::Queries => state.queries.len(),
         Pane::Nodes => scene.demo.nodes.len(),
         Pane::Records => state.records.len(),
-        Pane::Requests => usize::try_from(state.requests.received_count()).unwrap_or(usize::MAX),
+        Pane::Requests => {
+            let count = state.requests.received_count().saturating_add(state.requests.sent_count());
+            usize::try_from(count).unwrap_or(usize::MAX)
+        }
     }
 }
 

@@ -320,7 +320,8 @@ fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
             replaced_by =
                 state.records.replacement_for(removed).map(|arrival| arrival.sender.unwrap_or(state.session.peer));
         }
-        let replaced_by = replaced_by.map(|peer| names::short(scene, &peer));
+        let replaced_by = replaced_by
+            .map(|peer| if peer == state.session.peer { "you".to_owned() } else { names::short(scene, &peer) });
         let description = format_removal(
             &subject,
             removed.reason,

@@ -138,6 +138,8 @@ pub struct Lookup {
     responses_without_progress: usize,
     /// How much longer than observed the last silent peers had been waited for, when the lookup ended without them.
     timer_lead: Duration,
+    /// When the search for the closest peers was over. A query that stores a record goes on after that.
+    search_ended: Option<Timestamp>,
     checker: RuleChecker,
 }
 
@@ -169,6 +171,7 @@ impl Lookup {
             dropped_by_cpl: BTreeMap::new(),
             responses_without_progress: 0,
             timer_lead: Duration::ZERO,
+            search_ended: None,
             checker: RuleChecker::new(initial_peers, peers.position(&local_id).distance(&target)),
         };
         for peer in initial_peers.iter().filter(|peer| **peer != local_id) {
@@ -221,7 +224,8 @@ impl Lookup {
             PeerStage::Failed => peer.is_late,
             PeerStage::Discovered | PeerStage::Responded => false,
         };
-        let waited = peer.requested_at.map(|start| self.ended.unwrap_or(now).after(self.timer_lead).since(start));
+        let waited_until = self.search_ended.or(self.ended).unwrap_or(now).after(self.timer_lead);
+        let waited = peer.requested_at.map(|start| waited_until.since(start));
         // The generic rules have no timeout of their own.
         is_unanswered && waited >= Some(peer::PEER_TIMEOUT) && !self.checker.rules.is_generic()
     }
@@ -386,16 +390,23 @@ impl Lookup {
 
     /// Ends the lookup. If no termination condition holds, it counts as timed out.
     pub(in crate::state) fn finish(&mut self, now: Timestamp) {
-        if self.ended.is_none() {
-            let deadlines =
-                self.outstanding_peers(now).filter_map(|peer| Some(peer.requested_at?.after(peer::PEER_TIMEOUT)));
-            let lead = deadlines.map(|deadline| deadline.since(now)).max().unwrap_or_default();
-            if lead <= MAX_TIMER_LEAD && self.end_condition(now.after(lead)).is_some() {
-                self.timer_lead = lead;
-            }
-        }
+        self.end_search_if_complete(now);
         let reason = self.end_condition(now.after(self.timer_lead)).unwrap_or(LookupEnd::TimedOut);
         self.end_with_reason(reason, now);
+    }
+
+    /// Records the end of the search if a termination condition holds, or holds by kad's timer.
+    fn end_search_if_complete(&mut self, now: Timestamp) {
+        if self.search_ended.is_some() || self.ended.is_some() {
+            return;
+        }
+        let deadlines =
+            self.outstanding_peers(now).filter_map(|peer| Some(peer.requested_at?.after(peer::PEER_TIMEOUT)));
+        let lead = deadlines.map(|deadline| deadline.since(now)).max().unwrap_or_default();
+        if lead <= MAX_TIMER_LEAD && self.end_condition(now.after(lead)).is_some() {
+            self.timer_lead = lead;
+            self.search_ended = Some(now);
+        }
     }
 
     /// Ends the lookup because its query has timed out.
@@ -447,6 +458,7 @@ impl Lookup {
         peer.stage = stage;
         peer.sent_at = (stage == PeerStage::Requested).then_some(now);
         if peer.requested_at.is_none() {
+            self.search_ended = None;
             peer.requested_at = Some(now);
             peer.step = if self.checker.rules.is_generic() {
                 let follows_response = std::mem::take(&mut self.checker.has_new_result);
@@ -495,6 +507,7 @@ impl Lookup {
     }
 
     fn on_store_rpc(&mut self, distance: &Distance, rpc: &Rpc, now: Timestamp) {
+        self.end_search_if_complete(now);
         let Some(peer) = self.peers.get_mut(distance) else { return };
         let status = match &rpc.phase {
             Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => StoreStatus::Done,

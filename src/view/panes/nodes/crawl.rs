@@ -172,7 +172,7 @@ pub(crate) fn format_crawl_progress(crawl: &Crawl, now: Timestamp) -> String {
         "{} of {} done · {} in progress · {} waiting · {} failed{time_left} ",
         counts.completed(),
         counts.discovered,
-        counts.in_flight,
+        counts.in_flight.min(counts.discovered.saturating_sub(counts.completed())),
         counts.waiting(),
         counts.unreachable
     )

@@ -364,6 +364,21 @@ fn late_response_is_marked_and_changes_nothing() {
 }
 
 #[test]
+fn unneeded_request_does_not_become_silent_while_storing() {
+    let peers = sorted_peers(&key(), 2);
+    let mut fixture = Fixture::new(&peers, 1, 2);
+    fixture.send_request(peers[0], at(0));
+    fixture.send_request(peers[1], at(0));
+    fixture.respond(peers[0], &[], at(1));
+    fixture.apply(&rpc(RpcKind::PutValue, peers[0], Phase::Asked { after_dial: false }), at(1));
+    fixture.lookup.finish(at(30));
+
+    assert_eq!(fixture.lookup.silent_peers(at(30)).count(), 0);
+    let breakdown = fixture.lookup.time_breakdown().expect("the lookup has ended");
+    assert_eq!(breakdown.unresponsive_peers, []);
+}
+
+#[test]
 fn store_results_are_kept_apart_from_responses() {
     let peers = sorted_peers(&key(), 3);
     let mut fixture = Fixture::new(&peers, 20, 3);

@@ -46,7 +46,7 @@ impl Lookup {
     /// Returns how the lookup spent its time, or `None` if it is still running. Periods without a pending request are
     /// not counted.
     pub fn time_breakdown(&self) -> Option<TimeBreakdown> {
-        let ended_at = self.ended?;
+        let ended_at = self.ended.map(|ended| self.search_ended.unwrap_or(ended))?;
         let is_complete = self.end_reason == Some(LookupEnd::ClosestResponded);
         let final_wait = self.final_wait(ended_at);
 
