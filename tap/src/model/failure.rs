@@ -252,7 +252,7 @@ impl fmt::Display for Failure {
 /// A transport that knows why a dial failed can return the failure as the cause of its error.
 impl Error for Failure {}
 
-/// Explains why a peer that is reachable only in these `ways` cannot be dialed.
+/// Explains why a peer that listens only in these `ways` cannot be dialed.
 fn describe_missing_transport(ways: &[Way]) -> String {
     match ways {
         [Way::NoPlace] => "the address has no host and port (example: /ip4/127.0.0.1/tcp/4001)".to_owned(),
@@ -268,7 +268,7 @@ fn describe_missing_transport(ways: &[Way]) -> String {
             // Different ways can share a description.
             let mut descriptions: Vec<_> = ways.iter().map(Way::to_string).collect();
             descriptions.dedup();
-            format!("reachable only {}, which this node does not use", descriptions.join(" or "))
+            format!("must be dialed {}, which this node does not use", descriptions.join(" or "))
         }
     }
 }
