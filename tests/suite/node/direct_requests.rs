@@ -162,7 +162,7 @@ fn direct_responses_are_recorded_and_replayed() {
         .output()
         .expect("failed to run kadscope");
     assert!(output.status.success(), "{output:?}");
-    assert_contains(&stdout_text(&output), "complete\n");
+    assert_contains(&stdout_text(&output), "complete (mDUR8C is n5)\n");
 
     let recording = fs::read_to_string(&path).expect("failed to read the recording");
     assert_contains(&recording, r#""event":"pinged""#);

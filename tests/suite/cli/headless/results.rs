@@ -184,8 +184,8 @@ fn captions_omit_the_header_and_mistyped_directives_are_reported() {
 #[test]
 fn demo_node_is_named_after_the_opening_clause() {
     let lines = result_lines(&run(&["--demo=20", "--seed=7"], &["ping n3", "provide a", "be n5", "providers a"]));
-    assert_starts_with(&lines[0], "ok: LVFCZ8: connected in  ");
-    assert_ends_with(&lines[0], "  (LVFCZ8 is n3)");
+    assert_starts_with(&lines[0], "ok: LVFCZ8: connected in ");
+    assert_ends_with(&lines[0], " (LVFCZ8 is n3)");
     assert_starts_with(&lines[3], "ok: providers a: 1 peer (n0)");
 }
 

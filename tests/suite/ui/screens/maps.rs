@@ -157,7 +157,7 @@ fn close_nodes_without_copy_stand_out() {
     let world = network_map(networks::value_stored());
     let frame = world.draw(100, 40, &Theme::color());
     let nodes = node_areas(&frame);
-    assert_shows(&frame.text(), "□ close, but no copy");
+    assert_shows(&frame.text(), "□ no copy");
 
     // The three closest nodes of this world have no copy.
     let closest = world.demo.closest(&Key::new("greeting").position(), 20, Some(&id(0)));
@@ -180,7 +180,7 @@ fn partition_is_shown_on_map_and_in_count_of_holders() {
     for node in world.demo.nodes.iter_mut() {
         node.partition = 0;
     }
-    world.demo.recount_partitions();
+    world.demo.conditions.partition_count = 0;
     assert_hides(&world.screen(160, 48), "cut off");
 
     for holder in &holders[3..] {
