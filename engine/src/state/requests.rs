@@ -180,12 +180,17 @@ impl RequestLog {
                 increment(&mut self.unsent_totals[kind_index]);
                 self.track_pending(key, PendingRequest::Dialing { dialed_at: now });
             }
-            Phase::Asked { .. } => {
-                increment(&mut self.sent_totals[kind_index]);
-                self.activity.current_mut(now).sent[kind_index] += 1;
-                self.rates.current_mut(now).sent += 1;
-                let dialed_at = self.pending.remove(&key).and_then(PendingRequest::dialed_at);
-                if dialed_at.is_some() {
+            Phase::Asked { after_dial } => {
+                let previous = self.pending.remove(&key);
+                let was_dialing = matches!(previous, Some(PendingRequest::Dialing { .. }));
+                let dialed_at = previous.and_then(PendingRequest::dialed_at);
+                // A request whose connection has closed is sent again after a dial. It counts only once.
+                if was_dialing || !after_dial {
+                    increment(&mut self.sent_totals[kind_index]);
+                    self.activity.current_mut(now).sent[kind_index] += 1;
+                    self.rates.current_mut(now).sent += 1;
+                }
+                if was_dialing {
                     self.unsent_totals[kind_index] = self.unsent_totals[kind_index].saturating_sub(1);
                 }
                 // `ADD_PROVIDER` is the only request that has no response.

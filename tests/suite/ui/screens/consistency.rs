@@ -194,8 +194,13 @@ fn check_counts(world: &World, query: &Query) {
 
 /// The dashboard counts the same attempts as the queries do.
 fn check_total_attempts(world: &World) {
-    let attempted: u32 =
-        world.state.queries.iter().map(|query| query.counts(world.now).requests + query.store_requests).sum();
+    let mut attempted = 0;
+    for query in world.state.queries.iter() {
+        let listed = world.state.requests.outbound.newest_first().filter(|request| request.query == Some(query.id));
+        let count = query.counts(world.now).requests + query.store_requests;
+        assert_eq!(listed.count(), count as usize, "{:?}", query.format_result());
+        attempted += count;
+    }
     let dashboard = world.clone().with_pane(Pane::Requests).screen(160, 48);
     assert_shows(&dashboard, &format!("of {attempted} attempted"));
 }

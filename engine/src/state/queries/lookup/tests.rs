@@ -469,8 +469,8 @@ fn lookup_requests_are_counted_apart_from_stores() {
     assert_eq!(counts, expected, "a late acknowledgment should not count as a lookup response");
 
     let counts = apply_and_count(late_rpc(RpcKind::FindNode, peers[4], response()), at(11));
-    let expected = LookupCounts { silent: 1, pending: 1, late_responses: 1, ..expected };
-    assert_eq!(counts, expected, "the other pending request should have timed out");
+    let expected = LookupCounts { late_responses: 1, ..expected };
+    assert_eq!(counts, expected, "a request that is no longer needed should not time out");
 
     let failure = Phase::Failed { failure: Failure::TimedOut };
     let counts = apply_and_count(late_rpc(RpcKind::FindNode, peers[5], failure), at(12));
