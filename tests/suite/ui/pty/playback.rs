@@ -40,7 +40,7 @@ pub(super) struct ScriptState {
     /// The title of the card includes the progress bar.
     pub(super) card_title: String,
     pub(super) caption_lines: Vec<String>,
-    /// The row of the query that waits for its next step.
+    /// The row of the query that waits for its next step, or its progress if a figure of hops replaces the list.
     pub(super) paused_query: Option<String>,
     pub(super) invitation: Option<Invitation>,
 }
@@ -52,6 +52,9 @@ impl ScriptState {
         let caption_lines =
             card.take_while(|line| line.starts_with('│')).map(unwrap_lines).filter(|line| !line.is_empty()).collect();
         let paused_query = screen.lines().find_map(|line| {
+            if let Some((_, progress)) = line.split_once("The lookup has sent ") {
+                return Some(unwrap_lines(progress));
+            }
             let (_, row) = line.split_once('‖')?;
             Some(unwrap_lines(row.split_once(" paused")?.0))
         });
