@@ -39,12 +39,6 @@ Examples:
   # Start the lesson on lookups
   kadscope learn lookup
 
-  # Play your own lesson
-  kadscope learn lecture.kad
-
-  # Save one lesson as a web page
-  kadscope learn lookup --html lookup.html
-
   # Save the tour and all lessons as a website
   kadscope learn --html site";
 

@@ -75,7 +75,7 @@ enum RunEvent {
         peer: Option<IgnoredAny>,
     },
     QueryFinished(Measurement),
-    CommandFinished(CommandResult),
+    CommandFinished(Box<CommandResult>),
 }
 
 /// Follows the events of a run and measures its last query.
