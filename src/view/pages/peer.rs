@@ -27,7 +27,7 @@ use crate::{
 use kadscope_engine::{
     dht::{Direction, PeerId, Position, hex, kad_index},
     format::{Message, pluralize},
-    state::{Peer, PeerStatus, State, peers::source_label},
+    state::{Peer, PeerStatus, State, demo::LifecycleState, peers::source_label},
 };
 
 /// A list of peers has at most this many names.
@@ -119,8 +119,8 @@ fn write_demo_node(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     let Some(index) = scene.demo.index_of(&id) else { return };
     let node = &scene.demo.nodes[index];
     let mut facts = vec![index.to_string(), node.state.text().to_owned()];
-    // Recordings do not have the statistics.
-    if scene.ui.is_live() {
+    // Only a running node reports statistics, and recordings do not have them.
+    if scene.ui.is_live() && node.state == LifecycleState::Running {
         facts.push(format!("{} in its table", pluralize(node.table_size, "peer")));
         facts.push(pluralize(node.connection_count, "connection"));
         facts.push(format!("{} stored", pluralize(node.record_count, "key")));

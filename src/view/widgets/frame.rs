@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     ui::{ClickTarget, FUNCTION_KEY_VIEWS, Pane, Row, Rows},
-    view::Scene,
+    view::{Charset, Scene},
 };
 
 /// In a small window, a pane that is lower than this has no frame, because its rows matter more.
@@ -80,7 +80,8 @@ impl Legend {
 
     /// Returns as many entries as fit into `width` columns. An ellipsis stands for the others, which `?` explains.
     pub(crate) fn to_line(&self, scene: &Scene, width: usize) -> Line<'static> {
-        const ELLIPSIS: &str = " … ";
+        // A single period would look like another glyph.
+        let ellipsis = if scene.theme.charset == Charset::Unicode { " … " } else { " ... " };
 
         let entry_width = |glyph: &Span, meaning: &str| glyph.width() + text::width(meaning) + 3;
         let is_short = self.0.iter().map(|entry| entry_width(&entry.glyph, &entry.meaning)).sum::<usize>() > width;
@@ -89,8 +90,8 @@ impl Legend {
         for entry in &self.0 {
             let meaning = if is_short { &entry.short_meaning } else { &entry.meaning };
             if line.width() + entry_width(&entry.glyph, meaning) > width {
-                if !line.spans.is_empty() && line.width() + text::width(ELLIPSIS) <= width {
-                    line.push_span(Span::styled(ELLIPSIS, scene.theme.quiet));
+                if !line.spans.is_empty() && line.width() + text::width(ellipsis) <= width {
+                    line.push_span(Span::styled(ellipsis, scene.theme.quiet));
                 }
                 break;
             }

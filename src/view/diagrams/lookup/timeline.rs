@@ -319,7 +319,8 @@ impl<'a> Timeline<'a> {
             (None, _) if hop.has_record && !hop.is_late => (PeerState::Holder, "returned the record"),
             (None, _) => return None,
         };
-        Some(RecordStatus { state, label })
+        let has_lost_copy = state == PeerState::Holder && self.scene.is_stopped(&hop.id);
+        Some(RecordStatus { state: if has_lost_copy { PeerState::Stopped } else { state }, label })
     }
 
     /// Returns what went wrong with a peer, if anything did.

@@ -196,12 +196,16 @@ impl Markers<'_> {
         hops.filter(|hop| hop.has_record || hop.store_status == Some(StoreStatus::Done)).map(|hop| hop.id).collect()
     }
 
-    /// Numbers the peers whose referrals led to the closest peer.
+    /// Numbers the peers whose referrals led to the closest peer. A peer that has since stopped or been cut off keeps
+    /// the glyph that says so.
     fn add_path(&mut self, query: &Query, holders: &[PeerId]) {
-        let theme = self.scene.theme;
+        let Scene { state, demo, theme, .. } = *self.scene;
         let Some(lookup) = query.lookup() else { return };
         let Some(end) = lookup::closest_responder(lookup) else { return };
         for (hop, number) in lookup::referral_path(lookup, end).into_iter().zip(PATH_NUMBERS) {
+            if self.scene.is_stopped(&hop.id) || demo.are_partitioned(&hop.id, &state.session.peer) {
+                continue;
+            }
             let color = if holders.contains(&hop.id) { theme.mark } else { theme.accent };
             self.insert(hop.id, Span::styled(number, theme.badge.patch(color)));
             self.label(hop.id);

@@ -156,7 +156,7 @@ pub(crate) fn reach_label(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -
         _ if crawled.peer == scene.state.session.peer => ("@", "this node", theme.strong_accent),
         _ if crawled.peer == crawl.local_peer => ("@", "crawler", theme.strong),
         Reachability::Responded => ("●", "responded", theme.good),
-        Reachability::Unresponsive => ("◌", "no response", theme.active),
+        Reachability::Unresponsive => ("∅", "no response", theme.active),
         Reachability::Unreachable => ("×", "not reached", theme.bad),
         Reachability::Pending => ("…", "not queried", theme.quiet),
     };
