@@ -210,7 +210,7 @@ pub fn has_usable_mouse() -> bool {
     env::var_os("STY").is_none_or(|session| session.is_empty())
 }
 
-/// Returns whether the terminal's font has the symbols that kadscope draws. That of the Linux console does not.
+/// Returns whether the terminal can show the symbols that kadscope draws. The Linux console cannot.
 pub fn has_symbols() -> bool {
     !env::var("TERM").is_ok_and(|term| term == "linux" || term.starts_with("linux-"))
 }

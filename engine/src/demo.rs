@@ -252,7 +252,7 @@ struct Network {
     rng: fastrand::Rng,
     /// The indices of the nodes that are waiting to join.
     join_queue: VecDeque<NodeIndex>,
-    /// Those of them that wait for a `bootstrap` command once they have started.
+    /// The queued nodes that will wait for a `bootstrap` command after they start.
     paused_joins: HashSet<NodeIndex>,
     next_join_at: Instant,
     sleep: SleepState,

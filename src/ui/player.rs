@@ -226,7 +226,7 @@ impl Ui {
 
         let script = self.script.as_mut()?;
         script.active_query.as_mut()?.is_guessing = true;
-        // The feedback on the previous guess could be mistaken for that on this one.
+        // Old feedback would seem to be about the new guess.
         script.feedback.clear();
         self.stepping.guess = Some(guess);
         self.open_page(Page::Query(query_id), state, demo);
@@ -466,7 +466,7 @@ impl Ui {
 
         script.end_query(&ended);
         let has_result = !ended.should_repeat && ended.query(state).is_some();
-        if let Some(Prediction { variable, given }) = script.prediction.take_if(|_| has_result) {
+        if has_result && let Some(Prediction { variable, given }) = script.prediction.take() {
             script.feedback = variables::quiz_feedback(given, variable, state, demo, None);
         }
         // Any status message was about waiting for this query.

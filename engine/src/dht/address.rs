@@ -4,6 +4,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 
+use super::Way;
+
 /// The scope in which an address is reachable, ordered from the most local to the public Internet.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum AddressScope {
@@ -31,9 +33,11 @@ impl AddressScope {
 
     /// Returns the scope of a peer that is connected at `address`. It is public if its location is unknown, as with a
     /// DNS name or a relay.
-    pub fn of_peer_at(address: &Multiaddr) -> Self {
-        let is_relayed = address.iter().any(|protocol| protocol == Protocol::P2pCircuit);
-        Self::from_address(address).filter(|_| !is_relayed).unwrap_or(Self::Public)
+    pub fn from_peer_address(address: &Multiaddr) -> Self {
+        if Way::from_address(address) == Way::Relay {
+            return Self::Public;
+        }
+        Self::from_address(address).unwrap_or(Self::Public)
     }
 
     /// Returns the scope of an IP address. An IPv6 address that embeds an IPv4 address (mapped, NAT64, 6to4) has the

@@ -1,4 +1,4 @@
-//! Messages that know where they mention peers, so that each reader can get the names that it uses elsewhere.
+//! Messages that record where they mention peers, so that a demo node can be shown by its name or by its ID.
 
 use std::{
     fmt,

@@ -195,7 +195,9 @@ impl Page {
         for (number, (captions, step)) in (1..).zip(sections) {
             let _ = writeln!(html, "<section id={number}><h2><a href=#{number}>Step {number} of {total}</a></h2>");
             let _ = write!(html, "<header>\n{captions}");
-            html.extend(links.filter(|_| number == total).map(Links::render_last));
+            if number == total {
+                html.extend(links.map(Links::render_last));
+            }
             let _ = writeln!(html, "</header>\n{}{}{}</section>", step.form, step.body, step.results);
         }
 
@@ -247,11 +249,8 @@ fn narrate(scene: &Scene) -> String {
 
 /// Returns whether a notice is the reply to a command that a script sent for a key press, such as `step`.
 fn is_about_key_press(notice: &Notice, scene: &Scene) -> bool {
-    let notices = &scene.state.notices;
-    let previous = notice.number.checked_sub(1).and_then(|number| notices.get(number));
-    let echo = previous.filter(|previous| matches!(previous.kind, NoticeKind::CommandEntered(_)));
     let is_reply = matches!(notice.kind, NoticeKind::CommandResult(_));
-    scene.ui.active_script().is_some() && is_reply && echo.is_some_and(|echo| notices.is_about_stepping(echo))
+    scene.ui.active_script().is_some() && is_reply && scene.state.notices.is_about_stepping(notice)
 }
 
 /// Returns whether a notice belongs below the diagram.

@@ -53,7 +53,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Optio
             } else {
                 draw_list(canvas, inside, scene, &visible, None)
             };
-            detail.draw(canvas, rest, scene, &visible.note())
+            detail.draw(canvas, rest, scene, &visible.format_hidden_count())
         }
         None => draw_contents(canvas, inside, scene),
     };
@@ -140,7 +140,7 @@ fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&
     let rest = draw_list(canvas, area, scene, &visible, followed);
     let rest = incoming::draw(canvas, rest, scene, incoming_height);
 
-    let mut notes = vec![visible.note()];
+    let mut notes = vec![visible.format_hidden_count()];
     if incoming_height < incoming_count {
         notes.push(format!("{} more incoming", incoming_count - incoming_height));
     }

@@ -79,7 +79,8 @@ impl Relay {
 
         let opened_connections = Arc::new(AtomicUsize::new(0));
         let closed_connections = Arc::new(AtomicUsize::new(0));
-        let (opened, closed) = (Arc::clone(&opened_connections), Arc::clone(&closed_connections));
+        let opened = Arc::clone(&opened_connections);
+        let closed = Arc::clone(&closed_connections);
         let task = tokio::spawn(async move {
             loop {
                 match swarm.select_next_some().await {

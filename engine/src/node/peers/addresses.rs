@@ -81,7 +81,9 @@ impl Peers {
 
     /// Returns the scope of a connected peer. Any other peer counts as public.
     pub(in crate::node) fn scope_of(&self, peer: &PeerId) -> AddressScope {
-        self.connected.get(peer).map_or(AddressScope::Public, |connected| AddressScope::of_peer_at(&connected.address))
+        self.connected
+            .get(peer)
+            .map_or(AddressScope::Public, |connected| AddressScope::from_peer_address(&connected.address))
     }
 
     pub(in crate::node) fn returned(&self) -> &ReturnedAddresses {

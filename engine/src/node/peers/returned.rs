@@ -40,8 +40,8 @@ impl SourcedAddress {
     /// Creates an address that the node itself would dial for the peer. The node dials no relays, so only a relay
     /// address is checked.
     pub(in crate::node) fn known(address: Multiaddr, source_scope: AddressScope) -> Self {
-        let is_relayed = Way::from_address(&address) == Way::Relay;
-        Self { source_scope: is_relayed.then_some(source_scope), ..Self::trusted(address) }
+        let trusted = Self::trusted(address);
+        Self { source_scope: trusted.is_relayed().then_some(source_scope), ..trusted }
     }
 
     pub(in crate::node) fn is_relayed(&self) -> bool {

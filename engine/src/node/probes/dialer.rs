@@ -52,7 +52,7 @@ pub(in crate::node) struct Dialer {
 pub(in crate::node) struct DialOutcome {
     /// The error is that of the direct addresses, unless none was dialed.
     pub(in crate::node) client: Result<Client, Failure>,
-    /// Why no relay has led to the peer, if one was tried.
+    /// Why the peer could not be reached through a relay, if one was tried.
     pub(in crate::node) relay_failure: Option<Failure>,
     pub(in crate::node) addresses: Vec<AddressReport>,
 }
@@ -91,16 +91,21 @@ impl Dialer {
         let log = DialLog::new(target.initial_reports());
         let client = self.connect_first(target, &log).await;
         let addresses = log.finish();
-        let relay_failure = relay_failure(&addresses).filter(|_| client.is_err());
-        let client =
-            client.map_err(|failure| relay_failure.clone().filter(|_| !was_dialed(&failure)).unwrap_or(failure));
+        let relay_failure = if client.is_err() { relay_failure(&addresses) } else { None };
+        let client = match (client, &relay_failure) {
+            (Err(failure), Some(relay_failure)) if !was_dialed(&failure) => Err(relay_failure.clone()),
+            (client, _) => client,
+        };
         DialOutcome { client, relay_failure, addresses }
     }
 
     /// Returns the first connection that any route yields, or else the failure of the direct addresses.
     async fn connect_first(&self, target: &QueryTarget, log: &DialLog) -> Result<Client, Failure> {
         let mut direct = self.connect_directly(target, log).boxed();
-        let Some(peer) = target.peer.filter(|_| !target.relays.is_empty()) else { return direct.await };
+        let peer = match target.peer {
+            Some(peer) if !target.relays.is_empty() => peer,
+            _ => return direct.await,
+        };
 
         let early_result = timeout(DIRECT_HEAD_START, &mut direct).await;
         if let Ok(result) = early_result {
@@ -244,6 +249,8 @@ fn relay_failure(addresses: &[AddressReport]) -> Option<Failure> {
 
     let statuses = [DialStatus::RelayBusy, DialStatus::Failed, DialStatus::NoReservation, DialStatus::RelayUnreachable];
     let report = statuses.into_iter().find_map(find)?;
-    let own_failure = report.failure.clone().filter(|_| report.status == DialStatus::Failed);
-    Some(own_failure.unwrap_or_else(|| Failure::Other(report.describe_result())))
+    Some(match (report.status, &report.failure) {
+        (DialStatus::Failed, Some(failure)) => failure.clone(),
+        _ => Failure::Other(report.describe_result()),
+    })
 }

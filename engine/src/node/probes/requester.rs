@@ -101,7 +101,7 @@ impl Requester {
     /// Returns the widest scope of the peer's addresses.
     pub(in crate::node) fn address_scope(&self) -> AddressScope {
         let direct = self.target.addresses.iter().filter(|address| Circuit::from_address(address).is_none());
-        direct.map(AddressScope::of_peer_at).max().unwrap_or(AddressScope::Public)
+        direct.map(AddressScope::from_peer_address).max().unwrap_or(AddressScope::Public)
     }
 
     /// Checks whether the peer holds `expected` under `key`.
@@ -242,7 +242,9 @@ impl Requester {
         let closer = response.closer.iter().take(MAX_KEPT_CLOSER_PEERS);
         let peers = closer.chain(response.providers.iter().take(MAX_KEPT_PROVIDERS)).cloned().collect();
         // Sending fails only if the node has shut down.
-        let _ = self.returned_tx.send(ReturnedPeers { peers, source_scope: AddressScope::of_peer_at(&client.address) });
+        let _ = self
+            .returned_tx
+            .send(ReturnedPeers { peers, source_scope: AddressScope::from_peer_address(&client.address) });
     }
 
     fn emit_rpc(&self, peer: PeerId, kind: RpcKind, key: &Key, phase: Phase) {

@@ -11,7 +11,7 @@ use crate::{
 
 /// The limit on servers that are asked about one address.
 const MAX_SERVERS_PER_ADDRESS: usize = 4;
-/// An address is given up after this many failed dials. One could be the server's own fault.
+/// The number of failed dials that ends the check of an address. A single one could be the server's fault.
 const CONCLUSIVE_FAILURES: usize = 2;
 
 /// A connection on which a peer offers AutoNAT.
@@ -54,8 +54,8 @@ impl AddressProgress {
     /// Returns whether a server can judge the address. One on the local network cannot tell whether a public address is
     /// reachable from outside, and a public one cannot dial a private address.
     fn can_ask(&self, server: &Server) -> bool {
-        let scope = AddressScope::of_peer_at(&self.check.address);
-        AddressScope::of_peer_at(&server.address) == scope && !self.asked.contains(&server.peer)
+        let scope = AddressScope::from_peer_address(&self.check.address);
+        AddressScope::from_peer_address(&server.address) == scope && !self.asked.contains(&server.peer)
     }
 }
 

@@ -18,7 +18,7 @@ const DIAL_DATA_CHUNK: u16 = 4_000;
 const REQUEST_REJECTED: i32 = 100;
 const DIAL_REFUSED: i32 = 101;
 const DIAL_ERROR: i32 = 100;
-const OK: i32 = 200;
+const RESPONSE_OK: i32 = 200;
 
 /// What a server says about a request. A claim of success is not among these, because only the dial-back proves it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -100,7 +100,7 @@ pub(super) async fn request_dial(
     }
 
     Ok(match message.dial_response {
-        Some(DialResponse { status: OK, dial_status: DIAL_ERROR }) => Response::DialFailed,
+        Some(DialResponse { status: RESPONSE_OK, dial_status: DIAL_ERROR }) => Response::DialFailed,
         Some(DialResponse { status: DIAL_REFUSED, .. }) => Response::Refused,
         Some(DialResponse { status: REQUEST_REJECTED, .. }) => Response::Rejected,
         _ => Response::Inconclusive,

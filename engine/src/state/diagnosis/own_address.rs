@@ -33,7 +33,7 @@ impl State {
     fn has_only_local_peers(&self) -> bool {
         let peers = self.peers.iter().take(SAMPLED_PEERS).filter(|peer| peer.direction.is_some());
         let addresses = peers.filter_map(|peer| peer.inbound_address.as_ref().or(peer.addresses.first()));
-        let widest_scope = addresses.map(AddressScope::of_peer_at).max();
+        let widest_scope = addresses.map(AddressScope::from_peer_address).max();
         widest_scope.map_or(self.session.mdns || self.session.is_demo(), |scope| scope < AddressScope::Public)
     }
 }

@@ -30,7 +30,7 @@ impl AddressLog {
         self.order.iter().map(|peer| (*peer, self.get(peer)))
     }
 
-    /// Adds addresses and results. An earlier result stays if the new report says less.
+    /// Adds addresses and results. A less informative result does not replace an earlier one.
     pub(in crate::state) fn merge(&mut self, peer: PeerId, reports: &[AddressReport]) -> bool {
         if reports.is_empty() {
             return false;
@@ -47,7 +47,7 @@ impl AddressLog {
         let known = self.by_peer.entry(peer).or_default();
         for report in reports.iter().take(MAX_PEER_ADDRESSES) {
             match known.iter_mut().find(|known| known.address == report.address) {
-                Some(known) if says_more(known.status, report.status) => {}
+                Some(known) if is_less_informative(report.status, known.status) => {}
                 Some(known) => known.clone_from(report),
                 None => known.push(report.clone()),
             }
@@ -90,7 +90,7 @@ impl AddressLog {
     }
 }
 
-fn says_more(earlier: DialStatus, later: DialStatus) -> bool {
+fn is_less_informative(later: DialStatus, earlier: DialStatus) -> bool {
     match later {
         DialStatus::NotTried => earlier != DialStatus::NotTried,
         DialStatus::Canceled => earlier == DialStatus::Failed,

@@ -136,9 +136,9 @@ pub struct Lookup {
     pub dropped_by_cpl: BTreeMap<u16, usize>,
     /// The number of consecutive responses without a closer peer, capped at α.
     responses_without_progress: usize,
-    /// How much longer than observed the last silent peers had been waited for, when the lookup ended without them.
+    /// How far kad's timer was ahead of the observed requests when the search ended. See [`MAX_TIMER_LEAD`].
     timer_lead: Duration,
-    /// When the search for the closest peers was over. A query that stores a record goes on after that.
+    /// When the search for the closest peers ended. A query that stores a record goes on after that.
     search_ended: Option<Timestamp>,
     checker: RuleChecker,
 }

@@ -16,7 +16,7 @@ use kadscope_engine::{
     state::{Lookup, Query},
 };
 
-/// More names than this fit into no line.
+/// The limit on listed peers. No terminal is wide enough for more.
 const MAX_NAMED: usize = 60;
 
 /// Returns one line per fact. The details at the end of the page have whatever does not fit.

@@ -109,7 +109,7 @@ fn write_counts(page: &mut PageWriter, scene: &Scene, query: &Query) {
     }
 }
 
-/// Lists the counts that are not zero after a colon. The text is empty if there are none.
+/// Lists the counts that are not zero, each with its label.
 fn format_breakdown(counts: &[(u32, &str)]) -> String {
     let parts: Vec<String> =
         counts.iter().filter(|(count, _)| *count > 0).map(|(count, label)| format!("{count} {label}")).collect();

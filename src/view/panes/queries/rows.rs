@@ -60,8 +60,8 @@ impl<'a> VisibleQueries<'a> {
         self.queries.iter().map(|query| (Row::Query(query.id), *query))
     }
 
-    /// Counts the hidden queries. The text is empty if there are none.
-    pub(super) fn note(&self) -> String {
+    /// Returns a text such as `3 more in flight`, which is empty if no query is hidden.
+    pub(super) fn format_hidden_count(&self) -> String {
         match (self.overflow.hidden.unwrap_or(0), self.hidden_running) {
             (0, _) => String::new(),
             (hidden, 0) => format!("{hidden} more done"),

@@ -78,7 +78,8 @@ fn plotted_values(svg: &str) -> Vec<f64> {
     let top_label = parse(texts_after(svg, r#"text-anchor="end">"#, '<').last().expect("the axis should have labels"));
     let grid_lines = svg.lines().filter(|line| line.contains("#e2e2e2"));
     let grid: Vec<f64> = grid_lines.filter_map(|line| line.split([' ', 'H']).nth(2)).map(parse).collect();
-    let (bottom, top) = (grid[0], grid[grid.len() - 1]);
+    let bottom = grid[0];
+    let top = grid[grid.len() - 1];
 
     let points = y_coordinates(texts_after(svg, r#"<polyline points=""#, '"')[0]);
     points.into_iter().map(|y| (bottom - parse(y)) / (bottom - top) * top_label).collect()

@@ -196,7 +196,7 @@ impl Crawler {
 
     /// Requests the peers closest to `key`, and adds them to the frontier.
     async fn find_node(&self, client: &mut Client, key: Key) -> Result<Discovery, Failure> {
-        let scope = AddressScope::of_peer_at(&client.address);
+        let scope = AddressScope::from_peer_address(&client.address);
         let peers = client.send_request(RpcKind::FindNode, key).await?.closer;
 
         let mut frontier = self.frontier.lock();
