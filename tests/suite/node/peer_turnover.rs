@@ -24,18 +24,15 @@ async fn assert_lookups_follow_deployments(deployment_count: usize) {
     for deployment in 1..=deployment_count {
         let mut cluster = Vec::new();
         for _ in 0..CLUSTER_SIZE {
-            let address = node.address();
-            cluster.push(NodeHarness::start_isolated(|config| config.peers = vec![address]).await);
+            // With a table, a member does not bootstrap. On a busy machine, that would make requests time out.
+            let mut member = NodeHarness::start_isolated(|config| config.initial_table = Some(Vec::new())).await;
+            member.run_ok(&format!("dial {}", node.address())).await;
+            cluster.push(member);
         }
 
         let peers: BTreeSet<PeerId> = cluster.iter().map(|member| member.state.session.peer).collect();
         while node.routing_table() != peers {
             node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
-        }
-
-        // On a busy machine, a request could time out while all members are bootstrapping.
-        for member in &mut cluster {
-            member.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
         }
 
         let output = node.run_ok(&format!("closest deployment{deployment}")).await;
