@@ -69,10 +69,14 @@ pub(crate) use lies::LiarSet;
 pub use listeners::lan_address;
 pub use message_size::MAX_MESSAGE_SIZE;
 pub use observer::{CommandSignal, Observer};
+#[cfg(feature = "fuzzing")]
+pub use peers::fuzz_mdns_packet;
 pub use policy::Policy;
 pub use sleep::SavedState;
 pub use statistics::{Statistic, StatisticsSink};
 pub use transport::{CertificateError, Certificates, Security, ServerCertificate, SwarmKey, SwarmKeyError, link};
+#[cfg(feature = "fuzzing")]
+pub use wire::fuzz_kademlia_response;
 
 use std::{collections::HashSet, ops::ControlFlow, pin::pin, sync::Arc, time::Duration};
 

@@ -16,6 +16,8 @@ mod returned;
 mod warnings;
 
 pub(super) use connected_peer::{ConnectedPeer, ConnectionStatus, IdentifyInfo};
+#[cfg(feature = "fuzzing")]
+pub use mdns::fuzz_mdns_packet;
 pub(super) use returned::SourcedAddress;
 
 use std::collections::HashMap;

@@ -225,6 +225,16 @@ async fn read_length_prefix(io: &mut (impl AsyncRead + Unpin), max_size: usize) 
     Err(io::Error::new(io::ErrorKind::InvalidData, Failure::WrongMessage.to_string()))
 }
 
+/// Decodes `bytes` as a response, both with and without a length prefix.
+#[cfg(feature = "fuzzing")]
+pub fn fuzz_kademlia_response(mut bytes: &[u8]) {
+    use futures::FutureExt as _;
+    use request_response::Codec as _;
+
+    let _ = decode_response(bytes);
+    let _ = Codec.read_response(&StreamProtocol::new(crate::dht::PROTOCOL), &mut bytes).now_or_never();
+}
+
 #[cfg(test)]
 mod tests {
     use futures::{executor::block_on, io::Cursor};

@@ -99,7 +99,8 @@ fn collect_rust_files(dir: &Path, paths: &mut Vec<PathBuf>) {
     let Ok(entries) = fs::read_dir(dir) else { return };
     for entry in entries {
         let path = entry.expect("failed to read directory entry").path();
-        if path.is_dir() {
+        // A package outside the workspace has its own build directory, which contains generated code.
+        if path.is_dir() && !path.ends_with("target") {
             collect_rust_files(&path, paths);
         } else if path.extension().is_some_and(|extension| extension == "rs") {
             paths.push(path);

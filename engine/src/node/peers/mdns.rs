@@ -109,6 +109,22 @@ pub(in crate::node) enum MdnsEvent {
     ListenFailed { network: Option<Ipv4Net>, reason: String },
 }
 
+/// Parses `bytes` as a message from the local network, and applies it to a node that knows no peers yet.
+#[cfg(feature = "fuzzing")]
+pub fn fuzz_mdns_packet(bytes: &[u8]) {
+    let Some(packet) = packet::parse(bytes) else { return };
+
+    let (_, socket_rx) = mpsc::channel(1);
+    let mut mdns = Mdns::from_receiver(PeerId::random(), socket_rx);
+    mdns.on_socket_event(SocketEvent::InterfaceUp(Ipv4Net::new_assert(Ipv4Addr::new(10, 0, 0, 1), 24)));
+    mdns.on_socket_event(SocketEvent::Packet(Ipv4Addr::new(10, 0, 0, 2), packet));
+
+    // The report is due first. Then the announcements expire, and finally they are forgotten.
+    while let Some(deadline) = mdns.next_deadline() {
+        mdns.process_deadlines(deadline);
+    }
+}
+
 impl Mdns {
     /// Opens the mDNS socket and starts listening.
     pub(super) fn new(local_peer_id: PeerId) -> io::Result<Self> {

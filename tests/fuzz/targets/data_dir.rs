@@ -1,0 +1,54 @@
+//! Opens a data directory in which the input is the journal, both cache files and the lock file.
+
+#![no_main]
+
+use std::{fs, path::Path};
+
+use kadscope_engine::{
+    data::{DataDir, LockOwner, cache::Network},
+    dht::{Key, PROTOCOL},
+    event::CopyKind,
+};
+use kadscope_fuzz::{reset_peer_names, sample_peer};
+use libfuzzer_sys::fuzz_target;
+
+const NETWORK: Network<'_> = Network { name: None, protocol: PROTOCOL, swarm_key_fingerprint: None };
+/// The names of the cache files contain the hash of [`NETWORK`].
+const FILES: [&str; 3] = ["records.jsonl", "held-0132857e2d09.jsonl", "peers-0132857e2d09.jsonl"];
+
+fn open(dir: &Path) -> Result<DataDir, String> {
+    DataDir::open(dir, &LockOwner::current_process("serve", None)).map_err(|error| error.to_string())
+}
+
+fn list_records(data: &DataDir) -> Vec<(CopyKind, Key, Vec<u8>)> {
+    data.records().map(|(kind, key, value)| (kind, key.clone(), value.to_vec())).collect()
+}
+
+fuzz_target!(|bytes: &[u8]| {
+    reset_peer_names();
+
+    let dir = tempfile::tempdir().expect("failed to create a temporary directory");
+    for name in FILES {
+        fs::write(dir.path().join(name), bytes).expect("failed to write a file");
+    }
+    let Ok(data) = open(dir.path()) else { return };
+
+    let held_records = data.held_records_file(&NETWORK);
+    assert!(held_records.exists(), "the names of the cache files have changed");
+    let _ = held_records.read(|_, _| {});
+    let _ = data.peers_file(&NETWORK).read(|_, _| {});
+    let records = list_records(&data);
+    for (kind, key, _) in &records {
+        data.last_sent(*kind, key, &sample_peer());
+    }
+
+    // The lock file is read only to tell a second node who is using the directory.
+    fs::write(dir.path().join("lock"), bytes).expect("failed to write the lock file");
+    assert!(open(dir.path()).is_err(), "the directory was opened twice");
+    drop(data);
+
+    // Opening has rewritten the journal, which must not have lost or damaged anything.
+    let mut reopened = open(dir.path()).expect("the rewritten journal should be valid");
+    assert_eq!(reopened.take_warnings(), []);
+    assert_eq!(list_records(&reopened), records);
+});
