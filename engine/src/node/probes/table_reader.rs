@@ -257,13 +257,31 @@ fn common_prefix_len(peers: &BTreeSet<PeerId>) -> u16 {
 
 #[cfg(test)]
 mod tests {
+    use std::cell::RefCell;
+
+    use fastrand::Rng;
+
     use super::*;
     use crate::dht::KEY_BITS;
 
     const PEERS_PER_RESPONSE: usize = 20;
 
+    thread_local! {
+        /// Every test has its own thread, and therefore gets the same peers in every run.
+        static RNG: RefCell<Rng> = RefCell::new(Rng::with_seed(1));
+    }
+
+    /// Returns an ID that is a SHA-256 multihash. One from `PeerId::random` can happen to encode a custom name, and
+    /// would then move to another position as soon as any test uses such names.
+    fn random_peer() -> PeerId {
+        let mut bytes = [0; 34];
+        bytes[..2].copy_from_slice(&[0x12, 32]);
+        RNG.with_borrow_mut(|rng| rng.fill(&mut bytes[2..]));
+        PeerId::from_bytes(&bytes).expect("the bytes are a SHA-256 multihash")
+    }
+
     fn random_peers(count: usize) -> Vec<PeerId> {
-        (0..count).map(|_| PeerId::random()).collect()
+        (0..count).map(|_| random_peer()).collect()
     }
 
     /// Returns the entries closest to a key.
@@ -275,7 +293,7 @@ mod tests {
     }
 
     fn read_table(respond: impl Fn(&Key) -> Vec<(PeerId, Vec<Multiaddr>)>) -> TableReader {
-        let mut reader = TableReader::new(PeerId::random());
+        let mut reader = TableReader::new(random_peer());
         while let Some(key) = reader.next_key() {
             reader.add_response(respond(&key));
         }
@@ -313,7 +331,7 @@ mod tests {
     #[test]
     fn table_with_limited_buckets_is_read_completely() {
         for k in [4, 8, 20] {
-            let local = Position::from_peer(&PeerId::random());
+            let local = Position::from_peer(&random_peer());
             let mut table = Vec::new();
             let mut buckets = BTreeMap::<u16, usize>::new();
             for peer in random_peers(3_000) {
@@ -331,7 +349,7 @@ mod tests {
 
     #[test]
     fn duplicate_entries_are_no_contradiction() {
-        let local = PeerId::random();
+        let local = random_peer();
         let table = random_peers(100);
         let mut reader = TableReader::new(local);
         while let Some(key) = reader.next_key() {
@@ -368,7 +386,7 @@ mod tests {
     #[test]
     fn full_response_hides_no_other_entries() {
         for round in 0..40 {
-            let position = Position::from_peer(&PeerId::random());
+            let position = Position::from_peer(&random_peer());
             let mut table = peers_with_prefix(&position, 5..=KEY_BITS, PEERS_PER_RESPONSE);
             table.extend(peers_with_prefix(&position, 4..=4, 1 + round));
             let reader = read_table(|key| closest(&table, key));
