@@ -283,7 +283,11 @@ impl Presenter {
         let start = Instant::now();
         let mut complete_ticks = 0;
         while complete_ticks < SETTLE_TICKS {
-            self.tick().await;
+            self.receive_updates().await;
+            // A `wait` must not end before its step has been saved, however long that takes.
+            if self.wait_position().is_none() {
+                self.perform(Action::Tick);
+            }
             status.show(&format!("playing step {number}"));
             if self.display.with_scene(&self.ui, |scene| self.is_step_complete(scene)) {
                 complete_ticks += 1;
@@ -303,7 +307,8 @@ impl Presenter {
             return;
         };
         while self.wait_position() == Some(position) {
-            self.tick().await;
+            self.receive_updates().await;
+            self.perform(Action::Tick);
         }
     }
 
@@ -314,7 +319,8 @@ impl Presenter {
         Some(script.position().number)
     }
 
-    async fn tick(&mut self) {
+    /// Waits for the next tick, and takes in what the session has reported since the last one.
+    async fn receive_updates(&mut self) {
         sleep(TICK_INTERVAL).await;
         while let Ok(progress) = self.progress.try_recv() {
             match progress {
@@ -337,7 +343,6 @@ impl Presenter {
             print_message(&result.unwrap_or_else(|error| error));
         }
         self.display.node = self.observed.current();
-        self.perform(Action::Tick);
     }
 
     fn perform(&mut self, action: Action) {
