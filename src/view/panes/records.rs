@@ -328,7 +328,7 @@ fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
             replaced_by.as_deref(),
             &text::format_ago(removed.removed_at, now),
         );
-        entries.push(HistoryEntry { at: removed.removed_at, marker: Span::styled(" × ", theme.quiet), description });
+        entries.push(HistoryEntry { at: removed.removed_at, marker: Span::styled(" - ", theme.quiet), description });
     }
     for refused in state.records.recently_refused(now) {
         let sender = names::short(scene, &refused.sender);

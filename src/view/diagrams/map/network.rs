@@ -202,6 +202,7 @@ impl Markers<'_> {
         let Scene { state, demo, theme, .. } = *self.scene;
         let Some(lookup) = query.lookup() else { return };
         let Some(end) = lookup::closest_responder(lookup) else { return };
+        let mut first_number = None;
         for (hop, number) in lookup::referral_path(lookup, end).into_iter().zip(PATH_NUMBERS) {
             if self.scene.is_stopped(&hop.id) || demo.are_partitioned(&hop.id, &state.session.peer) {
                 continue;
@@ -209,8 +210,11 @@ impl Markers<'_> {
             let color = if holders.contains(&hop.id) { theme.mark } else { theme.accent };
             self.insert(hop.id, Span::styled(number, theme.badge.patch(color)));
             self.label(hop.id);
+            first_number.get_or_insert(number);
         }
-        self.legend.push("1", theme.selected, "lookup path");
+        if let Some(number) = first_number {
+            self.legend.push(number, theme.selected, "lookup path");
+        }
     }
 
     /// Adds peers with one glyph, whose meaning has a long and a short wording.
