@@ -149,11 +149,10 @@ impl Network {
 
     fn choose_random(&mut self, candidates: &Candidates, amount: Amount) -> Result<Vec<NodeIndex>, String> {
         let count = amount.resolve(candidates.node_indices.len());
-        let chosen = self.rng.choose_multiple(candidates.node_indices.iter().copied(), count);
-        if chosen.len() < count {
-            return Err(candidates.description.format_shortage(chosen.len()));
+        if candidates.node_indices.len() < count {
+            return Err(candidates.description.format_shortage(candidates.node_indices.len()));
         }
-        Ok(chosen)
+        Ok(self.rng.choose_multiple(candidates.node_indices.iter().copied(), count))
     }
 
     /// Returns which kind of record a key refers to. It refers to a value unless nodes hold only provider records.
@@ -173,15 +172,14 @@ impl Network {
         holders.retain(|node_index| *node_index != self.observed.node_index);
 
         let count = amount.resolve(holders.len());
-        let chosen = self.rng.choose_multiple(holders, count);
-        if chosen.len() < count {
+        if holders.len() < count {
             let description = match holding {
                 RecordKind::Value => GroupDescription::VALUE_HOLDERS,
                 RecordKind::Provider => GroupDescription::PROVIDER_HOLDERS,
             };
-            return Err(description.format_shortage_for_key(chosen.len(), key));
+            return Err(description.format_shortage_for_key(holders.len(), key));
         }
-        Ok(chosen)
+        Ok(self.rng.choose_multiple(holders, count))
     }
 
     /// Returns the running nodes closest to a key, excluding the observed node.

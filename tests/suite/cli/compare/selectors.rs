@@ -50,6 +50,15 @@ async fn percentage_of_no_candidates_is_an_error() {
     network.assert_fails("kill holders:50%:a", "no other node holds a").await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn huge_count_is_an_ordinary_shortage() {
+    let mut network = NodeHarness::demo(5, |_| {}).await;
+    let count = usize::MAX;
+
+    network.assert_fails(&format!("kill random:{count}"), "only 4").await;
+    network.assert_fails(&format!("kill holders:{count}:a"), "no other node holds a").await;
+}
+
 #[test]
 fn invalid_percentages_are_explained() {
     for (line, expected) in [
