@@ -58,6 +58,9 @@ const PUBLIC_ALPHA: usize = 10;
 /// minutes between automatic bootstraps, so their traffic keeps the connections open.
 const INSPECT_IDLE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
+/// A shorter `--republish` is raised to this. libp2p-kad panics if an interval is over as soon as it has begun.
+const MIN_REPUBLISH_INTERVAL: Duration = Duration::from_millis(100);
+
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct Options {
     /// Address to listen on (repeatable) [default: a free TCP port and a free QUIC port; none for demo and inspect]
@@ -441,7 +444,7 @@ impl Options {
             disjoint_paths: self.disjoint_paths,
             slow_after: self.slow_after.unwrap_or(SlowAfter::Auto),
             record_ttl: self.record_ttl.unwrap_or(defaults.record_ttl),
-            republish_interval: self.republish.unwrap_or(defaults.republish_interval),
+            republish_interval: self.republish.unwrap_or(defaults.republish_interval).max(MIN_REPUBLISH_INTERVAL),
             max_records: self.max_records.map_or(defaults.max_records, |limit| limit as usize),
             is_reachable: !is_public,
             ..defaults

@@ -360,6 +360,11 @@ fn durations_accept_units() {
 }
 
 #[test]
+fn tiny_republish_interval_is_raised() {
+    assert_eq!(node_config("kadscope --republish 1ns").republish_interval.as_millis(), 100);
+}
+
+#[test]
 fn metrics_port_defaults_to_loopback() {
     for (value, address) in [
         ("9464", "127.0.0.1:9464"),
