@@ -19,6 +19,9 @@ const SECP256K1: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.132.0.10")
 /// The DER header of an octet string of 32 bytes.
 const OCTET_STRING_32_HEADER: [u8; 2] = [0x04, 32];
 
+/// The start of an Ed25519 private key in libp2p's protobuf format.
+const ED25519_PROTOBUF_HEADER: [u8; 4] = [0x08, 0x01, 0x12, 64];
+
 const PEM_BEGIN: &str = "-----BEGIN ";
 const PEM_DASHES: &str = "-----";
 
@@ -134,6 +137,8 @@ fn parse_ec_secret(curve: Option<ObjectIdentifier>, secret: &[u8]) -> Result<Key
 /// Parses the 32 bytes of an Ed25519 secret key, optionally followed by the 32 bytes of its public key.
 fn parse_raw_ed25519(bytes: &[u8]) -> Option<Keypair> {
     match bytes.len() {
+        // This is a protobuf key that has been cut off, and would otherwise become a different identity.
+        32 if bytes.starts_with(&ED25519_PROTOBUF_HEADER) => None,
         32 => Keypair::ed25519_from_bytes(bytes.to_vec()).ok(),
         64 => ed25519::Keypair::try_from_bytes(&mut bytes.to_vec()).ok().map(Keypair::from),
         _ => None,

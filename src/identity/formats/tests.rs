@@ -130,6 +130,14 @@ fn unusable_key_is_rejected_with_a_reason() {
 }
 
 #[test]
+fn truncated_protobuf_key_is_rejected() {
+    let bytes = parse_key(&ed25519_secret()).expect("a key").to_protobuf_encoding().expect("encode the key");
+    for len in 1..bytes.len() {
+        assert!(parse_key(&bytes[..len]).is_err(), "{len} bytes");
+    }
+}
+
+#[test]
 fn text_with_the_length_of_a_key_is_rejected() {
     for text in ["32 characters, and not a key at a", "Müllers Notizen, nur zum Ansehen"] {
         let bytes = &text.as_bytes()[..32];
