@@ -363,6 +363,8 @@ impl Node {
         }
 
         let saved_peers = self.cache.as_mut().map(|cache| cache.restore(&mut self.ctx)).unwrap_or_default();
+        // A script starts as soon as the node listens, and must see the saved records by then.
+        self.emit_store_events();
         self.listeners.listen(&mut self.ctx)?;
         // Configured external addresses must be announced even if the node has no listener.
         self.update_announced_addresses();

@@ -501,6 +501,16 @@ fn identity_persists_unless_overridden_by_option() {
 }
 
 #[test]
+fn first_command_sees_the_saved_records() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    run_kadscope(dir.path(), &["--ready", "0"], &["put a b", "provide c"]);
+
+    let output = run_kadscope(dir.path(), &["--ready", "0"], &["records"]);
+
+    assert_contains(&combined_output(&output), "1 value · 1 provider record");
+}
+
+#[test]
 fn unusable_data_directory_is_rejected() {
     let assert_rejected = |data_dir: &Path, args: &[&str], expected: &str| {
         let output = run_kadscope(data_dir, args, &["put a b"]);
