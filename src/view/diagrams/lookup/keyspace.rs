@@ -79,7 +79,9 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) ->
         y += to_u16(row_height(row).max(min_row_height));
     }
 
-    let closest_label = format!("the {} closest to the key", closest.len());
+    let has_attackers = demo.sybils().next().is_some() || !demo.roles().liars.is_empty();
+    let population = if has_attackers { "honest nodes" } else { "to the key" };
+    let closest_label = format!("the {} closest {population}", closest.len());
     Legend::default().with("•", theme.quiet, "a node").with("■", theme.mark, closest_label)
 }
 
