@@ -325,11 +325,6 @@ async fn assert_script_replays(script: &str, seed: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_query_kind_pause_and_switch_is_replayed() {
-    assert_script_replays(ALL_QUERY_KINDS_SCRIPT, 0).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn replay_marks_changes_to_the_network_and_names_its_nodes() {
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     for (script, is_marked) in [("ping n3|heal", false), ("ping n3|kill n4", true)] {
@@ -344,11 +339,6 @@ async fn replay_marks_changes_to_the_network_and_names_its_nodes() {
             state.notices.newest_first().map(|notice| model.demo().render(&notice.kind.message())).collect();
         assert!(texts.iter().any(|text| text.starts_with("n3: connected")), "{texts:?}");
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn restarts_of_selected_nodes_are_replayed() {
-    assert_script_replays(RESTART_SCRIPT, 1).await;
 }
 
 /// Kademlia republishes and replicates records on timers. Short intervals make those queries happen during the test.
@@ -1211,9 +1201,23 @@ async fn recording_without_captions_autoplays_even_when_presenting() {
 }
 
 mod slow {
+    use super::*;
+
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
     async fn random_sessions_in_larger_networks_replay_to_same_state() {
-        super::assert_random_sessions_replay(&[1, 2, 3, 4]).await;
+        assert_random_sessions_replay(&[1, 2, 3, 4]).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "replays a long session: cargo test -- --ignored slow::"]
+    async fn restarts_of_selected_nodes_are_replayed() {
+        assert_script_replays(RESTART_SCRIPT, 1).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "replays a long session: cargo test -- --ignored slow::"]
+    async fn every_query_kind_pause_and_switch_is_replayed() {
+        assert_script_replays(ALL_QUERY_KINDS_SCRIPT, 0).await;
     }
 }

@@ -510,55 +510,6 @@ async fn full_bucket_keeps_responsive_peer() {
     assert_eq!(node.state.routing_changes.newest_first(node.now(), None).count(), 4);
 }
 
-#[tokio::test]
-async fn request_totals_match_observed_requests() {
-    // Each key takes seven requests.
-    const KEY_COUNT: u64 = 150;
-
-    let mut server = NodeHarness::start_isolated(|config| config.max_records = 10_000).await;
-    let mut client = NodeHarness::start_isolated(|config| config.max_records = 10_000).await;
-    client.run_ok(&format!("dial {}", server.address())).await;
-    client.wait_for_table_size(1).await;
-
-    for round in 0..KEY_COUNT {
-        for command in ["get", "providers", "closest", "provide"] {
-            client.run(&format!("{command} k{round}")).await;
-        }
-        client.run(&format!("put k{round} value")).await;
-    }
-
-    let sent = requests(&client, Direction::Out).count();
-    assert!(sent > 1_000, "the test needs more requests than the log holds, but sent {sent}");
-    while requests(&server, Direction::In).count() < sent {
-        server.wait_for_event(|event| as_request(event, Direction::In).is_some()).await;
-    }
-
-    for kind in RpcKind::ALL {
-        let inbound = requests(&server, Direction::In).filter(|rpc| rpc.kind == kind).count() as u64;
-        let outbound = requests(&client, Direction::Out).filter(|rpc| rpc.kind == kind).count() as u64;
-        assert!(inbound >= KEY_COUNT, "{kind:?}: only {inbound} requests arrived");
-        assert_eq!(inbound, outbound, "{kind:?}");
-        assert_eq!(server.state.requests.total(Direction::In, kind), inbound, "{kind:?}");
-        assert_eq!(client.state.requests.total(Direction::Out, kind), outbound, "{kind:?}");
-    }
-
-    // The log lists only the latest 1,000 requests, but counts all of them.
-    let log = &server.state.requests;
-    assert_eq!(log.received_count(), sent as u64);
-    assert_eq!(log.newest_first().len(), 1_000);
-    assert_eq!(log.top_senders(5), [(client.state.session.peer, 1_000)]);
-
-    // Each key is requested before it is stored, so no reply contains a record.
-    assert!(log.newest_first().all(|request| request.reply.is_some()), "every request should have a reply");
-    let replies: BTreeSet<&str> = log.newest_first().filter_map(|request| Some(request.reply?.word())).collect();
-    assert_eq!(replies, BTreeSet::from(["closer", "stored"]));
-
-    // Every request is timed except ADD_PROVIDER, which has no response.
-    let log = &client.state.requests;
-    let timed: usize = RpcKind::ALL.iter().map(|&kind| log.timings(kind).len()).sum();
-    assert_eq!(timed as u64, sent as u64 - log.total(Direction::Out, RpcKind::AddProvider));
-}
-
 /// Returns the RPC if the event reports a new request in the given direction.
 fn as_request(event: &Event, direction: Direction) -> Option<&Rpc> {
     match event {
@@ -571,4 +522,58 @@ fn as_request(event: &Event, direction: Direction) -> Option<&Rpc> {
 
 fn requests(node: &NodeHarness, direction: Direction) -> impl Iterator<Item = &Rpc> {
     node.events.iter().filter_map(move |event| as_request(event, direction))
+}
+
+mod slow {
+    use super::*;
+
+    #[tokio::test]
+    #[ignore = "runs 750 queries: cargo test -- --ignored slow::"]
+    async fn request_totals_match_observed_requests() {
+        // Each key takes seven requests.
+        const KEY_COUNT: u64 = 150;
+
+        let mut server = NodeHarness::start_isolated(|config| config.max_records = 10_000).await;
+        let mut client = NodeHarness::start_isolated(|config| config.max_records = 10_000).await;
+        client.run_ok(&format!("dial {}", server.address())).await;
+        client.wait_for_table_size(1).await;
+
+        for round in 0..KEY_COUNT {
+            for command in ["get", "providers", "closest", "provide"] {
+                client.run(&format!("{command} k{round}")).await;
+            }
+            client.run(&format!("put k{round} value")).await;
+        }
+
+        let sent = requests(&client, Direction::Out).count();
+        assert!(sent > 1_000, "the test needs more requests than the log holds, but sent {sent}");
+        while requests(&server, Direction::In).count() < sent {
+            server.wait_for_event(|event| as_request(event, Direction::In).is_some()).await;
+        }
+
+        for kind in RpcKind::ALL {
+            let inbound = requests(&server, Direction::In).filter(|rpc| rpc.kind == kind).count() as u64;
+            let outbound = requests(&client, Direction::Out).filter(|rpc| rpc.kind == kind).count() as u64;
+            assert!(inbound >= KEY_COUNT, "{kind:?}: only {inbound} requests arrived");
+            assert_eq!(inbound, outbound, "{kind:?}");
+            assert_eq!(server.state.requests.total(Direction::In, kind), inbound, "{kind:?}");
+            assert_eq!(client.state.requests.total(Direction::Out, kind), outbound, "{kind:?}");
+        }
+
+        // The log lists only the latest 1,000 requests, but counts all of them.
+        let log = &server.state.requests;
+        assert_eq!(log.received_count(), sent as u64);
+        assert_eq!(log.newest_first().len(), 1_000);
+        assert_eq!(log.top_senders(5), [(client.state.session.peer, 1_000)]);
+
+        // Each key is requested before it is stored, so no reply contains a record.
+        assert!(log.newest_first().all(|request| request.reply.is_some()), "every request should have a reply");
+        let replies: BTreeSet<&str> = log.newest_first().filter_map(|request| Some(request.reply?.word())).collect();
+        assert_eq!(replies, BTreeSet::from(["closer", "stored"]));
+
+        // Every request is timed except ADD_PROVIDER, which has no response.
+        let log = &client.state.requests;
+        let timed: usize = RpcKind::ALL.iter().map(|&kind| log.timings(kind).len()).sum();
+        assert_eq!(timed as u64, sent as u64 - log.total(Direction::Out, RpcKind::AddProvider));
+    }
 }

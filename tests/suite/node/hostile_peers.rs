@@ -157,36 +157,6 @@ async fn oversized_response_fails_with_reason() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn excess_closer_peers_are_counted_but_dropped() {
-    const RETURNED_PEERS: usize = 3_000;
-
-    let mut network = start_honest_network().await;
-    let response = find_node_response(short_peer_ids(RETURNED_PEERS).map(|id| encode_peer(&id, &[])));
-    let hostile_peer = add_peer_with_response(&mut network, response).await;
-
-    let (query, result) = run_query(&mut network, "closest place").await;
-
-    let hop = find_hop(&query, hostile_peer);
-    assert_eq!(
-        hop.anomalies,
-        [ResponseAnomaly::TooManyPeers(RETURNED_PEERS), ResponseAnomaly::UnroutablePeers(RETURNED_PEERS)],
-        "{result}"
-    );
-    assert_eq!(usize::from(hop.returned_peer_count), RETURNED_PEERS);
-
-    let lookup = query.lookup().expect("the query should have a lookup");
-    assert!(lookup.peers.len() <= MAX_PEERS_PER_LOOKUP, "{} peers were stored", lookup.peers.len());
-    assert_eq!(lookup.peers.len() + lookup.dropped, NODE_COUNT + RETURNED_PEERS, "every peer should be counted");
-    let unqueried = lookup.peers.values().filter(|hop| hop.stage == PeerStage::Discovered).count();
-    assert!(unqueried <= MAX_UNQUERIED_PEERS_RETAINED, "{unqueried} unqueried peers were retained");
-    assert_eq!(lookup.end_reason, Some(LookupEnd::NoPeersLeft), "{result}");
-    assert_eq!(query.responses, 10, "{result}");
-    assert_starts_with(&result, "closest place: 10 found, 10 of 3010 queried peers responded, 3000 failed");
-
-    assert_node_still_works(&mut network, &[hostile_peer]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn excess_providers_are_counted_but_dropped() {
     // This makes the response about 100 KiB, a size that Kubo really sends.
     const RETURNED_PROVIDERS: usize = 2_400;
@@ -217,22 +187,6 @@ async fn excess_providers_are_counted_but_dropped() {
     assert_eq!(find_hop(&query, hostile_peer).returned_peer_count, 0);
     assert_starts_with(&result, "providers film: this peer and 2400 peers (");
     assert_contains(&result, " more). There may be more");
-
-    assert_node_still_works(&mut network, &[hostile_peer]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn closer_peers_are_not_counted_as_providers() {
-    let mut network = start_honest_network().await;
-    let closer_peers: Vec<_> =
-        short_peer_ids(3_000).map(|id| encode_field(CLOSER_PEERS_FIELD, encode_peer(&id, &[]))).collect();
-    let hostile_peer = add_peer_with_response(&mut network, encode_message(GET_PROVIDERS, &closer_peers)).await;
-
-    let (query, result) = run_query(&mut network, "providers film").await;
-
-    assert_eq!(query.providers_without_address, 0, "{result}");
-    assert_eq!(query.providers.len(), 0, "{result}");
-    assert_eq!(query.failures, 3_000, "{result}");
 
     assert_node_still_works(&mut network, &[hostile_peer]).await;
 }
@@ -450,4 +404,56 @@ async fn node_keeps_responding_after_malformed_requests() {
     }
 
     assert_node_still_works(&mut network, &[]).await;
+}
+
+mod slow {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "dials 3,000 peers: cargo test -- --ignored slow::"]
+    async fn closer_peers_are_not_counted_as_providers() {
+        let mut network = start_honest_network().await;
+        let closer_peers: Vec<_> =
+            short_peer_ids(3_000).map(|id| encode_field(CLOSER_PEERS_FIELD, encode_peer(&id, &[]))).collect();
+        let hostile_peer = add_peer_with_response(&mut network, encode_message(GET_PROVIDERS, &closer_peers)).await;
+
+        let (query, result) = run_query(&mut network, "providers film").await;
+
+        assert_eq!(query.providers_without_address, 0, "{result}");
+        assert_eq!(query.providers.len(), 0, "{result}");
+        assert_eq!(query.failures, 3_000, "{result}");
+
+        assert_node_still_works(&mut network, &[hostile_peer]).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "dials 3,000 peers: cargo test -- --ignored slow::"]
+    async fn excess_closer_peers_are_counted_but_dropped() {
+        const RETURNED_PEERS: usize = 3_000;
+
+        let mut network = start_honest_network().await;
+        let response = find_node_response(short_peer_ids(RETURNED_PEERS).map(|id| encode_peer(&id, &[])));
+        let hostile_peer = add_peer_with_response(&mut network, response).await;
+
+        let (query, result) = run_query(&mut network, "closest place").await;
+
+        let hop = find_hop(&query, hostile_peer);
+        assert_eq!(
+            hop.anomalies,
+            [ResponseAnomaly::TooManyPeers(RETURNED_PEERS), ResponseAnomaly::UnroutablePeers(RETURNED_PEERS)],
+            "{result}"
+        );
+        assert_eq!(usize::from(hop.returned_peer_count), RETURNED_PEERS);
+
+        let lookup = query.lookup().expect("the query should have a lookup");
+        assert!(lookup.peers.len() <= MAX_PEERS_PER_LOOKUP, "{} peers were stored", lookup.peers.len());
+        assert_eq!(lookup.peers.len() + lookup.dropped, NODE_COUNT + RETURNED_PEERS, "every peer should be counted");
+        let unqueried = lookup.peers.values().filter(|hop| hop.stage == PeerStage::Discovered).count();
+        assert!(unqueried <= MAX_UNQUERIED_PEERS_RETAINED, "{unqueried} unqueried peers were retained");
+        assert_eq!(lookup.end_reason, Some(LookupEnd::NoPeersLeft), "{result}");
+        assert_eq!(query.responses, 10, "{result}");
+        assert_starts_with(&result, "closest place: 10 found, 10 of 3010 queried peers responded, 3000 failed");
+
+        assert_node_still_works(&mut network, &[hostile_peer]).await;
+    }
 }

@@ -279,11 +279,6 @@ fn distance_lesson_judges_answers() {
 }
 
 #[test]
-fn lookup_lesson_judges_guesses() {
-    play("lookup", "8", &[Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter]);
-}
-
-#[test]
 fn lookup_lesson_has_a_guess_that_the_lowest_lines_do_not_win() {
     let mut session = start_lesson("lookup", &[]);
     loop {
@@ -303,19 +298,6 @@ fn lookup_lesson_has_a_guess_that_the_lowest_lines_do_not_win() {
 }
 
 #[test]
-fn buckets_lesson_turns_one_newcomer_away_and_evicts_dead_peers() {
-    let mut session = start_lesson("buckets", &[]);
-    play_until(&mut session, "knows only the 3 peers");
-    play_until(&mut session, "is turned away");
-    session.wait_for("n35: n62 responded");
-    play_until(&mut session, "n120 was evicted");
-    session.wait_for("n120 did not respond; n99 took its slot");
-    play_until(&mut session, "The refresh replaced");
-    session.wait_for("n74 did not respond");
-    session.quit();
-}
-
-#[test]
 fn copies_lesson_can_be_played() {
     play("copies", "7", &[Viewer::AlwaysRight]);
 }
@@ -323,26 +305,6 @@ fn copies_lesson_can_be_played() {
 #[test]
 fn providers_lesson_can_be_played() {
     play("providers", "7", &[Viewer::AlwaysRight]);
-}
-
-#[test]
-fn expiry_lesson_shows_copies_being_renewed_and_running_out() {
-    play_expiry("7");
-}
-
-#[test]
-fn churn_lesson_loses_copies_and_restores_them() {
-    let mut session = start_lesson("churn", &[]);
-    play_until(&mut session, "takes its copy with it");
-    session.wait_for("× stopped");
-    play_until(&mut session, "Counting yours");
-    session.type_line("1");
-    session.wait_for_screen("a newcomer without a copy", |screen| {
-        screen.lines().any(|line| ["#1", "□ no copy", "newcomer"].iter().all(|text| line.contains(text)))
-    });
-    play_until(&mut session, "hold the value again");
-    session.wait_for("Each of the 4 closest nodes has a copy.");
-    session.quit();
 }
 
 #[test]
@@ -359,38 +321,10 @@ fn next_lesson_receives_every_key() {
     session.quit();
 }
 
-#[test]
-fn attack_lesson_can_be_played_and_ignores_extra_presses_at_its_end() {
-    // The lesson pauses this query, so that its result does not depend on who responds first. An `expect` there would
-    // check `step` instead of the query, so the result is checked here.
-    let headless_output = run_headless("attack", "8");
-    assert_contains(&headless_output, "returned no value. The 4 closest peers that responded are liars");
-
-    let mut session = start_lesson("attack", &[]);
-    play_until(&mut session, "peers acknowledged the value");
-    session.type_line("1");
-    session.wait_for_screen("the sybils to have a column of their own", |screen| {
-        screen.lines().any(|line| line.contains("has it") && line.contains("discarded") && line.contains("prefix"))
-    });
-    session.quit();
-
-    let mut session = play_to_end("attack", "8", Viewer::AlwaysRight, &headless_output);
-    session.type_keys(&key::ENTER.repeat(10));
-    session.wait_for("the lesson has ended");
-    // Commands run in order, so this result also shows that no extra press has switched nodes.
-    session.type_keys("be n147");
-    session.wait_for("n147> be n147");
-    session.assert_shows("F2 Peers");
-    session.assert_hides("Peer n");
-    session.type_keys(key::ENTER);
-    session.wait_for("n147 is already selected");
-    session.quit();
-}
-
 mod slow {
     use std::thread;
 
-    use super::{Viewer, play, play_expiry, play_until, start_lesson};
+    use super::*;
 
     const ALL_VIEWERS: [Viewer; 3] = [Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter];
 
@@ -436,5 +370,76 @@ mod slow {
                 });
             }
         });
+    }
+
+    #[test]
+    #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
+    fn lookup_lesson_judges_guesses() {
+        play("lookup", "8", &[Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter]);
+    }
+
+    #[test]
+    #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
+    fn buckets_lesson_turns_one_newcomer_away_and_evicts_dead_peers() {
+        let mut session = start_lesson("buckets", &[]);
+        play_until(&mut session, "knows only the 3 peers");
+        play_until(&mut session, "is turned away");
+        session.wait_for("n35: n62 responded");
+        play_until(&mut session, "n120 was evicted");
+        session.wait_for("n120 did not respond; n99 took its slot");
+        play_until(&mut session, "The refresh replaced");
+        session.wait_for("n74 did not respond");
+        session.quit();
+    }
+
+    #[test]
+    #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
+    fn expiry_lesson_shows_copies_being_renewed_and_running_out() {
+        play_expiry("7");
+    }
+
+    #[test]
+    #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
+    fn churn_lesson_loses_copies_and_restores_them() {
+        let mut session = start_lesson("churn", &[]);
+        play_until(&mut session, "takes its copy with it");
+        session.wait_for("× stopped");
+        play_until(&mut session, "Counting yours");
+        session.type_line("1");
+        session.wait_for_screen("a newcomer without a copy", |screen| {
+            screen.lines().any(|line| ["#1", "□ no copy", "newcomer"].iter().all(|text| line.contains(text)))
+        });
+        play_until(&mut session, "hold the value again");
+        session.wait_for("Each of the 4 closest nodes has a copy.");
+        session.quit();
+    }
+
+    #[test]
+    #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
+    fn attack_lesson_can_be_played_and_ignores_extra_presses_at_its_end() {
+        // The lesson pauses this query, so that its result does not depend on who responds first. An `expect` there would
+        // check `step` instead of the query, so the result is checked here.
+        let headless_output = run_headless("attack", "8");
+        assert_contains(&headless_output, "returned no value. The 4 closest peers that responded are liars");
+
+        let mut session = start_lesson("attack", &[]);
+        play_until(&mut session, "peers acknowledged the value");
+        session.type_line("1");
+        session.wait_for_screen("the sybils to have a column of their own", |screen| {
+            screen.lines().any(|line| line.contains("has it") && line.contains("discarded") && line.contains("prefix"))
+        });
+        session.quit();
+
+        let mut session = play_to_end("attack", "8", Viewer::AlwaysRight, &headless_output);
+        session.type_keys(&key::ENTER.repeat(10));
+        session.wait_for("the lesson has ended");
+        // Commands run in order, so this result also shows that no extra press has switched nodes.
+        session.type_keys("be n147");
+        session.wait_for("n147> be n147");
+        session.assert_shows("F2 Peers");
+        session.assert_hides("Peer n");
+        session.type_keys(key::ENTER);
+        session.wait_for("n147 is already selected");
+        session.quit();
     }
 }

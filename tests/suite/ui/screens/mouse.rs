@@ -187,32 +187,6 @@ fn clicked_completion_is_inserted() {
     }
 }
 
-#[test]
-fn wheel_reaches_end_of_lists_and_pages() {
-    let cases = vec![
-        (busy(), (10, 5), "n5 "),
-        (busy(), (10, 12), "›#4"),
-        (node_list(), (10, 16), "n199 "),
-        (busy().with_page(Page::Help { topic: None }), (40, 6), "Top senders"),
-        (lookups::done(), (40, 15), "key hash"),
-    ];
-    for (world, position, last_row) in cases {
-        let mut window = Window::new(world, (80, 24));
-        assert_hides(&window.screen(), last_row);
-
-        let mut notches = 0;
-        while !window.screen().contains(last_row) {
-            assert!(notches < 330, "{last_row:?} was not reached\n{}", window.screen());
-            window.send(MouseEventKind::ScrollDown, position.into());
-            notches += 1;
-        }
-        for _ in 0..notches {
-            window.send(MouseEventKind::ScrollUp, position.into());
-        }
-        assert_hides(&window.screen(), last_row);
-    }
-}
-
 mod slow {
     use super::*;
 
@@ -226,5 +200,32 @@ mod slow {
     #[ignore = "draws thousands of screens: cargo test -- --ignored slow::"]
     fn clicks_and_scrolling_keep_typed_text_at_any_size() {
         check_typed_text_is_kept(&[(160, 48), (80, 24), (40, 12)], 5);
+    }
+
+    #[test]
+    #[ignore = "draws hundreds of screens: cargo test -- --ignored slow::"]
+    fn wheel_reaches_end_of_lists_and_pages() {
+        let cases = vec![
+            (busy(), (10, 5), "n5 "),
+            (busy(), (10, 12), "›#4"),
+            (node_list(), (10, 16), "n199 "),
+            (busy().with_page(Page::Help { topic: None }), (40, 6), "Top senders"),
+            (lookups::done(), (40, 15), "key hash"),
+        ];
+        for (world, position, last_row) in cases {
+            let mut window = Window::new(world, (80, 24));
+            assert_hides(&window.screen(), last_row);
+
+            let mut notches = 0;
+            while !window.screen().contains(last_row) {
+                assert!(notches < 330, "{last_row:?} was not reached\n{}", window.screen());
+                window.send(MouseEventKind::ScrollDown, position.into());
+                notches += 1;
+            }
+            for _ in 0..notches {
+                window.send(MouseEventKind::ScrollUp, position.into());
+            }
+            assert_hides(&window.screen(), last_row);
+        }
     }
 }
