@@ -44,7 +44,7 @@ pub use reports::{
     RemoteTable, group_into_buckets,
 };
 pub use verdict::Verdict;
-pub use warning::{CLOSED_HANDSHAKE_HINT, CONNECTION_LIMIT_HINT, Warning, describe_dial_failure};
+pub use warning::{CLOSED_HANDSHAKE_HINT, CONNECTION_LIMIT_HINT, LOCAL_NETWORK_HINT, Warning, describe_dial_failure};
 
 use std::{
     net::IpAddr,
@@ -274,6 +274,8 @@ pub enum Event {
     },
     /// The set of demo nodes with a special role changed.
     NodeRoles(Arc<NodeRoles>),
+    /// The simulated packet loss, churn or partition of a demo network changed.
+    NetworkFaults(Arc<NetworkFaults>),
     /// An external peer, called a guest, joined the demo network.
     GuestJoined {
         #[serde(with = "field")]
@@ -323,6 +325,19 @@ pub struct NodeRoles {
     /// Nodes that run in client mode and cannot be dialed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unreachable: Vec<NodeIndex>,
+}
+
+/// The faults that a demo network simulates.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NetworkFaults {
+    #[serde(skip_serializing_if = "field::is_default")]
+    pub loss_percent: u8,
+    #[serde(skip_serializing_if = "field::is_default")]
+    pub churn_per_minute: u32,
+    /// The groups of nodes that are cut off, both from each other and from all remaining nodes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub partitions: Vec<Vec<NodeIndex>>,
 }
 
 impl From<NodeEvent> for Event {

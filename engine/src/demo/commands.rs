@@ -16,7 +16,7 @@ use crate::{
     event::{CommandId, CommandReply, Event, NodeIndex, ReplyDetail},
     format::{format_exact_duration, inflect},
     node,
-    state::demo::LifecycleState,
+    state::{DemoNetwork, demo::LifecycleState},
 };
 
 /// The message that reports a command's success, or the message that explains its refusal.
@@ -317,10 +317,17 @@ impl Network {
         })
     }
 
+    /// Changes the loss, churn or partition in the state, and reports the result to viewers and recordings.
+    fn change_faults(&mut self, change: impl FnOnce(&mut DemoNetwork)) {
+        self.demo.send_modify(change);
+        let faults = self.demo.borrow().faults();
+        self.emit(Event::NetworkFaults(faults.into()));
+    }
+
     fn set_churn(&mut self, per_minute: Option<u32>) -> String {
         let rate = per_minute.unwrap_or(0);
         self.churn.set_rate(rate);
-        self.demo.send_modify(|demo| demo.conditions.churn_per_minute = rate);
+        self.change_faults(|demo| demo.conditions.churn_per_minute = rate);
         match rate {
             0 => "churn is off".to_owned(),
             1 => "one node leaves and one joins per minute, on average".to_owned(),
@@ -360,7 +367,7 @@ impl Network {
 
     fn set_loss(&mut self, percent: u8) -> String {
         self.plan.paths.set_loss(percent);
-        self.demo.send_modify(|demo| demo.conditions.loss_percent = percent);
+        self.change_faults(|demo| demo.conditions.loss_percent = percent);
         match percent {
             // Scripts match these opening clauses, including the space before the percent sign.
             0 => "loss is 0 %; no writes are dropped".to_owned(),
@@ -383,7 +390,7 @@ impl Network {
 
         let addresses: Vec<_> = node_indices.iter().map(|node_index| self.plan.address(*node_index)).collect();
         self.plan.paths.partition(&addresses);
-        self.demo.send_modify(|demo| {
+        self.change_faults(|demo| {
             let new_side = 1 + demo.nodes.iter().map(|node| node.partition).max().unwrap_or(0);
             for &node_index in &node_indices {
                 demo.nodes[node_index].partition = new_side;
@@ -402,12 +409,7 @@ impl Network {
         }
 
         self.plan.paths.heal();
-        self.demo.send_modify(|demo| {
-            demo.conditions.partition_count = 0;
-            for node in demo.nodes.iter_mut() {
-                node.partition = 0;
-            }
-        });
+        self.change_faults(DemoNetwork::clear_partitions);
         Ok("the partition has ended; delayed messages are now being delivered".to_owned())
     }
 }

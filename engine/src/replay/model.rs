@@ -287,6 +287,7 @@ impl Replayable for ReplayModel {
             Event::NodeStopped { name, peer } => self.on_node_stopped(name, *peer),
             Event::NetworkStarted(started) => self.on_network_started(started),
             Event::NodeRoles(roles) => self.demo_mut().set_roles(roles),
+            Event::NetworkFaults(faults) => self.demo_mut().set_faults(faults),
             Event::GuestJoined { peer, address } => {
                 self.demo_mut().guests.on_connected(NodeIndex::FIRST, *peer, address.clone());
             }

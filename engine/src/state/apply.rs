@@ -110,6 +110,7 @@ impl State {
             Event::Caption { .. }
             | Event::NetworkStarted(_)
             | Event::NodeRoles(_)
+            | Event::NetworkFaults(_)
             | Event::NodeStarted { .. }
             | Event::NodeStopped { .. } => false,
             Event::GuestJoined { peer, .. } => self.notices.add(NoticeKind::GuestJoined(*peer), now),

@@ -21,7 +21,7 @@ use super::{State, filter::matches_filter};
 use crate::{
     command::parse_node_index,
     dht::{Key, Kind, PeerId, Position, Timestamp, short_id},
-    event::{Caption, NodeIndex, NodeRoles},
+    event::{Caption, NetworkFaults, NodeIndex, NodeRoles},
     format::Message,
 };
 use guests::Guests;
@@ -343,6 +343,46 @@ impl DemoNetwork {
     pub fn cancel_start(&mut self, node_index: NodeIndex) {
         if self.nodes.get(node_index).is_some_and(|node| node.state == LifecycleState::Waiting) {
             self.set_state(node_index, LifecycleState::Stopped);
+        }
+    }
+
+    /// Returns the faults that the network simulates.
+    pub fn faults(&self) -> NetworkFaults {
+        let NetworkConditions { loss_percent, churn_per_minute, partition_count, .. } = self.conditions;
+        let mut sides: BTreeMap<u32, Vec<NodeIndex>> = BTreeMap::new();
+        if partition_count > 0 {
+            let nodes = NodeIndex::range(0..self.nodes.len()).zip(self.nodes.iter());
+            for (index, node) in nodes.filter(|(_, node)| node.partition > 0) {
+                sides.entry(node.partition).or_default().push(index);
+            }
+        }
+        NetworkFaults { loss_percent, churn_per_minute, partitions: sides.into_values().collect() }
+    }
+
+    /// Replaces the faults with those of a recording.
+    pub fn set_faults(&mut self, faults: &NetworkFaults) {
+        self.conditions.loss_percent = faults.loss_percent;
+        self.conditions.churn_per_minute = faults.churn_per_minute;
+
+        self.clear_partitions();
+        for (side, node_indices) in (1..).zip(&faults.partitions) {
+            for &index in node_indices {
+                if let Some(node) = self.nodes.get_mut(index) {
+                    node.partition = side;
+                }
+            }
+        }
+        if !faults.partitions.is_empty() {
+            self.recount_partitions();
+        }
+    }
+
+    /// Puts all nodes on the same side.
+    pub fn clear_partitions(&mut self) {
+        if mem::take(&mut self.conditions.partition_count) > 0 {
+            for node in self.nodes.iter_mut() {
+                node.partition = 0;
+            }
         }
     }
 

@@ -16,7 +16,7 @@ use kadscope_engine::{
     command::{Command, parse, parse_node_index},
     demo,
     dht::{Direction, Failure, Multiaddr, NodeEvent, PeerId, RpcKind, SessionInfo, Timestamp},
-    event::{CommandId, Event, Warning},
+    event::{CommandId, Event, NodeIndex, Warning},
     export, node,
     recording::{
         Milestone, Player, Replayable, TimelineMark,
@@ -322,6 +322,21 @@ async fn assert_script_replays(script: &str, seed: u64) {
     let path = dir.path().join("session.jsonl");
     let live = record_session(demo_config(14, seed), &split_script(script), &path).await;
     assert_replay_matches(&live, &path, seed);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replay_shows_the_simulated_faults() {
+    let dir = tempfile::tempdir().expect("failed to create temp dir");
+    let cut_off = vec![vec![NodeIndex(3), NodeIndex(4)], vec![NodeIndex(7)]];
+    for (script, partitions) in [("partition n3-n4|partition n7|loss 5", cut_off), ("loss 5|partition n3|heal", vec![])]
+    {
+        let path = dir.path().join(format!("{}.jsonl", partitions.len()));
+        record_session(demo_config(12, 7), &split_script(script), &path).await;
+
+        let faults = open_at_end(&path).state().demo().faults();
+
+        assert_eq!((faults.loss_percent, faults.partitions), (5, partitions), "{script}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

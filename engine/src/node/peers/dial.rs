@@ -99,7 +99,8 @@ impl Peers {
             {
                 answer.text = format!("could not connect: {reason}").into();
             } else if let DialError::Transport(attempts) = error
-                && let [(address, _)] = &**attempts
+                && let Some((address, _)) = attempts.first()
+                && (attempts.len() == 1 || failure == Failure::Unreachable)
             {
                 answer.text = format!("could not connect: {}", describe_dial_failure(address, &failure)).into();
             }

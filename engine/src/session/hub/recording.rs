@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     dht::Timestamp,
-    event::{NodeRoles, Warning},
+    event::{NetworkFaults, NodeRoles, Warning},
     recording::{
         RecordingFile, damaged_tail_path,
         messages::{NOT_RECORDING_MESSAGE, already_recording_message, recording_result, write_error_message},
@@ -149,13 +149,17 @@ impl Hub {
         (subscribers, beginning)
     }
 
-    /// Returns the events that rebuild `state`, the roles of demo nodes, and the guests that are still connected.
+    /// Returns the events that rebuild `state`, the roles and faults of a demo network, and the guests that are still connected.
     pub(super) fn snapshot(&self, state: &State, now: Timestamp) -> Vec<Event> {
         let mut events = snapshot::to_events(state, now);
 
         let demo = self.0.demo.borrow();
         if **demo.roles() != NodeRoles::default() {
             events.push(Event::NodeRoles(Arc::clone(demo.roles())));
+        }
+        let faults = demo.faults();
+        if faults != NetworkFaults::default() {
+            events.push(Event::NetworkFaults(faults.into()));
         }
         for (peer, guest) in demo.guests.iter().filter(|(_, guest)| !guest.is_unreachable) {
             events.push(Event::GuestJoined { peer: *peer, address: guest.address.clone() });

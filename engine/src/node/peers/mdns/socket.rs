@@ -14,7 +14,7 @@ use tokio::{sync::mpsc, time::sleep};
 use super::packet::{self, Packet};
 use crate::{
     dht::{Failure, plain_error_message},
-    event::describe_dial_failure,
+    event::LOCAL_NETWORK_HINT,
 };
 
 /// The mDNS multicast group (RFC 6762, section 3).
@@ -91,7 +91,7 @@ async fn check_local_network_permission(network: Ipv4Net) -> Option<SocketEvent>
     let error = send(Datagram { interface: network.addr(), payload: packet::encode_query()? }).await.err()?;
     (error.kind() == io::ErrorKind::HostUnreachable).then(|| SocketEvent::ListenFailed {
         network: Some(network),
-        reason: describe_dial_failure(&network.addr().into(), &Failure::Unreachable),
+        reason: format!("{}{LOCAL_NETWORK_HINT}", Failure::Unreachable),
     })
 }
 

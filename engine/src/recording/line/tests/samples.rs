@@ -18,10 +18,10 @@ use crate::{
     event::{
         AddressCheck, AddressReport, Announcement, Caption, CaptionSpan, CommandId, CommandReply, CopyKind, CopyReport,
         CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, CuePosition, DataWarning, DialStatus, EarlierNotice, Event,
-        GroundTruth, History, IgnoredResponse, KeyReport, LostPeer, LyingPeers, MdnsInterface, MdnsReport, NodeIndex,
-        NodeRoles, PeerCopy, PingReport, ProviderCheck, ProviderStatus, Quorum, Reachability, RemoteBucket,
-        RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, UncheckedReason, UnusableReason, VisitedPeer,
-        Warning, verdict::OutcomeCode,
+        GroundTruth, History, IgnoredResponse, KeyReport, LostPeer, LyingPeers, MdnsInterface, MdnsReport,
+        NetworkFaults, NodeIndex, NodeRoles, PeerCopy, PingReport, ProviderCheck, ProviderStatus, Quorum, Reachability,
+        RemoteBucket, RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, UncheckedReason, UnusableReason,
+        VisitedPeer, Warning, verdict::OutcomeCode,
     },
     format::Message,
     recording::line::{Derived, FinishedQuery},
@@ -136,6 +136,9 @@ fn appended_events() -> Vec<Event> {
     let answer = CommandReply::ok(Message::from("connected to ") + peer(2));
     events.push(Event::CommandFinished { command_id: CommandId(1), answer });
     events.extend(notices().skip(SEVENTH_WARNING_GROUP));
+    let partitions = vec![vec![NodeIndex(1), NodeIndex(2)], vec![NodeIndex(7)]];
+    events.push(Event::NetworkFaults(NetworkFaults { loss_percent: 5, churn_per_minute: 60, partitions }.into()));
+    events.push(Event::NetworkFaults(NetworkFaults::default().into()));
     events
 }
 
