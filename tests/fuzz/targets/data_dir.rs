@@ -1,4 +1,6 @@
-//! Opens a data directory in which the input is the journal, both cache files and the lock file.
+//! Opens a data directory in which the input is the journal and both cache files.
+//!
+//! The lock file is left out: serde parses it, and only after a second node has waited a second for the lock.
 
 #![no_main]
 
@@ -42,9 +44,6 @@ fuzz_target!(|bytes: &[u8]| {
         data.last_sent(*kind, key, &sample_peer());
     }
 
-    // The lock file is read only to tell a second node who is using the directory.
-    fs::write(dir.path().join("lock"), bytes).expect("failed to write the lock file");
-    assert!(open(dir.path()).is_err(), "the directory was opened twice");
     drop(data);
 
     // Opening has rewritten the journal, which must not have lost or damaged anything.

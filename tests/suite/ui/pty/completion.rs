@@ -54,6 +54,11 @@ fn assert_completes(shell: &str, arguments: &[&str], load_command: &str) {
 
 #[test]
 fn tab_completes_values_in_bash() {
+    // macOS comes with bash 3.2, which has no `compopt` and cannot `source` a pipe.
+    if !Command::new("bash").args(["-c", "type compopt"]).output().is_ok_and(|output| output.status.success()) {
+        report_missing_tool("bash 4 or later");
+        return;
+    }
     assert_completes("bash", &["--norc", "--noprofile", "-i"], "source <(kadscope completions bash)");
 }
 
