@@ -26,7 +26,7 @@ const LEADING_HINTS: &[HintLabel] = &[
     HintLabel::Connect,
 ];
 const REPLAY_HINTS: &[HintLabel] = &[HintLabel::Event, HintLabel::Query, HintLabel::StartOrNow, HintLabel::StartOrEnd];
-const PROMPT_HINTS: &[HintLabel] = &[HintLabel::NextPane, HintLabel::History, HintLabel::Pause];
+const PROMPT_HINTS: &[HintLabel] = &[HintLabel::NextPane, HintLabel::History, HintLabel::Pause, HintLabel::Resume];
 const LIST_HINTS: &[HintLabel] = &[
     HintLabel::Open,
     HintLabel::SwitchTo,
@@ -221,7 +221,7 @@ pub fn available_hints(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<Hint> 
         if !has_effect(hint.label, ui, state, demo) {
             continue;
         }
-        let label = current_label(hint.label, ui);
+        let label = current_label(hint.label, ui, state);
         if !hints.iter().any(|other| other.label == label) {
             hints.push(Hint::new(hint.key, label));
         }
@@ -362,8 +362,9 @@ fn normalize_key(key: &KeyEvent) -> (KeyCode, KeyModifiers) {
 }
 
 /// Adapts the label of a key whose effect depends on the current state, such as a toggle.
-fn current_label(label: HintLabel, ui: &Ui) -> HintLabel {
+fn current_label(label: HintLabel, ui: &Ui, state: &State) -> HintLabel {
     match label {
+        HintLabel::Pause if state.paused.is_some() => HintLabel::Resume,
         HintLabel::Freeze if ui.is_frozen() => HintLabel::Unfreeze,
         HintLabel::Play => match ui.playback() {
             Some(replay) if replay.is_disconnected() => HintLabel::Connect,
@@ -464,6 +465,8 @@ pub enum HintLabel {
     Unfreeze,
     #[strum(serialize = "pause queries")]
     Pause,
+    #[strum(serialize = "resume queries")]
+    Resume,
     Back,
 }
 

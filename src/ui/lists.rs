@@ -213,7 +213,15 @@ impl Ui {
             all.max_by_key(|query| query.id)
         };
         let selected = self.selected_query().and_then(|id| state.queries.get(id));
-        selected.or_else(|| newest(Query::is_on_behalf_of_user)).or_else(|| newest(|query| !query.kind.is_automatic()))
+        // `copies --every` runs its later rounds by itself.
+        let newest_round = |first: &'a Query| {
+            let is_round =
+                |query: &&Query| first.kind.asks_each() && query.kind == first.kind && query.key == first.key;
+            state.queries.iter().filter(is_round).max_by_key(|query| query.id).unwrap_or(first)
+        };
+        selected
+            .or_else(|| newest(Query::is_on_behalf_of_user).map(newest_round))
+            .or_else(|| newest(|query| !query.kind.is_automatic()))
     }
 
     /// Returns the open or selected bucket.

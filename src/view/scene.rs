@@ -5,7 +5,10 @@ use crate::ui::Ui;
 use kadscope_engine::{
     command::ScriptVariable,
     dht::{PeerId, Timestamp},
-    state::{DemoNetwork, State, demo::LifecycleState},
+    state::{
+        DemoNetwork, Query, State,
+        demo::{LifecycleState, RecordKind},
+    },
 };
 
 /// Everything that a frame is drawn from.
@@ -22,6 +25,18 @@ impl Scene<'_> {
     /// Returns whether a peer is a demo node that has stopped.
     pub(super) fn is_stopped(&self, peer: &PeerId) -> bool {
         self.demo.index_of(peer).is_some_and(|index| self.demo.nodes[index].state == LifecycleState::Stopped)
+    }
+
+    /// Returns whether a demo node that held the record of `query` has stopped since, even if it has been restarted.
+    pub(super) fn has_stopped_since(&self, peer: &PeerId, query: &Query) -> bool {
+        let Some(index) = self.demo.index_of(peer) else { return false };
+        let kind = RecordKind::for_query(query.kind);
+        // Once the copy may have expired, its absence no longer reveals a restart.
+        let is_recent = query.finished.is_some() && self.now.since(query.started) < self.state.session.record_ttl;
+        let was_restarted = is_recent
+            && self.demo.started_after_record(index, kind, &query.key)
+            && self.demo.holders(kind, &query.key).all(|holder| holder != index);
+        was_restarted || matches!(self.demo.nodes[index].state, LifecycleState::Stopped | LifecycleState::Waiting)
     }
 
     /// Returns the number that a quiz is asking for. The screen must not show it.

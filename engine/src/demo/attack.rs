@@ -71,8 +71,8 @@ impl Network {
             && closest_distance < farthest_sybil_distance
         {
             return Ok(format!(
-                "started {names} close to {key}, but {closer} happens to be closer and will store a copy, so the \
-                 sybils cannot hide this key. Try a different key"
+                "started {names} close to {key}, but {closer} happens to be closer than some of them and will store \
+                 a copy, so the sybils cannot hide this key. Try a different key"
             ));
         }
         Ok(format!(

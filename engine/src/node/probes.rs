@@ -249,7 +249,7 @@ impl Probes {
     /// Returns the error for the user if `target` cannot be queried right now.
     fn direct_query_refusal(&self, ctx: &Context, target: &QueryTarget) -> Option<CommandReply> {
         if target.peer == Some(ctx.local_peer_id) {
-            let text = "the target is this node itself; run `export FILE` to save its state";
+            let text = "the target is this node itself; name another peer, or run `export FILE` to save its state";
             return Some(CommandReply { failure: Some(Failure::Ourselves), ..CommandReply::failed(text) });
         }
 

@@ -121,7 +121,7 @@ fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     if record.arrival_count > 0 {
         page.field(
             "",
-            &format!("received {}", pluralize(usize::try_from(record.arrival_count).unwrap_or(usize::MAX), "time")),
+            &format!("stored {}", pluralize(usize::try_from(record.arrival_count).unwrap_or(usize::MAX), "time")),
         );
     }
 

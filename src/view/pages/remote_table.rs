@@ -44,7 +44,10 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
             Some(before) => {
                 format!("Could not refresh the table at {at}: {reason}. Showing the table as of {before}.")
             }
-            None => format!("Could not read the table at {at}: {reason}. Run `table PEER` to try again."),
+            None => {
+                let name = names::short(scene, owner);
+                format!("Could not read the table at {at}: {reason}. Run `table {name}` to try again.")
+            }
         });
         page.blank_line();
     }

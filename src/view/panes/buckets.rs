@@ -71,8 +71,10 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
     let (legend, overflow) = if shows_map && inside.width >= MIN_WIDTH_FOR_DETAILS {
         let (details, map_area) = split_left(inside, DETAILS_WIDTH);
-        draw_details(canvas, details, scene);
-        (map::draw_own_table(canvas, map_area, scene, Pane::Buckets), Overflow::default())
+        let table_legend = draw_details(canvas, details, scene);
+        let map_legend = map::draw_own_table(canvas, map_area, scene, Pane::Buckets);
+        let dot_legend = Legend::default().with("·", scene.theme.quiet, "free slot, or a node outside your table");
+        (dot_legend.merged(map_legend).merged(table_legend), Overflow::default())
     } else if let Some(cpl) = ui.open_bucket() {
         (Legend::default(), draw_members(canvas, inside, scene, cpl))
     } else if shows_map && frame::filter(scene, Pane::Buckets).is_none() {
@@ -127,13 +129,13 @@ fn legend(scene: &Scene, skipped: usize) -> Legend {
     legend
 }
 
-/// Draws the table, the members of one bucket, and the latest changes below each other.
-fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+/// Draws the table, the members of one bucket, and the latest changes below each other. Returns the table's legend.
+fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let Scene { state, ui, .. } = *scene;
     let table_height = (preferred_height(scene, area.width) - 2).max(state.buckets.depth() + 2);
     let max_height = if ui.open_bucket().is_some() { area.height / 2 } else { area.height };
     let (table, rest) = split_top(area, table_height.min(max_height));
-    draw_table(canvas, table, scene);
+    let (legend, _) = draw_table(canvas, table, scene);
 
     let (_, rest) = split_top(rest, 1);
     let has_changes = !state.routing_changes.is_empty() && rest.height >= 2 * CHANGES_HEIGHT;
@@ -146,6 +148,7 @@ fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         draw_members(canvas, members, scene, cpl);
     }
     routing_changes::draw(canvas, changes, scene);
+    legend
 }
 
 /// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it.

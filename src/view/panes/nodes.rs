@@ -214,9 +214,8 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
         .text("", [3, 3], 3, |index, _| if is_this_node(index) { "you" } else { "" })
         .text("ID", [TAIL; 2], 8, |index, _| Line::styled(short_id(&node(index).peer), theme.quiet))
         .text(title!(sort, NodeColumn::Status, "state"), [9, 9], 2, |index, _| status(scene, node(index)))
-        .number("side", width_if(demo.conditions.partition_count > 0, 4), 5, |index, _| match node(index).partition {
-            0 => Line::default(),
-            side => Line::styled(side.to_string(), theme.active),
+        .number("side", width_if(demo.conditions.partition_count > 0, 4), 5, |index, _| {
+            Line::styled((node(index).partition + 1).to_string(), theme.active)
         })
         .number(title!(sort, NodeColumn::Distance, "shared"), [7, 7], 6, |index, _| {
             node(index).position.common_prefix(origin).to_string()

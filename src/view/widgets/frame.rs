@@ -87,11 +87,13 @@ impl Legend {
         let is_short = self.0.iter().map(|entry| entry_width(&entry.glyph, &entry.meaning)).sum::<usize>() > width;
 
         let mut line = Line::default();
-        for entry in &self.0 {
+        for (index, entry) in self.0.iter().enumerate() {
             let meaning = if is_short { &entry.short_meaning } else { &entry.meaning };
-            if line.width() + entry_width(&entry.glyph, meaning) > width {
-                if !line.spans.is_empty() && line.width() + text::width(ellipsis) <= width {
-                    line.push_span(Span::styled(ellipsis, scene.theme.quiet));
+            let reserved = if index + 1 < self.0.len() { text::width(ellipsis.trim()) } else { 0 };
+            if line.width() + entry_width(&entry.glyph, meaning) + reserved > width {
+                if !line.spans.is_empty() {
+                    let has_room = line.width() + text::width(ellipsis) <= width;
+                    line.push_span(Span::styled(if has_room { ellipsis } else { ellipsis.trim() }, scene.theme.quiet));
                 }
                 break;
             }

@@ -5,6 +5,7 @@ use crate::view::Scene;
 use kadscope_engine::{
     command::ScriptVariable,
     dht::{Kind, PeerId, SignedValue, describe_record_value},
+    event::verdict::OutcomeCode,
     format::{format_peer_count, pluralize},
     state::Query,
 };
@@ -59,7 +60,8 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
     if query.finished.is_some() {
         parts.push(short_result(scene, query));
     } else if query.store_requests > 0 {
-        parts.push(format!("stored on {} of {}", query.stored_at.len(), query.store_requests));
+        let action = if query.kind.is_provide() { "announced to" } else { "stored on" };
+        parts.push(format!("{action} {} of {}", query.stored_at.len(), query.store_requests));
     } else if counts.requests > 0 {
         parts.push(format!("{} responded", counts.responses));
         if counts.pending > 0 {
@@ -91,13 +93,14 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
 fn short_result(scene: &Scene, query: &Query) -> String {
     let Some(verdict) = &query.verdict else { return "ended".to_owned() };
     let first_statement = || scene.demo.render(&verdict.text.until(&['.', ';', '('])).trim_end().to_owned();
-    if !verdict.is_ok() || query.finished_before_attach() || query.is_partly_observed() {
+    let lacks_quorum = query.kind == Kind::Get && verdict.code == OutcomeCode::QuorumMissed && !query.values.is_empty();
+    if !verdict.is_ok() && !lacks_quorum || query.finished_before_attach() || query.is_partly_observed() {
         return first_statement();
     }
     match (query.kind, query.best_value()) {
-        (Kind::Get, Some((value, _))) => {
-            let holders = query.values.iter().find(|found| found.value == value).map(|found| &found.holders);
-            let source = match holders.into_iter().flatten().flatten().count() {
+        (Kind::Get, Some((value, copy_count))) => {
+            let source = match query.best_holders().iter().flatten().count() {
+                _ if lacks_quorum => format!("{copy_count} of {} required nodes", query.quorum_size),
                 0 => "this node".to_owned(),
                 count => format_peer_count(count),
             };
@@ -108,9 +111,13 @@ fn short_result(scene: &Scene, query: &Query) -> String {
             format!("“{}” from {source}", text::truncate(&value, MAX_VALUE_WIDTH))
         }
         (Kind::Put | Kind::Republish | Kind::Replicate, _) => {
-            format!("stored on {}", format_peer_count(query.stored_at.len()))
+            let was_discarded = query.stored_at.iter().any(|peer| query.is_attacker(peer));
+            let action = if was_discarded { "acknowledged by" } else { "stored on" };
+            format!("{action} {}", format_peer_count(query.stored_at.len()))
         }
         (Kind::Provide | Kind::Reprovide, _) => format!("announced to {}", format_peer_count(query.stored_at.len())),
+        // Without providers, the query succeeds only if the peers know this node as the provider.
+        (Kind::Providers, _) if query.providers.is_empty() && query.truth.is_some() => "only this node".to_owned(),
         (Kind::Providers, _) => pluralize(query.providers.len() + query.dropped_providers, "provider"),
         (Kind::Closest, _) => {
             format!("{} responded", format_peer_count(query.counts(scene.now).responses as usize))

@@ -247,7 +247,11 @@ fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
     if query.failures > 0 {
         let _ = write!(text, ", {}", pluralize(query.failures as usize, "failure"));
     }
-    Verdict::new(unobserved_code(query), text)
+    let code = unobserved_code(query);
+    if code == OutcomeCode::Unseen {
+        text.push_str(". Its result is unknown");
+    }
+    Verdict::new(code, text)
 }
 
 fn unobserved_code(query: &Query) -> OutcomeCode {

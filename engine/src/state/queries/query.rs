@@ -236,6 +236,18 @@ impl Query {
         }
     }
 
+    /// Returns the nodes that returned the [best value](Self::best_value). `None` stands for this node.
+    pub fn best_holders(&self) -> &[Option<PeerId>] {
+        let found = self.best_value().and_then(|(value, _)| self.values.iter().find(|found| found.value == value));
+        found.map_or(&[], |found| &found.holders)
+    }
+
+    /// Returns whether `peer` was a sybil or a liar when the query ended. Only a demo network knows that.
+    pub fn is_attacker(&self, peer: &PeerId) -> bool {
+        let lying = self.truth.as_ref().and_then(|truth| truth.lying.as_ref());
+        lying.is_some_and(|lying| lying.sybils.contains(peer) || lying.liars.contains(peer))
+    }
+
     /// Returns whether a user command started the query, in which case its result deserves a notice.
     pub fn is_from_command(&self) -> bool {
         matches!(self.cause, Cause::Command(_))

@@ -45,6 +45,11 @@ impl KnownCopies {
         self.expiries.values().filter(|expiry| expiry.is_none_or(|expiry| expiry > now)).count()
     }
 
+    /// Returns whether the copy on `peer` is known to have expired.
+    pub fn is_expired(&self, peer: &PeerId, now: Timestamp) -> bool {
+        self.expiries.get(peer).copied().flatten().is_some_and(|expiry| expiry <= now)
+    }
+
     /// Returns whether at least one copy existed and all copies have expired.
     pub fn are_all_expired(&self, now: Timestamp) -> bool {
         !self.expiries.is_empty() && self.unexpired_count(now) == 0

@@ -216,7 +216,7 @@ fn requests(scene: &Scene) -> Explanation {
     Explanation {
         title: "Reading the requests",
         answer: Answer::new(
-            "Incoming requests are above the line, and outgoing ones below it.",
+            "The graph has incoming requests above its line, and outgoing ones below.",
             "Failures are drawn over the outgoing ones.",
         ),
         glyphs: Legend::default()

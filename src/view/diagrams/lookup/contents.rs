@@ -294,7 +294,7 @@ fn holders(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<(PeerId, PeerSt
     for (peer, state) in holders.iter_mut().filter(|(_, state)| **state == PeerState::Holder) {
         if let Some(attacker) = PeerState::for_attacker(scene, query, peer) {
             *state = attacker;
-        } else if scene.is_stopped(peer) {
+        } else if scene.has_stopped_since(peer, query) {
             *state = PeerState::Stopped;
         }
     }

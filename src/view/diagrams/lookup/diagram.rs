@@ -184,7 +184,7 @@ impl<'a> Diagram<'a> {
     fn key_description(&self) -> String {
         let lookups = self.query.lookups.len();
         match self.query.kind {
-            Kind::Bootstrap if lookups > 1 => format!("a random key (lookup {lookups} of this bootstrap)"),
+            Kind::Bootstrap if lookups > 1 => format!("a random key (lookup {lookups})"),
             Kind::Bootstrap => "hash of this node's ID".to_owned(),
             _ if self.query.target_peer.is_some() => {
                 format!("hash of {}", self.scene.demo.render(&self.query.format_target()))

@@ -14,7 +14,7 @@ use kadscope_engine::{
     dht::{Kind, PeerId, SignedValue, describe_record_value},
     format::{format_peer_count, inflect, pluralize},
     state::{
-        FoundValue, Lookup, Query,
+        Lookup, Query,
         queries::lookup::{LookupEnd, PeerStage, StepReason},
     },
 };
@@ -76,7 +76,14 @@ fn outcome_sentence(scene: &Scene, query: &Query) -> String {
     let outcome = query_status::outcome(scene, query);
     // Such a result ends with what the program got, and there may be no notice that shows it.
     let is_shown_whole = query.finished_before_attach() || query.is_partly_observed();
-    as_sentence(if is_shown_whole { &outcome } else { first_sentence(&outcome) })
+    if is_shown_whole {
+        return as_sentence(&outcome);
+    }
+
+    // A result that starts with a value must keep its case.
+    let starts_with_value = query.kind == Kind::Get && !query.values.is_empty() && !query.outcome.unseen;
+    let sentence = first_sentence(&outcome);
+    if starts_with_value { as_sentence(&format!("got {sentence}")) } else { as_sentence(sentence) }
 }
 
 fn is_successful(query: &Query) -> bool {
@@ -90,10 +97,11 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
     match query.kind {
         _ if is_finished && (query.finished_before_attach() || query.is_partly_observed()) => Some(outcome()),
         Kind::Get => found_value(scene, query),
-        Kind::Providers if query.providers.is_empty() => None,
+        Kind::Providers if query.providers.is_empty() => is_finished.then(outcome),
         Kind::Providers => {
             let providers: Vec<PeerId> = query.providers.iter().copied().collect();
-            Some(format!("Provided by {}.{}", list_with_self(scene, &providers), stopped_since(scene, &providers)))
+            let stopped = stopped_since(&providers, |peer| scene.is_stopped(peer));
+            Some(format!("Provided by {}.{stopped}", list_with_self(scene, &providers)))
         }
         _ if !is_finished => None,
         Kind::Put | Kind::Republish | Kind::Replicate => Some(stored_value(scene, query, lookup)),
@@ -108,15 +116,23 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
 
 fn found_value(scene: &Scene, query: &Query) -> Option<String> {
     let (value, _) = query.best_value()?;
-    let FoundValue { holders, .. } = query.values.iter().find(|found| found.value == value)?;
-    let holders: Vec<PeerId> = holders.iter().map(|peer| peer.unwrap_or(scene.state.session.peer)).collect();
+    let holders: Vec<PeerId> =
+        query.best_holders().iter().map(|peer| peer.unwrap_or(scene.state.session.peer)).collect();
 
     let mut text = describe_record_value(&query.key, value, query.wall_clock_start);
     if SignedValue::decode(&query.key, value).is_none() {
         text = format!("“{text}”");
     }
-    let conflict = if query.values.len() > 1 { " Other peers have a different value." } else { "" };
-    let remarks = stopped_since(scene, &holders) + conflict + &unqueried_publisher(scene, query, &holders);
+    let mut dissenters = query.values.iter().filter(|found| found.value != value).flat_map(|found| &found.holders);
+    let conflict = if query.values.len() == 1 {
+        ""
+    } else if dissenters.all(Option::is_none) {
+        " This node has a different value."
+    } else {
+        " Other peers have a different value."
+    };
+    let stopped = stopped_since(&holders, |peer| scene.has_stopped_since(peer, query));
+    let remarks = stopped + conflict + &unqueried_publisher(scene, query, &holders);
     Some(format!("Found {text} on {}.{remarks}", list_with_self(scene, &holders)))
 }
 
@@ -141,7 +157,8 @@ fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let sentence = if attackers.is_empty() {
         let is_own_copy = query.kind != Kind::Replicate && scene.state.holds_own_copy(query);
         let own_copy = if is_own_copy { " and on this node" } else { "" };
-        format!("Stored on {recipients}{own_copy}.{}", stopped_since(scene, &stored))
+        let stopped = stopped_since(&stored, |peer| scene.has_stopped_since(peer, query));
+        format!("Stored on {recipients}{own_copy}.{stopped}")
     } else {
         format!(
             "Acknowledged by {recipients}, but {} ({}) discarded it.",
@@ -168,8 +185,8 @@ fn found_closest(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
 }
 
 /// Returns a sentence about those of the peers that have stopped, with a leading blank. It is empty if none has.
-fn stopped_since(scene: &Scene, peers: &[PeerId]) -> String {
-    match peers.iter().filter(|peer| scene.is_stopped(peer)).count() {
+fn stopped_since(peers: &[PeerId], has_stopped: impl Fn(&PeerId) -> bool) -> String {
+    match peers.iter().filter(|peer| has_stopped(peer)).count() {
         0 => String::new(),
         1 if peers.len() == 1 => " That node has since stopped.".to_owned(),
         1 => " One of them has since stopped.".to_owned(),
@@ -190,9 +207,8 @@ fn recipients_phrase(scene: &Scene, query: &Query, lookup: &Lookup, count: usize
     }
     match lookup.closest_responders().count() {
         total if total < count || total < lookup.num_results && total == count => format_peer_count(count),
-        1 if count == 1 => "the closest peer".to_owned(),
-        total if total == count => format!("the {count} closest peers"),
-        total => format!("{count} of the {total} closest peers"),
+        total if total == count => final_peers(lookup),
+        _ => format!("{count} of {}", final_peers(lookup)),
     }
 }
 
@@ -380,7 +396,8 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
                 kind if kind.stores() => " Next, you send them the value (▸).",
                 Kind::Bootstrap if query.lookups.len() == 1 => " Next, the bootstrap refreshes the distant buckets.",
                 Kind::Bootstrap => " The bootstrap may start another lookup.",
-                _ => "",
+                kind if kind.asks_each() => " Next, you request the record from each of them.",
+                _ => " The next step ends the query.",
             };
             format!("The lookup is over: {reason}.{sequel}")
         }

@@ -319,7 +319,7 @@ impl<'a> Timeline<'a> {
             (None, _) if hop.has_record && !hop.is_late => (PeerState::Holder, "returned the record"),
             (None, _) => return None,
         };
-        let has_lost_copy = state == PeerState::Holder && self.scene.is_stopped(&hop.id);
+        let has_lost_copy = state == PeerState::Holder && self.scene.has_stopped_since(&hop.id, self.query);
         Some(RecordStatus { state: if has_lost_copy { PeerState::Stopped } else { state }, label })
     }
 

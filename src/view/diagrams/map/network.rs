@@ -156,7 +156,7 @@ impl Markers<'_> {
             let missing: Vec<PeerId> = closest
                 .into_iter()
                 .map(|index| demo.nodes[index].peer)
-                .filter(|peer| !holders.contains(peer))
+                .filter(|peer| !holders.contains(peer) && !demo.are_partitioned(peer, &state.session.peer))
                 .collect();
             self.add(&missing, "□", theme.active.patch(theme.strong), ["close, but no copy", "no copy"]);
         }
@@ -196,20 +196,24 @@ impl Markers<'_> {
         hops.filter(|hop| hop.has_record || hop.store_status == Some(StoreStatus::Done)).map(|hop| hop.id).collect()
     }
 
-    /// Numbers the peers whose referrals led to the closest peer. A peer that has since stopped or been cut off keeps
+    /// Numbers the peers whose referrals led to the closest peer. A peer that is stopped, cut off or dishonest keeps
     /// the glyph that says so.
     fn add_path(&mut self, query: &Query, holders: &[PeerId]) {
-        let Scene { state, demo, theme, .. } = *self.scene;
+        let scene = self.scene;
+        let Scene { state, demo, theme, .. } = *scene;
         let Some(lookup) = query.lookup() else { return };
         let Some(end) = lookup::closest_responder(lookup) else { return };
         let mut first_number = None;
         for (hop, number) in lookup::referral_path(lookup, end).into_iter().zip(PATH_NUMBERS) {
-            if self.scene.is_stopped(&hop.id) || demo.are_partitioned(&hop.id, &state.session.peer) {
+            let is_cut_off = demo.are_partitioned(&hop.id, &state.session.peer);
+            if scene.is_stopped(&hop.id) || is_cut_off || query.is_attacker(&hop.id) {
                 continue;
             }
-            let color = if holders.contains(&hop.id) { theme.mark } else { theme.accent };
-            self.insert(hop.id, Span::styled(number, theme.badge.patch(color)));
-            self.label(hop.id);
+            let is_holder = holders.contains(&hop.id);
+            let color = if is_holder { theme.mark } else { theme.accent };
+            let marker = if is_holder { "■ " } else { "" };
+            let dot = self.insert(hop.id, Span::styled(number, theme.badge.patch(color)));
+            dot.label = Some(format!("{marker}{}", names::short(scene, &hop.id)));
             first_number.get_or_insert(number);
         }
         if let Some(number) = first_number {

@@ -21,6 +21,11 @@ const MAX_NAMED: usize = 60;
 
 /// Returns one line per fact. The details at the end of the page have whatever does not fit.
 pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -> Vec<Line<'static>> {
+    // The end of such a query was not observed, and so neither were its duration, failures and holders.
+    if query.outcome.unseen {
+        return Vec::new();
+    }
+
     let mut page = PageWriter::compact(scene, width);
     page.field_line("time", time(scene, query, lookup));
     page.field_line("failed", failures(scene, query));
@@ -104,7 +109,7 @@ fn holders(scene: &Scene, query: &Query) -> Option<(&'static str, Vec<PeerId>)> 
     let local_peer = scene.state.session.peer;
     Some(match query.kind {
         Kind::Get => {
-            let holders = query.values.iter().flat_map(|found| &found.holders);
+            let holders = query.best_holders().iter();
             ("held by", holders.map(|holder| holder.unwrap_or(local_peer)).collect())
         }
         Kind::Put | Kind::Republish | Kind::Replicate => ("stored on", query.stored_at.iter().copied().collect()),

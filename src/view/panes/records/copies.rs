@@ -72,6 +72,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
 
     let when = text::format_ago(query.finished.unwrap_or(now), now);
     page.note(&format!("Last seen {when}, by {} {}", query.kind.word(), query.id));
+    mark_lost_copies(scene, query, record, &mut copies);
     let position = key.position();
     copies.sort_by_cached_key(|copy| state.peers.position(&copy.peer).distance(&position));
     let cell = |copy: &SeenCopy| {
@@ -95,6 +96,21 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
         legend.push_span(status.glyph(scene), status.meaning());
     }
     legend
+}
+
+/// Corrects the copies that have expired since the query saw them, or that an attacker never stored.
+fn mark_lost_copies(scene: &Scene, query: &Query, record: &RecordEntry, copies: &mut [SeenCopy]) {
+    let known = super::remote_copies(scene, record).unwrap_or_default();
+    for copy in copies.iter_mut().filter(|copy| copy.status == Status::Same) {
+        let note = if query.is_attacker(&copy.peer) {
+            "discarded the record"
+        } else if known.is_expired(&copy.peer, scene.now) {
+            "its copy has expired"
+        } else {
+            continue;
+        };
+        *copy = SeenCopy { peer: copy.peer, status: Status::Missing, note: note.to_owned() };
+    }
 }
 
 /// Returns what a query found out about the copies of a record.

@@ -212,6 +212,54 @@ async fn screen_agrees_with_itself_in_random_sessions() {
     }
 }
 
+/// Runs commands in a network with k = 4, whether they succeed or not.
+async fn network_after(commands: &[&str]) -> NodeHarness {
+    let mut network = NodeHarness::demo(NODE_COUNT, |config| config.k = 4).await;
+    network.wait_for_demo(|demo| demo.count(LifecycleState::Running) == NODE_COUNT).await;
+    for command in commands {
+        network.run(command).await;
+    }
+    network
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn queries_pane_agrees_with_the_result() {
+    let cases: [(&[&str], [&str; 2]); 3] = [
+        (&["put a iPhone", "kill holders:2", "quorum all", "get a"], ["“iPhone” from 3 of 4 required", "Got iPhone"]),
+        (&["provide a", "unprovide a", "providers a"], ["only this node", "is the only provider."]),
+        (&["put a b", "kill holders:all", "restart random:100%"], ["† stopped", "All of them have since stopped"]),
+    ];
+    for (commands, expected) in cases {
+        let screen = to_world(&network_after(commands).await).screen(200, 48);
+        for text in expected {
+            assert_shows(&screen, text);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn queries_pane_follows_the_latest_round_of_copies() {
+    let mut network = network_after(&["put a b", "copies a --every 5s"]).await;
+    network.wait_for_state(|state| state.queries.iter().filter(|query| query.kind == Kind::Copies).count() > 1).await;
+
+    let world = to_world(&network);
+
+    let followed = world.ui.followed_query(&world.state).expect("a query should be drawn");
+    assert_eq!((followed.kind, followed.is_from_command()), (Kind::Copies, false));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn records_pane_does_not_count_discarded_or_expired_copies() {
+    let attacked = to_world(&network_after(&["sybils a", "put a b"]).await);
+    assert_shows(&attacked.with_pane(Pane::Records).screen(160, 48), "□ no copy");
+
+    let mut expired = to_world(&network_after(&["put a b"]).await);
+    expired.now = expired.now.after(2 * expired.state.session.record_ttl);
+    let screen = expired.with_pane(Pane::Records).screen(160, 48);
+    assert_shows(&screen, "its copy has expired");
+    assert_hides(&screen, "■ has it");
+}
+
 mod slow {
     use super::*;
 

@@ -119,7 +119,7 @@ fn presentation_hides_addresses_agents_and_indices() {
 #[test]
 fn result_of_put_counts_nodes_that_stopped_later() {
     let mut world = presented(lookups::scored());
-    assert_shows(&world.screen(100, 30), "Stored on the 20 closest peers and on this node.");
+    assert_shows(&world.screen(100, 30), "Stored on the 20 closest reachable peers and on this node.");
 
     let holders = world.state.queries.get(QUERY).expect("the query should have ended").stored_at.clone();
     for (count, sentence) in [

@@ -32,7 +32,7 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     let Some((value, holder_count)) = query.best_value() else {
         return explain_not_found(query, state, "returned no value").into_verdict("not found");
     };
-    let holders = query.values.iter().find(|found| found.value == value).map_or(&[][..], |found| &found.holders);
+    let holders = query.best_holders();
     let has_other_values = query.values.len() > 1;
     let has_quorum = holder_count >= query.quorum_size;
 

@@ -187,8 +187,9 @@ fn unobserved_query_has_only_counts() {
         let outcome = Outcome { unseen: true, ..Outcome::default() };
         scenario.apply(Event::Node(NodeEvent::QueryFinished { query: QUERY_ID, asked, answered, failed, outcome }))
     };
-    finish_unobserved(start_put().with_truth(1..=20, []), 23, 20, 0)
-        .assert_failure("put k: finished while another node was selected: 23 requests, 20 responses");
+    finish_unobserved(start_put().with_truth(1..=20, []), 23, 20, 0).assert_failure(
+        "put k: finished while another node was selected: 23 requests, 20 responses. Its result is unknown",
+    );
     finish_unobserved(start_get(), 23, 20, 2)
         .assert_failure("get k: finished while another node was selected: 23 requests, 20 responses, 2 failures");
     finish_unobserved(start_get(), 3, 0, 3)
