@@ -24,7 +24,7 @@ use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_not_contains},
     default_node_config, key,
-    process::{command_args, kadscope, send_signal, stdout_text},
+    process::{command_args, kadscope, stdout_text},
     scripted::{CLOSER_PEERS_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_peer},
     static_network::{NodeCondition, StaticNetwork},
 };
@@ -464,7 +464,7 @@ fn interrupted_crawl_keeps_partial_results() {
     while count_crawled(&lines) < 3 {
         lines.push(stdout.next().expect("kadscope exited before it had crawled three peers"));
     }
-    send_signal(child.id(), "INT");
+    crate::common::process::send_signal(child.id(), "INT");
 
     lines.extend(stdout);
     assert_eq!(child.wait().expect("failed to wait for kadscope").code(), Some(130));

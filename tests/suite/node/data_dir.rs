@@ -22,11 +22,13 @@ use libp2p::identity::Keypair;
 use parking_lot::Mutex;
 use serde_json::Value;
 
+#[cfg(target_os = "linux")]
+use crate::common::process::{KADSCOPE_BIN, clean_command};
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
     key,
-    process::{KADSCOPE_BIN, clean_command, combined_output, command_args, kadscope, stdout_text},
+    process::{combined_output, command_args, kadscope, stdout_text},
     wait::wait_until_async,
 };
 
