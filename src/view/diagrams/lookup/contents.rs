@@ -155,7 +155,7 @@ fn highlighted_path(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Vec<Peer
         _ => None,
     };
     if selected.is_none() && lookup.steps.was_paused() {
-        return stepped_path(lookup, next);
+        return stepped_path(scene, lookup, next);
     }
     let responder = closest_responder(lookup).map(|hop| hop.id);
     let closest = || lookup.peers.values().find(|hop| Some(hop.id) == responder || next.contains(&hop.id));
@@ -166,15 +166,22 @@ fn highlighted_path(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Vec<Peer
 
 /// Returns the closest peer that each step learned of from the step before, and the peer that referred to it.
 ///
-/// Unlike the path to the closest peer, this never changes for steps that the viewer has already seen.
-fn stepped_path(lookup: &Lookup, next: &[PeerId]) -> Vec<PeerId> {
+/// Unlike the path to the closest peer, this never changes for steps that the viewer has already seen. With disjoint
+/// paths in a demo network, it follows honest peers, because the paths that reach a liar lead nowhere.
+fn stepped_path(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Vec<PeerId> {
     let next_step = lookup.steps.last + 1;
     let step_of = |hop: &LookupPeer| if hop.step == 0 && next.contains(&hop.id) { next_step } else { hop.step };
     let referrer_step = |hop: &LookupPeer| hop.referrer.and_then(|peer| lookup.peer(&peer)).map_or(0, |peer| peer.step);
 
+    let is_dead_end = |hop: &LookupPeer| {
+        let node = scene.demo.index_of(&hop.id).map(|index| &scene.demo.nodes[index]);
+        scene.state.session.disjoint_paths && node.is_some_and(|node| !node.is_honest_server())
+    };
+
     let mut path = Vec::new();
     for step in 1..=next_step {
-        if let Some(hop) = lookup.peers.values().find(|hop| step_of(hop) == step && referrer_step(hop) + 1 == step) {
+        let hops = lookup.peers.values().filter(|hop| step_of(hop) == step && referrer_step(hop) + 1 == step);
+        if let Some(hop) = hops.min_by_key(|hop| is_dead_end(hop)) {
             path.push(hop.id);
             path.extend(hop.referrer);
         }
