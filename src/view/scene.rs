@@ -5,10 +5,7 @@ use crate::ui::Ui;
 use kadscope_engine::{
     command::ScriptVariable,
     dht::{PeerId, Timestamp},
-    state::{
-        DemoNetwork, Query, State,
-        demo::{LifecycleState, RecordKind},
-    },
+    state::{DemoNetwork, Query, State, demo::LifecycleState},
 };
 
 /// Everything that a frame is drawn from.
@@ -27,16 +24,9 @@ impl Scene<'_> {
         self.demo.index_of(peer).is_some_and(|index| self.demo.nodes[index].state == LifecycleState::Stopped)
     }
 
-    /// Returns whether a demo node that held the record of `query` has stopped since, even if it has been restarted.
+    /// Returns whether a demo node has stopped since `query` began, even if it has been restarted.
     pub(super) fn has_stopped_since(&self, peer: &PeerId, query: &Query) -> bool {
-        let Some(index) = self.demo.index_of(peer) else { return false };
-        let kind = RecordKind::for_query(query.kind);
-        // Once the copy may have expired, its absence no longer reveals a restart.
-        let is_recent = query.finished.is_some() && self.now.since(query.started) < self.state.session.record_ttl;
-        let was_restarted = is_recent
-            && self.demo.started_after_record(index, kind, &query.key)
-            && self.demo.holders(kind, &query.key).all(|holder| holder != index);
-        was_restarted || matches!(self.demo.nodes[index].state, LifecycleState::Stopped | LifecycleState::Waiting)
+        self.is_stopped(peer) || self.state.peers.get(peer).is_some_and(|peer| peer.stopped_at > Some(query.started))
     }
 
     /// Returns the number that a quiz is asking for. The screen must not show it.

@@ -1,6 +1,6 @@
 //! Runs the commands of the demo network.
 
-use std::{collections::HashSet, time::Duration};
+use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use tokio::time::Instant;
 
@@ -13,10 +13,10 @@ use super::{
 use crate::{
     command::{DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector},
     dht::plain_error_message,
-    event::{CommandId, CommandReply, Event, NodeIndex, ReplyDetail},
+    event::{CommandId, CommandReply, Event, NetworkFaults, NodeIndex, ReplyDetail},
     format::{format_exact_duration, inflect},
     node,
-    state::{DemoNetwork, demo::LifecycleState},
+    state::demo::LifecycleState,
 };
 
 /// The message that reports a command's success, or the message that explains its refusal.
@@ -318,16 +318,17 @@ impl Network {
     }
 
     /// Changes the loss, churn or partition in the state, and reports the result to viewers and recordings.
-    fn change_faults(&mut self, change: impl FnOnce(&mut DemoNetwork)) {
-        self.demo.send_modify(change);
-        let faults = self.demo.borrow().faults();
-        self.emit(Event::NetworkFaults(faults.into()));
+    fn change_faults(&mut self, change: impl FnOnce(&mut NetworkFaults)) {
+        let mut faults = self.demo.borrow().faults().cloned().unwrap_or_default();
+        change(Arc::make_mut(&mut faults));
+        self.demo.send_modify(|demo| demo.set_faults(&faults));
+        self.emit(Event::NetworkFaults(faults));
     }
 
     fn set_churn(&mut self, per_minute: Option<u32>) -> String {
         let rate = per_minute.unwrap_or(0);
         self.churn.set_rate(rate);
-        self.change_faults(|demo| demo.conditions.churn_per_minute = rate);
+        self.change_faults(|faults| faults.churn_per_minute = rate);
         match rate {
             0 => "churn is off".to_owned(),
             1 => "one node leaves and one joins per minute, on average".to_owned(),
@@ -367,7 +368,7 @@ impl Network {
 
     fn set_loss(&mut self, percent: u8) -> String {
         self.plan.paths.set_loss(percent);
-        self.change_faults(|demo| demo.conditions.loss_percent = percent);
+        self.change_faults(|faults| faults.loss_percent = percent);
         match percent {
             // Scripts match these opening clauses, including the space before the percent sign.
             0 => "loss is 0 %; no writes are dropped".to_owned(),
@@ -390,12 +391,12 @@ impl Network {
 
         let addresses: Vec<_> = node_indices.iter().map(|node_index| self.plan.address(*node_index)).collect();
         self.plan.paths.partition(&addresses);
-        self.change_faults(|demo| {
-            let new_side = 1 + demo.nodes.iter().map(|node| node.partition).max().unwrap_or(0);
-            for &node_index in &node_indices {
-                demo.nodes[node_index].partition = new_side;
+        self.change_faults(|faults| {
+            for side in &mut faults.partitions {
+                side.retain(|node_index| !selected.contains(node_index));
             }
-            demo.recount_partitions();
+            faults.partitions.retain(|side| !side.is_empty());
+            faults.partitions.push(node_indices.clone());
         });
 
         let names = format_node_names(&node_indices);
@@ -409,7 +410,7 @@ impl Network {
         }
 
         self.plan.paths.heal();
-        self.change_faults(DemoNetwork::clear_partitions);
+        self.change_faults(|faults| faults.partitions.clear());
         Ok("the partition has ended; delayed messages are now being delivered".to_owned())
     }
 }

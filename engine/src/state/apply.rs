@@ -111,8 +111,8 @@ impl State {
             | Event::NetworkStarted(_)
             | Event::NodeRoles(_)
             | Event::NetworkFaults(_)
-            | Event::NodeStarted { .. }
-            | Event::NodeStopped { .. } => false,
+            | Event::NodeStarted { .. } => false,
+            Event::NodeStopped { peer, .. } => self.peers.on_node_stopped(*peer, now),
             Event::GuestJoined { peer, .. } => self.notices.add(NoticeKind::GuestJoined(*peer), now),
             Event::GuestLeft { peer, failure } => self
                 .notices

@@ -49,6 +49,7 @@ pub struct DemoNetwork {
     /// The last reported state of the node that is being inspected.
     pub inspected_state: Option<Arc<State>>,
     roles: Arc<NodeRoles>,
+    faults: Option<Arc<NetworkFaults>>,
     position_index: PositionIndex,
     /// The number of nodes in each [`LifecycleState`] state.
     state_counts: [usize; LifecycleState::ALL.len()],
@@ -346,42 +347,37 @@ impl DemoNetwork {
         }
     }
 
-    /// Returns the faults that the network simulates.
-    pub fn faults(&self) -> NetworkFaults {
-        let NetworkConditions { loss_percent, churn_per_minute, partition_count, .. } = self.conditions;
-        let mut sides: BTreeMap<u32, Vec<NodeIndex>> = BTreeMap::new();
-        if partition_count > 0 {
-            let nodes = NodeIndex::range(0..self.nodes.len()).zip(self.nodes.iter());
-            for (index, node) in nodes.filter(|(_, node)| node.partition > 0) {
-                sides.entry(node.partition).or_default().push(index);
-            }
-        }
-        NetworkFaults { loss_percent, churn_per_minute, partitions: sides.into_values().collect() }
+    /// Returns the faults that the network simulates, or `None` if it has never had any.
+    pub fn faults(&self) -> Option<&Arc<NetworkFaults>> {
+        self.faults.as_ref()
     }
 
-    /// Replaces the faults with those of a recording.
-    pub fn set_faults(&mut self, faults: &NetworkFaults) {
+    /// Replaces the simulated faults.
+    pub fn set_faults(&mut self, faults: &Arc<NetworkFaults>) {
+        let previous = self.faults.replace(Arc::clone(faults)).unwrap_or_default();
         self.conditions.loss_percent = faults.loss_percent;
         self.conditions.churn_per_minute = faults.churn_per_minute;
-
-        self.clear_partitions();
-        for (side, node_indices) in (1..).zip(&faults.partitions) {
-            for &index in node_indices {
-                if let Some(node) = self.nodes.get_mut(index) {
-                    node.partition = side;
-                }
-            }
+        if faults.partitions == previous.partitions {
+            return;
         }
-        if !faults.partitions.is_empty() {
+
+        for node_indices in &previous.partitions {
+            self.assign_side(node_indices, 0);
+        }
+        for (side, node_indices) in (1..).zip(&faults.partitions) {
+            self.assign_side(node_indices, side);
+        }
+        if faults.partitions.is_empty() {
+            self.conditions.partition_count = 0;
+        } else {
             self.recount_partitions();
         }
     }
 
-    /// Puts all nodes on the same side.
-    pub fn clear_partitions(&mut self) {
-        if mem::take(&mut self.conditions.partition_count) > 0 {
-            for node in self.nodes.iter_mut() {
-                node.partition = 0;
+    fn assign_side(&mut self, node_indices: &[NodeIndex], side: u32) {
+        for &index in node_indices {
+            if let Some(node) = self.nodes.get_mut(index) {
+                node.partition = side;
             }
         }
     }

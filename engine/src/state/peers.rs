@@ -398,6 +398,11 @@ impl Peers {
         })
     }
 
+    /// Notes that a demo node has stopped. Returns whether it is a known peer.
+    pub(super) fn on_node_stopped(&mut self, id: PeerId, now: Timestamp) -> bool {
+        self.update(id, |peer| peer.stopped_at = Some(now))
+    }
+
     /// Modifies a peer if it is known. Returns whether it is.
     fn update(&mut self, id: PeerId, modify: impl FnOnce(&mut Peer)) -> bool {
         if !self.by_id.contains_key(&id) {

@@ -40,14 +40,12 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     let read = scene.state.remote_tables.get(owner);
     if let Some((at, reason)) = scene.state.remote_tables.failed_read(owner) {
         let at = text::format_session_time(*at);
+        let name = names::short(scene, owner);
         page.paragraph(&match read.map(|read| text::format_session_time(read.read_at)) {
             Some(before) => {
                 format!("Could not refresh the table at {at}: {reason}. Showing the table as of {before}.")
             }
-            None => {
-                let name = names::short(scene, owner);
-                format!("Could not read the table at {at}: {reason}. Run `table {name}` to try again.")
-            }
+            None => format!("Could not read the table at {at}: {reason}. Run `table {name}` to try again."),
         });
         page.blank_line();
     }

@@ -333,9 +333,9 @@ async fn replay_shows_the_simulated_faults() {
         let path = dir.path().join(format!("{}.jsonl", partitions.len()));
         record_session(demo_config(12, 7), &split_script(script), &path).await;
 
-        let faults = open_at_end(&path).state().demo().faults();
+        let faults = open_at_end(&path).state().demo().faults().cloned().expect("the faults should be recorded");
 
-        assert_eq!((faults.loss_percent, faults.partitions), (5, partitions), "{script}");
+        assert_eq!((faults.loss_percent, &faults.partitions), (5, &partitions), "{script}");
     }
 }
 

@@ -268,7 +268,7 @@ mod tests {
 
     thread_local! {
         /// Every test has its own thread, and therefore gets the same peers in every run.
-        static RNG: RefCell<Rng> = RefCell::new(Rng::with_seed(1));
+        static RNG: RefCell<Rng> = const { RefCell::new(Rng::with_seed(1)) };
     }
 
     /// Returns an ID that is a SHA-256 multihash. One from `PeerId::random` can happen to encode a custom name, and

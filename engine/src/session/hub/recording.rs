@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     dht::Timestamp,
-    event::{NetworkFaults, NodeRoles, Warning},
+    event::{NodeRoles, Warning},
     recording::{
         RecordingFile, damaged_tail_path,
         messages::{NOT_RECORDING_MESSAGE, already_recording_message, recording_result, write_error_message},
@@ -157,10 +157,7 @@ impl Hub {
         if **demo.roles() != NodeRoles::default() {
             events.push(Event::NodeRoles(Arc::clone(demo.roles())));
         }
-        let faults = demo.faults();
-        if faults != NetworkFaults::default() {
-            events.push(Event::NetworkFaults(faults.into()));
-        }
+        events.extend(demo.faults().cloned().map(Event::NetworkFaults));
         for (peer, guest) in demo.guests.iter().filter(|(_, guest)| !guest.is_unreachable) {
             events.push(Event::GuestJoined { peer: *peer, address: guest.address.clone() });
         }

@@ -55,6 +55,8 @@ pub struct Peer {
     pub cpl: u16,
     pub status: PeerStatus,
     pub is_in_table: bool,
+    /// When the peer was last stopped, if it is a demo node.
+    pub stopped_at: Option<Timestamp>,
     /// All sources from which the peer was discovered.
     pub sources: BTreeSet<Via>,
     /// Whether the peer's mDNS announcement has expired.
@@ -116,6 +118,7 @@ impl Peer {
             direction: None,
             inbound_address: None,
             connected_at: None,
+            stopped_at: None,
             identified_at: None,
             ping_failed_at: None,
             last_seen: None,

@@ -104,7 +104,7 @@ fn mark_lost_copies(scene: &Scene, query: &Query, record: &RecordEntry, copies: 
     for copy in copies.iter_mut().filter(|copy| copy.status == Status::Same) {
         let note = if query.is_attacker(&copy.peer) {
             "discarded the record"
-        } else if known.is_expired(&copy.peer, scene.now) {
+        } else if known.is_expired(&copy.peer, scene.now) && !known.is_expired(&copy.peer, query.started) {
             "its copy has expired"
         } else {
             continue;

@@ -190,10 +190,12 @@ fn unobserved_query_has_only_counts() {
     finish_unobserved(start_put().with_truth(1..=20, []), 23, 20, 0).assert_failure(
         "put k: finished while another node was selected: 23 requests, 20 responses. Its result is unknown",
     );
-    finish_unobserved(start_get(), 23, 20, 2)
-        .assert_failure("get k: finished while another node was selected: 23 requests, 20 responses, 2 failures");
-    finish_unobserved(start_get(), 3, 0, 3)
-        .assert_failure("get k: finished while another node was selected: 3 requests, 0 responses, 3 failures");
+    finish_unobserved(start_get(), 23, 20, 2).assert_failure(
+        "get k: finished while another node was selected: 23 requests, 20 responses, 2 failures. Its result is unknown",
+    );
+    finish_unobserved(start_get(), 3, 0, 3).assert_failure(
+        "get k: finished while another node was selected: 3 requests, 0 responses, 3 failures. Its result is unknown",
+    );
     finish_unobserved(start_get().find_value([0], "v"), 0, 0, 0)
         .assert_success("get k: finished while another node was selected: 0 requests, 0 responses");
     finish_unobserved(Scenario::new().start(Kind::Bootstrap, "me", [1]), 5, 4, 1)
