@@ -331,8 +331,10 @@ pub struct NodeRoles {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NetworkFaults {
+    /// The percentage of writes that are lost and retransmitted.
     #[serde(skip_serializing_if = "field::is_default")]
     pub loss_percent: u8,
+    /// The number of nodes that leave per minute. The same number of nodes join.
     #[serde(skip_serializing_if = "field::is_default")]
     pub churn_per_minute: u32,
     /// The groups of nodes that are cut off, both from each other and from all remaining nodes.

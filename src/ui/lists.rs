@@ -213,14 +213,8 @@ impl Ui {
             all.max_by_key(|query| query.id)
         };
         let selected = self.selected_query().and_then(|id| state.queries.get(id));
-        // `copies --every` runs its later rounds by itself.
-        let newest_round = |first: &'a Query| {
-            let is_round =
-                |query: &&Query| first.kind.asks_each() && query.kind == first.kind && query.key == first.key;
-            state.queries.iter().filter(is_round).max_by_key(|query| query.id).unwrap_or(first)
-        };
         selected
-            .or_else(|| newest(Query::is_on_behalf_of_user).map(newest_round))
+            .or_else(|| newest(Query::is_on_behalf_of_user).map(|query| latest_round(state, query)))
             .or_else(|| newest(|query| !query.kind.is_automatic()))
     }
 
@@ -232,6 +226,15 @@ impl Ui {
         };
         self.navigation.open_bucket.or(selected).filter(|cpl| *cpl < state.buckets.depth())
     }
+}
+
+/// Returns the latest round of a `copies --every` query. Any other query is its own latest round.
+fn latest_round<'a>(state: &'a State, query: &'a Query) -> &'a Query {
+    if !query.kind.asks_each() {
+        return query;
+    }
+    let rounds = state.queries.iter().filter(|round| round.kind == query.kind && round.key == query.key);
+    rounds.max_by_key(|round| round.id).unwrap_or(query)
 }
 
 /// A filter for records and requests.

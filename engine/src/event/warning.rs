@@ -211,8 +211,8 @@ pub const CLOSED_HANDSHAKE_HINT: &str = ". The peer may limit connections per IP
 pub const CONNECTION_LIMIT_HINT: &str = ". The peer may limit connections per IP address (Kubo allows 8)";
 
 /// A hint that is appended on macOS, which reports a missing permission for the local network as "no route to host".
-pub const LOCAL_NETWORK_HINT: &str = ". On macOS 15 and later, check that your terminal is allowed under System Settings > \
-     Privacy & Security > Local Network";
+pub const LOCAL_NETWORK_HINT: &str = ". On macOS 15 and later, check that your terminal is allowed under \
+     System Settings > Privacy & Security > Local Network";
 
 /// Explains why dialing an address failed.
 pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {

@@ -201,10 +201,7 @@ impl RecordKind {
 pub struct NetworkConditions {
     /// The one-way delay.
     pub latency: Duration,
-    /// The percentage of writes that are lost and retransmitted.
-    pub loss_percent: u8,
-    /// The number of nodes that leave per minute. The same number of nodes join.
-    pub churn_per_minute: u32,
+
     /// The number of sides of a network partition, or 0 if there is none.
     pub partition_count: u32,
 }
@@ -355,8 +352,6 @@ impl DemoNetwork {
     /// Replaces the simulated faults.
     pub fn set_faults(&mut self, faults: &Arc<NetworkFaults>) {
         let previous = self.faults.replace(Arc::clone(faults)).unwrap_or_default();
-        self.conditions.loss_percent = faults.loss_percent;
-        self.conditions.churn_per_minute = faults.churn_per_minute;
         if faults.partitions == previous.partitions {
             return;
         }

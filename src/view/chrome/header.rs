@@ -228,16 +228,17 @@ fn playback_status(scene: &Scene, replay: &PlaybackState) -> (&'static str, Styl
 /// Returns the faults and attacks that the demo network currently simulates.
 fn simulated_faults(scene: &Scene) -> Vec<String> {
     let demo = scene.demo;
-    let conditions = demo.conditions;
     let mut faults = Vec::new();
-    if conditions.loss_percent > 0 {
-        faults.push(format!("loss {}%", conditions.loss_percent));
+    if let Some(simulated) = demo.faults() {
+        if simulated.loss_percent > 0 {
+            faults.push(format!("loss {}%", simulated.loss_percent));
+        }
+        if simulated.churn_per_minute > 0 {
+            faults.push(format!("churn {}/min", simulated.churn_per_minute));
+        }
     }
-    if conditions.churn_per_minute > 0 {
-        faults.push(format!("churn {}/min", conditions.churn_per_minute));
-    }
-    if conditions.partition_count > 0 {
-        faults.push(format!("partitioned into {}", conditions.partition_count));
+    if demo.conditions.partition_count > 0 {
+        faults.push(format!("partitioned into {}", demo.conditions.partition_count));
     }
     let sybils = demo.sybils().count();
     if sybils > 0 {

@@ -176,7 +176,6 @@ fn estimate_size(event: &Event) -> usize {
         Event::Crawled(found) => ITEM_BYTES * (2 + found.protocols.len() + found.table.as_ref().map_or(0, Vec::len)),
         Event::TrueTable { entries, .. } => ITEM_BYTES * entries.len(),
         Event::NetworkStarted(started) => ITEM_BYTES * started.peers.len(),
-
         Event::KeyReport(report) => {
             ITEM_BYTES * (report.providers.len() + report.closer.len()) + report.value.as_ref().map_or(0, Vec::len)
         }

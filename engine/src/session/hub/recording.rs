@@ -149,7 +149,7 @@ impl Hub {
         (subscribers, beginning)
     }
 
-    /// Returns the events that rebuild `state`, the roles and faults of a demo network, and the guests that are still connected.
+    /// Returns the events that rebuild `state`, and a demo network's roles, faults and connected guests.
     pub(super) fn snapshot(&self, state: &State, now: Timestamp) -> Vec<Event> {
         let mut events = snapshot::to_events(state, now);
 

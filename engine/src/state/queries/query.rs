@@ -236,12 +236,6 @@ impl Query {
         }
     }
 
-    /// Returns the nodes that returned the [best value](Self::best_value). `None` stands for this node.
-    pub fn best_holders(&self) -> &[Option<PeerId>] {
-        let found = self.best_value().and_then(|(value, _)| self.values.iter().find(|found| found.value == value));
-        found.map_or(&[], |found| &found.holders)
-    }
-
     /// Returns whether `peer` was a sybil or a liar when the query ended. Only a demo network knows that.
     pub fn is_attacker(&self, peer: &PeerId) -> bool {
         let lying = self.truth.as_ref().and_then(|truth| truth.lying.as_ref());
@@ -329,12 +323,19 @@ impl Query {
     ///
     /// For IPNS, the best value is the newest valid record. Otherwise it is the value with the most holders.
     pub fn best_value(&self) -> Option<(&[u8], usize)> {
+        self.best_found().map(|found| (found.value.as_slice(), found.holders.len()))
+    }
+
+    /// Returns the nodes that returned the [best value](Self::best_value). `None` stands for this node.
+    pub fn best_holders(&self) -> &[Option<PeerId>] {
+        self.best_found().map_or(&[], |found| &found.holders)
+    }
+
+    fn best_found(&self) -> Option<&FoundValue> {
         let rank =
             |value: &[u8]| SignedValue::decode(&self.key, value).map(|signed| signed.rank(self.wall_clock_start));
         // `max_by_key` returns the last maximum, so reversing makes the first value found win a tie.
-        let FoundValue { value, holders } =
-            self.values.iter().rev().max_by_key(|found| (rank(&found.value), found.holders.len()))?;
-        Some((value, holders.len()))
+        self.values.iter().rev().max_by_key(|found| (rank(&found.value), found.holders.len()))
     }
 
     /// Handles an outbound request or its result. `node_step` is the current step if the node is paused.

@@ -80,8 +80,12 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) ->
     }
 
     let has_attackers = demo.sybils().next().is_some() || !demo.roles().liars.is_empty();
-    let population = if has_attackers { "honest nodes" } else { "to the key" };
-    let closest_label = format!("the {} closest {population}", closest.len());
+    let count = closest.len();
+    let closest_label = if has_attackers {
+        format!("the {count} closest honest nodes")
+    } else {
+        format!("the {count} closest to the key")
+    };
     Legend::default().with("•", theme.quiet, "a node").with("■", theme.mark, closest_label)
 }
 

@@ -21,7 +21,7 @@ const MAX_NAMED: usize = 60;
 
 /// Returns one line per fact. The details at the end of the page have whatever does not fit.
 pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -> Vec<Line<'static>> {
-    // The end of such a query was not observed, and so neither were its duration, failures and holders.
+    // The duration, failures and holders of a query that ended unobserved are unknown.
     if query.outcome.unseen {
         return Vec::new();
     }

@@ -98,7 +98,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     legend
 }
 
-/// Corrects the copies that have expired since the query saw them, or that an attacker never stored.
+/// Marks a copy as missing if it has expired since the query saw it, or if an attacker discarded it.
 fn mark_lost_copies(scene: &Scene, query: &Query, record: &RecordEntry, copies: &mut [SeenCopy]) {
     let known = super::remote_copies(scene, record).unwrap_or_default();
     for copy in copies.iter_mut().filter(|copy| copy.status == Status::Same) {

@@ -3,6 +3,8 @@
 use kadscope::ui::lists::node_list::{NodeColumn, NodesView};
 use kadscope_engine::event::{AddressCheck, AddressReport, DialStatus, NodeIndex, NodeRoles, Reachability};
 
+use kadscope_engine::event::NetworkFaults;
+
 use super::*;
 
 /// Returns a demo network that stores a value, with stopped, silent and partitioned nodes.
@@ -36,8 +38,7 @@ fn value_stored_under(name: &str) -> World {
     }
     world.demo.set_holder(NodeIndex::FIRST, RecordKind::Value, &key, true);
     world.demo.conditions.latency = Duration::from_millis(50);
-    world.demo.conditions.loss_percent = 10;
-    world.demo.conditions.churn_per_minute = 30;
+    world.demo.set_faults(&NetworkFaults { loss_percent: 10, churn_per_minute: 30, partitions: Vec::new() }.into());
     world.demo.conditions.partition_count = 2;
     world.start_query(70.0, 1, Kind::Put, name);
     world.finish_query(70.1, 1, 23, 0);
