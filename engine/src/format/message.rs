@@ -109,7 +109,7 @@ impl Message {
     /// Like [`Self::with_names`], but keeps the opening clause, which scripts match. The names of the peers in that
     /// clause are added at the end.
     pub fn with_names_after_opening(&self, name: impl Fn(&PeerId) -> Option<String>) -> String {
-        let opening = self.until(&['.', ',', ';', '(']);
+        let opening = self.opening_clause();
         let rest = self.slice(opening.len()..self.text.len());
 
         let mut text = opening.text + &rest.with_names(&name);
@@ -119,6 +119,16 @@ impl Message {
             }
         }
         text
+    }
+
+    /// Returns the message up to the first punctuation mark. A peer in parentheses, as in "this peer (ID)", is included.
+    fn opening_clause(&self) -> Self {
+        let clause = self.until(&['.', ',', ';', '(']);
+        let is_parenthesized = |range: &Range<usize>| self.text.get(clause.len()..range.start) == Some("(");
+        match self.mentions.iter().find(|(range, _)| is_parenthesized(range)) {
+            Some((range, _)) => self.slice(0..range.end),
+            None => clause,
+        }
     }
 
     /// Returns the message up to the first of the `delimiters`.
@@ -253,5 +263,16 @@ mod tests {
         let message = Message::from_parts(text, [(1, peer), (0, peer), (3, peer), (3, peer), (usize::MAX, peer)]);
         assert_eq!(message.with_names(name_only(peer)), "é n3");
         assert_eq!(message.truncated(4).mentions().count(), 0);
+    }
+
+    #[test]
+    fn peer_in_parentheses_belongs_to_the_opening_clause() {
+        let peer = PeerId::random();
+        let id = short_id(&peer);
+        let message = Message::from("this peer (") + peer + "). Stored on " + peer;
+
+        let text = message.with_names_after_opening(|_| Some("n0".to_owned()));
+
+        assert_eq!(text, format!("this peer ({id}). Stored on n0 ({id} is n0)"));
     }
 }
