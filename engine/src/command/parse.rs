@@ -551,6 +551,14 @@ mod tests {
     }
 
     #[test]
+    fn suggested_address_has_no_control_characters() {
+        for line in ["ask /ip4/a\0b a", "dial /ip6/a\u{1b}[2J/tcp/1", "dial /ip4/a/unix/\u{7}"] {
+            let error = parse(line, &find_peer).expect_err(line);
+            assert!(!error.message.contains(char::is_control), "{:?}", error.message);
+        }
+    }
+
+    #[test]
     fn address_of_another_peer_is_rejected() {
         let line = |peer: &str| format!("add n7 /ip4/127.0.0.1/tcp/4001/p2p/{peer}");
         assert!(parse(&line(PEER), &find_peer).is_ok());

@@ -282,7 +282,9 @@ pub fn suggest_dns_address(word: &str) -> Option<Multiaddr> {
     };
     let host = rest.split('/').next()?;
     let is_host_name = host.contains(char::is_alphabetic) && !host.contains(':');
-    if is_host_name { parse_typed_address(&format!("{dns_prefix}{rest}")) } else { None }
+    // The suggestion is printed, and a multiaddr accepts any text as a name.
+    let is_printable = rest.chars().all(|c| c.is_ascii_graphic());
+    if is_host_name && is_printable { parse_typed_address(&format!("{dns_prefix}{rest}")) } else { None }
 }
 
 /// Rewrites `/ws/http-path/PATH` and `/wss/http-path/PATH`, which rust-libp2p does not know, to its own form of a
