@@ -47,19 +47,19 @@ impl Backend {
         }
     }
 
-    /// Returns whether the last command has started. Only a live session queues commands.
-    pub(super) fn has_last_command_started(&self) -> bool {
+    /// Returns a notice about the last command that has yet to start. Only a live session queues commands.
+    pub(super) fn waiting_notice(&self) -> Option<String> {
         match self {
-            Self::Live(commands) => commands.has_last_command_started(),
-            Self::Replay(_) => true,
+            Self::Live(commands) => commands.waiting_notice(),
+            Self::Replay(_) => None,
         }
     }
 
-    /// Sends a command to the node. Returns a notice if the command has to wait, or the reason why it was refused.
-    pub(super) fn submit(&mut self, line: String, command: Command) -> Result<Option<String>, String> {
+    /// Sends a command to the node. Returns the reason if it was refused.
+    pub(super) fn submit(&mut self, line: String, command: Command) -> Result<(), String> {
         match self {
-            Self::Live(commands) => commands.submit_in_key_order(line, command),
-            Self::Replay(controls) => controls.submit(line, &command).map(|()| None),
+            Self::Live(commands) => commands.submit_in_key_order(line, command).map(drop),
+            Self::Replay(controls) => controls.submit(line, &command),
         }
     }
 

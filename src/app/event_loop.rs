@@ -207,9 +207,12 @@ impl<S: Screen> App<'_, S> {
             self.show_status(error.into());
         }
 
-        let says_command_is_queued = self.ui.status_message().is_some_and(|message| message.clears_when_command_starts);
-        if says_command_is_queued && self.backend.has_last_command_started() {
-            self.apply(AppAction::SetStatus(None));
+        // A key press clears the message, so this one is set again for as long as the command waits.
+        if self.ui.status_message().is_none_or(|message| message.is_about_queued_command) {
+            let message = self.backend.waiting_notice().map(StatusMessage::queued_command);
+            if message.as_ref() != self.ui.status_message() {
+                self.apply(AppAction::SetStatus(message));
+            }
         }
         if self.ui.status_message().is_none()
             && let Some(warning) = self.history.take_warning().or_else(log::take_warning)
@@ -320,7 +323,7 @@ impl<S: Screen> App<'_, S> {
         Ok(None)
     }
 
-    /// Sends a command to the node, and tells the user if it was queued or refused.
+    /// Sends a command to the node, and tells the user if it was refused.
     fn submit(&mut self, line: String, command: Command) {
         if let Err(refusal) = self.try_submit(line, command) {
             self.show_status(StatusMessage::error(refusal));
@@ -332,15 +335,13 @@ impl<S: Screen> App<'_, S> {
         let resolved = transfers::resolve(command)?;
         let now = self.display.now();
 
-        let reason_for_waiting = self.backend.submit(line, resolved.command.clone())?;
+        self.backend.submit(line, resolved.command.clone())?;
         // A viewer may be showing the past.
         let submitted_at = self.ui.playback().map_or(now, |playback| playback.end);
         self.downloads.on_submitted(resolved, &self.display, submitted_at);
 
         if let Some(hint) = file_hint {
             self.show_status(StatusMessage::error(hint));
-        } else if let Some(reason) = reason_for_waiting {
-            self.show_status(StatusMessage { clears_when_command_starts: true, ..StatusMessage::success(reason) });
         }
         Ok(())
     }

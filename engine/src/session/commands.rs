@@ -114,6 +114,12 @@ impl CommandSender {
         self.send(line, command, Scheduling::InKeyOrder)
     }
 
+    /// Returns a notice about the last command that still waits for an earlier one on the same key.
+    pub fn waiting_notice(&self) -> Option<String> {
+        let (line, earlier_line) = self.hub.last_waiting_command()?;
+        Some(format_waiting_notice(&line, &earlier_line))
+    }
+
     fn send(&mut self, line: String, command: Command, scheduling: Scheduling) -> Result<Option<String>, String> {
         let command_id = self.last_command_id.next();
         let typed_line = line.clone();
@@ -139,8 +145,12 @@ impl CommandSender {
             .submit(command_id, &typed_line, &typed_command, scheduling, dispatch)
             .map_err(|InboxFull| format!("the node is busy and did not run this command: {typed_line}"))?;
         self.last_command_id = command_id;
-        Ok(blocked_by.map(|earlier_line| format!("`{typed_line}` will run after `{earlier_line}` finishes")))
+        Ok(blocked_by.map(|earlier_line| format_waiting_notice(&typed_line, &earlier_line)))
     }
+}
+
+fn format_waiting_notice(line: &str, earlier_line: &str) -> String {
+    format!("`{line}` will run after `{earlier_line}` finishes")
 }
 
 /// Returns a closure that sends `order` to `inbox`.

@@ -309,6 +309,13 @@ impl Hub {
         self.subscribers().tracker.queue.submit(command_id, line, command, scheduling, dispatch)
     }
 
+    /// Returns the line of the last queued command, and the line of the command that it waits for.
+    pub(super) fn last_waiting_command(&self) -> Option<(String, String)> {
+        let subscribers = self.subscribers();
+        let (line, earlier_line) = subscribers.tracker.queue.last_waiting()?;
+        Some((line.to_owned(), earlier_line.to_owned()))
+    }
+
     /// Returns the highest ID among the commands whose start has been reported.
     pub(super) fn last_started_command_id(&self) -> CommandId {
         self.subscribers().last_started_command_id

@@ -76,6 +76,14 @@ impl KeyQueue {
         Ok(blocked_by)
     }
 
+    /// Returns the line of the last command that is waiting, and the line of the command that it waits for.
+    pub(super) fn last_waiting(&self) -> Option<(&str, &str)> {
+        let index = self.commands.iter().rposition(|queued| queued.dispatch.is_some())?;
+        let waiting = &self.commands[index];
+        let earlier = self.commands[..index].iter().rfind(|queued| queued.key == waiting.key)?;
+        Some((&waiting.line, &earlier.line))
+    }
+
     /// Removes a finished command, and dispatches the next one on its key.
     pub(super) fn on_finished(&mut self, command_id: CommandId) {
         let Some(index) = self.commands.iter().position(|queued| queued.id == command_id) else { return };

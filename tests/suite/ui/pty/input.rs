@@ -108,6 +108,24 @@ fn pasted_lines_about_same_key_run_one_after_another() {
     session.quit();
 }
 
+#[test]
+fn queued_command_is_shown_until_it_starts() {
+    let mut session = Terminal::start(&["demo", "30", "--expert", "--seed", "7"]);
+    session.wait_for("demo, 30 nodes");
+    // The put waits for the silent nodes until it times out.
+    session.type_line("kill --silent n1-n29");
+    session.type_line("put a b");
+    session.type_line("get a");
+    session.type_line("id");
+    session.wait_for("✓ peer 12D3");
+    session.wait_for("`get a` will run after `put a b` finishes");
+
+    // Commands do not wait for each other while queries are paused.
+    session.type_line("pause");
+    session.wait_until_hidden("will run after");
+    session.quit();
+}
+
 /// In tmux and over slow connections, Esc and the next key arrive together.
 #[test]
 fn escape_followed_at_once_by_command_closes_and_runs_it() {
