@@ -52,7 +52,8 @@ pub struct ReplaySession {
 /// Returns an error if the file cannot be read or is not a recording.
 pub fn open(path: &Path, present_lecture: bool, on_progress: &dyn Fn(u64)) -> Result<ReplaySession, OpenError> {
     let mut player = open_recording(path, on_progress)?;
-    seek_to_initial_state(&mut player)?;
+    seek_to_first_event(&mut player)?;
+    seek_to_initial_state(&mut player);
     let is_lecture = present_lecture && seek_to_lecture_start(&mut player);
     spawn_player(player, None, is_lecture)
 }
@@ -73,7 +74,8 @@ pub struct LectureStop<'a> {
 /// Returns an error if the file cannot be read or is not a recording.
 pub fn for_each_stop(path: &Path, mut visit: impl FnMut(LectureStop) -> bool) -> Result<(), OpenError> {
     let mut player = open_recording(path, &|_| ())?;
-    seek_to_initial_state(&mut player)?;
+    seek_to_first_event(&mut player)?;
+    seek_to_initial_state(&mut player);
     let is_lecture = seek_to_lecture_start(&mut player);
 
     let mut command_count = player.state().command_count();
@@ -145,18 +147,17 @@ fn seek_to_first_event(player: &mut Player<ReplayModel>) -> Result<(), OpenError
 /// Seeks to where the node has reported its initial state, because the screen is empty until then.
 ///
 /// Stays at the first event if that does not happen near the start of the recording.
-fn seek_to_initial_state(player: &mut Player<ReplayModel>) -> Result<(), OpenError> {
-    seek_to_first_event(player)?;
+fn seek_to_initial_state(player: &mut Player<ReplayModel>) {
+    player.seek_to_event(1);
 
     let has_content = |state: &State| (state.has_snapshot && state.program.has_table) || !state.queries.is_empty();
     while player.next_event_time().is_some_and(|time| time < INITIAL_STATE_DEADLINE) {
         player.step();
         if player.state().state().is_some_and(has_content) {
-            return Ok(());
+            return;
         }
     }
     player.seek_to_event(1);
-    Ok(())
 }
 
 /// Seeks to just before the presenter's first key press, so that the next press repeats it.

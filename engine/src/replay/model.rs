@@ -1,7 +1,7 @@
 //! Rebuilds the states of the observed nodes and the demo network from a recording. This mirrors what a live
 //! session does.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{collections::HashMap, sync::Arc, time::SystemTime};
 
 use crate::{
     command::{Command, DemoCommand, NameMatch, NodeCommand, is_pacing_line, parse, parse_node_index},
@@ -67,6 +67,8 @@ pub struct ReplayModel {
     /// The nodes in the order in which they were last selected. The last one is being observed.
     visited: Vec<NodeState>,
     demo: Arc<DemoNetwork>,
+    /// When the process that recorded the current events was started. A file can hold several sessions in a row.
+    session_start: Option<SystemTime>,
     /// The progress of each running query.
     progress: HashMap<QueryId, QueryProgress>,
     /// The latest command that changes the demo network if it succeeds.
@@ -153,13 +155,16 @@ impl ReplayModel {
 
     fn on_session(&mut self, session: &SessionInfo) {
         self.select_node(session.peer);
+
+        let is_new_session = std::mem::replace(&mut self.session_start, session.started) != session.started;
+        if self.demo.exists() && (is_new_session || !session.is_demo()) {
+            // The file continues with another session, so the demo network has ended.
+            self.demo = Arc::default();
+        }
         if session.is_demo() && !self.demo.exists() {
             let demo = self.demo_mut();
             demo.initial_size = session.nodes.min(MAX_NODES);
             demo.started_count = demo.initial_size;
-        } else if !session.is_demo() && self.demo.exists() {
-            // The file continues with another session, which has no demo network.
-            self.demo = Arc::default();
         }
     }
 
@@ -394,6 +399,24 @@ mod tests {
             past.apply(NodeEvent::Session(session).into(), Timestamp::default());
             assert_eq!(past.demo().exists(), nodes > 0);
         }
+    }
+
+    #[test]
+    fn faults_end_when_another_demo_network_follows() {
+        let session = |seconds: u64| {
+            let started = Some(SystemTime::UNIX_EPOCH + std::time::Duration::from_secs(seconds));
+            Event::from(NodeEvent::Session(SessionInfo { nodes: 20, started, ..SessionInfo::new(PeerId::random()) }))
+        };
+        let mut past = ReplayModel::default();
+
+        // Switching nodes reports the session again.
+        for event in [session(1), Event::NetworkFaults(Arc::default()), session(1)] {
+            past.apply(event, Timestamp::default());
+        }
+        assert!(past.demo().faults().is_some());
+
+        past.apply(session(2), Timestamp::default());
+        assert!(past.demo().faults().is_none());
     }
 
     #[test]

@@ -16,7 +16,7 @@ use tokio::{
 
 use super::{
     LinkState, PlaybackState, PlayerCommand, ReplayControls, ReplayModel, ReplaySession, SeekDirection,
-    controls::DisplayClock,
+    controls::DisplayClock, seek_to_initial_state,
 };
 use crate::{
     command::SPEED_EXPONENTS,
@@ -205,7 +205,7 @@ impl ReplayTask {
                 let begin = self.player.overview().start;
                 self.seek_to_time(begin.after(end.since(begin) * u32::from(percent) / 100));
             }
-            PlayerCommand::Start => self.player.seek_to_event(1),
+            PlayerCommand::Start => seek_to_initial_state(&mut self.player),
             PlayerCommand::End => self.player.seek_to_end(),
         }
         self.playback.is_live = self.source.is_some() && command == PlayerCommand::End;
@@ -229,7 +229,7 @@ impl ReplayTask {
     /// Plays or pauses. At the end of a finished recording, playback restarts from the beginning.
     fn toggle_playing(&mut self) {
         if !self.playback.is_playing && self.player.next_event_time().is_none() && self.source.is_none() {
-            self.player.seek_to_event(1);
+            seek_to_initial_state(&mut self.player);
         }
         self.playback.is_playing = !self.playback.is_playing;
     }

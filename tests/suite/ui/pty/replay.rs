@@ -84,7 +84,11 @@ fn replay_moves_by_event_round_query_and_time() {
     assert!((first..second).contains(&round), "{round} is not in {first}..{second}");
     assert!(move_with(&mut session, ".") > round);
 
-    assert_eq!(move_with(&mut session, "{"), 1);
+    // The start is where the node has reported its routing table.
+    assert!(move_with(&mut session, "{") < first);
+    session.wait_for("11 peers");
+    session.wait_until_hidden("All buckets are empty");
+
     session.type_keys("@");
     session.wait_for("> jump ");
     session.type_line("1h");
