@@ -50,7 +50,7 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
             path.display(),
             MAX_MESSAGE_SIZE / 1024
         ),
-        ErrorKind::NotFound if path == "-" => {
+        ErrorKind::NotFound if path == Path::new("-") => {
             "put: `--file` needs a file; for standard input, use /dev/stdin".to_owned()
         }
         _ => format!("put: cannot read {}: {}", path.display(), plain_error_message(&error)),

@@ -244,7 +244,7 @@ fn parallel_lookups_of_region_put_count_once_toward_time_and_rounds() {
     let record_command = format!("record '{}'", recording.display());
 
     let args = "compare --demo 200 --k 4 --latency 20ms --runs 1 --json";
-    let rows = parse_json_lines(&run_kadscope(args, &[&record_command, "put --region a x"]).stdout);
+    let rows = parse_json_lines(&run_kadscope(args, &[record_command.as_str(), "put --region a x"]).stdout);
     let run = &rows[0]["each"][0];
 
     let events = parse_json_lines(&fs::read_to_string(&recording).expect("failed to read the recording"));
