@@ -29,7 +29,7 @@ use std::{
 use parking_lot::Mutex;
 
 use crate::{
-    command::{Command, typed_cid},
+    command::{Command, NameMatch, parse, typed_key},
     recording::{
         OpenError,
         messages::{NOT_RECORDING_MESSAGE, already_recording_message, write_error_message},
@@ -177,8 +177,9 @@ impl RemoteNode {
         if !self.is_connected() {
             return Err(not_connected());
         }
-        // The command spells out the peers that the line abbreviates, but only the line has the CID of a key.
-        let line = if typed_cid(&line).is_some() { line } else { command.to_string() };
+        // Only the line has the typed form of a key, but it may abbreviate a peer, or name a file on this machine.
+        let is_self_contained = parse(&line, &|_| NameMatch::None).is_ok_and(|parsed| parsed == *command);
+        let line = if is_self_contained && typed_key(&line).is_some() { line } else { command.to_string() };
         self.0.commands_tx.send(line).map_err(|_| not_connected())
     }
 

@@ -46,7 +46,7 @@ use crawl::CrawlHistory;
 pub use history::HistoryStart;
 use kadscope_tap::internal::push_bounded;
 use peers::{addresses::AddressLog, changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables};
-use queries::{lookup::RuleSet, typed_cids::TypedCids};
+use queries::{lookup::RuleSet, typed_keys::TypedKeys};
 use records::copies::CopyHistory;
 
 /// A hash map with a fast hasher, for maps that are accessed on every event.
@@ -95,7 +95,7 @@ pub struct State {
     pub notices: Notices,
     /// The keys that are offered for completion.
     pub known_keys: RecentKeys,
-    pub typed_cids: TypedCids,
+    pub typed_keys: TypedKeys,
     /// The number of steps since this node's queries were paused, or `None` if they are not paused.
     pub paused: Option<u64>,
     /// The requests that the node has sent and received.
@@ -142,7 +142,7 @@ impl State {
             mdns: MdnsState::default(),
             notices: Notices::default(),
             known_keys: RecentKeys::default(),
-            typed_cids: TypedCids::default(),
+            typed_keys: TypedKeys::default(),
             paused: None,
             requests: RequestLog::default(),
             records: Records::default(),

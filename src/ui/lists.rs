@@ -128,7 +128,7 @@ impl Ui {
     /// Returns whether a query passes the filter of the Queries pane.
     pub fn is_query_listed(&self, query: &Query, state: &State, demo: &DemoNetwork) -> bool {
         let filter = self.filter_for(Pane::Queries);
-        query.matches_filter(filter, |peer| demo.name(peer)) || state.typed_cids.matches_filter(&query.key, filter)
+        query.matches_filter(filter, |peer| demo.name(peer)) || state.typed_keys.matches_filter(&query.key, filter)
     }
 
     /// Returns the records. Only the newest [`MAX_FILTERED_RECORDS`] are listed unless they are sorted by arrival.
@@ -168,7 +168,7 @@ impl Ui {
         };
         let filter = TextFilter::new(self.filter_for(Pane::Records), demo);
         rows.filter(MAX_FILTERED_RECORDS, move |record| {
-            filter.matches_record(record) || state.typed_cids.matches_filter(&record.identity.key, filter.pattern)
+            filter.matches_record(record) || state.typed_keys.matches_filter(&record.identity.key, filter.pattern)
         })
     }
 

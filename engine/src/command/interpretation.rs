@@ -20,8 +20,8 @@ pub enum NameMatch {
 pub enum Interpretation {
     /// The argument names some content, a peer or a record.
     Name(Name),
-    /// The argument is a text that was hashed to produce this key.
-    Hashed(Key),
+    /// The argument is a text that was hashed to produce `key`. `word` is the argument, safe to display.
+    Hashed { key: Key, word: String },
     /// The argument is used as text, although it looks like a mistyped name or the name of an unknown node.
     ResemblesName,
     /// The argument is a CID, but is used as text because records are not stored under CIDs.
@@ -38,7 +38,7 @@ impl fmt::Display for Interpretation {
             }
             Self::Name(Name::Record(Namespace::Ipns, peer)) => write!(f, "IPNS record of peer {peer}"),
             Self::Name(Name::Record(Namespace::Pk, peer)) => write!(f, "public key of peer {peer}"),
-            Self::Hashed(key) => f.write_str(&display_key(key)),
+            Self::Hashed { key, .. } => f.write_str(&display_key(key)),
             Self::ResemblesName => f.write_str("this key is plain text; no CID, peer or node matches"),
             Self::CidAsText => f.write_str("this CID is treated as text; for CIDs, use provide or providers"),
         }

@@ -147,13 +147,16 @@ pub fn is_pacing_line(line: &str) -> bool {
     matches!(command, Ok(Command::Node(NodeCommand::Pause | NodeCommand::Step { steps: 1 } | NodeCommand::Resume)))
 }
 
-/// Returns the key of a line together with its CID, if it was typed as one.
-pub fn typed_cid(line: &str) -> Option<(Key, String)> {
-    let Interpretation::Name(name) = interpret(line, &|_| NameMatch::None)? else { return None };
-    match &name {
-        Name::Content(cid) => Some((name.key(), cid.to_string())),
-        Name::ContentOrPeer(hash) => Some((name.key(), hash.to_base58())),
-        Name::Peer(_) | Name::Record(..) => None,
+/// Returns the key of a line together with its typed form, if that is a CID or `hash:TEXT`.
+pub fn typed_key(line: &str) -> Option<(Key, String)> {
+    match interpret(line, &|_| NameMatch::None)? {
+        Interpretation::Hashed { key, word } => Some((key, word)),
+        Interpretation::Name(name) => match &name {
+            Name::Content(cid) => Some((name.key(), cid.to_string())),
+            Name::ContentOrPeer(hash) => Some((name.key(), hash.to_base58())),
+            Name::Peer(_) | Name::Record(..) => None,
+        },
+        Interpretation::ResemblesName | Interpretation::CidAsText => None,
     }
 }
 

@@ -62,7 +62,7 @@ impl State {
                 true
             }
             Event::Command { command_id, line } => {
-                self.typed_cids.on_command(line);
+                self.typed_keys.on_command(line);
                 self.notices.on_command_started(*command_id, line, now)
             }
             Event::CommandFinished { command_id, answer } => {
@@ -283,14 +283,22 @@ impl State {
         }
 
         let request_count = self.user_query_recipients(step, recipients).len();
-        self.notices.add(NoticeKind::Stepped { step, request_count }, now)
+        let lookup_step = match self.user_lookups()[..] {
+            [lookup] => lookup.steps.for_node_step(step),
+            _ => None,
+        };
+        self.notices.add(NoticeKind::Stepped { step, request_count, lookup_step }, now)
+    }
+
+    /// Returns the current lookups of the running queries that the user started.
+    fn user_lookups(&self) -> Vec<&Lookup> {
+        self.queries.running().filter(|query| query.is_from_command()).filter_map(Query::lookup).collect()
     }
 
     /// Returns those `recipients` of a step that a user's query sent a request to, or all of them if no such query is
     /// running. This leaves out the requests of automatic queries, which advance in the same steps.
     pub(crate) fn user_query_recipients(&self, step: u64, recipients: &[PeerId]) -> Vec<PeerId> {
-        let user_lookups: Vec<&Lookup> =
-            self.queries.running().filter(|query| query.is_from_command()).filter_map(Query::lookup).collect();
+        let user_lookups = self.user_lookups();
         if user_lookups.is_empty() {
             return recipients.to_vec();
         }

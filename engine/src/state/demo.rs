@@ -657,14 +657,19 @@ impl DemoNetwork {
         self.index_of(peer).map(|index| index.to_string())
     }
 
-    /// Returns what the screen calls a peer: the name of its demo node, or else the end of its peer ID.
+    /// Like [`Self::name`], but also names the temporary identities under which demo nodes send direct requests.
+    pub fn label(&self, peer: &PeerId) -> Option<String> {
+        self.name(peer).or_else(|| self.guests.is_probe_client(peer).then(|| "probe".to_owned()))
+    }
+
+    /// Returns what the screen calls a peer: its [label](Self::label), or else the end of its peer ID.
     pub fn short_name(&self, peer: &PeerId) -> String {
-        self.name(peer).unwrap_or_else(|| short_id(peer))
+        self.label(peer).unwrap_or_else(|| short_id(peer))
     }
 
     /// Returns the text of a message for the screen, where every demo node has its name.
     pub fn render(&self, message: &Message) -> String {
-        message.with_names(|peer| self.name(peer))
+        message.with_names(|peer| self.label(peer))
     }
 
     /// Returns the text of a result for a script, which may match the peer IDs in its opening clause.

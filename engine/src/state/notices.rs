@@ -68,6 +68,8 @@ pub enum NoticeKind {
         step: u64,
         /// The number of requests that the step sent.
         request_count: usize,
+        /// The step's number in the diagram of the user's lookup, which need not have begun at the pause.
+        lookup_step: Option<u16>,
     },
     /// The user switched to the node with this name.
     NodeSelected(String),
@@ -120,7 +122,9 @@ impl NoticeKind {
                     result
                 };
             }
-            Self::Stepped { step, request_count } => format_step(*step, *request_count).into(),
+            Self::Stepped { step, request_count, lookup_step } => {
+                format_step(*step, *request_count, *lookup_step).into()
+            }
             Self::NodeSelected(name) => format!("switched to {name}").into(),
             Self::PeersLost { peers, failure } => format_lost_peers(peers, failure),
             Self::PeersReconnected { peers } => format_reconnected_peers(peers),
@@ -357,10 +361,11 @@ fn is_presenter_command(line: &str) -> bool {
     )
 }
 
-fn format_step(step: u64, request_count: usize) -> String {
-    match request_count {
-        0 => format!("step {step}: no request sent"),
-        _ => format!("step {step}: {} sent", pluralize(request_count, "request")),
+fn format_step(step: u64, request_count: usize, lookup_step: Option<u16>) -> String {
+    let requests = if request_count == 0 { "no request".to_owned() } else { pluralize(request_count, "request") };
+    match lookup_step.filter(|lookup_step| u64::from(*lookup_step) != step) {
+        Some(lookup_step) => format!("step {step}: {requests} sent (step {lookup_step} of this lookup)"),
+        None => format!("step {step}: {requests} sent"),
     }
 }
 

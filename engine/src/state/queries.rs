@@ -4,7 +4,7 @@ pub mod keys;
 pub mod lookup;
 pub(super) mod query;
 pub mod score;
-pub(super) mod typed_cids;
+pub(super) mod typed_keys;
 
 use std::{
     collections::{BTreeMap, VecDeque},

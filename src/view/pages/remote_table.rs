@@ -1,7 +1,7 @@
 //! The routing table of another peer, as that peer returned it: its buckets, as bars and in the keyspace, and its
 //! entries.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ratatui::{
     layout::Rect,
@@ -59,21 +59,24 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     let (added, removed) = read.changes();
     write_summary(page, scene, read, &added, &removed);
 
-    page.heading("Buckets (● known to this node)");
-    let table = to_local_buckets(scene, read);
+    page.heading("Buckets");
+    let table = to_local_buckets(read);
     let max_entries = table.iter().map(|bucket| bucket.entries.len()).max().unwrap_or(0);
     for bucket in table.iter() {
         page.line(bucket_line(scene, bucket, max_entries, page.width));
     }
 
+    let legend = entry_legend(scene, &table);
+    page.line(legend.to_line(scene, page.width));
+
     let width = to_u16(page.width);
     if map::fits(Rect::new(0, 0, width, MAP_HEIGHT)) && table.entry_count() > 0 {
-        let mut legend = Legend::default();
+        let mut map_legend = Legend::default();
         page.blank_line();
         page.lines.extend(canvas::render_lines(width, MAP_HEIGHT, |canvas, area| {
-            legend = map::draw_remote_table(canvas, area, scene, owner, &table);
+            map_legend = map::draw_remote_table(canvas, area, scene, owner, &table);
         }));
-        page.line(legend.to_line(scene, page.width));
+        page.line(legend.merged(map_legend).to_line(scene, page.width));
     }
 
     page.heading("Entries");
@@ -121,13 +124,9 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, read: &TableSnapshot, add
     }
 }
 
-/// Converts the buckets to those of this node, for drawing. Entries count as connected if this node knows them and has
-/// not failed to reach them.
-fn to_local_buckets(scene: &Scene, read: &TableSnapshot) -> Buckets {
-    let entry = |entry: &RemoteEntry| {
-        let status = peer_status::known_status(scene, &entry.peer);
-        Entry { peer: entry.peer, connected: status.is_some_and(|status| status != PeerStatus::Unreachable) }
-    };
+/// Converts the buckets to those of this node, for drawing. Peers do not report their connections.
+fn to_local_buckets(read: &TableSnapshot) -> Buckets {
+    let entry = |entry: &RemoteEntry| Entry { peer: entry.peer, connected: false };
     let buckets = read.table.buckets.iter().map(|bucket| {
         let entries = bucket.entries.iter().map(entry).collect();
         Bucket { cpl: bucket.cpl, entries, pending: false }
@@ -135,6 +134,19 @@ fn to_local_buckets(scene: &Scene, read: &TableSnapshot) -> Buckets {
     let mut table = Buckets::default();
     table.replace(buckets.collect());
     table
+}
+
+/// Explains the glyphs of the entries, which say what this node knows about each peer.
+fn entry_legend(scene: &Scene, table: &Buckets) -> Legend {
+    let entries = table.iter().flat_map(|bucket| &bucket.entries);
+    let labels = entries.map(|entry| StatusLabel::for_remote_entry(scene, &entry.peer));
+    let by_word: BTreeMap<&str, StatusLabel> = labels.map(|label| (label.word, label)).collect();
+
+    let mut legend = Legend::default();
+    for label in by_word.into_values() {
+        legend.push(label.glyph, label.style, label.word);
+    }
+    legend
 }
 
 /// Returns a bucket's entries as slots.
@@ -146,9 +158,8 @@ fn bucket_line(scene: &Scene, bucket: &Bucket, max_entries: usize, width: usize)
     let capacity = max_entries.max(k).max(1);
     let slots_width = width.saturating_sub(32).min(capacity);
 
-    let known = bucket.entries.iter().filter(|entry| entry.connected).count();
-    let mut glyphs = vec![Span::styled("●", theme.good); known];
-    glyphs.resize(bucket.entries.len(), Span::styled("○", theme.quiet));
+    let glyphs: Vec<Span> =
+        bucket.entries.iter().map(|entry| StatusLabel::for_remote_entry(scene, &entry.peer).to_glyph()).collect();
     let mut slots = buckets::fit_slots(scene, &glyphs, capacity, slots_width);
     slots.retain(|span| span.width() > 0);
     if max_entries > k {
@@ -163,11 +174,7 @@ fn bucket_line(scene: &Scene, bucket: &Bucket, max_entries: usize, width: usize)
 }
 
 fn entry_line(scene: &Scene, cpl: u16, entry: &RemoteEntry, is_new: bool, width: usize) -> Line<'static> {
-    let status = match peer_status::known_status(scene, &entry.peer) {
-        _ if entry.peer == scene.state.session.peer => Line::styled("@ this node", scene.theme.strong_accent),
-        Some(status) => StatusLabel::new(scene, status).to_line(),
-        None => Line::styled("? unknown", scene.theme.quiet),
-    };
+    let status = StatusLabel::for_remote_entry(scene, &entry.peer).to_line();
     let padding = STATUS_WIDTH.saturating_sub(status.width());
     let name = text::truncate(&names::full(scene, &entry.peer), NAME_WIDTH).into_owned();
     let gap = NAME_WIDTH.saturating_sub(text::width(&name));

@@ -15,7 +15,7 @@ pub(crate) fn full(scene: &Scene, peer: &PeerId) -> String {
 
 /// Returns a peer's demo node name, if any, and the end of its peer ID.
 pub(crate) fn full_unmarked(scene: &Scene, peer: &PeerId) -> String {
-    match scene.demo.name(peer) {
+    match scene.demo.label(peer) {
         Some(name) => format!("{name} {}", short_id(peer)),
         None => short_id(peer),
     }

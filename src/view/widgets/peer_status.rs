@@ -41,6 +41,22 @@ impl StatusLabel {
         }
     }
 
+    /// Returns the label of an entry in another peer's routing table, which this node need not know.
+    pub(crate) fn for_remote_entry(scene: &Scene, peer: &PeerId) -> Self {
+        match known_status(scene, peer) {
+            _ if *peer == scene.state.session.peer => {
+                Self { glyph: "@", word: "this node", style: scene.theme.strong_accent }
+            }
+            Some(PeerStatus::Known) => Self { style: Style::new(), ..Self::new(scene, PeerStatus::Known) },
+            Some(status) => Self::new(scene, status),
+            None => Self { glyph: "?", word: "unknown", style: scene.theme.quiet },
+        }
+    }
+
+    pub(crate) fn to_glyph(self) -> Span<'static> {
+        Span::styled(self.glyph, self.style)
+    }
+
     pub(crate) fn to_line(self) -> Line<'static> {
         Line::from(Span::styled(format!("{} {}", self.glyph, self.word), self.style))
     }

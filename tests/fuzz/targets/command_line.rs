@@ -32,7 +32,7 @@ fuzz_target!(|line: &str| {
         drop(interpretation.to_string());
     }
     command::free_text_warning(line);
-    command::typed_cid(line);
+    command::typed_key(line);
 
     let keys = [Key::new("greeting"), Key::new("two words")];
     for cursor in [line.len() / 2, line.len()].into_iter().filter(|cursor| line.is_char_boundary(*cursor)) {

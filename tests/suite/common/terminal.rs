@@ -37,6 +37,7 @@ pub(crate) mod key {
     pub(crate) const F4: &str = "\x1bOS";
     pub(crate) const F5: &str = "\x1b[15~";
     pub(crate) const F6: &str = "\x1b[17~";
+    pub(crate) const F8: &str = "\x1b[19~";
     pub(crate) const HOME: &str = "\x1b[H";
     pub(crate) const LEFT: &str = "\x1b[D";
     pub(crate) const PAGE_DOWN: &str = "\x1b[6~";

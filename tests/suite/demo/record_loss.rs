@@ -55,7 +55,7 @@ async fn competing_publishers_of_a_key_are_reported() {
     network.assert_succeeds("put greeting new", conflict).await;
     let result = network.run_ok("get greeting").await;
     assert_contains(&result, conflict);
-    assert_contains(&result, "`be n14`, then `remove greeting`");
+    assert_contains(&result, "run `remove greeting` on n14");
 
     select_node(&mut network, NodeIndex(14)).await;
     let (_, result) = network.run("copies greeting").await;

@@ -47,7 +47,7 @@ impl CommandOutcome {
     }
 
     fn from_step(command_id: CommandId, step: u64, queried_peers: &[PeerId]) -> Self {
-        let notice = NoticeKind::Stepped { step, request_count: queried_peers.len() };
+        let notice = NoticeKind::Stepped { step, request_count: queried_peers.len(), lookup_step: None };
         let peers = queried_peers.iter().map(|peer| (*peer, Vec::new())).collect();
         Self { peers, ..Self::new(command_id, OutcomeCode::Ok, notice) }
     }
@@ -157,7 +157,7 @@ impl CommandTracker {
     fn on_step(&mut self, step: u64, queried_peers: &[PeerId]) -> Derived {
         let Some(&oldest) = self.ending_with_step.first() else { return Derived::Nothing };
 
-        let notice = NoticeKind::Stepped { step, request_count: queried_peers.len() };
+        let notice = NoticeKind::Stepped { step, request_count: queried_peers.len(), lookup_step: None };
         for command_id in std::mem::take(&mut self.ending_with_step) {
             self.emit_outcome(CommandOutcome::from_step(command_id, step, queried_peers));
         }

@@ -48,9 +48,13 @@ impl Guests {
         push_bounded(&mut self.probe_clients, client, MAX_PROBE_CLIENTS);
     }
 
+    pub fn is_probe_client(&self, peer: &PeerId) -> bool {
+        self.probe_clients.contains(peer)
+    }
+
     /// Records a connection between a demo node and an external peer. Returns whether a guest has joined or returned.
     pub fn on_connected(&mut self, node_index: NodeIndex, peer: PeerId, address: Multiaddr) -> bool {
-        if self.probe_clients.contains(&peer) {
+        if self.is_probe_client(&peer) {
             return false;
         }
         if let Some(guest) = self.by_id.get_mut(&peer) {

@@ -88,6 +88,11 @@ impl StepCounter {
         self.last_paused > 0
     }
 
+    /// Returns the lookup's number for a step of the paused node, if its latest requests were sent in that step.
+    pub fn for_node_step(&self, node_step: u64) -> Option<u16> {
+        (self.node_step == Some(node_step)).then_some(self.last)
+    }
+
     /// Assigns a step to a request to a peer at the given referral depth. If the node is paused, the request belongs
     /// to `node_step` instead.
     fn assign_by_depth(&mut self, depth: u16, node_step: Option<u64>) -> u16 {
@@ -194,8 +199,7 @@ impl Lookup {
     /// Returns whether a peer was sent a store request, or a lookup request in the given step of the paused node.
     pub fn has_queried_in_step(&self, node_step: u64, peer: &PeerId) -> bool {
         let Some(peer) = self.peer(peer) else { return false };
-        let is_latest_step = self.steps.node_step == Some(node_step);
-        peer.store_status.is_some() || (is_latest_step && peer.step == self.steps.last)
+        peer.store_status.is_some() || self.steps.for_node_step(node_step) == Some(peer.step)
     }
 
     /// Returns whether the lookup has stopped making progress, which allows more than α pending requests.

@@ -17,14 +17,14 @@ use crate::{
             canvas::{Canvas, padded, split_top},
             frame::Legend,
             names,
-            peer_status::{self, StatusLabel},
+            peer_status::StatusLabel,
         },
     },
 };
 use kadscope_engine::{
     dht::{PeerId, Position},
     format::pluralize,
-    state::{Buckets, PeerStatus, demo::LifecycleState, peers::MAX_FILTERED_PEERS},
+    state::{Buckets, demo::LifecycleState, peers::MAX_FILTERED_PEERS},
 };
 
 /// The peers of a table up to this size are labeled with their names.
@@ -98,7 +98,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
     legend
 }
 
-/// Draws the map of the routing table that another peer returned, and returns its legend.
+/// Draws the map of the routing table that another peer returned. Returns its legend, without the entries.
 pub(crate) fn draw_remote_table(
     canvas: &mut Canvas,
     area: Rect,
@@ -111,18 +111,11 @@ pub(crate) fn draw_remote_table(
 
     let mut highlights: BTreeMap<Position, Dot> = BTreeMap::new();
     for entry in buckets.iter().flat_map(|bucket| &bucket.entries) {
-        let glyph = match peer_status::known_status(scene, &entry.peer) {
-            _ if entry.peer == state.session.peer => {
-                highlights.insert(state.position, super::own_dot(scene));
-                continue;
-            }
-            None => Span::styled("?", theme.quiet),
-            Some(PeerStatus::Known) => Span::raw("○"),
-            Some(status) => {
-                let label = StatusLabel::new(scene, status);
-                Span::styled(label.glyph, label.style)
-            }
-        };
+        if entry.peer == state.session.peer {
+            highlights.insert(state.position, super::own_dot(scene));
+            continue;
+        }
+        let glyph = StatusLabel::for_remote_entry(scene, &entry.peer).to_glyph();
         let position = state.peers.position(&entry.peer);
         highlights.insert(position, dot(entry.peer, position, glyph, Pane::Peers));
     }
@@ -135,12 +128,7 @@ pub(crate) fn draw_remote_table(
         map.draw_box(canvas, &map_box, bucket_labels(&map, &map_box, buckets, "returned"));
     }
 
-    let legend = Legend::default()
-        .with("◆", theme.mark, "that peer")
-        .with("●", theme.good, "connected")
-        .with("○", Style::new(), "known")
-        .with("×", theme.bad, "failed")
-        .with("?", theme.quiet, "unknown");
+    let legend = Legend::default().with("◆", theme.mark, "that peer");
     if demo.exists() { legend.with("·", theme.quiet, "not returned").merged(fault_legend(scene)) } else { legend }
 }
 

@@ -52,8 +52,13 @@ fn time(scene: &Scene, query: &Query, lookup: &Lookup) -> Line<'static> {
         phases.push((breakdown.responses, "for responses"));
         phases.push((breakdown.wasted, "on unresponsive peers"));
     }
-    if let Some(start) = lookup.peers.values().filter_map(|peer| peer.store_started_at).min() {
-        phases.push((query.finished.unwrap_or(scene.now).since(start), "storing"));
+    let stores = || lookup.peers.values().filter(|peer| peer.store_started_at.is_some());
+    let start = stores().filter_map(|peer| peer.store_started_at).min();
+    // A paused query ends only at the step after its last store.
+    let query_end = query.finished.unwrap_or(scene.now);
+    let end = stores().map(|peer| peer.store_completed_at.unwrap_or(query_end).min(query_end)).max();
+    if let (Some(start), Some(end)) = (start, end) {
+        phases.push((end.since(start), "storing"));
     }
 
     let elapsed = query.elapsed(scene.now);

@@ -129,6 +129,9 @@ fn title(scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Vec<Part> {
         part(0, format_crawl_title(&started, ended.as_deref(), listed, crawl.discovered_count()), theme.strong),
         part(3, format!("{} reached", crawl.counts.reachable), theme.good),
     ];
+    if crawl.local_peer != state.session.peer {
+        title.insert(1, part(1, format!("by {}", names::short(scene, &crawl.local_peer)), theme.strong));
+    }
     if crawl.counts.unreachable > 0 {
         title.push(part(4, format!("{} not reached", crawl.counts.unreachable), theme.bad));
     }

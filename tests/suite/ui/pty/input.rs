@@ -116,8 +116,8 @@ fn queued_command_is_shown_until_it_starts() {
     session.type_line("kill --silent n1-n29");
     session.type_line("put a b");
     session.type_line("get a");
-    session.type_line("id");
-    session.wait_for("✓ peer 12D3");
+    session.type_line("quorum 2");
+    session.wait_for("> quorum 2");
     session.wait_for("`get a` will run after `put a b` finishes");
 
     // Commands do not wait for each other while queries are paused.

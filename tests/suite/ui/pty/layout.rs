@@ -75,3 +75,22 @@ fn explorer_survives_any_terminal_size() {
     session.type_keys(key::CTRL_C);
     session.quit();
 }
+
+#[test]
+fn crawl_and_probes_of_another_node_are_named() {
+    let mut session = Terminal::start(&["demo", "30", "--expert", "--seed", "7", "--latency", "0ms"]);
+    session.wait_for("demo, 30 nodes");
+    session.type_line("crawl");
+    session.wait_for("Crawl of ");
+    session.type_line("be n9");
+    session.wait_for("n9> ");
+    session.wait_for(" · by n0");
+
+    session.type_line("ask n0 a");
+    session.wait_for("n0 on a: no value");
+    session.type_line("be n0");
+    session.wait_for("n0> ");
+    session.type_keys(key::F8);
+    session.wait_for("← probe ");
+    session.quit();
+}

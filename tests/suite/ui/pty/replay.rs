@@ -44,6 +44,14 @@ fn move_with(session: &mut Terminal, key: &str) -> u64 {
     wait_for_event(session, |event| event != start)
 }
 
+/// Moves to the start of a recording, which is the event with the node's first routing table.
+#[track_caller]
+fn move_to_start(session: &mut Terminal, path: &str) {
+    let recording = fs::read_to_string(path).expect("failed to read the recording");
+    let table = (1..).zip(recording.lines()).find(|(_, line)| line.contains(r#""event":"routing_table""#));
+    assert_eq!(Some(move_with(session, "{")), table.map(|(number, _)| number));
+}
+
 /// Opens a recording and moves to its end. Also returns the number of its events.
 pub(super) fn open_at_end(path: &str) -> (Terminal, u64) {
     let mut session = Terminal::start(&["replay", path]);
@@ -59,7 +67,8 @@ pub(super) fn open_at_end(path: &str) -> (Terminal, u64) {
 #[test]
 fn replay_moves_by_event_round_query_and_time() {
     let folder = temp_dir();
-    let (mut session, total) = open_at_end(&record_script(&folder, &["put a b", "get a", "get nothing"]));
+    let path = record_script(&folder, &["put a b", "get a", "get nothing"]);
+    let (mut session, total) = open_at_end(&path);
     session.wait_for("get nothing: not found. ");
     assert_eq!(move_with(&mut session, key::LEFT), total - 1);
     assert_eq!(move_with(&mut session, key::RIGHT), total);
@@ -84,10 +93,7 @@ fn replay_moves_by_event_round_query_and_time() {
     assert!((first..second).contains(&round), "{round} is not in {first}..{second}");
     assert!(move_with(&mut session, ".") > round);
 
-    // The start is where the node has reported its routing table.
-    assert!(move_with(&mut session, "{") < first);
-    session.wait_for("11 peers");
-    session.wait_until_hidden("All buckets are empty");
+    move_to_start(&mut session, &path);
 
     session.type_keys("@");
     session.wait_for("> jump ");
@@ -110,8 +116,9 @@ fn replay_moves_by_event_round_query_and_time() {
 #[test]
 fn replay_keeps_speed_and_stops_at_end() {
     let folder = temp_dir();
-    let (mut session, total) = open_at_end(&record_script(&folder, &["put a b", "wait 2s", "get a"]));
-    assert_eq!(move_with(&mut session, "{"), 1);
+    let path = record_script(&folder, &["put a b", "wait 2s", "get a"]);
+    let (mut session, total) = open_at_end(&path);
+    move_to_start(&mut session, &path);
     session.type_keys("]]]]]]]]");
     session.wait_for("‖ 64×");
     session.type_keys(" ");
@@ -133,8 +140,9 @@ fn replay_keeps_speed_and_stops_at_end() {
 fn replay_at_end_plays_again() {
     let folder = temp_dir();
     // At the lowest speed, the wait keeps the replay from reaching its end again for eight seconds.
-    let (mut session, total) = open_at_end(&record_script(&folder, &["put a b", "wait 1s", "get a"]));
-    assert_eq!(move_with(&mut session, "{"), 1);
+    let path = record_script(&folder, &["put a b", "wait 1s", "get a"]);
+    let (mut session, total) = open_at_end(&path);
+    move_to_start(&mut session, &path);
     session.type_line(":jump 100%");
     wait_for_event(&session, |event| event == total);
     session.type_keys("\t");

@@ -164,6 +164,22 @@ fn next_peers_are_hidden_while_they_can_be_guessed() {
     session.quit();
 }
 
+#[test]
+fn step_of_a_later_lookup_also_has_the_number_of_its_column() {
+    let mut session = Terminal::start(&["demo", "200", "--expert", "--k", "4", "--seed", "7", "--latency", "0ms"]);
+    session.wait_for("demo, 200 nodes");
+    session.type_line("pause");
+    session.type_line("closest a");
+    session.type_line("step 20");
+    session.wait_for("closest a: 4 found");
+    session.assert_hides("of this lookup");
+
+    session.type_line("closest b");
+    session.type_line("step");
+    session.wait_for(": 3 requests sent (step 1 of this lookup)");
+    session.quit();
+}
+
 mod slow {
     #[test]
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]

@@ -260,6 +260,12 @@ async fn records_pane_does_not_count_discarded_or_expired_copies() {
     assert_hides(&screen, "■ has it");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn hashed_key_is_shown_as_typed() {
+    let screen = to_world(&network_after(&["providers hash:film"]).await).screen(120, 36);
+    assert_shows(line_with(&screen, "#1"), "providers hash:film");
+}
+
 mod slow {
     use super::*;
 

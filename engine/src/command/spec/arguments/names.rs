@@ -173,7 +173,7 @@ impl ArgumentReader<'_> {
         match (word.form, word.text.strip_prefix("0x")) {
             (WordForm::Hashed, _) => {
                 let key = Key::sha256_multihash(&word.text);
-                self.interpretation = Some(Interpretation::Hashed(key.clone()));
+                self.interpretation = Some(Interpretation::Hashed { key: key.clone(), word: sanitize_input(word.raw) });
                 Ok(key)
             }
             (WordForm::Bare, Some("")) => Err(self.error(word, "the key is empty; expected hex digits after 0x")),

@@ -183,8 +183,8 @@ pub(super) fn describe_competing_publishers(query: &Query) -> Option<String> {
     let (last, others) = publishers.split_last()?;
     let first = others.first()?;
     Some(format!(
-        "{} and {last} publish this key and keep overwriting each other's value; to stop this, run `be {first}`, then \
-         `remove {}`",
+        "{} and {last} publish this key and keep overwriting each other's value; to stop this, run `remove {}` on \
+         {first}",
         others.join(", "),
         display_key(&query.key)
     ))
