@@ -25,7 +25,7 @@ const TOUR_STOPPED_NODES: usize = 2;
 /// Replaces the tour's last slide, which says that the value survived, if those nodes may have held every copy.
 const VALUE_AT_RISK_CAPTION: &str = "{verdict}. More copies would be safer; real networks store 20 copies.";
 /// The caption shown while a query continues after the last guess.
-const NO_GUESS_LEFT_CAPTION: &str = "Follow the lookup until it shows its result.";
+const NO_GUESS_LEFT_CAPTION: &str = "Press Enter until the lookup shows its result.";
 /// Explains why a query is suggested again.
 const REPEAT_FEEDBACK: &str = "Your command interrupted the lookup, so it starts over.";
 /// The weight of a stepped query in the progress bar. Few lookups take more key presses than this.

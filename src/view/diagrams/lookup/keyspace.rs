@@ -1,6 +1,6 @@
 //! The lookup diagram before any lookup: all nodes of the demo network in their rows, with the k closest to a key marked.
 
-use ratatui::{layout::Rect, text::Span};
+use ratatui::{layout::Rect, style::Style, text::Span};
 
 use super::{
     diagram::key_spans,
@@ -18,6 +18,7 @@ use crate::view::{
 use kadscope_engine::{
     dht::{KEY_BITS, Key, Position},
     event::NodeIndex,
+    state::demo::LifecycleState,
 };
 
 const COUNT_WIDTH: usize = 8;
@@ -44,7 +45,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) ->
 
     let dots_x = area.x.saturating_add(to_u16(prefix_width + COUNT_WIDTH + 2));
     let dots_width = usize::from(area.right().saturating_sub(dots_x));
-    // The closest nodes and this node are drawn in front of the dots of their rows.
+    // The closest nodes, the sybils and this node are drawn in front of the dots of their rows.
     let row_marks = |row: &GridRow| marks(scene, &target, row, &closest, dots_width);
     let dot_lines = |row: &GridRow| {
         let (spans, marked) = row_marks(row);
@@ -86,10 +87,11 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) ->
     } else {
         format!("the {count} closest to the key")
     };
-    Legend::default().with("•", theme.quiet, "a node").with("■", theme.mark, closest_label)
+    let legend = Legend::default().with("•", theme.quiet, "a node").with("■", theme.mark, closest_label);
+    if demo.sybils().next().is_some() { legend.with("▲", theme.bad, "sybil") } else { legend }
 }
 
-/// Returns the marks for this node and for the `closest` nodes in a row, and how many nodes those are.
+/// Returns the marks for this node, the sybils and the `closest` nodes in a row, and how many nodes those are.
 fn marks(
     scene: &Scene,
     target: &Position,
@@ -104,11 +106,18 @@ fn marks(
         spans.push(Span::styled("@ you ", theme.strong_accent));
     }
 
-    let in_row = closest.iter().filter(|index| is_in_row(&demo.nodes[**index].position));
-    let names: Vec<String> = in_row.map(|index| format!("■{index} ")).collect();
-    let marked = spans.len() + names.len();
-    let has_names = text::width(&names.concat()) + row.node_count.saturating_sub(marked).min(COUNT_WIDTH) <= width;
-    let text = if has_names { names.concat() } else { "■".repeat(names.len()) };
-    spans.push(Span::styled(text, theme.mark.patch(theme.strong)));
+    let mut nodes: Vec<(NodeIndex, &str, Style)> = Vec::new();
+    let running_sybils = demo.sybils().filter(|index| demo.nodes[*index].state == LifecycleState::Running);
+    nodes.extend(running_sybils.map(|index| (index, "▲", theme.bad)));
+    nodes.extend(closest.iter().map(|index| (*index, "■", theme.mark)));
+    nodes.retain(|(index, ..)| is_in_row(&demo.nodes[*index].position));
+
+    let marked = spans.len() + nodes.len();
+    let names_width: usize = nodes.iter().map(|(index, glyph, _)| text::width(&format!("{glyph}{index} "))).sum();
+    let has_names = names_width + row.node_count.saturating_sub(marked).min(COUNT_WIDTH) <= width;
+    for (index, glyph, style) in nodes {
+        let text = if has_names { format!("{glyph}{index} ") } else { glyph.to_owned() };
+        spans.push(Span::styled(text, style.patch(theme.strong)));
+    }
     (spans, marked)
 }

@@ -418,19 +418,19 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
     let is_referral = |peer: &PeerId| lookup.peer(peer).is_some_and(|hop| hop.referrer == Some(referrer));
     let referrals: Vec<PeerId> = next.iter().copied().filter(is_referral).collect();
     let closer_referrals: Vec<PeerId> = closer.iter().map(|hop| hop.id).filter(is_referral).collect();
-    let subject = if closer_referrals.len() == referrals.len() {
-        ", which".to_owned()
-    } else {
-        format!(", of which {}", list(scene, &closer_referrals))
-    };
     let verb = inflect(closer_referrals.len(), "is", "are");
+    let comparison = if closer_referrals.len() == referrals.len() {
+        format!("which {verb} closer to the key")
+    } else {
+        format!("of which {} {verb} the closest to the key so far", list(scene, &closer_referrals))
+    };
     let queried = match next.len() {
         count if count > closer_referrals.len() => format!("the {count} closest new peers"),
         1 => "it".to_owned(),
         _ => "them".to_owned(),
     };
     Some(format!(
-        "{} referred you to {}{subject} {verb} closer to the key. Next, you query {queried} (▸).",
+        "{} referred you to {}, {comparison}. Next, you query {queried} (▸).",
         names::short(scene, &referrer),
         list(scene, &referrals)
     ))
@@ -444,8 +444,8 @@ fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Stri
     let queried = list(scene, next);
     if next.len() > lookup.alpha {
         format!(
-            "No live peer closer than {best} has turned up, so the lookup may now query {width} peers at once \
-             instead of {} (α) to finish sooner. Next, you query {queried} (▸).",
+            "No live peer closer than {best} has turned up. The lookup still needs all {width} closest peers, so it \
+             may now query that many at once instead of {} (α). Next, you query {queried} (▸).",
             lookup.alpha
         )
     } else {
