@@ -21,7 +21,7 @@ pub use demo::{DemoCommand, KeySelector, NodeSelector, PlainKey};
 pub use error::ParseError;
 pub use format::format_key;
 pub use interpretation::{Interpretation, NameMatch};
-pub use parse::{free_text_warning, interpret, is_pacing_line, parse, typed_key};
+pub use parse::{TypedKey, free_text_warning, interpret, is_pacing_line, parse, typed_key};
 pub use pasted::{has_command, strip_decorations};
 pub use spec::CommandSpec;
 pub use spec::arguments::{MAX_CHURN_RATE, MIN_PEER_SUFFIX_LEN, SPEED_EXPONENTS, parse_node_index};

@@ -12,7 +12,7 @@ pub use controls::{ReplayControls, UNAVAILABLE_IN_REPLAY_MESSAGE};
 pub use model::ReplayModel;
 pub use playback::{LinkState, PlaybackState, PlayerCommand, SeekDirection};
 
-use std::path::Path;
+use std::{path::Path, time::Duration};
 
 use tokio::{sync::watch, task::JoinHandle};
 
@@ -27,8 +27,8 @@ use crate::{
 };
 use task::{LiveSource, open_remote, spawn_player};
 
-/// The time by which a node has reported its initial state, even if it first starts thousands of demo nodes.
-const INITIAL_STATE_DEADLINE: Timestamp = Timestamp(30_000_000);
+/// How long a node may take to report its initial state, even if it first starts thousands of demo nodes.
+const INITIAL_STATE_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many lines to search for a command when checking whether a file is a script. A script may begin with comments.
 const MAX_SCRIPT_PROBE_LINES: usize = 100;
 
@@ -150,8 +150,9 @@ fn seek_to_first_event(player: &mut Player<ReplayModel>) -> Result<(), OpenError
 fn seek_to_initial_state(player: &mut Player<ReplayModel>) {
     player.seek_to_event(1);
 
+    let deadline = player.position().time.after(INITIAL_STATE_TIMEOUT);
     let has_content = |state: &State| (state.has_snapshot && state.program.has_table) || !state.queries.is_empty();
-    while player.next_event_time().is_some_and(|time| time < INITIAL_STATE_DEADLINE) {
+    while player.next_event_time().is_some_and(|time| time < deadline) {
         player.step();
         if player.state().state().is_some_and(has_content) {
             return;

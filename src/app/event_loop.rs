@@ -207,13 +207,7 @@ impl<S: Screen> App<'_, S> {
             self.show_status(error.into());
         }
 
-        // A key press clears the message, so this one is set again for as long as the command waits.
-        if self.ui.status_message().is_none_or(|message| message.is_about_queued_command) {
-            let message = self.backend.waiting_notice().map(StatusMessage::queued_command);
-            if message.as_ref() != self.ui.status_message() {
-                self.apply(AppAction::SetStatus(message));
-            }
-        }
+        self.apply(AppAction::SetWaitingNotice(self.backend.waiting_notice()));
         if self.ui.status_message().is_none()
             && let Some(warning) = self.history.take_warning().or_else(log::take_warning)
         {

@@ -66,7 +66,7 @@ pub(super) fn format_asked_value(state: &State, key: &Key) -> Option<String> {
 
 /// Spells out the key of a query if its headline has shortened it, or if it was typed as a CID.
 pub(super) fn format_whole_key(query: &Query, state: &State) -> Option<String> {
-    let label = state.target_label(query);
+    let label = if query.target_peer.is_some() { query.format_target() } else { state.whole_key(&query.key).into() };
     (label != query.format_short_target()).then(|| format!("  key: {label}"))
 }
 

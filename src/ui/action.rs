@@ -101,6 +101,8 @@ pub enum AppAction {
     SetSource(Source),
     /// Report whether events are being recorded.
     SetRecording { is_recording: bool },
+    /// Report which command waits for an earlier one, if any.
+    SetWaitingNotice(Option<String>),
     /// Play a script from its start.
     PlayScript(Box<Script>),
     /// Open and focus a page, without selecting any of its rows.

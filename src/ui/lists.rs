@@ -180,7 +180,10 @@ impl Ui {
     ) -> Rows<'a, ListedRequest<'a>> {
         let filter = TextFilter::new(self.filter_for(Pane::Requests), demo);
         let mut requests = ListedRequest::newest_first(&state.requests, self.navigation.requests_view);
-        requests.retain(|request| filter.matches_request(*request));
+        requests.retain(|request| {
+            filter.matches_request(*request)
+                || request.key().is_some_and(|key| state.typed_keys.matches_filter(key, filter.pattern))
+        });
         Rows::split_at(requests.into_iter().map(|request| (request.row(), request)), anchor)
     }
 
@@ -289,7 +292,7 @@ impl<'a> TextFilter<'a> {
 
     fn matches_peer(&self, peer: &PeerId) -> bool {
         let name_matches =
-            || self.matches_text(&short_id(peer)) || self.demo.name(peer).is_some_and(|name| self.matches_text(&name));
+            || self.matches_text(&short_id(peer)) || self.demo.label(peer).is_some_and(|name| self.matches_text(&name));
         *self.peer_matches.borrow_mut().entry(*peer).or_insert_with(name_matches)
     }
 }

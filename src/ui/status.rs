@@ -24,12 +24,19 @@ pub(super) struct Status {
     /// The peer whose ID the last key press copied. The next press copies its address.
     pub(super) copied_peer: Option<PeerId>,
     pub(super) is_recording: bool,
+    /// Says which command waits for an earlier one.
+    pub(super) waiting_notice: Option<String>,
 }
 
 impl Ui {
     /// Returns the feedback on the last key press.
     pub fn status_message(&self) -> Option<&StatusMessage> {
         self.status.message.as_ref()
+    }
+
+    /// Returns a notice about the last command that waits for an earlier one.
+    pub fn waiting_notice(&self) -> Option<&str> {
+        self.status.waiting_notice.as_deref()
     }
 
     /// Returns whether events are being recorded.

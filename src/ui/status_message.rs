@@ -12,29 +12,18 @@ pub struct StatusMessage {
     pub is_success: bool,
     /// Whether the message disappears once the demo network is ready.
     pub clears_when_network_ready: bool,
-    /// Whether the message is about a queued command. It disappears once that command has started.
-    pub is_about_queued_command: bool,
+
     /// The text to show instead once a clipboard program has accepted what was copied.
     pub text_when_copied: Option<String>,
 }
 
 impl StatusMessage {
     pub fn success(text: impl Into<String>) -> Self {
-        Self {
-            text: text.into(),
-            is_success: true,
-            clears_when_network_ready: false,
-            is_about_queued_command: false,
-            text_when_copied: None,
-        }
+        Self { text: text.into(), is_success: true, clears_when_network_ready: false, text_when_copied: None }
     }
 
     pub fn error(text: impl Into<String>) -> Self {
         Self { is_success: false, ..Self::success(text) }
-    }
-
-    pub fn queued_command(text: String) -> Self {
-        Self { is_about_queued_command: true, ..Self::success(text) }
     }
 
     pub(super) fn waiting_for_network() -> Self {

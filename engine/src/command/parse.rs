@@ -147,13 +147,21 @@ pub fn is_pacing_line(line: &str) -> bool {
     matches!(command, Ok(Command::Node(NodeCommand::Pause | NodeCommand::Step { steps: 1 } | NodeCommand::Resume)))
 }
 
+/// A form in which a key was typed that cannot be derived from the key.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum TypedKey {
+    Cid(String),
+    /// `hash:TEXT`, which is shortened if it is long.
+    Hashed(String),
+}
+
 /// Returns the key of a line together with its typed form, if that is a CID or `hash:TEXT`.
-pub fn typed_key(line: &str) -> Option<(Key, String)> {
+pub fn typed_key(line: &str) -> Option<(Key, TypedKey)> {
     match interpret(line, &|_| NameMatch::None)? {
-        Interpretation::Hashed { key, word } => Some((key, word)),
+        Interpretation::Hashed { key, word } => Some((key, TypedKey::Hashed(word))),
         Interpretation::Name(name) => match &name {
-            Name::Content(cid) => Some((name.key(), cid.to_string())),
-            Name::ContentOrPeer(hash) => Some((name.key(), hash.to_base58())),
+            Name::Content(cid) => Some((name.key(), TypedKey::Cid(cid.to_string()))),
+            Name::ContentOrPeer(hash) => Some((name.key(), TypedKey::Cid(hash.to_base58()))),
             Name::Peer(_) | Name::Record(..) => None,
         },
         Interpretation::ResemblesName | Interpretation::CidAsText => None,

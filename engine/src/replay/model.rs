@@ -154,13 +154,16 @@ impl ReplayModel {
     }
 
     fn on_session(&mut self, session: &SessionInfo) {
-        self.select_node(session.peer);
-
-        let is_new_session = std::mem::replace(&mut self.session_start, session.started) != session.started;
+        let is_new_session = self.session_start.zip(session.started).is_some_and(|(before, now)| before != now);
+        self.session_start = session.started.or(self.session_start);
         if self.demo.exists() && (is_new_session || !session.is_demo()) {
-            // The file continues with another session, so the demo network has ended.
+            // The file continues with another session, so the demo network and its nodes are gone.
             self.demo = Arc::default();
+            self.visited.clear();
+            self.progress.clear();
         }
+
+        self.select_node(session.peer);
         if session.is_demo() && !self.demo.exists() {
             let demo = self.demo_mut();
             demo.initial_size = session.nodes.min(MAX_NODES);
@@ -402,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_end_when_another_demo_network_follows() {
+    fn nodes_and_faults_end_when_another_demo_network_follows() {
         let session = |seconds: u64| {
             let started = Some(SystemTime::UNIX_EPOCH + std::time::Duration::from_secs(seconds));
             Event::from(NodeEvent::Session(SessionInfo { nodes: 20, started, ..SessionInfo::new(PeerId::random()) }))
@@ -417,6 +420,7 @@ mod tests {
 
         past.apply(session(2), Timestamp::default());
         assert!(past.demo().faults().is_none());
+        assert_eq!(past.visited.len(), 1);
     }
 
     #[test]

@@ -201,7 +201,6 @@ impl RecordKind {
 pub struct NetworkConditions {
     /// The one-way delay.
     pub latency: Duration,
-
     /// The number of sides of a network partition, or 0 if there is none.
     pub partition_count: u32,
 }

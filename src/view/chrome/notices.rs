@@ -100,7 +100,7 @@ pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     to_u16(lines.len())
 }
 
-/// Returns the feedback on the last key or the typed line, if there is any.
+/// Returns the feedback on the last key or the typed line, or else says which command is waiting.
 fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>> {
     let Scene { ui, theme, demo, .. } = *scene;
     let format = |glyph: Span<'static>, message: &str, style: Style| {
@@ -119,6 +119,9 @@ fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>>
         let count = ui.prompt().queued_lines.len() + 1;
         let message = format!("pasted {count} lines: press Enter to run them one by one, or Ctrl-C to discard them");
         return format(warning, &message, theme.strong);
+    }
+    if let Some(notice) = ui.waiting_notice() {
+        return format(Span::styled("✓", theme.good), notice, theme.strong);
     }
     Vec::new()
 }

@@ -106,7 +106,7 @@ fn write_queries(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
 }
 
 fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
-    page.field("key", &scene.state.key_label(&record.identity.key));
+    page.field("key", &scene.state.whole_key(&record.identity.key));
     page.field("position", &hex(record.identity.key.position().bytes()));
     if let Some(provider) = record.identity.provider() {
         page.field("provider", &names::full(scene, &provider));

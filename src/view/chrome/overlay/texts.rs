@@ -224,7 +224,7 @@ fn requests(scene: &Scene) -> Explanation {
             .with("→", theme.good, "sent")
             .with("×", theme.bad, "failed"),
         notes: &[
-            "Response times leave out connecting. A request is attempted when its dial starts, and sent only once there is a connection. ADD_PROVIDER has no response. Your ping, ask, copies and crawl are not counted.",
+            "Response times leave out connecting. A request is attempted when its dial starts, and sent only once there is a connection. ADD_PROVIDER has no response. Direct requests, such as ask and crawl, do not count as sent.",
         ],
         keys: &[(";", "all, incoming or outgoing requests, or the totals")],
     }

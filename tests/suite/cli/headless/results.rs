@@ -38,6 +38,12 @@ fn cid_follows_the_opening_clause() {
 }
 
 #[test]
+fn whole_digest_of_a_hashed_key_follows_the_result() {
+    let stdout = stdout_text(&run(&DEMO, &["provide hash:hello"]));
+    assert_ends_with(&stdout, "\n  key: sha2-256 2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824\n");
+}
+
+#[test]
 fn file_goes_in_on_one_node_and_comes_out_on_another() {
     let dir = TestDir::new();
     let put = format!("put --file '{}' blob", dir.write("in", binary_value()));

@@ -1,9 +1,9 @@
 //! The view of the whole demo network on `F6`, and what the header says about that network.
 
 use kadscope::ui::lists::node_list::{NodeColumn, NodesView};
-use kadscope_engine::event::{AddressCheck, AddressReport, DialStatus, NodeIndex, NodeRoles, Reachability};
-
-use kadscope_engine::event::NetworkFaults;
+use kadscope_engine::event::{
+    AddressCheck, AddressReport, DialStatus, NetworkFaults, NodeIndex, NodeRoles, Reachability,
+};
 
 use super::*;
 
