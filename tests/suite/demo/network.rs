@@ -560,7 +560,7 @@ fn assert_buckets_are_valid(network: &NodeHarness, node_index: NodeIndex) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn initial_tables_are_valid_and_lookups_find_closest_nodes() {
-    let mut network = NodeHarness::start_demo_with_config(demo_config(300)).await;
+    let mut network = NodeHarness::start_demo_with_config(demo_config_without_idle_timeout(300)).await;
     network.wait_for_demo(all_nodes_know_k_peers).await;
 
     assert_buckets_are_valid(&network, NodeIndex::FIRST);
@@ -572,8 +572,9 @@ async fn initial_tables_are_valid_and_lookups_find_closest_nodes() {
 
     let mut found = 0;
     let mut expected = 0;
+    let mut results = Vec::new();
     for i in 0..12 {
-        network.run_ok(&format!("closest \"random {i}\"")).await;
+        results.push(network.run_ok(&format!("closest \"random {i}\"")).await);
         let query = last_query(&network);
         assert_eq!(query.kind, Kind::Closest);
 
@@ -581,7 +582,7 @@ async fn initial_tables_are_valid_and_lookups_find_closest_nodes() {
         found += truth.closest.iter().filter(|peer| query.outcome.closest.contains(peer)).count();
         expected += truth.closest.len();
     }
-    assert!(found * 100 >= expected * 99, "only {found} of the {expected} true closest nodes were found");
+    assert!(found * 100 >= expected * 99, "only {found} of the {expected} true closest nodes were found: {results:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

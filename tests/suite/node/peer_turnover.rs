@@ -24,8 +24,9 @@ async fn assert_lookups_follow_deployments(deployment_count: usize) {
     for deployment in 1..=deployment_count {
         let mut cluster = Vec::new();
         for _ in 0..CLUSTER_SIZE {
-            // With a table, a member does not bootstrap. On a busy machine, that would make requests time out.
-            let mut member = NodeHarness::start_isolated(|config| config.initial_table = Some(Vec::new())).await;
+            let mut member = NodeHarness::start_isolated(|_| {}).await;
+            // A paused member responds, but does not bootstrap. On a busy machine, that would make dials time out.
+            member.run_ok("pause").await;
             member.run_ok(&format!("dial {}", node.address())).await;
             cluster.push(member);
         }
