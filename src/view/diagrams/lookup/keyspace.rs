@@ -87,8 +87,11 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) ->
     } else {
         format!("the {count} closest to the key")
     };
-    let legend = Legend::default().with("•", theme.quiet, "a node").with("■", theme.mark, closest_label);
-    if demo.sybils().next().is_some() { legend.with("▲", theme.bad, "sybil") } else { legend }
+    let mut legend = Legend::default();
+    if demo.sybils().next().is_some() {
+        legend.push("▲", theme.bad, "sybil");
+    }
+    legend.with("•", theme.quiet, "a node").with("■", theme.mark, closest_label)
 }
 
 /// Returns the marks for this node, the sybils and the `closest` nodes in a row, and how many nodes those are.

@@ -311,8 +311,17 @@ fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
         LookupEnd::TimedOut => explain_early_end(query).to_owned(),
         LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),
         LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),
+        LookupEnd::ClosestResponded if has_missed_closest_node(query, lookup) => {
+            format!("The lookup ended when {} that it knew of had responded.", final_peers(lookup))
+        }
         LookupEnd::ClosestResponded => format!("The lookup ended when {} had responded.", final_peers(lookup)),
     }
+}
+
+/// Returns whether the lookup never heard of the closest node, which only a demo network can tell.
+fn has_missed_closest_node(query: &Query, lookup: &Lookup) -> bool {
+    let closest = query.truth.as_ref().and_then(|truth| truth.closest.first());
+    closest.is_some_and(|peer| lookup.peer(peer).is_none())
 }
 
 /// Explains why a lookup that did not time out has ended before the closest peers had responded.
