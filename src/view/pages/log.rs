@@ -26,9 +26,11 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
     });
 
     let state = scene.state;
-    let time_width = if state.wall_clock_at(scene.now).is_some() { 17 } else { 7 };
-    let text_width = page.width.saturating_sub(time_width + 2);
     let notices = scene.ui.log_rows(state, scene.demo);
+    // A time may be beyond the range of the system's clock, which is small on Windows.
+    let has_wall_clock = notices.iter().any(|notice| state.wall_clock_at(notice.at).is_some());
+    let time_width = if has_wall_clock { 17 } else { 7 };
+    let text_width = page.width.saturating_sub(time_width + 2);
     for notice in &notices {
         let wall_clock = state.wall_clock_at(notice.at).map(time_of_day::format_time).unwrap_or_default();
         let time = format!("{wall_clock}{:>1$}  ", text::format_session_time(notice.at), time_width - wall_clock.len());
