@@ -2,10 +2,11 @@
 
 use std::net::IpAddr;
 
+use super::to_wildcard;
 use crate::{
     command::ModeChoice,
     dht::{Multiaddr, NodeEvent, Way, strip_peer_id},
-    node::{context::Context, transport},
+    node::{context::Context, host::interfaces, transport},
 };
 
 /// Reports a new listen address, unless it is link-local and therefore cannot be dialed.
@@ -64,9 +65,20 @@ pub(in crate::node) fn is_own_address(ctx: &Context, address: &Multiaddr) -> boo
         .any(|own| reaches_listener(&address, &strip_peer_id(own.clone())))
 }
 
-/// Returns whether one of the listeners is bound to `ip`.
+/// Returns whether one of the listeners is bound to `ip`, or is a wildcard listener that covers it.
+///
+/// A wildcard listener accepts connections before it has reported its addresses, so this also asks the system.
 pub(in crate::node) fn listens_on_ip(ctx: &Context, ip: IpAddr) -> bool {
+    let is_wildcard = |listener: &Multiaddr| transport::ip_address(listener).is_some_and(|own| own.is_unspecified());
     ctx.swarm.listeners().any(|listener| transport::ip_address(listener) == Some(ip))
+        || (ctx.config.listen.iter().any(is_wildcard) && interfaces::has_address(ip))
+}
+
+/// Like [`is_own_address`], but also covers the addresses that a wildcard listener has not reported yet.
+pub(in crate::node) fn has_reached_itself(ctx: &Context, address: &Multiaddr) -> bool {
+    let has_own_port = ctx.config.listen.contains(&to_wildcard(&strip_peer_id(address.clone())));
+    is_own_address(ctx, address)
+        || (has_own_port && transport::ip_address(address).is_some_and(|ip| listens_on_ip(ctx, ip)))
 }
 
 /// Returns whether `address` equals `listener`, or is a loopback address with the port of a wildcard listener.

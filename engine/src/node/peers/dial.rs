@@ -11,7 +11,12 @@ use crate::{
     event::{CommandId, CommandReply, describe_dial_failure},
     format::Message,
     node::{
-        context::Context, listeners::is_own_address, log_target, routing::Routing, statistics::Statistic, transport,
+        context::Context,
+        listeners::{has_reached_itself, is_own_address},
+        log_target,
+        routing::Routing,
+        statistics::Statistic,
+        transport,
     },
 };
 
@@ -137,7 +142,7 @@ impl Peers {
 /// as a twin. It could also be this node itself, reached through an address that it does not know.
 pub(super) fn classify_dial_error(ctx: &Context, error: &DialError) -> Failure {
     match error {
-        DialError::LocalPeerId { address } if !is_own_address(ctx, address) => Failure::Twin,
+        DialError::LocalPeerId { address } if !has_reached_itself(ctx, address) => Failure::Twin,
         error => reason::from_dial_error(error),
     }
 }
