@@ -50,6 +50,28 @@ fn press_until(session: &mut Terminal, key: &str, text: &str) {
     }
 }
 
+/// Steps through the query of a live script until the screen shows `text`.
+///
+/// The key is pressed only while the query waits for it. A press just after the query has ended would run a command.
+#[track_caller]
+fn step_until(session: &mut Terminal, key: &str, text: &str) {
+    let mut last_row = None;
+    loop {
+        last_row = session.wait_for_value(&format!("a step or {text:?}"), |screen| {
+            if screen.contains(text) {
+                return Some(None);
+            }
+            let state = ScriptState::from_screen(screen);
+            let needs_key = state.paused_query.is_some() && !state.is_query_busy() && state.paused_query != last_row;
+            needs_key.then_some(state.paused_query)
+        });
+        if last_row.is_none() {
+            return;
+        }
+        session.type_keys(key);
+    }
+}
+
 fn start_lecture(folder: &TempDir, script: &str, arguments: &[&str]) -> Terminal {
     let path = write_file(folder, "lecture.kad", script);
     let session = Terminal::start(&[&["demo", "--script", &path, "--present", "--latency", "0"], arguments].concat());
@@ -74,7 +96,11 @@ fn wait_for_paused_query(session: &Terminal, command: &str) {
 fn finish_lecture(mut session: Terminal, key: &str) {
     session.type_keys(key);
     wait_for_paused_query(&session, "put greeting");
-    press_until(&mut session, key, "Now half of them stop.");
+    if session.contents().contains("╭ Script ") {
+        step_until(&mut session, key, "Now half of them stop.");
+    } else {
+        press_until(&mut session, key, "Now half of them stop.");
+    }
     session.wait_for("put greeting: acknowledged by 4 of 4");
     press_until(&mut session, key, "The end.");
     session.wait_for("✓ stopped n");
