@@ -26,8 +26,8 @@ use crate::{
     },
 };
 
-/// How long to wait for an `ADD_PROVIDER` to arrive, in addition to the round-trip latency. A node that is partitioned,
-/// or whose provider store is full, never records it.
+/// How long to wait for the next `ADD_PROVIDER` to arrive, in addition to the round-trip latency. A node that is
+/// partitioned, or whose provider store is full, never records it.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often to check whether an `ADD_PROVIDER` has arrived.
 const ARRIVAL_CHECK_INTERVAL: Duration = Duration::from_millis(5);
@@ -122,7 +122,8 @@ impl GroundTruthObserver {
             }
         };
 
-        if query.announcements_arrived(&self.demo.borrow(), &local_peer) {
+        let mut missing = query.missing_announcements(&self.demo.borrow(), &local_peer);
+        if missing == 0 {
             emit_result(&query);
             return;
         }
@@ -137,11 +138,12 @@ impl GroundTruthObserver {
         // Reap the tasks that have finished.
         while tasks.try_join_next().is_some() {}
         tasks.spawn(async move {
-            for _ in 0..max_checks {
-                if is_flushing.load(Ordering::Acquire) || query.announcements_arrived(&demo.borrow(), &local_peer) {
-                    break;
-                }
+            let mut idle_checks = 0;
+            while missing > 0 && idle_checks < max_checks && !is_flushing.load(Ordering::Acquire) {
                 sleep(ARRIVAL_CHECK_INTERVAL).await;
+                let still_missing = query.missing_announcements(&demo.borrow(), &local_peer);
+                idle_checks = if still_missing < missing { 0 } else { idle_checks + 1 };
+                missing = still_missing;
             }
             emit_result(&query);
         });
@@ -212,12 +214,12 @@ impl TrackedQuery {
         }
     }
 
-    /// Returns whether all running nodes that were sent an `ADD_PROVIDER` have stored it. Guests are not waited for,
+    /// Returns how many running nodes were sent an `ADD_PROVIDER` but have not stored it. Guests are not waited for,
     /// and neither are attackers, which store nothing.
-    fn announcements_arrived(&self, demo: &DemoNetwork, provider: &PeerId) -> bool {
+    fn missing_announcements(&self, demo: &DemoNetwork, provider: &PeerId) -> usize {
         // Other queries need no waiting, because their requests are acknowledged.
         if self.announced_to.is_empty() {
-            return true;
+            return 0;
         }
 
         let holders: HashSet<NodeIndex> = demo.provider_holders(&self.key, provider).collect();
@@ -226,7 +228,8 @@ impl TrackedQuery {
             .filter_map(|peer| demo.index_of(peer))
             .filter(|node_index| demo.nodes[*node_index].state == LifecycleState::Running)
             .filter(|node_index| !matches!(demo.nodes[*node_index].role, NodeRole::Liar | NodeRole::Sybil))
-            .all(|node_index| holders.contains(&node_index))
+            .filter(|node_index| !holders.contains(node_index))
+            .count()
     }
 
     /// Returns the actual state of the query's key, as `local_peer` could find it, and which responders lied.
