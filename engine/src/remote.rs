@@ -177,7 +177,8 @@ impl RemoteNode {
         if !self.is_connected() {
             return Err(not_connected());
         }
-        // Only the line has the typed form of a key, but it may abbreviate a peer, or name a file on this machine.
+        // Sending the line preserves how its key was typed. That is safe only if the line does not abbreviate a peer
+        // or name a local file.
         let is_self_contained = parse(&line, &|_| NameMatch::None).is_ok_and(|parsed| parsed == *command);
         let line = if is_self_contained && typed_key(&line).is_some() { line } else { command.to_string() };
         self.0.commands_tx.send(line).map_err(|_| not_connected())

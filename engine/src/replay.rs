@@ -52,8 +52,6 @@ pub struct ReplaySession {
 /// Returns an error if the file cannot be read or is not a recording.
 pub fn open(path: &Path, present_lecture: bool, on_progress: &dyn Fn(u64)) -> Result<ReplaySession, OpenError> {
     let mut player = open_recording(path, on_progress)?;
-    seek_to_first_event(&mut player)?;
-    seek_to_initial_state(&mut player);
     let is_lecture = present_lecture && seek_to_lecture_start(&mut player);
     spawn_player(player, None, is_lecture)
 }
@@ -74,8 +72,6 @@ pub struct LectureStop<'a> {
 /// Returns an error if the file cannot be read or is not a recording.
 pub fn for_each_stop(path: &Path, mut visit: impl FnMut(LectureStop) -> bool) -> Result<(), OpenError> {
     let mut player = open_recording(path, &|_| ())?;
-    seek_to_first_event(&mut player)?;
-    seek_to_initial_state(&mut player);
     let is_lecture = seek_to_lecture_start(&mut player);
 
     let mut command_count = player.state().command_count();
@@ -118,11 +114,15 @@ fn follow(mut player: Player<ReplayModel>, source: LiveSource) -> Result<ReplayS
     spawn_player(player, Some(source), false)
 }
 
+/// Opens a recording at the node's initial state.
 fn open_recording(path: &Path, on_progress: &dyn Fn(u64)) -> Result<Player<ReplayModel>, OpenError> {
-    match Player::open_with_progress(path, ReplayModel::default(), on_progress) {
-        Err(OpenError::InvalidFirstLine(_)) if is_script(path) => Err(OpenError::IsScript),
-        result => result,
-    }
+    let mut player = match Player::open_with_progress(path, ReplayModel::default(), on_progress) {
+        Err(OpenError::InvalidFirstLine(_)) if is_script(path) => return Err(OpenError::IsScript),
+        result => result?,
+    };
+    seek_to_first_event(&mut player)?;
+    seek_to_initial_state(&mut player);
+    Ok(player)
 }
 
 /// Returns whether one of the first lines of a file is a command.

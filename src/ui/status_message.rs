@@ -12,7 +12,6 @@ pub struct StatusMessage {
     pub is_success: bool,
     /// Whether the message disappears once the demo network is ready.
     pub clears_when_network_ready: bool,
-
     /// The text to show instead once a clipboard program has accepted what was copied.
     pub text_when_copied: Option<String>,
 }

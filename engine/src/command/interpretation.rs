@@ -20,7 +20,7 @@ pub enum NameMatch {
 pub enum Interpretation {
     /// The argument names some content, a peer or a record.
     Name(Name),
-    /// The argument is a text that was hashed to produce `key`. `word` is the argument, safe to display.
+    /// The argument is a text that was hashed to produce `key`. `word` is the sanitized argument.
     Hashed { key: Key, word: String },
     /// The argument is used as text, although it looks like a mistyped name or the name of an unknown node.
     ResemblesName,

@@ -147,7 +147,7 @@ pub fn is_pacing_line(line: &str) -> bool {
     matches!(command, Ok(Command::Node(NodeCommand::Pause | NodeCommand::Step { steps: 1 } | NodeCommand::Resume)))
 }
 
-/// A form in which a key was typed that cannot be derived from the key.
+/// How a key was typed. The key itself is only a multihash, so this text cannot be recovered from it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TypedKey {
     Cid(String),

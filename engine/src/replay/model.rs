@@ -67,7 +67,7 @@ pub struct ReplayModel {
     /// The nodes in the order in which they were last selected. The last one is being observed.
     visited: Vec<NodeState>,
     demo: Arc<DemoNetwork>,
-    /// When the process that recorded the current events was started. A file can hold several sessions in a row.
+    /// The start time of the current session. A file can contain several sessions, one after another.
     session_start: Option<SystemTime>,
     /// The progress of each running query.
     progress: HashMap<QueryId, QueryProgress>,

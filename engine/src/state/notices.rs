@@ -68,7 +68,8 @@ pub enum NoticeKind {
         step: u64,
         /// The number of requests that the step sent.
         request_count: usize,
-        /// The step's number in the diagram of the user's lookup, which need not have begun at the pause.
+        /// The number that the lookup diagram shows for this step. It counts from the start of the lookup, whereas
+        /// `step` counts from the pause.
         lookup_step: Option<u16>,
     },
     /// The user switched to the node with this name.

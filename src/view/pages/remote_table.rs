@@ -1,7 +1,7 @@
 //! The routing table of another peer, as that peer returned it: its buckets, as bars and in the keyspace, and its
 //! entries.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use ratatui::{
     layout::Rect,
@@ -124,7 +124,7 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, read: &TableSnapshot, add
     }
 }
 
-/// Converts the buckets to those of this node, for drawing. Peers do not report their connections.
+/// Converts a remote table to [`Buckets`] for drawing. Responses do not say which entries are connected.
 fn to_local_buckets(read: &TableSnapshot) -> Buckets {
     let entry = |entry: &RemoteEntry| Entry { peer: entry.peer, connected: false };
     let buckets = read.table.buckets.iter().map(|bucket| {
@@ -139,11 +139,11 @@ fn to_local_buckets(read: &TableSnapshot) -> Buckets {
 /// Explains the glyphs of the entries, which say what this node knows about each peer.
 fn entry_legend(scene: &Scene, table: &Buckets) -> Legend {
     let entries = table.iter().flat_map(|bucket| &bucket.entries);
-    let labels = entries.map(|entry| StatusLabel::for_remote_entry(scene, &entry.peer));
-    let by_word: BTreeMap<&str, StatusLabel> = labels.map(|label| (label.word, label)).collect();
+    let mut labels: Vec<StatusLabel> = entries.map(|entry| StatusLabel::for_remote_entry(scene, &entry.peer)).collect();
+    labels.sort_by_key(|label| label.word);
 
     let mut legend = Legend::default();
-    for label in by_word.into_values() {
+    for label in labels {
         legend.push(label.glyph, label.style, label.word);
     }
     legend

@@ -41,7 +41,7 @@ impl StatusLabel {
         }
     }
 
-    /// Returns the label of an entry in another peer's routing table, which this node need not know.
+    /// Returns the label of an entry in another peer's routing table. The peer may be unknown to this node.
     pub(crate) fn for_remote_entry(scene: &Scene, peer: &PeerId) -> Self {
         match known_status(scene, peer) {
             _ if *peer == scene.state.session.peer => {

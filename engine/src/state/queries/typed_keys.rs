@@ -1,5 +1,4 @@
-//! Remembers which keys were typed as a CID or as `hash:TEXT`. Such a key is only a multihash, so what was typed cannot
-//! be derived from it.
+//! Remembers which keys were typed as a CID or as `hash:TEXT`.
 
 use std::collections::VecDeque;
 

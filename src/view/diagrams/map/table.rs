@@ -98,7 +98,9 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
     legend
 }
 
-/// Draws the map of the routing table that another peer returned. Returns its legend, without the entries.
+/// Draws the map of the routing table that another peer returned.
+///
+/// The returned legend omits the glyphs of the table's entries, which the caller explains.
 pub(crate) fn draw_remote_table(
     canvas: &mut Canvas,
     area: Rect,

@@ -1,6 +1,6 @@
 //! What the page of a query says first: where the time went, what failed, and who holds the record.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use ratatui::{
     style::Style,
@@ -12,7 +12,7 @@ use crate::view::{
     widgets::{names, page_writer::PageWriter, text},
 };
 use kadscope_engine::{
-    dht::{Kind, PeerId},
+    dht::{Kind, PeerId, Timestamp},
     state::{Lookup, Query},
 };
 
@@ -52,13 +52,8 @@ fn time(scene: &Scene, query: &Query, lookup: &Lookup) -> Line<'static> {
         phases.push((breakdown.responses, "for responses"));
         phases.push((breakdown.wasted, "on unresponsive peers"));
     }
-    let stores = || lookup.peers.values().filter(|peer| peer.store_started_at.is_some());
-    let start = stores().filter_map(|peer| peer.store_started_at).min();
-    // A paused query ends only at the step after its last store.
-    let query_end = query.finished.unwrap_or(scene.now);
-    let end = stores().map(|peer| peer.store_completed_at.unwrap_or(query_end).min(query_end)).max();
-    if let (Some(start), Some(end)) = (start, end) {
-        phases.push((end.since(start), "storing"));
+    if let Some(time) = store_time(lookup, query.finished.unwrap_or(scene.now)) {
+        phases.push((time, "storing"));
     }
 
     let elapsed = query.elapsed(scene.now);
@@ -73,6 +68,16 @@ fn time(scene: &Scene, query: &Query, lookup: &Lookup) -> Line<'static> {
     let explanation =
         if query.finished.is_none() && phases.is_empty() { "so far".to_owned() } else { phases.join(", ") };
     fact(&text::format_short_duration(elapsed), scene.theme.strong, &explanation)
+}
+
+/// Returns the time from the first store request until the last one completed, or `None` if there was none.
+///
+/// That can be long before `query_end`, because a paused query needs one more step to end.
+fn store_time(lookup: &Lookup, query_end: Timestamp) -> Option<Duration> {
+    let stores = || lookup.peers.values().filter(|peer| peer.store_started_at.is_some());
+    let start = stores().filter_map(|peer| peer.store_started_at).min()?;
+    let end = stores().map(|peer| peer.store_completed_at.unwrap_or(query_end)).max()?;
+    Some(end.min(query_end).since(start))
 }
 
 fn failures(scene: &Scene, query: &Query) -> Line<'static> {

@@ -45,10 +45,7 @@ pub(super) fn format_time_left(scene: &Scene, pending: &PendingPeer) -> String {
 pub(super) fn name_line(scene: &Scene, peer: &PeerId, status: PeerStatus) -> Line<'static> {
     let label = StatusLabel::new(scene, status);
     let style = if status == PeerStatus::Unreachable { label.style } else { Style::new() };
-    Line::from(vec![
-        Span::styled(label.glyph, label.style),
-        Span::styled(format!(" {}", names::short(scene, peer)), style),
-    ])
+    Line::from(vec![label.to_glyph(), Span::styled(format!(" {}", names::short(scene, peer)), style)])
 }
 
 pub(super) struct Queue<'a> {
