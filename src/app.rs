@@ -7,7 +7,7 @@ pub mod lecture;
 mod source;
 mod transfers;
 
-use std::{future::Future, io, path::PathBuf, pin::pin};
+use std::{future::Future, io, iter, path::PathBuf, pin::pin};
 
 use tokio::{select, sync::watch, time::timeout};
 
@@ -24,6 +24,7 @@ pub use event_loop::{Channels, run};
 use kadscope_engine::{
     command::ScreenFormat,
     dht::{Position, SessionInfo, Timestamp},
+    event::Warning,
     replay::{PlaybackState, ReplaySession},
     session::{self, ObservedState, RecordingOptions, Session, Signal},
     state::{DemoNetwork, State},
@@ -98,9 +99,16 @@ pub async fn start(config: Config) -> Result<ExitReason, Error> {
 
     let Session { task, observed, demo, commands } = session;
     let hub = commands.hub.clone();
+    let mut warnings = hub.subscribe_warnings();
     let feed = Feed { observed, demo, backend: Backend::Live(commands), playback: None };
     let loop_result = run_in_terminal(config.settings, script, feed, shutdown).await;
     let session_result = lifecycle::finish_session(task, &hub).await;
+    // The screen has shown all other warnings.
+    for warning in iter::from_fn(|| warnings.try_recv().ok()) {
+        if matches!(warning, Warning::NotHandedOver { .. }) {
+            stderr::print_message(&warning.to_string());
+        }
+    }
 
     let exit_reason = combine_results(loop_result, session_result)?;
     if matches!(exit_reason, ExitReason::Done)

@@ -20,13 +20,15 @@ use kadscope_engine::{
     data,
     dht::{Failure, Timestamp, plain_error_message},
     format::describe_io_error,
+    node::HANDOVER_TIMEOUT,
     recording::OpenError,
-    session::{self, Hub, RecordingOptions, Session, Signal},
+    session::{self, Hub, RecordingOptions, Session, Signal, StopWork},
 };
 
 /// How long to wait for the node to stop, and then for its recording to be written.
 ///
-/// A node may be slow if it shares a busy machine with many others, but quitting must not take more than a second.
+/// A node may be slow if it shares a busy machine with many others, but a node that has no values to hand over must
+/// quit within a second.
 pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How long to wait for a node that saves its records when it stops. Only a stalled disk takes this long.
@@ -164,11 +166,15 @@ pub(crate) async fn finish_session(task: JoinHandle<Result<(), session::Error>>,
 
 /// Waits until the node has stopped. The caller must drop the node's command sender first.
 pub(crate) async fn join_node(task: JoinHandle<Result<(), session::Error>>, hub: &Hub) -> Result<(), Error> {
-    let limit = if hub.saves_on_stop() { SAVE_TIMEOUT } else { SHUTDOWN_TIMEOUT };
+    let limit = match hub.stop_work() {
+        StopWork::Nothing => SHUTDOWN_TIMEOUT,
+        StopWork::Handover => SHUTDOWN_TIMEOUT + HANDOVER_TIMEOUT,
+        StopWork::Save => SAVE_TIMEOUT,
+    };
     match timeout(limit, task).await {
         Ok(joined) => flatten_task_result(joined),
         Err(_elapsed) => {
-            if hub.saves_on_stop() {
+            if hub.stop_work() == StopWork::Save {
                 print_message("timed out writing to the data directory; the latest records of other peers are lost");
             }
             Ok(())

@@ -11,6 +11,7 @@
 
 pub mod cache;
 mod lock;
+mod replaced;
 
 use std::{
     collections::BTreeMap,
@@ -36,6 +37,7 @@ use crate::{
 use cache::{CacheFile, HeldRecord, Network, SavedPeer, remove_if_present};
 pub use lock::LockOwner;
 use lock::{DirLock, LockError, LockFn};
+pub use replaced::{ReplacedValues, ValueDigest};
 
 /// The version of the journal format. Future versions must start with the same header line, with a higher number.
 const FORMAT_VERSION: u32 = 1;
@@ -78,6 +80,9 @@ enum JournalEntry {
         key: Key,
         #[serde(with = "field")]
         value: Vec<u8>,
+        /// The earlier values whose entries were dropped when the journal was compacted.
+        #[serde(default, skip_serializing_if = "ReplacedValues::is_empty")]
+        replaces: ReplacedValues,
     },
     Remove {
         key: Key,
@@ -126,6 +131,9 @@ struct Publication {
     /// The peer ID of the node at that time. It can change between runs because of `--identity`.
     #[serde(rename = "by", with = "field")]
     publisher: PeerId,
+    /// When the copies of a value expire. Older journals do not have this field.
+    #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
+    expires: Option<SystemTime>,
 }
 
 #[derive(Default, Debug)]
@@ -133,6 +141,7 @@ struct SavedRecord {
     /// The value, which is empty for a provider record.
     value: Vec<u8>,
     publication: Option<Publication>,
+    replaced: ReplacedValues,
 }
 
 /// This node's own records, which are the result of applying all entries of the journal.
@@ -153,8 +162,13 @@ impl SavedRecords {
     fn apply(&mut self, entry: JournalEntry) {
         match entry {
             JournalEntry::Header { .. } => {}
-            JournalEntry::Put { key, value } => {
-                self.by_key.insert((CopyKind::Value, key), SavedRecord { value, publication: None });
+            JournalEntry::Put { key, value, replaces } => {
+                let name = (CopyKind::Value, key);
+                let replaced = match self.by_key.remove(&name) {
+                    Some(old) => old.replaced.with(&old.value, old.publication.and_then(|old| old.expires)),
+                    None => replaces,
+                };
+                self.by_key.insert(name, SavedRecord { value, publication: None, replaced });
             }
             JournalEntry::Provide { key } => {
                 self.by_key.insert((CopyKind::Provider, key), SavedRecord::default());
@@ -173,6 +187,9 @@ impl SavedRecords {
     fn set_publication(&mut self, kind: CopyKind, key: Key, publication: Publication) {
         if let Some(record) = self.by_key.get_mut(&(kind, key)) {
             record.publication = Some(publication);
+            if let Some(expires) = publication.expires {
+                record.replaced.on_published(expires);
+            }
         }
     }
 
@@ -180,7 +197,11 @@ impl SavedRecords {
     fn to_entries(&self) -> impl Iterator<Item = JournalEntry> {
         let entries = self.by_key.iter().flat_map(|((kind, key), record)| {
             let creation = match kind {
-                CopyKind::Value => JournalEntry::Put { key: key.clone(), value: record.value.clone() },
+                CopyKind::Value => JournalEntry::Put {
+                    key: key.clone(),
+                    value: record.value.clone(),
+                    replaces: record.replaced.clone(),
+                },
                 CopyKind::Provider => JournalEntry::Provide { key: key.clone() },
             };
             let publication =
@@ -349,6 +370,17 @@ impl DataDir {
         (time <= time_of_day::now()).then_some(time)
     }
 
+    /// Returns when the copies that `publisher` last sent expire. If that was not saved, they are assumed to have `ttl`.
+    pub fn published_expiry(&self, key: &Key, publisher: &PeerId, ttl: Duration) -> Option<SystemTime> {
+        let sent_at = self.last_sent(CopyKind::Value, key, publisher)?;
+        self.publication_by(CopyKind::Value, key, publisher)?.expires.or_else(|| sent_at.checked_add(ttl))
+    }
+
+    /// Returns the earlier values of a key that could be mistaken for newer ones.
+    pub fn replaced_values(&self, key: &Key) -> ReplacedValues {
+        self.records.get(CopyKind::Value, key).map(|record| record.replaced.clone()).unwrap_or_default()
+    }
+
     /// Returns `true` if `publisher` has sent a record to other peers, even if its clock was wrong at the time.
     pub fn was_sent(&self, kind: CopyKind, key: &Key, publisher: &PeerId) -> bool {
         self.publication_by(kind, key, publisher).is_some()
@@ -371,7 +403,8 @@ impl DataDir {
         if self.value(key) == Some(value) {
             return Ok(());
         }
-        self.append(JournalEntry::Put { key: key.clone(), value: value.to_owned() }, Durability::Synced)
+        let replaces = ReplacedValues::default();
+        self.append(JournalEntry::Put { key: key.clone(), value: value.to_owned(), replaces }, Durability::Synced)
     }
 
     /// Persists that this node provides `key`.
@@ -401,19 +434,25 @@ impl DataDir {
         self.append(entry, Durability::Synced)
     }
 
-    /// Records that `publisher` has just sent a record to other peers.
+    /// Records that `publisher` has just sent a record to other peers, where a value lasts until `expires`.
     ///
     /// This does not wait for the disk. If the entry is lost, the record is merely sent once more.
     ///
     /// # Errors
     /// Returns an error if the journal cannot be written.
-    pub fn mark_sent(&mut self, kind: CopyKind, key: &Key, publisher: PeerId) -> io::Result<()> {
+    pub fn mark_sent(
+        &mut self,
+        kind: CopyKind,
+        key: &Key,
+        publisher: PeerId,
+        expires: Option<SystemTime>,
+    ) -> io::Result<()> {
         if self.records.get(kind, key).is_none() {
             return Ok(());
         }
 
         let unix_seconds = time_of_day::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-        let entry = JournalEntry::for_publication(kind, key.clone(), Publication { unix_seconds, publisher });
+        let entry = JournalEntry::for_publication(kind, key.clone(), Publication { unix_seconds, publisher, expires });
         self.append(entry, Durability::Buffered)
     }
 

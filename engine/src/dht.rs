@@ -7,6 +7,7 @@ mod address;
 mod defaults;
 pub mod name;
 mod network_size;
+pub mod newest;
 mod quirks;
 mod region;
 mod signed;

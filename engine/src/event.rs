@@ -12,10 +12,10 @@ mod history;
 mod ids;
 mod lookup_details;
 mod mdns;
-mod own_record;
 mod provider_check;
 mod query;
 mod reachability;
+mod record_name;
 mod reply;
 mod reports;
 pub mod verdict;
@@ -34,10 +34,10 @@ pub use lookup_details::LookupDetails;
 pub use mdns::{
     Announcement, IgnoredResponse, MDNS_GRACE_PERIOD, MdnsInterface, MdnsReport, UnusableReason, format_mdns_counts,
 };
-pub use own_record::OwnRecord;
 pub use provider_check::{MAX_DIALED_PROVIDERS, ProviderCheck, ProviderStatus};
 pub use query::{GroundTruth, LyingPeers, Quorum, StoreCheck};
 pub use reachability::{AddressCheck, Reachability, UncheckedReason, reachability_advice};
+pub use record_name::RecordName;
 pub use reply::{CommandReply, ReplyDetail};
 pub use reports::{
     IDENTIFY_TIMEOUT, KEY_REPORT_REQUESTS, KeyReport, PING_ROUND_TRIPS, PingReport, RemoteBucket, RemoteEntry,
@@ -202,6 +202,29 @@ pub enum Event {
         key: Key,
         #[serde(rename = "what")]
         kind: CopyKind,
+    },
+    /// The age of a value that the `get` of a command has found. The value itself is reported next.
+    RecordDated {
+        query: QueryId,
+        /// The holder, unless that is this node.
+        #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
+        peer: Option<PeerId>,
+        #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
+        publisher: Option<PeerId>,
+        #[serde(default, with = "field::seconds", skip_serializing_if = "Option::is_none")]
+        expires_in: Option<Duration>,
+    },
+    /// A value was sent to one of the closest peers, which was new or lacked it.
+    RecordHandedOver {
+        key: Key,
+        #[serde(with = "field")]
+        peer: PeerId,
+    },
+    /// A peer replicated a value that is not newer than the different one in the store.
+    RecordIgnored {
+        key: Key,
+        #[serde(with = "field")]
+        from: PeerId,
     },
     Pinged(Box<PingReport>),
     /// A peer responded to a direct request for a key.

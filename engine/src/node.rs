@@ -18,6 +18,7 @@
 //! | `policy` `sleep` `statistics` `config` | what a node is started with |
 //! | `error` `observer` | how a node reports to its owner |
 //! | `message_size` `wire` `store` `lies` | Kademlia messages, the record store, and forged responses |
+//! | `upkeep` | decides which records to send where, so that the newest value survives |
 //! | `kademlia` | the wrapper that polls kad, and adds timeouts, pausing and retries |
 //! | `behaviour` | all protocols of the swarm |
 //!
@@ -30,7 +31,7 @@
 //! | `reachability` | `reachable`, and automatic checks of this node's addresses |
 //! | `cache` | saving and restoring known peers and other peers' records |
 //! | `probes` | `ping`, `ask`, `table` and `crawl`, which bypass kad |
-//! | `queries` | kad's queries and their follow-ups: `copies`, regions, IPNS and republishing |
+//! | `queries` | kad's queries and their follow-ups: `copies`, regions, IPNS and the queries of upkeep |
 //! | `commands` `swarm_events` | the methods of `Node` that dispatch commands and swarm events to the parts |
 
 mod behaviour;
@@ -60,6 +61,7 @@ mod swarm_events;
 mod tests;
 mod timing;
 mod transport;
+mod upkeep;
 mod wire;
 
 pub use config::{Config, RecordRules, SlowAfter};
@@ -116,6 +118,8 @@ const EXTRA_ADDRESS_WAIT: Duration = Duration::from_millis(200);
 /// kad's event queue is drained after this many insertions, because the queue never releases memory once it has grown.
 const INSERTIONS_PER_DRAIN: usize = 8;
 
+/// How long a stopping node may take to hand its values over to its peers.
+pub const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long after an announcement a node keeps running. `ADD_PROVIDER` has no response, so its query ends before the
 /// stream is even open. This allows for a round trip across the world.
 const ANNOUNCEMENT_LINGER: Duration = Duration::from_millis(400);
@@ -278,15 +282,31 @@ impl Node {
                 event = self.queries.next_event() => self.queries.on_event(&mut self.ctx, event),
             }
 
+            self.queries.run_upkeep(&mut self.ctx);
             self.emit_store_events();
-            self.queries.send_unsent(&mut self.ctx);
         }
 
+        self.hand_over_values().await;
         self.deliver_announcements().await;
         if let Some(cache) = &mut self.cache {
             cache.save_all(&mut self.ctx, &mut self.peers).await;
         }
         Ok(())
+    }
+
+    /// Sends the values of a stopping node to the closest peers that lack them, as far as time allows.
+    async fn hand_over_values(&mut self) {
+        self.queries.stop_upkeep(&mut self.ctx);
+        let deadline = Instant::now() + HANDOVER_TIMEOUT;
+        while Instant::now() < deadline
+            && self.queries.has_upkeep_work(&mut self.ctx)
+            && let Ok(event) = timeout_at(deadline, self.ctx.swarm.select_next_some()).await
+        {
+            self.on_swarm_event(event);
+            self.queries.run_upkeep(&mut self.ctx);
+            self.emit_store_events();
+        }
+        self.queries.report_remaining_values(&mut self.ctx);
     }
 
     /// Keeps the connections of a stopping node open until its latest announcement has had time to arrive. A demo node
@@ -372,7 +392,7 @@ impl Node {
         if let Some(entries) = self.ctx.config.initial_table.take() {
             self.load_initial_table(entries).await;
         }
-        self.queries.restore_unsent(&mut self.ctx);
+        self.queries.restore_upkeep(&mut self.ctx);
         self.peers.dial_bootstrap_peers(&mut self.ctx, &self.listeners, &mut self.routing);
         self.peers.dial_remembered_peers(&mut self.ctx, saved_peers);
         Ok(())
@@ -455,7 +475,6 @@ impl Node {
     fn emit_store_events(&mut self) {
         for event in self.ctx.kad().store_mut().take_events() {
             self.ctx.report_statistic(|| Statistic::Store(event.clone()));
-            self.queries.cancel_unsent_if_removed(&mut self.ctx, &event);
             self.ctx.emit(event);
         }
     }

@@ -24,7 +24,7 @@ pub(crate) use commands::unavailable_message;
 pub use commands::{CommandReceipt, RemoteCommand};
 pub use commands::{CommandSender, CommandTarget, NEEDS_DEMO_MESSAGE};
 pub use file_commands::run_file_command;
-pub use hub::{CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport};
+pub use hub::{CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport, StopWork};
 pub(crate) use mirror::Mirror;
 pub(crate) use observed::MAX_OBSERVED;
 pub use observed::{ObservedState, StateReceiver};
@@ -129,7 +129,7 @@ pub fn start<T, E>(
             // The demo network stays empty, but its channel must remain open for the receivers.
             spawn(async move { demo_tx.closed().await });
             let (inbox_tx, inbox_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-            hub.set_saves_on_stop(config.data.is_some());
+            hub.set_stop_work(if config.data.is_some() { StopWork::Save } else { StopWork::Handover });
             let node_observer = nodes.observer_of(&info);
             let task = spawn(node::run(config, inbox_rx, Some(node_observer)).err_into());
             (task, CommandTarget::Node(inbox_tx))

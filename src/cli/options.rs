@@ -356,7 +356,7 @@ impl Options {
             mode: ModeChoice::Client,
             mdns: false,
             is_reachable: false,
-            policy: node::Policy { idle_timeout: INSPECT_IDLE_TIMEOUT, ..node::Policy::REGULAR },
+            policy: node::Policy { idle_timeout: INSPECT_IDLE_TIMEOUT, hands_over: false, ..node::Policy::REGULAR },
             ..self.into_node_config(Keypair::generate_ed25519())
         })
     }
@@ -447,6 +447,7 @@ impl Options {
             republish_interval: self.republish.unwrap_or(defaults.republish_interval).max(MIN_REPUBLISH_INTERVAL),
             max_records: self.max_records.map_or(defaults.max_records, |limit| limit as usize),
             is_reachable: !is_public,
+            policy: node::Policy { hands_over: !is_public, ..defaults.policy },
             ..defaults
         }
     }

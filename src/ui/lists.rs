@@ -218,7 +218,7 @@ impl Ui {
         let selected = self.selected_query().and_then(|id| state.queries.get(id));
         selected
             .or_else(|| newest(Query::is_on_behalf_of_user).map(|query| latest_round(state, query)))
-            .or_else(|| newest(|query| !query.kind.is_automatic()))
+            .or_else(|| newest(|query| !query.kind.is_automatic() && !query.is_upkeep))
     }
 
     /// Returns the open or selected bucket.

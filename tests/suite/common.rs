@@ -260,6 +260,17 @@ impl NodeHarness {
         }
     }
 
+    /// Stops a node as `quit` does, and returns the events that had not been processed.
+    pub(crate) async fn stop(self) -> Vec<Event> {
+        let Self { inbox, mut event_rx, .. } = self;
+        drop(inbox);
+        let mut events = Vec::new();
+        while let Some(event) = timeout(TEST_TIMEOUT, event_rx.recv()).await.expect("the node did not stop") {
+            events.push(event);
+        }
+        events
+    }
+
     /// Returns the time since the harness was started.
     pub(crate) fn now(&self) -> Timestamp {
         Timestamp::from(self.started_at.elapsed())

@@ -21,6 +21,7 @@ mod reasons;
 mod relays;
 mod restarts;
 mod unsent;
+mod upkeep;
 mod verdicts;
 pub(super) mod viewer_history;
 mod websocket;

@@ -37,7 +37,7 @@ fn changes_survive_kill_at_any_point() {
     data.provide(&binary_key).expect("the journal is writable");
     data.remove(CopyKind::Value, &binary_key).expect("the journal is writable");
     data.remove(CopyKind::Provider, &text_key).expect("the journal is writable");
-    data.mark_sent(CopyKind::Value, &text_key, local_peer()).expect("the journal is writable");
+    data.mark_sent(CopyKind::Value, &text_key, local_peer(), None).expect("the journal is writable");
 
     let expected =
         [(CopyKind::Value, "a".to_owned(), vec![0xff, 1]), (CopyKind::Provider, binary_key.to_string(), vec![])];
@@ -65,7 +65,7 @@ fn journal_is_compacted() {
     let mut data = open(dir.path());
     data.provide(&Key::new("a")).expect("the journal is writable");
     for _ in 0..20_000 {
-        data.mark_sent(CopyKind::Provider, &Key::new("a"), local_peer()).expect("the journal is writable");
+        data.mark_sent(CopyKind::Provider, &Key::new("a"), local_peer(), None).expect("the journal is writable");
     }
     let length = fs::metadata(data.journal_path()).expect("the file exists").len();
     assert!(length < 2 * COMPACTION_SLACK_BYTES, "{length}");

@@ -110,6 +110,17 @@ pub enum Warning {
     /// One of this node's records is not being republished.
     #[error("{} is not republished: {why}", display_key(.key))]
     NotRepublished { key: Key, why: String },
+    /// The node has stopped before it knew that the closest peers hold these values.
+    #[error(
+        "stopped before {} could be handed over to the closest peers; {}",
+        pluralize(*.count, "value"),
+        if *.is_saved {
+            "what they lack stays unavailable until this node runs again"
+        } else {
+            "what no other node holds is lost. Use --data DIR to keep values across restarts"
+        }
+    )]
+    NotHandedOver { count: usize, is_saved: bool },
     /// The history of a demo node was discarded.
     #[error("discarded the history of {name}: history is kept only for the last {kept} selected nodes")]
     NodeForgotten {
@@ -278,7 +289,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 42] {
+    pub fn samples() -> [Self; 43] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -343,6 +354,7 @@ impl Warning {
                 addresses: vec!["/ip4/5.6.7.8/tcp/4001".parse().expect("a multiaddr")],
                 should_be_client: true,
             },
+            Self::NotHandedOver { count: 7, is_saved: false },
         ]
     }
 }

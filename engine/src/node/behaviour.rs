@@ -11,8 +11,7 @@ use libp2p::{
     core::Endpoint,
     identify,
     identity::Keypair,
-    kad::{self, store::MemoryStoreConfig},
-    mdns, ping, request_response,
+    kad, mdns, ping, request_response,
     swarm::{ConnectionId, NetworkBehaviour, behaviour::toggle::Toggle},
 };
 
@@ -132,17 +131,14 @@ fn build_kad(config: &Config) -> io::Result<kad::Behaviour<Store>> {
         .set_provider_publication_interval(Some(config.reprovide_interval()))
         .set_kbucket_pending_timeout(config.policy.pending_timeout)
         .set_periodic_bootstrap_interval(config.policy.bootstrap_interval);
-
-    let store_config = MemoryStoreConfig {
-        max_records: config.max_records,
-        max_provided_keys: config.max_records,
-        ..MemoryStoreConfig::default()
-    };
-    let mut store = Store::new(me, config.k, config.record_rules, store_config);
-    if let Some(data) = &config.data {
-        store.attach_data_dir(data).map_err(io::Error::other)?;
+    if config.runs_upkeep() {
+        kad_config
+            .set_publication_interval(None)
+            .set_replication_interval(None)
+            .set_provider_publication_interval(None);
     }
 
+    let store = Store::new(config).map_err(io::Error::other)?;
     let mut kad = kad::Behaviour::with_config(me, store, kad_config);
     kad.set_mode(to_kad_mode(config.mode));
     Ok(kad)

@@ -114,6 +114,10 @@ impl Config {
         self.demo_node_count > 0
     }
 
+    pub(super) fn runs_upkeep(&self) -> bool {
+        self.policy.runs_upkeep && !self.is_demo()
+    }
+
     /// Creates the configuration for a server without listen addresses or peers. The Kademlia parameters are kad's
     /// defaults.
     pub fn new(identity: Keypair) -> Self {

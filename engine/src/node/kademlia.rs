@@ -204,6 +204,7 @@ impl Kademlia {
         &mut self,
         start: impl FnOnce(&mut kad::Behaviour<Store>) -> Result<QueryId, E>,
     ) -> Result<QueryId, E> {
+        self.tap.store_mut().count_suspended_time();
         let id = start(&mut self.tap)?;
         self.tap.detect_new_queries();
         self.process_reports();

@@ -166,19 +166,21 @@ impl Peers {
         }
     }
 
+    /// Returns why the peer has disconnected, unless it has another connection.
     pub(super) fn on_connection_closed(
         &mut self,
         ctx: &mut Context,
         routing: &mut Routing,
         connection: &ClosedConnection<'_>,
-    ) {
+    ) -> Option<Failure> {
         let local_reason = self.connections.on_closed(connection.id);
-        if connection.was_last {
-            let idle_timeout = ctx.config.policy.idle_timeout;
-            let failure =
-                local_reason.unwrap_or_else(|| reason::from_close_cause(connection.cause, Some(idle_timeout)));
-            self.on_peer_disconnected(ctx, routing, connection.peer, failure);
+        if !connection.was_last {
+            return None;
         }
+        let idle_timeout = ctx.config.policy.idle_timeout;
+        let failure = local_reason.unwrap_or_else(|| reason::from_close_cause(connection.cause, Some(idle_timeout)));
+        self.on_peer_disconnected(ctx, routing, connection.peer, failure.clone());
+        Some(failure)
     }
 
     fn on_peer_disconnected(&mut self, ctx: &mut Context, routing: &mut Routing, peer: PeerId, failure: Failure) {

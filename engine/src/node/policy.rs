@@ -39,8 +39,11 @@ pub struct Policy {
     /// The limit on peers whose idle connections stay open because they were named by the user or found by mDNS.
     /// Demo nodes keep none, even with the policy of a normal node.
     pub max_kept_peers: usize,
-    /// Whether a record that reached no peer is sent as soon as a server is connected. Demo nodes never do this.
-    pub retries_unsent: bool,
+    /// Whether the `upkeep` module keeps records current, instead of kad's periodic jobs. Demo nodes never run it.
+    pub runs_upkeep: bool,
+    /// Whether values are handed over when a server joins, and when this node exits. On a public network, servers come
+    /// and go all the time.
+    pub hands_over: bool,
 }
 
 impl Policy {
@@ -59,7 +62,8 @@ impl Policy {
         address_cache_size: 100,
         limits_connections: true,
         max_kept_peers: 64, // enough for a classroom, at about four pings per second
-        retries_unsent: true,
+        runs_upkeep: true,
+        hands_over: true,
     };
 
     /// The policy for a node in a demo network. It uses libp2p's default timeout for idle connections.
@@ -76,7 +80,8 @@ impl Policy {
         address_cache_size: 0,
         limits_connections: false,
         max_kept_peers: 0,
-        retries_unsent: false,
+        runs_upkeep: false,
+        hands_over: false,
     };
 
     /// Adapts the policy for a node that is reachable from outside its process.

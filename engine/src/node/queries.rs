@@ -7,14 +7,13 @@ mod network_size;
 mod peer_search;
 mod provider_checks;
 mod region;
-mod republish;
 mod running_commands;
 mod slow_peers;
 mod steps;
 mod store_check;
 #[cfg(test)]
 mod tests;
-mod unsent;
+mod upkeep_runner;
 
 pub(super) use commands::{key_too_long_answer, write_error_answer};
 pub(super) use copies::CopyTarget;
@@ -25,7 +24,7 @@ pub(super) use steps::pause;
 use std::collections::{HashMap, HashSet};
 
 use kadscope_tap::{QueryEnd, QueryIds, closest_peers, progress_events};
-use libp2p::kad::{self, GetRecordOk, QueryResult};
+use libp2p::kad::{self, GetRecordOk, PeerRecord, QueryResult};
 use tracing::info;
 
 use super::{
@@ -36,24 +35,23 @@ use super::{
     peers::Peers,
     probes::{FollowUpResult, Probes},
     routing::{Routing, bootstrap},
-    store::{Store, record_key},
-    timing::sleep_until_some,
+    store::{Store, limit_expiry, record_key},
+    timing::await_if_some,
     transport,
 };
 use crate::{
     dht::{
         Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryCall, QueryId, Rpc, RpcKind, SizeEstimator,
-        name::display_key,
+        name::{Namespace, display_key},
     },
     event::{CommandId, Event, Quorum},
 };
 use copies::{CopyChecks, CopyRound};
 use ipns::IpnsCheck;
 use region::RegionJob;
-use republish::RepublishQueue;
 use running_commands::RunningCommands;
 use tokio::time::Instant;
-use unsent::UnsentQueue;
+use upkeep_runner::UpkeepRunner;
 
 /// Values larger than this many bytes are read back after a `put`. A response that lists 20 closer peers with about
 /// six addresses each has room for a value of roughly 9 KB.
@@ -79,15 +77,14 @@ pub(super) struct Queries {
     /// The queries whose stored values are being checked.
     store_checks: HashSet<QueryId>,
     copy_checks: CopyChecks,
-    republish_queue: RepublishQueue,
-    unsent: UnsentQueue,
+    /// This is `None` for a node that leaves its records to kad's periodic jobs.
+    upkeep: Option<Box<UpkeepRunner>>,
 }
 
 /// A reason to call [`Queries::on_event`].
 pub(super) enum QueriesEvent {
     CopyCheckDue(CopyTarget),
-    RepublishDue,
-    BackoffEnded,
+    UpkeepDue,
 }
 
 /// A query whose start was reported, but which finished while no observer was attached. The counts are kad's.
@@ -131,8 +128,6 @@ enum FollowUp {
     /// The query finds further peers for the command with `--region` that began with the given query, or stores the
     /// value on them.
     Region(kad::QueryId),
-    /// The query finds the peers for a queued value that some server has rejected.
-    Resend(Key),
 }
 
 /// The value that a `put` query is storing.
@@ -141,6 +136,12 @@ struct StoredValue {
     value: Vec<u8>,
     /// The peers for which it is unclear whether they have stored the value.
     unconfirmed: Vec<PeerId>,
+}
+
+impl StoredValue {
+    fn new(key: Key, value: Vec<u8>) -> Self {
+        Self { key, value, unconfirmed: Vec::new() }
+    }
 }
 
 impl Queries {
@@ -167,8 +168,7 @@ impl Queries {
             size_estimator,
             store_checks: HashSet::new(),
             copy_checks: CopyChecks::default(),
-            republish_queue: RepublishQueue::new(config),
-            unsent: UnsentQueue::default(),
+            upkeep: config.runs_upkeep().then(|| Box::new(UpkeepRunner::new(config))),
         }
     }
 
@@ -176,27 +176,20 @@ impl Queries {
     pub(super) async fn next_event(&mut self) -> QueriesEvent {
         tokio::select! {
             target = self.copy_checks.next_due() => QueriesEvent::CopyCheckDue(target),
-            () = self.republish_queue.tick() => QueriesEvent::RepublishDue,
-            () = sleep_until_some(self.unsent.backoff_until()) => QueriesEvent::BackoffEnded,
+            () = await_if_some(self.upkeep.as_deref_mut().map(UpkeepRunner::wait_until_due)) => QueriesEvent::UpkeepDue,
         }
     }
 
     pub(super) fn on_event(&mut self, ctx: &mut Context, event: QueriesEvent) {
         match event {
             QueriesEvent::CopyCheckDue(target) => self.repeat_copy_check(ctx, target),
-            QueriesEvent::RepublishDue => self.republish_due_records(ctx),
-            QueriesEvent::BackoffEnded => self.unsent.end_backoff(),
+            QueriesEvent::UpkeepDue => upkeep_runner::check_store(ctx),
         }
     }
 
     /// Returns the ID under which a query is reported, or `None` if no observer has seen it.
     pub(super) fn reported_id(&self, id: kad::QueryId) -> Option<QueryId> {
         self.ids.get(id)
-    }
-
-    /// Handles a new peer in the routing table, which may accept the records that are waiting for a server.
-    pub(super) fn on_new_server(&mut self) {
-        self.unsent.on_new_server();
     }
 
     /// Emits the result of a store check or of a `copies` round.
@@ -239,7 +232,7 @@ impl Queries {
     fn reported_kind(&self, id: kad::QueryId, kind: Kind) -> Kind {
         match self.follow_ups.get(&id) {
             Some(FollowUp::Copies(round)) => round.query_kind(),
-            _ => self.republish_queue.query_kind(id).unwrap_or(kind),
+            _ => self.upkeep.as_ref().and_then(|upkeep| upkeep.query_kind(id)).unwrap_or(kind),
         }
     }
 
@@ -277,7 +270,7 @@ impl Queries {
         key: Key,
         known: Vec<PeerId>,
     ) {
-        self.track_publication(ctx, id, kind, &key);
+        let known = self.upkeep.as_ref().and_then(|upkeep| upkeep.recipients(id)).unwrap_or(known);
         if !ctx.is_observed() {
             // The query needs an ID only if an observer is attached before it ends.
             self.unobserved.push(UnobservedQuery { id, kind, key, known, started_at: Instant::now() });
@@ -289,16 +282,16 @@ impl Queries {
         self.report_start(ctx, id, kind, key, known);
 
         // This lookup is reported as automatic, so its event does not tell that a `put` has begun.
-        if let Some(FollowUp::IpnsCheck(check)) = self.follow_ups.get(&id)
-            && let Some(command_id) = check.command_id()
-        {
-            ctx.signal(CommandSignal::Started { command_id });
+        if let Some(FollowUp::IpnsCheck(check)) = self.follow_ups.get(&id) {
+            ctx.signal(CommandSignal::Started { command_id: check.command_id });
         }
     }
 
     /// Updates a query's follow-up when one of its requests is sent, succeeds or fails.
     pub(super) fn on_query_rpc(&mut self, ctx: &mut Context, peers: &Peers, id: kad::QueryId, rpc: &Rpc) {
-        self.unsent.on_rpc(id, rpc);
+        if let Some(upkeep) = &mut self.upkeep {
+            upkeep.on_rpc(id, rpc);
+        }
         self.on_region_rpc(ctx, id, rpc);
         if let Some(estimator) = &mut self.size_estimator {
             estimator.on_rpc(id, rpc);
@@ -344,17 +337,33 @@ impl Queries {
     /// Handles an intermediate result of a query.
     pub(super) fn on_query_progressed(&mut self, ctx: &mut Context, id: kad::QueryId, result: &QueryResult) {
         bootstrap::skip_full_bucket_refreshes(ctx);
-        self.on_own_value_found(ctx, id, result);
-        if let QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) = result
-            && let Some(FollowUp::IpnsCheck(check)) = self.follow_ups.get_mut(&id)
-        {
-            check.on_record_found(found.record.value.clone());
+        if let QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) = result {
+            self.on_record_found(ctx, id, found);
         }
 
         if let Some(query) = self.ids.get(id) {
             for event in progress_events(query, result) {
                 ctx.emit(event);
             }
+        }
+    }
+
+    fn on_record_found(&mut self, ctx: &mut Context, id: kad::QueryId, found: &PeerRecord) {
+        if let Some(upkeep) = &mut self.upkeep {
+            upkeep.on_record_found(id, found);
+        }
+        if let Some(FollowUp::IpnsCheck(check)) = self.follow_ups.get_mut(&id) {
+            check.found.push(found.record.value.clone());
+        }
+
+        // A demo node reports values as libp2p-kad does, and IPNS records have sequence numbers.
+        let PeerRecord { peer, record } = found;
+        let is_compared =
+            !ctx.config.is_demo() && !record.key.as_ref().starts_with(Namespace::Ipns.prefix().as_bytes());
+        if let Some(query) = self.ids.get(id).filter(|query| is_compared && self.commands.is_waiting_for(*query)) {
+            let now = std::time::Instant::now();
+            let expires_in = record.expires.map(|expiry| limit_expiry(expiry).saturating_duration_since(now));
+            ctx.emit(Event::RecordDated { query, peer: *peer, publisher: record.publisher, expires_in });
         }
     }
 
@@ -386,8 +395,7 @@ impl Queries {
             self.report_size_estimate(ctx, query, &target);
         }
 
-        self.update_republish_queue(ctx, id, result.as_ref(), answered);
-        self.finish_publication(ctx, id);
+        self.finish_upkeep_job(ctx, id);
         self.on_initial_query_finished(ctx, id, observed_query);
 
         let found = result.as_ref().map(closest_peers).unwrap_or_default();
@@ -397,7 +405,6 @@ impl Queries {
 
         match (self.follow_ups.remove(&id), observed_query) {
             (Some(FollowUp::IpnsCheck(check)), _) => self.finish_ipns_check(ctx, check),
-            (Some(FollowUp::Resend(key)), _) => self.resend_rejected(ctx, key, outcome.closest.clone()),
             (Some(FollowUp::Announcement { is_effective }), _) => outcome.is_unused = !is_effective,
             (Some(FollowUp::ReadBack { query, holders }), _) => {
                 follow_up_result = Some(FollowUpResult { query, event: Event::ReadBack { query, holders } });

@@ -3,16 +3,19 @@
 //!
 //! If the node has a data directory, changes to its own records are written there before the command continues.
 
+mod expiry;
+pub(super) mod guard;
 mod held;
+mod suspend;
 
 use std::{
     borrow::Cow,
     collections::{HashMap, HashSet},
     io,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
-use kadscope_tap::stored;
+use kadscope_tap::{FromHandler, stored};
 use libp2p::{
     PeerId,
     kad::{
@@ -21,25 +24,62 @@ use libp2p::{
     },
 };
 
-use super::RecordRules;
+use super::{Config, RecordRules};
 use crate::{
     data::{DataDir, SharedDataDir},
     dht::{
         Failure, Key, MAX_REPORTED_VALUE, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord,
-        name::Namespace, plain_error_message,
+        name::Namespace, newest::MAX_COMPARED_TTL, plain_error_message,
     },
-    event::CopyKind,
+    event::{CopyKind, RecordName},
+    time_of_day,
 };
+use guard::Admission;
+use suspend::SuspendDetector;
 
-/// The reason why kad must not republish or replicate a value.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum RepublishHold {
-    /// Other peers may hold a newer value.
-    Unchecked,
-    /// Other peers are known to hold a newer value, so this one is not served to them either.
-    Outdated,
-    /// The value is another peer's, and was saved in an earlier run. Its publisher may have replaced it since.
-    Restored,
+/// The shortest TTL with which a value can be sent. kad rounds down to seconds, and 0 means that it never expires.
+pub(super) const MIN_SENT_TTL: Duration = Duration::from_secs(2);
+
+/// Something that upkeep has to know, and has not caused itself.
+pub(super) enum StoreChange {
+    /// A peer's value was stored.
+    Received {
+        key: Key,
+        sender: PeerId,
+    },
+    /// A peer sent a different value, which was not stored because it is not newer.
+    Ignored {
+        key: Key,
+        sender: PeerId,
+    },
+    Removed(RecordName),
+    /// The machine was suspended for this long.
+    Suspended(Duration),
+}
+
+/// What is known about a value in addition to its record.
+struct ValueInfo {
+    /// The peer that sent the value, unless it is this node's own.
+    sender: Option<PeerId>,
+    /// The expiry with which the value was received or last published, which tells its age. The record itself expires
+    /// sooner if this node's TTL is shorter, and never if it is this node's own.
+    published_expiry: Option<Instant>,
+    /// Whether peers hold a newer value from this node, so that this one is not served to them.
+    is_outdated: bool,
+}
+
+/// The request that kad is processing.
+#[derive(Clone, Copy)]
+struct Request {
+    sender: PeerId,
+    /// The expiry of the value in the request, before kad limits it.
+    claimed_expiry: Option<Instant>,
+}
+
+/// The state that only a node with upkeep needs.
+struct UpkeepState {
+    changes: Vec<StoreChange>,
+    suspend_detector: SuspendDetector,
 }
 
 impl RecordRules {
@@ -61,19 +101,21 @@ pub(super) struct Store {
     me: PeerId,
     /// The limit on providers per key, not counting this node.
     max_remote_providers: usize,
-    /// Determines which records need an IPNS check. Those are not replicated, because kad would skip the check.
     rules: RecordRules,
+    record_ttl: Duration,
     memory: MemoryStore,
-    /// The events that have not been taken yet.
-    events: Vec<NodeEvent>,
-    /// The sender of the request that kad is currently processing, or `None` for a local operation.
-    pub(super) sender: Option<PeerId>,
-    /// The peer that each remotely stored value came from.
-    senders: HashMap<RecordKey, PeerId>,
+    value_infos: HashMap<RecordKey, ValueInfo>,
     /// All keys that have provider records. `MemoryStore` can only list the keys that this node provides.
     provider_keys: HashSet<RecordKey>,
+    /// No record expires before this time.
+    next_expiry: Option<Instant>,
+    /// The events that have not been taken yet.
+    events: Vec<NodeEvent>,
+    /// This is `None` for a local operation.
+    request: Option<Request>,
+    /// This is `None` if the store behaves exactly like kad's.
+    upkeep: Option<UpkeepState>,
     data: Option<SharedDataDir>,
-    republish_holds: HashMap<RecordKey, RepublishHold>,
     /// The error from the last write to the data directory, if that write failed.
     write_error: Option<io::Error>,
     /// Whether a record has been added, renewed or removed since the store was last saved.
@@ -81,72 +123,189 @@ pub(super) struct Store {
 }
 
 impl Store {
-    /// Creates an empty store that holds up to `max_remote_providers` providers per key in addition to this node.
-    pub(super) fn new(
-        me: PeerId,
-        max_remote_providers: usize,
-        rules: RecordRules,
-        mut config: MemoryStoreConfig,
-    ) -> Self {
-        config.max_providers_per_key = max_remote_providers + 1;
-        Self {
+    /// Creates a store with this node's records from the data directory, if there is one. All later changes to those
+    /// records are persisted there.
+    pub(super) fn new(config: &Config) -> Result<Self> {
+        let me = config.identity.public().to_peer_id();
+        let memory_config = MemoryStoreConfig {
+            max_records: config.max_records,
+            max_provided_keys: config.max_records,
+            max_providers_per_key: config.k + 1,
+            ..MemoryStoreConfig::default()
+        };
+        let upkeep =
+            config.runs_upkeep().then(|| UpkeepState { changes: Vec::new(), suspend_detector: SuspendDetector::new() });
+        let mut store = Self {
             me,
-            max_remote_providers,
-            rules,
-            memory: MemoryStore::with_config(me, config),
-            events: Vec::new(),
-            sender: None,
-            senders: HashMap::new(),
+            max_remote_providers: config.k,
+            rules: config.record_rules,
+            record_ttl: config.record_ttl,
+            memory: MemoryStore::with_config(me, memory_config),
+            value_infos: HashMap::new(),
             provider_keys: HashSet::new(),
-            republish_holds: HashMap::new(),
+            next_expiry: None,
+            events: Vec::new(),
+            request: None,
+            upkeep,
             data: None,
             write_error: None,
             has_changed: false,
+        };
+
+        if let Some(data) = &config.data {
+            store.load_own_records(&data.lock())?;
+            store.data = Some(data.clone());
         }
+        Ok(store)
     }
 
-    /// Loads this node's records from the data directory, and persists all later changes there.
-    ///
-    /// Values that were published in an earlier run are not republished until [`Self::allow_republish`] is called.
-    pub(super) fn attach_data_dir(&mut self, shared_data: &SharedDataDir) -> Result<()> {
-        let data = shared_data.lock();
+    fn load_own_records(&mut self, data: &DataDir) -> Result<()> {
+        let wall_clock = time_of_day::now();
         for (kind, key, value) in data.records() {
-            let kad_key = RecordKey::new(&key.bytes());
             match kind {
                 CopyKind::Value => {
-                    self.put(Record {
-                        key: kad_key.clone(),
-                        value: value.to_owned(),
-                        publisher: Some(self.me),
-                        expires: None,
-                    })?;
-                    if data.was_sent(kind, key, &self.me) {
-                        self.republish_holds.insert(kad_key, RepublishHold::Unchecked);
-                    }
+                    let expiry = data.published_expiry(key, &self.me, self.record_ttl);
+                    let remaining = expiry.map(|expiry| expiry.duration_since(wall_clock).unwrap_or_default());
+                    let expires = remaining.map(|remaining| Instant::now() + remaining.min(MAX_COMPARED_TTL));
+                    let record = Record { publisher: Some(self.me), ..Record::new(record_key(key), value.to_owned()) };
+                    self.insert(record, None, expires)?;
                 }
-                CopyKind::Provider => self.add_provider(ProviderRecord::new(kad_key, self.me, Vec::new()))?,
+                CopyKind::Provider => self.add_provider(ProviderRecord::new(record_key(key), self.me, Vec::new()))?,
             }
         }
-        drop(data);
-
-        self.data = Some(shared_data.clone());
         Ok(())
     }
 
-    /// Stops kad from republishing a value, because kad would not check for a newer one first.
-    pub(super) fn suspend_republish(&mut self, key: &RecordKey) {
-        self.republish_holds.insert(key.clone(), RepublishHold::Unchecked);
+    /// Marks what kad does until [`Self::end_request`] as being on behalf of a peer.
+    pub(super) fn begin_request(&mut self, sender: PeerId, message: &FromHandler) {
+        self.count_suspended_time();
+        let mut request = Request { sender, claimed_expiry: None };
+        if let FromHandler::PutRecord { record, .. } = message {
+            request.claimed_expiry = record.expires.map(limit_expiry);
+            // kad drops a value that names this node as its publisher, without passing it to the store.
+            if record.publisher == Some(self.me) {
+                self.admit(record, sender);
+            }
+        }
+        self.request = Some(request);
     }
 
-    /// Lets kad republish a value again, once it is known that no peer holds a newer one.
-    pub(super) fn allow_republish(&mut self, key: &RecordKey) {
-        self.republish_holds.remove(key);
+    pub(super) fn end_request(&mut self) {
+        self.request = None;
+    }
+
+    /// Returns whether the values of a key are compared by their age. IPNS records have a sequence number instead.
+    pub(super) fn compares_ages(&self, key: &RecordKey) -> bool {
+        self.upkeep.is_some() && !self.rules.requires_ipns_check(key.as_ref())
+    }
+
+    /// Returns whether a peer's value should be stored, and logs a different one that is not.
+    fn admit(&mut self, incoming: &Record, sender: PeerId) -> bool {
+        let key = &incoming.key;
+        let held = self.memory.get(key).filter(|held| self.compares_ages(key) && !held.is_expired(Instant::now()));
+        let Some(held) = held else { return true };
+
+        let held = Record { expires: self.published_expiry(key), ..held.into_owned() };
+        let admission = guard::admit(&held, incoming, sender, self.me);
+        if admission == Admission::Ignored {
+            self.log_change(StoreChange::Ignored { key: to_key(key), sender });
+        }
+        admission == Admission::Stored
+    }
+
+    /// Stores a value that a lookup has found at `holder`, in place of an older one.
+    pub(super) fn adopt(&mut self, record: Record, holder: PeerId) -> Result<()> {
+        let published_expiry = record.expires;
+        let expires = published_expiry.map(|expiry| expiry.min(Instant::now() + self.record_ttl));
+        self.insert(Record { expires, ..record }, Some(holder), published_expiry)
+    }
+
+    /// Stores a value of this node that is about to be published with the expiry of `record`.
+    pub(super) fn renew(&mut self, record: Record) -> Result<()> {
+        if self.own_value(&record.key).is_some_and(|value| value == record.value)
+            && let Some(info) = self.value_infos.get_mut(&record.key)
+        {
+            info.published_expiry = record.expires;
+            return Ok(());
+        }
+        self.insert(Record { expires: None, ..record }, None, record.expires)
     }
 
     /// Records that peers hold a newer value from this node. The local value stays visible to this node alone until
     /// the next `put` or `remove`.
     pub(super) fn mark_outdated(&mut self, key: &RecordKey) {
-        self.republish_holds.insert(key.clone(), RepublishHold::Outdated);
+        if let Some(info) = self.value_infos.get_mut(key) {
+            info.is_outdated = true;
+        }
+    }
+
+    /// Saves that one of this node's records has just reached a peer.
+    pub(super) fn mark_sent(&mut self, record: &RecordName) {
+        let Some(data) = &self.data else { return };
+        let expiry = self.published_expiry(&record_key(&record.key)).filter(|_| record.kind == CopyKind::Value);
+        let expires = expiry.map(|expiry| time_of_day::now() + expiry.saturating_duration_since(Instant::now()));
+        // If this write fails, the record is merely published again after the next start.
+        let _ = data.lock().mark_sent(record.kind, &record.key, self.me, expires);
+    }
+
+    /// Returns the changes since the last call.
+    pub(super) fn take_changes(&mut self) -> Vec<StoreChange> {
+        self.upkeep.as_mut().map(|upkeep| std::mem::take(&mut upkeep.changes)).unwrap_or_default()
+    }
+
+    fn log_change(&mut self, change: StoreChange) {
+        if let Some(upkeep) = &mut self.upkeep {
+            upkeep.changes.push(change);
+        }
+    }
+
+    fn published_expiry(&self, key: &RecordKey) -> Option<Instant> {
+        self.value_infos.get(key)?.published_expiry
+    }
+
+    fn sender_of(&self, key: &RecordKey) -> Option<PeerId> {
+        self.value_infos.get(key)?.sender
+    }
+
+    fn requester(&self) -> Option<PeerId> {
+        self.request.map(|request| request.sender)
+    }
+
+    fn provider_records(&self) -> impl Iterator<Item = ProviderRecord> {
+        self.provider_keys.iter().flat_map(|key| self.memory.providers(key))
+    }
+
+    /// Stores a value regardless of what it replaces.
+    fn insert(&mut self, record: Record, sender: Option<PeerId>, published_expiry: Option<Instant>) -> Result<()> {
+        let key = record.key.clone();
+        let previous = self.memory.get(&key);
+        let replaces =
+            previous.as_ref().is_some_and(|old| old.value != record.value || old.publisher != record.publisher);
+        // Only a failed write to the data directory requires a rollback.
+        let rollback = if self.data.is_some() { previous.map(Cow::into_owned) } else { None };
+        let report = describe_record(&record, sender);
+        self.track_expiry(record.expires);
+
+        if let Err(error) = self.memory.put(record) {
+            let failure = if matches!(error, Error::ValueTooLarge) { Failure::TooLarge } else { Failure::StoreFull };
+            self.record_rejection(CopyKind::Value, &key, failure);
+            return Err(error);
+        }
+        if !self.persist_value(&key) {
+            self.memory.remove(&key);
+            if let Some(previous) = rollback {
+                self.memory.put(previous)?;
+            }
+            return Err(Error::MaxRecords);
+        }
+
+        self.has_changed = true;
+        if replaces {
+            self.events.push(NodeEvent::RecordExpired { key: to_key(&key), why: Some(RemovalReason::Replaced) });
+        }
+        self.events.push(NodeEvent::RecordStored(Box::new(report)));
+        self.value_infos.insert(key, ValueInfo { sender, published_expiry, is_outdated: false });
+        Ok(())
     }
 
     /// Returns the error if the last write to the data directory failed.
@@ -174,8 +333,11 @@ impl Store {
 
     /// Updates the data directory for a newly stored value. Returns `false` if this node's own value could not be
     /// written.
-    fn persist_value(&mut self, record: &Record) -> bool {
-        let key = to_key(&record.key);
+    fn persist_value(&mut self, key: &RecordKey) -> bool {
+        let Some(record) = self.memory.get(key).filter(|_| self.data.is_some()).map(Cow::into_owned) else {
+            return true;
+        };
+        let key = to_key(key);
         let is_own = record.publisher == Some(self.me);
         self.persist(|data| {
             if is_own {
@@ -202,8 +364,7 @@ impl Store {
         let mut records: Vec<_> = self.memory.records().collect();
         records.sort_unstable_by(|a, b| a.key.as_ref().cmp(b.key.as_ref()));
         for record in records {
-            let sender = self.senders.get(&record.key).copied();
-            let stored = StoredRecord { how: origin, ..describe_record(&record, sender) };
+            let stored = StoredRecord { how: origin, ..describe_record(&record, self.sender_of(&record.key)) };
             events.push(NodeEvent::RecordStored(Box::new(stored)));
         }
 
@@ -221,14 +382,14 @@ impl Store {
     /// Returns whether the store holds no unexpired record. Expired records may still be present, because kad only
     /// drops a provider record when it is requested.
     pub(super) fn is_empty(&self) -> bool {
-        let mut providers = self.provider_keys.iter().flat_map(|key| self.memory.providers(key));
         let now = Instant::now();
-        self.memory.records().all(|record| record.is_expired(now)) && providers.all(|record| record.is_expired(now))
+        self.memory.records().all(|record| record.is_expired(now))
+            && self.provider_records().all(|record| record.is_expired(now))
     }
 
     fn record_rejection(&mut self, kind: CopyKind, key: &RecordKey, failure: Failure) {
         // A rejected local record is reported by the command that tried to store it.
-        let Some(from) = self.sender else { return };
+        let Some(from) = self.requester() else { return };
         self.events.push(match kind {
             CopyKind::Value => NodeEvent::RecordRefused { key: to_key(key), from, failure },
             CopyKind::Provider => NodeEvent::ProviderRefused { key: to_key(key), from, failure },
@@ -254,8 +415,13 @@ pub(super) fn record_key(key: &Key) -> RecordKey {
     RecordKey::new(&key.bytes())
 }
 
-fn to_key(key: &RecordKey) -> Key {
+pub(super) fn to_key(key: &RecordKey) -> Key {
     Key::new(key.to_vec())
+}
+
+/// Limits an expiry that a peer has claimed.
+pub(super) fn limit_expiry(claimed: Instant) -> Instant {
+    claimed.min(Instant::now() + MAX_COMPARED_TTL)
 }
 
 /// Describes a value for an event. Unlike the tap, this includes values of up to [`MAX_REPORTED_VALUE`] bytes.
@@ -272,48 +438,45 @@ fn removal_reason(is_expired: bool) -> RemovalReason {
 }
 
 impl RecordStore for Store {
-    type RecordsIter<'a> = Box<dyn Iterator<Item = Cow<'a, Record>> + 'a>;
+    type RecordsIter<'a> = <MemoryStore as RecordStore>::RecordsIter<'a>;
     type ProvidedIter<'a> = <MemoryStore as RecordStore>::ProvidedIter<'a>;
 
+    /// Returns this node's own value with the expiry of its last publication, so that its age can be compared.
     fn get(&self, key: &RecordKey) -> Option<Cow<'_, Record>> {
-        let is_remote_request = self.sender.is_some();
-        if is_remote_request && self.republish_holds.get(key) == Some(&RepublishHold::Outdated) {
+        let record = self.memory.get(key)?;
+        let info = self.value_infos.get(key)?;
+        let is_requested = self.request.is_some();
+        if info.is_outdated && is_requested {
             return None;
         }
-        self.memory.get(key)
+        if !self.compares_ages(key) {
+            return Some(record);
+        }
+
+        let earliest = Instant::now() + MIN_SENT_TTL;
+        if record.publisher != Some(self.me) {
+            // In its last second, a copy would be sent as one that never expires.
+            let is_expiring = record.is_expired(Instant::now() + Duration::from_secs(1));
+            return (!is_expiring || !is_requested).then_some(record);
+        }
+        // kad would delete a record that has expired.
+        let expires =
+            if info.is_outdated { Some(earliest) } else { info.published_expiry.map(|time| time.max(earliest)) };
+        Some(Cow::Owned(Record { expires, ..record.into_owned() }))
     }
 
     fn put(&mut self, record: Record) -> Result<()> {
-        let key = record.key.clone();
-        let previous = self.memory.get(&key);
-        let replaces =
-            previous.as_ref().is_some_and(|old| old.value != record.value || old.publisher != record.publisher);
-        // Only a failed write to the data directory requires a rollback.
-        let rollback = if self.data.is_some() { previous.map(Cow::into_owned) } else { None };
-
-        if let Err(error) = self.memory.put(record.clone()) {
-            let failure = if matches!(error, Error::ValueTooLarge) { Failure::TooLarge } else { Failure::StoreFull };
-            self.record_rejection(CopyKind::Value, &key, failure);
-            return Err(error);
-        }
-        if !self.persist_value(&record) {
-            self.memory.remove(&key);
-            if let Some(previous) = rollback {
-                self.memory.put(previous)?;
-            }
-            return Err(Error::MaxRecords);
-        }
-
-        self.has_changed = true;
-        self.republish_holds.remove(&key);
-        match self.sender {
-            Some(sender) => self.senders.insert(key.clone(), sender),
-            None => self.senders.remove(&key),
+        let Some(Request { sender, claimed_expiry }) = self.request else {
+            return self.insert(record, None, Some(Instant::now() + self.record_ttl));
         };
-        if replaces {
-            self.events.push(NodeEvent::RecordExpired { key: to_key(&key), why: Some(RemovalReason::Replaced) });
+
+        let stored_expiry = record.expires;
+        let claimed = Record { expires: claimed_expiry, ..record };
+        if self.admit(&claimed, sender) {
+            let key = to_key(&claimed.key);
+            self.insert(Record { expires: stored_expiry, ..claimed }, Some(sender), claimed_expiry.or(stored_expiry))?;
+            self.log_change(StoreChange::Received { key, sender });
         }
-        self.events.push(NodeEvent::RecordStored(Box::new(describe_record(&record, self.sender))));
         Ok(())
     }
 
@@ -327,18 +490,13 @@ impl RecordStore for Store {
 
         self.has_changed = true;
         self.memory.remove(key);
-        self.republish_holds.remove(key);
-        self.senders.remove(key);
+        self.value_infos.remove(key);
+        self.log_change(StoreChange::Removed(RecordName::value(to_key(key))));
         self.events.push(NodeEvent::RecordExpired { key: to_key(key), why: Some(reason) });
     }
 
-    /// Returns the records for kad's periodic job, which republishes them or drops them if they have expired.
     fn records(&self) -> Self::RecordsIter<'_> {
-        Box::new(self.memory.records().filter(|record| {
-            let is_ipns_copy = record.publisher != Some(self.me) && self.rules.requires_ipns_check(record.key.as_ref());
-            let may_be_outdated = is_ipns_copy || self.republish_holds.contains_key(&record.key);
-            !may_be_outdated || record.is_expired(Instant::now())
-        }))
+        self.memory.records()
     }
 
     fn add_provider(&mut self, record: ProviderRecord) -> Result<()> {
@@ -350,6 +508,10 @@ impl RecordStore for Store {
         }
 
         let is_known = self.find_provider(&key, &record.provider).is_some();
+        // Upkeep stores this node's record again for each announcement.
+        if is_known && record.provider == self.me && self.upkeep.is_some() {
+            return Ok(());
+        }
         if let Err(error) = self.memory.add_provider(record.clone()) {
             self.record_rejection(CopyKind::Provider, &key, Failure::StoreFull);
             return Err(error);
@@ -363,7 +525,8 @@ impl RecordStore for Store {
 
         self.has_changed = true;
         self.provider_keys.insert(key);
-        self.events.push(NodeEvent::ProviderAdded(Box::new(stored::from_provider_record(&record, self.sender))));
+        self.track_expiry(record.expires);
+        self.events.push(NodeEvent::ProviderAdded(Box::new(stored::from_provider_record(&record, self.requester()))));
         Ok(())
     }
 
@@ -388,6 +551,9 @@ impl RecordStore for Store {
         self.memory.remove_provider(key, provider);
         if self.memory.providers(key).is_empty() {
             self.provider_keys.remove(key);
+        }
+        if *provider == self.me {
+            self.log_change(StoreChange::Removed(RecordName::provider(to_key(key))));
         }
         let reason = removal_reason(record.is_expired(Instant::now()));
         self.events.push(NodeEvent::ProviderExpired { key: to_key(key), peer: *provider, why: Some(reason) });

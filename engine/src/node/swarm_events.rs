@@ -1,7 +1,7 @@
 //! Dispatches swarm events to the parts of a node.
 
 use libp2p::{
-    kad,
+    identify, kad,
     swarm::{ListenError, SwarmEvent},
 };
 use tokio::time::Instant;
@@ -16,7 +16,7 @@ use super::{
     statistics::Statistic,
 };
 use crate::{
-    dht::{Change, ChangeCause, Direction, NodeEvent, Rpc, RpcKind, plain_error_message},
+    dht::{Change, ChangeCause, Direction, NodeEvent, PeerId, Phase, Rpc, RpcKind, plain_error_message},
     event::{Event, Warning},
 };
 
@@ -66,7 +66,10 @@ impl Node {
             SwarmEvent::ConnectionClosed { peer_id, connection_id, num_established, cause, .. } => {
                 let was_last = num_established == 0;
                 let connection = ClosedConnection { peer: peer_id, id: connection_id, cause: cause.as_ref(), was_last };
-                self.peers.on_connection_closed(ctx, &mut self.routing, &connection);
+                let failure = self.peers.on_connection_closed(ctx, &mut self.routing, &connection);
+                if let Some((upkeep, failure)) = self.queries.upkeep().zip(failure) {
+                    upkeep.on_disconnected(&peer_id, &failure, Instant::now().into_std());
+                }
                 if let Some(reachability) = &mut self.reachability {
                     reachability.on_connection_closed(connection_id);
                 }
@@ -81,6 +84,9 @@ impl Node {
                 self.peers.on_dial_failed(ctx, &mut self.routing, connection_id, peer_id, &error);
                 if let Some(peer) = peer_id {
                     self.peers.report_failed_addresses(ctx, peer, error);
+                    if let Some(upkeep) = self.queries.upkeep().filter(|_| !ctx.swarm.is_connected(&peer)) {
+                        upkeep.on_unreachable(&peer);
+                    }
                 }
             }
             // Pending connections and external address candidates are not reported.
@@ -92,15 +98,15 @@ impl Node {
         let ctx = &mut self.ctx;
         match event {
             BehaviourEvent::Kad(event) => self.on_kademlia_event(event),
-            BehaviourEvent::Identify(event) => {
-                if let Some(reachability) = &mut self.reachability {
-                    reachability.on_identify_event(&self.peers, &event);
-                }
-                self.peers.on_identify_event(ctx, &self.listeners, &mut self.routing, event);
-            }
+            BehaviourEvent::Identify(event) => self.on_identify_event(event),
             // The `peers::mdns` module receives the same announcements on its own socket.
             BehaviourEvent::Mdns(_) => {}
-            BehaviourEvent::Ping(event) => self.peers.on_ping_event(ctx, &mut self.routing, event),
+            BehaviourEvent::Ping(event) => {
+                if let Some(upkeep) = self.queries.upkeep().filter(|_| event.result.is_ok()) {
+                    upkeep.on_peer_responded(&event.peer, Instant::now().into_std());
+                }
+                self.peers.on_ping_event(ctx, &mut self.routing, event);
+            }
             BehaviourEvent::Lent(event) => self.probes.on_lent_connection_event(event),
             BehaviourEvent::Autonat(dial_back) => {
                 if let Some(reachability) = &mut self.reachability {
@@ -108,6 +114,27 @@ impl Node {
                 }
             }
             BehaviourEvent::Limits(never) | BehaviourEvent::KeepAlive(never) => match never {},
+        }
+    }
+
+    fn on_identify_event(&mut self, event: identify::Event) {
+        if let Some(reachability) = &mut self.reachability {
+            reachability.on_identify_event(&self.peers, &event);
+        }
+        if let identify::Event::Received { peer_id, info, .. } = &event {
+            if info.protocols.iter().any(|protocol| *protocol == self.ctx.config.protocol.as_str()) {
+                self.on_server_responded(*peer_id);
+            } else if let Some(upkeep) = self.queries.upkeep() {
+                upkeep.on_unreachable(peer_id);
+            }
+        }
+        self.peers.on_identify_event(&mut self.ctx, &self.listeners, &mut self.routing, event);
+    }
+
+    /// Tells upkeep about a connected peer that has shown itself to be a server.
+    fn on_server_responded(&mut self, peer: PeerId) {
+        if let Some((upkeep, connected)) = self.queries.upkeep().zip(self.peers.connected().get(&peer)) {
+            upkeep.on_server(peer, connected.direction, Instant::now().into_std());
         }
     }
 
@@ -156,7 +183,6 @@ impl Node {
                     if self.peers.is_announced(&peer) { ChangeCause::Announced } else { ChangeCause::WasDialed };
                 self.routing.on_inserted(ctx, peer, dial_cause);
                 bootstrap::skip_full_bucket_refreshes(ctx);
-                self.queries.on_new_server();
             }
             kad::Event::RoutingUpdated { peer, .. } => self.routing.emit_change(ctx, peer, Change::Updated, None),
             kad::Event::RoutablePeer { peer, .. } => self.routing.on_unroutable(ctx, peer),
@@ -169,6 +195,10 @@ impl Node {
     }
 
     fn on_rpc(&mut self, id: Option<kad::QueryId>, mut rpc: Rpc) {
+        if rpc.direction == Direction::Out && matches!(rpc.phase, Phase::Answered { .. }) {
+            self.on_server_responded(rpc.peer);
+        }
+
         let ctx = &mut self.ctx;
         rpc.query = id.and_then(|id| self.queries.reported_id(id));
         self.requests.record(&rpc, Instant::now());

@@ -17,10 +17,7 @@ mod recording;
 use std::{
     collections::{HashMap, HashSet},
     io,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::Arc,
     thread::JoinHandle,
     time::{Duration, SystemTime},
 };
@@ -82,8 +79,17 @@ struct HubState {
     /// The demo nodes that stopped since the last call to [`Hub::take_stopped_nodes`].
     stopped_nodes: Mutex<HashSet<PeerId>>,
     subscribers: Mutex<Subscribers>,
-    /// Whether the node writes to a data directory when it stops.
-    saves_on_stop: AtomicBool,
+    stop_work: Mutex<StopWork>,
+}
+
+/// What a session does when it stops. The process must wait for it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum StopWork {
+    Nothing,
+    /// The node hands its values over to its peers.
+    Handover,
+    /// The node also writes to its data directory.
+    Save,
 }
 
 /// The node that is currently observed.
@@ -155,7 +161,7 @@ impl Hub {
             observed: Mutex::default(),
             stopped_nodes: Mutex::default(),
             subscribers: Mutex::default(),
-            saves_on_stop: AtomicBool::new(false),
+            stop_work: Mutex::new(StopWork::Nothing),
         }))
     }
 
@@ -165,13 +171,12 @@ impl Hub {
         Self::new(clock, demo)
     }
 
-    /// Returns whether the node writes to a data directory when it stops, so that the process must wait for it.
-    pub fn saves_on_stop(&self) -> bool {
-        self.0.saves_on_stop.load(Ordering::Relaxed)
+    pub fn stop_work(&self) -> StopWork {
+        *self.0.stop_work.lock()
     }
 
-    pub(super) fn set_saves_on_stop(&self, saves_on_stop: bool) {
-        self.0.saves_on_stop.store(saves_on_stop, Ordering::Relaxed);
+    pub(super) fn set_stop_work(&self, work: StopWork) {
+        *self.0.stop_work.lock() = work;
     }
 
     /// Subscribes to the progress of commands, replacing any earlier subscriber.

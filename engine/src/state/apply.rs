@@ -5,8 +5,12 @@ use std::{sync::Arc, time::Duration};
 use libp2p::multiaddr::Protocol;
 
 use super::{
-    HistoryStart, Lookup, ProgramReport, Query, RequestLog, State, diagnosis::verdict, notices::NoticeKind,
-    queries::query::RequestTotals, records::ResendSchedule, set_if_changed,
+    HistoryStart, Lookup, ProgramReport, Query, RequestLog, State,
+    diagnosis::verdict,
+    notices::NoticeKind,
+    queries::query::{CopyDate, RequestTotals},
+    records::{ResendSchedule, Transfer, runs_upkeep},
+    set_if_changed,
 };
 use crate::{
     dht::{
@@ -87,6 +91,13 @@ impl State {
             Event::RecordUnsent { key, kind, query } => self.on_record_unsent(*kind, key, *query),
             Event::RecordSent { key, kind, query } => self.on_record_sent(*kind, key, *query),
             Event::SendCanceled { key, kind } => self.unsent_records.remove(*kind, key),
+            Event::RecordDated { query, peer, publisher, expires_in } => {
+                let expires = expires_in.map(|ttl| now.after(ttl));
+                let date = CopyDate { holder: peer.unwrap_or(self.session.peer), publisher: *publisher, expires };
+                self.queries.update(*query, |query| query.add_date(*peer, date))
+            }
+            Event::RecordHandedOver { key, peer } => self.records.add_transfer(key, Transfer::HandedTo(*peer), now),
+            Event::RecordIgnored { key, from } => self.records.add_transfer(key, Transfer::IgnoredFrom(*from), now),
             Event::Copies { query, key, copies } => self.on_copies(*query, key, copies, now),
             Event::CrawlStarted(_) | Event::Crawling(_) | Event::Crawled(_) | Event::CrawlFinished(_) => {
                 self.crawls.apply(event, self.session.peer, now);
@@ -234,6 +245,9 @@ impl State {
         let query = Query {
             target_peer: self.target_peer(kind, key),
             has_gaps: self.snapshot_at == Some(now),
+            is_upkeep: cause == Cause::Automatic
+                && matches!(kind, Kind::Get | Kind::Republish | Kind::Replicate | Kind::Reprovide)
+                && runs_upkeep(&self.session),
             wall_clock_start: self.wall_clock_at(now),
             ..Query::new(query_id, kind, key.clone(), cause, lookup, self.quorum_size(), now)
         };

@@ -12,11 +12,13 @@ use std::{
 };
 
 use super::{Peers, Query};
-use crate::dht::{Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, Timestamp};
+use crate::dht::{Kind, Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, Timestamp};
 use query::RequestTotals;
 
 /// Limit on the finished queries kept, which is enough to scroll back through a lecture. The oldest is dropped first.
 const MAX_FINISHED_QUERIES: usize = 500;
+/// Limit on the queries of upkeep among them, which would otherwise push out the user's within seconds.
+const MAX_FINISHED_UPKEEP_QUERIES: usize = 6;
 
 /// A node's queries.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +26,8 @@ pub struct Queries {
     running: BTreeMap<QueryId, Query>,
     /// The finished queries, newest first. They rarely change, so clones of the state share them.
     finished: VecDeque<Arc<Query>>,
+    /// When the latest `republish` started that is no longer kept.
+    pub(super) dropped_republish_at: Option<Timestamp>,
 }
 
 impl Queries {
@@ -128,6 +132,13 @@ impl Queries {
         let Some(mut query) = self.running.remove(&id) else { return false };
         query.finish(totals, outcome, local_id, now);
         self.finished.push_front(Arc::new(query));
+        let upkeep = self.finished.iter().enumerate().filter(|(_, query)| query.is_upkeep && query.deferral.is_none());
+        let excess = upkeep.map(|(index, _)| index).nth(MAX_FINISHED_UPKEEP_QUERIES);
+        if let Some(dropped) = excess.and_then(|index| self.finished.remove(index))
+            && dropped.kind == Kind::Republish
+        {
+            self.dropped_republish_at = Some(dropped.started);
+        }
         self.finished.truncate(MAX_FINISHED_QUERIES);
         true
     }

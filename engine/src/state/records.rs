@@ -1,16 +1,16 @@
 //! A mirror of the node's record store: values and provider records with their origin and expiry, plus the records that
 //! were recently removed or refused.
 //!
-//! Expiry is judged by the local clock. kad drops an expired value only when it next reads it, either to replicate it
-//! or to answer a GET. It drops another peer's expired provider record only when a peer requests the key. Until then,
-//! the record is listed as *expired, not yet dropped*.
+//! Expiry is judged by the local clock. Without upkeep, kad drops an expired value only when it next reads it, either
+//! to replicate it or to answer a GET. It drops another peer's expired provider record only when a peer requests the
+//! key. Until then, the record is listed as *expired, not yet dropped*.
 
 pub mod copies;
 pub mod copy_expiry;
 mod schedule;
 pub(super) mod unsent;
 
-pub use schedule::{NextResend, ResendSchedule};
+pub use schedule::{NextResend, ResendSchedule, runs_upkeep};
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -35,7 +35,7 @@ pub const MAX_RECORDS: usize = 100_000;
 const MAX_RECORDS_WITH_LARGE_VALUES: usize = 2_048;
 /// The length of the histories of removed and of refused records.
 const MAX_HISTORY_LEN: usize = 32;
-/// The number of arrivals to retain per record.
+/// The number of arrivals, and of transfers, to retain per record.
 const MAX_ARRIVALS: usize = 8;
 /// Expiry times that differ by at most this much count as equal, because reports arrive with a small delay.
 const EXPIRY_TOLERANCE: Duration = Duration::from_millis(500);
@@ -90,6 +90,8 @@ pub struct RecordEntry {
     pub arrival_count: u32,
     /// The latest arrivals, oldest first. There is always at least one.
     pub arrivals: Vec<RecordArrival>,
+    /// The latest things that upkeep did about the value, oldest first.
+    pub transfers: Vec<(Timestamp, Transfer)>,
     /// Whether this node published the current value, even if a peer has sent the same value since.
     pub was_published_here: bool,
     /// Set if a peer has replaced the value that this node published, until this node publishes another.
@@ -119,6 +121,25 @@ pub struct RecordArrival {
     pub sender: Option<PeerId>,
     /// Whether the arrival was observed, as opposed to the record being found in the store.
     pub is_observed: bool,
+}
+
+/// An exchange with a peer that has left the stored value unchanged.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Transfer {
+    /// The value was sent to a peer that lacked it.
+    HandedTo(PeerId),
+    /// A peer sent an older value.
+    IgnoredFrom(PeerId),
+}
+
+impl Transfer {
+    /// Describes the transfer, as in `handed over to n3`.
+    pub fn describe(self, name: impl FnOnce(&PeerId) -> String) -> String {
+        match self {
+            Self::HandedTo(peer) => format!("handed over to {}", name(&peer)),
+            Self::IgnoredFrom(peer) => format!("ignored an older copy from {}", name(&peer)),
+        }
+    }
 }
 
 /// A record that is no longer in the store.
@@ -172,6 +193,7 @@ impl RecordEntry {
             expires_at: None,
             arrival_count: 0,
             arrivals: Vec::new(),
+            transfers: Vec::new(),
             was_published_here: false,
             replacement: None,
             changed_at: None,
@@ -390,6 +412,19 @@ impl Records {
         let is_extended = record.update_expiry(report.expires_in, now);
         record.add_arrival(report.how, report.from, is_extended && is_followed, now);
         replaced_by
+    }
+
+    /// Adds a transfer to the history of a value. Returns whether the value is listed.
+    pub(super) fn add_transfer(&mut self, key: &Key, transfer: Transfer, now: Timestamp) -> bool {
+        let id = self.ids.get(&RecordIdentity::new(key.clone(), None));
+        let Some(record) = id.and_then(|id| self.by_id.get_mut(id)) else { return false };
+        record.transfers.retain(|(_, earlier)| *earlier != transfer);
+        if record.transfers.len() == MAX_ARRIVALS {
+            record.transfers.remove(0);
+        }
+        record.transfers.reserve_exact(1);
+        record.transfers.push((now, transfer));
+        true
     }
 
     pub(super) fn on_provider_added(&mut self, report: &StoredProvider, now: Timestamp) {

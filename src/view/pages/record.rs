@@ -1,5 +1,7 @@
 //! The page of a record, and the records of another node.
 
+use std::cmp::Reverse;
+
 use ratatui::text::{Line, Span};
 
 use crate::{
@@ -18,7 +20,7 @@ use kadscope_engine::{
     format::{format_omitted, pluralize, value_as_text},
     state::{
         Query,
-        records::{NextResend, RecordEntry, RecordId, format_record_origin},
+        records::{NextResend, RecordEntry, RecordId, format_record_origin, runs_upkeep},
     },
 };
 
@@ -69,16 +71,18 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, id: RecordId) {
 
 fn write_history(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     page.heading("History");
-    for arrival in record.arrivals.iter().rev() {
+    let arrivals = record.arrivals.iter().rev().map(|arrival| {
         let from = arrival.sender.map(|from| names::full(scene, &from));
-        let when = if arrival.is_observed {
-            text::format_session_time(arrival.at)
-        } else {
-            "earlier, time unknown".to_owned()
-        };
-        page.field(&when, &format_record_origin(arrival.origin, from.as_deref()));
+        (arrival.is_observed.then_some(arrival.at), format_record_origin(arrival.origin, from.as_deref()))
+    });
+    let transfers = record.transfers.iter().rev();
+    let transfers = transfers.map(|(at, transfer)| (Some(*at), transfer.describe(|peer| names::full(scene, peer))));
+    let mut entries: Vec<_> = arrivals.chain(transfers).collect();
+    entries.sort_by_key(|(at, _)| Reverse(*at));
+    for (at, description) in entries {
+        page.field(&at.map_or("earlier, time unknown".to_owned(), text::format_session_time), &description);
     }
-    if record.expires_at.is_some() {
+    if record.expires_at.is_some() && !runs_upkeep(&scene.state.session) {
         page.blank_line();
         page.paragraph(
             "TTLs are sent in whole seconds. A copy sent in the last second before expiry has TTL 0, which means “no \
@@ -153,6 +157,7 @@ fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let resend = match state.records.schedule.next_resend(record, &state.session, now) {
         _ if state.is_unsent(record) => "as soon as a server is reachable; no peer has received it yet".to_owned(),
         NextResend::At(_) if state.session.program.is_some() => "unknown (kad does not expose its interval)".to_owned(),
+        NextResend::At(at) if runs_upkeep(&state.session) => format!("in about {}", format_remaining(at.since(now))),
         NextResend::At(at) => {
             format!("in about {} (estimated, because kad does not expose its timers)", format_remaining(at.since(now)))
         }

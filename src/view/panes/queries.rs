@@ -225,7 +225,7 @@ fn name(scene: &Scene, query: &Query) -> String {
 fn list_row(scene: &Scene, query: &Query, is_followed: bool, name_width: usize, width: usize) -> Line<'static> {
     let Scene { state, theme, now, .. } = *scene;
     let is_running = query.finished.is_none();
-    let is_background = query.cause == Cause::Automatic && query.kind.is_automatic();
+    let is_background = query.is_upkeep || (query.cause == Cause::Automatic && query.kind.is_automatic());
     let (name_style, summary_style) = match (is_background, is_running) {
         (true, _) => (theme.quiet, theme.quiet),
         (false, true) => (theme.strong, theme.active),

@@ -353,10 +353,10 @@ fn failed_node_start_exits_with_code_3() {
 fn node_without_peers_waits_only_if_ready_is_given() {
     let output = run(&LOOPBACK_ARGS, &["put a b"]);
     assert_exit_code(&output, 1);
-    assert_eq!(stderr_text(&output), "");
+    assert_starts_with(&stderr_text(&output), "kadscope: stopped before 1 value could be handed over");
     assert_starts_with(&stdout_text(&output), "not ok: put a: ");
 
-    let output = run(&loopback_args(&["--ready", "300ms"]), &["put a b"]);
+    let output = run(&loopback_args(&["--ready", "300ms"]), &["get a"]);
     assert_eq!(
         stderr_text(&output),
         "kadscope: no peer found within 300ms; continuing without peers. No peers to query. Connect to one with \

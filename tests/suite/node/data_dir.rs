@@ -235,7 +235,7 @@ async fn overdue_records_are_republished_once_a_peer_is_reached() {
     write_records_file(dir.path(), &lines);
 
     let data = open_shared_data(dir.path());
-    let mut peer = NodeHarness::start_isolated(|config| config.policy.retries_unsent = false).await;
+    let mut peer = NodeHarness::start_isolated(|config| config.policy.runs_upkeep = false).await;
     peer.run("put recent v").await;
     let mut node = NodeHarness::start_isolated(|config| {
         config.identity = identity;
@@ -245,20 +245,25 @@ async fn overdue_records_are_republished_once_a_peer_is_reached() {
     node.wait_for_state(|state| state.records.iter().count() == 8).await;
 
     node.run_ok(&format!("dial {}", peer.address())).await;
-    let is_finished_store = |query: &&Query| query.kind.stores() && query.finished.is_some();
-    node.wait_for_state(|state| state.queries.iter().filter(is_finished_store).count() == 7).await;
     peer.wait_for_state(|state| state.records.iter().count() == 8).await;
+    node.run_ok("quorum 1").await;
+    node.wait_for_state(|state| state.queries.running_count() == 0).await;
 
-    let stores: Vec<_> = node.state.queries.iter().filter(|query| query.kind.stores()).collect();
-    for query in &stores {
-        assert_eq!(query.cause, Cause::Automatic, "{}", query.key);
+    let mut stores = Vec::new();
+    for event in &node.events {
+        if let Event::Node(NodeEvent::QueryStarted { kind, key, cause, .. }) = event
+            && kind.stores()
+        {
+            assert_eq!(*cause, Cause::Automatic, "{key}");
+            stores.push((key, *kind));
+        }
     }
     let overdue_keys = ["old", "never", "by another"].map(key);
     let expected = overdue_keys.iter().flat_map(|key| [(key, Kind::Republish), (key, Kind::Reprovide)]);
     // Provider records are announced after every start.
     let recent = key("recent");
     let expected = expected.chain([(&recent, Kind::Reprovide)]);
-    assert_eq!(stores.iter().map(|query| (&query.key, query.kind)).collect::<HashSet<_>>(), expected.collect());
+    assert_eq!(stores.iter().copied().collect::<HashSet<_>>(), expected.collect());
     assert_eq!(stores.len(), 7, "each record should be sent only once");
 
     // The data directory has the new publication times.
@@ -312,7 +317,7 @@ async fn outdated_value_from_restored_backup_is_not_republished() {
     let records_file = dir.path().join(RECORDS_FILE);
     let backup_file = backup_dir.path().join(RECORDS_FILE);
     let identity = Keypair::generate_ed25519();
-    let mut peer = NodeHarness::start_isolated(|config| config.policy.retries_unsent = false).await;
+    let mut peer = NodeHarness::start_isolated(|config| config.policy.runs_upkeep = false).await;
 
     // Take a backup, and then update `price`. If this run republished, the old value could arrive after the new one.
     let data = open_shared_data(dir.path());

@@ -43,7 +43,7 @@ async fn start_node_and_holders(records: &[&[u8]]) -> (NodeHarness, Vec<NodeHarn
         // The holder has no peers yet, so the record is stored nowhere else.
         let mut holder = NodeHarness::start_isolated(|config| {
             config.record_rules = RecordRules::Any;
-            config.policy.retries_unsent = false;
+            config.policy.runs_upkeep = false;
         })
         .await;
         let (_, result) = holder.run(&put_command(record)).await;
@@ -167,8 +167,11 @@ async fn copy_of_older_record_is_not_replicated() {
     publisher.assert_succeeds("put other value", "1 of 1").await;
 
     older_holder.assert_succeeds(&format!("dial {}", newer_holder.address()), "connected").await;
+    newer_holder.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RecordStored(_)))).await;
+    // By the next round, everything that the first one sends has arrived.
+    let is_lookup = |event: &Event| matches!(event, Event::Node(NodeEvent::Rpc(rpc)) if rpc.key == Some(key("other")));
     for _ in 0..2 {
-        newer_holder.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RecordStored(_)))).await;
+        newer_holder.wait_for_event(is_lookup).await;
     }
 
     assert!(newer_holder.state.records.find_value(&key("other")).is_some(), "other values should be replicated");

@@ -55,7 +55,7 @@ fn is_removal_of_stopped_peer(event: &Event) -> bool {
 async fn start_with_value(identity: &Keypair, neighbor: &mut NodeHarness) -> NodeHarness {
     let mut node = NodeHarness::start_isolated(|config| {
         config.identity = identity.clone();
-        config.policy.retries_unsent = false;
+        config.policy.runs_upkeep = false;
     })
     .await;
     let (_, output) = node.run("put film found").await;

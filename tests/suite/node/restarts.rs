@@ -31,19 +31,19 @@ use crate::common::{
 const ONE_HOUR: Duration = Duration::from_secs(3_600);
 
 /// What a node keeps between its runs.
-struct Machine {
+pub(super) struct Machine {
     dir: TempDir,
     identity: Keypair,
     data: Option<SharedDataDir>,
 }
 
 impl Machine {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self { dir: temp_dir(), identity: Keypair::generate_ed25519(), data: None }
     }
 
     /// Starts the node on a new port.
-    async fn start(&mut self, configure: impl FnOnce(&mut Config)) -> NodeHarness {
+    pub(super) async fn start(&mut self, configure: impl FnOnce(&mut Config)) -> NodeHarness {
         let data = DataDir::open(self.dir.path(), &LockOwner::current_process("a test", None));
         self.data = Some(Arc::new(Mutex::new(data.expect("the directory should open"))));
         NodeHarness::start_isolated(|config| {
@@ -55,7 +55,7 @@ impl Machine {
     }
 
     /// Stops the node, and waits until it has released its directory.
-    async fn stop(&mut self, node: NodeHarness) {
+    pub(super) async fn stop(&mut self, node: NodeHarness) {
         drop(node);
         let data = self.data.take().expect("the node is running");
         wait_until_async(|| Arc::strong_count(&data) == 1, || "the node did not stop".to_owned()).await;
@@ -175,21 +175,6 @@ async fn rolling_and_full_restarts_lose_no_record() {
         drop(reader);
         machine.stop(node).await;
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn restored_value_is_not_replicated_until_it_is_sent_again() {
-    let mut machine = Machine::new();
-    machine.fill().await;
-    let node = machine.start(|config| config.republish_interval = Duration::from_secs(1)).await;
-    start_peer_of(&node).await.run_ok("put b 2").await;
-
-    let mut newcomer = start_peer_of(&node).await;
-    newcomer
-        .wait_for_state(|state| state.records.find_value(&key("b")).is_some_and(|record| record.arrival_count > 1))
-        .await;
-    assert_eq!(held_value(&newcomer.state, "a"), None);
-    newcomer.assert_succeeds("get a", "1").await;
 }
 
 #[tokio::test]
@@ -364,7 +349,7 @@ async fn publisher_sends_again_what_is_missing_and_overwrites_nothing() {
     drop(old_peer);
 
     // Only one of the two new peers lacks `contested`, and both lack `missing`.
-    let mut first = NodeHarness::start_isolated(|config| config.policy.retries_unsent = false).await;
+    let mut first = NodeHarness::start_isolated(|config| config.policy.runs_upkeep = false).await;
     first.run("put contested 2").await;
     let mut second = start_peer_of(&first).await;
     second.run_ok("put intact 1").await;

@@ -4,10 +4,10 @@ use std::{sync::Arc, time::Duration};
 
 use kadscope_engine::{
     data::{DataDir, LockOwner},
-    dht::{NodeEvent, RpcKind, hex},
+    dht::{NodeEvent, hex},
     event::Event,
     node::Policy,
-    state::{State, records::RecordCounts, requests::ReceivedRequest},
+    state::{State, records::RecordCounts},
 };
 use libp2p::identity::Keypair;
 use parking_lot::Mutex;
@@ -129,17 +129,16 @@ async fn rejected_value_is_sent_to_the_next_server_only() {
 }
 
 #[tokio::test]
-async fn republishing_skips_a_server_that_has_rejected_a_queued_value() {
+async fn rejected_value_is_sent_again_when_it_is_next_due() {
     let mut node = NodeHarness::start_isolated(|config| config.republish_interval = Duration::from_secs(1)).await;
+    let mut server = NodeHarness::start_isolated(|config| config.max_records = 1).await;
+    server.run_err("put other value").await;
     node.assert_fails("put foo bar", WILL_BE_SENT).await;
-    let mut full_server = connect_full_server(&node).await;
+    connect(&mut server, &node).await;
+    server.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RecordRefused { .. }))).await;
 
-    // Each attempt starts with a lookup of the key.
-    let key = Some(key("foo"));
-    let is_lookup = |request: &&ReceivedRequest| request.kind == RpcKind::FindNode && request.key == key;
-    full_server.wait_for_state(|state| state.requests.newest_first().filter(is_lookup).count() >= 2).await;
-    node.wait_for_state(|state| state.queries.running().next().is_none()).await;
-    assert_eq!(count_refusals(&mut full_server).await, 1);
+    server.run_ok("remove other").await;
+    server.wait_for_state(|state| state.records.find_value(&key("foo")).is_some()).await;
 }
 
 #[tokio::test]

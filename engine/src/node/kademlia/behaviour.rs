@@ -106,9 +106,9 @@ impl NetworkBehaviour for Kademlia {
         self.address_filter.sanitize(&peer, &mut event);
         self.inspect_handler_event(peer, &event);
 
-        self.tap.store_mut().sender = Some(peer);
+        self.tap.store_mut().begin_request(peer, &event);
         self.tap.on_connection_handler_event(peer, connection_id, event);
-        self.tap.store_mut().sender = None;
+        self.tap.store_mut().end_request();
         self.process_reports();
     }
 

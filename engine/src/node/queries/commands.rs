@@ -4,12 +4,12 @@ use libp2p::kad::{self, QueryId, Quorum, Record};
 
 use super::{
     FollowUp, Queries, StoredValue,
-    ipns::{CheckTrigger, rejection_reason},
+    ipns::{IpnsCheck, rejection_reason},
     region::{RecordScope, RegionRecord},
 };
 use crate::{
     dht::{Key, SignedValue, name::display_key},
-    event::{CommandId, CommandReply, Warning, verdict::OutcomeCode},
+    event::{CommandId, CommandReply, RecordName, Warning, verdict::OutcomeCode},
     node::{
         context::Context,
         message_size::{self, MAX_MESSAGE_SIZE},
@@ -68,7 +68,8 @@ impl Queries {
         // At the query limit, the check is skipped so that `put_record` reports the error.
         let can_start_query = ctx.kademlia().running_query_count() < MAX_QUERIES;
         if can_start_query && ctx.config.record_rules.requires_ipns_check(key.bytes()) {
-            self.start_ipns_check(ctx, key.clone(), value, CheckTrigger::Put { command_id, scope });
+            let check = IpnsCheck { command_id, scope, key: key.clone(), ours: value, found: Vec::new() };
+            self.start_ipns_check(ctx, check);
             return;
         }
 
@@ -101,17 +102,13 @@ impl Queries {
         });
         let Some(id) = started else { return };
 
-        if ctx.config.record_rules.requires_ipns_check(key.bytes()) {
-            ctx.kad().store_mut().suspend_republish(&record_key(key));
-            // This is scheduled now because the query may not reach any peer.
-            self.republish_queue.republish_after(ctx.config.republish_interval, key.clone());
+        if let Some(upkeep) = &mut self.upkeep {
+            upkeep.on_command(id, &RecordName::value(key.clone()), &value);
         }
-
         if scope == RecordScope::Region {
             self.start_region_job(id, key, RegionRecord::Value(value.clone()));
         }
-        let stored = StoredValue { key: key.clone(), value, unconfirmed: Vec::new() };
-        self.follow_ups.insert(id, FollowUp::Store(stored));
+        self.follow_ups.insert(id, FollowUp::Store(StoredValue::new(key.clone(), value)));
     }
 
     pub(in crate::node) fn provide(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key, scope: RecordScope) {
@@ -126,9 +123,12 @@ impl Queries {
         let started = self.start_command_query(ctx, command_id, |kad| {
             kad.start_providing(record_key(key)).map_err(|_| store_error_answer(kad, "provide", key, &limit))
         });
-        if scope == RecordScope::Region
-            && let Some(id) = started
-        {
+        let Some(id) = started else { return };
+
+        if let Some(upkeep) = &mut self.upkeep {
+            upkeep.on_command(id, &RecordName::provider(key.clone()), &[]);
+        }
+        if scope == RecordScope::Region {
             self.start_region_job(id, key, RegionRecord::Provider);
         }
     }

@@ -49,6 +49,11 @@ impl RunningCommands {
         Cause::Command(command_id.0)
     }
 
+    /// Returns whether a command is waiting for the result of a query.
+    pub(super) fn is_waiting_for(&self, query: QueryId) -> bool {
+        self.started.contains_key(&query)
+    }
+
     /// Removes the commands whose queries have not been reported yet, and returns their IDs.
     pub(super) fn take_unstarted(&mut self) -> Vec<CommandId> {
         self.unstarted.drain().map(|(_, command_id)| command_id).collect()

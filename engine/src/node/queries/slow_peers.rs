@@ -14,15 +14,19 @@ use crate::{
 };
 
 impl Queries {
-    /// Lets the query of a `get`, `providers` or `closest` command end as soon as it has a good result.
+    /// Lets the query of a `get`, `providers` or `closest` command, or a lookup of upkeep, end as soon as it has a good
+    /// result.
     ///
     /// Disjoint paths defend against peers that lie, and those can respond faster than the honest ones.
     pub(super) fn allow_early_end(&self, ctx: &mut Context, id: kad::QueryId, kind: Kind, key: &Key, known: &[PeerId]) {
-        if ctx.config.slow_after == SlowAfter::Off || ctx.config.disjoint_paths || !self.commands.has_created(id) {
+        if ctx.config.slow_after == SlowAfter::Off || ctx.config.disjoint_paths {
             return;
         }
 
+        let is_ipns = ctx.config.record_rules.requires_ipns_check(key.bytes());
         let goal = match kind {
+            _ if !is_ipns && self.upkeep.as_ref().is_some_and(|upkeep| upkeep.may_end_early(id)) => Goal::AnyPeer,
+            _ if !self.commands.has_created(id) => return,
             Kind::Get => Goal::Value {
                 quorum: self.quorum.required_count(ctx.k()).get(),
                 value: ctx.kad().store_mut().get(&record_key(key)).map(|record| record.value.clone()),

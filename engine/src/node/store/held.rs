@@ -11,7 +11,7 @@ use libp2p::kad::{
     store::{RecordStore as _, Result},
 };
 
-use super::{RepublishHold, Store, describe_record};
+use super::{Store, ValueInfo, describe_record};
 use crate::{
     data::cache::{HeldContents, HeldRecord, SavedPeer},
     dht::{NodeEvent, RecordOrigin, StoredProvider, StoredRecord},
@@ -43,7 +43,7 @@ impl Store {
                 let record = self.memory.get(key).filter(|record| record.publisher != Some(self.me));
                 let held = record.and_then(|record| {
                     let Record { value, publisher, expires, .. } = record.into_owned();
-                    to_held(expires, HeldContents::Value { value, publisher, sender: self.senders.get(key).copied() })
+                    to_held(expires, HeldContents::Value { value, publisher, sender: self.sender_of(key) })
                 });
                 held.into_iter().collect()
             }
@@ -65,6 +65,7 @@ impl Store {
         let key = RecordKey::from(held.key);
         let expires = Some(Instant::now() + remaining);
         let how = Some(RecordOrigin::Held);
+        self.track_expiry(expires);
 
         match held.contents {
             HeldContents::Value { value, publisher, sender } => {
@@ -74,8 +75,7 @@ impl Store {
                 let record = Record { key: key.clone(), value, publisher, expires };
                 let stored = StoredRecord { how, ..describe_record(&record, sender) };
                 self.memory.put(record)?;
-                self.senders.extend(sender.map(|sender| (key.clone(), sender)));
-                self.republish_holds.insert(key, RepublishHold::Restored);
+                self.value_infos.insert(key, ValueInfo { sender, published_expiry: expires, is_outdated: false });
                 self.events.push(NodeEvent::RecordStored(Box::new(stored)));
             }
             HeldContents::Provider(SavedPeer { peer, addresses }) => {

@@ -10,7 +10,8 @@ use super::lookup::{LookupCounts, LookupPeer, RuleViolation};
 use crate::{
     dht::{
         Cause, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionPutSummary, Rpc,
-        RpcKind, SignedValue, SizeEstimate, Timestamp, format_if_shortened, name,
+        RpcKind, SizeEstimate, Timestamp, format_if_shortened, name,
+        newest::{self, Choice, ValueCopy},
     },
     event::{CopyReport, GroundTruth, StoreCheck, Verdict},
     format::Message,
@@ -50,6 +51,14 @@ pub struct FoundValue {
     pub holders: Vec<Option<PeerId>>,
 }
 
+/// What tells the age of the value that one node has returned.
+#[derive(Clone, Copy, Debug)]
+pub struct CopyDate {
+    pub holder: PeerId,
+    pub publisher: Option<PeerId>,
+    pub expires: Option<Timestamp>,
+}
+
 /// A running or finished Kademlia query.
 #[derive(Clone, Debug)]
 pub struct Query {
@@ -59,6 +68,8 @@ pub struct Query {
     /// The peer that the query looks for, if the key is known to be a peer ID.
     pub target_peer: Option<PeerId>,
     pub cause: Cause,
+    /// Whether the query only keeps a record current. There can be thousands of these in a few seconds.
+    pub is_upkeep: bool,
     /// The number of matching values or acknowledgments that the query needs to succeed.
     pub quorum_size: usize,
     pub started: Timestamp,
@@ -93,6 +104,8 @@ pub struct Query {
     pub store_checks: Option<HashMap<PeerId, StoreCheck>>,
     /// The distinct values found, each with its holders. A holder of `None` is the local store.
     pub values: Vec<FoundValue>,
+    /// The ages of the values, by holder. Demo nodes, other programs and old recordings do not report them.
+    pub dates: HashMap<Option<PeerId>, CopyDate>,
     /// The providers found. A long list is truncated when the query finishes.
     pub providers: BTreeSet<PeerId>,
     /// The number of providers that were found but not kept.
@@ -137,6 +150,7 @@ impl Query {
             key,
             target_peer: None,
             cause,
+            is_upkeep: false,
             quorum_size: needed,
             started,
             wall_clock_start: None,
@@ -155,6 +169,7 @@ impl Query {
             deferral: None,
             store_checks: None,
             values: Vec::new(),
+            dates: HashMap::new(),
             providers: BTreeSet::new(),
             dropped_providers: 0,
             providers_without_address: 0,
@@ -319,9 +334,7 @@ impl Query {
         self.finished.unwrap_or(now).since(self.started)
     }
 
-    /// Returns the best value and the number of its holders.
-    ///
-    /// For IPNS, the best value is the newest valid record. Otherwise it is the value with the most holders.
+    /// Returns the [newest](newest::choose) value and the number of its holders.
     pub fn best_value(&self) -> Option<(&[u8], usize)> {
         self.best_found().map(|found| (found.value.as_slice(), found.holders.len()))
     }
@@ -332,10 +345,25 @@ impl Query {
     }
 
     fn best_found(&self) -> Option<&FoundValue> {
-        let rank =
-            |value: &[u8]| SignedValue::decode(&self.key, value).map(|signed| signed.rank(self.wall_clock_start));
-        // `max_by_key` returns the last maximum, so reversing makes the first value found win a tie.
-        self.values.iter().rev().max_by_key(|found| (rank(&found.value), found.holders.len()))
+        if self.values.len() < 2 {
+            return self.values.first();
+        }
+        let choice = self.choose_value()?;
+        self.values.iter().find(|found| found.value == choice.value)
+    }
+
+    /// Returns the best of the values found, and the reason for choosing it.
+    pub fn choose_value(&self) -> Option<Choice<'_>> {
+        let mut copies = Vec::new();
+        for FoundValue { value, holders } in &self.values {
+            copies.extend(holders.iter().map(|holder| match self.dates.get(holder) {
+                Some(&CopyDate { holder, publisher, expires }) => {
+                    ValueCopy { holder: Some(holder), value, publisher, expires }
+                }
+                None => ValueCopy { holder: *holder, value, publisher: None, expires: None },
+            }));
+        }
+        newest::choose(&self.key, &copies, self.quorum_size, self.wall_clock_start)
     }
 
     /// Handles an outbound request or its result. `node_step` is the current step if the node is paused.
@@ -409,6 +437,11 @@ impl Query {
         true
     }
 
+    /// Records the age of the value that `holder` is about to return, where `None` is the local store.
+    pub(in crate::state) fn add_date(&mut self, holder: Option<PeerId>, date: CopyDate) {
+        self.dates.insert(holder, date);
+    }
+
     /// Records a provider. Returns whether it was added.
     pub(in crate::state) fn add_provider(&mut self, provider: PeerId) -> bool {
         self.providers.len() < MAX_PROVIDERS_WHILE_RUNNING && self.providers.insert(provider)
@@ -434,6 +467,11 @@ impl Query {
 
         self.finish_lookup(&outcome, local_id, now);
         self.truncate_providers(local_id);
+        if !self.dates.is_empty()
+            && let Some(best) = self.best_found().map(|found| found.value.clone())
+        {
+            self.values.sort_by_key(|found| found.value != best);
+        }
         self.outcome = outcome;
         self.finished = Some(now);
 

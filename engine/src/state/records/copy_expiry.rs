@@ -94,8 +94,10 @@ impl State {
     /// Returns whether a query's information about copies may be stale.
     ///
     /// That is the case if the query finished, or the value may have been republished, while another node was selected.
+    /// Most queries of upkeep are not kept, so one of those may have republished it too.
     fn is_outdated(&self, query: &Query) -> bool {
-        if query.outcome.unseen {
+        let republish_at = query.started.after(self.session.republish);
+        if query.outcome.unseen || self.queries.dropped_republish_at.is_some_and(|time| republish_at <= time) {
             return true;
         }
         query.started < self.selected_at

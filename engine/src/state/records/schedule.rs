@@ -1,7 +1,8 @@
-//! Predicts when kad will next resend a record.
+//! Predicts when a node will next resend a record.
 //!
-//! kad's timers cannot be read, so the prediction is based on the node's start time and on the last observed run of
-//! each periodic job (see `jobs.rs` in libp2p-kad):
+//! Upkeep counts its intervals from the arrival of each record. Demo nodes and other programs run kad's periodic jobs,
+//! whose timers cannot be read, so that prediction is based on the node's start time and on the last observed run of
+//! each job (see `jobs.rs` in libp2p-kad):
 //!
 //! - After each *replicate* interval, kad sends other peers' values to the k closest peers, except for the values that
 //!   it has received since the previous run.
@@ -60,8 +61,13 @@ impl ResendSchedule {
 
     /// Returns the time of the next job run that would send a record, ignoring its expiry.
     fn next_run_for(&self, record: &RecordEntry, session: &SessionInfo, now: Timestamp) -> Option<Timestamp> {
+        let arrival = record.last_arrived_at();
+        let reprovide_interval = session.republish.min(REPROVIDE_INTERVAL);
         match (record.identity.provider(), record.is_own(&session.peer)) {
-            (Some(_), true) => Some(self.next_run(self.last_reprovide, session.republish.min(REPROVIDE_INTERVAL), now)),
+            (Some(_), true) if runs_upkeep(session) => Some(self.next_run(arrival, reprovide_interval, now)),
+            (None, true) if runs_upkeep(session) => Some(self.next_run(arrival, session.republish, now)),
+            (None, false) if runs_upkeep(session) => Some(self.next_run(arrival, replication_interval(session), now)),
+            (Some(_), true) => Some(self.next_run(self.last_reprovide, reprovide_interval, now)),
             (Some(_), false) => None,
             (None, true) => Some(self.next_republish(session, now)),
             (None, false) => Some(self.next_replication(record, session, now)),
@@ -94,6 +100,11 @@ impl ResendSchedule {
         let runs = now.since(origin).as_micros() / interval.as_micros() + 1;
         origin.after(interval.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)))
     }
+}
+
+/// Returns whether a node keeps its records current by kadscope's upkeep, instead of kad's periodic jobs.
+pub fn runs_upkeep(session: &SessionInfo) -> bool {
+    !session.is_demo() && session.program.is_none()
 }
 
 fn replication_interval(session: &SessionInfo) -> Duration {

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use super::{MAX_RECORDS, RecordEntry};
 use crate::{
     dht::{Key, Kind, QueryId},
-    event::{CopyKind, OwnRecord, Verdict},
+    event::{CopyKind, RecordName, Verdict},
     state::{Query, State, queries::query::Deferral},
 };
 
 #[derive(Clone, Debug, Default)]
-pub struct UnsentRecords(BTreeSet<OwnRecord>);
+pub struct UnsentRecords(BTreeSet<RecordName>);
 
 impl UnsentRecords {
     pub fn len(&self) -> usize {
@@ -21,7 +21,7 @@ impl UnsentRecords {
         self.0.is_empty()
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &OwnRecord> {
+    pub fn iter(&self) -> impl Iterator<Item = &RecordName> {
         self.0.iter()
     }
 
@@ -31,7 +31,7 @@ impl UnsentRecords {
 
     /// Removes a record. Returns whether it was present.
     pub(in crate::state) fn remove(&mut self, kind: CopyKind, key: &Key) -> bool {
-        self.0.remove(&OwnRecord { kind, key: key.clone() })
+        self.0.remove(&RecordName { kind, key: key.clone() })
     }
 }
 
@@ -43,12 +43,12 @@ impl State {
             Some(provider) if provider == self.session.peer => CopyKind::Provider,
             Some(_) => return false,
         };
-        self.unsent_records.0.contains(&OwnRecord { kind, key: record.identity.key.clone() })
+        self.unsent_records.0.contains(&RecordName { kind, key: record.identity.key.clone() })
     }
 
     pub(in crate::state) fn on_record_unsent(&mut self, kind: CopyKind, key: &Key, query: Option<QueryId>) -> bool {
         if self.unsent_records.len() < MAX_RECORDS {
-            self.unsent_records.0.insert(OwnRecord { kind, key: key.clone() });
+            self.unsent_records.0.insert(RecordName { kind, key: key.clone() });
         }
         if let Some(query) = query {
             self.queries.update(query, |query| {

@@ -21,9 +21,12 @@ use crate::view::{
     },
 };
 use kadscope_engine::{
-    dht::{MAX_SHOWN, RecordOrigin, Reply, RpcKind, SignedValue, Timestamp, hex},
+    dht::{Kind, MAX_SHOWN, RecordOrigin, Reply, RpcKind, SignedValue, Timestamp, hex},
     format::{format_omitted, pluralize, preview_value_with_limit, value_as_text},
-    state::records::{NextResend, RecordArrival, RecordEntry, Replacement},
+    state::{
+        Query,
+        records::{NextResend, RecordArrival, RecordEntry, Replacement, Transfer, runs_upkeep},
+    },
 };
 
 /// From this width on, the sections stand in two columns.
@@ -81,9 +84,14 @@ pub(crate) fn answer(scene: &Scene, record: &RecordEntry) -> Answer {
     let Scene { state, now, .. } = *scene;
     if let Some(Replacement { sender, at, .. }) = record.replacement.as_deref() {
         let when = at.map(|at| format!(" {}", text::format_ago(at, now))).unwrap_or_default();
+        let rule = if runs_upkeep(&state.session) {
+            "The value that was put last wins."
+        } else {
+            "A node keeps the last value that it receives for a key, unless it validates such keys."
+        };
         return Answer::new(
             format!("{} replaced your value{when}.", names::short(scene, sender)),
-            "This node no longer republishes it. A node keeps the last value that it receives for a key, unless it validates such keys.",
+            format!("This node no longer republishes it. {rule}"),
         );
     }
     if state.is_unsent(record) {
@@ -179,6 +187,7 @@ struct HistoryEntry {
 
 fn write_history(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let mut entries = arrivals(scene, record);
+    entries.extend(transfers(scene, record));
     entries.extend(requests(scene, record));
     entries.sort_by_key(|entry| Reverse(entry.at));
 
@@ -217,6 +226,16 @@ fn arrivals(scene: &Scene, record: &RecordEntry) -> Vec<HistoryEntry> {
     record.arrivals.iter().rev().map(to_entry).collect()
 }
 
+fn transfers<'a>(scene: &'a Scene, record: &'a RecordEntry) -> impl Iterator<Item = HistoryEntry> + 'a {
+    record.transfers.iter().rev().map(|&(at, transfer)| {
+        let arrow = match transfer {
+            Transfer::HandedTo(_) => Span::styled("→ ", scene.theme.good),
+            Transfer::IgnoredFrom(_) => Span::styled("← ", scene.theme.accent),
+        };
+        HistoryEntry { at: Some(at), arrow, description: transfer.describe(|peer| names::short(scene, peer)) }
+    })
+}
+
 /// Returns the requests in which peers fetched the record, and this node's finished queries about its key.
 fn requests(scene: &Scene, record: &RecordEntry) -> Vec<HistoryEntry> {
     let Scene { state, theme, .. } = *scene;
@@ -233,11 +252,13 @@ fn requests(scene: &Scene, record: &RecordEntry) -> Vec<HistoryEntry> {
                 description: format!("{} fetched it", names::short(scene, &request.peer)),
             }
         });
-    let queries =
-        state.queries.iter().filter(|query| query.key == *key && query.finished.is_some()).map(|query| HistoryEntry {
-            at: query.finished,
-            arrow: Span::styled("→ ", theme.good),
-            description: format!("{} {}: {}", query.kind.word(), query.id, query_status::summary(scene, query)),
-        });
+    // The transfers say what upkeep's lookups and replications have achieved.
+    let is_listed = |query: &&Query| !query.is_upkeep || matches!(query.kind, Kind::Republish | Kind::Reprovide);
+    let finished = state.queries.iter().filter(|query| query.key == *key && query.finished.is_some());
+    let queries = finished.filter(is_listed).map(|query| HistoryEntry {
+        at: query.finished,
+        arrow: Span::styled("→ ", theme.good),
+        description: format!("{} {}: {}", query.kind.word(), query.id, query_status::summary(scene, query)),
+    });
     fetches.chain(queries).collect()
 }

@@ -32,13 +32,14 @@ const QUERY_ID: QueryId = QueryId(7);
 const BINARY_DATA: [u8; 4] = [0xff, 0, 1, 0xab];
 const LOCAL_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
 
-// The sample warnings appear in the golden file in seven groups. These are the indices at which the later groups start.
+// The sample warnings appear in the golden file in eight groups. These are the indices at which the later groups start.
 const SECOND_WARNING_GROUP: usize = 18;
 const THIRD_WARNING_GROUP: usize = 28;
 const FOURTH_WARNING_GROUP: usize = 32;
 const FIFTH_WARNING_GROUP: usize = 33;
 const SIXTH_WARNING_GROUP: usize = 37;
 const SEVENTH_WARNING_GROUP: usize = 41;
+const EIGHTH_WARNING_GROUP: usize = 42;
 
 /// The outcome codes whose samples are at the end of the golden file.
 const REACHABILITY_CODES: [OutcomeCode; 2] = [OutcomeCode::NotReachable, OutcomeCode::NotChecked];
@@ -135,10 +136,22 @@ fn appended_events() -> Vec<Event> {
     events.extend(reachability_events());
     let answer = CommandReply::ok(Message::from("connected to ") + peer(2));
     events.push(Event::CommandFinished { command_id: CommandId(1), answer });
-    events.extend(notices().skip(SEVENTH_WARNING_GROUP));
+    events.extend(notices().take(EIGHTH_WARNING_GROUP).skip(SEVENTH_WARNING_GROUP));
     let partitions = vec![vec![NodeIndex(1), NodeIndex(2)], vec![NodeIndex(7)]];
     events.push(Event::NetworkFaults(NetworkFaults { loss_percent: 5, churn_per_minute: 60, partitions }.into()));
     events.push(Event::NetworkFaults(NetworkFaults::default().into()));
+    events.extend([
+        Event::RecordDated {
+            query: QUERY_ID,
+            peer: Some(peer(2)),
+            publisher: Some(peer(3)),
+            expires_in: Some(LONG_DURATION),
+        },
+        Event::RecordDated { query: QUERY_ID, peer: None, publisher: None, expires_in: None },
+        Event::RecordHandedOver { key: key(), peer: peer(2) },
+        Event::RecordIgnored { key: key(), from: peer(2) },
+    ]);
+    events.extend(notices().skip(EIGHTH_WARNING_GROUP));
     events
 }
 

@@ -9,7 +9,7 @@ use super::{
     no_peers::timeout_suffix,
 };
 use crate::{
-    dht::{Failure, PeerId, SignedValue, describe_record_value},
+    dht::{Failure, PeerId, SignedValue, describe_record_value, newest::Criterion},
     event::{StoreCheck, Verdict, verdict::OutcomeCode},
     format::{Message, format_peer_count, inflect, pluralize, preview_value_with_limit},
     state::{
@@ -50,6 +50,9 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
         let label = if is_signed { "Also found" } else { "Peers disagree; also found" };
         text += format!(". {label}: ");
         text += format_other_values(query, value);
+        if let Some(reason) = query.choose_value().and_then(|choice| explain_choice(query, choice.criterion?)) {
+            let _ = write!(text, ". {reason}");
+        }
     } else if !has_quorum {
         text.push_str(". Use `quorum one` to accept this result");
     }
@@ -63,6 +66,23 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
         OutcomeCode::QuorumMissed
     };
     Verdict::new(code, text)
+}
+
+/// Says why the first value of a result was preferred to the others.
+fn explain_choice(query: &Query, criterion: Criterion) -> Option<&'static str> {
+    let is_dated = query.dates.values().any(|date| date.expires.is_some());
+    match criterion {
+        // The descriptions of signed records show their sequence numbers and flaws.
+        Criterion::Signature => None,
+        // Demo nodes and other programs choose no value.
+        _ if query.dates.is_empty() => None,
+        Criterion::Quorum => Some("Only the first value meets the quorum"),
+        Criterion::Age => Some("The first value was published last"),
+        Criterion::Publisher => Some("The first value wins, because the others' publishers no longer hold theirs"),
+        Criterion::Majority if is_dated => Some("None is clearly newer, so the value with the most copies comes first"),
+        Criterion::Majority => Some("Their ages are unknown, so the value with the most copies comes first"),
+        Criterion::Tie => Some("None is clearly newer or has more copies, so the choice is arbitrary"),
+    }
 }
 
 /// Names the peer that stored a value here, if the value was found only in the local store.

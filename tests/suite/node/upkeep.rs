@@ -1,0 +1,207 @@
+//! Tests that the last value put is the value that real nodes return, while they join, leave and restart.
+
+use std::time::Duration;
+
+use kadscope_engine::{
+    dht::{Kind, NodeEvent},
+    event::Event,
+    node::Config,
+    state::{State, records::Transfer},
+};
+
+use super::restarts::Machine;
+use crate::common::{NodeHarness, assertions::assert_contains, key};
+
+fn holds(state: &State, name: &str, value: &str) -> bool {
+    state.records.find_value(&key(name)).is_some_and(|record| record.value.as_deref() == Some(value.as_bytes()))
+}
+
+async fn start_node() -> NodeHarness {
+    NodeHarness::start_isolated(|_| {}).await
+}
+
+/// Connects two nodes, and waits until each knows that the other is a server.
+async fn connect(from: &mut NodeHarness, to: &mut NodeHarness) {
+    from.run_ok(&format!("dial {}", to.address())).await;
+    let ids = [to.state.session.peer, from.state.session.peer];
+    for (node, peer) in [from, to].into_iter().zip(ids) {
+        node.wait_for_state(|state| state.buckets.bucket_containing(&peer).is_some()).await;
+    }
+}
+
+/// Gives a value to a server from a publisher that then leaves.
+async fn publish_and_leave(server: &mut NodeHarness, line: &str, configure: impl FnOnce(&mut Config)) {
+    let mut publisher = NodeHarness::start_isolated(configure).await;
+    connect(&mut publisher, server).await;
+    publisher.run_ok(line).await;
+    let peer = publisher.state.session.peer;
+    publisher.stop().await;
+    server.wait_for_state(|state| state.peers.get(&peer).is_some_and(|peer| !peer.is_connected())).await;
+}
+
+/// Makes a node's values look an hour older than those of a node with the default TTL.
+fn publish_earlier(config: &mut Config) {
+    config.record_ttl -= Duration::from_secs(3_600);
+}
+
+#[tokio::test]
+async fn holder_that_missed_an_update_gets_it_and_does_not_undo_it() {
+    let (mut stale, mut current) = (start_node().await, start_node().await);
+    publish_and_leave(&mut stale, "put room old", publish_earlier).await;
+    publish_and_leave(&mut current, "put room new", |_| {}).await;
+
+    connect(&mut stale, &mut current).await;
+    stale.wait_for_state(|state| holds(state, "room", "new")).await;
+    let handed_over = Transfer::HandedTo(stale.state.session.peer);
+    let has_handed_over = |state: &State| {
+        let record = state.records.find_value(&key("room"));
+        record.is_some_and(|record| record.transfers.iter().any(|(_, transfer)| *transfer == handed_over))
+    };
+    current.wait_for_state(has_handed_over).await;
+    assert!(holds(&current.state, "room", "new"));
+}
+
+#[tokio::test]
+async fn get_leads_with_the_newest_value_that_meets_the_quorum() {
+    let mut servers = Vec::new();
+    for (value, age) in [("old", 3_600), ("old", 3_600), ("new", 0)] {
+        let mut server = NodeHarness::start_isolated(|config| config.policy.hands_over = false).await;
+        let line = format!("put room {value}");
+        publish_and_leave(&mut server, &line, |config| config.record_ttl -= Duration::from_secs(age)).await;
+        servers.push(server);
+    }
+    let mut reader = start_node().await;
+    for server in &mut servers {
+        connect(&mut reader, server).await;
+    }
+
+    let result = reader.run_ok("get room").await;
+    assert!(result.starts_with("get room: new "), "{result}");
+    assert_contains(&result, "The first value was published last");
+
+    reader.run_ok("quorum 2").await;
+    let result = reader.run_ok("get room").await;
+    assert!(result.starts_with("get room: old "), "{result}");
+    assert_contains(&result, "Only the first value meets the quorum");
+}
+
+#[tokio::test]
+async fn value_outlives_the_nodes_that_held_it() {
+    let (mut first, mut second) = (start_node().await, start_node().await);
+    connect(&mut first, &mut second).await;
+    first.run_ok("put room 101").await;
+
+    let mut newcomer = start_node().await;
+    connect(&mut newcomer, &mut first).await;
+    connect(&mut newcomer, &mut second).await;
+    first.stop().await;
+    second.stop().await;
+    newcomer.assert_succeeds("get room", "get room: 101").await;
+}
+
+#[tokio::test]
+async fn node_says_how_many_values_it_could_not_hand_over() {
+    let mut node = start_node().await;
+    node.run_err("put room 101").await;
+    let events = node.stop().await;
+    let is_warning = |event: &Event| matches!(event, Event::Notice { warning } if warning.code() == "not_handed_over");
+    assert!(events.iter().any(is_warning), "{events:?}");
+}
+
+#[tokio::test]
+async fn one_of_two_simultaneous_puts_wins_and_keeps_its_publisher() {
+    let (mut first, mut second) = (start_node().await, start_node().await);
+    connect(&mut first, &mut second).await;
+    first.submit("put room first").await;
+    second.submit("put room second").await;
+
+    loop {
+        first.process_events_for(Duration::from_millis(50)).await;
+        second.process_events_for(Duration::from_millis(50)).await;
+        let is_winner = |node: &NodeHarness, value: &str| {
+            let record = node.state.records.find_value(&key("room"));
+            record.is_some_and(|record| record.is_own(&node.state.session.peer))
+                && holds(&first.state, "room", value)
+                && holds(&second.state, "room", value)
+        };
+        if is_winner(&first, "first") || is_winner(&second, "second") {
+            break;
+        }
+        assert!(first.now().since(Duration::ZERO.into()) < crate::common::TEST_TIMEOUT, "no value has won");
+    }
+}
+
+#[tokio::test]
+async fn restored_copy_is_handed_to_a_new_node() {
+    let mut machine = Machine::new();
+    let mut holder = machine.start(|_| {}).await;
+    publish_and_leave(&mut holder, "put room 101", |_| {}).await;
+    machine.stop(holder).await;
+
+    let mut holder = machine.start(|_| {}).await;
+    let mut newcomer = start_node().await;
+    connect(&mut newcomer, &mut holder).await;
+    newcomer.wait_for_state(|state| holds(state, "room", "101")).await;
+}
+
+#[tokio::test]
+async fn restarted_publisher_keeps_a_value_that_looks_older_than_the_one_it_replaced() {
+    for configure in [|_: &mut Config| {}, publish_earlier] {
+        let (mut publisher_machine, mut holder_machine) = (Machine::new(), Machine::new());
+        let mut publisher = publisher_machine.start(|_| {}).await;
+        let mut holder = holder_machine.start(|_| {}).await;
+        connect(&mut publisher, &mut holder).await;
+        publisher.run_ok("put room old").await;
+        holder_machine.stop(holder).await;
+        publisher_machine.stop(publisher).await;
+
+        let mut publisher = publisher_machine.start(configure).await;
+        let mut other = start_node().await;
+        connect(&mut publisher, &mut other).await;
+        publisher.run_ok("put room new").await;
+        other.stop().await;
+        publisher_machine.stop(publisher).await;
+
+        let mut publisher = publisher_machine.start(configure).await;
+        let mut holder = holder_machine.start(|_| {}).await;
+        connect(&mut publisher, &mut holder).await;
+        holder.wait_for_state(|state| holds(state, "room", "new")).await;
+    }
+}
+
+#[tokio::test]
+async fn expired_provider_records_make_room() {
+    let mut server = NodeHarness::start_isolated(|config| {
+        config.max_records = 1;
+        config.record_ttl = Duration::from_secs(1);
+    })
+    .await;
+    let mut provider = start_node().await;
+    connect(&mut provider, &mut server).await;
+    provider.run_ok("provide first").await;
+    server.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::ProviderExpired { .. }))).await;
+
+    provider.run_ok("provide second").await;
+    let is_answer =
+        |event: &Event| matches!(event, Event::Node(NodeEvent::ProviderAdded(_) | NodeEvent::ProviderRefused { .. }));
+    assert!(matches!(server.wait_for_event(is_answer).await, Event::Node(NodeEvent::ProviderAdded(_))));
+}
+
+#[tokio::test]
+async fn upkeep_leaves_the_queries_of_commands_in_the_list() {
+    let (mut publisher, mut holder) = (start_node().await, start_node().await);
+    connect(&mut publisher, &mut holder).await;
+    for index in 0..30 {
+        publisher.run_ok(&format!("put key{index} value")).await;
+    }
+    let mut newcomer = start_node().await;
+    connect(&mut newcomer, &mut publisher).await;
+    publisher.wait_for_state(|state| state.records.iter().any(|(_, record)| !record.transfers.is_empty())).await;
+    newcomer.wait_for_state(|state| state.records.len() == 30).await;
+    publisher.run_ok("get key0").await;
+
+    let finished = || publisher.state.queries.iter().filter(|query| query.finished.is_some());
+    assert_eq!(finished().filter(|query| query.kind == Kind::Put).count(), 30);
+    assert!(finished().filter(|query| query.is_upkeep).count() <= 6);
+    assert!(publisher.state.queries.iter().all(|query| query.violations.is_empty()));
+}
