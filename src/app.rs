@@ -7,7 +7,7 @@ pub mod lecture;
 mod source;
 mod transfers;
 
-use std::{future::Future, io, iter, path::PathBuf, pin::pin};
+use std::{future::Future, io, path::PathBuf, pin::pin};
 
 use tokio::{select, sync::watch, time::timeout};
 
@@ -27,7 +27,7 @@ use kadscope_engine::{
     event::Warning,
     replay::{PlaybackState, ReplaySession},
     session::{self, ObservedState, RecordingOptions, Session, Signal},
-    state::{DemoNetwork, State},
+    state::{DemoNetwork, State, notices::NoticeKind},
 };
 pub use source::EventSource;
 
@@ -99,13 +99,13 @@ pub async fn start(config: Config) -> Result<ExitReason, Error> {
 
     let Session { task, observed, demo, commands } = session;
     let hub = commands.hub.clone();
-    let mut warnings = hub.subscribe_warnings();
+    let state = observed.current();
     let feed = Feed { observed, demo, backend: Backend::Live(commands), playback: None };
     let loop_result = run_in_terminal(config.settings, script, feed, shutdown).await;
     let session_result = lifecycle::finish_session(task, &hub).await;
     // The screen has shown all other warnings.
-    for warning in iter::from_fn(|| warnings.try_recv().ok()) {
-        if matches!(warning, Warning::NotHandedOver { .. }) {
+    for notice in state.borrow().notices.newest_first() {
+        if let NoticeKind::Warning(warning @ Warning::NotHandedOver { .. }) = &notice.kind {
             stderr::print_message(&warning.to_string());
         }
     }

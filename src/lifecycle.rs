@@ -29,7 +29,7 @@ use kadscope_engine::{
 ///
 /// A node may be slow if it shares a busy machine with many others, but a node that has no values to hand over must
 /// quit within a second.
-pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
+pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// How long to wait for a node that saves its records when it stops. Only a stalled disk takes this long.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(60);

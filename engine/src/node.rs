@@ -32,7 +32,7 @@
 //! | `cache` | saving and restoring known peers and other peers' records |
 //! | `probes` | `ping`, `ask`, `table` and `crawl`, which bypass kad |
 //! | `queries` | kad's queries and their follow-ups: `copies`, regions, IPNS and the queries of upkeep |
-//! | `commands` `swarm_events` | the methods of `Node` that dispatch commands and swarm events to the parts |
+//! | `commands` `swarm_events` `exit` | the methods of `Node` that dispatch commands and swarm events, and that stop it |
 
 mod behaviour;
 mod cache;
@@ -40,6 +40,7 @@ mod commands;
 pub mod config;
 mod context;
 mod error;
+mod exit;
 pub mod host;
 mod kademlia;
 mod lies;
@@ -66,6 +67,7 @@ mod wire;
 
 pub use config::{Config, RecordRules, SlowAfter};
 pub use error::{Error, ListenFailure};
+pub use exit::HANDOVER_TIMEOUT;
 pub use kadscope_tap::Counter;
 pub(crate) use lies::LiarSet;
 pub use listeners::lan_address;
@@ -90,7 +92,7 @@ use libp2p::{
 };
 use tokio::{
     sync::{mpsc, oneshot},
-    time::{Instant, sleep_until, timeout, timeout_at},
+    time::{Instant, sleep, sleep_until, timeout},
 };
 
 use crate::{
@@ -117,12 +119,6 @@ const LISTENER_OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 const EXTRA_ADDRESS_WAIT: Duration = Duration::from_millis(200);
 /// kad's event queue is drained after this many insertions, because the queue never releases memory once it has grown.
 const INSERTIONS_PER_DRAIN: usize = 8;
-
-/// How long a stopping node may take to hand its values over to its peers.
-pub const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long after an announcement a node keeps running. `ADD_PROVIDER` has no response, so its query ends before the
-/// stream is even open. This allows for a round trip across the world.
-const ANNOUNCEMENT_LINGER: Duration = Duration::from_millis(400);
 
 /// A control message for a running node.
 ///
@@ -174,7 +170,15 @@ pub async fn run(
 ) -> Result<(), Error> {
     // A future that owned the node by value would reserve space for several copies of it.
     let mut node = Box::new(Node::new(config, observer)?);
-    Box::pin(node.run(inbox)).await
+    let result = Box::pin(node.run(inbox)).await;
+
+    // Without this, the process may exit before QUIC has sent its close, and peers would wait for a timeout.
+    let has_connections = !node.ctx.config.is_demo() && node.ctx.swarm.connected_peers().next().is_some();
+    drop(node);
+    if has_connections {
+        sleep(exit::FLUSH_TIME).await;
+    }
+    result
 }
 
 /// Runs a demo node that lies whenever it is a member of `liars`. A node that can communicate with other processes
@@ -286,39 +290,10 @@ impl Node {
             self.emit_store_events();
         }
 
-        self.hand_over_values().await;
-        self.deliver_announcements().await;
-        if let Some(cache) = &mut self.cache {
-            cache.save_all(&mut self.ctx, &mut self.peers).await;
+        if !self.ctx.config.is_demo() {
+            self.leave().await;
         }
         Ok(())
-    }
-
-    /// Sends the values of a stopping node to the closest peers that lack them, as far as time allows.
-    async fn hand_over_values(&mut self) {
-        self.queries.stop_upkeep(&mut self.ctx);
-        let deadline = Instant::now() + HANDOVER_TIMEOUT;
-        while Instant::now() < deadline
-            && self.queries.has_upkeep_work(&mut self.ctx)
-            && let Ok(event) = timeout_at(deadline, self.ctx.swarm.select_next_some()).await
-        {
-            self.on_swarm_event(event);
-            self.queries.run_upkeep(&mut self.ctx);
-            self.emit_store_events();
-        }
-        self.queries.report_remaining_values(&mut self.ctx);
-    }
-
-    /// Keeps the connections of a stopping node open until its latest announcement has had time to arrive. A demo node
-    /// that is killed stops at once.
-    async fn deliver_announcements(&mut self) {
-        let Some(announced_at) = self.last_announced_at.filter(|_| !self.ctx.config.is_demo()) else { return };
-        let deadline = announced_at + ANNOUNCEMENT_LINGER;
-        while Instant::now() < deadline
-            && let Ok(event) = timeout_at(deadline, self.ctx.swarm.select_next_some()).await
-        {
-            self.on_swarm_event(event);
-        }
     }
 
     /// Handles a control message. Returns `Break` if the node should stop.

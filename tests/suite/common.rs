@@ -41,6 +41,7 @@ use socket2::{Domain, Socket, Type};
 use tempfile::TempDir;
 use tokio::{
     sync::{mpsc, watch},
+    task::AbortHandle,
     time::{timeout, timeout_at},
 };
 
@@ -150,6 +151,8 @@ pub(crate) struct NodeHarness {
     started_at: Instant,
     /// The states of previously selected demo nodes.
     deselected_states: HashMap<PeerId, State>,
+    /// The task of a single node.
+    task: Option<AbortHandle>,
 }
 
 /// Forwards the events of the selected demo node to a channel.
@@ -236,10 +239,10 @@ impl NodeHarness {
         let observer = move |event| {
             let _ = event_tx.send(event);
         };
-        tokio::spawn(async move {
+        let task = tokio::spawn(async move {
             node::run(config, command_rx, Some(Box::new(observer))).await.expect("the node failed");
         });
-        harness
+        Self { task: Some(task.abort_handle()), ..harness }
     }
 
     fn new(
@@ -257,6 +260,7 @@ impl NodeHarness {
             event_rx,
             started_at: Instant::now(),
             deselected_states: HashMap::new(),
+            task: None,
         }
     }
 
@@ -269,6 +273,11 @@ impl NodeHarness {
             events.push(event);
         }
         events
+    }
+
+    /// Stops a node at once, so that it hands nothing over and says no goodbye.
+    pub(crate) fn crash(self) {
+        self.task.as_ref().expect("only a single node can crash").abort();
     }
 
     /// Returns the time since the harness was started.

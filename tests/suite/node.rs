@@ -5,6 +5,7 @@ pub(super) mod commands;
 mod copies;
 pub(super) mod crawl;
 mod data_dir;
+mod departures;
 mod direct_requests;
 mod event_reporting;
 mod guidance;

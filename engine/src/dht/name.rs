@@ -399,6 +399,11 @@ pub fn possible_peer_id(key: &Key) -> Option<PeerId> {
     PeerId::from_bytes(key.bytes()).ok()
 }
 
+/// Returns whether a key is an IPNS name, whose records have sequence numbers.
+pub fn is_ipns(key: &[u8]) -> bool {
+    key.starts_with(Namespace::Ipns.prefix().as_bytes())
+}
+
 /// Returns whether a key is a CID in text form. Content with a CID has providers, but no value record.
 pub fn is_cid_text(key: &Key) -> bool {
     let name = std::str::from_utf8(key.bytes()).ok().and_then(Name::parse);

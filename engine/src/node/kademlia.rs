@@ -74,6 +74,8 @@ pub(super) enum Event {
     RequestSlow { id: QueryId, peer: PeerId },
     /// A lookup is about to end without these slow peers, which are among the k closest.
     PeersLeftBehind { id: QueryId, peers: Vec<PeerId> },
+    /// A `put` or `provide` is only waiting for slow peers, and would send its record to `responders` without them.
+    CouldStoreEarly { id: QueryId, key: Key, responders: Vec<PeerId> },
     /// The paused queries advanced by one step.
     Stepped(Step),
     /// A query ended.
@@ -343,6 +345,8 @@ impl Kademlia {
                     self.cancel_redials(|request| request.query == id, &Phase::NotSent);
                     if let Some(query) = self.queries.get_mut(&id) {
                         query.phase_started_at = Instant::now();
+                        // Storing is never cut short.
+                        query.early_end = None;
                     }
                 }
                 Report::Rpc { id: Some(id), rpc } => self.on_query_rpc(id, rpc),

@@ -39,7 +39,7 @@ use super::{
     transport::{self, Diagnostics},
 };
 use crate::{
-    dht::{ChangeCause, Direction, Failure, NodeEvent, PeerId},
+    dht::{AgentQuirks, ChangeCause, Direction, Failure, NodeEvent, PeerId},
     event::CommandReply,
     format::Message,
 };
@@ -125,6 +125,11 @@ impl Peers {
     /// Returns the peers that have at least one connection.
     pub(super) fn connected(&self) -> &HashMap<PeerId, ConnectedPeer> {
         &self.connected
+    }
+
+    /// Returns the known quirks of a connected peer's implementation.
+    pub(super) fn quirks(&self, peer: &PeerId) -> AgentQuirks {
+        self.connected.get(peer).map(|connected| connected.quirks).unwrap_or_default()
     }
 
     pub(super) fn on_connection_established(

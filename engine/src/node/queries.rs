@@ -42,7 +42,7 @@ use super::{
 use crate::{
     dht::{
         Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryCall, QueryId, Rpc, RpcKind, SizeEstimator,
-        name::{Namespace, display_key},
+        name::{display_key, is_ipns},
     },
     event::{CommandId, Event, Quorum},
 };
@@ -50,6 +50,7 @@ use copies::{CopyChecks, CopyRound};
 use ipns::IpnsCheck;
 use region::RegionJob;
 use running_commands::RunningCommands;
+use slow_peers::TrialStore;
 use tokio::time::Instant;
 use upkeep_runner::UpkeepRunner;
 
@@ -128,6 +129,8 @@ enum FollowUp {
     /// The query finds further peers for the command with `--region` that began with the given query, or stores the
     /// value on them.
     Region(kad::QueryId),
+    /// The query finds out whether a `put` can do without its slow peers.
+    Trial(TrialStore),
 }
 
 /// The value that a `put` query is storing.
@@ -232,6 +235,7 @@ impl Queries {
     fn reported_kind(&self, id: kad::QueryId, kind: Kind) -> Kind {
         match self.follow_ups.get(&id) {
             Some(FollowUp::Copies(round)) => round.query_kind(),
+            Some(FollowUp::Trial(_)) => Kind::Republish,
             _ => self.upkeep.as_ref().and_then(|upkeep| upkeep.query_kind(id)).unwrap_or(kind),
         }
     }
@@ -270,7 +274,11 @@ impl Queries {
         key: Key,
         known: Vec<PeerId>,
     ) {
-        let known = self.upkeep.as_ref().and_then(|upkeep| upkeep.recipients(id)).unwrap_or(known);
+        // A query that stores without a lookup starts from its recipients.
+        let known = match self.follow_ups.get(&id) {
+            Some(FollowUp::Trial(trial)) => trial.recipients.clone(),
+            _ => self.upkeep.as_ref().and_then(|upkeep| upkeep.recipients(id)).unwrap_or(known),
+        };
         if !ctx.is_observed() {
             // The query needs an ID only if an observer is attached before it ends.
             self.unobserved.push(UnobservedQuery { id, kind, key, known, started_at: Instant::now() });
@@ -296,10 +304,13 @@ impl Queries {
         if let Some(estimator) = &mut self.size_estimator {
             estimator.on_rpc(id, rpc);
         }
-        let quirks = peers.connected().get(&rpc.peer).map(|connected| connected.quirks).unwrap_or_default();
+        let quirks = peers.quirks(&rpc.peer);
 
         match (self.follow_ups.get_mut(&id), rpc.kind, &rpc.phase) {
             (Some(FollowUp::Copies(round)), ..) => round.on_rpc(rpc),
+            (Some(FollowUp::Trial(trial)), _, Phase::Answered { .. }) if !quirks.acknowledges_invalid_values => {
+                trial.on_acknowledged(ctx);
+            }
             (Some(FollowUp::Store(stored)), kind, phase) => {
                 let is_unconfirmed = match phase {
                     Phase::Answered { .. } => quirks.acknowledges_invalid_values,
@@ -358,8 +369,7 @@ impl Queries {
 
         // A demo node reports values as libp2p-kad does, and IPNS records have sequence numbers.
         let PeerRecord { peer, record } = found;
-        let is_compared =
-            !ctx.config.is_demo() && !record.key.as_ref().starts_with(Namespace::Ipns.prefix().as_bytes());
+        let is_compared = !ctx.config.is_demo() && !is_ipns(record.key.as_ref());
         if let Some(query) = self.ids.get(id).filter(|query| is_compared && self.commands.is_waiting_for(*query)) {
             let now = std::time::Instant::now();
             let expires_in = record.expires.map(|expiry| limit_expiry(expiry).saturating_duration_since(now));
@@ -417,7 +427,7 @@ impl Queries {
                 outcome.unconfirmed = self.follow_up_on_put(ctx, peers, probes, query, stored);
             }
             // There is no follow-up, or no observer would see its result.
-            (None, _) | (_, None) => {}
+            (None | Some(FollowUp::Trial(_)), _) | (_, None) => {}
         }
 
         let Some(query) = query else { return };

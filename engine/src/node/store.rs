@@ -28,8 +28,8 @@ use super::{Config, RecordRules};
 use crate::{
     data::{DataDir, SharedDataDir},
     dht::{
-        Failure, Key, MAX_REPORTED_VALUE, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord,
-        name::Namespace, newest::MAX_COMPARED_TTL, plain_error_message,
+        Failure, Key, MAX_REPORTED_VALUE, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, name,
+        newest::MAX_COMPARED_TTL, plain_error_message,
     },
     event::{CopyKind, RecordName},
     time_of_day,
@@ -37,7 +37,7 @@ use crate::{
 use guard::Admission;
 use suspend::SuspendDetector;
 
-/// The shortest TTL with which a value can be sent. kad rounds down to seconds, and 0 means that it never expires.
+/// The shortest TTL with which a value is worth sending. kad rounds it down to whole seconds.
 pub(super) const MIN_SENT_TTL: Duration = Duration::from_secs(2);
 
 /// Something that upkeep has to know, and has not caused itself.
@@ -85,7 +85,7 @@ struct UpkeepState {
 impl RecordRules {
     /// Returns whether a record for `key` may only be published after a check for newer versions.
     pub(super) fn requires_ipns_check(self, key: &[u8]) -> bool {
-        self != Self::Any && key.starts_with(Namespace::Ipns.prefix().as_bytes())
+        self != Self::Any && name::is_ipns(key)
     }
 }
 
@@ -441,7 +441,8 @@ impl RecordStore for Store {
     type RecordsIter<'a> = <MemoryStore as RecordStore>::RecordsIter<'a>;
     type ProvidedIter<'a> = <MemoryStore as RecordStore>::ProvidedIter<'a>;
 
-    /// Returns this node's own value with the expiry of its last publication, so that its age can be compared.
+    /// Returns a value with the expiry of its last publication, so that its age can be compared. Peers are told when a
+    /// replica really expires, which is sooner if this node has a shorter TTL.
     fn get(&self, key: &RecordKey) -> Option<Cow<'_, Record>> {
         let record = self.memory.get(key)?;
         let info = self.value_infos.get(key)?;
@@ -453,12 +454,13 @@ impl RecordStore for Store {
             return Some(record);
         }
 
-        let earliest = Instant::now() + MIN_SENT_TTL;
         if record.publisher != Some(self.me) {
-            // In its last second, a copy would be sent as one that never expires.
-            let is_expiring = record.is_expired(Instant::now() + Duration::from_secs(1));
-            return (!is_expiring || !is_requested).then_some(record);
+            if is_requested || record.is_expired(Instant::now()) {
+                return Some(record);
+            }
+            return Some(Cow::Owned(Record { expires: info.published_expiry, ..record.into_owned() }));
         }
+        let earliest = Instant::now() + MIN_SENT_TTL;
         // kad would delete a record that has expired.
         let expires =
             if info.is_outdated { Some(earliest) } else { info.published_expiry.map(|time| time.max(earliest)) };

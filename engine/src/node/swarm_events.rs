@@ -161,6 +161,9 @@ impl Node {
                     ctx.emit(Event::PeersLeftBehind { query, peers });
                 }
             }
+            kademlia::Event::CouldStoreEarly { id, key, responders } => {
+                self.queries.on_could_store_early(ctx, &self.peers, id, &key, responders);
+            }
             kademlia::Event::Stepped(step) => self.queries.on_stepped(ctx, step),
             kademlia::Event::QueryFinished(finished) => {
                 let search = self.queries.finish_peer_search(ctx, &self.peers, finished.end.id);

@@ -3,6 +3,7 @@
 mod certificates;
 mod checked_stream;
 mod circuit;
+mod closed_port;
 mod diagnostics;
 mod dial_log;
 mod dialing;

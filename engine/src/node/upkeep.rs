@@ -9,6 +9,7 @@
 //! | at its interval | copies expire, and holders crash |
 //! | at startup, and after a suspend | it may have changed in the meantime |
 //! | soon after a peer sends another value for this node's own key | overlapping puts would leave the key without a publisher |
+//! | soon after a `put` from outside the k closest nodes | no peer would send it the value of an overlapping `put` |
 //! | when a server connects, if it has reached no peer | the user wants it published |
 //! | when a peer that missed its command responds | that peer has an old value, or none |
 //! | at exit | this node may have the last copy |
@@ -51,7 +52,7 @@ use handover::Neighborhood;
 use job::Purpose;
 use repair::{Authorship, Comparison, Repair};
 use schedule::Schedule;
-use servers::{ServerId, Servers};
+use servers::Servers;
 
 /// The limit on concurrent jobs. kad drops requests beyond 32 per connection.
 const MAX_RUNNING_JOBS: usize = 8;
@@ -218,10 +219,12 @@ impl Upkeep {
                 (Authorship::Displaced(own), self.recovery_delay())
             }
         };
-        if self.settings.compares_ages(&record) && !self.is_stopping {
+        if self.settings.compares_ages(&record) && (self.settings.hands_over || !self.is_stopping) {
             let mut entry = Entry::new(&record.key, authorship, None);
             entry.inform(self.servers.id(sender));
-            self.schedule.insert(record, entry, now + delay);
+            // The sender may be leaving too.
+            let due = if self.is_stopping { now } else { now + delay };
+            self.schedule.insert(record, entry, due);
         }
     }
 
@@ -241,14 +244,23 @@ impl Upkeep {
     pub(super) fn on_server(&mut self, peer: PeerId, direction: Direction, now: Instant) {
         if !self.servers.is_connected(&peer) {
             self.servers.on_connected(peer, direction, now);
-            // Earlier failures say nothing about this server.
-            if mem::take(&mut self.has_stalled_records) {
-                for record in self.schedule.select(|_, entry| entry.unsent.is_some() || entry.failures > 0) {
-                    self.schedule.advance(&record, now);
-                }
+            if self.has_stalled_records {
+                self.retry_stalled_records(&peer, now);
             }
         }
         self.on_peer_responded(&peer, now);
+    }
+
+    /// Makes the records due that have reached no peer, unless `server` has refused them already.
+    fn retry_stalled_records(&mut self, server: &PeerId, now: Instant) {
+        let stalled = self.schedule.select(|_, entry| entry.unsent.is_some() || entry.failures > 0);
+        self.has_stalled_records = !stalled.is_empty();
+        for record in stalled {
+            let unsent = self.schedule.get_mut(&record).and_then(|entry| entry.unsent.as_ref());
+            if unsent.is_none_or(|unsent| !unsent.refused_by.contains(server)) {
+                self.schedule.advance(&record, now);
+            }
+        }
     }
 
     /// Handles any sign of life from a connected peer.
@@ -298,7 +310,9 @@ impl Upkeep {
     fn start_round(&mut self, record: &RecordName, now: Instant) {
         let Some(entry) = self.schedule.get_mut(record) else { return };
         let is_renewal_due = entry.is_renewal_due(now);
-        let is_patient = mem::take(&mut entry.has_waiting_peer);
+        // A slow peer may hold a newer value.
+        let is_decisive = record.kind == CopyKind::Value && entry.may_be_renewed(now);
+        let is_patient = mem::take(&mut entry.has_waiting_peer) || is_decisive;
         let purpose = match &mut entry.unsent {
             Some(unsent) => {
                 if is_renewal_due {
@@ -321,11 +335,11 @@ impl Upkeep {
     fn start_job(&mut self, record: &RecordName, purpose: Purpose) -> Option<Job> {
         // A handover leaves the record's own schedule alone.
         let generation = match purpose {
-            Purpose::Handover => self.schedule.generation(record)?,
+            Purpose::Handover(_) => self.schedule.generation(record)?,
             _ => self.schedule.start(record)?,
         };
         self.running_jobs += 1;
-        Some(Job { record: record.clone(), generation, purpose, is_patient: false })
+        Some(Job { record: record.clone(), generation, purpose, is_patient: false, has_found_holder: false })
     }
 
     /// Takes the next step of the current handover, or starts one.
@@ -351,7 +365,7 @@ impl Upkeep {
         // These replace whatever the newcomer holds, so they must not be sent without looking.
         if value.publisher.is_none_or(|publisher| publisher == self.settings.local_peer) {
             self.schedule.advance(&record, now);
-        } else if let Some(job) = self.start_job(&record, Purpose::Handover) {
+        } else if let Some(job) = self.start_job(&record, Purpose::Handover(peer)) {
             self.actions.push(Action::Send { job, record: value, peers: vec![peer] });
         }
     }
@@ -395,7 +409,7 @@ impl Upkeep {
             Repair::Renew(value) => {
                 entry.authorship = Authorship::Current(ValueDigest::new(value));
                 entry.renew_at.get_or_insert(now);
-                entry.informed.clear();
+                entry.set_holders(Vec::new());
                 if job.purpose != Purpose::Retry {
                     job.purpose = Purpose::Renewal;
                 }
@@ -422,14 +436,17 @@ impl Upkeep {
             Some(copy) => copy.record.value != record.value,
             None => !self.servers.is_refusing(peer, now),
         });
-        let holders = found.iter().filter(|copy| copy.record.value == record.value);
-        let holders: Vec<ServerId> = holders.filter_map(|copy| self.servers.id(&copy.holder)).collect();
+        let copies = || found.iter().filter(|copy| copy.record.value == record.value);
+        job.has_found_holder = copies().next().is_some();
         if let Some(entry) = self.schedule.get_mut(&job.record) {
-            entry.informed = holders;
+            entry.set_holders(copies().filter_map(|copy| self.servers.id(&copy.holder)).collect());
         }
 
-        if closest.is_empty() || !can_be_sent(&record, now) {
+        if !can_be_sent(&record, now) || (closest.is_empty() && job.has_found_holder) {
             return self.end_job(&job, Outcome::Done, now);
+        }
+        if closest.is_empty() {
+            return self.end_job(&job, Outcome::Unwanted, now);
         }
         job.purpose =
             if record.publisher == Some(self.settings.local_peer) { Purpose::OwnRepair } else { Purpose::Repair };
@@ -463,9 +480,14 @@ impl Upkeep {
         if let Some(entry) = self.schedule.get_current(&job.record, job.generation) {
             let peers = result.accepted.iter().chain(&result.refused).chain(&skipped);
             entry.inform(peers.filter_map(|peer| self.servers.id(peer)));
+            entry.refusers.extend(result.refused.iter().filter_map(|peer| self.servers.id(peer)));
+        }
+        if job.purpose == Purpose::Command && self.may_miss_other_puts(job, &result.accepted) {
+            let due = now + self.recovery_delay();
+            self.schedule.advance(&job.record, due);
         }
 
-        let is_repair = matches!(job.purpose, Purpose::OwnRepair | Purpose::Repair | Purpose::Handover);
+        let is_repair = matches!(job.purpose, Purpose::OwnRepair | Purpose::Repair | Purpose::Handover(_));
         if is_repair {
             for &peer in &result.accepted {
                 self.report(Report::HandedOver { key: job.record.key.clone(), peer });
@@ -473,11 +495,21 @@ impl Upkeep {
         }
         let outcome = match (is_repair, &result.accepted[..], &result.refused[..]) {
             (_, [], []) => Outcome::Failed,
+            (true, [], _) if !job.has_found_holder => Outcome::Unwanted,
             (true, ..) => Outcome::Done,
             (false, [], refused) => Outcome::Refused(refused),
             (false, ..) => Outcome::Published,
         };
         self.end_job(job, outcome, now);
+    }
+
+    /// Returns whether the k closest nodes are all others, so that an overlapping `put` would not be sent to this one.
+    fn may_miss_other_puts(&self, job: &Job, holders: &[PeerId]) -> bool {
+        let key = job.record.key.position();
+        let distance = |peer: &PeerId| Position::from_peer(peer).distance(&key);
+        let local_distance = distance(&self.settings.local_peer);
+        let closer_count = holders.iter().filter(|peer| distance(peer) < local_distance).count();
+        closer_count >= self.settings.k && self.settings.compares_ages(&job.record)
     }
 
     /// Returns the peers among the k closest that a command has queried, but has not sent its record to.
@@ -497,11 +529,9 @@ impl Upkeep {
     fn end_job(&mut self, job: &Job, outcome: Outcome<'_>, now: Instant) {
         self.running_jobs -= 1;
         let record = &job.record;
-        if job.purpose == Purpose::Handover {
-            // The newcomer does not respond, and each further value would occupy a job until it times out.
-            if let (Outcome::Failed, Some(handover)) = (outcome, &mut self.handover) {
-                handover.records.clear();
-            }
+        if let Purpose::Handover(peer) = job.purpose {
+            // Each further value would occupy a job until it times out. The peer stays a newcomer.
+            self.handover.take_if(|handover| handover.peer == peer && matches!(outcome, Outcome::Failed));
             return;
         }
         if self.schedule.get_current(record, job.generation).is_none() {
@@ -509,7 +539,7 @@ impl Upkeep {
         }
 
         let retry_at = match outcome {
-            Outcome::Done => None,
+            Outcome::Done | Outcome::Unwanted => None,
             Outcome::Published => self.on_published(record, now),
             Outcome::Refused(peers) => self.on_refused(job, peers, now),
             Outcome::Failed => self.on_failed(job, now),
@@ -517,6 +547,7 @@ impl Upkeep {
         let Some(entry) = self.schedule.get_mut(record) else { return };
         if !matches!(outcome, Outcome::Failed) {
             entry.failures = 0;
+            entry.failed_renewals = 0;
         }
         self.has_stalled_records |= entry.unsent.is_some() || entry.failures > 0;
 
@@ -582,8 +613,11 @@ impl Upkeep {
             let has_server = self.servers.connected().any(|peer| !unsent.refused_by.contains(peer));
             return (has_server || entry.is_renewal_due(now)).then_some(retry_at);
         }
-        if job.purpose == Purpose::Renewal && entry.failures == FAILURES_UNTIL_WARNING {
-            self.warn(record, "no peer has responded to several attempts. This node keeps trying", now);
+        if job.purpose == Purpose::Renewal {
+            entry.failed_renewals = entry.failed_renewals.saturating_add(1);
+            if entry.failed_renewals == FAILURES_UNTIL_WARNING {
+                self.warn(record, "no peer has responded to several attempts. This node keeps trying", now);
+            }
         }
         Some(retry_at)
     }
@@ -652,6 +686,8 @@ impl Upkeep {
 enum Outcome<'a> {
     /// The closest peers hold the value, as far as this node can see to it.
     Done,
+    /// No peer holds the value, and none accepts it.
+    Unwanted,
     /// A peer has accepted this node's record with a full TTL.
     Published,
     /// No peer has accepted this node's record, and these have refused it.

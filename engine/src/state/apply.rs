@@ -145,7 +145,7 @@ impl State {
                 self.address_log.on_connected(*peer, (*direction == Direction::Out).then_some(address));
                 self.on_connected(*peer, *direction, address.clone(), now)
             }
-            NodeEvent::Disconnected { peer, failure } => self.peers.on_disconnected(*peer, failure.clone(), now),
+            NodeEvent::Disconnected { peer, failure } => self.on_disconnected(*peer, failure, now),
             NodeEvent::DialFailed { peer, failure } => {
                 self.address_log.on_dial_failed(peer);
                 self.on_dial_failed(*peer, failure, now)

@@ -23,6 +23,7 @@ use crate::{
     command::MIN_PEER_SUFFIX_LEN,
     dht::{AgentQuirks, Bucket, Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via},
 };
+pub(super) use peer::LEFT;
 use peer::{Role, serves_other_dht};
 
 /// The limit on stored peers, which exceeds the size of the public network and takes about 60 MB. Beyond it, the last
@@ -34,6 +35,9 @@ pub const MAX_FILTERED_PEERS: usize = 4_000;
 const MAX_PROTOCOLS: usize = 64;
 /// Agent and protocol names from other peers are truncated to this length.
 const MAX_NAME_CHARS: usize = 120;
+
+/// A server that becomes a client and disconnects within this time has said goodbye. It may save its records first.
+const GOODBYE_WINDOW: Duration = Duration::from_secs(3);
 
 /// The shortest suffix of a peer ID that is accepted as the peer's name.
 type IdSuffix = [u8; MIN_PEER_SUFFIX_LEN];
@@ -297,6 +301,18 @@ impl Peers {
         })
     }
 
+    /// Returns whether a peer that has just disconnected has said goodbye, and if so, remembers it as a server.
+    pub(super) fn take_goodbye(&mut self, id: PeerId, dht_protocol: &str, now: Timestamp) -> bool {
+        let stopped_at = self.get(&id).and_then(|peer| peer.stopped_serving_at);
+        stopped_at.is_some_and(|time| now.since(time) <= GOODBYE_WINDOW)
+            && self.update(id, |peer| {
+                peer.stopped_serving_at = None;
+                peer.is_server = Some(true);
+                peer.is_foreign_server = false;
+                peer.protocols.push(dht_protocol.to_owned());
+            })
+    }
+
     /// Marks all peers as disconnected. Their status is stale after a period in which the node was not observed.
     pub(super) fn mark_all_disconnected(&mut self) {
         let connected: Vec<PeerId> =
@@ -313,7 +329,9 @@ impl Peers {
                 peer.status = PeerStatus::Unreachable;
             }
             peer.lost_at = lost_at.or(peer.lost_at);
-            peer.last_failure = Some(failure);
+            if !peer.has_left() {
+                peer.last_failure = Some(failure);
+            }
         })
     }
 
@@ -335,6 +353,7 @@ impl Peers {
             peer.last_seen = Some(now);
 
             let is_server = protocols.iter().any(|protocol| protocol == dht_protocol);
+            peer.stopped_serving_at = (peer.is_server == Some(true) && !is_server).then_some(now);
             peer.is_server = Some(is_server);
             peer.is_foreign_server = !is_server && serves_other_dht(&protocols, quirks, dht_protocol);
             peer.protocols = protocols.into_iter().take(MAX_PROTOCOLS).map(truncate_name).collect();

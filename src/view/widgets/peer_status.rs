@@ -32,6 +32,8 @@ impl StatusLabel {
     pub(crate) fn for_peer(scene: &Scene, peer: &Peer, status: PeerStatus) -> Self {
         if peer.is_foreign_server && status == PeerStatus::Connected {
             Self { glyph: "≠", word: "other DHT", style: scene.theme.active }
+        } else if peer.has_left() {
+            Self { glyph: "×", word: "left", style: scene.theme.quiet }
         } else if peer.is_silent() {
             Self { glyph: "∅", word: "silent", style: scene.theme.active }
         } else if peer.is_only_mentioned() {

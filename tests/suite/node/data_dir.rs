@@ -13,7 +13,7 @@ use std::{
 
 use kadscope_engine::{
     data::{DataDir, LockOwner, SharedDataDir},
-    dht::{Cause, Kind, PeerId},
+    dht::{Cause, Kind, NodeEvent, PeerId},
     event::{CopyKind, Event},
     node,
     state::{Query, State},

@@ -413,7 +413,7 @@ async fn make_unresponsive(node: NodeHarness) {
         _ => None,
     });
     let port = port.expect("the node should listen on TCP");
-    drop(node);
+    node.crash();
 
     // Binding fails until the node has released the port.
     let mut listener = None;

@@ -86,7 +86,7 @@ async fn commands_reach_peer_after_its_address_changes() {
         client.run_ok(&format!("dial {old_address}")).await;
         client.wait_for_table_size(2).await;
 
-        drop(node);
+        node.crash();
         client
             .wait_for_event(
                 |event| matches!(event, Event::Node(NodeEvent::DialFailed { peer, .. }) if *peer == moved_peer),

@@ -76,8 +76,8 @@ async fn value_is_sent_after_the_only_known_server_has_stopped() {
     let stopped = start_node().await;
     connect(&mut node, &stopped).await;
     node.wait_for_table_size(1).await;
-    drop(stopped);
-    node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::DialFailed { .. }))).await;
+    stopped.stop().await;
+    node.wait_for_state(|state| state.peers.connected_count() == 0).await;
     assert_command_result(&mut node, "put foo bar", false, WILL_BE_SENT).await;
 
     let mut server = start_node().await;

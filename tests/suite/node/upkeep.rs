@@ -6,7 +6,7 @@ use kadscope_engine::{
     dht::{Kind, NodeEvent},
     event::Event,
     node::Config,
-    state::{State, records::Transfer},
+    state::{PeerStatus, State, records::Transfer},
 };
 
 use super::restarts::Machine;
@@ -36,7 +36,9 @@ async fn publish_and_leave(server: &mut NodeHarness, line: &str, configure: impl
     publisher.run_ok(line).await;
     let peer = publisher.state.session.peer;
     publisher.stop().await;
-    server.wait_for_state(|state| state.peers.get(&peer).is_some_and(|peer| !peer.is_connected())).await;
+    server
+        .wait_for_state(|state| state.peers.get(&peer).is_some_and(|peer| peer.status != PeerStatus::Connected))
+        .await;
 }
 
 /// Makes a node's values look an hour older than those of a node with the default TTL.
@@ -100,12 +102,40 @@ async fn value_outlives_the_nodes_that_held_it() {
 }
 
 #[tokio::test]
-async fn node_says_how_many_values_it_could_not_hand_over() {
-    let mut node = start_node().await;
-    node.run_err("put room 101").await;
-    let events = node.stop().await;
-    let is_warning = |event: &Event| matches!(event, Event::Notice { warning } if warning.code() == "not_handed_over");
-    assert!(events.iter().any(is_warning), "{events:?}");
+async fn node_says_if_it_could_not_hand_a_value_over() {
+    let mut full = NodeHarness::start_isolated(|config| config.max_records = 0).await;
+    for server in [None, Some(&mut full)] {
+        let mut node = start_node().await;
+        if let Some(server) = server {
+            connect(&mut node, server).await;
+        }
+        node.run_err("put room 101").await;
+        let events = node.stop().await;
+        let is_warning =
+            |event: &Event| matches!(event, Event::Notice { warning } if warning.code() == "not_handed_over");
+        assert!(events.iter().any(is_warning), "{events:?}");
+    }
+}
+
+#[tokio::test]
+async fn holder_with_a_short_ttl_keeps_the_newer_value() {
+    let mut stale = start_node().await;
+    let mut current = NodeHarness::start_isolated(|config| {
+        config.record_ttl = Duration::from_secs(3_600);
+        config.policy.hands_over = false;
+    })
+    .await;
+    publish_and_leave(&mut stale, "put room old", publish_earlier).await;
+    publish_and_leave(&mut current, "put room new", |_| {}).await;
+
+    connect(&mut stale, &mut current).await;
+    let ignored = Transfer::IgnoredFrom(stale.state.session.peer);
+    let has_ignored = |state: &State| {
+        let record = state.records.find_value(&key("room"));
+        record.is_some_and(|record| record.transfers.iter().any(|(_, transfer)| *transfer == ignored))
+    };
+    current.wait_for_state(has_ignored).await;
+    current.assert_succeeds("get room", "get room: new").await;
 }
 
 #[tokio::test]

@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, HashSet};
 
 use kadscope_tap::FromHandler;
-use libp2p::{PeerId, kad::QueryId};
+use libp2p::{PeerId, kad::QueryId, swarm::ToSwarm};
 
 use super::{Event, Kademlia};
 use crate::{
-    dht::{Distance, Key, Phase, Position, Rpc, SignedValue, name::Namespace},
+    dht::{Distance, Key, Phase, Position, Rpc, SignedValue, name},
     time_of_day,
 };
 
@@ -28,6 +28,9 @@ pub(in crate::node) enum Goal {
     AnyPeer,
     /// A peer has responded, and the peer whose ID is the key has been discovered.
     TargetPeer,
+    /// The peers that have responded take the query's record. Only the node can tell that, so it is asked with
+    /// [`Event::CouldStoreEarly`] once `quorum` peers have responded.
+    Store { quorum: usize, was_asked: bool },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -103,7 +106,7 @@ impl EarlyEnd {
     fn on_value(&mut self, peer: PeerId, found: &[u8]) {
         let Goal::Value { value, .. } = &mut self.goal else { return };
         // Of an IPNS name, any peer may hold a newer record than all the others.
-        self.is_in_doubt |= self.key.bytes().starts_with(Namespace::Ipns.prefix().as_bytes())
+        self.is_in_doubt |= name::is_ipns(self.key.bytes())
             || value.get_or_insert_with(|| found.to_vec()) != found
             || SignedValue::decode(&self.key, found)
                 .is_some_and(|signed| signed.flaw(Some(time_of_day::now())).is_some());
@@ -121,16 +124,23 @@ impl EarlyEnd {
         self.peers.insert(Position::from_peer(&peer).distance(&self.target), (peer, progress));
     }
 
+    fn closest_responders(&self) -> impl Iterator<Item = PeerId> {
+        let responders = self.peers.values().filter(|(_, progress)| *progress == Progress::Responded);
+        responders.take(self.k).map(|(peer, _)| *peer)
+    }
+
     fn has_good_result(&self) -> bool {
-        let has_response = || self.peers.values().any(|(_, progress)| *progress == Progress::Responded);
         let closest = self.peers.first_key_value();
         let target_progress = closest.filter(|(distance, _)| distance.leading_zeros() == 256).map(|(_, entry)| entry.1);
 
         match self.goal {
             Goal::Value { quorum, .. } => self.holders.len() >= quorum && !self.is_in_doubt,
             Goal::Provider => !self.holders.is_empty(),
+            Goal::Store { quorum, was_asked } => !was_asked && self.closest_responders().count() >= quorum,
             Goal::TargetPeer if target_progress.is_none() => false,
-            Goal::AnyPeer | Goal::TargetPeer => target_progress != Some(Progress::Slow) && has_response(),
+            Goal::AnyPeer | Goal::TargetPeer => {
+                target_progress != Some(Progress::Slow) && self.closest_responders().next().is_some()
+            }
         }
     }
 
@@ -153,6 +163,13 @@ impl Kademlia {
         }
     }
 
+    /// Answers [`Event::CouldStoreEarly`]: the query need not wait for its slow peers.
+    pub(in crate::node) fn store_early(&mut self, id: QueryId) {
+        if let Some(early_end) = self.early_end_mut(id) {
+            early_end.goal = Goal::AnyPeer;
+        }
+    }
+
     pub(super) fn early_end_mut(&mut self, id: QueryId) -> Option<&mut EarlyEnd> {
         self.queries.get_mut(&id)?.early_end.as_deref_mut()
     }
@@ -161,8 +178,17 @@ impl Kademlia {
     pub(super) fn end_lookups_early(&mut self) {
         let mut ending = Vec::new();
         for (id, query) in &mut self.queries {
-            let peers = query.early_end.as_deref().map(EarlyEnd::peers_to_leave_behind).unwrap_or_default();
-            if !peers.is_empty() {
+            let Some(early_end) = &mut query.early_end else { continue };
+            let peers = early_end.peers_to_leave_behind();
+            if peers.is_empty() {
+                continue;
+            }
+            if let Goal::Store { was_asked, .. } = &mut early_end.goal {
+                *was_asked = true;
+                let responders = early_end.closest_responders().collect();
+                let event = Event::CouldStoreEarly { id: *id, key: early_end.key.clone(), responders };
+                self.pending_events.push_back(ToSwarm::GenerateEvent(event));
+            } else {
                 query.early_end = None;
                 ending.push((*id, peers));
             }

@@ -15,10 +15,12 @@ use crate::{dht::RpcKind, node::SlowAfter};
 
 /// The number of recent response times to keep. A few lookups replace all of them when the network changes.
 const MAX_SAMPLES: usize = 50;
-/// With fewer samples than this, nothing is slow. A network of a few peers reaches it with its first lookups.
+/// With fewer samples than this, there is no meaningful percentile.
 const MIN_SAMPLES: usize = 5;
 /// A request is slow once it has taken this many times the 90th percentile of the samples.
 const SLOW_FACTOR: u32 = 2;
+/// Until there are enough samples, a request is slow once it has taken this many times as long as any other.
+const EARLY_SLOW_FACTOR: u32 = 6;
 /// The lowest automatic threshold. On a fast network, a lost packet or a busy peer would otherwise be enough.
 const MIN_THRESHOLD: Duration = Duration::from_secs(1);
 
@@ -74,10 +76,18 @@ impl SlowDetector {
         let threshold = match self.setting {
             SlowAfter::Off => None,
             SlowAfter::Fixed(threshold) => Some(threshold),
-            SlowAfter::Auto if request.delivery == Delivery::Sent => self.connected.threshold,
-            SlowAfter::Auto => self.dialed.threshold,
+            SlowAfter::Auto if request.delivery == Delivery::Sent => {
+                self.connected.threshold.or_else(|| self.early_threshold())
+            }
+            SlowAfter::Auto => self.dialed.threshold.or_else(|| self.early_threshold()),
         };
         request.started_at.checked_add(threshold?)
+    }
+
+    /// Returns the threshold for a kind of request that has too few samples, or `None` if no peer has responded yet.
+    fn early_threshold(&self) -> Option<Duration> {
+        let slowest = self.connected.samples.iter().chain(&self.dialed.samples).max()?;
+        Some((*slowest * EARLY_SLOW_FACTOR).max(MIN_THRESHOLD))
     }
 
     /// Makes sure that the task is woken at `deadline`.
@@ -164,16 +174,29 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn first_sample_of_either_kind_sets_a_generous_threshold() {
+        let mut detector = SlowDetector::new(SlowAfter::Auto);
+        let request = InFlightRequest::new(Delivery::Sent, None);
+        let dialing = InFlightRequest::new(Delivery::Dialing, None);
+        detector.on_response(&request);
+        assert_eq!(detector.deadline(&dialing), Some(dialing.started_at + Duration::from_secs(1)));
+
+        tokio::time::advance(Duration::from_millis(800)).await;
+        detector.on_response(&request);
+        assert_eq!(detector.deadline(&dialing), Some(dialing.started_at + Duration::from_millis(4_800)));
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn request_with_a_dial_is_compared_only_with_others_that_dialed() {
         let mut detector = SlowDetector::new(SlowAfter::Auto);
         let connected = InFlightRequest::new(Delivery::Sent, None);
         let dialed = InFlightRequest::new(Delivery::SentAfterDial, None);
         let dialing = InFlightRequest::new(Delivery::Dialing, None);
 
+        assert_eq!(detector.deadline(&dialing), None);
         for _ in 0..MIN_SAMPLES {
             detector.on_response(&connected);
         }
-        assert_eq!(detector.deadline(&dialing), None);
 
         tokio::time::advance(Duration::from_secs(2)).await;
         for _ in 0..MIN_SAMPLES {

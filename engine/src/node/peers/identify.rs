@@ -43,6 +43,15 @@ impl Peers {
         self.cache_listen_addresses(ctx, peer, &addresses);
         ctx.kademlia_mut().set_connected_addresses(peer, &addresses);
 
+        if ctx.config.policy.recovers_connections
+            && let Some(connection) = self.connected.get_mut(&peer)
+        {
+            let info = IdentifyInfo { agent: info.agent_version.clone(), protocols: protocols.clone() };
+            let address_count = if is_server { MAX_REPORTED_ADDRESSES } else { 0 };
+            connection.identified = is_server.then_some(info);
+            connection.server_addresses = addresses.iter().take(address_count).cloned().collect();
+        }
+
         if is_server {
             let is_inbound = self.connected.get(&peer).is_some_and(|connection| connection.direction == Direction::In);
             let cause = if self.is_announced(&peer) {
@@ -52,13 +61,6 @@ impl Peers {
             } else {
                 ChangeCause::WasDialed
             };
-            if ctx.config.policy.recovers_connections
-                && let Some(connection) = self.connected.get_mut(&peer)
-            {
-                connection.identified =
-                    Some(IdentifyInfo { agent: info.agent_version.clone(), protocols: protocols.clone() });
-                connection.server_addresses = addresses.iter().take(MAX_REPORTED_ADDRESSES).cloned().collect();
-            }
             routing.add_peer(ctx, &peer, &addresses, cause);
         } else if ctx.kad().remove_peer(&peer).is_some() {
             info!(target: log_target::ROUTING, node = %ctx.local_peer_id, %peer, "evicted a peer that is not a server");

@@ -11,6 +11,7 @@
 //!   with Docker has 172.17.0.1, and homes with the same router model share addresses such as 192.168.1.5.
 //! - If another program uses this node's port on another address of this machine, the dial uses a new source port.
 //! - An address with a relay is never dialed. Direct queries dial the relay itself, after checking its address.
+//! - A dial to a closed QUIC port on a private network fails at once.
 //! - If the process is out of file descriptors, the dial waits for a connection to close.
 
 use std::{
@@ -34,7 +35,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::{Connection, Transport, ip_address};
+use super::{Connection, Transport, closed_port::fail_if_closed, ip_address};
 use crate::{
     dht::{Failure, Way, peer_id_from_address, strip_peer_id},
     node::host::interfaces,
@@ -172,7 +173,7 @@ impl libp2p::Transport for DialPolicy {
         let first_attempt = self.inner.lock().dial(address.clone(), opts)?;
         let inner = Arc::downgrade(&self.inner);
         let redial = move |port_use| inner.upgrade()?.lock().dial(address.clone(), DialOpts { port_use, ..opts }).ok();
-        let connect = dial_with_retries(first_attempt, opts.port_use, redial);
+        let connect = fail_if_closed(bare_address.clone(), dial_with_retries(first_attempt, opts.port_use, redial));
 
         // If the address has no peer ID, any peer is acceptable.
         let Some(expected) = expected_peer else { return Ok(connect.boxed()) };

@@ -17,8 +17,12 @@ pub(super) struct Entry {
     pub(super) unsent: Option<Unsent>,
     /// The number of rounds in a row that have reached no peer.
     pub(super) failures: u32,
+    /// How many of those rounds should have renewed the record.
+    pub(super) failed_renewals: u32,
     /// The servers that need not be handed the value, because they hold it or have refused it.
     pub(super) informed: Vec<ServerId>,
+    /// Those among them that have refused it.
+    pub(super) refusers: Vec<ServerId>,
     /// Whether a peer that missed the record has responded again.
     pub(super) has_waiting_peer: bool,
 }
@@ -40,7 +44,9 @@ impl Entry {
             renew_at,
             unsent: None,
             failures: 0,
+            failed_renewals: 0,
             informed: Vec::new(),
+            refusers: Vec::new(),
             has_waiting_peer: false,
         }
     }
@@ -55,6 +61,21 @@ impl Entry {
                 self.informed.push(server);
             }
         }
+    }
+
+    /// Replaces what is known about the servers with the holders that a lookup has found.
+    pub(super) fn set_holders(&mut self, holders: Vec<ServerId>) {
+        self.informed = holders;
+        self.refusers.clear();
+    }
+
+    pub(super) fn is_held_by(&self, server: ServerId) -> bool {
+        self.informed.contains(&server) && !self.refusers.contains(&server)
+    }
+
+    /// Returns whether the next round may publish the value with a new TTL, which would make it look newest.
+    pub(super) fn may_be_renewed(&self, now: Instant) -> bool {
+        self.is_renewal_due(now) || matches!(self.authorship, Authorship::Restored(..) | Authorship::Displaced(_))
     }
 
     /// Counts a round that has reached no peer, and returns how long to wait before the next.

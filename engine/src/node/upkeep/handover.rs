@@ -25,9 +25,10 @@ impl Neighborhood {
         recipient.is_some_and(|recipient| self.lacks(recipient, entry)) && self.is_sender(entry, newcomer.joined_at)
     }
 
-    /// Returns whether each of the closest peers is known to hold a value, so that this node can leave.
+    /// Returns whether this node can leave, because some peer holds a value and none of the closest still needs it.
     pub(super) fn is_covered(&self, entry: &Entry) -> bool {
-        !self.neighbors.is_empty() && !self.neighbors.iter().any(|neighbor| self.lacks(neighbor, entry))
+        let has_holder = self.neighbors.iter().filter_map(|neighbor| neighbor.id).any(|id| entry.is_held_by(id));
+        has_holder && !self.neighbors.iter().any(|neighbor| self.lacks(neighbor, entry))
     }
 
     /// Returns whether a peer is among the k closest to a value, and is not known to hold it.

@@ -67,8 +67,10 @@ pub(in crate::node) struct Job {
     pub(in crate::node) record: RecordName,
     pub(super) generation: Generation,
     pub(super) purpose: Purpose,
-    /// Whether the lookup is meant for a peer that was slow, and so must wait for slow peers.
+    /// Whether the lookup must wait for slow peers.
     pub(in crate::node) is_patient: bool,
+    /// Whether the lookup has found a peer with the value that is being sent.
+    pub(super) has_found_holder: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -83,8 +85,8 @@ pub(super) enum Purpose {
     OwnRepair,
     /// Another node's value is sent to the peers that lack it.
     Repair,
-    /// Another node's value is sent to a newcomer, without a lookup.
-    Handover,
+    /// Another node's value is sent to this newcomer, without a lookup.
+    Handover(PeerId),
 }
 
 impl Job {
@@ -94,7 +96,7 @@ impl Job {
             (Purpose::Command | Purpose::Retry, CopyKind::Value) => Kind::Put,
             (Purpose::Command | Purpose::Retry, CopyKind::Provider) => Kind::Provide,
             (Purpose::Renewal | Purpose::OwnRepair, CopyKind::Value) => Kind::Republish,
-            (Purpose::Repair | Purpose::Handover, CopyKind::Value) => Kind::Replicate,
+            (Purpose::Repair | Purpose::Handover(_), CopyKind::Value) => Kind::Replicate,
             (_, CopyKind::Provider) => Kind::Reprovide,
         }
     }

@@ -107,6 +107,8 @@ impl Servers {
         if is_new {
             server.id = new_id;
             server.settled_at = None;
+            server.refusals = 0;
+            server.backoff = None;
         }
         if server.settled_at.is_none() {
             self.newcomers.push_back(Newcomer { peer, joined_at: now });

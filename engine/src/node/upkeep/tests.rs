@@ -67,13 +67,17 @@ impl History {
         match self.network.rng.u8(..8) {
             0 | 1 => self.put(&[writer]),
             2 => self.put(&[0, 1]),
-            3 | 4 => {
+            action @ (3 | 4) => {
                 let sleeper = running[self.network.rng.usize(..running.len())];
                 self.network.suspend(sleeper);
                 self.network.run_for(PAUSE);
                 self.put(&[usize::from(sleeper == 0)]);
                 self.network.run_for(PAUSE);
-                self.network.wake(sleeper);
+                if action == 3 {
+                    self.network.wake(sleeper);
+                } else {
+                    self.network.reconnect(sleeper);
+                }
             }
             action => {
                 self.network.join();
@@ -198,13 +202,14 @@ fn records_that_fall_due_together_are_paced() {
 
 #[test]
 fn lasting_failure_is_reported_once_and_retried() {
-    let mut network = start_network(settings(20, MINUTE), 1, 2);
+    // The hourly rounds have failed several times before the values are due to be republished.
+    let mut network = start_network(settings(20, 2 * HOUR), 1, 2);
     for key in numbered_keys(20) {
         network.put(0, &key, b"value");
     }
     network.run_for(PAUSE);
     network.suspend(1);
-    network.run_for(MINUTE * 2);
+    network.run_for(HOUR * 3);
     let is_warning = |report: &&Report| matches!(report, Report::Warning(Warning::NotRepublished { .. }));
     assert_eq!(network.reports.iter().filter(is_warning).count(), 1);
 

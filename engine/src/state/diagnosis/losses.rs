@@ -4,10 +4,20 @@
 
 use crate::{
     dht::{Change, Direction, Failure, Multiaddr, PeerId, RoutingChange, Timestamp},
-    state::{PeerStatus, State, notices::NoticeKind},
+    state::{PeerStatus, State, notices::NoticeKind, peers::LEFT},
 };
 
 impl State {
+    /// A peer that has said goodbye is lost at once, because it is no longer in the routing table and is not dialed.
+    pub(in crate::state) fn on_disconnected(&mut self, peer: PeerId, failure: &Failure, now: Timestamp) -> bool {
+        let has_changed = self.peers.on_disconnected(peer, failure.clone(), now);
+        let may_be_goodbye = self.reports_losses() && !matches!(failure, Failure::Idle(_) | Failure::ClosedHere);
+        if may_be_goodbye && self.peers.take_goodbye(peer, &self.session.protocol, now) {
+            self.on_dial_failed(peer, &Failure::Other(LEFT.to_owned()), now);
+        }
+        has_changed
+    }
+
     pub(in crate::state) fn on_dial_failed(&mut self, peer: PeerId, failure: &Failure, now: Timestamp) -> bool {
         let is_lost = self.is_loss(&peer, failure);
         // A firewall is reported only once, however many peers and dials it affects.

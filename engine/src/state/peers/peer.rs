@@ -14,6 +14,9 @@ use crate::{
 /// The limit on addresses per peer. No honest node has more addresses that are worth dialing.
 const MAX_ADDRESSES: usize = 16;
 
+/// The reason for the loss of a peer that has said goodbye. As a failure, it is also part of snapshots.
+pub(in crate::state) const LEFT: &str = "it has left";
+
 /// Returns the label of a discovery source for display. It differs from the tap's code only for the demo network.
 pub fn source_label(via: Via) -> &'static str {
     if via == Via::SameProcess { "demo" } else { via.word() }
@@ -83,6 +86,8 @@ pub struct Peer {
     pub connected_at: Option<Timestamp>,
     /// When the latest identify message arrived.
     pub identified_at: Option<Timestamp>,
+    /// When the peer stopped being a server, unless it is one again.
+    pub(super) stopped_serving_at: Option<Timestamp>,
     /// When the peer last failed to respond to a ping.
     pub ping_failed_at: Option<Timestamp>,
     /// When the peer last sent anything, or `None` if it is only known from referrals.
@@ -120,6 +125,7 @@ impl Peer {
             connected_at: None,
             stopped_at: None,
             identified_at: None,
+            stopped_serving_at: None,
             ping_failed_at: None,
             last_seen: None,
             discovered_at: now,
@@ -186,6 +192,11 @@ impl Peer {
             && !self.is_in_table
             && self.last_seen.is_none()
             && self.sources.iter().eq(&[Via::Kad])
+    }
+
+    /// Returns whether the peer has said goodbye and disconnected, and has not been seen since.
+    pub fn has_left(&self) -> bool {
+        self.status != PeerStatus::Connected && matches!(&self.last_failure, Some(Failure::Other(why)) if why == LEFT)
     }
 
     /// Returns whether the peer is connected but has sent nothing since it failed to respond to a ping.

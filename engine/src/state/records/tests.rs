@@ -144,8 +144,14 @@ fn next_resend_is_predicted() {
     let replica = store(value("b", Some(1), Some(1), TTL), at(103));
     let short_lived = store(value("c", Some(1), Some(1), Some(Duration::from_secs(5))), at(104));
 
+    // Upkeep counts from the arrival of each record.
     let session = SessionInfo { republish: Duration::from_secs(8), ..SessionInfo::new(local_peer) };
     let mut schedule = ResendSchedule::new(at(100));
+    assert_eq!(schedule.next_resend(&own, &session, at(105)), NextResend::At(at(109)));
+    assert_eq!(schedule.next_resend(&replica, &session, at(105)), NextResend::At(at(111)));
+
+    // Demo nodes run kad's jobs.
+    let session = SessionInfo { nodes: 1, ..session };
     assert_eq!(schedule.next_resend(&own, &session, at(105)), NextResend::At(at(108)));
     assert_eq!(
         schedule.next_resend(&own, &session, at(118)),
@@ -164,7 +170,7 @@ fn next_resend_is_predicted() {
     assert_eq!(schedule.next_resend(&own, &session, at(110)), NextResend::At(at(117)));
     assert_eq!(schedule.next_resend(&replica, &session, at(110)), NextResend::At(at(117)));
 
-    let session = SessionInfo { republish: Duration::from_secs(22 * 3_600), ..SessionInfo::new(local_peer) };
+    let session = SessionInfo { republish: Duration::from_secs(22 * 3_600), ..session };
     let schedule = ResendSchedule::new(at(100));
     assert_eq!(schedule.next_resend(&own, &session, at(105)), NextResend::At(at(100 + 22 * 3_600)));
 

@@ -124,6 +124,9 @@ fn why_left_out(scene: &Scene, id: &PeerId, at: Timestamp, change: &RoutingChang
             format!("{turned_away}, and only a connected peer can wait for a slot.")
         }
         (Change::Full, _) => format!("{turned_away}."),
+        (Change::Removed, _) if scene.state.peers.get(id).is_some_and(Peer::has_left) => {
+            format!("It was removed {ago}, because it has left.")
+        }
         (Change::Removed, Some(ChangeCause::NoServer)) => {
             format!("It was removed {ago}, because it stopped serving this DHT.")
         }

@@ -159,6 +159,50 @@ async fn other_queries_wait_for_a_slow_peer() {
     assert_waits(&mut node, &slow, &format!("closest {}", slow.state.session.peer), "Target peer found").await;
 }
 
+/// Starts a regular node, whose `put` and `provide` may skip slow peers.
+async fn start_publisher(peers: &[&NodeHarness]) -> NodeHarness {
+    start_node(peers, |config| config.policy.runs_upkeep = true).await
+}
+
+#[tokio::test]
+async fn put_and_provide_name_the_silent_peer_that_they_skip() {
+    let prompt = start_peer(Duration::ZERO, &[]).await;
+    let silent = start_peer(SILENT, &[]).await;
+    let mut node = start_publisher(&[&prompt, &silent]).await;
+    let skipped = format!("Did not wait for 1 slow peer among the 2 closest: {}", short_id(&silent.state.session.peer));
+
+    node.assert_succeeds("put a hello", &format!("acknowledged by 1 of 1 peer. {skipped}")).await;
+    node.assert_succeeds("provide a", &skipped).await;
+    assert!(node.state.queries.iter().all(|query| query.violations.is_empty()));
+}
+
+#[tokio::test]
+async fn skipped_peer_gets_the_records_once_it_responds() {
+    let prompt = start_peer(Duration::ZERO, &[]).await;
+    let mut slow = start_peer(SLOW * 3, &[]).await;
+    let mut node = start_publisher(&[&prompt, &slow]).await;
+    node.run_ok("put a hello").await;
+    node.run_ok("provide a").await;
+
+    slow.wait_for_state(|state| state.records.len() == 2).await;
+}
+
+#[tokio::test]
+async fn put_waits_if_the_prompt_peers_refuse_or_miss_the_quorum() {
+    let full = start_node(&[], |config| config.max_records = 0).await;
+    let slow = start_peer(SLOW, &[]).await;
+    let mut node = start_publisher(&[&full, &slow]).await;
+    assert_waits(&mut node, &slow, "put a hello", "acknowledged by 1 of 2").await;
+
+    let prompt = start_peer(Duration::ZERO, &[]).await;
+    let slow = start_peer(SLOW, &[]).await;
+    let mut node = start_publisher(&[&prompt, &slow]).await;
+    assert_waits(&mut node, &slow, &format!("put {IPNS_NAME} {}", hex(SEQUENCE_7)), "acknowledged by 2 of 2").await;
+    assert_waits(&mut node, &slow, "put --region b hello", "acknowledged by 2 of 2").await;
+    node.run_ok("quorum 2").await;
+    assert_waits(&mut node, &slow, "put c hello", "acknowledged by 2 of 2").await;
+}
+
 #[tokio::test]
 async fn lookup_with_disjoint_paths_waits_for_a_slow_peer() {
     let prompt = start_peer(Duration::ZERO, &[]).await;

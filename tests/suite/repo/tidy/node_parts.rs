@@ -11,7 +11,7 @@ use super::{
 const NODE_DIR: &str = "engine/src/node";
 
 /// The files below `node.rs` that may name `Node`. All other code gets only the parts that it needs.
-const FILES_WITH_NODE: [&str; 2] = ["commands.rs", "swarm_events.rs"];
+const FILES_WITH_NODE: [&str; 3] = ["commands.rs", "exit.rs", "swarm_events.rs"];
 
 /// Returns the path of a file within [`NODE_DIR`].
 fn relative_path(source: &SourceFile) -> &str {

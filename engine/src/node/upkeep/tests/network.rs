@@ -147,6 +147,14 @@ impl Network {
         self.connect(index);
     }
 
+    /// Reconnects a node as if it had only been offline, so that its clock has kept running and it notices nothing.
+    pub(super) fn reconnect(&mut self, index: usize) {
+        let Node { machine, power, .. } = &mut self.nodes[index];
+        let Power::SuspendedAt(time) = std::mem::replace(power, Power::Running) else { return };
+        machine.now += self.now - time;
+        self.connect(index);
+    }
+
     pub(super) fn put(&mut self, index: usize, key: &Key, value: &[u8]) {
         let Node { machine, upkeep, .. } = &mut self.nodes[index];
         let expires = Some(machine.now + self.settings.record_ttl);

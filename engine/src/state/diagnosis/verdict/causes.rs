@@ -33,7 +33,8 @@ pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State)
     append_sentence(text, sybil_warning.map(into_warning));
 }
 
-/// Says how many of the closest peers the lookup did not wait for. They are listed if the result consists of peers.
+/// Says how many of the closest peers the lookup did not wait for. They are listed if the result consists of peers,
+/// or if they have missed a record.
 pub(super) fn describe_slow_peers(query: &Query) -> Option<Message> {
     let lookup = query.lookup().filter(|lookup| !lookup.left_behind.is_empty())?;
     let slow_peers = &lookup.left_behind;
@@ -41,7 +42,11 @@ pub(super) fn describe_slow_peers(query: &Query) -> Option<Message> {
     let closest_count = lookup.num_results.min(lookup.closest_responders().count() + slow_peers.len());
     let slow_count = pluralize(slow_peers.len(), "slow peer");
     let text = Message::from(format!("Did not wait for {slow_count} among the {closest_count} closest"));
-    Some(if query.kind == Kind::Closest { text + ": " + Message::list(slow_peers, MAX_K, 0) } else { text })
+    Some(if query.kind == Kind::Closest || query.kind.stores() {
+        text + ": " + Message::list(slow_peers, MAX_K, 0)
+    } else {
+        text
+    })
 }
 
 fn describe_region_store(query: &Query) -> Option<String> {

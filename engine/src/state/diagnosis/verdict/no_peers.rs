@@ -98,6 +98,15 @@ fn explain_unusable_peers(state: &State) -> String {
         state.peers.filter_candidates().filter(|peer| peer.is_server == Some(false)).find_map(Peer::kademlia_protocol);
     let subject = if total == 1 { "the only known peer".to_owned() } else { format!("all {total} known peers") };
 
+    if servers > 0 && state.peers.filter_candidates().filter(|peer| peer.has_left()).count() == servers {
+        let subject = if servers == 1 {
+            "the only known server has".to_owned()
+        } else {
+            format!("all {servers} known servers have")
+        };
+        return format!("{subject} left. Start another node, or connect to one with `dial`");
+    }
+
     if clients == total && other_protocol.is_none() {
         let predicate = inflect(total, "is a client or does not support", "are clients or do not support");
         return format!("{subject} {predicate} {protocol}. Start a server, or run `mode server` on a client");

@@ -1,0 +1,90 @@
+//! What a node does between its last command and its exit, so that its peers lose nothing and do not wait for it.
+
+use std::{collections::HashSet, time::Duration};
+
+use futures::StreamExt as _;
+use libp2p::{identify, kad, multiaddr::Protocol, swarm::SwarmEvent};
+use tokio::time::{Instant, timeout_at};
+
+use super::{Node, behaviour::BehaviourEvent};
+use crate::dht::{Mode, Multiaddr, PeerId};
+
+/// How long a stopping node may take to hand its values over to its peers.
+pub const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long after an announcement a node keeps running. `ADD_PROVIDER` has no response, so its query ends before the
+/// stream is even open. This allows for a round trip across the world.
+const ANNOUNCEMENT_LINGER: Duration = Duration::from_millis(400);
+/// How long a node waits for its goodbye to be sent to all peers.
+const GOODBYE_TIMEOUT: Duration = Duration::from_millis(100);
+/// How long the tasks of the connections get to send what has been written to them, or to close.
+pub(super) const FLUSH_TIME: Duration = Duration::from_millis(20);
+
+impl Node {
+    /// Prepares a regular node for its exit. A demo node that is killed stops at once instead.
+    pub(super) async fn leave(&mut self) {
+        self.hand_over_values().await;
+        self.deliver_announcements().await;
+        self.say_goodbye().await;
+        if let Some(cache) = &mut self.cache {
+            cache.save_all(&mut self.ctx, &mut self.peers).await;
+        }
+    }
+
+    /// Sends this node's values to the closest peers that lack them, as far as time allows.
+    async fn hand_over_values(&mut self) {
+        self.queries.stop_upkeep(&mut self.ctx);
+        let deadline = Instant::now() + HANDOVER_TIMEOUT;
+        while self.queries.has_upkeep_work(&mut self.ctx)
+            && let Some(event) = self.next_event_before(deadline).await
+        {
+            self.on_swarm_event(event);
+            self.queries.run_upkeep(&mut self.ctx);
+            self.emit_store_events();
+        }
+        self.queries.report_remaining_values(&mut self.ctx);
+    }
+
+    /// Keeps the connections open until the latest announcement has had time to arrive.
+    async fn deliver_announcements(&mut self) {
+        let Some(announced_at) = self.last_announced_at else { return };
+        while let Some(event) = self.next_event_before(announced_at + ANNOUNCEMENT_LINGER).await {
+            self.on_swarm_event(event);
+        }
+    }
+
+    /// Tells the peers through identify that this node no longer serves the DHT, so that they stop returning it.
+    ///
+    /// They would not dial it again either, so a node that can come back at the same address says nothing.
+    async fn say_goodbye(&mut self) {
+        let mut untold: HashSet<PeerId> = self.ctx.swarm.connected_peers().copied().collect();
+        if untold.is_empty() || self.ctx.mode() == Mode::Client || self.ctx.config.listen.iter().any(has_fixed_port) {
+            return;
+        }
+
+        self.ctx.kad().set_mode(Some(kad::Mode::Client));
+        let deadline = Instant::now() + GOODBYE_TIMEOUT;
+        while !untold.is_empty()
+            && let Some(event) = self.next_event_before(deadline).await
+        {
+            if let SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Pushed { peer_id, .. }))
+            | SwarmEvent::ConnectionClosed { peer_id, num_established: 0, .. } = event
+            {
+                untold.remove(&peer_id);
+            }
+        }
+        let deadline = Instant::now() + FLUSH_TIME;
+        while self.next_event_before(deadline).await.is_some() {}
+    }
+
+    async fn next_event_before(&mut self, deadline: Instant) -> Option<SwarmEvent<BehaviourEvent>> {
+        // A timeout never expires while the swarm has events ready.
+        if Instant::now() >= deadline {
+            return None;
+        }
+        timeout_at(deadline, self.ctx.swarm.select_next_some()).await.ok()
+    }
+}
+
+fn has_fixed_port(address: &Multiaddr) -> bool {
+    address.iter().any(|part| matches!(part, Protocol::Tcp(1..) | Protocol::Udp(1..) | Protocol::Memory(1..)))
+}

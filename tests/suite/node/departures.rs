@@ -1,0 +1,78 @@
+//! Tests what the peers of a node see when it quits, becomes a client, or restarts.
+
+use kadscope_engine::{
+    dht::{Change, Multiaddr},
+    node::Config,
+    state::{Peer, State},
+};
+use libp2p::identity::Keypair;
+
+use crate::common::{NodeHarness, assertions::assert_contains, reserve_port};
+
+/// Starts a node that joins through `observer`, and waits until that has identified it as a server.
+async fn join(observer: &mut NodeHarness, configure: impl FnOnce(&mut Config)) -> NodeHarness {
+    let mut node = NodeHarness::start_isolated(configure).await;
+    node.run_ok(&format!("dial {}", observer.address())).await;
+    observer.wait_for_state(|state| state.peers.server_count() == 1 && state.buckets.entry_count() == 1).await;
+    node
+}
+
+#[tokio::test]
+async fn node_that_quits_has_left_until_it_returns() {
+    let identity = Keypair::generate_ed25519();
+    let peer = identity.public().to_peer_id();
+    let has_left = |state: &State| state.peers.get(&peer).is_some_and(Peer::has_left);
+    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    join(&mut observer, |config| config.identity = identity.clone()).await.stop().await;
+
+    observer.wait_for_state(|state| has_left(state) && state.buckets.entry_count() == 0).await;
+    assert_contains(&observer.state.notices.last().expect("a notice").kind.text(), "it has left");
+    assert!(observer.state.peers.get(&peer).is_some_and(|peer| peer.lost_at.is_some()));
+    observer.assert_fails("put a b", "kept here only. No peers to query: the only known server has left").await;
+
+    let _node = join(&mut observer, |config| config.identity = identity).await;
+    assert!(!has_left(&observer.state));
+    assert!(observer.state.notices.newest_first().any(|notice| notice.kind.text().contains("is back")));
+}
+
+#[tokio::test]
+async fn server_that_becomes_a_client_stays_out_of_the_table() {
+    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = join(&mut observer, |_| {}).await;
+    node.run_ok("mode client").await;
+    observer.wait_for_state(|state| state.peers.client_count() == 1).await;
+
+    observer.assert_fails("get a", "is a client").await;
+    let last_change = observer.state.routing_changes.newest_first(observer.now(), None).next();
+    assert_eq!(last_change.map(|(_, change)| change.change), Some(Change::Removed));
+}
+
+#[tokio::test]
+async fn node_with_a_fixed_port_is_redialed_after_its_restart() {
+    let (_reservation, port) = reserve_port();
+    let address: Multiaddr = format!("/ip4/127.0.0.1/tcp/{port}").parse().expect("a multiaddr");
+    let identity = Keypair::generate_ed25519();
+    let configure = |config: &mut Config| {
+        config.identity = identity.clone();
+        config.listen = vec![address.clone()];
+    };
+    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    join(&mut observer, configure).await.stop().await;
+    observer.wait_for_state(|state| state.peers.connected_count() == 0).await;
+
+    let _node = NodeHarness::start_isolated(configure).await;
+    observer.wait_for_state(|state| state.peers.connected_count() == 1).await;
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn dial_to_a_closed_quic_port_is_refused() {
+    let socket = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
+    // A connected socket keeps its port, but does not receive from anyone else.
+    socket.connect("127.0.0.1:9").expect("connecting sends nothing");
+    let port = socket.local_addr().expect("a bound socket").port();
+    let peer = Keypair::generate_ed25519().public().to_peer_id();
+
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    node.assert_fails(&format!("dial /ip4/127.0.0.1/udp/{port}/quic-v1/p2p/{peer}"), "refused").await;
+}
