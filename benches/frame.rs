@@ -25,10 +25,10 @@ use kadscope_engine::{
         Bucket, Cause, Direction, Entry, Key, Kind, NodeEvent, Outcome, PeerId, Phase, Position, QueryId, Rpc, RpcKind,
         SessionInfo, Timestamp, Via,
     },
-    event::{CrawlPlan, Event, NodeIndex, VisitedPeer, Warning},
+    event::{CrawlPlan, Event, NodeIndex, RecordKind, VisitedPeer, Warning},
     state::{
         DemoNetwork, Query, State,
-        demo::{DemoNode, LifecycleState, RecordKind},
+        demo::{DemoNode, LifecycleState},
         resolve_peer_name,
     },
 };

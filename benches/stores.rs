@@ -18,9 +18,9 @@ use std::{env, time::Duration};
 use kadscope_engine::{
     demo,
     dht::{Kind, NodeEvent},
-    event::Event,
+    event::{Event, RecordKind},
     node::{Config, Policy},
-    state::{Query, demo::RecordKind},
+    state::Query,
 };
 use libp2p::identity::Keypair;
 use suite::common::NodeHarness;

@@ -30,16 +30,17 @@
 //! | [`stderr`] | | messages on standard error |
 //! | [`history`] | | saves the command history between runs |
 //! | [`log`] | | writes the log to a file |
+//! | [`safeguard`] | | keeps commands from overwriting the files that kadscope needs |
 //! | [`identity`] | | the private key that gives a node the same peer ID in every run |
 //! | [`certificate`] | | loads the certificates for secure WebSocket |
 //! | [`metrics`] | | exports a node's statistics to Prometheus |
 //! | [`check`] | stderr | checks recorded lookups against the Kademlia rules |
 //! | [`lifecycle`] | terminal stderr identity script metrics check | session startup and shutdown, errors and exit statuses |
-//! | [`app`] | ui keymap view terminal stderr history log script metrics lifecycle | the interactive event loop: wait, update, draw |
-//! | [`headless`] | report ui stderr script metrics lifecycle | runs commands without the interface, here or on another process's node, and prints results as text or JSON Lines |
+//! | [`app`] | ui keymap view terminal stderr history log safeguard script metrics lifecycle | the interactive event loop: wait, update, draw |
+//! | [`headless`] | report ui stderr safeguard script metrics lifecycle | runs commands without the interface, here or on another process's node, and prints results as text or JSON Lines |
 //! | [`serve`] | stderr log certificate metrics lifecycle | runs a long-lived node that logs notices and accepts viewers |
 //! | [`compare`] | view stderr script lifecycle | runs the same commands in several demo networks, and tabulates and plots the results |
-//! | [`cli`] | identity certificate ui view lessons terminal stderr metrics check lifecycle app headless serve compare | turns command-line arguments into a configuration |
+//! | [`cli`] | safeguard identity certificate ui view lessons terminal stderr metrics check lifecycle app headless serve compare | turns command-line arguments into a configuration |
 //! | `main` | terminal stderr log check lifecycle app headless serve compare cli | the entry point |
 //!
 //! See `docs/architecture.md` for where to make common changes.
@@ -61,6 +62,7 @@ pub mod lessons;
 pub mod lifecycle;
 pub mod log;
 pub mod metrics;
+pub mod safeguard;
 pub mod script;
 pub mod serve;
 pub mod stderr;

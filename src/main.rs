@@ -75,6 +75,8 @@ fn run_command(arguments: cli::Arguments) -> Result<ExitReason, Error> {
         init_logging(path)?;
     }
 
+    arguments.files_in_use(cli::ConfigLocation::from_env().as_ref()).protect();
+
     let task = arguments.into_task()?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let result = match task {

@@ -115,7 +115,12 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
             Some(event) = viewer_events.recv() => match event {
                 ViewerEvent::Connected(viewer) => controller.pause_owner.on_connected(&viewer),
                 ViewerEvent::Disconnected(viewer) => controller.pause_owner.on_disconnected(&viewer),
-                ViewerEvent::Command { line, viewer } => {
+                ViewerEvent::Unreadable { reason, connection } => {
+                    controller.commands.acknowledge_next(connection);
+                    controller.reject("…".to_owned(), format!("ignoring invalid input from a viewer: {reason}"));
+                }
+                ViewerEvent::Command { line, viewer, connection } => {
+                    controller.commands.acknowledge_next(connection);
                     let was_paused = controller.is_paused();
                     let is_pause = controller.submit(line, &demo.borrow());
                     if is_pause && !was_paused {
@@ -208,8 +213,8 @@ impl Controller {
     /// Queues a command, and returns whether it was accepted. Its result is an event, which all viewers receive.
     fn enqueue(&mut self, line: String, command: Command) -> bool {
         match self.commands.submit_in_key_order(line.clone(), command) {
-            Ok(delay_notice) => {
-                if let Some(message) = delay_notice {
+            Ok(submission) => {
+                if let Some(message) = submission.waiting_notice {
                     self.emit_warning(Warning::Recorded(message));
                 }
                 true

@@ -182,6 +182,7 @@ impl Ui {
             AppAction::SetSource(source) => self.set_source(source),
             AppAction::SetRecording { is_recording } => self.status.is_recording = is_recording,
             AppAction::SetWaitingNotice(notice) => self.status.waiting_notice = notice,
+            AppAction::ReportQueryCommand(command_id) => self.on_query_submitted(command_id),
             AppAction::PlayScript(script) => self.play_script(*script),
             AppAction::OpenPage(page) => self.navigation.push_page(page.into()),
             AppAction::ClampScroll { max_scroll } => self.navigation.clamp_scroll(max_scroll),

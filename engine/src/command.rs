@@ -32,7 +32,7 @@ use std::{path::PathBuf, time::Duration};
 
 use crate::{
     dht::{Key, Multiaddr, PeerId, peer_id_from_address},
-    event::{CopyKind, CrawlPlan, Quorum, verdict::OutcomeCode},
+    event::{CrawlPlan, Quorum, RecordKind, verdict::OutcomeCode},
 };
 
 /// A parsed command line, classified by the component that runs it.
@@ -108,7 +108,7 @@ pub enum NodeCommand {
     /// Ask the peers closest to a key whether they hold it, once or repeatedly.
     Copies {
         key: Key,
-        kind: CopyKind,
+        kind: RecordKind,
         /// The interval between checks, or `None` to check only once.
         interval: Option<Duration>,
         /// Whether the command fails unless a provider is reached.

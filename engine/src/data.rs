@@ -29,7 +29,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     dht::{Key, PeerId, field},
     encoding::{MAX_LINE_BYTES, NormalizingReader, UTF8_BOM},
-    event::{CopyKind, DataWarning, Warning},
+    event::{DataWarning, RecordKind, Warning},
     files::{self, PRIVATE_FILE_MODE, WRITE_TIMEOUT},
     format::describe_io_error,
     time_of_day,
@@ -108,10 +108,10 @@ enum JournalEntry {
 }
 
 impl JournalEntry {
-    fn for_publication(kind: CopyKind, key: Key, publication: Publication) -> Self {
+    fn for_publication(kind: RecordKind, key: Key, publication: Publication) -> Self {
         match kind {
-            CopyKind::Value => Self::Published { key, publication },
-            CopyKind::Provider => Self::Announced { key, publication },
+            RecordKind::Value => Self::Published { key, publication },
+            RecordKind::Provider => Self::Announced { key, publication },
         }
     }
 
@@ -147,15 +147,15 @@ struct SavedRecord {
 /// This node's own records, which are the result of applying all entries of the journal.
 #[derive(Default, Debug)]
 struct SavedRecords {
-    by_key: BTreeMap<(CopyKind, Key), SavedRecord>,
+    by_key: BTreeMap<(RecordKind, Key), SavedRecord>,
 }
 
 impl SavedRecords {
-    fn get(&self, kind: CopyKind, key: &Key) -> Option<&SavedRecord> {
+    fn get(&self, kind: RecordKind, key: &Key) -> Option<&SavedRecord> {
         self.by_key.get(&(kind, key.clone()))
     }
 
-    fn count(&self, kind: CopyKind) -> usize {
+    fn count(&self, kind: RecordKind) -> usize {
         self.by_key.keys().filter(|(record_kind, _)| *record_kind == kind).count()
     }
 
@@ -163,7 +163,7 @@ impl SavedRecords {
         match entry {
             JournalEntry::Header { .. } => {}
             JournalEntry::Put { key, value, replaces } => {
-                let name = (CopyKind::Value, key);
+                let name = (RecordKind::Value, key);
                 let replaced = match self.by_key.remove(&name) {
                     Some(old) => old.replaced.with(&old.value, old.publication.and_then(|old| old.expires)),
                     None => replaces,
@@ -171,20 +171,22 @@ impl SavedRecords {
                 self.by_key.insert(name, SavedRecord { value, publication: None, replaced });
             }
             JournalEntry::Provide { key } => {
-                self.by_key.insert((CopyKind::Provider, key), SavedRecord::default());
+                self.by_key.insert((RecordKind::Provider, key), SavedRecord::default());
             }
             JournalEntry::Remove { key } => {
-                self.by_key.remove(&(CopyKind::Value, key));
+                self.by_key.remove(&(RecordKind::Value, key));
             }
             JournalEntry::Unprovide { key } => {
-                self.by_key.remove(&(CopyKind::Provider, key));
+                self.by_key.remove(&(RecordKind::Provider, key));
             }
-            JournalEntry::Published { key, publication } => self.set_publication(CopyKind::Value, key, publication),
-            JournalEntry::Announced { key, publication } => self.set_publication(CopyKind::Provider, key, publication),
+            JournalEntry::Published { key, publication } => self.set_publication(RecordKind::Value, key, publication),
+            JournalEntry::Announced { key, publication } => {
+                self.set_publication(RecordKind::Provider, key, publication);
+            }
         }
     }
 
-    fn set_publication(&mut self, kind: CopyKind, key: Key, publication: Publication) {
+    fn set_publication(&mut self, kind: RecordKind, key: Key, publication: Publication) {
         if let Some(record) = self.by_key.get_mut(&(kind, key)) {
             record.publication = Some(publication);
             if let Some(expires) = publication.expires {
@@ -197,12 +199,12 @@ impl SavedRecords {
     fn to_entries(&self) -> impl Iterator<Item = JournalEntry> {
         let entries = self.by_key.iter().flat_map(|((kind, key), record)| {
             let creation = match kind {
-                CopyKind::Value => JournalEntry::Put {
+                RecordKind::Value => JournalEntry::Put {
                     key: key.clone(),
                     value: record.value.clone(),
                     replaces: record.replaced.clone(),
                 },
-                CopyKind::Provider => JournalEntry::Provide { key: key.clone() },
+                RecordKind::Provider => JournalEntry::Provide { key: key.clone() },
             };
             let publication =
                 record.publication.map(|publication| JournalEntry::for_publication(*kind, key.clone(), publication));
@@ -306,6 +308,15 @@ impl DataDir {
         names.any(|name| files::is_same_regular_file(path, &dir.join(name)))
     }
 
+    /// Returns whether `path` is one of the files of any data directory that has been used.
+    pub fn is_data_file(path: &Path) -> bool {
+        let target = files::canonical_path(path);
+        let dir = target.as_deref().and_then(Path::parent);
+        dir.is_some_and(|dir| {
+            [LOCK_FILE, JOURNAL_FILE].iter().all(|name| dir.join(name).is_file()) && Self::uses_file(dir, path)
+        })
+    }
+
     /// Returns the path of the node's private key.
     pub fn identity_path(&self) -> PathBuf {
         self.dir.join(IDENTITY_FILE)
@@ -331,7 +342,7 @@ impl DataDir {
     /// # Errors
     /// Returns an error if there are more than `limit` values, or more than `limit` provided keys.
     pub fn check_capacity(&self, limit: usize) -> Result<(), Error> {
-        let count = self.records.count(CopyKind::Value).max(self.records.count(CopyKind::Provider));
+        let count = self.records.count(RecordKind::Value).max(self.records.count(RecordKind::Provider));
         if count > limit {
             return Err(Error::TooManyRecords { path: self.dir.clone(), count, limit });
         }
@@ -359,12 +370,12 @@ impl DataDir {
     }
 
     /// Returns the kind, key and value of every record. The value of a provider record is empty.
-    pub fn records(&self) -> impl Iterator<Item = (CopyKind, &Key, &[u8])> {
+    pub fn records(&self) -> impl Iterator<Item = (RecordKind, &Key, &[u8])> {
         self.records.by_key.iter().map(|((kind, key), record)| (*kind, key, record.value.as_slice()))
     }
 
     /// Returns when `publisher` last sent a record to other peers. A time in the future must be wrong, and is ignored.
-    pub fn last_sent(&self, kind: CopyKind, key: &Key, publisher: &PeerId) -> Option<SystemTime> {
+    pub fn last_sent(&self, kind: RecordKind, key: &Key, publisher: &PeerId) -> Option<SystemTime> {
         let publication = self.publication_by(kind, key, publisher)?;
         let time = UNIX_EPOCH.checked_add(Duration::from_secs(publication.unix_seconds))?;
         (time <= time_of_day::now()).then_some(time)
@@ -372,27 +383,27 @@ impl DataDir {
 
     /// Returns when the copies that `publisher` last sent expire. If that was not saved, they are assumed to have `ttl`.
     pub fn published_expiry(&self, key: &Key, publisher: &PeerId, ttl: Duration) -> Option<SystemTime> {
-        let sent_at = self.last_sent(CopyKind::Value, key, publisher)?;
-        self.publication_by(CopyKind::Value, key, publisher)?.expires.or_else(|| sent_at.checked_add(ttl))
+        let sent_at = self.last_sent(RecordKind::Value, key, publisher)?;
+        self.publication_by(RecordKind::Value, key, publisher)?.expires.or_else(|| sent_at.checked_add(ttl))
     }
 
     /// Returns the earlier values of a key that could be mistaken for newer ones.
     pub fn replaced_values(&self, key: &Key) -> ReplacedValues {
-        self.records.get(CopyKind::Value, key).map(|record| record.replaced.clone()).unwrap_or_default()
+        self.records.get(RecordKind::Value, key).map(|record| record.replaced.clone()).unwrap_or_default()
     }
 
     /// Returns `true` if `publisher` has sent a record to other peers, even if its clock was wrong at the time.
-    pub fn was_sent(&self, kind: CopyKind, key: &Key, publisher: &PeerId) -> bool {
+    pub fn was_sent(&self, kind: RecordKind, key: &Key, publisher: &PeerId) -> bool {
         self.publication_by(kind, key, publisher).is_some()
     }
 
-    fn publication_by(&self, kind: CopyKind, key: &Key, publisher: &PeerId) -> Option<Publication> {
+    fn publication_by(&self, kind: RecordKind, key: &Key, publisher: &PeerId) -> Option<Publication> {
         self.records.get(kind, key)?.publication.filter(|publication| publication.publisher == *publisher)
     }
 
     /// Returns the value that this node has put under `key`.
     pub fn value(&self, key: &Key) -> Option<&[u8]> {
-        self.records.get(CopyKind::Value, key).map(|record| record.value.as_slice())
+        self.records.get(RecordKind::Value, key).map(|record| record.value.as_slice())
     }
 
     /// Persists a value that this node has put.
@@ -412,7 +423,7 @@ impl DataDir {
     /// # Errors
     /// Returns an error if the journal cannot be written.
     pub fn provide(&mut self, key: &Key) -> io::Result<()> {
-        if self.records.get(CopyKind::Provider, key).is_some() {
+        if self.records.get(RecordKind::Provider, key).is_some() {
             return Ok(());
         }
         self.append(JournalEntry::Provide { key: key.clone() }, Durability::Synced)
@@ -422,14 +433,14 @@ impl DataDir {
     ///
     /// # Errors
     /// Returns an error if the journal cannot be written.
-    pub fn remove(&mut self, kind: CopyKind, key: &Key) -> io::Result<()> {
+    pub fn remove(&mut self, kind: RecordKind, key: &Key) -> io::Result<()> {
         if self.records.get(kind, key).is_none() {
             return Ok(());
         }
 
         let entry = match kind {
-            CopyKind::Value => JournalEntry::Remove { key: key.clone() },
-            CopyKind::Provider => JournalEntry::Unprovide { key: key.clone() },
+            RecordKind::Value => JournalEntry::Remove { key: key.clone() },
+            RecordKind::Provider => JournalEntry::Unprovide { key: key.clone() },
         };
         self.append(entry, Durability::Synced)
     }
@@ -442,7 +453,7 @@ impl DataDir {
     /// Returns an error if the journal cannot be written.
     pub fn mark_sent(
         &mut self,
-        kind: CopyKind,
+        kind: RecordKind,
         key: &Key,
         publisher: PeerId,
         expires: Option<SystemTime>,

@@ -113,7 +113,7 @@ impl Config {
     /// Returns how many nodes may run at a time.
     fn max_nodes(&self) -> usize {
         match self.node.policy {
-            Policy::REGULAR => MAX_PLAIN_NODES,
+            Policy::PLAIN_DEMO => MAX_PLAIN_NODES,
             _ if self.may_sleep() => MAX_NODES,
             _ => MAX_RUNNING_NODES,
         }

@@ -23,7 +23,7 @@ mod warning;
 
 pub use addresses::{AddressReport, DialStatus, MAX_PEER_ADDRESSES, RELAY_HINT, was_dialed};
 pub use caption::{Caption, CaptionSpan, CuePosition};
-pub use copies::{CopyKind, CopyReport, CopyStatus, PeerCopy};
+pub use copies::{CopyReport, CopyStatus, PeerCopy};
 pub use crawl::{
     CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, DEFAULT_CRAWL_PARALLELISM, DEFAULT_PEER_LIMIT, VisitedPeer,
 };
@@ -37,7 +37,7 @@ pub use mdns::{
 pub use provider_check::{MAX_DIALED_PROVIDERS, ProviderCheck, ProviderStatus};
 pub use query::{GroundTruth, LyingPeers, Quorum, StoreCheck};
 pub use reachability::{AddressCheck, Reachability, UncheckedReason, reachability_advice};
-pub use record_name::RecordName;
+pub use record_name::{RecordKind, RecordName};
 pub use reply::{CommandReply, ReplyDetail};
 pub use reports::{
     IDENTIFY_TIMEOUT, KEY_REPORT_REQUESTS, KeyReport, PING_ROUND_TRIPS, PingReport, RemoteBucket, RemoteEntry,
@@ -129,6 +129,11 @@ pub enum Event {
         /// The command line as it was typed.
         line: String,
     },
+    /// The node has given an ID to the next line that a viewer has sent. Only that viewer receives the event.
+    CommandAccepted {
+        #[serde(rename = "n")]
+        command_id: CommandId,
+    },
     /// A command finished without starting a query.
     CommandFinished {
         #[serde(rename = "n")]
@@ -183,7 +188,7 @@ pub enum Event {
     RecordUnsent {
         key: Key,
         #[serde(rename = "what")]
-        kind: CopyKind,
+        kind: RecordKind,
         /// The query that could not send the record. Its end is reported next.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         query: Option<QueryId>,
@@ -192,7 +197,7 @@ pub enum Event {
     RecordSent {
         key: Key,
         #[serde(rename = "what")]
-        kind: CopyKind,
+        kind: RecordKind,
         /// The query that sent the record. Its end is reported next.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         query: Option<QueryId>,
@@ -201,7 +206,7 @@ pub enum Event {
     SendCanceled {
         key: Key,
         #[serde(rename = "what")]
-        kind: CopyKind,
+        kind: RecordKind,
     },
     /// The age of a value that the `get` of a command has found. The value itself is reported next.
     RecordDated {

@@ -173,7 +173,7 @@ pub async fn run(
     let result = Box::pin(node.run(inbox)).await;
 
     // Without this, the process may exit before QUIC has sent its close, and peers would wait for a timeout.
-    let has_connections = !node.ctx.config.is_demo() && node.ctx.swarm.connected_peers().next().is_some();
+    let has_connections = node.ctx.config.policy.extends_kad && node.ctx.swarm.connected_peers().next().is_some();
     drop(node);
     if has_connections {
         sleep(exit::FLUSH_TIME).await;
@@ -221,7 +221,7 @@ impl Node {
             listeners: Listeners::new(&ctx.config),
             routing: Routing::default(),
             peers: Peers::default(),
-            reachability: (!ctx.config.is_demo()).then(Box::default),
+            reachability: (!ctx.config.policy.is_simulated).then(Box::default),
             cache: Cache::new(&ctx.config).map(Box::new),
             probes: Probes::new(),
             queries: Queries::new(&ctx.config, saved.size_estimator, saved.quorum),
@@ -290,7 +290,7 @@ impl Node {
             self.emit_store_events();
         }
 
-        if !self.ctx.config.is_demo() {
+        if self.ctx.config.policy.extends_kad {
             self.leave().await;
         }
         Ok(())
@@ -493,7 +493,7 @@ impl Node {
         let mut events = vec![NodeEvent::Session(self.session())];
         events.extend(self.ctx.swarm.listeners().cloned().map(|address| NodeEvent::Listening { address }));
 
-        let via = if self.ctx.config.is_demo() { Via::SameProcess } else { Via::Kad };
+        let via = if self.ctx.config.policy.is_simulated { Via::SameProcess } else { Via::Kad };
         let entries = kadscope_tap::table::entries(self.ctx.kad()).into_iter();
         events.extend(entries.map(|(peer, addresses)| NodeEvent::PeerDiscovered { peer, via, addresses }));
         for (&peer, connected) in self.peers.connected() {

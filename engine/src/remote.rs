@@ -32,8 +32,10 @@ use crate::{
     command::{Command, NameMatch, parse, typed_key},
     recording::{
         OpenError,
+        line::{DecodedLine, decode_line},
         messages::{NOT_RECORDING_MESSAGE, already_recording_message, write_error_message},
     },
+    session::{CommandTicket, IdSender, SentLines},
 };
 use connection::Connection;
 use copier::SpoolCopier;
@@ -100,7 +102,8 @@ struct Shared {
     /// Whether a child process that has exited should be started again.
     restart_requested: AtomicBool,
     is_closed: AtomicBool,
-    commands_tx: Sender<String>,
+    commands_tx: Sender<(String, IdSender)>,
+    sent_lines: Mutex<SentLines<IdSender>>,
     recording: Mutex<Option<SpoolCopier>>,
 }
 
@@ -134,6 +137,7 @@ impl RemoteNode {
             restart_requested: AtomicBool::new(false),
             is_closed: AtomicBool::new(false),
             commands_tx,
+            sent_lines: Mutex::new(SentLines::new(connection.has_acks)),
             recording: Mutex::default(),
         });
 
@@ -167,7 +171,7 @@ impl RemoteNode {
     ///
     /// # Errors
     /// Returns a message if there is no connection, or if the node accepts no commands.
-    pub(crate) fn send(&self, line: String, command: &Command) -> Result<(), String> {
+    pub(crate) fn send(&self, line: String, command: &Command) -> Result<CommandTicket, String> {
         if let Some(program) = &self.0.host_program {
             return Err(format!("{program} takes no commands from this viewer; run them in the program itself"));
         }
@@ -181,7 +185,9 @@ impl RemoteNode {
         // or name a local file.
         let is_self_contained = parse(&line, &|_| NameMatch::None).is_ok_and(|parsed| parsed == *command);
         let line = if is_self_contained && typed_key(&line).is_some() { line } else { command.to_string() };
-        self.0.commands_tx.send(line).map_err(|_| not_connected())
+        let (id_tx, ticket) = CommandTicket::awaited();
+        self.0.commands_tx.send((line, id_tx)).map_err(|_| not_connected())?;
+        Ok(ticket)
     }
 
     /// Starts to save all past and future events to a file, and returns the result of the `record` command.
@@ -231,13 +237,14 @@ impl Shared {
     /// Spools events until the remote is closed, and reconnects whenever the connection ends.
     fn receive_events(&self, mut connection: Connection, mut feed: Feed) {
         loop {
-            let copy_result = feed.copy_from(&mut connection.reader);
+            let copy_result = feed.copy_from(&mut connection.reader, |line| self.find_command_id(line));
             let needs_new_file = copy_result.is_err() || feed.is_full();
 
             // A child process that is only stopped to switch files restarts without the user's request. This is set
             // before the user learns of the disconnect, so that it cannot overwrite a request.
             self.restart_requested.store(needs_new_file, Relaxed);
             self.is_connected.store(false, Release);
+            self.sent_lines.lock().clear();
             let reason = connection.close();
 
             if needs_new_file {
@@ -282,7 +289,9 @@ impl Shared {
                 Ok(mut connection) => {
                     if feed.on_connected(&connection.first_line).is_ok() {
                         *self.spool_file.lock() = feed.file();
-                        *self.writer.lock() = connection.writer.take();
+                        let mut writer = self.writer.lock();
+                        *self.sent_lines.lock() = SentLines::new(connection.has_acks);
+                        *writer = connection.writer.take();
                         self.is_connected.store(true, Relaxed);
                         return Some(connection);
                     }
@@ -297,12 +306,24 @@ impl Shared {
         None
     }
 
-    fn send_commands(&self, commands: &Receiver<String>) {
-        for line in commands {
+    fn send_commands(&self, commands: &Receiver<(String, IdSender)>) {
+        for (line, id_tx) in commands {
             if let Some(writer) = self.writer.lock().as_mut() {
+                self.sent_lines.lock().push(&line, id_tx);
                 // If the write fails, the event stream ends too, and the receiving thread reports that.
                 let _ = write_line(writer, &line);
             }
+        }
+    }
+
+    /// Passes on the ID of a command that was sent, if a line reveals it.
+    fn find_command_id(&self, line: &[u8]) {
+        let mut sent_lines = self.sent_lines.lock();
+        if !sent_lines.is_empty()
+            && let Ok(DecodedLine::Event(_, event)) = decode_line(line)
+            && let Some((command_id, id_tx)) = sent_lines.on_event(&event)
+        {
+            id_tx.send_replace(Some(command_id));
         }
     }
 }

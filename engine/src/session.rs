@@ -5,6 +5,7 @@
 //!   file_commands   runs the commands that write files, which need no node
 //!   value_files     reads and writes the files of `put --file` and `get --output`
 //!   mirror          applies the events of a node in another process
+//!   sent_lines      learns the IDs that such a node gives to commands
 //!   observed        tracks the nodes observed so far, each with its state
 //!   hub             applies events to states, then forwards them to recordings and scripts
 //!   snapshot        converts a state into the events that a recording begins with
@@ -16,18 +17,21 @@ mod file_commands;
 mod hub;
 mod mirror;
 mod observed;
+mod sent_lines;
 mod signals;
 mod snapshot;
 pub mod value_files;
 
 pub(crate) use commands::unavailable_message;
-pub use commands::{CommandReceipt, RemoteCommand};
+pub use commands::{CommandReceipt, RemoteCommand, Submission};
 pub use commands::{CommandSender, CommandTarget, NEEDS_DEMO_MESSAGE};
 pub use file_commands::run_file_command;
-pub use hub::{CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport, StopWork};
+pub use hub::{CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport, StopWork, ViewerHandle};
 pub(crate) use mirror::Mirror;
 pub(crate) use observed::MAX_OBSERVED;
 pub use observed::{ObservedState, StateReceiver};
+pub use sent_lines::CommandTicket;
+pub(crate) use sent_lines::{IdSender, SentLines};
 pub use signals::{Hangups, Signal, service_shutdown_signal, shutdown_signal};
 
 use std::sync::Arc;

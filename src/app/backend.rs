@@ -6,7 +6,7 @@ use kadscope_engine::{
     export::Renderers,
     remote::RemoteNode,
     replay::ReplayControls,
-    session::{self, Clock, CommandSender},
+    session::{self, Clock, CommandSender, CommandTicket},
 };
 
 /// The receiver of the user's commands. Dropping it stops the node or the player.
@@ -56,9 +56,11 @@ impl Backend {
     }
 
     /// Sends a command to the node. Returns the reason if it was refused.
-    pub(super) fn submit(&mut self, line: String, command: Command) -> Result<(), String> {
+    pub(super) fn submit(&mut self, line: String, command: Command) -> Result<CommandTicket, String> {
         match self {
-            Self::Live(commands) => commands.submit_in_key_order(line, command).map(drop),
+            Self::Live(commands) => {
+                Ok(CommandTicket::Assigned(commands.submit_in_key_order(line, command)?.command_id))
+            }
             Self::Replay(controls) => controls.submit(line, &command),
         }
     }

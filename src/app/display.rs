@@ -46,11 +46,6 @@ impl DisplayState {
         Self { node, demo, frozen: None, theme, clock, drawn: FrameInfo::default() }
     }
 
-    /// Returns the current time, even while the screen is frozen.
-    pub(super) fn now(&self) -> Timestamp {
-        (self.clock)()
-    }
-
     pub(super) fn is_frozen(&self) -> bool {
         self.frozen.is_some()
     }

@@ -22,7 +22,7 @@ use crate::{
     history::History,
     keymap,
     lifecycle::{Error, ExitReason},
-    log, script,
+    log, safeguard, script,
     terminal::{self, MouseCapture, Screen},
     ui::{
         Ui,
@@ -37,7 +37,7 @@ use kadscope_engine::{
     export::{self, Renderers},
     remote::RemoteNode,
     replay::PlaybackState,
-    session::{ObservedState, value_files},
+    session::{CommandTicket, ObservedState, value_files},
     state::DemoNetwork,
 };
 
@@ -90,6 +90,7 @@ pub async fn run(
         history,
         themes,
         downloads: Downloads::default(),
+        unreported_query: None,
         recorded_caption: Caption::default(),
         desktop_copy: None,
         needs_redraw: true,
@@ -153,6 +154,8 @@ struct App<'a, S> {
     history: History,
     themes: Themes,
     downloads: Downloads,
+    /// The query command whose ID the UI has yet to learn.
+    unreported_query: Option<CommandTicket>,
     /// The last caption that was emitted as an event.
     recorded_caption: Caption,
     /// The task that passes the text that was copied last to a clipboard program.
@@ -193,6 +196,17 @@ impl<S: Screen> App<'_, S> {
         }
         self.needs_redraw = false;
         Ok(())
+    }
+
+    /// Tells the UI the ID of a query command as soon as that is known.
+    fn report_query_command(&mut self) {
+        let Some(mut ticket) = self.unreported_query.take() else { return };
+        ticket.refresh();
+        match ticket {
+            CommandTicket::Assigned(command_id) => self.apply(AppAction::ReportQueryCommand(command_id)),
+            CommandTicket::Awaited(_) => self.unreported_query = Some(ticket),
+            CommandTicket::Lost => {}
+        }
     }
 
     fn save_downloads(&mut self) {
@@ -269,6 +283,7 @@ impl<S: Screen> App<'_, S> {
     }
 
     fn on_state_changed(&mut self) {
+        self.report_query_command();
         self.save_downloads();
         if !self.display.is_frozen() {
             self.needs_redraw = true;
@@ -327,12 +342,13 @@ impl<S: Screen> App<'_, S> {
     fn try_submit(&mut self, line: String, command: Command) -> Result<(), String> {
         let file_hint = value_files::file_hint(&command);
         let resolved = transfers::resolve(command)?;
-        let now = self.display.now();
 
-        self.backend.submit(line, resolved.command.clone())?;
-        // A viewer may be showing the past.
-        let submitted_at = self.ui.playback().map_or(now, |playback| playback.end);
-        self.downloads.on_submitted(resolved, &self.display, submitted_at);
+        let ticket = self.backend.submit(line, resolved.command.clone())?;
+        if resolved.command.starts_query() {
+            self.unreported_query.get_or_insert(ticket.clone());
+            self.report_query_command();
+        }
+        self.downloads.on_submitted(resolved, ticket, &self.display);
 
         if let Some(hint) = file_hint {
             self.show_status(StatusMessage::error(hint));
@@ -368,6 +384,11 @@ pub(super) fn run_session_command(
             Err(error) => AppAction::SetStatus(Some(StatusMessage::error(error.to_string()))),
         };
         display.apply(ui, action);
+        return;
+    }
+
+    if let Err(refusal) = safeguard::check(&command) {
+        display.apply(ui, AppAction::SetStatus(Some(StatusMessage::error(refusal))));
         return;
     }
 

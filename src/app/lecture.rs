@@ -46,7 +46,7 @@ use kadscope_engine::{
     files,
     format::pluralize,
     replay::{self, LectureStop, PlaybackState},
-    session::{self, CommandSender, ObservedState, Progress, RecordingOptions, Session},
+    session::{self, CommandSender, CommandTicket, ObservedState, Progress, RecordingOptions, Session},
     state::notices::NoticeKind,
 };
 
@@ -362,13 +362,14 @@ impl Presenter {
     }
 
     fn submit(&mut self, line: String, command: Command) {
-        let now = self.display.now();
         match transfers::resolve(command) {
             Ok(resolved) => {
-                if let Ok(number) = self.commands.submit(line, resolved.command.clone()) {
-                    self.pending.insert(number, CommandStage::Submitted);
-                    self.downloads.on_submitted(resolved, &self.display, now);
+                let Ok(command_id) = self.commands.submit(line, resolved.command.clone()) else { return };
+                self.pending.insert(command_id, CommandStage::Submitted);
+                if resolved.command.starts_query() {
+                    self.display.apply(&mut self.ui, AppAction::ReportQueryCommand(command_id));
                 }
+                self.downloads.on_submitted(resolved, CommandTicket::Assigned(command_id), &self.display);
             }
             Err(reason) => {
                 self.commands.run_local(line, || CommandReply::failed(reason));

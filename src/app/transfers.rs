@@ -1,56 +1,51 @@
 //! Reads and writes the files of `put --file` and `get --output` for the explorer.
 
-use std::{collections::HashSet, path::PathBuf, sync::Arc, time::Duration};
+use std::{path::PathBuf, sync::Arc, time::SystemTime};
 
 use super::display::DisplayState;
+use crate::safeguard;
 use kadscope_engine::{
-    command::{Command, Destination, NodeCommand, SessionCommand},
-    dht::{Key, Kind, PeerId, QueryId, Timestamp},
-    session::value_files::{self, ResolvedCommand},
-    state::{Query, State},
+    command::{Command, Destination, SessionCommand},
+    dht::PeerId,
+    session::{
+        CommandTicket,
+        value_files::{self, ResolvedCommand},
+    },
+    state::State,
 };
-
-/// How long a `get` may take to start. It can wait for an earlier query on the same key, which ends within a minute.
-const START_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The `get --output` commands that are waiting for their value.
 #[derive(Default)]
 pub(super) struct Downloads {
     pending: Vec<Download>,
-    /// The queries that belong to a download. Two commands for the same key must not share a result.
-    claimed: HashSet<QueryId>,
 }
 
 struct Download {
     node: PeerId,
-    key: Key,
+    /// When the node's session started. After a restart, its commands are numbered from 1 again.
+    session_start: Option<SystemTime>,
+    ticket: CommandTicket,
     path: PathBuf,
-    submitted_at: Timestamp,
-    /// The lookup, once it has started.
-    query: Option<QueryId>,
 }
 
 impl Download {
-    /// Finds the query by its key, because a viewer does not know the number of its command.
-    fn find_query(&self, state: &State, claimed: &HashSet<QueryId>) -> Option<QueryId> {
-        let is_match = |query: &&Query| {
-            query.kind == Kind::Get
-                && query.is_from_command()
-                && query.key == self.key
-                && query.started >= self.submitted_at
-                && !claimed.contains(&query.id)
-        };
-        state.queries.iter().filter(is_match).map(|query| query.id).min()
-    }
-
-    /// Saves the value if the query has found it. Returns `None` while there is no result.
-    fn try_finish(&self, state: &State, now: Timestamp) -> Option<Result<String, String>> {
+    /// Saves the value if the command has found it. Returns `None` while there is no result.
+    fn try_finish(&mut self, state: &State) -> Option<Result<String, String>> {
+        self.ticket.refresh();
         let not_saved = |reason: &str| Some(Err(format!("{} not saved: {reason}", self.path.display())));
+        let command_id = match self.ticket {
+            CommandTicket::Assigned(command_id) => command_id,
+            CommandTicket::Awaited(_) => return None,
+            CommandTicket::Lost => return not_saved("the connection to the node was lost"),
+        };
         if state.session.peer != self.node {
             return not_saved("another node was selected before the lookup finished");
         }
-        match self.query.and_then(|id| state.queries.get(id)) {
-            None if now.since(self.submitted_at) > START_TIMEOUT => not_saved("the lookup did not start"),
+        if self.session_start.is_some() && self.session_start != state.session.started {
+            return not_saved("the node was restarted");
+        }
+        match state.queries.of_command(command_id) {
+            None if state.notices.has_answer_to(command_id) => not_saved("the lookup did not start"),
             Some(query) if query.finished.is_some() => match value_files::found_value(query) {
                 Some(value) => Some(value_files::save(query, value, &self.path)),
                 None => not_saved("the lookup failed"),
@@ -67,17 +62,23 @@ pub(super) fn resolve(command: Command) -> Result<ResolvedCommand, String> {
     {
         return Err(format!("put: {} is not a regular file", file.display()));
     }
+    if let Command::Session(command) = &command {
+        safeguard::check(command)?;
+    }
     value_files::resolve(command)
 }
 
 impl Downloads {
     /// Remembers where to save the value, if the command that was just submitted has a destination.
-    pub(super) fn on_submitted(&mut self, resolved: ResolvedCommand, display: &DisplayState, submitted_at: Timestamp) {
-        if let Command::Node(NodeCommand::Get { key }) = resolved.command
-            && let Some(Destination::File(path)) = resolved.destination
-        {
-            let node = display.node.borrow().session.peer;
-            self.pending.push(Download { node, key, path, submitted_at, query: None });
+    pub(super) fn on_submitted(&mut self, resolved: ResolvedCommand, ticket: CommandTicket, display: &DisplayState) {
+        if let Some(Destination::File(path)) = resolved.destination {
+            let state = display.node.borrow();
+            self.pending.push(Download {
+                node: state.session.peer,
+                session_start: state.session.started,
+                ticket,
+                path,
+            });
         }
     }
 
@@ -85,17 +86,12 @@ impl Downloads {
     pub(super) fn poll(&mut self, display: &DisplayState) -> Vec<Result<String, String>> {
         let mut results = Vec::new();
         if self.pending.is_empty() {
-            self.claimed.clear();
             return results;
         }
 
         // The state must not stay locked while a file is written.
         let state = Arc::clone(&display.node.borrow());
-        for download in self.pending.iter_mut().filter(|download| download.query.is_none()) {
-            download.query = download.find_query(&state, &self.claimed);
-            self.claimed.extend(download.query);
-        }
-        self.pending.retain(|download| match download.try_finish(&state, display.now()) {
+        self.pending.retain_mut(|download| match download.try_finish(&state) {
             Some(result) => {
                 results.push(result);
                 false

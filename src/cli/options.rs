@@ -396,7 +396,7 @@ impl Options {
             ..demo::Config::new(node_count, seed, node)
         };
         if options.plain {
-            config.node.policy = node::Policy::REGULAR;
+            config.node.policy = node::Policy::PLAIN_DEMO;
         }
         config
     }

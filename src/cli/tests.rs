@@ -140,7 +140,7 @@ fn demo_has_200_nodes_and_opens_no_port() {
     assert!(!demo.has_user_seed);
     assert!(!demo.node.mdns);
     assert_eq!(demo.node.policy, node::Policy::DEMO);
-    assert_eq!(node_config("kadscope demo 300 --plain").policy, node::Policy::REGULAR);
+    assert_eq!(node_config("kadscope demo 300 --plain").policy, node::Policy::PLAIN_DEMO);
     assert_eq!(node_config("kadscope").policy, node::Policy::REGULAR);
 }
 

@@ -47,14 +47,7 @@ pub(super) fn format_whole_values(query: &Query) -> Vec<String> {
     let Some((best, _)) = query.best_value() else { return Vec::new() };
     let mut lines = Vec::from_iter(format_if_shortened(&query.key, best).map(|whole| format!("  {whole}")));
 
-    let headline = query.format_result().unwrap_or_default();
-    let others = query.values.iter().map(|found| &found.value).filter(|value| *value != best);
-    for value in others.filter(|value| SignedValue::decode(&query.key, value).is_none()) {
-        let whole = format_value(value);
-        if !headline.contains(&whole) {
-            lines.push(format!("  also found: {whole}"));
-        }
-    }
+    lines.extend(query.abbreviated_values().map(|value| format!("  also found: {}", format_value(value))));
     lines
 }
 

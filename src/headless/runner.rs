@@ -30,6 +30,7 @@ use super::{
 };
 use crate::{
     report::{self, SessionView},
+    safeguard,
     script::{
         ScriptLine,
         variables::{self, RecordTarget, record_target},
@@ -118,11 +119,13 @@ struct PendingCommand {
     destination: Option<Destination>,
     /// The key of an `ask`.
     asked_key: Option<Key>,
+    /// The quiz that the command's query answers.
+    prediction: Option<lecture::Prediction>,
 }
 
 impl PendingCommand {
     fn new(line: String) -> Self {
-        Self { line, destination: None, asked_key: None }
+        Self { line, destination: None, asked_key: None, prediction: None }
     }
 
     /// Returns the stream for the result, which must not mix with a value.
@@ -221,6 +224,9 @@ impl Runner {
         if command.is_none_or(is_seen_by_expect) {
             self.run_state.last_result = LastResult::new(command_id, command);
         }
+        if command.is_some_and(Command::starts_query) {
+            pending.prediction = self.run_state.prediction.take();
+        }
         self.run_state.pending.insert(command_id, pending);
 
         self.wait_for_command(command_id).await;
@@ -232,7 +238,6 @@ impl Runner {
             self.wait_for_all_commands().await;
         }
         self.wait_for_stepped_queries().await;
-        self.reveal_prediction();
         ControlFlow::Continue(())
     }
 
@@ -251,6 +256,9 @@ impl Runner {
 
     /// Submits or runs a command, and returns its ID. The error is the reason why it was refused.
     async fn start(&mut self, command: Command, pending: &mut PendingCommand) -> Result<CommandId, String> {
+        if let Command::Session(command) = &command {
+            safeguard::check(command)?;
+        }
         let mut line = pending.line.clone();
         let command = match command {
             command @ Command::Session(_) if command.starts_query() => {

@@ -5,11 +5,9 @@ use std::ops::RangeInclusive;
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable, SessionCommand},
     dht::Key,
+    event::RecordKind,
     format::{find_similar, list_names, pluralize},
-    state::{
-        DemoNetwork, Query, State,
-        demo::{LifecycleState, RecordKind},
-    },
+    state::{DemoNetwork, Query, State, demo::LifecycleState},
 };
 
 /// The maximum number of nodes that an explanation lists by name.
@@ -65,7 +63,20 @@ pub fn quiz_feedback(
     record: Option<&RecordTarget>,
 ) -> String {
     let correct = evaluate(variable, state, demo, record);
-    let explanation = explain_value(variable, state, demo, record).map(|text| format!(" ({text})")).unwrap_or_default();
+    format_feedback(given, variable, correct, explain_value(variable, state, demo, record))
+}
+
+/// Returns the feedback on a prediction of how many hops `query` takes.
+pub fn prediction_feedback(given: Option<usize>, query: &Query) -> String {
+    format_feedback(given, ScriptVariable::Hops, hop_count(query), None)
+}
+
+fn hop_count(query: &Query) -> usize {
+    query.lookup().map_or(0, |lookup| lookup.rounds().into())
+}
+
+fn format_feedback(given: Option<usize>, variable: ScriptVariable, correct: usize, reason: Option<String>) -> String {
+    let explanation = reason.map(|text| format!(" ({text})")).unwrap_or_default();
     // The question of a prediction is no longer on the screen, so its feedback has to say what it is about.
     let solution = match variable {
         ScriptVariable::Hops => format!("lookup took {}", pluralize(correct, "hop")),
@@ -173,8 +184,6 @@ pub fn evaluate(variable: ScriptVariable, state: &State, demo: &DemoNetwork, rec
         ScriptVariable::Far => demo.count_running_with_cpl(&state.position, 0),
         ScriptVariable::FarPeers => state.buckets.get(0).map_or(0, |bucket| bucket.entries.len()),
         ScriptVariable::Asked => last_user_query(state).map_or(0, |query| query.requests as usize),
-        ScriptVariable::Hops => {
-            last_user_query(state).and_then(Query::lookup).map_or(0, |lookup| lookup.rounds().into())
-        }
+        ScriptVariable::Hops => last_user_query(state).map_or(0, hop_count),
     }
 }

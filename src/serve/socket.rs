@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use crate::stderr;
 use kadscope_engine::{
     encoding::{LineError, Lines},
-    session::Hub,
+    session::{Hub, ViewerHandle},
 };
 
 /// Something that happened on a connection to the socket.
@@ -24,6 +24,12 @@ pub(super) enum ViewerEvent {
     Command {
         line: String,
         viewer: Option<ViewerId>,
+        connection: ViewerHandle,
+    },
+    /// A line has arrived that is not text, or is too long.
+    Unreadable {
+        reason: String,
+        connection: ViewerHandle,
     },
     Disconnected(ViewerId),
 }
@@ -51,9 +57,9 @@ pub(super) fn accept_viewers(
     events: mpsc::Sender<ViewerEvent>,
 ) -> io::Result<()> {
     let on_connection = move |connection: ViewerStream| {
-        hub.add_viewer(ClosingWriter(connection.try_clone()?))?;
+        let handle = hub.add_viewer(ClosingWriter(connection.try_clone()?))?;
         let events = events.clone();
-        thread::Builder::new().name("viewer".to_owned()).spawn(move || read_commands(&connection, &events))?;
+        thread::Builder::new().name("viewer".to_owned()).spawn(move || read_commands(&connection, handle, &events))?;
         Ok(())
     };
 
@@ -93,28 +99,23 @@ impl Drop for ClosingWriter {
 }
 
 /// Forwards the commands from a connection until it closes or the service ends.
-fn read_commands(connection: &ViewerStream, events: &mpsc::Sender<ViewerEvent>) {
+fn read_commands(connection: &ViewerStream, handle: ViewerHandle, events: &mpsc::Sender<ViewerEvent>) {
     let mut viewer = None;
 
     for (index, line) in Lines::new(BufReader::new(connection)).enumerate() {
-        let line = match line {
-            Ok((_, line)) => line,
+        let event = match line {
+            Ok((_, line)) => match line.trim() {
+                "" if index == 0 => {
+                    let token = line.trim_end_matches(['\r', '\n']).to_owned();
+                    let id = ViewerId { token, process_id: peer_process_id(connection) };
+                    viewer = Some(id.clone());
+                    ViewerEvent::Connected(id)
+                }
+                "" => continue,
+                line => ViewerEvent::Command { line: line.to_owned(), viewer: viewer.clone(), connection: handle },
+            },
             Err(LineError::Io(_)) => break,
-            Err(error) => {
-                stderr::print_message(&format!("ignoring invalid input from a viewer: {error}"));
-                continue;
-            }
-        };
-
-        let event = match line.trim() {
-            "" if index == 0 => {
-                let token = line.trim_end_matches(['\r', '\n']).to_owned();
-                let id = ViewerId { token, process_id: peer_process_id(connection) };
-                viewer = Some(id.clone());
-                ViewerEvent::Connected(id)
-            }
-            "" => continue,
-            command => ViewerEvent::Command { line: command.to_owned(), viewer: viewer.clone() },
+            Err(error) => ViewerEvent::Unreadable { reason: error.to_string(), connection: handle },
         };
         if events.blocking_send(event).is_err() {
             return;

@@ -7,6 +7,7 @@ use super::{Page, Pane, Row, Script, ScrollOffsets, Source, status_message::Stat
 use kadscope_engine::{
     command::Command,
     dht::{PeerId, QueryId, Timestamp},
+    event::CommandId,
     replay::PlayerCommand,
 };
 
@@ -103,6 +104,8 @@ pub enum AppAction {
     SetRecording { is_recording: bool },
     /// Report which command waits for an earlier one, if any.
     SetWaitingNotice(Option<String>),
+    /// Report the ID of the query command that has just been submitted.
+    ReportQueryCommand(CommandId),
     /// Play a script from its start.
     PlayScript(Box<Script>),
     /// Open and focus a page, without selecting any of its rows.

@@ -4,7 +4,7 @@ use super::{Pane, Row};
 use kadscope_engine::{
     command::{ChangeFilter, SessionCommand},
     dht::{Key, PeerId, QueryId},
-    event::CopyKind,
+    event::RecordKind,
     state::records::RecordId,
 };
 
@@ -27,7 +27,7 @@ pub enum Page {
     /// Shows which of the peers closest to a key hold its record.
     Copies {
         key: Key,
-        kind: CopyKind,
+        kind: RecordKind,
     },
     /// Statistics of a crawl.
     Census,

@@ -20,6 +20,7 @@ use guess::{Guess, GuessError};
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand, parse},
     dht::Kind,
+    event::CommandId,
     replay::{PlayerCommand, SeekDirection, UNAVAILABLE_IN_REPLAY_MESSAGE},
     session::NEEDS_DEMO_MESSAGE,
     state::{DemoNetwork, State, resolve_peer_name},
@@ -209,7 +210,7 @@ impl Ui {
         let Some(variable) = script.quiz() else { return };
 
         let feedback = if variable.is_prediction() {
-            script.prediction = Some(Prediction { variable, given });
+            script.prediction = Some(Prediction { given });
             given.map(|given| format!("You predict {given}.")).unwrap_or_default()
         } else {
             variables::quiz_feedback(given, variable, state, demo, script.last_record_target().as_ref())
@@ -313,7 +314,8 @@ impl Ui {
             Command::Node(command) => command.is_query() && !matches!(command, NodeCommand::Copies { .. }),
             _ => false,
         };
-        if !is_steppable {
+        let answers_quiz = script.has_prediction() && command.starts_query();
+        if !is_steppable && !answers_quiz {
             script.advance();
             script.delay_next_lesson(self.now.after(NEXT_LESSON_COOLDOWN));
             let effect = self.execute_for_audience(line, command, state, demo);
@@ -324,7 +326,7 @@ impl Ui {
 
         script.begin_query();
         let is_typed_in_tour = script.is_tour() && trigger == CueTrigger::Typed;
-        if is_typed_in_tour || script.current_cue().is_some_and(|cue| cue.skips_steps) {
+        if !is_steppable || is_typed_in_tour || script.current_cue().is_some_and(|cue| cue.skips_steps) {
             self.stepping.resume_before_effect = mem::take(&mut script.has_paused);
             return self.start_script_query(line, command, state, demo);
         }
@@ -351,12 +353,19 @@ impl Ui {
         let active_query = script.active_query.as_mut()?;
         active_query.started_at = Some(self.now);
         active_query.node = Some(state.session.peer);
-        active_query.previous_query = state.queries.iter().map(|query| query.id).max();
 
         script.feedback.clear();
         // The script may ask the user to guess the very first step.
         script.advance_to_next_guess();
         self.execute_for_audience(line, command, state, demo)
+    }
+
+    /// Takes note of the ID of the script's query, if that is the command which has just been submitted.
+    pub(super) fn on_query_submitted(&mut self, command_id: CommandId) {
+        let active_query = self.script.as_mut().and_then(|script| script.active_query.as_mut());
+        if let Some(active_query) = active_query.filter(|active_query| active_query.started_at.is_some()) {
+            active_query.command_id.get_or_insert(command_id);
+        }
     }
 
     /// Lets the script's query run freely before `command` runs. Otherwise the command would be blocked by the pause.
@@ -400,7 +409,7 @@ impl Ui {
         if let Some(effect) = self.drive_script_query(state, demo) {
             return Some(effect);
         }
-        self.finish_script_query(state, demo);
+        self.finish_script_query(state);
 
         let script = self.script.as_mut()?;
         if script.cooldown_until.is_some_and(|deadline| deadline <= self.now) {
@@ -455,7 +464,7 @@ impl Ui {
     }
 
     /// Moves the script past its query if that query has ended.
-    fn finish_script_query(&mut self, state: &State, demo: &DemoNetwork) {
+    fn finish_script_query(&mut self, state: &State) {
         let now = self.now;
         let Some(script) = &mut self.script else { return };
         let Some(ended) =
@@ -465,9 +474,10 @@ impl Ui {
         };
 
         script.end_query(&ended);
-        let has_result = !ended.should_repeat && ended.query(state).is_some();
-        if has_result && let Some(Prediction { variable, given }) = script.prediction.take() {
-            script.feedback = variables::quiz_feedback(given, variable, state, demo, None);
+        if let Some(query) = ended.query(state).filter(|_| !ended.should_repeat)
+            && let Some(Prediction { given }) = script.prediction.take()
+        {
+            script.feedback = variables::prediction_feedback(given, query);
         }
         // Any status message was about waiting for this query.
         self.status.message = None;

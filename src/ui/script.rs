@@ -9,8 +9,8 @@ use crate::{
 };
 use kadscope_engine::{
     command::{Command, ScriptVariable},
-    dht::{Key, PeerId, Position, QueryId, Timestamp},
-    event::CuePosition,
+    dht::{Key, PeerId, Position, Timestamp},
+    event::{CommandId, CuePosition},
     format::list_names,
     state::{Query, State},
 };
@@ -110,7 +110,6 @@ pub struct Script {
 /// The user's answer to a quiz about the next query.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Prediction {
-    pub(super) variable: ScriptVariable,
     /// This is `None` if the user skipped the question.
     pub(super) given: Option<usize>,
 }
@@ -124,8 +123,7 @@ pub(super) struct ScriptQuery {
     pub(super) started_at: Option<Timestamp>,
     /// The node that runs the query.
     pub(super) node: Option<PeerId>,
-    /// The newest query on that node before the command ran.
-    pub(super) previous_query: Option<QueryId>,
+    pub(super) command_id: Option<CommandId>,
     /// The node's step count when the user last requested a step.
     pub(super) last_step_request: Option<u64>,
     /// Whether to suggest the command again afterwards. This is set when another command interrupts the query, which
@@ -480,6 +478,11 @@ impl Script {
         true
     }
 
+    /// Returns whether a quiz is waiting for a query to answer it.
+    pub fn has_prediction(&self) -> bool {
+        self.prediction.is_some()
+    }
+
     /// Returns whether an earlier caption is shown.
     pub fn is_reviewing(&self) -> bool {
         self.reviewed_cue.is_some()
@@ -538,11 +541,7 @@ impl Script {
 impl ScriptQuery {
     /// Returns the query once it has started.
     pub(super) fn query<'a>(&self, state: &'a State) -> Option<&'a Query> {
-        self.started_at?;
-
-        let new_queries =
-            state.queries.iter().filter(|query| query.is_from_command() && Some(query.id) > self.previous_query);
-        new_queries.min_by_key(|query| query.id)
+        state.queries.of_command(self.command_id?)
     }
 
     /// Returns whether the query has finished, did not start in time, or belongs to a node that is no longer shown.

@@ -30,7 +30,7 @@ use super::{
     },
 };
 use crate::ui::{ClickTarget, Page, lists::orders::ChangeColumn};
-use kadscope_engine::{command::SessionCommand, event::CopyKind};
+use kadscope_engine::{command::SessionCommand, event::RecordKind};
 
 /// A key in a title is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 60;
@@ -81,7 +81,7 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
         Page::Record(id) => record::title(scene, *id),
         Page::Records(peer) => format!("Records of {}", names::full(scene, peer)),
         Page::Copies { key, kind } => {
-            let subject = if *kind == CopyKind::Value { "Copies of" } else { "Provider records for" };
+            let subject = if *kind == RecordKind::Value { "Copies of" } else { "Provider records for" };
             format!("{subject} {}", text::escape_truncated(&scene.state.key_label(key), MAX_KEY_WIDTH))
         }
         Page::Census | Page::Report { command: SessionCommand::Census { .. }, .. } => "Census".to_owned(),

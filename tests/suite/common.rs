@@ -300,11 +300,11 @@ impl NodeHarness {
     pub(crate) async fn run(&mut self, line: &str) -> (bool, String) {
         self.submit(line).await;
 
-        let is_acknowledgment = |event: &Event| {
-            matches!(
-                event,
-                Event::CommandFinished { .. } | Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(_), .. })
-            )
+        let own_id = self.last_command_id;
+        let is_acknowledgment = |event: &Event| match event {
+            Event::CommandFinished { command_id, .. } => *command_id == own_id,
+            Event::Node(NodeEvent::QueryStarted { cause, .. }) => *cause == Cause::Command(own_id.0),
+            _ => false,
         };
         if let Event::Node(NodeEvent::QueryStarted { query, .. }) = self.wait_for_event(is_acknowledgment).await {
             self.wait_for_query(query).await;

@@ -11,7 +11,7 @@ use crate::{
         Key, hex, is_plain,
         name::{self, Name},
     },
-    event::CopyKind,
+    event::RecordKind,
     format::format_exact_duration,
 };
 
@@ -55,7 +55,7 @@ impl fmt::Display for NodeCommand {
             Self::Ask { target, query: DirectQuery::Key(key) } => write!(f, "ask {target} {}", format_key(key)),
             Self::Ask { target, query: DirectQuery::Table } => write!(f, "table {target}"),
             Self::Copies { key, kind, interval, needs_reachable } => {
-                let providers = if *kind == CopyKind::Provider { " --providers" } else { "" };
+                let providers = if *kind == RecordKind::Provider { " --providers" } else { "" };
                 let reachable = if *needs_reachable { " --reachable" } else { "" };
                 write!(
                     f,

@@ -20,7 +20,7 @@ fn open_without_locks(dir: &Path) -> DataDir {
 }
 
 /// Returns the kind, key and value of every record.
-fn all_records(data: &DataDir) -> Vec<(CopyKind, String, Vec<u8>)> {
+fn all_records(data: &DataDir) -> Vec<(RecordKind, String, Vec<u8>)> {
     data.records().map(|(kind, key, value)| (kind, key.to_string(), value.to_owned())).collect()
 }
 
@@ -35,12 +35,12 @@ fn changes_survive_kill_at_any_point() {
     data.put(&binary_key, b"second").expect("the journal is writable");
     data.provide(&text_key).expect("the journal is writable");
     data.provide(&binary_key).expect("the journal is writable");
-    data.remove(CopyKind::Value, &binary_key).expect("the journal is writable");
-    data.remove(CopyKind::Provider, &text_key).expect("the journal is writable");
-    data.mark_sent(CopyKind::Value, &text_key, local_peer(), None).expect("the journal is writable");
+    data.remove(RecordKind::Value, &binary_key).expect("the journal is writable");
+    data.remove(RecordKind::Provider, &text_key).expect("the journal is writable");
+    data.mark_sent(RecordKind::Value, &text_key, local_peer(), None).expect("the journal is writable");
 
     let expected =
-        [(CopyKind::Value, "a".to_owned(), vec![0xff, 1]), (CopyKind::Provider, binary_key.to_string(), vec![])];
+        [(RecordKind::Value, "a".to_owned(), vec![0xff, 1]), (RecordKind::Provider, binary_key.to_string(), vec![])];
     assert_eq!(all_records(&data), expected);
     let text = fs::read(data.journal_path()).expect("the file exists");
 
@@ -54,8 +54,12 @@ fn changes_survive_kill_at_any_point() {
         let mut data = open(dir.path());
         assert_eq!(all_records(&data), expected);
         assert_eq!(data.take_warnings(), []);
-        assert_eq!(data.last_sent(CopyKind::Value, &text_key, &local_peer()).is_some(), end + 1 >= text.len());
-        assert_eq!(data.last_sent(CopyKind::Value, &text_key, &PeerId::random()), None, "another peer has not sent it");
+        assert_eq!(data.last_sent(RecordKind::Value, &text_key, &local_peer()).is_some(), end + 1 >= text.len());
+        assert_eq!(
+            data.last_sent(RecordKind::Value, &text_key, &PeerId::random()),
+            None,
+            "another peer has not sent it"
+        );
     }
 }
 
@@ -65,7 +69,7 @@ fn journal_is_compacted() {
     let mut data = open(dir.path());
     data.provide(&Key::new("a")).expect("the journal is writable");
     for _ in 0..20_000 {
-        data.mark_sent(CopyKind::Provider, &Key::new("a"), local_peer(), None).expect("the journal is writable");
+        data.mark_sent(RecordKind::Provider, &Key::new("a"), local_peer(), None).expect("the journal is writable");
     }
     let length = fs::metadata(data.journal_path()).expect("the file exists").len();
     assert!(length < 2 * COMPACTION_SLACK_BYTES, "{length}");
@@ -246,7 +250,7 @@ fn nodes_sharing_directory_without_locks_lose_nothing() {
 
     first.put(&b, b"first").expect("the journal is writable");
     second.put(&c, b"second").expect("the journal is writable");
-    second.remove(CopyKind::Value, &a).expect("the journal is writable");
+    second.remove(RecordKind::Value, &a).expect("the journal is writable");
     first.put(&d, b"first").expect("the journal is writable");
     for _ in 0..3 {
         first.check_journal();
@@ -297,13 +301,13 @@ fn version_1_is_read() {
     assert_eq!(
         all_records(&data),
         [
-            (CopyKind::Value, Key::new([0, 0xff]).to_string(), vec![0xff, 0, 1, 0xab]),
-            (CopyKind::Value, "greeting".to_owned(), b"hello\nworld".to_vec()),
-            (CopyKind::Provider, "greeting".to_owned(), vec![]),
+            (RecordKind::Value, Key::new([0, 0xff]).to_string(), vec![0xff, 0, 1, 0xab]),
+            (RecordKind::Value, "greeting".to_owned(), b"hello\nworld".to_vec()),
+            (RecordKind::Provider, "greeting".to_owned(), vec![]),
         ]
     );
 
-    for (kind, unix_seconds) in [(CopyKind::Value, 1_767_225_600), (CopyKind::Provider, 1_767_312_000)] {
+    for (kind, unix_seconds) in [(RecordKind::Value, 1_767_225_600), (RecordKind::Provider, 1_767_312_000)] {
         let publication = data.records.get(kind, &greeting).and_then(|record| record.publication).expect("was sent");
         assert_eq!(publication.unix_seconds, unix_seconds);
         assert_eq!(publication.publisher, local_peer());

@@ -133,7 +133,10 @@ impl Network {
         if self.life(node_index) == LifecycleState::Waiting {
             let deadline = Instant::now() + JOIN_TIMEOUT;
             let demo = self.demo.subscribe();
-            self.pending_switch = Some(PendingSwitch { node_index, command_id, line, deadline, demo });
+            let switch = PendingSwitch { node_index, command_id, line, deadline, demo };
+            if let Some(PendingSwitch { command_id, line, .. }) = self.pending_switch.replace(switch) {
+                self.finish_command(command_id, CommandReply::failed(format!("{line}: canceled by a later `be`")));
+            }
             return Ok(());
         }
         self.switch_to(node_index, command_id).await.map_err(with_prefix(&line))

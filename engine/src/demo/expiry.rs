@@ -19,7 +19,7 @@ struct Deadline {
 
 /// A record in the store of one node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct HeldRecord {
+pub(super) struct RecordAtNode {
     pub(super) node_index: NodeIndex,
     /// The provider of a provider record, or `None` for a value.
     pub(super) provider: Option<PeerId>,
@@ -29,14 +29,14 @@ pub(super) struct HeldRecord {
 /// The records of running nodes, ordered by expiry. The limits of the nodes' stores bound its size.
 #[derive(Default)]
 pub(super) struct ExpiryQueue {
-    by_deadline: BTreeMap<Deadline, HeldRecord>,
-    by_node: HashMap<NodeIndex, HashMap<HeldRecord, Deadline>>,
+    by_deadline: BTreeMap<Deadline, RecordAtNode>,
+    by_node: HashMap<NodeIndex, HashMap<RecordAtNode, Deadline>>,
     last_sequence: u64,
 }
 
 impl ExpiryQueue {
     /// Sets when a record expires, replacing any previous time.
-    pub(super) fn insert(&mut self, record: HeldRecord, time: Instant) {
+    pub(super) fn insert(&mut self, record: RecordAtNode, time: Instant) {
         self.remove(&record);
 
         self.last_sequence += 1;
@@ -46,7 +46,7 @@ impl ExpiryQueue {
     }
 
     /// Removes a record that is gone or never expires.
-    pub(super) fn remove(&mut self, record: &HeldRecord) {
+    pub(super) fn remove(&mut self, record: &RecordAtNode) {
         if let Some(records) = self.by_node.get_mut(&record.node_index)
             && let Some(deadline) = records.remove(record)
         {
@@ -67,7 +67,7 @@ impl ExpiryQueue {
     }
 
     /// Removes and returns the records that have expired by `now`.
-    pub(super) fn take_expired(&mut self, now: Instant) -> Vec<HeldRecord> {
+    pub(super) fn take_expired(&mut self, now: Instant) -> Vec<RecordAtNode> {
         let unexpired = self.by_deadline.split_off(&Deadline { time: now, sequence: u64::MAX });
         let expired: Vec<_> = std::mem::replace(&mut self.by_deadline, unexpired).into_values().collect();
         for record in &expired {
@@ -87,8 +87,8 @@ mod tests {
     fn later_updates_replace_earlier_ones() {
         let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
-        let value = |node_index| HeldRecord { node_index, provider: None, key: Key::new("a") };
-        let provider_record = HeldRecord { provider: Some(PeerId::random()), ..value(NodeIndex(1)) };
+        let value = |node_index| RecordAtNode { node_index, provider: None, key: Key::new("a") };
+        let provider_record = RecordAtNode { provider: Some(PeerId::random()), ..value(NodeIndex(1)) };
 
         let mut queue = ExpiryQueue::default();
         queue.insert(value(NodeIndex(1)), after(5));

@@ -18,11 +18,11 @@ use tokio::{sync::watch, task::JoinSet, time::sleep};
 use super::Network;
 use crate::{
     dht::{Cause, Key, Kind, NodeEvent, PeerId, Phase, QueryId, Rpc, RpcKind},
-    event::{Event, GroundTruth, LyingPeers, NodeIndex},
+    event::{Event, GroundTruth, LyingPeers, NodeIndex, RecordKind},
     node::{CommandSignal, Observer},
     state::{
         DemoNetwork,
-        demo::{LifecycleState, NodeRole, RecordKind},
+        demo::{LifecycleState, NodeRole},
     },
 };
 

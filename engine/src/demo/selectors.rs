@@ -6,9 +6,9 @@ use super::{Network, oracle::Target};
 use crate::{
     command::{KeySelector, NodeSelector, format_key},
     dht::{Key, short_id, truncate_chars},
-    event::NodeIndex,
+    event::{NodeIndex, RecordKind},
     format::list_names,
-    state::demo::{DistanceOrder, LifecycleState, NodeRole, RecordKind},
+    state::demo::{DistanceOrder, LifecycleState, NodeRole},
 };
 
 /// Limit on the part of a key that an error message quotes.

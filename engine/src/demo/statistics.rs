@@ -17,15 +17,12 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use super::expiry::{ExpiryQueue, HeldRecord};
+use super::expiry::{ExpiryQueue, RecordAtNode};
 use crate::{
     dht::{Key, Mode, NodeEvent, RemovalReason, Timestamp, strip_peer_id},
-    event::{Event, NodeIndex},
+    event::{Event, NodeIndex, RecordKind},
     node::{Statistic, StatisticsSink, link::Paths},
-    state::{
-        DemoNetwork,
-        demo::{LifecycleState, RecordKind},
-    },
+    state::{DemoNetwork, demo::LifecycleState},
 };
 
 /// The minimum time between two screen updates that new statistics cause.
@@ -146,7 +143,7 @@ impl RefreshTimer {
         self.deadline = None;
         let expired = self.statistics.expiry.lock().take_expired(Instant::now());
         self.statistics.demo.send_modify(|demo| {
-            for HeldRecord { node_index, provider, key } in expired {
+            for RecordAtNode { node_index, provider, key } in expired {
                 match provider {
                     Some(provider) => demo.set_provider_holder(node_index, &key, provider, false),
                     None => demo.set_holder(node_index, RecordKind::Value, &key, false),
@@ -205,7 +202,7 @@ fn apply_store_event(
 ) {
     let mut expiry = collector.expiry.lock();
     let mut update_expiry = |key: &Key, provider, expires_in: Option<Duration>| {
-        let record = HeldRecord { node_index, provider, key: key.clone() };
+        let record = RecordAtNode { node_index, provider, key: key.clone() };
         match expires_in {
             Some(remaining) => expiry.insert(record, Instant::now() + remaining),
             None => expiry.remove(&record),

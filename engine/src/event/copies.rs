@@ -7,37 +7,22 @@ use std::{
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::provider_check::{MAX_DIALED_PROVIDERS, ProviderCheck, ProviderStatus};
+use super::{
+    provider_check::{MAX_DIALED_PROVIDERS, ProviderCheck, ProviderStatus},
+    record_name::RecordKind,
+};
 use crate::{
     dht::{
-        Failure, Key, Kind, PeerId, SignedValue,
+        Failure, Key, PeerId, SignedValue,
         field::{self, deserialize_if_known, deserialize_optional_failure, is_default, seconds},
     },
     format::inflect,
 };
 
-kadscope_tap::enum_with_words! {
-    /// The kind of record that a check asks for.
-    pub enum CopyKind(word) as "a kind of copy" {
-        Value = "value",
-        Provider = "provider",
-    }
-}
-
-impl CopyKind {
-    /// Returns the kind of query that checks for this kind of record.
-    pub fn query_kind(self) -> Kind {
-        match self {
-            Self::Value => Kind::Copies,
-            Self::Provider => Kind::ProviderCopies,
-        }
-    }
-}
-
 /// The records that the closest peers hold for a key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CopyReport {
-    pub kind: CopyKind,
+    pub kind: RecordKind,
     /// The k closest peers that responded to the lookup, plus any closer peers that did not. The list is sorted by
     /// distance and excludes the local node.
     pub closest: Vec<PeerCopy>,
@@ -126,21 +111,21 @@ impl CopyStatus {
     }
 
     /// Returns a symbol followed by a short label.
-    pub fn label(self, kind: CopyKind) -> &'static str {
+    pub fn label(self, kind: RecordKind) -> &'static str {
         match (self, kind) {
             (Self::HasOther, _) => "≠ another",
-            (Self::Has, CopyKind::Provider) => "■ known",
-            (Self::Has, CopyKind::Value) => "■ has it",
+            (Self::Has, RecordKind::Provider) => "■ known",
+            (Self::Has, RecordKind::Value) => "■ has it",
             (Self::NoAnswer | Self::GivenUp, _) => "× no answer",
-            (Self::HasNot, CopyKind::Provider) => "· none known",
-            (Self::HasNot, CopyKind::Value) => "· no value",
+            (Self::HasNot, RecordKind::Provider) => "· none known",
+            (Self::HasNot, RecordKind::Value) => "· no value",
         }
     }
 }
 
 impl CopyReport {
     /// Creates a report in which no provider was dialed.
-    pub fn new(kind: CopyKind, closest: Vec<PeerCopy>, is_stored_locally: bool) -> Self {
+    pub fn new(kind: RecordKind, closest: Vec<PeerCopy>, is_stored_locally: bool) -> Self {
         Self { kind, closest, is_stored_locally, providers: Vec::new(), checks: Vec::new(), needs_reachable: false }
     }
 
@@ -214,7 +199,7 @@ impl CopyReport {
 #[derive(Serialize, Deserialize)]
 struct SerializedCopies {
     #[serde(default, deserialize_with = "deserialize_if_known")]
-    what: Option<CopyKind>,
+    what: Option<RecordKind>,
     #[serde(default, skip_serializing_if = "is_default")]
     here: bool,
     #[serde(default)]
@@ -280,7 +265,7 @@ impl<'de> Deserialize<'de> for CopyReport {
             |peer| unreached.iter().find(|provider| provider.peer == peer).map(|provider| provider.failure.clone());
 
         Ok(Self {
-            kind: serialized.what.unwrap_or(CopyKind::Value),
+            kind: serialized.what.unwrap_or(RecordKind::Value),
             closest: serialized.closest.into_iter().map(|ranked| ranked.copy).collect(),
             is_stored_locally: serialized.here,
             providers: serialized.providers.into_iter().map(|peer| (peer, find_failure(peer))).collect(),

@@ -1,4 +1,6 @@
-//! Messages that record where they mention peers, so that a demo node can be shown by its name or by its ID.
+//! Messages that know their parts, so that no code has to search their text. A value can contain any punctuation.
+//!
+//! They also record where they mention peers, so that a demo node can be shown by its name or by its ID.
 
 use std::{
     fmt,
@@ -17,8 +19,19 @@ pub struct Message {
     text: String,
     /// The byte range of each peer's ID in the text, in order.
     mentions: Vec<(Range<usize>, PeerId)>,
-    /// The byte range of a sentence that must stay visible if the message is shortened.
-    warning: Option<Range<usize>>,
+    /// The byte range of each part that has been marked.
+    parts: Vec<(Range<usize>, Part)>,
+}
+
+/// A part of a message that can be shown on its own. If several have the same role, the first counts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Part {
+    /// The end of the clause that scripts match.
+    Opening,
+    /// Why a command failed, or took long.
+    Cause,
+    /// A sentence that must stay visible if the message is shortened.
+    Warning,
 }
 
 impl Message {
@@ -69,16 +82,41 @@ impl Message {
         self.text.push_str(text);
     }
 
+    /// Ends the opening clause here. Whatever is later put in front of the message becomes part of the clause.
+    #[must_use]
+    pub fn into_opening(self) -> Self {
+        self.marked(Part::Opening)
+    }
+
+    /// Marks the whole message as the cause of a result.
+    #[must_use]
+    pub fn into_cause(self) -> Self {
+        self.marked(Part::Cause)
+    }
+
     /// Marks the whole message as a warning. See [`Self::with_warning_first`].
     #[must_use]
     pub fn into_warning(self) -> Self {
-        Self { warning: Some(0..self.text.len()), ..self }
+        self.marked(Part::Warning)
+    }
+
+    fn marked(mut self, part: Part) -> Self {
+        self.parts.push((0..self.text.len(), part));
+        self
+    }
+
+    fn range_of(&self, part: Part) -> Option<Range<usize>> {
+        self.parts.iter().find(|(_, other)| *other == part).map(|(range, _)| range.clone())
+    }
+
+    pub fn cause(&self) -> Option<Self> {
+        self.range_of(Part::Cause).map(|range| self.slice(range))
     }
 
     /// Moves the sentence that is a warning to the front, for a place where the end of the message will be cut off.
     #[must_use]
     pub fn with_warning_first(&self) -> Self {
-        let Some(warning) = self.warning.clone().filter(|warning| warning.start > 0) else { return self.clone() };
+        let Some(warning) = self.range_of(Part::Warning).filter(|range| range.start > 0) else { return self.clone() };
         let before = self.text[..warning.start].trim_end_matches(['.', ' ']);
         self.slice(warning.clone()) + ". " + self.slice(0..before.len()) + self.slice(warning.end..self.text.len())
     }
@@ -121,20 +159,19 @@ impl Message {
         text
     }
 
-    /// Returns the message up to the first punctuation mark. A peer in parentheses, as in "this peer (ID)", is included.
-    fn opening_clause(&self) -> Self {
-        let clause = self.until(&['.', ',', ';', '(']);
-        let is_parenthesized = |range: &Range<usize>| self.text.get(clause.len()..range.start) == Some("(");
-        match self.mentions.iter().find(|(range, _)| is_parenthesized(range)) {
-            Some((range, _)) => self.slice(0..range.end),
-            None => clause,
-        }
+    /// Returns the clause that scripts match.
+    #[must_use]
+    pub fn opening_clause(&self) -> Self {
+        let end = self.range_of(Part::Opening).map_or_else(|| self.guess_opening_end(), |range| range.end);
+        self.slice(0..end)
     }
 
-    /// Returns the message up to the first of the `delimiters`.
-    #[must_use]
-    pub fn until(&self, delimiters: &[char]) -> Self {
-        self.slice(0..self.text.find(delimiters).unwrap_or(self.text.len()))
+    /// Finds the first punctuation mark in a text without marks, as from a recording or another node. A peer in
+    /// parentheses, as in "this peer (ID)", belongs to the clause.
+    fn guess_opening_end(&self) -> usize {
+        let end = self.text.find(['.', ',', ';', '(']).unwrap_or(self.text.len());
+        let is_parenthesized = |range: &&Range<usize>| self.text.get(end..range.start) == Some("(");
+        self.mentions.iter().map(|(range, _)| range).find(is_parenthesized).map_or(end, |range| range.end)
     }
 
     /// Returns a part of the message, without the mentions that reach beyond it.
@@ -146,7 +183,7 @@ impl Message {
         Self {
             text: self.text[bounds.clone()].to_owned(),
             mentions: self.mentions.iter().filter_map(|(range, peer)| Some((shift(range)?, *peer))).collect(),
-            warning: self.warning.as_ref().and_then(shift),
+            parts: self.parts.iter().filter_map(|(range, part)| Some((shift(range)?, *part))).collect(),
         }
     }
 }
@@ -166,7 +203,7 @@ impl From<&str> for Message {
 impl From<PeerId> for Message {
     fn from(peer: PeerId) -> Self {
         let text = short_id(&peer);
-        Self { mentions: vec![(0..text.len(), peer)], text, warning: None }
+        Self { mentions: vec![(0..text.len(), peer)], text, parts: Vec::new() }
     }
 }
 
@@ -178,12 +215,12 @@ impl From<Message> for String {
 
 impl<T: Into<Self>> AddAssign<T> for Message {
     fn add_assign(&mut self, other: T) {
-        let Self { text, mentions, warning } = other.into();
+        let Self { text, mentions, parts } = other.into();
         let offset = self.text.len();
         let shift = |range: Range<usize>| range.start + offset..range.end + offset;
         self.text.push_str(&text);
         self.mentions.extend(mentions.into_iter().map(|(range, peer)| (shift(range), peer)));
-        self.warning = self.warning.take().or(warning.map(shift));
+        self.parts.extend(parts.into_iter().map(|(range, part)| (shift(range), part)));
     }
 }
 
@@ -246,6 +283,14 @@ mod tests {
         let id = short_id(&peer);
         let expected = format!("{id}: connected; 1 provider: n3 ({id} is n3)");
         assert_eq!(message.with_names_after_opening(name_only(peer)), expected);
+    }
+
+    #[test]
+    fn marked_parts_may_contain_punctuation() {
+        let result = Message::from("Dr. Who").into_opening() + ", but " + Message::from("1.5 s passed").into_cause();
+        let message = Message::from("get film.mp4: ") + result + ". Try again";
+        assert_eq!(message.opening_clause(), "get film.mp4: Dr. Who");
+        assert_eq!(message.cause().as_deref(), Some("1.5 s passed"));
     }
 
     #[test]

@@ -73,7 +73,7 @@ impl Behaviour {
                 .then(|| wire::outbound_behaviour(&config.protocol))
                 .transpose()?
                 .into(),
-            autonat: (!config.is_demo()).then(AutoNat::default).into(),
+            autonat: (!config.policy.is_simulated).then(AutoNat::default).into(),
             mdns: mdns.into(),
         })
     }
@@ -104,7 +104,7 @@ fn build_connection_limits(config: &Config) -> Option<connection_limits::Behavio
 /// Returns the behaviour that keeps connections open, or `None` if this node closes all idle connections.
 fn build_keep_alive(config: &Config) -> Option<KeepAlive> {
     let max_peers = config.policy.max_kept_peers;
-    if max_peers == 0 || config.is_demo() {
+    if max_peers == 0 {
         return None;
     }
     Some(KeepAlive::new(open_files::connection_budget(OPEN_FILES_DIVISOR, max_peers)))
@@ -131,7 +131,7 @@ fn build_kad(config: &Config) -> io::Result<kad::Behaviour<Store>> {
         .set_provider_publication_interval(Some(config.reprovide_interval()))
         .set_kbucket_pending_timeout(config.policy.pending_timeout)
         .set_periodic_bootstrap_interval(config.policy.bootstrap_interval);
-    if config.runs_upkeep() {
+    if config.policy.runs_upkeep {
         kad_config
             .set_publication_interval(None)
             .set_replication_interval(None)

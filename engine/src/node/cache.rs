@@ -22,7 +22,7 @@ use crate::{
         SharedDataDir,
         cache::{CacheFile, HeldRecord, SavedPeer},
     },
-    event::{CopyKind, DataWarning, Warning},
+    event::{DataWarning, RecordKind, Warning},
     time_of_day,
 };
 
@@ -52,7 +52,7 @@ pub(super) struct Cache {
 struct Save {
     started_at: Instant,
     /// The keys whose records have not been passed to the writing thread yet.
-    keys: Vec<(CopyKind, RecordKey)>,
+    keys: Vec<(RecordKind, RecordKey)>,
     /// The channel to the writing thread, or `None` once it has received everything.
     batches: Option<mpsc::Sender<Batch>>,
     writer: JoinHandle<Result<(), DataWarning>>,

@@ -110,14 +110,6 @@ pub struct Config {
 const DEFAULT_MAX_RECORDS: usize = 1_024;
 
 impl Config {
-    pub(super) fn is_demo(&self) -> bool {
-        self.demo_node_count > 0
-    }
-
-    pub(super) fn runs_upkeep(&self) -> bool {
-        self.policy.runs_upkeep && !self.is_demo()
-    }
-
     /// Creates the configuration for a server without listen addresses or peers. The Kademlia parameters are kad's
     /// defaults.
     pub fn new(identity: Keypair) -> Self {

@@ -109,7 +109,10 @@ impl Context {
             self.looked_up.retain(|id| *id != command_id);
             answer.text.push_str(". Its address was found by a lookup");
         }
-        if answer.failure == Some(Failure::Unreachable) && !self.config.is_demo() && interfaces::has_only_ipv6() {
+        if answer.failure == Some(Failure::Unreachable)
+            && !self.config.policy.is_simulated
+            && interfaces::has_only_ipv6()
+        {
             answer.text.push_str(". This machine has only IPv6 addresses, so it cannot reach IPv4 peers");
         }
         if matches!(&answer.failure, Some(Failure::NoTransport(ways)) if ways.contains(&Way::Relay)) {

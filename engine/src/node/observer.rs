@@ -34,6 +34,4 @@ pub enum CommandSignal {
     EndsWithResult { command_id: CommandId, query: QueryId },
     /// The `step` command ends with the next [`Event::Stepped`].
     EndsWithStep { command_id: CommandId },
-    /// The `step` command has ended before all of its steps were taken.
-    StepsCanceled { command_id: CommandId },
 }

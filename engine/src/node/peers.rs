@@ -48,7 +48,7 @@ use connections::{Connections, close_excess_idle_connections};
 use kept_peers::{DialedPeers, release_peer};
 use liveness::LivenessTracker;
 use mdns::{Mdns, MdnsEvent};
-use names::{Lookup, Names};
+use names::{Names, ResolvedName};
 use pending_dials::PendingDials;
 use redial::Redials;
 use remembered::RememberedPeers;
@@ -77,7 +77,7 @@ pub(super) struct Peers {
 pub(super) enum PeersEvent {
     Mdns(MdnsEvent),
     RedialDue,
-    NameResolved(Lookup),
+    NameResolved(ResolvedName),
 }
 
 /// A connection that the swarm has established.

@@ -8,6 +8,11 @@ use std::time::Duration;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Policy {
+    /// Whether the node is part of a demo network, whose addresses say nothing about this machine's network.
+    pub is_simulated: bool,
+    /// Whether the node does more than libp2p-kad would: it keeps the addresses that responses return, drops peers
+    /// that cannot be dialed, dates the values that it finds, and prepares its peers for its exit.
+    pub extends_kad: bool,
     /// Whether the nodes of a demo network start with converged routing tables instead of bootstrapping.
     pub starts_settled: bool,
     /// The interval between periodic bootstraps, or `None` to disable them.
@@ -37,9 +42,8 @@ pub struct Policy {
     /// Whether the number of connections is limited, in total and per peer.
     pub limits_connections: bool,
     /// The limit on peers whose idle connections stay open because they were named by the user or found by mDNS.
-    /// Demo nodes keep none, even with the policy of a normal node.
     pub max_kept_peers: usize,
-    /// Whether the `upkeep` module keeps records current, instead of kad's periodic jobs. Demo nodes never run it.
+    /// Whether the `upkeep` module keeps records current, instead of kad's periodic jobs.
     pub runs_upkeep: bool,
     /// Whether values are handed over when a server joins, and when this node exits. On a public network, servers come
     /// and go all the time.
@@ -50,6 +54,8 @@ impl Policy {
     /// The policy for a regular node on an untrusted network. It uses the defaults of kad and identify, adds limits
     /// against floods, and keeps idle connections open long enough for the user to type the next command.
     pub const REGULAR: Self = Self {
+        is_simulated: false,
+        extends_kad: true,
         starts_settled: false,
         bootstrap_interval: Some(Duration::from_secs(5 * 60)),
         skips_second_bootstrap: false,
@@ -68,6 +74,8 @@ impl Policy {
 
     /// The policy for a node in a demo network. It uses libp2p's default timeout for idle connections.
     pub const DEMO: Self = Self {
+        is_simulated: true,
+        extends_kad: false,
         starts_settled: true,
         bootstrap_interval: None,
         skips_second_bootstrap: true,
@@ -82,6 +90,16 @@ impl Policy {
         max_kept_peers: 0,
         runs_upkeep: false,
         hands_over: false,
+    };
+
+    /// The policy for a demo node with `--plain`, which joins and maintains its routing table like a regular node.
+    pub const PLAIN_DEMO: Self = Self {
+        is_simulated: true,
+        extends_kad: false,
+        max_kept_peers: 0,
+        runs_upkeep: false,
+        hands_over: false,
+        ..Self::REGULAR
     };
 
     /// Adapts the policy for a node that is reachable from outside its process.

@@ -134,7 +134,7 @@ impl Probes {
                 self.on_direct_query_finished(peers, command_id, &mut answer);
                 ctx.finish_command(command_id, answer);
             }
-            Event::PeerAddresses { .. } if ctx.config.is_demo() => {}
+            Event::PeerAddresses { .. } if !ctx.config.policy.extends_kad => {}
             _ => ctx.emit(event),
         }
         None

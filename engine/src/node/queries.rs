@@ -171,7 +171,7 @@ impl Queries {
             size_estimator,
             store_checks: HashSet::new(),
             copy_checks: CopyChecks::default(),
-            upkeep: config.runs_upkeep().then(|| Box::new(UpkeepRunner::new(config))),
+            upkeep: config.policy.runs_upkeep.then(|| Box::new(UpkeepRunner::new(config))),
         }
     }
 
@@ -369,7 +369,7 @@ impl Queries {
 
         // A demo node reports values as libp2p-kad does, and IPNS records have sequence numbers.
         let PeerRecord { peer, record } = found;
-        let is_compared = !ctx.config.is_demo() && !is_ipns(record.key.as_ref());
+        let is_compared = ctx.config.policy.extends_kad && !is_ipns(record.key.as_ref());
         if let Some(query) = self.ids.get(id).filter(|query| is_compared && self.commands.is_waiting_for(*query)) {
             let now = std::time::Instant::now();
             let expires_in = record.expires.map(|expiry| limit_expiry(expiry).saturating_duration_since(now));

@@ -31,7 +31,7 @@ use crate::{
         Failure, Key, MAX_REPORTED_VALUE, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, name,
         newest::MAX_COMPARED_TTL, plain_error_message,
     },
-    event::{CopyKind, RecordName},
+    event::{RecordKind, RecordName},
     time_of_day,
 };
 use guard::Admission;
@@ -133,8 +133,10 @@ impl Store {
             max_providers_per_key: config.k + 1,
             ..MemoryStoreConfig::default()
         };
-        let upkeep =
-            config.runs_upkeep().then(|| UpkeepState { changes: Vec::new(), suspend_detector: SuspendDetector::new() });
+        let upkeep = config
+            .policy
+            .runs_upkeep
+            .then(|| UpkeepState { changes: Vec::new(), suspend_detector: SuspendDetector::new() });
         let mut store = Self {
             me,
             max_remote_providers: config.k,
@@ -163,14 +165,14 @@ impl Store {
         let wall_clock = time_of_day::now();
         for (kind, key, value) in data.records() {
             match kind {
-                CopyKind::Value => {
+                RecordKind::Value => {
                     let expiry = data.published_expiry(key, &self.me, self.record_ttl);
                     let remaining = expiry.map(|expiry| expiry.duration_since(wall_clock).unwrap_or_default());
                     let expires = remaining.map(|remaining| Instant::now() + remaining.min(MAX_COMPARED_TTL));
                     let record = Record { publisher: Some(self.me), ..Record::new(record_key(key), value.to_owned()) };
                     self.insert(record, None, expires)?;
                 }
-                CopyKind::Provider => self.add_provider(ProviderRecord::new(record_key(key), self.me, Vec::new()))?,
+                RecordKind::Provider => self.add_provider(ProviderRecord::new(record_key(key), self.me, Vec::new()))?,
             }
         }
         Ok(())
@@ -242,7 +244,7 @@ impl Store {
     /// Saves that one of this node's records has just reached a peer.
     pub(super) fn mark_sent(&mut self, record: &RecordName) {
         let Some(data) = &self.data else { return };
-        let expiry = self.published_expiry(&record_key(&record.key)).filter(|_| record.kind == CopyKind::Value);
+        let expiry = self.published_expiry(&record_key(&record.key)).filter(|_| record.kind == RecordKind::Value);
         let expires = expiry.map(|expiry| time_of_day::now() + expiry.saturating_duration_since(Instant::now()));
         // If this write fails, the record is merely published again after the next start.
         let _ = data.lock().mark_sent(record.kind, &record.key, self.me, expires);
@@ -288,7 +290,7 @@ impl Store {
 
         if let Err(error) = self.memory.put(record) {
             let failure = if matches!(error, Error::ValueTooLarge) { Failure::TooLarge } else { Failure::StoreFull };
-            self.record_rejection(CopyKind::Value, &key, failure);
+            self.record_rejection(RecordKind::Value, &key, failure);
             return Err(error);
         }
         if !self.persist_value(&key) {
@@ -345,7 +347,7 @@ impl Store {
             }
             // A different value from another peer replaces this node's own. An equal one is just a copy of it.
             if data.value(&key).is_some_and(|own| own != record.value) {
-                let _ = data.remove(CopyKind::Value, &key);
+                let _ = data.remove(RecordKind::Value, &key);
             }
             Ok(())
         })
@@ -387,12 +389,12 @@ impl Store {
             && self.provider_records().all(|record| record.is_expired(now))
     }
 
-    fn record_rejection(&mut self, kind: CopyKind, key: &RecordKey, failure: Failure) {
+    fn record_rejection(&mut self, kind: RecordKind, key: &RecordKey, failure: Failure) {
         // A rejected local record is reported by the command that tried to store it.
         let Some(from) = self.requester() else { return };
         self.events.push(match kind {
-            CopyKind::Value => NodeEvent::RecordRefused { key: to_key(key), from, failure },
-            CopyKind::Provider => NodeEvent::ProviderRefused { key: to_key(key), from, failure },
+            RecordKind::Value => NodeEvent::RecordRefused { key: to_key(key), from, failure },
+            RecordKind::Provider => NodeEvent::ProviderRefused { key: to_key(key), from, failure },
         });
     }
 
@@ -486,7 +488,7 @@ impl RecordStore for Store {
         let Some(record) = self.memory.get(key) else { return };
         let reason = removal_reason(record.is_expired(Instant::now()));
         // The expiry of a copy from another peer must not delete this node's own value from the data directory.
-        if reason == RemovalReason::Removed && !self.persist(|data| data.remove(CopyKind::Value, &to_key(key))) {
+        if reason == RemovalReason::Removed && !self.persist(|data| data.remove(RecordKind::Value, &to_key(key))) {
             return;
         }
 
@@ -504,7 +506,7 @@ impl RecordStore for Store {
     fn add_provider(&mut self, record: ProviderRecord) -> Result<()> {
         let key = record.key.clone();
         if !self.has_room_for_provider(&key, &record.provider) {
-            self.record_rejection(CopyKind::Provider, &key, Failure::TooManyProviders);
+            self.record_rejection(RecordKind::Provider, &key, Failure::TooManyProviders);
             // `MemoryStore` does not treat this as an error either.
             return Ok(());
         }
@@ -515,7 +517,7 @@ impl RecordStore for Store {
             return Ok(());
         }
         if let Err(error) = self.memory.add_provider(record.clone()) {
-            self.record_rejection(CopyKind::Provider, &key, Failure::StoreFull);
+            self.record_rejection(RecordKind::Provider, &key, Failure::StoreFull);
             return Err(error);
         }
         if record.provider == self.me && !self.persist(|data| data.provide(&to_key(&key))) {
@@ -545,7 +547,7 @@ impl RecordStore for Store {
 
     fn remove_provider(&mut self, key: &RecordKey, provider: &PeerId) {
         let Some(record) = self.find_provider(key, provider) else { return };
-        if *provider == self.me && !self.persist(|data| data.remove(CopyKind::Provider, &to_key(key))) {
+        if *provider == self.me && !self.persist(|data| data.remove(RecordKind::Provider, &to_key(key))) {
             return;
         }
 

@@ -45,7 +45,7 @@ use super::{
 use crate::{
     data::{ReplacedValues, ValueDigest},
     dht::{Direction, Failure, Key, PeerId, Position},
-    event::{CopyKind, DataWarning, RecordName, Warning},
+    event::{DataWarning, RecordKind, RecordName, Warning},
 };
 use entry::{Entry, Unsent};
 use handover::Neighborhood;
@@ -97,13 +97,13 @@ impl Settings {
     /// Returns whether a record is compared with other copies by its age. Provider records and IPNS records are only
     /// ever renewed, and only by their publisher.
     fn compares_ages(&self, record: &RecordName) -> bool {
-        record.kind == CopyKind::Value && !self.record_rules.requires_ipns_check(record.key.bytes())
+        record.kind == RecordKind::Value && !self.record_rules.requires_ipns_check(record.key.bytes())
     }
 
     fn renewal_interval(&self, record: &RecordName) -> Duration {
         match record.kind {
-            CopyKind::Value => self.republish_interval,
-            CopyKind::Provider => self.reprovide_interval,
+            RecordKind::Value => self.republish_interval,
+            RecordKind::Provider => self.reprovide_interval,
         }
     }
 }
@@ -311,7 +311,7 @@ impl Upkeep {
         let Some(entry) = self.schedule.get_mut(record) else { return };
         let is_renewal_due = entry.is_renewal_due(now);
         // A slow peer may hold a newer value.
-        let is_decisive = record.kind == CopyKind::Value && entry.may_be_renewed(now);
+        let is_decisive = record.kind == RecordKind::Value && entry.may_be_renewed(now);
         let is_patient = mem::take(&mut entry.has_waiting_peer) || is_decisive;
         let purpose = match &mut entry.unsent {
             Some(unsent) => {
@@ -327,8 +327,8 @@ impl Upkeep {
         let Some(job) = self.start_job(record, purpose) else { return };
         let job = Job { is_patient, ..job };
         self.actions.push(match record.kind {
-            CopyKind::Value => Action::LookUp(job),
-            CopyKind::Provider => Action::Announce(job),
+            RecordKind::Value => Action::LookUp(job),
+            RecordKind::Provider => Action::Announce(job),
         });
     }
 
@@ -465,7 +465,7 @@ impl Upkeep {
 
     /// Ends a job whose record has been sent.
     pub(super) fn on_sent(&mut self, job: &Job, result: &JobResult, now: Instant) {
-        if job.record.kind == CopyKind::Value {
+        if job.record.kind == RecordKind::Value {
             for peer in &result.accepted {
                 self.servers.on_accepted(peer);
             }

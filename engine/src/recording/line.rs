@@ -48,13 +48,8 @@ pub enum Derived {
     Connected(bool),
     /// The result of a query.
     Query(Box<FinishedQuery>),
-    /// The event is the last step of a `step` command.
-    Step {
-        /// The ID of the command.
-        command_id: CommandId,
-        /// The result of the command, as a sentence.
-        verdict: String,
-    },
+    /// The event begins the stream of a viewer, whose commands the node will acknowledge.
+    Acknowledges,
 }
 
 /// The fields of a `command_finished` line.
@@ -79,9 +74,6 @@ pub struct FinishedQuery {
     pub kind: Kind,
     #[serde(skip)]
     pub key: Key,
-    /// The ID of the command that started the query.
-    #[serde(skip)]
-    pub command_id: Option<CommandId>,
     #[serde(skip)]
     pub outcome: OutcomeCode,
     #[serde(rename = "ms", with = "millis")]

@@ -135,6 +135,8 @@ pub(super) struct Reader<R = OffsetReader> {
     is_growing: bool,
     /// Whether the end of the input or a read error has been reached.
     is_exhausted: bool,
+    /// How much of an overlong line is skipped before the input counts as endless.
+    max_skipped_bytes: u64,
 }
 
 impl Reader {
@@ -168,7 +170,13 @@ impl<R: Read> Reader<R> {
             pending_problems: VecDeque::new(),
             is_growing: false,
             is_exhausted: false,
+            max_skipped_bytes: u64::MAX,
         }
+    }
+
+    /// Creates a reader for input that may never end, such as a pipe or a device.
+    pub(super) fn from_stream(input: R) -> Self {
+        Self { max_skipped_bytes: MAX_EVENT_LINE_BYTES * 3, ..Self::new(input) }
     }
 
     /// Advances by at most one line, and returns `None` if that line yields no item.
@@ -211,7 +219,12 @@ impl<R: Read> Reader<R> {
         if is_too_long {
             // Unlike `clear`, this frees the oversized buffer.
             self.line = Vec::new();
-            self.position.byte_offset += self.input.skip_until(b'\n')? as u64;
+            let skipped = self.input.by_ref().take(self.max_skipped_bytes).skip_until(b'\n')? as u64;
+            if skipped == self.max_skipped_bytes {
+                let limit = (MAX_EVENT_LINE_BYTES + skipped) / 1024 / 1024;
+                return Err(io::Error::other(format!("it is longer than {limit} MiB")));
+            }
+            self.position.byte_offset += skipped;
             let message = format!("line {line_number} skipped: longer than {} MiB", MAX_EVENT_LINE_BYTES / 1024 / 1024);
             return Ok(Some(ReadItem::Problem(Problem::lost_line(message))));
         }

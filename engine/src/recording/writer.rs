@@ -52,7 +52,7 @@ pub enum RecordingEntry {
         /// The data that the state derived from the event.
         derived: Derived,
     },
-    /// The result of a command, as another process has derived it from the previous event.
+    /// The result of a command that has ended with the previous event.
     Result(CommandResult),
     /// The start of a new file. It is ignored unless the current file was moved, was truncated or is full.
     Snapshot(Preamble),

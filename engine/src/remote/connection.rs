@@ -12,6 +12,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use serde::Deserialize;
 
 #[cfg(unix)]
 use super::instances::{format_attach_commands, other_instances};
@@ -45,7 +46,15 @@ pub(super) struct Connection {
     pub(super) writer: Option<Box<dyn Write + Send>>,
     /// The program that embeds the node, if it is not kadscope.
     pub(super) host_program: Option<String>,
+    /// Whether the node marks the end of its history, and acknowledges each line with its ID.
+    pub(super) has_acks: bool,
     process: Option<ChildProcess>,
+}
+
+/// What the first line says about the connection, as opposed to the session.
+#[derive(Deserialize)]
+struct Greeting {
+    acks: bool,
 }
 
 /// A child process that is killed when this is dropped.
@@ -122,6 +131,7 @@ impl Connection {
             reader: BufReader::new(Box::new(reader)),
             writer: Some(Box::new(writer)),
             host_program: None,
+            has_acks: false,
             process,
         }
     }
@@ -149,6 +159,7 @@ impl Connection {
             match line::decode_line(&self.first_line) {
                 Ok(DecodedLine::Event(_, Event::Node(NodeEvent::Session(session)))) => {
                     self.host_program = session.program;
+                    self.has_acks = serde_json::from_slice(&self.first_line).is_ok_and(|Greeting { acks }| acks);
                     return Ok(());
                 }
                 Ok(_) => return Ok(()),

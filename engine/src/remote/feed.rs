@@ -62,11 +62,11 @@ impl Feed {
         Ok(())
     }
 
-    /// Copies lines until the connection ends or the spool file is full.
+    /// Copies lines until the connection ends or the spool file is full. `on_line` sees each line that is new.
     ///
     /// # Errors
     /// Returns an error if the spool file cannot be written. A read error counts as the end of the connection.
-    pub(super) fn copy_from(&mut self, reader: &mut EventReader) -> io::Result<()> {
+    pub(super) fn copy_from(&mut self, reader: &mut EventReader, on_line: impl Fn(&[u8])) -> io::Result<()> {
         let mut batch = Vec::new();
         let mut line = Vec::new();
         while !self.is_full() {
@@ -76,6 +76,7 @@ impl Feed {
                 return self.spool.write_all(&batch);
             }
             if self.seam.accept_line(&line) {
+                on_line(&line);
                 batch.extend_from_slice(&line);
             }
 

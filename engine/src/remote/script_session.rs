@@ -24,10 +24,8 @@ use crate::{
     session::{CommandSender, CommandTarget, Mirror, ObservedState, RemoteCommand},
 };
 
-/// How long the node must be silent before its history counts as complete.
-///
-/// A node first repeats its recent events and then sends a clock event. Older versions and programs that embed the tap
-/// omit the clock event.
+/// How long a node must be silent before its history counts as complete, unless it has promised to mark the end with a
+/// clock event. Older versions and programs that embed the tap make no such promise.
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A script waits for each command to start, so only a few are ever queued.
@@ -61,6 +59,7 @@ impl ScriptSession {
         let mut connection = Connection::open(target, None)?;
         let writer = connection.writer.take().ok_or(OpenError::Closed)?;
         let host_program = connection.host_program.take();
+        let has_acks = connection.has_acks;
 
         let (history_start, session) = match decode_line(&connection.first_line) {
             Ok(
@@ -70,7 +69,7 @@ impl ScriptSession {
             // The node identifies itself later.
             _ => (Timestamp::default(), SessionInfo::new(PeerId::random())),
         };
-        let (mirror, observed) = Mirror::new(session);
+        let (mirror, observed) = Mirror::new(session, has_acks);
         let (inbox_tx, inbox_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
         let commands = CommandSender::new(CommandTarget::Remote(inbox_tx), mirror.hub());
 
@@ -86,11 +85,15 @@ impl ScriptSession {
         })?;
         thread::Builder::new().name("commands".to_owned()).spawn(move || send_commands(inbox_rx, writer, &mirror))?;
 
-        // A busy program is never silent.
-        let deadline = host_program.is_some().then(|| Instant::now() + HISTORY_TIMEOUT);
-        while history_rx.recv_timeout(HISTORY_TIMEOUT) == Ok(History::Continues)
-            && deadline.is_none_or(|deadline| Instant::now() < deadline)
-        {}
+        if has_acks {
+            while history_rx.recv() == Ok(History::Continues) {}
+        } else {
+            // A busy program is never silent.
+            let deadline = host_program.is_some().then(|| Instant::now() + HISTORY_TIMEOUT);
+            while history_rx.recv_timeout(HISTORY_TIMEOUT) == Ok(History::Continues)
+                && deadline.is_none_or(|deadline| Instant::now() < deadline)
+            {}
+        }
         Ok(Self { observed, commands, history_start, host_program, closed })
     }
 }
@@ -130,9 +133,8 @@ fn receive_events(mut connection: Connection, mirror: &Mutex<Mirror>, history_tx
 
 fn send_commands(mut inbox: mpsc::Receiver<RemoteCommand>, mut writer: impl Write, mirror: &Mutex<Mirror>) {
     while let Some(command) = inbox.blocking_recv() {
-        let line = command.line.clone();
-        mirror.lock().on_sending(command);
+        mirror.lock().on_sending(&command);
         // If the write fails, the events end too, and that is reported.
-        let _ = write_line(&mut writer, line.trim());
+        let _ = write_line(&mut writer, command.line.trim());
     }
 }

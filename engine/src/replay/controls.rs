@@ -14,7 +14,7 @@ use crate::{
     event::CommandReply,
     export::Renderers,
     remote::RemoteNode,
-    session::{Clock, unavailable_message},
+    session::{Clock, CommandTicket, unavailable_message},
 };
 
 /// The error message for a network command during a replay.
@@ -58,7 +58,7 @@ impl ReplayControls {
     ///
     /// # Errors
     /// Returns a message that explains why the command was refused.
-    pub fn submit(&self, line: String, command: &Command) -> Result<(), String> {
+    pub fn submit(&self, line: String, command: &Command) -> Result<CommandTicket, String> {
         if let Command::Session(command) = command {
             return Err(unavailable_message(command));
         }

@@ -4,7 +4,7 @@ use tokio::sync::mpsc::{self, error::TrySendError};
 
 use super::{
     Hub,
-    hub::{Dispatch, InboxFull, Scheduling},
+    hub::{Dispatch, InboxFull, Scheduling, ViewerHandle, busy_message},
 };
 use crate::{
     command::{Command, SessionCommand},
@@ -95,22 +95,24 @@ impl CommandSender {
         self.last_command_id
     }
 
+    /// Tells a viewer the ID that the next command will get, whether it is submitted or run locally.
+    pub fn acknowledge_next(&self, viewer: ViewerHandle) {
+        self.hub.acknowledge(viewer, self.last_command_id.next());
+    }
+
     /// Sends a command immediately, and returns its ID.
     ///
     /// # Errors
     /// Returns a message that explains why the command was refused.
     pub fn submit(&mut self, line: String, command: Command) -> Result<CommandId, String> {
-        self.send(line, command, Scheduling::Immediate)?;
-        Ok(self.last_command_id)
+        self.send(line, command, Scheduling::Immediate).map(|submission| submission.command_id)
     }
 
     /// Sends a typed command once all earlier commands on the same key have finished.
     ///
-    /// Returns a notice for the user if the command has to wait.
-    ///
     /// # Errors
     /// Returns a message that explains why the command was refused.
-    pub fn submit_in_key_order(&mut self, line: String, command: Command) -> Result<Option<String>, String> {
+    pub fn submit_in_key_order(&mut self, line: String, command: Command) -> Result<Submission, String> {
         self.send(line, command, Scheduling::InKeyOrder)
     }
 
@@ -120,7 +122,7 @@ impl CommandSender {
         Some(format_waiting_notice(&line, &earlier_line))
     }
 
-    fn send(&mut self, line: String, command: Command, scheduling: Scheduling) -> Result<Option<String>, String> {
+    fn send(&mut self, line: String, command: Command, scheduling: Scheduling) -> Result<Submission, String> {
         let command_id = self.last_command_id.next();
         let typed_line = line.clone();
         let typed_command = command.clone();
@@ -143,9 +145,10 @@ impl CommandSender {
         let blocked_by = self
             .hub
             .submit(command_id, &typed_line, &typed_command, scheduling, dispatch)
-            .map_err(|InboxFull| format!("the node is busy and did not run this command: {typed_line}"))?;
+            .map_err(|InboxFull| busy_message(&typed_line))?;
         self.last_command_id = command_id;
-        Ok(blocked_by.map(|earlier_line| format_waiting_notice(&typed_line, &earlier_line)))
+        let waiting_notice = blocked_by.map(|earlier_line| format_waiting_notice(&typed_line, &earlier_line));
+        Ok(Submission { command_id, waiting_notice })
     }
 }
 
@@ -166,6 +169,13 @@ fn defer_send<T: Send + 'static>(inbox: &mpsc::Sender<T>, order: T) -> Dispatch 
             Ok(()) | Err(TrySendError::Closed(_)) => Ok(()),
         }
     })
+}
+
+/// A command that has been accepted.
+pub struct Submission {
+    pub command_id: CommandId,
+    /// A notice for the user, if the command has to wait.
+    pub waiting_notice: Option<String>,
 }
 
 /// The ID and result of a command that involves no node.

@@ -45,7 +45,7 @@ use progress::CommandTracker;
 use recent::RecentEvents;
 use recording::Recording;
 
-pub(super) use key_queue::{Dispatch, InboxFull, Scheduling};
+pub(super) use key_queue::{Dispatch, InboxFull, Scheduling, busy_message};
 pub use progress::{CommandOutcome, Progress};
 pub use recording::RecordingOptions;
 
@@ -92,6 +92,10 @@ pub enum StopWork {
     Save,
 }
 
+/// Identifies one connection of a viewer or a script.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ViewerHandle(u64);
+
 /// The node that is currently observed.
 #[derive(Clone)]
 struct SelectedNode {
@@ -107,7 +111,8 @@ struct Subscribers {
     json_output: Option<RecordingWriter>,
     recording: Option<Recording>,
     /// The writers for `kadscope attach` sessions.
-    viewers: Vec<RecordingWriter>,
+    viewers: HashMap<ViewerHandle, RecordingWriter>,
+    last_viewer: ViewerHandle,
     /// The thread that waits for the previous recording to be written.
     closing_recording: Option<JoinHandle<()>>,
     /// The last warning about events that are missing from the recording.
@@ -125,17 +130,6 @@ impl Subscribers {
     /// Forwards an event that has already been applied to `state`.
     fn publish(&mut self, peer: PeerId, state: &State, event: Event, now: Timestamp) {
         let derived = self.tracker.on_event(state, &event);
-        let new_entry = || RecordingEntry::Event { peer, at: now, event: event.clone(), derived: derived.clone() };
-
-        // These two writers count the entries that they drop, whereas a viewer that falls behind is disconnected.
-        if let Some(writer) = &self.json_output {
-            writer.write(new_entry());
-        }
-        if let Some(recording) = &self.recording {
-            recording.writer.write(new_entry());
-        }
-        self.viewers.retain(|writer| writer.write(new_entry()));
-
         match &event {
             Event::Command { command_id, .. } => {
                 self.last_started_command_id = self.last_started_command_id.max(*command_id);
@@ -146,7 +140,23 @@ impl Subscribers {
             Event::NetworkStarted(started) => self.initial_node_count = started.peers.len(),
             _ => {}
         }
-        self.recent.push(peer, now, event, derived);
+
+        self.write(RecordingEntry::Event { peer, at: now, event, derived });
+        for result in self.tracker.take_results() {
+            self.write(RecordingEntry::Result(result));
+        }
+    }
+
+    fn write(&mut self, entry: RecordingEntry) {
+        // These two writers count the entries that they drop, whereas a viewer that falls behind is disconnected.
+        if let Some(writer) = &self.json_output {
+            writer.write(entry.clone());
+        }
+        if let Some(recording) = &self.recording {
+            recording.writer.write(entry.clone());
+        }
+        self.viewers.retain(|_, writer| writer.write(entry.clone()));
+        self.recent.push(entry);
     }
 }
 
@@ -204,28 +214,51 @@ impl Hub {
         Ok(())
     }
 
-    /// Streams the events of the last few minutes to a viewer, followed by all future events. The viewer also gets the
-    /// notices and routing table changes of the hour before.
+    /// Streams the events of the last few minutes to a viewer, followed by a clock event and all future events. The
+    /// viewer also gets the notices and routing table changes of the hour before.
     ///
     /// A viewer that falls behind is disconnected, and may connect again.
     ///
     /// # Errors
     /// Returns an error if the writer thread cannot be spawned.
-    pub fn add_viewer(&self, output: impl io::Write + Send + 'static) -> io::Result<()> {
+    pub fn add_viewer(&self, output: impl io::Write + Send + 'static) -> io::Result<ViewerHandle> {
+        // As in `deliver`, the state must be locked before the subscribers.
+        let session = self.observed_node().map(|node| node.state.borrow().session.clone());
         let mut subscribers = self.subscribers();
         let mut history = subscribers.recent.with_history();
 
-        // Only the latest wall-clock time matters, so one clock event at the end replaces all earlier ones.
-        history.retain(|entry| !matches!(entry, RecordingEntry::Event { event: Event::Clock { .. }, .. }));
-        if let Some(&RecordingEntry::Event { peer, .. }) = history.last() {
-            let event = Event::Clock { time: truncate_to_millis(time_of_day::now()) };
-            history.push(RecordingEntry::Event { peer, at: self.now(), event, derived: Derived::Nothing });
+        if let Some(session) = session {
+            let peer = session.peer;
+            let entry = |event| RecordingEntry::Event { peer, at: self.now(), event, derived: Derived::Nothing };
+            if history.is_empty() {
+                history.push(entry(NodeEvent::Session(self.with_start_time(&session)).into()));
+            }
+            // Only the latest wall-clock time matters, so one clock event can mark the end of the history.
+            history.retain(|entry| !matches!(entry, RecordingEntry::Event { event: Event::Clock { .. }, .. }));
+            history.push(entry(Event::Clock { time: truncate_to_millis(time_of_day::now()) }));
+        }
+        if let Some(RecordingEntry::Event { derived, .. }) = history.first_mut() {
+            *derived = Derived::Acknowledges;
         }
 
         let beginning = self.build_beginning(history, &subscribers);
         let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(output)), beginning, |_| ())?;
-        subscribers.viewers.push(writer);
-        Ok(())
+        let viewer = ViewerHandle(subscribers.last_viewer.0 + 1);
+        subscribers.last_viewer = viewer;
+        subscribers.viewers.insert(viewer, writer);
+        Ok(viewer)
+    }
+
+    /// Tells a viewer the ID of the next line that it has sent.
+    pub(super) fn acknowledge(&self, viewer: ViewerHandle, command_id: CommandId) {
+        let Some(node) = self.observed_node() else { return };
+        let event = Event::CommandAccepted { command_id };
+        let entry = RecordingEntry::Event { peer: node.peer, at: self.now(), event, derived: Derived::Nothing };
+
+        let viewers = &mut self.subscribers().viewers;
+        if viewers.get(&viewer).is_some_and(|writer| !writer.write(entry)) {
+            viewers.remove(&viewer);
+        }
     }
 
     /// Reports what was cut short because the node has stopped, and then [closes](Self::close) the outputs.
@@ -383,10 +416,7 @@ impl Hub {
     /// Forwards a result that a node in another process has derived from its last query or step.
     pub(super) fn deliver_result(&self, state: &State, result: &CommandResult, step_recipients: &[PeerId]) {
         let mut subscribers = self.subscribers();
-        let recording = subscribers.recording.as_ref().map(|recording| &recording.writer);
-        for writer in subscribers.json_output.iter().chain(recording) {
-            writer.write(RecordingEntry::Result(result.clone()));
-        }
+        subscribers.write(RecordingEntry::Result(result.clone()));
         subscribers.tracker.on_remote_result(result, step_recipients, state);
     }
 

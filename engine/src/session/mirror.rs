@@ -3,16 +3,12 @@
 //! The node numbers the commands of all its viewers. The mirror gives the commands of this process their own numbers
 //! instead, and all others the number 0.
 
-use std::{
-    collections::{HashMap, VecDeque},
-    sync::Arc,
-    time::Instant,
-};
+use std::{collections::HashMap, sync::Arc, time::Instant};
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::{Hub, ObservedState, commands::RemoteCommand};
+use super::{Hub, ObservedState, SentLines, commands::RemoteCommand};
 use crate::{
     command::{Command, DirectQuery, NodeCommand},
     dht::{Cause, Key, NodeEvent, PeerId, SessionInfo, Timestamp},
@@ -30,8 +26,7 @@ pub(crate) struct Mirror {
     peer: PeerId,
     state: watch::Sender<Arc<State>>,
     clock: Arc<Mutex<RemoteClock>>,
-    /// The commands that were sent, and that the node has not started yet.
-    sent: VecDeque<RemoteCommand>,
+    sent: SentLines<RemoteCommand>,
     /// The commands of this process that are running, by the node's numbers.
     running: HashMap<CommandId, RemoteCommand>,
     /// The peers that the latest step has queried.
@@ -60,7 +55,8 @@ impl RemoteClock {
 }
 
 impl Mirror {
-    pub(crate) fn new(session: SessionInfo) -> (Self, ObservedState) {
+    /// `has_acks` says whether the node acknowledges each line.
+    pub(crate) fn new(session: SessionInfo, has_acks: bool) -> (Self, ObservedState) {
         let start = Timestamp::default();
         let clock = Arc::new(Mutex::new(RemoteClock { event_time: start, received_at: Instant::now(), latest: start }));
         let hub_clock = Arc::clone(&clock);
@@ -76,7 +72,7 @@ impl Mirror {
             peer,
             state,
             clock,
-            sent: VecDeque::new(),
+            sent: SentLines::new(has_acks),
             running: HashMap::new(),
             step_recipients: Vec::new(),
             last_table: None,
@@ -88,20 +84,23 @@ impl Mirror {
         self.hub.clone()
     }
 
-    /// Registers a command that is about to be sent. The node reports its start with the same line.
-    pub(crate) fn on_sending(&mut self, command: RemoteCommand) {
-        self.sent.push_back(command);
+    /// Registers a command that is about to be sent.
+    pub(crate) fn on_sending(&mut self, command: &RemoteCommand) {
+        self.sent.push(&command.line, command.clone());
     }
 
     pub(crate) fn on_event(&mut self, mut event: Event, at: Timestamp) {
+        self.running.extend(self.sent.on_event(&event));
+
         let mut started_put = None;
         match &mut event {
-            Event::Command { command_id, line } => *command_id = self.on_command_started(*command_id, line),
+            Event::CommandAccepted { .. } => return,
+            Event::Command { command_id, .. } => *command_id = self.local_id(*command_id),
             Event::CommandFinished { command_id, answer } => {
                 *command_id = self.on_command_finished(*command_id, answer);
             }
             Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(number), .. }) => {
-                *number = self.running.get(&CommandId(*number)).map_or(FOREIGN_COMMAND, |own| own.command_id).0;
+                *number = self.local_id(CommandId(*number)).0;
             }
             // The `put` of an IPNS record begins with a lookup that is reported as automatic.
             Event::Node(NodeEvent::QueryStarted { key, .. }) => started_put = self.running_put(key),
@@ -125,13 +124,8 @@ impl Mirror {
         self.hub.deliver_result(&self.state.borrow(), &result, &self.step_recipients);
     }
 
-    /// Returns the local number of a command that the node has started.
-    fn on_command_started(&mut self, remote_id: CommandId, line: &str) -> CommandId {
-        let index = self.sent.iter().position(|sent| sent.line.trim() == line.trim());
-        let Some(own) = index.and_then(|index| self.sent.remove(index)) else { return FOREIGN_COMMAND };
-        let command_id = own.command_id;
-        self.running.insert(remote_id, own);
-        command_id
+    fn local_id(&self, remote_id: CommandId) -> CommandId {
+        self.running.get(&remote_id).map_or(FOREIGN_COMMAND, |own| own.command_id)
     }
 
     /// Returns the local number of a command that has finished, and restores the detail that its line lacks.

@@ -117,8 +117,9 @@ impl State {
             Event::Looking { name, .. } => self.on_selected(name.clone(), now),
             Event::Truth { query, truth } => self.queries.update(*query, |query| query.truth = Some(truth.clone())),
             Event::KeyReport(report) => self.peer_reports.add_key_report(report, now),
-            // These events are handled by `DemoNetwork`.
-            Event::Caption { .. }
+            // These events are for the sender of a command, or are handled by `DemoNetwork`.
+            Event::CommandAccepted { .. }
+            | Event::Caption { .. }
             | Event::NetworkStarted(_)
             | Event::NodeRoles(_)
             | Event::NetworkFaults(_)
@@ -372,6 +373,7 @@ impl State {
     /// Resets the state for a node that now runs in a new process, and so has no peers or queries. The notices, the
     /// known keys and the rule set are kept.
     fn reset_after_restart(&mut self) {
+        self.notices.forget_commands();
         *self = Self {
             notices: std::mem::take(&mut self.notices),
             known_keys: std::mem::take(&mut self.known_keys),

@@ -20,8 +20,8 @@ use std::{
 use super::{State, filter::matches_filter};
 use crate::{
     command::parse_node_index,
-    dht::{Key, Kind, PeerId, Position, Timestamp, short_id},
-    event::{Caption, NetworkFaults, NodeIndex, NodeRoles},
+    dht::{Key, PeerId, Position, Timestamp, short_id},
+    event::{Caption, NetworkFaults, NodeIndex, NodeRoles, RecordKind},
     format::Message,
 };
 use guests::Guests;
@@ -171,29 +171,6 @@ pub enum NodeRole {
     Sybil,
     /// The node cannot be dialed, and is in no routing table.
     Unreachable,
-}
-
-/// The kind of record that a node can hold for a key.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum RecordKind {
-    Value,
-    Provider,
-}
-
-impl RecordKind {
-    /// Returns the kind of record that a query of this kind concerns.
-    pub fn for_query(kind: Kind) -> Self {
-        match kind {
-            Kind::Provide | Kind::Providers | Kind::ProviderCopies | Kind::Reprovide => Self::Provider,
-            Kind::Get
-            | Kind::Put
-            | Kind::Copies
-            | Kind::Closest
-            | Kind::Bootstrap
-            | Kind::Republish
-            | Kind::Replicate => Self::Value,
-        }
-    }
 }
 
 /// The simulated network conditions between the nodes.

@@ -227,6 +227,8 @@ pub struct Notices {
     entries: VecDeque<Notice>,
     /// The IDs of presenter commands that have not returned a result yet.
     presenter_commands: VecDeque<CommandId>,
+    /// The latest commands that have ended without a query.
+    answered_commands: VecDeque<CommandId>,
     /// When the latest notices about replaced values were added, oldest first.
     replacement_times: VecDeque<Timestamp>,
 }
@@ -247,6 +249,7 @@ impl Notices {
         mut answer: CommandReply,
         at: Timestamp,
     ) -> bool {
+        push_bounded(&mut self.answered_commands, command_id, MAX_NOTICES);
         if let Some(index) = self.presenter_commands.iter().position(|id| *id == command_id) {
             self.presenter_commands.remove(index);
             if answer.is_ok() {
@@ -254,6 +257,16 @@ impl Notices {
             }
         }
         self.add(NoticeKind::CommandResult(answer), at)
+    }
+
+    /// Forgets the IDs of commands, which a restarted node uses again.
+    pub(super) fn forget_commands(&mut self) {
+        self.answered_commands.clear();
+    }
+
+    /// Returns whether a recent command has ended without a query.
+    pub fn has_answer_to(&self, command_id: CommandId) -> bool {
+        self.answered_commands.contains(&command_id)
     }
 
     /// Reports that a peer has replaced one of this node's values, unless that has happened too often lately.

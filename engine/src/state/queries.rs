@@ -12,7 +12,10 @@ use std::{
 };
 
 use super::{Peers, Query};
-use crate::dht::{Kind, Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, Timestamp};
+use crate::{
+    dht::{Cause, Kind, Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, Timestamp},
+    event::CommandId,
+};
 use query::RequestTotals;
 
 /// Limit on the finished queries kept, which is enough to scroll back through a lecture. The oldest is dropped first.
@@ -33,6 +36,11 @@ pub struct Queries {
 impl Queries {
     pub fn get(&self, id: QueryId) -> Option<&Query> {
         self.running.get(&id).or_else(|| self.finished.iter().find(|query| query.id == id).map(Arc::as_ref))
+    }
+
+    /// Returns the query that a command has started.
+    pub fn of_command(&self, command_id: CommandId) -> Option<&Query> {
+        self.iter().find(|query| query.cause == Cause::Command(command_id.0))
     }
 
     /// Returns the number of running queries.
@@ -139,7 +147,11 @@ impl Queries {
         {
             self.dropped_republish_at = Some(dropped.started);
         }
-        self.finished.truncate(MAX_FINISHED_QUERIES);
+        if self.finished.len() > MAX_FINISHED_QUERIES {
+            // A command is still waiting for a query with pending checks.
+            let oldest = self.finished.iter().rposition(|query| !query.has_pending_checks());
+            self.finished.remove(oldest.filter(|index| *index > 0).unwrap_or(MAX_FINISHED_QUERIES));
+        }
         true
     }
 }

@@ -11,8 +11,9 @@ use crate::{
 };
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable},
-    dht::{PeerId, QueryId, STEP_TIMEOUT},
+    dht::{PeerId, STEP_TIMEOUT},
     event::CommandReply,
+    state::Query,
 };
 
 /// How the user responded to a quiz question.
@@ -27,8 +28,6 @@ enum QuizAnswer {
 pub(super) struct Prediction {
     variable: ScriptVariable,
     given: Option<usize>,
-    /// The newest query when the question was asked.
-    previous_query: Option<QueryId>,
 }
 
 impl Runner {
@@ -38,8 +37,7 @@ impl Runner {
         let answer = self.read_quiz_answer(&question).await;
         if variable.is_prediction() {
             let given = if let QuizAnswer::Number(number) = answer { Some(number) } else { None };
-            let previous_query = self.with_state(|state| variables::last_user_query(state).map(|query| query.id));
-            self.run_state.prediction = Some(Prediction { variable, given, previous_query });
+            self.run_state.prediction = Some(Prediction { variable, given });
             return format!("{question} The answer follows the next query.");
         }
 
@@ -51,20 +49,12 @@ impl Runner {
         })
     }
 
-    /// Prints the answer to a prediction once its query has ended.
-    pub(super) fn reveal_prediction(&mut self) {
-        let Some(Prediction { variable, given, previous_query }) = self.run_state.prediction else { return };
-        let feedback = self.with_view(|SessionView { state, demo, .. }| {
-            let query = variables::last_user_query(state)?;
-            let has_ended = Some(query.id) != previous_query && query.finished.is_some();
-            has_ended.then(|| variables::quiz_feedback(given, variable, state, demo, None))
-        });
-        if let Some(feedback) = feedback {
-            self.run_state.prediction = None;
-            self.printer.print(Stream::Stdout, &format!("\n{feedback}"));
-            // With --json and in recordings, only events are kept.
-            self.commands.run_local(format!("quiz {}", variable.word()), || CommandReply::ok(feedback));
-        }
+    /// Prints the answer to a prediction about a query that has ended.
+    pub(super) fn reveal_prediction(&mut self, prediction: &Prediction, query: &Query) {
+        let feedback = variables::prediction_feedback(prediction.given, query);
+        self.printer.print(Stream::Stdout, &format!("\n{feedback}"));
+        // With --json and in recordings, only events are kept.
+        self.commands.run_local(format!("quiz {}", prediction.variable.word()), || CommandReply::ok(feedback));
     }
 
     async fn read_quiz_answer(&mut self, question: &str) -> QuizAnswer {

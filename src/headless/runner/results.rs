@@ -73,6 +73,13 @@ impl Runner {
         self.run_state
             .last_result
             .on_result(outcome.command_id, CheckedResult { outcome: code, output: lines.join("\n") });
+
+        match (command.prediction, query) {
+            (Some(prediction), Some(query)) => self.reveal_prediction(&prediction, &query),
+            // The command was refused, so the next query answers the quiz.
+            (Some(prediction), None) => self.run_state.prediction = Some(prediction),
+            (None, _) => {}
+        }
     }
 
     pub(super) fn on_timeout(&mut self, command_id: CommandId) {
@@ -119,8 +126,10 @@ impl Runner {
         })
     }
 
+    /// The node of a script is usually part of a test. A node in another process was started to find such peers.
     fn warn_once_about_mdns(&mut self, query: QueryId) {
-        if !self.run_state.has_warned_about_mdns
+        if self.attachment.is_none()
+            && !self.run_state.has_warned_about_mdns
             && let Some(warning) = self.with_state(|state| mdns_warning::warning_for_query(state, query))
         {
             self.run_state.has_warned_about_mdns = true;

@@ -11,13 +11,8 @@ use super::{
 use crate::ui::{Pane, Row, RowAnchor, Rows, Sort, Ui};
 use kadscope_engine::{
     dht::{Key, Kind, Position, QueryId, Timestamp},
-    event::NodeIndex,
-    state::{
-        DemoNetwork, Queries, Query, State,
-        crawl::Crawl,
-        demo::{DistanceOrder, RecordKind},
-        filter::matches_filter,
-    },
+    event::{NodeIndex, RecordKind},
+    state::{DemoNetwork, Queries, Query, State, crawl::Crawl, demo::DistanceOrder, filter::matches_filter},
 };
 
 /// The filter keyword that matches the nodes holding the target key.

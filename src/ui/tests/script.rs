@@ -106,6 +106,7 @@ impl Harness {
     fn start_query(&mut self, id: u64, kind: Kind) {
         let query = QueryId(id);
         let cause = Cause::Command(id);
+        self.update(AppAction::ReportQueryCommand(CommandId(id)).into());
         let key = Key::new("greeting");
         self.apply(&Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known: vec![peer(1), peer(2)] }));
     }

@@ -81,7 +81,7 @@ impl Page {
         let choice = Choice::from_scene(scene, &caption);
         let body = render_body(scene, choice);
 
-        let mut answers = self.questions.take_answers(scene, &caption.answer);
+        let mut answers = self.questions.take_answers(scene);
         if answers.is_empty() {
             answers = paragraph("answer", &caption.answer);
         }

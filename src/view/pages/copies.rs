@@ -13,7 +13,7 @@ use crate::{
 use kadscope_engine::{
     command::format_key,
     dht::{Key, SignedValue, Timestamp},
-    event::{CopyKind, CopyStatus, PeerCopy, ProviderStatus},
+    event::{CopyStatus, PeerCopy, ProviderStatus, RecordKind},
     format::preview_value_with_limit,
     state::{
         Peer, Query,
@@ -30,7 +30,7 @@ const FIRST_MINUTE: Timestamp = Timestamp(60_000_000);
 const MAX_KEY_WIDTH: usize = 40;
 const MAX_VALUE_CHARS: usize = 200;
 
-pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyKind) {
+pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: RecordKind) {
     let Some(rounds) = scene.state.copy_history.get(key, kind) else {
         page.paragraph(if scene.ui.is_replay() {
             "This key has not been checked yet at this point in the recording."
@@ -50,12 +50,12 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyK
         "last round",
         outcome.map(|outcome| format!("{} · {outcome}", text::format_session_time(last.at))),
     );
-    if kind == CopyKind::Value && last.copies.holder_count() > 0 {
+    if kind == RecordKind::Value && last.copies.holder_count() > 0 {
         page.optional_field("since then", scene.state.known_copies(key).describe_expired(scene.now));
     }
     page.optional_field("new round", format_running_round(scene, key, kind));
     write_history(page, scene, rounds);
-    if kind == CopyKind::Provider {
+    if kind == RecordKind::Provider {
         write_providers(page, scene, last);
     }
 
@@ -75,7 +75,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyK
         page.row(Row::Peer(copy.peer), vec![indented(columns.line(table_width, &(copy, rank)))]);
     }
     if rounds.summaries.len() > 1 {
-        page.paragraph(if kind == CopyKind::Provider {
+        page.paragraph(if kind == RecordKind::Provider {
             "rounds, oldest first: ■ has providers  · none  × no response  blank: not among the closest"
         } else {
             "rounds, oldest first: ■ has it  ≠ different value  · no value  × no response  blank: not among the \
@@ -87,7 +87,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyK
         page.row(Row::Query(last.query), vec![Line::raw("  Open the lookup that found these peers (Enter)")]);
     }
     if rounds.summaries.len() == 1 && !scene.ui.is_replay() && !scene.ui.is_web_page() {
-        let providers = if kind == CopyKind::Provider { "--providers " } else { "" };
+        let providers = if kind == RecordKind::Provider { "--providers " } else { "" };
         let key = text::truncate(&format_key(key), MAX_KEY_WIDTH).into_owned();
         page.paragraph(&format!(
             "Use `copies {providers}{key} --every 30s` to repeat this check, and `copies off` to stop."
@@ -96,7 +96,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: CopyK
 }
 
 /// Describes the round that is in progress, if there is one.
-fn format_running_round(scene: &Scene, key: &Key, copy_kind: CopyKind) -> Option<String> {
+fn format_running_round(scene: &Scene, key: &Key, copy_kind: RecordKind) -> Option<String> {
     let is_open = |query: &&Query| query.finished.is_none() || query.has_pending_checks();
     let rounds = scene.state.queries.iter().filter(|query| query.kind == copy_kind.query_kind() && query.key == *key);
     let since = text::format_session_time(rounds.filter(is_open).map(|query| query.started).min()?);
@@ -140,8 +140,8 @@ fn peer_columns<'a>(
         count => count.min(width.saturating_sub(FIXED_COLUMNS_WIDTH) / 2).clamp("rounds".len(), MAX_DRAWN_ROUNDS),
     };
     let (result_title, expiry_title) = match rounds.kind {
-        CopyKind::Value => ("has it", "expires"),
-        CopyKind::Provider => ("providers", ""),
+        RecordKind::Value => ("has it", "expires"),
+        RecordKind::Provider => ("providers", ""),
     };
     let mark = move |copy: &PeerCopy| CopyStatus::classify(copy, best_value);
 

@@ -25,9 +25,9 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{TAIL, short_id},
-    event::NodeIndex,
+    event::{NodeIndex, RecordKind},
     format::pluralize,
-    state::demo::{DemoNode, LifecycleState, NodeRole, RecordKind},
+    state::demo::{DemoNode, LifecycleState, NodeRole},
 };
 
 /// A key in the title is shortened to this many columns.

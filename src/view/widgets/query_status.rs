@@ -92,7 +92,7 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
 
 fn short_result(scene: &Scene, query: &Query) -> String {
     let Some(verdict) = &query.verdict else { return "ended".to_owned() };
-    let first_statement = || scene.demo.render(&verdict.text.until(&['.', ';', '('])).trim_end().to_owned();
+    let first_statement = || scene.demo.render(&verdict.text.opening_clause());
     let lacks_quorum = query.kind == Kind::Get && verdict.code == OutcomeCode::QuorumMissed && !query.values.is_empty();
     let has_result = verdict.is_ok() || lacks_quorum;
     if !has_result || query.finished_before_attach() || query.is_partly_observed() {

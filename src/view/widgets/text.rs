@@ -11,12 +11,6 @@ pub(crate) use kadscope_engine::format::{
     escape, format_age, format_ago, format_interval, format_long_duration, format_session_time, format_short_duration,
 };
 
-/// Returns the first of several sentences, without its period.
-pub(crate) fn first_sentence(text: &str) -> &str {
-    let end = text.as_bytes().windows(2).position(|pair| pair == b". ");
-    &text[..end.unwrap_or(text.len())]
-}
-
 /// Returns the number of columns that a text takes.
 pub(crate) fn width(text: &str) -> usize {
     if text.is_ascii() { text.len() } else { Span::raw(text).width() }

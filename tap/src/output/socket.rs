@@ -272,6 +272,7 @@ mod unix {
         use std::{
             env,
             process::{self, Command},
+            time::Instant,
         };
 
         use super::*;
@@ -340,7 +341,9 @@ mod unix {
             let replacement_path = dir.join("other");
             let _replacement = bind(&replacement_path);
             fs::rename(&replacement_path, &path).expect("failed to replace the socket file");
+            let deadline = Instant::now() + Duration::from_secs(180);
             while UnixStream::connect(instance_path("2")).is_err() {
+                assert!(Instant::now() < deadline, "the first socket did not move");
                 thread::sleep(Duration::from_millis(10));
             }
 

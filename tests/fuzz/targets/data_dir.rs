@@ -9,7 +9,7 @@ use std::{fs, path::Path};
 use kadscope_engine::{
     data::{DataDir, LockOwner, cache::Network},
     dht::{Key, PROTOCOL},
-    event::CopyKind,
+    event::RecordKind,
 };
 use kadscope_fuzz::{reset_peer_names, sample_peer};
 use libfuzzer_sys::fuzz_target;
@@ -22,7 +22,7 @@ fn open(dir: &Path) -> Result<DataDir, String> {
     DataDir::open(dir, &LockOwner::current_process("serve", None)).map_err(|error| error.to_string())
 }
 
-fn list_records(data: &DataDir) -> Vec<(CopyKind, Key, Vec<u8>)> {
+fn list_records(data: &DataDir) -> Vec<(RecordKind, Key, Vec<u8>)> {
     data.records().map(|(kind, key, value)| (kind, key.clone(), value.to_vec())).collect()
 }
 

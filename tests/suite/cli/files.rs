@@ -310,3 +310,42 @@ fn failure_to_write_log_is_reported_once() {
         "kadscope: the log is incomplete: /dev/full: No space left on device\n"
     );
 }
+
+#[test]
+fn commands_do_not_overwrite_the_files_of_the_node() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = |name: &str| dir.path().join(name).display().to_string();
+    let (data, key, log, peers) = (path("data"), path("key"), path("log"), path("peers.csv"));
+    fs::write(&peers, "/ip4/127.0.0.1/tcp/1\n").expect("failed to write the list");
+    let run_node = |args: &[&str], command: &str| {
+        let args = [&["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--log", &log], args].concat();
+        combined_output(&run_kadscope(&args, &["put k v", command]))
+    };
+
+    let identity = path("data/identity");
+    run_node(&["--data", &data], "id");
+    let private_key = fs::read(&identity).expect("the node should have saved its key");
+    for (args, file, role) in [
+        (&["--data", &data][..], &identity, "a file of the data directory"),
+        (&[], &identity, "a file of the data directory"),
+        (&["--identity", &key], &key, "the identity file"),
+        (&[], &log, "the log"),
+    ] {
+        for command in [format!("get --output {file} k"), format!("export {file}"), format!("record {file}")] {
+            assert_contains(&run_node(args, &command), &format!("cannot write {file}: it is {role}"));
+        }
+    }
+    assert_eq!(fs::read(&identity).expect("the key should still exist"), private_key);
+
+    let list = format!("@{peers}");
+    assert_contains(&run_node(&["--peer", &list], &format!("screen {peers}")), "it is a list of peers");
+    // This passes the guard, and fails only because the node has not crawled anything.
+    assert_contains(&run_node(&["--peer", &list], &format!("export {peers}")), "there are no crawl results to export");
+}
+
+#[test]
+fn check_refuses_an_endless_line() {
+    let output = kadscope().args(["check", "/dev/zero"]).output().expect("failed to run kadscope");
+    assert_contains(&combined_output(&output), "line 1 cannot be read: it is longer than 64 MiB");
+    assert_eq!(output.status.code(), Some(2));
+}

@@ -848,7 +848,7 @@ fn captions_are_printed_and_quiz_waits_for_answer() {
     assert!(offsets.is_sorted(), "parts are missing or out of order at {offsets:?}:\n{stdout}");
 
     let without_captions = stdout_text(&run(&[&script], &[]));
-    assert_not_contains(&without_captions, "nodes run here");
+    assert_not_contains(&without_captions, "nodes are running");
     assert_contains(&without_captions, "ok: What is k? 4");
 }
 

@@ -448,3 +448,12 @@ fn page_works_in_browser() {
     });
     assert_eq!(report, expected);
 }
+
+#[test]
+fn prediction_is_answered_by_a_query_that_is_not_stepped() {
+    for line in ["get --output out.txt a", "copies a"] {
+        let page =
+            Lecture::new(&format!("#! no-steps\nput a b\nquiz hops How many?\n{line}\n# The end.\n")).export_script();
+        assert_contains(sections(&page).last().expect("a step"), "The lookup took");
+    }
+}

@@ -1,7 +1,7 @@
 //! Tests that results in a demo network explain when records were dropped, replaced or lost. Without knowledge of the
 //! whole network, these results would be misleading.
 
-use kadscope_engine::state::demo::{LifecycleState, RecordKind};
+use kadscope_engine::{event::RecordKind, state::demo::LifecycleState};
 
 use crate::common::{
     NodeHarness,

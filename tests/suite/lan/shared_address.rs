@@ -5,6 +5,12 @@ use super::{
     laptop::Laptop,
     net::{Lan, LineProcess},
 };
+use crate::common::{
+    TEST_TIMEOUT,
+    process::{kadscope, stderr_text},
+    temp_dir,
+    wait::poll_for,
+};
 
 /// Adds Docker's default bridge, without any containers, so that the host has the same address as the others.
 fn install_docker(lan: &Lan, host: usize) {
@@ -86,4 +92,13 @@ fn peer_found_by_mdns_is_named_when_it_takes_part() {
 
     other.send_line("get greeting");
     other.wait_for("hello (found here, stored by ");
+
+    let folder = temp_dir();
+    let socket = folder.path().join("socket").display().to_string();
+    let mut command = lan.kadscope_command(1);
+    command.args(["serve", "--socket", &socket]);
+    let _service = LineProcess::start(command);
+    let attach = || kadscope().args(["attach", &socket, "-c", "get greeting"]).output().expect("failed to attach");
+    let output = poll_for(TEST_TIMEOUT, || Some(attach()).filter(|output| output.status.success()));
+    assert_eq!(stderr_text(&output.expect("the service should find the value")), "");
 }

@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, time::Duration};
 use kadscope_engine::{
     demo,
     dht::{Failure, NodeEvent, PeerId, Position},
-    event::{CopyKind, CopyReport, Event, GroundTruth, NodeIndex, PeerCopy},
+    event::{CopyReport, Event, GroundTruth, NodeIndex, PeerCopy, RecordKind},
     state::DemoNetwork,
 };
 
@@ -155,7 +155,7 @@ async fn copies_repeats_until_turned_off() {
     for _ in 0..2 {
         next_round(&mut network).await;
     }
-    let history = network.state.copy_history.get(&key("a"), CopyKind::Value).expect("the rounds should be recorded");
+    let history = network.state.copy_history.get(&key("a"), RecordKind::Value).expect("the rounds should be recorded");
     assert_eq!(history.summaries.len(), 3);
 
     network.run_ok("copies off").await;

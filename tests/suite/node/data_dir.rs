@@ -14,7 +14,7 @@ use std::{
 use kadscope_engine::{
     data::{DataDir, LockOwner, SharedDataDir},
     dht::{Cause, Kind, NodeEvent, PeerId},
-    event::{CopyKind, Event},
+    event::{Event, RecordKind},
     node,
     state::{Query, State},
 };
@@ -178,7 +178,11 @@ async fn assert_records_survive_kills(rounds: usize) {
         let data = open_data(&data_dir);
         let persisted: BTreeSet<String> = data
             .records()
-            .map(|(kind, key, _)| if kind == CopyKind::Value { format!("put {key}") } else { format!("provide {key}") })
+            .map(
+                |(kind, key, _)| {
+                    if kind == RecordKind::Value { format!("put {key}") } else { format!("provide {key}") }
+                },
+            )
             .collect();
         assert!(reported.is_subset(&persisted), "lost in round {round}: {:?}", &reported - &persisted);
 

@@ -13,9 +13,9 @@ use kadscope_engine::{
         Change, ChangeCause, Direction, Failure, Key, NodeEvent, PeerId, Phase, Position, RecordOrigin, RemovalReason,
         Reply, RoutingChange, Rpc, RpcKind, Timestamp,
     },
-    event::{Event, NodeIndex},
+    event::{Event, NodeIndex, RecordKind},
     node::Config as NodeConfig,
-    state::{DemoNetwork, PeerStatus, State, demo::RecordKind, records::RecordCounts},
+    state::{DemoNetwork, PeerStatus, State, records::RecordCounts},
 };
 use libp2p::{identity::Keypair, multiaddr::Protocol};
 use tokio::time::timeout;

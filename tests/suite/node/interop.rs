@@ -118,7 +118,7 @@ async fn moved_peer_is_reported_at_its_current_address() {
         let expected = format!("found at {}", strip_peer_id(peer.address()));
         node.assert_succeeds(&format!("closest {}", peer.state.session.peer), &expected).await;
 
-        drop(peer);
+        peer.crash();
         node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;
     }
 }

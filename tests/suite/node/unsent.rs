@@ -190,7 +190,7 @@ async fn unsent_record_of_an_earlier_run_is_marked_and_sent() {
 
 #[tokio::test]
 async fn demo_node_does_not_send_later() {
-    for policy in [Policy::DEMO, Policy::REGULAR] {
+    for policy in [Policy::DEMO, Policy::PLAIN_DEMO] {
         let node_config = kadscope_engine::node::Config::new(Keypair::generate_ed25519());
         let mut config = kadscope_engine::demo::Config::new(1, 7, node_config);
         config.node.policy = policy;

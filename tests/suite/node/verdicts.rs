@@ -6,8 +6,8 @@ use std::{collections::BTreeSet, net::TcpListener};
 use kadscope_engine::{
     command::ModeChoice,
     dht::{Multiaddr, NodeEvent, PeerId, Position},
-    event::{Event, Warning, verdict::OutcomeCode},
-    state::{Query, demo::RecordKind},
+    event::{Event, RecordKind, Warning, verdict::OutcomeCode},
+    state::Query,
 };
 use libp2p::identity::Keypair;
 

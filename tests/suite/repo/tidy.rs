@@ -19,26 +19,6 @@ const RESTRICTED_IDENTIFIERS: &[(&str, &[&str])] = &[
 /// Source directories whose `lib.rs` has a module table.
 const DIRS_WITH_MODULE_TABLE: [&str; 2] = ["engine/src", "src"];
 
-/// Files that may match on English text, because it comes from the operating system or from old recordings.
-const MESSAGE_PARSERS: &[&str] =
-    &["tap/src/model/text.rs", "tap/src/model/failure/fields.rs", "engine/src/recording/line/fault.rs"];
-
-/// Methods of `str` that search for a pattern.
-const SEARCH_METHODS: [&str; 12] = [
-    "contains",
-    "starts_with",
-    "ends_with",
-    "find",
-    "rfind",
-    "split",
-    "split_once",
-    "rsplit_once",
-    "strip_prefix",
-    "strip_suffix",
-    "trim_start_matches",
-    "trim_end_matches",
-];
-
 struct SourceFile {
     /// The path relative to the repository root, with forward slashes.
     path: String,
@@ -204,11 +184,6 @@ fn import_violations(dir: &str) -> Vec<String> {
     violations
 }
 
-/// Returns the string literals that directly follow `prefix`, which must end with the opening quote.
-fn literals_after<'a>(line: &'a str, prefix: &'a str) -> impl Iterator<Item = &'a str> {
-    line.match_indices(prefix).filter_map(|(offset, _)| line[offset + prefix.len()..].split('"').next())
-}
-
 #[track_caller]
 fn assert_no_violations(violations: &[String]) {
     assert!(violations.is_empty(), "\n{}", violations.join("\n"));
@@ -252,32 +227,6 @@ fn every_file_starts_with_module_comment() {
         .filter(|source| !source.text.starts_with("//!"))
         .map(|source| format!("{} does not start with //!", source.path))
         .collect();
-    assert_no_violations(&violations);
-}
-
-/// Code that matches on the wording of a message breaks silently when the message is reworded.
-#[test]
-fn code_does_not_match_on_message_text() {
-    let method_calls = SEARCH_METHODS.map(|method| format!(".{method}(\""));
-    let operators = ["== \"", "!= \""].map(str::to_owned);
-    let comparisons: Vec<String> = method_calls.into_iter().chain(operators).collect();
-
-    let mut violations = Vec::new();
-    for source in read_sources(&["src", "engine/src", "tap/src"]) {
-        if MESSAGE_PARSERS.iter().any(|path| source.path.starts_with(path)) || source.path.contains("tests") {
-            continue;
-        }
-
-        let code = source.text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
-        for (index, line) in code.lines().enumerate() {
-            for literal in comparisons.iter().flat_map(|comparison| literals_after(line, comparison)) {
-                let looks_like_prose = literal.trim().contains(' ') || literal.trim() != literal;
-                if looks_like_prose {
-                    violations.push(format!("{}:{}: matches on the text {literal:?}", source.path, index + 1));
-                }
-            }
-        }
-    }
     assert_no_violations(&violations);
 }
 

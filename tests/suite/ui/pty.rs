@@ -8,6 +8,7 @@ mod attach;
 mod attached_scripts;
 mod certificates;
 mod clipboard;
+mod command_results;
 mod completion;
 mod files;
 mod input;

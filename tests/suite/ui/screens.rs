@@ -38,12 +38,9 @@ use kadscope_engine::{
         Bucket, Cause, Change, Direction, Entry, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId, Phase,
         Position, QueryId, Reply, RoutingChange, Rpc, RpcKind, SessionInfo, Timestamp, Via, short_id,
     },
-    event::Event,
+    event::{Event, RecordKind},
     replay::PlaybackState,
-    state::{
-        DemoNetwork, State,
-        demo::{LifecycleState, RecordKind},
-    },
+    state::{DemoNetwork, State, demo::LifecycleState},
 };
 use ratatui::{
     Terminal,

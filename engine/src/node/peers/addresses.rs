@@ -55,10 +55,10 @@ impl Peers {
     /// Returns the known addresses of `peer` and those from responses. An address appears once for each source.
     pub(in crate::node) fn sourced_addresses(&self, ctx: &mut Context, peer: PeerId) -> Vec<SourcedAddress> {
         // kad would add the addresses from the responses to running queries, without their source.
-        let from_kad = if ctx.config.is_demo() {
-            ctx.swarm.behaviour_mut().known_addresses(peer)
-        } else {
+        let from_kad = if ctx.config.policy.extends_kad {
             table::addresses(ctx, &peer).unwrap_or_default()
+        } else {
+            ctx.swarm.behaviour_mut().known_addresses(peer)
         };
         let mut addresses = self.collect_addresses(peer, from_kad);
         addresses.extend(self.address_book.returned.get(&peer).iter().rev().cloned());
@@ -97,7 +97,7 @@ impl Peers {
         peers: Vec<ReturnedPeer>,
         source_scope: AddressScope,
     ) {
-        if ctx.config.is_demo() {
+        if !ctx.config.policy.extends_kad {
             return;
         }
         let local_peer_id = ctx.local_peer_id;

@@ -108,9 +108,7 @@ impl Peers {
         error: &DialError,
         failure: &Failure,
     ) {
-        // Demo networks are meant to show kad's unmodified behavior.
-        let is_demo = ctx.config.is_demo();
-        if is_demo
+        if !ctx.config.policy.extends_kad
             || !ctx.config.policy.recovers_connections
             || !failure.was_tried()
             || self.is_configured_peer(ctx, peer)

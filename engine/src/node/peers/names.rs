@@ -37,7 +37,7 @@ const MAX_DIALS_PER_NAME: usize = 8;
 #[derive(Default)]
 pub(super) struct Names {
     by_address: BTreeMap<Multiaddr, Name>,
-    lookups: FuturesUnordered<BoxFuture<'static, Lookup>>,
+    lookups: FuturesUnordered<BoxFuture<'static, ResolvedName>>,
     dialing: HashMap<ConnectionId, MemberDial>,
 }
 
@@ -53,7 +53,7 @@ struct Name {
 }
 
 /// The addresses that a name has resolved to. There are none if the lookup failed.
-pub(in crate::node) struct Lookup {
+pub(in crate::node) struct ResolvedName {
     name: Multiaddr,
     addresses: Vec<Multiaddr>,
 }
@@ -95,7 +95,7 @@ impl Names {
     }
 
     /// Starts the lookups as they become due, and waits until one has finished. This method is cancel safe.
-    pub(super) async fn next_lookup(&mut self) -> Lookup {
+    pub(super) async fn next_lookup(&mut self) -> ResolvedName {
         loop {
             let next_due = self.by_address.values().filter_map(|name| name.lookup_due).min();
             tokio::select! {
@@ -112,7 +112,7 @@ impl Names {
                 let name = address.clone();
                 let lookup = async move {
                     let addresses = transport::look_up_name(&name).await;
-                    Lookup { name, addresses }
+                    ResolvedName { name, addresses }
                 };
                 self.lookups.push(lookup.boxed());
             }
@@ -151,8 +151,8 @@ impl Name {
 
 impl Peers {
     /// Dials some of the nodes behind a shared name that are not connected yet.
-    pub(super) fn on_name_resolved(&mut self, ctx: &mut Context, lookup: &Lookup) {
-        let Lookup { name: address, addresses } = lookup;
+    pub(super) fn on_name_resolved(&mut self, ctx: &mut Context, lookup: &ResolvedName) {
+        let ResolvedName { name: address, addresses } = lookup;
         let Some(name) = self.names.by_address.get_mut(address) else { return };
         name.on_resolved(addresses, self.redials.is_connected_through(address));
         if !name.is_shared || addresses.is_empty() {

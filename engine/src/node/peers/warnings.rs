@@ -55,7 +55,7 @@ impl Peers {
         }
 
         // A demo network listens on a single address, so a peer that sees another one probably cannot reach it.
-        let is_other_interface = ctx.config.is_demo() && interfaces::has_address(ip);
+        let is_other_interface = ctx.config.policy.is_simulated && interfaces::has_address(ip);
         // Outbound connections may use any local address, not just that of a listener.
         let is_local = listeners.is_local_ip(ip);
         let is_expected = listens_on_ip(ctx, ip) || (is_local && !is_other_interface);

@@ -142,7 +142,7 @@ fn initial_frontier(ctx: &mut Context, peers: &Peers, max_peers: usize) -> Front
 ///
 /// This is the widest scope of any known peer or, in a demo network, the narrowest one that this node listens in.
 fn fallback_scope(ctx: &Context, peers: &Peers, entries: &[(PeerId, Vec<Multiaddr>)]) -> AddressScope {
-    let scope = if ctx.config.is_demo() {
+    let scope = if ctx.config.policy.is_simulated {
         ctx.swarm.listeners().filter_map(AddressScope::from_address).min()
     } else {
         let in_table = entries.iter().flat_map(|(_, addresses)| addresses);

@@ -73,7 +73,7 @@ impl Queries {
             return;
         }
 
-        if ctx.config.is_demo()
+        if ctx.config.policy.is_simulated
             && let Some(signed) = SignedValue::decode(key, &value)
         {
             ctx.warn(Warning::UncheckedRecord(signed.describe(Some(time_of_day::now()))));

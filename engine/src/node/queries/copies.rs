@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     dht::{Failure, Key, Kind, PeerId, Phase, Position, QueryId, Rpc, RpcKind, name::display_key},
-    event::{CommandId, CommandReply, CopyKind, CopyReport, Event, PeerCopy},
+    event::{CommandId, CommandReply, CopyReport, Event, PeerCopy, RecordKind},
     format::pluralize,
     node::{
         context::Context,
@@ -50,7 +50,7 @@ pub(super) struct CopyChecks {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(in crate::node) struct CopyTarget {
     pub(in crate::node) key: Key,
-    pub(in crate::node) kind: CopyKind,
+    pub(in crate::node) kind: RecordKind,
     /// Whether the check fails unless a provider is reached.
     pub(in crate::node) needs_reachable: bool,
 }
@@ -237,7 +237,7 @@ impl Queries {
 
         let CopyTarget { key, kind, needs_reachable } = round.target.clone();
         let is_stored_locally = holds_locally(ctx, &key, kind);
-        let checker = (kind == CopyKind::Provider).then(|| ProviderChecker::new(ctx, peers, probes, &round.closest));
+        let checker = (kind == RecordKind::Provider).then(|| ProviderChecker::new(ctx, peers, probes, &round.closest));
 
         probes.spawn(async move {
             let (held, providers) = request_from_all(requesters, &key, kind).await;
@@ -263,12 +263,12 @@ impl Queries {
     }
 }
 
-fn holds_locally(ctx: &mut Context, key: &Key, kind: CopyKind) -> bool {
+fn holds_locally(ctx: &mut Context, key: &Key, kind: RecordKind) -> bool {
     let key = record_key(key);
     let store = ctx.kad().store_mut();
     match kind {
-        CopyKind::Value => store.get(&key).is_some(),
-        CopyKind::Provider => !store.providers(&key).is_empty(),
+        RecordKind::Value => store.get(&key).is_some(),
+        RecordKind::Provider => !store.providers(&key).is_empty(),
     }
 }
 
@@ -276,11 +276,11 @@ fn holds_locally(ctx: &mut Context, key: &Key, kind: CopyKind) -> bool {
 async fn request_from_all(
     requesters: Vec<(PeerId, Requester)>,
     key: &Key,
-    kind: CopyKind,
+    kind: RecordKind,
 ) -> (Vec<PeerCopy>, FoundProviders) {
     let rpc_kind = match kind {
-        CopyKind::Value => RpcKind::GetValue,
-        CopyKind::Provider => RpcKind::GetProviders,
+        RecordKind::Value => RpcKind::GetValue,
+        RecordKind::Provider => RpcKind::GetProviders,
     };
     let requests = requesters
         .iter()
@@ -302,16 +302,16 @@ async fn request_from_all(
 }
 
 /// Extracts what a peer holds from its response. A value for a different key is ignored.
-fn parse_response(peer: PeerId, key: &Key, kind: CopyKind, response: wire::Response) -> PeerCopy {
+fn parse_response(peer: PeerId, key: &Key, kind: RecordKind, response: wire::Response) -> PeerCopy {
     let no_copy = PeerCopy::empty(peer);
     match kind {
-        CopyKind::Value => match response.value {
+        RecordKind::Value => match response.value {
             Some(wire::ReturnedValue { bytes, expires_in }) if response.key == key.bytes() => {
                 PeerCopy { has_record: true, value: Some(bytes), expires_in, ..no_copy }
             }
             _ => PeerCopy { has_record: false, value: None, expires_in: None, ..no_copy },
         },
-        CopyKind::Provider => {
+        RecordKind::Provider => {
             let mut providers: Vec<_> = response.providers.into_iter().map(|(provider, _)| provider).collect();
             let more_providers = providers.len().saturating_sub(MAX_PROVIDERS_PER_RESPONSE);
             providers.truncate(MAX_PROVIDERS_PER_RESPONSE);

@@ -63,7 +63,7 @@ pub(super) struct ProviderChecker {
 impl ProviderChecker {
     pub(super) fn new(ctx: &mut Context, peers: &Peers, probes: &Probes, closest: &[kad::PeerInfo]) -> Self {
         // Only a demo node needs the addresses from its lookup. Other nodes have stored them with their true source.
-        let source_scope = if ctx.config.is_demo() { AddressScope::Process } else { AddressScope::Public };
+        let source_scope = if ctx.config.policy.is_simulated { AddressScope::Process } else { AddressScope::Public };
         let mut fallback_addresses: HashMap<PeerId, Vec<SourcedAddress>> = HashMap::new();
         for info in closest.iter().filter(|info| !info.addrs.is_empty()) {
             let addresses = info.addrs.iter().map(|address| SourcedAddress::returned(address.clone(), source_scope));

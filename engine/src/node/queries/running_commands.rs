@@ -6,7 +6,7 @@ use libp2p::kad;
 
 use crate::{
     dht::{Cause, QueryId},
-    event::{CommandId, Event},
+    event::{CommandId, CommandReply, Event},
     node::{CommandSignal, context::Context, kademlia::Step},
 };
 
@@ -101,7 +101,7 @@ impl RunningCommands {
     /// Ends all `step` commands without waiting for their remaining steps.
     pub(super) fn cancel_steps(&mut self, ctx: &mut Context) {
         for StepCommand { command_id, .. } in self.stepping.drain(..) {
-            ctx.signal(CommandSignal::StepsCanceled { command_id });
+            ctx.finish_command(command_id, CommandReply::ok("resumed before all steps were taken"));
         }
     }
 }

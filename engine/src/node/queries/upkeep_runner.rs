@@ -12,7 +12,7 @@ use tracing::{debug, info};
 use super::{FollowUp, Queries, StoredValue, ipns};
 use crate::{
     dht::{Failure, Key, Kind, PeerId, Phase, QueryId, Rpc, RpcKind, name::display_key},
-    event::{CopyKind, Event, RecordName, Warning},
+    event::{Event, RecordKind, RecordName, Warning},
     node::{
         Config,
         context::Context,
@@ -332,7 +332,7 @@ fn ipns_objection(ctx: &mut Context, key: &Key, result: &JobResult) -> Option<St
 }
 
 fn log_publication(ctx: &Context, record: &RecordName) {
-    let what = if record.kind == CopyKind::Value { "a value" } else { "a provider record" };
+    let what = if record.kind == RecordKind::Value { "a value" } else { "a provider record" };
     let key = display_key(&record.key);
     info!(target: log_target::REPUBLISH, node = %ctx.local_peer_id, key, "republishing {what}");
 }

@@ -15,7 +15,7 @@ use super::{Store, ValueInfo, describe_record};
 use crate::{
     data::cache::{HeldContents, HeldRecord, SavedPeer},
     dht::{NodeEvent, RecordOrigin, StoredProvider, StoredRecord},
-    event::CopyKind,
+    event::RecordKind,
 };
 
 impl Store {
@@ -25,21 +25,21 @@ impl Store {
     }
 
     /// Returns the keys that may have records of other peers. This is cheap, because keys are reference-counted.
-    pub(in crate::node) fn held_keys(&self) -> Vec<(CopyKind, RecordKey)> {
-        let values = self.memory.records().map(|record| (CopyKind::Value, record.key.clone()));
-        let providers = self.provider_keys.iter().map(|key| (CopyKind::Provider, key.clone()));
+    pub(in crate::node) fn held_keys(&self) -> Vec<(RecordKind, RecordKey)> {
+        let values = self.memory.records().map(|record| (RecordKind::Value, record.key.clone()));
+        let providers = self.provider_keys.iter().map(|key| (RecordKind::Provider, key.clone()));
         values.chain(providers).collect()
     }
 
     /// Returns the unexpired records of other peers for a key, with the time that they have left at `now`.
-    pub(in crate::node) fn held_records(&self, kind: CopyKind, key: &RecordKey, now: Instant) -> Vec<HeldRecord> {
+    pub(in crate::node) fn held_records(&self, kind: RecordKind, key: &RecordKey, now: Instant) -> Vec<HeldRecord> {
         let to_held = |expires: Option<Instant>, contents| {
             let expires_in = expires?.checked_duration_since(now)?;
             Some(HeldRecord { key: key.to_vec(), expires_in, contents })
         };
 
         match kind {
-            CopyKind::Value => {
+            RecordKind::Value => {
                 let record = self.memory.get(key).filter(|record| record.publisher != Some(self.me));
                 let held = record.and_then(|record| {
                     let Record { value, publisher, expires, .. } = record.into_owned();
@@ -47,7 +47,7 @@ impl Store {
                 });
                 held.into_iter().collect()
             }
-            CopyKind::Provider => {
+            RecordKind::Provider => {
                 let records = self.memory.providers(key).into_iter().filter(|record| record.provider != self.me);
                 let held = records.filter_map(|ProviderRecord { provider, expires, addresses, .. }| {
                     to_held(expires, HeldContents::Provider(SavedPeer { peer: provider, addresses }))

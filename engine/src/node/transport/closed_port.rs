@@ -34,8 +34,11 @@ pub(super) async fn fail_if_closed<T>(address: Multiaddr, dial: impl Future<Outp
 
 /// Returns the socket address of a QUIC address on this machine or a private network. Others are not sent stray bytes.
 fn probe_target(address: &Multiaddr) -> Option<SocketAddr> {
-    let mut parts = address.iter().skip(1);
-    let (Protocol::Udp(port), Protocol::QuicV1) = (parts.next()?, parts.next()?) else { return None };
+    let parts: Vec<Protocol> = address.iter().collect();
+    let [_, Protocol::Udp(port), Protocol::QuicV1, ref rest @ ..] = parts[..] else { return None };
+    if !matches!(rest, [] | [Protocol::P2p(_)]) {
+        return None;
+    }
     let is_near = matches!(AddressScope::from_address(address)?, AddressScope::Machine | AddressScope::Private);
     is_near.then_some(SocketAddr::new(ip_address(address)?, port))
 }
@@ -61,7 +64,12 @@ mod tests {
     #[test]
     fn only_quic_on_private_networks_is_probed() {
         assert_eq!(probe_target(&parse("/ip4/192.168.1.5/udp/7/quic-v1")), Some(([192, 168, 1, 5], 7).into()));
-        for address in ["/ip4/5.6.7.8/udp/7/quic-v1", "/ip4/192.168.1.5/tcp/7", "/dns4/example.org/udp/7/quic-v1"] {
+        for address in [
+            "/ip4/5.6.7.8/udp/7/quic-v1",
+            "/ip4/192.168.1.5/tcp/7",
+            "/dns4/example.org/udp/7/quic-v1",
+            "/ip4/192.168.1.5/udp/7/quic-v1/webtransport",
+        ] {
             assert_eq!(probe_target(&parse(address)), None, "{address}");
         }
     }

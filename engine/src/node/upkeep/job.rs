@@ -7,7 +7,7 @@ use libp2p::kad::Record;
 use super::{FoundCopy, schedule::Generation};
 use crate::{
     dht::{Key, Kind, PeerId},
-    event::{CopyKind, RecordName, Warning},
+    event::{RecordKind, RecordName, Warning},
 };
 
 /// What upkeep may read from its node.
@@ -93,11 +93,11 @@ impl Job {
     /// Returns the kind of query that the job's writes are reported as.
     pub(in crate::node) fn query_kind(&self) -> Kind {
         match (self.purpose, self.record.kind) {
-            (Purpose::Command | Purpose::Retry, CopyKind::Value) => Kind::Put,
-            (Purpose::Command | Purpose::Retry, CopyKind::Provider) => Kind::Provide,
-            (Purpose::Renewal | Purpose::OwnRepair, CopyKind::Value) => Kind::Republish,
-            (Purpose::Repair | Purpose::Handover(_), CopyKind::Value) => Kind::Replicate,
-            (_, CopyKind::Provider) => Kind::Reprovide,
+            (Purpose::Command | Purpose::Retry, RecordKind::Value) => Kind::Put,
+            (Purpose::Command | Purpose::Retry, RecordKind::Provider) => Kind::Provide,
+            (Purpose::Renewal | Purpose::OwnRepair, RecordKind::Value) => Kind::Republish,
+            (Purpose::Repair | Purpose::Handover(_), RecordKind::Value) => Kind::Replicate,
+            (_, RecordKind::Provider) => Kind::Reprovide,
         }
     }
 }

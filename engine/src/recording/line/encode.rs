@@ -3,10 +3,10 @@
 use kadscope_tap::LineBuffer;
 use serde::Serialize;
 
-use super::{CommandResult, Derived, FinishedQuery};
+use super::{CommandResult, Derived, FinishedQuery, VERSION};
 use crate::{
-    dht::{Change, ChangeCause, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, Timestamp, field},
-    event::{CommandReply, Event, verdict::OutcomeCode},
+    dht::{Change, ChangeCause, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Timestamp, field},
+    event::{Event, verdict::OutcomeCode},
 };
 
 /// Encodes events as lines, reusing a single buffer.
@@ -45,18 +45,24 @@ struct RoutingChanged<'a> {
     cause: Option<&'a ChangeCause>,
 }
 
+/// The fields of the `session` line that a viewer receives first.
+#[derive(Serialize)]
+struct ViewerSession<'a> {
+    version: u64,
+    #[serde(flatten)]
+    session: &'a SessionInfo,
+    acks: bool,
+}
+
 impl Encoder {
-    /// Encodes an event as a line. If the event completes a command, a second line with its result follows.
+    /// Encodes an event as a line.
     pub fn encode(&mut self, at: Timestamp, event: &Event, derived: &Derived) -> &[u8] {
         self.buffer.clear();
         self.write_event(at, event, derived);
-        if let Some(line) = command_result(event, derived) {
-            self.buffer.push_fields(at, "command_finished", &line);
-        }
         self.buffer.bytes()
     }
 
-    /// Encodes the result of a command on its own.
+    /// Encodes the result of a command that has no event of its own.
     pub(crate) fn encode_result(&mut self, at: Timestamp, result: &CommandResult) -> &[u8] {
         self.buffer.clear();
         self.buffer.push_fields(at, "command_finished", result);
@@ -93,34 +99,11 @@ impl Encoder {
                 };
                 self.buffer.push_fields(at, "routing_changed", &line);
             }
+            (Event::Node(NodeEvent::Session(session)), Derived::Acknowledges) => {
+                self.buffer.push_fields(at, "session", &ViewerSession { version: VERSION, session, acks: true });
+            }
             (Event::Node(event), _) => self.buffer.push_node_event(at, event),
             (event, _) => self.buffer.push_event(at, event),
         }
-    }
-}
-
-/// Returns the result of the command that `event` completes, if it completes one.
-fn command_result(event: &Event, derived: &Derived) -> Option<CommandResult> {
-    match (event, derived) {
-        (
-            Event::Node(NodeEvent::QueryFinished { query, .. })
-            | Event::ReadBack { query, .. }
-            | Event::RegionStored { query, .. }
-            | Event::StoreChecked { query, .. }
-            | Event::Copies { query, .. },
-            Derived::Query(summary),
-        ) => Some(CommandResult {
-            command_id: summary.command_id?,
-            answer: CommandReply::new(summary.outcome, summary.verdict.as_str()),
-            query: Some(*query),
-            step: None,
-        }),
-        (Event::Stepped { step, .. }, Derived::Step { command_id, verdict }) => Some(CommandResult {
-            command_id: *command_id,
-            answer: CommandReply::ok(verdict.as_str()),
-            query: None,
-            step: Some(*step),
-        }),
-        _ => None,
     }
 }

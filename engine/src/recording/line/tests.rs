@@ -39,9 +39,14 @@ fn read_str(line: &str) -> Result<DecodedLine, DecodeError> {
 fn encode_all_events() -> String {
     let mut encoder = Encoder::default();
     let mut written = String::new();
+    let mut previous = None;
     for (index, (event, derived)) in (0..).zip(samples::sample_events()) {
-        let lines = encoder.encode(Timestamp(index * GOLDEN_INTERVAL_MICROS), &event, &derived);
-        written.push_str(std::str::from_utf8(lines).expect("valid UTF-8"));
+        let at = Timestamp(index * GOLDEN_INTERVAL_MICROS);
+        written.push_str(std::str::from_utf8(encoder.encode(at, &event, &derived)).expect("valid UTF-8"));
+        if let Some(result) = samples::result_after(&event, &derived, previous.as_ref()) {
+            written.push_str(std::str::from_utf8(encoder.encode_result(at, &result)).expect("valid UTF-8"));
+        }
+        previous = Some(event);
     }
 
     let mut sentences: Vec<_> = Failure::samples().iter().map(ToString::to_string).collect();

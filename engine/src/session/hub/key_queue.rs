@@ -3,6 +3,8 @@
 //! Without this, `get a` could overtake `put a b`, and `kill holders:2:a` could find no holders. All other commands run
 //! concurrently.
 
+use std::collections::VecDeque;
+
 use crate::{
     command::{Command, DemoCommand, DirectQuery, NodeCommand, NodeSelector},
     dht::Key,
@@ -15,6 +17,10 @@ pub(in crate::session) type Dispatch = Box<dyn FnOnce() -> Result<(), InboxFull>
 /// The error returned when the node's inbox has no room for another command.
 #[derive(PartialEq, Eq, Debug)]
 pub(in crate::session) struct InboxFull;
+
+pub(in crate::session) fn busy_message(line: &str) -> String {
+    format!("the node is busy and did not run this command: {line}")
+}
 
 /// When a command is dispatched.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,6 +46,8 @@ pub(super) struct KeyQueue {
     commands: Vec<QueuedCommand>,
     /// While queries are paused, no command waits, because they would only finish after a later `step` or `resume`.
     is_paused: bool,
+    /// The commands that had to wait, and then found the inbox full.
+    refused: VecDeque<(CommandId, String)>,
 }
 
 impl KeyQueue {
@@ -90,12 +98,14 @@ impl KeyQueue {
         let finished = self.commands.remove(index);
 
         let Some(next) = self.commands.iter_mut().find(|queued| queued.key == finished.key) else { return };
-        let next_id = next.id;
-        let Some(dispatch) = next.dispatch.take() else { return };
-        if dispatch().is_err() {
-            // A refused command never reports a result, so it must not block its successors.
-            self.on_finished(next_id);
+        if next.dispatch.take().is_some_and(|dispatch| dispatch().is_err()) {
+            self.refused.push_back((next.id, next.line.clone()));
         }
+    }
+
+    /// Returns a command that was refused when its turn came. The caller must end it.
+    pub(super) fn take_refused(&mut self) -> Option<(CommandId, String)> {
+        self.refused.pop_front()
     }
 
     pub(super) fn on_paused(&mut self) {
@@ -115,12 +125,12 @@ impl KeyQueue {
         self.commands.clear();
     }
 
-    /// Dispatches all waiting commands, and drops those that are refused.
     fn dispatch_all(&mut self) {
-        self.commands.retain_mut(|queued| match queued.dispatch.take() {
-            Some(dispatch) => dispatch().is_ok(),
-            None => true,
-        });
+        for queued in &mut self.commands {
+            if queued.dispatch.take().is_some_and(|dispatch| dispatch().is_err()) {
+                self.refused.push_back((queued.id, queued.line.clone()));
+            }
+        }
     }
 
     /// Returns the command that a new command on `key` has to wait for.

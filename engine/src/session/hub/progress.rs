@@ -1,10 +1,10 @@
 //! Reports the progress and the results of commands. The node decides when a command ends.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, mem};
 
 use tokio::sync::mpsc;
 
-use super::key_queue::KeyQueue;
+use super::key_queue::{KeyQueue, busy_message};
 use crate::{
     dht::{Cause, Kind, Multiaddr, NodeEvent, PeerId, QueryId},
     event::{CommandId, CommandReply, Event, ReplyDetail, Warning, verdict::OutcomeCode},
@@ -13,6 +13,8 @@ use crate::{
     recording::line::{CommandResult, Derived, FinishedQuery},
     state::{Lookup, PeerStatus, Query, State, notices::NoticeKind},
 };
+
+const DROPPED_RESULT: &str = "finished, but its result was dropped because hundreds of other queries ran meanwhile";
 
 /// The result of a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -51,6 +53,16 @@ impl CommandOutcome {
         let peers = queried_peers.iter().map(|peer| (*peer, Vec::new())).collect();
         Self { peers, ..Self::new(command_id, OutcomeCode::Ok, notice) }
     }
+
+    fn to_line(&self) -> CommandResult {
+        let (query, step) = match self.notice {
+            NoticeKind::QueryFinished { query, .. } => (Some(query), None),
+            NoticeKind::Stepped { step, .. } => (None, Some(step)),
+            _ => (None, None),
+        };
+        let answer = CommandReply::new(self.code, self.headline.as_str());
+        CommandResult { command_id: self.command_id, answer, query, step }
+    }
 }
 
 /// An update on a running command.
@@ -70,6 +82,8 @@ pub(super) struct CommandTracker {
     ending_with_result: HashMap<QueryId, CommandId>,
     /// The `step` commands that end with the next step, oldest first.
     ending_with_step: Vec<CommandId>,
+    /// The results that the event stream has yet to receive.
+    unwritten: Vec<CommandResult>,
     pub(super) queue: KeyQueue,
 }
 
@@ -94,10 +108,6 @@ impl CommandTracker {
                 self.ending_with_result.insert(query, command_id);
             }
             CommandSignal::EndsWithStep { command_id } => self.ending_with_step.push(command_id),
-            CommandSignal::StepsCanceled { command_id } => {
-                let answer = CommandReply::ok("resumed before all steps were taken");
-                self.emit_outcome(CommandOutcome::from_answer(command_id, &answer));
-            }
         }
     }
 
@@ -124,17 +134,12 @@ impl CommandTracker {
             | Event::ReadBack { query, .. }
             | Event::RegionStored { query, .. }
             | Event::StoreChecked { query, .. }
-            | Event::Copies { query, .. } => {
-                let known_query = state.queries.get(*query);
-                // A demo network delays the end of a `provide`, so the result of `--region` can come first.
-                let is_running = known_query.is_some_and(|query| query.finished.is_none());
-                let finished_command = if is_running { None } else { self.ending_with_result.remove(query) };
-                if let Some(query) = known_query {
-                    return self.on_query_result(query, finished_command, state);
-                }
-            }
+            | Event::Copies { query, .. } => return self.on_query_result(*query, state),
             Event::Stepped { step, queried_peers } => {
-                return self.on_step(*step, &state.user_query_recipients(*step, queried_peers));
+                let recipients = state.user_query_recipients(*step, queried_peers);
+                for command_id in mem::take(&mut self.ending_with_step) {
+                    self.end_command(CommandOutcome::from_step(command_id, *step, &recipients));
+                }
             }
             Event::Paused => self.queue.on_paused(),
             Event::Resumed => self.queue.on_resumed(),
@@ -145,6 +150,15 @@ impl CommandTracker {
         Derived::Nothing
     }
 
+    /// Returns the results that must follow the latest event in the event stream.
+    pub(super) fn take_results(&mut self) -> Vec<CommandResult> {
+        while let Some((command_id, line)) = self.queue.take_refused() {
+            let answer = CommandReply::failed(busy_message(&line));
+            self.end_command(CommandOutcome::from_answer(command_id, &answer));
+        }
+        mem::take(&mut self.unwritten)
+    }
+
     fn on_command_finished(&mut self, command_id: CommandId, answer: &CommandReply, state: &State) {
         let mut outcome = CommandOutcome::from_answer(command_id, answer);
         if let Some(ReplyDetail::TableRead(peer)) = &answer.detail {
@@ -153,41 +167,18 @@ impl CommandTracker {
         self.emit_outcome(outcome);
     }
 
-    /// Finishes the `step` commands that end with this step. A recording names the oldest of them.
-    fn on_step(&mut self, step: u64, queried_peers: &[PeerId]) -> Derived {
-        let Some(&oldest) = self.ending_with_step.first() else { return Derived::Nothing };
-
-        let notice = NoticeKind::Stepped { step, request_count: queried_peers.len(), lookup_step: None };
-        for command_id in std::mem::take(&mut self.ending_with_step) {
-            self.emit_outcome(CommandOutcome::from_step(command_id, step, queried_peers));
+    /// Handles the end of a query, or of one of its follow-ups.
+    fn on_query_result(&mut self, id: QueryId, state: &State) -> Derived {
+        let query = state.queries.get(id);
+        // A demo network delays the end of a `provide`, so the result of `--region` can come first.
+        let is_running = query.is_some_and(|query| query.finished.is_none());
+        if !is_running && let Some(command_id) = self.ending_with_result.remove(&id) {
+            let outcome = query.and_then(|query| CommandOutcome::from_query(command_id, query, state));
+            self.end_command(outcome.unwrap_or_else(|| {
+                CommandOutcome::from_answer(command_id, &CommandReply::new(OutcomeCode::Unseen, DROPPED_RESULT))
+            }));
         }
-        Derived::Step { command_id: oldest, verdict: notice.text() }
-    }
-
-    /// Handles the end of a query, or of one of its follow-ups. `finished_command` is the command that ends with it.
-    fn on_query_result(&mut self, query: &Query, finished_command: Option<CommandId>, state: &State) -> Derived {
-        let code = query.verdict.as_ref().map_or(OutcomeCode::Failed, |verdict| verdict.code);
-        let verdict = query.result_notice().map(|notice| notice.text()).unwrap_or_default();
-        if let Some(outcome) =
-            finished_command.and_then(|command_id| CommandOutcome::from_query(command_id, query, state))
-        {
-            self.emit_outcome(outcome);
-        }
-
-        Derived::Query(Box::new(FinishedQuery {
-            kind: query.kind,
-            key: query.key.clone(),
-            command_id: finished_command,
-            outcome: code,
-            verdict,
-            rounds: query.lookups.iter().map(Lookup::rounds).max().unwrap_or(0),
-            duration: query.finished.unwrap_or(query.started).since(query.started),
-            stored: query.stored_at.iter().copied().collect(),
-            values: query.values.iter().map(|found| found.value.clone()).collect(),
-            providers: query.providers.iter().copied().collect(),
-            more_providers: query.dropped_providers,
-            without_address: query.providers_without_address,
-        }))
+        query.map_or(Derived::Nothing, |query| Derived::Query(Box::new(summarize(query))))
     }
 
     /// Reports a result that a node in another process has derived from its last query or step.
@@ -201,6 +192,12 @@ impl CommandTracker {
         self.emit_outcome(CommandOutcome { code: answer.code, headline: answer.text.clone(), ..outcome });
     }
 
+    /// Ends a command whose result is not an event of its own, for local scripts and for the event stream alike.
+    fn end_command(&mut self, outcome: CommandOutcome) {
+        self.unwritten.push(outcome.to_line());
+        self.emit_outcome(outcome);
+    }
+
     /// Releases the next command on the same key, then reports the outcome.
     fn emit_outcome(&mut self, outcome: CommandOutcome) {
         self.queue.on_finished(outcome.command_id);
@@ -212,6 +209,22 @@ impl CommandTracker {
             // The subscriber may be gone.
             let _ = sender.send(progress);
         }
+    }
+}
+
+fn summarize(query: &Query) -> FinishedQuery {
+    FinishedQuery {
+        kind: query.kind,
+        key: query.key.clone(),
+        outcome: query.verdict.as_ref().map_or(OutcomeCode::Failed, |verdict| verdict.code),
+        verdict: query.result_notice().map(|notice| notice.text()).unwrap_or_default(),
+        rounds: query.lookups.iter().map(Lookup::rounds).max().unwrap_or(0),
+        duration: query.finished.unwrap_or(query.started).since(query.started),
+        stored: query.stored_at.iter().copied().collect(),
+        values: query.values.iter().map(|found| found.value.clone()).collect(),
+        providers: query.providers.iter().copied().collect(),
+        more_providers: query.dropped_providers,
+        without_address: query.providers_without_address,
     }
 }
 

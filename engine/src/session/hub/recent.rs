@@ -101,12 +101,18 @@ impl RecentEvents {
         entries
     }
 
-    /// Appends an event to the current segment.
-    pub(super) fn push(&mut self, peer: PeerId, at: Timestamp, event: Event, derived: Derived) {
+    /// Appends an entry to the current segment.
+    pub(super) fn push(&mut self, entry: RecordingEntry) {
         let Some(segment) = self.segments.back_mut() else { return };
-        segment.event_bytes += estimate_size(&event);
+        segment.event_bytes += match &entry {
+            RecordingEntry::Event { event, derived: Derived::Query(summary), .. } => {
+                estimate_size(event) + summary.verdict.len() + summary.values.iter().map(Vec::len).sum::<usize>()
+            }
+            RecordingEntry::Event { event, .. } => estimate_size(event),
+            RecordingEntry::Result(result) => size_of::<RecordingEntry>() + result.answer.text.len(),
+            RecordingEntry::Snapshot(_) => 0,
+        };
 
-        let entry = RecordingEntry::Event { peer, at, event, derived };
         match segment.chunks.last_mut() {
             Some(chunk) if chunk.len() < EVENTS_PER_CHUNK => chunk.push(entry),
             _ => {
@@ -146,7 +152,14 @@ pub(super) fn snapshot_entries(
 /// Returns the approximate size of an event in bytes.
 fn estimate_size(event: &Event) -> usize {
     let heap_bytes = match event {
-        Event::Node(NodeEvent::Rpc(Rpc { phase: Phase::Answered { closer, .. }, .. })) => ITEM_BYTES * closer.len(),
+        Event::Node(NodeEvent::Rpc(Rpc { phase, key, .. })) => {
+            let peer_count = if let Phase::Answered { closer, .. } = phase { closer.len() } else { 1 };
+            ITEM_BYTES * peer_count + key.as_ref().map_or(0, |key| key.bytes().len())
+        }
+        Event::Node(NodeEvent::RecordStored(record)) => {
+            3 * ITEM_BYTES + record.key.bytes().len() + record.value.as_ref().map_or(0, Vec::len)
+        }
+        Event::Node(NodeEvent::ProviderAdded(record)) => 3 * ITEM_BYTES + record.key.bytes().len(),
         Event::Node(NodeEvent::PeerDiscovered { addresses, .. }) => ITEM_BYTES * addresses.len(),
         Event::Node(NodeEvent::Identified { protocols, addresses, .. }) => {
             ITEM_BYTES * (1 + protocols.len() + addresses.len())
@@ -180,6 +193,7 @@ fn estimate_size(event: &Event) -> usize {
             ITEM_BYTES * (report.providers.len() + report.closer.len()) + report.value.as_ref().map_or(0, Vec::len)
         }
         Event::Command { line, .. } => line.len(),
+        Event::CommandFinished { answer, .. } => answer.text.len(),
         _ => ITEM_BYTES,
     };
     size_of::<RecordingEntry>() + heap_bytes
@@ -188,10 +202,17 @@ fn estimate_size(event: &Event) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::event::CommandId;
+    use crate::{
+        dht::{Key, StoredRecord},
+        event::CommandId,
+    };
 
     fn test_peer() -> PeerId {
         PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash")
+    }
+
+    fn push(recent: &mut RecentEvents, at: Timestamp, event: Event) {
+        recent.push(RecordingEntry::Event { peer: test_peer(), at, event, derived: Derived::Nothing });
     }
 
     /// Pushes one command per second, using the second as its ID.
@@ -202,12 +223,7 @@ mod tests {
             if recent.needs_new_segment(at) {
                 recent.start_segment(peer, at, vec![Event::Paused]);
             }
-            recent.push(
-                peer,
-                at,
-                Event::Command { command_id: CommandId(second), line: line.to_owned() },
-                Derived::Nothing,
-            );
+            push(recent, at, Event::Command { command_id: CommandId(second), line: line.to_owned() });
         }
     }
 
@@ -254,10 +270,29 @@ mod tests {
                 segments_started += 1;
                 recent.start_segment(peer, at, large_snapshot());
             }
-            recent.push(peer, at, Event::Paused, Derived::Nothing);
+            push(&mut recent, at, Event::Paused);
         }
 
         assert_eq!(segments_started, 2, "one snapshot per minute");
+    }
+
+    #[test]
+    fn stored_values_count_toward_the_byte_limit() {
+        const VALUE_BYTES: usize = 7_000;
+
+        let record =
+            StoredRecord { value: Some(vec![0; VALUE_BYTES]), ..StoredRecord::new(Key::new("k"), VALUE_BYTES) };
+        let now = Timestamp::default();
+        let mut recent = RecentEvents::default();
+        for _ in 0..5_000 {
+            if recent.needs_new_segment(now) {
+                recent.start_segment(test_peer(), now, Vec::new());
+            }
+            push(&mut recent, now, NodeEvent::RecordStored(Box::new(record.clone())).into());
+        }
+
+        let retained_bytes = recent.since(now).len() * VALUE_BYTES;
+        assert!(retained_bytes <= MAX_BYTES, "{retained_bytes} bytes are retained");
     }
 
     #[test]

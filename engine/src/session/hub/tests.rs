@@ -6,7 +6,7 @@ use super::*;
 use crate::{
     command::{Command, NodeCommand},
     dht::{Cause, Key, Kind, Outcome, QueryId, SessionInfo},
-    event::CommandId,
+    event::{CommandId, CopyReport, RecordKind, verdict::OutcomeCode},
     session::{CommandSender, CommandTarget},
 };
 
@@ -138,4 +138,38 @@ fn command_starts_only_when_node_reports_it() {
 
     hub.deliver(peer, &state, Event::Command { command_id, line: "pause".to_owned() });
     assert!(commands.has_last_command_started());
+}
+
+#[test]
+fn command_with_pending_checks_outlasts_any_number_of_other_queries() {
+    let hub = new_hub();
+    let peer = PeerId::random();
+    let state = new_state(peer);
+    let mut progress = hub.subscribe_progress();
+    let key = Key::new("film");
+    let run = |number, kind, unconfirmed| {
+        let query = QueryId(number);
+        let started =
+            NodeEvent::QueryStarted { query, kind, key: key.clone(), cause: Cause::Automatic, known: Vec::new() };
+        hub.deliver(peer, &state, started.into());
+        let outcome = Outcome { unconfirmed, ..Outcome::default() };
+        hub.deliver(peer, &state, NodeEvent::QueryFinished { query, asked: 1, answered: 1, failed: 0, outcome }.into());
+    };
+    let mut end = |number, event| {
+        hub.on_signal(CommandSignal::EndsWithResult { command_id: CommandId(number), query: QueryId(number) });
+        hub.deliver(peer, &state, event);
+        let Ok(Progress::Ended(outcome)) = progress.try_recv() else { panic!("command {number} did not end") };
+        outcome
+    };
+
+    run(1, Kind::ProviderCopies, vec![PeerId::random()]);
+    run(2, Kind::Put, Vec::new());
+    for number in 3..703 {
+        run(number, Kind::Closest, Vec::new());
+    }
+
+    let copies = Box::new(CopyReport::new(RecordKind::Provider, Vec::new(), true));
+    let outcome = end(1, Event::Copies { query: QueryId(1), key: key.clone(), copies });
+    assert_eq!(outcome.headline.opening_clause(), "copies --providers film: none of the 0 closest responded");
+    assert_eq!(end(2, Event::ReadBack { query: QueryId(2), holders: 1 }).code, OutcomeCode::Unseen);
 }

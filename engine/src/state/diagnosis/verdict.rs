@@ -77,14 +77,23 @@ struct Explanation {
 }
 
 impl Explanation {
-    fn new(code: OutcomeCode, text: impl Into<Message>) -> Self {
-        Self { code, text: text.into() }
+    fn new(code: OutcomeCode, cause: impl Into<Message>) -> Self {
+        Self { code, text: cause.into().into_cause() }
+    }
+
+    /// Appends details or advice, which start with their own punctuation.
+    fn with_details(self, details: impl Into<Message>) -> Self {
+        Self { text: self.text + details, ..self }
     }
 
     /// Builds a verdict that states `result`, followed by this explanation.
     fn into_verdict(self, result: impl Into<Message>) -> Verdict {
-        Verdict::new(self.code, result.into() + ". " + self.text)
+        Verdict::new(self.code, opening(result) + ". " + self.text)
     }
+}
+
+fn opening(clause: impl Into<Message>) -> Message {
+    clause.into().into_opening()
 }
 
 fn success(text: impl Into<Message>) -> Verdict {
@@ -107,7 +116,7 @@ fn append_sentence(text: &mut Message, sentence: Option<impl Into<Message>>) {
 pub(in crate::state) fn early_verdict(query: &Query) -> Option<Verdict> {
     match query.kind {
         Kind::Put if query.stored_at.len() >= query.quorum_size => {
-            let mut text = format!("acknowledged by {}", query.stored_at.len());
+            let mut text = opening(format!("acknowledged by {}", query.stored_at.len()));
             let pending = query.pending_stores();
             if pending > 0 {
                 let _ = write!(text, ", waiting for {pending} more");
@@ -120,7 +129,7 @@ pub(in crate::state) fn early_verdict(query: &Query) -> Option<Verdict> {
                 return None;
             }
             let value = describe_record_value(&query.key, value, query.wall_clock_start);
-            Some(success(format!("{value}, still searching")))
+            Some(success(opening(value) + ", still searching"))
         }
         _ => None,
     }
@@ -213,15 +222,9 @@ fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
         return explain_no_response(query, state).into_verdict("no answer");
     }
     let failures = FailureSummary::from_query(query);
-    success(format!(
-        "{} of {} requests answered{}, {} in the routing table{}{}",
-        query.responses,
-        query.requests,
-        failures.format_suffix(),
-        format_peer_count(state.buckets.entry_count()),
-        failures.cause_suffix(),
-        timeout_suffix(query)
-    ))
+    let answered = opening(format!("{} of {} requests answered", query.responses, query.requests));
+    let table = format!(", {} in the routing table", format_peer_count(state.buckets.entry_count()));
+    success(answered + failures.format_suffix() + table + failures.cause_suffix() + timeout_suffix(query))
 }
 
 /// Returns the verdict on a query of which only the request counts are known.
@@ -243,7 +246,7 @@ fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
 
     let requests = pluralize(query.requests as usize, "request");
     let responses = pluralize(query.responses as usize, "response");
-    let mut text = format!("finished {when}: {requests}, {responses}");
+    let mut text = opening(format!("finished {when}: {requests}")) + ", " + responses;
     if query.failures > 0 {
         let _ = write!(text, ", {}", pluralize(query.failures as usize, "failure"));
     }

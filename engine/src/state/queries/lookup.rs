@@ -392,10 +392,10 @@ impl Lookup {
         true
     }
 
-    /// Ends the lookup. If no termination condition holds, it counts as timed out.
+    /// Ends the lookup. If no termination condition holds, it has ended early.
     pub(in crate::state) fn finish(&mut self, now: Timestamp) {
         self.end_search_if_complete(now);
-        let reason = self.end_condition(now.after(self.timer_lead)).unwrap_or(LookupEnd::TimedOut);
+        let reason = self.end_condition(now.after(self.timer_lead)).unwrap_or(LookupEnd::EndedEarly);
         self.end_with_reason(reason, now);
     }
 

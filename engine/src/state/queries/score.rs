@@ -18,8 +18,8 @@ pub struct QueryScore<'a> {
     pub max_copies: usize,
     /// Whether the network has guests. They may hold copies too, but the ground truth covers only demo nodes.
     pub has_guests: bool,
-    /// The group that the closest nodes were chosen from, such as `" honest nodes"`.
-    pub population: &'static str,
+    /// The group that the closest nodes were chosen from, in the singular, such as `honest node`.
+    population: &'static str,
     /// How many of the closest nodes responded.
     pub found: usize,
     /// The closest nodes that did not respond, closest first.
@@ -36,6 +36,11 @@ pub struct QueryScore<'a> {
 }
 
 impl QueryScore<'_> {
+    /// Names the group that the closest nodes were chosen from, in the number that fits their count.
+    pub fn format_population(&self) -> String {
+        format!("{}{}", self.population, if self.closest_count == 1 { "" } else { "s" })
+    }
+
     /// Describes how many other nodes hold a copy, how many could, and whether this node holds one.
     pub fn format_copies(&self) -> String {
         if self.holders == 0 {
@@ -97,11 +102,11 @@ pub fn score_query<'a>(query: &'a Query, state: &State) -> Option<QueryScore<'a>
 
     let has_guests = !truth.guests.is_empty();
     let population = if has_guests {
-        " demo nodes"
+        "demo node"
     } else if truth.lying.is_some() {
-        " honest nodes"
+        "honest node"
     } else {
-        " nodes"
+        "node"
     };
     let is_local_holder = truth.holders.contains(&state.session.peer);
     let local_distance = state.position.distance(&lookup.target);

@@ -4,7 +4,7 @@ use std::{collections::VecDeque, time::SystemTime};
 
 use crate::{
     dht::{Key, PeerId, QueryId, Timestamp},
-    event::{CopyKind, CopyReport, CopyStatus},
+    event::{CopyReport, CopyStatus, RecordKind},
     state::push_bounded,
 };
 
@@ -24,7 +24,7 @@ pub struct CopyHistory {
 #[derive(Clone, Debug)]
 pub struct CopyRounds {
     pub key: Key,
-    pub kind: CopyKind,
+    pub kind: RecordKind,
     /// The full result of the latest round.
     pub latest: RoundResult,
     /// The summaries of all rounds including the latest, oldest first.
@@ -71,7 +71,7 @@ impl RoundSummary {
 }
 
 impl CopyHistory {
-    pub fn get(&self, key: &Key, kind: CopyKind) -> Option<&CopyRounds> {
+    pub fn get(&self, key: &Key, kind: RecordKind) -> Option<&CopyRounds> {
         self.entries.iter().find(|rounds| rounds.key == *key && rounds.kind == kind)
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{MAX_RECORDS, RecordEntry};
 use crate::{
     dht::{Key, Kind, QueryId},
-    event::{CopyKind, RecordName, Verdict},
+    event::{RecordKind, RecordName, Verdict},
     state::{Query, State, queries::query::Deferral},
 };
 
@@ -30,7 +30,7 @@ impl UnsentRecords {
     }
 
     /// Removes a record. Returns whether it was present.
-    pub(in crate::state) fn remove(&mut self, kind: CopyKind, key: &Key) -> bool {
+    pub(in crate::state) fn remove(&mut self, kind: RecordKind, key: &Key) -> bool {
         self.0.remove(&RecordName { kind, key: key.clone() })
     }
 }
@@ -39,14 +39,14 @@ impl State {
     /// Returns whether a record in the store is waiting for a server.
     pub fn is_unsent(&self, record: &RecordEntry) -> bool {
         let kind = match record.identity.provider() {
-            None => CopyKind::Value,
-            Some(provider) if provider == self.session.peer => CopyKind::Provider,
+            None => RecordKind::Value,
+            Some(provider) if provider == self.session.peer => RecordKind::Provider,
             Some(_) => return false,
         };
         self.unsent_records.0.contains(&RecordName { kind, key: record.identity.key.clone() })
     }
 
-    pub(in crate::state) fn on_record_unsent(&mut self, kind: CopyKind, key: &Key, query: Option<QueryId>) -> bool {
+    pub(in crate::state) fn on_record_unsent(&mut self, kind: RecordKind, key: &Key, query: Option<QueryId>) -> bool {
         if self.unsent_records.len() < MAX_RECORDS {
             self.unsent_records.0.insert(RecordName { kind, key: key.clone() });
         }
@@ -59,7 +59,7 @@ impl State {
         true
     }
 
-    pub(in crate::state) fn on_record_sent(&mut self, kind: CopyKind, key: &Key, query: Option<QueryId>) -> bool {
+    pub(in crate::state) fn on_record_sent(&mut self, kind: RecordKind, key: &Key, query: Option<QueryId>) -> bool {
         self.unsent_records.remove(kind, key);
         if let Some(query) = query {
             self.queries.update(query, |query| {

@@ -7,12 +7,13 @@ use crate::{
     ui::Script,
     view::{
         Scene,
-        widgets::{names, query_status, text::first_sentence},
+        widgets::{names, query_status},
     },
 };
 use kadscope_engine::{
     dht::{Kind, PeerId, SignedValue, describe_record_value},
-    format::{format_peer_count, inflect, pluralize},
+    event::verdict::OutcomeCode,
+    format::{Message, escape, format_peer_count, inflect, pluralize},
     state::{
         Lookup, Query,
         queries::lookup::{LookupEnd, PeerStage, StepReason},
@@ -71,19 +72,24 @@ pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
     }
 }
 
-/// Returns the first sentence of the result, or all of it if the query began before this viewer attached.
+/// Returns the opening clause of the result, or all of it if the query began before this viewer attached.
 fn outcome_sentence(scene: &Scene, query: &Query) -> String {
-    let outcome = query_status::outcome(scene, query);
     // Such a result ends with what the program got, and there may be no notice that shows it.
     let is_shown_whole = query.finished_before_attach() || query.is_partly_observed();
-    if is_shown_whole {
-        return as_sentence(&outcome);
-    }
+    let Some(verdict) = query.verdict.as_ref().filter(|_| !is_shown_whole) else {
+        return as_sentence(&query_status::outcome(scene, query));
+    };
 
+    let as_text = |part: Message| escape(&scene.demo.render(&part)).into_owned();
+    let opening = as_text(verdict.text.opening_clause());
     // A result that starts with a value must keep its case.
     let starts_with_value = query.kind == Kind::Get && !query.values.is_empty() && !query.outcome.unseen;
-    let sentence = first_sentence(&outcome);
-    if starts_with_value { as_sentence(&format!("got {sentence}")) } else { as_sentence(sentence) }
+    let result = if starts_with_value { format!("got “{opening}”") } else { opening };
+    // Without its cause, such a result would read like a success.
+    match verdict.text.cause().filter(|_| matches!(verdict.code, OutcomeCode::QuorumMissed | OutcomeCode::Refused)) {
+        Some(cause) => as_sentence(&format!("{result}, but {}", as_text(cause))),
+        None => as_sentence(&result),
+    }
 }
 
 fn is_successful(query: &Query) -> bool {
@@ -307,8 +313,8 @@ fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
             "The lookup had a good result, so it ended without waiting for {} (◇).",
             pluralize(lookup.left_behind.len(), "slow peer")
         ),
-        LookupEnd::TimedOut if query.outcome.timed_out => "The lookup timed out.".to_owned(),
-        LookupEnd::TimedOut => explain_early_end(query).to_owned(),
+        LookupEnd::TimedOut => "The lookup timed out.".to_owned(),
+        LookupEnd::EndedEarly => explain_early_end(query).to_owned(),
         LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),
         LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),
         LookupEnd::ClosestResponded if has_missed_closest_node(query, lookup) => {
@@ -398,7 +404,9 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
         StepReason::Finished(end) => {
             let reason = match end {
                 LookupEnd::ClosestResponded => format!("{} responded", final_peers(lookup)),
-                LookupEnd::NoPeersLeft | LookupEnd::TimedOut => "no peer is left to query".to_owned(),
+                LookupEnd::NoPeersLeft | LookupEnd::TimedOut | LookupEnd::EndedEarly => {
+                    "no peer is left to query".to_owned()
+                }
             };
             let sequel = match query.kind {
                 kind if kind.is_provide() => " Next, you announce yourself to them (▸).",

@@ -23,10 +23,11 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{KEY_BITS, PeerId, Position},
+    event::RecordKind,
     format::pluralize,
     state::{
         PeerStatus, Query,
-        demo::{LifecycleState, RecordKind},
+        demo::LifecycleState,
         queries::lookup::{PeerStage, StoreStatus},
     },
 };

@@ -55,11 +55,11 @@ impl Questions {
         format!("<form id=q{number} method=dialog autocomplete=off>{fields} <button hidden>Answer</button></form>\n")
     }
 
-    /// Returns the HTML of the answers that the scene reveals. `feedback` is what the terminal would show.
-    pub(super) fn take_answers(&mut self, scene: &Scene, feedback: &str) -> String {
+    /// Returns the HTML of the answers that the scene reveals.
+    pub(super) fn take_answers(&mut self, scene: &Scene) -> String {
         let mut html = std::mem::take(&mut self.next_answer);
-        let is_revealed = |prediction: &mut Prediction| feedback == quiz_feedback(scene, prediction.variable, None);
-        if let Some(Prediction { number, variable }) = self.prediction.take_if(is_revealed) {
+        let is_revealed = !scene.ui.script().is_some_and(Script::has_prediction);
+        if let Some(Prediction { number, variable }) = self.prediction.take_if(|_| is_revealed) {
             html += &quiz_answer(scene, variable, number);
         }
         html

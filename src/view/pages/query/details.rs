@@ -75,7 +75,7 @@ fn write_counts(page: &mut PageWriter, scene: &Scene, query: &Query) {
     let unfinished = match query.lookup().and_then(|lookup| lookup.end_reason) {
         Some(_) if query.lookup().is_some_and(|lookup| !lookup.left_behind.is_empty()) => "not awaited",
         Some(LookupEnd::ClosestResponded) => "not needed",
-        Some(LookupEnd::NoPeersLeft | LookupEnd::TimedOut) => "abandoned",
+        Some(LookupEnd::NoPeersLeft | LookupEnd::TimedOut | LookupEnd::EndedEarly) => "abandoned",
         None if query.store_requests > 0 => "not needed",
         None => "waiting",
     };
@@ -191,7 +191,7 @@ fn format_peers<'a>(scene: &Scene, peers: impl Iterator<Item = &'a PeerId>, unli
 
 /// Compares the lookup with the actual state of the demo network, or with a crawl.
 fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &QueryScore) {
-    let mut closest = format!("{} of {}{} found", score.found, score.closest_count, score.population);
+    let mut closest = format!("{} of {} {} found", score.found, score.closest_count, score.format_population());
     if score.is_local_among_closest {
         closest.push_str(". This node is among the closest too, but peers never return the requesting node");
     }

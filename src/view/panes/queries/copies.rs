@@ -25,9 +25,8 @@ use crate::view::{
 };
 use kadscope_engine::{
     dht::{Key, Kind},
-    event::NodeIndex,
+    event::{NodeIndex, RecordKind},
     format::{count_to_f64, inflect, pluralize},
-    state::demo::RecordKind,
 };
 
 /// Copies that last longer than this do not visibly age, so their expiry is left out.

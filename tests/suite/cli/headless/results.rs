@@ -232,8 +232,16 @@ fn get_of_a_bare_ipns_name_suggests_its_key() {
 fn changes_can_be_limited_to_one_peer() {
     let commands = ["forget n1", "forget n2", "changes n2", "changes 5m n3"];
     let lines = result_lines(&run(&["--demo=4", "--seed=7"], &commands));
-    let (of_n2, of_n3): (Vec<&String>, Vec<&String>) = lines[2..].iter().partition(|line| line.contains("n2"));
-    assert!(!of_n2.is_empty(), "{lines:?}");
-    assert!(lines[2..].iter().all(|line| !line.contains("n1")), "{lines:?}");
-    assert!(of_n3.iter().all(|line| line.contains("n3") || line.contains("No retained change")), "{lines:?}");
+    assert_eq!(lines[2..], ["ok: - n2 removed by `forget`", "ok: No retained change involves this peer."]);
+}
+
+#[test]
+fn punctuation_in_a_key_does_not_change_how_peers_are_named() {
+    let result_for = |key: &str| {
+        let commands = [&format!("provide {key}"), "be n5", &format!("providers {key}")];
+        result_lines(&run(&DEMO, &commands)).into_iter().find(|line| line.starts_with("ok: providers")).expect(key)
+    };
+    for key in ["film", "film.mp4"] {
+        assert_ends_with(&result_for(key), " is n0)");
+    }
 }

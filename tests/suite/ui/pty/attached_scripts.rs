@@ -26,12 +26,12 @@ fn attach(server: &Server, commands: &[&str]) -> Output {
     attach_in(&temp_dir(), server, &[], commands)
 }
 
-fn attach_text(server: &Server, commands: &[&str]) -> String {
+pub(super) fn attach_text(server: &Server, commands: &[&str]) -> String {
     stdout_text(&attach(server, commands))
 }
 
 /// Starts two nodes that have each other in their routing tables. The second gets the extra arguments.
-fn start_pair(arguments: &[&str]) -> (Server, Server) {
+pub(super) fn start_pair(arguments: &[&str]) -> (Server, Server) {
     let first = Server::start(&[]);
     let second = Server::start(&[&["--peer", &first.address()], arguments].concat());
     for server in [&first, &second] {

@@ -15,7 +15,7 @@ use kadscope::{
 use kadscope_engine::{
     command::{ChangeFilter, SessionCommand},
     dht::{Key, Timestamp},
-    event::{CopyKind, Event},
+    event::{Event, RecordKind},
     export,
     recording::{
         Replayable as _,
@@ -130,7 +130,8 @@ fn tours(state: &State, rng: &mut Rng) -> Vec<Vec<Action>> {
     let mut tours: Vec<_> = views.collect();
 
     let mut pages = vec![Page::Census, Page::Mdns, Page::RoutingChanges(ChangeFilter::default())];
-    pages.extend([CopyKind::Value, CopyKind::Provider].map(|kind| Page::Copies { key: Key::new("greeting"), kind }));
+    pages
+        .extend([RecordKind::Value, RecordKind::Provider].map(|kind| Page::Copies { key: Key::new("greeting"), kind }));
     pages.extend(state.peers.iter().take(GOLDEN_PEERS.len()).map(|peer| Page::RoutingTable(peer.id)));
     tours.extend(pages.into_iter().map(|page| vec![Action::App(AppAction::OpenPage(page))]));
     tours

@@ -225,7 +225,10 @@ async fn network_after(commands: &[&str]) -> NodeHarness {
 #[tokio::test(flavor = "multi_thread")]
 async fn queries_pane_agrees_with_the_result() {
     let cases: [(&[&str], [&str; 2]); 3] = [
-        (&["put a iPhone", "kill holders:2", "quorum all", "get a"], ["“iPhone” from 3 of 4 required", "Got iPhone"]),
+        (
+            &["put a \"dr. Who\"", "kill holders:2", "quorum all", "get a"],
+            ["“dr. Who” from 3 of 4 required", "Got “dr. Who”, but the quorum requires 4"],
+        ),
         (&["provide a", "unprovide a", "providers a"], ["only this node", "is the only provider."]),
         (&["put a b", "kill holders:all", "restart random:100%"], ["† stopped", "All of them have since stopped"]),
     ];

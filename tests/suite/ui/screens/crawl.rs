@@ -2,7 +2,7 @@
 
 use kadscope::ui::lists::node_list::NodesView;
 use kadscope_engine::event::{
-    CopyKind, CopyReport, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, PeerCopy, VisitedPeer,
+    CopyReport, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, PeerCopy, RecordKind, VisitedPeer,
 };
 
 use super::*;
@@ -94,7 +94,13 @@ pub(super) fn crawled_twice() -> World {
 }
 
 /// Adds one round of `copies` with 20 peers. `change` receives the rank of each peer, and can edit its copy.
-fn add_copies_round(world: &mut World, seconds: f64, query: u64, kind: CopyKind, change: impl Fn(u16, &mut PeerCopy)) {
+fn add_copies_round(
+    world: &mut World,
+    seconds: f64,
+    query: u64,
+    kind: RecordKind,
+    change: impl Fn(u16, &mut PeerCopy),
+) {
     world.start_query(seconds, query, kind.query_kind(), "greeting");
     let target = Key::new("greeting").position();
     let mut closest: Vec<u16> = (1..PEER_COUNT).collect();
@@ -104,11 +110,11 @@ fn add_copies_round(world: &mut World, seconds: f64, query: u64, kind: CopyKind,
         let time_to_live = Duration::from_secs(3_600 + u64::from(rank) * 777);
         let mut copy = PeerCopy { has_record: true, ..PeerCopy::empty(peer) };
         match kind {
-            CopyKind::Value => {
+            RecordKind::Value => {
                 copy.value = Some(b"hello world".to_vec());
                 copy.expires_in = Some(time_to_live);
             }
-            CopyKind::Provider => copy.providers = vec![id(5), id(9)],
+            RecordKind::Provider => copy.providers = vec![id(5), id(9)],
         }
         change(rank, &mut copy);
         copy
@@ -120,8 +126,8 @@ fn add_copies_round(world: &mut World, seconds: f64, query: u64, kind: CopyKind,
         Event::Node(NodeEvent::QueryFinished { query: QueryId(query), asked: 24, answered: 22, failed: 2, outcome });
     world.apply(seconds + 0.2, ended);
     let providers = match kind {
-        CopyKind::Value => vec![],
-        CopyKind::Provider => vec![(id(5), None), (id(9), Some(Failure::Refused))],
+        RecordKind::Value => vec![],
+        RecordKind::Provider => vec![(id(5), None), (id(9), Some(Failure::Refused))],
     };
     let copies = Box::new(CopyReport { providers, ..CopyReport::new(kind, closest, false) });
     world.apply(seconds + 0.4, Event::Copies { query: QueryId(query), key: Key::new("greeting"), copies });
@@ -139,7 +145,7 @@ fn copies_page(mut world: World, rounds: u16) -> World {
     for n in 0..rounds {
         let seconds = 20.0 + f64::from(n) * 5.0;
         let query = u64::from(n) + 1;
-        add_copies_round(&mut world, seconds, query, CopyKind::Value, |rank, copy| match rank {
+        add_copies_round(&mut world, seconds, query, RecordKind::Value, |rank, copy| match rank {
             4 => copy.value = Some(b"goodbye".to_vec()),
             7 => clear_copy(copy, Some(Failure::TimedOut)),
             11 if n > 2 => clear_copy(copy, None),
@@ -148,7 +154,7 @@ fn copies_page(mut world: World, rounds: u16) -> World {
             _ => {}
         });
     }
-    world.with_page(Page::Copies { key: Key::new("greeting"), kind: CopyKind::Value })
+    world.with_page(Page::Copies { key: Key::new("greeting"), kind: RecordKind::Value })
 }
 
 /// Returns several finished rounds, and one that still waits for a response.
@@ -159,17 +165,17 @@ fn copies_in_progress() -> World {
 }
 
 fn providers_page(mut world: World) -> World {
-    add_copies_round(&mut world, 20.0, 1, CopyKind::Provider, |rank, copy| match rank {
+    add_copies_round(&mut world, 20.0, 1, RecordKind::Provider, |rank, copy| match rank {
         3 => copy.providers = vec![id(9)],
         6 | 12 => clear_copy(copy, None),
         13 => clear_copy(copy, Some(Failure::Refused)),
         _ => {}
     });
-    world.with_page(Page::Copies { key: Key::new("greeting"), kind: CopyKind::Provider })
+    world.with_page(Page::Copies { key: Key::new("greeting"), kind: RecordKind::Provider })
 }
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
-    let empty_page = Page::Copies { key: Key::new("greeting"), kind: CopyKind::Value };
+    let empty_page = Page::Copies { key: Key::new("greeting"), kind: RecordKind::Value };
     vec![
         ("crawl-empty", real_network().with_pane(Pane::Nodes)),
         ("crawl-running", crawling(real_network(), 80.0, 30, true).with_pane(Pane::Nodes)),

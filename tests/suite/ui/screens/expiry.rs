@@ -2,7 +2,7 @@
 
 use kadscope_engine::{
     dht::{RecordOrigin, StoredRecord},
-    event::{CopyKind, CopyReport, NodeIndex, PeerCopy},
+    event::{CopyReport, NodeIndex, PeerCopy, RecordKind},
 };
 
 use super::*;
@@ -40,14 +40,14 @@ fn expired_value(pane: Pane) -> World {
         PeerCopy { has_record: true, value, expires_in, ..PeerCopy::empty(*peer) }
     };
     let closest = closest.iter().map(held).collect();
-    let copies = Box::new(CopyReport::new(CopyKind::Value, closest, true));
+    let copies = Box::new(CopyReport::new(RecordKind::Value, closest, true));
     world.apply(78.1, Event::Copies { query: QueryId(2), key, copies });
     world.with_pane(pane)
 }
 
 #[test]
 fn expired_copies_are_shown_wherever_value_is() {
-    let page = Page::Copies { key: Key::new("greeting"), kind: CopyKind::Value };
+    let page = Page::Copies { key: Key::new("greeting"), kind: RecordKind::Value };
     let record = expired_value(Pane::Records).state.records.iter().next().expect("the value should be stored").0;
     let worlds = vec![
         expired_value(Pane::Nodes),

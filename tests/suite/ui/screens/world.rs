@@ -7,7 +7,7 @@ use kadscope::{
     keymap,
     ui::{
         Sort, Source,
-        action::Effect,
+        action::{AppAction, Effect},
         lists::node_list::{NodeColumn, NodeList, NodesView},
     },
     view::FrameInfo,
@@ -71,6 +71,7 @@ impl World {
         };
         self.apply(seconds, Event::Command { command_id: CommandId(number), line: format!("{} {key}", kind.word()) });
         self.apply(seconds, started);
+        self.perform(AppAction::ReportQueryCommand(CommandId(number)));
     }
 
     /// Reports one phase of a request that a query sends.

@@ -8,7 +8,7 @@ use crate::{
         DemoCommand, KeySelector, NodeCommand, NodeSelector, ParseError, PlainKey,
         words::{Word, WordForm, option_name},
     },
-    event::{CopyKind, CrawlPlan},
+    event::{CrawlPlan, RecordKind},
     format::sanitize_input,
 };
 
@@ -34,7 +34,7 @@ impl ArgumentReader<'_> {
         let has_flag = |flag| self.words.clone().any(|word| matches_flag(&word, flag));
         let needs_reachable = has_flag("--reachable");
         let checks_providers = needs_reachable || has_flag("--providers");
-        let kind = if checks_providers { CopyKind::Provider } else { CopyKind::Value };
+        let kind = if checks_providers { RecordKind::Provider } else { RecordKind::Value };
 
         let interval_before_key = self.copies_options()?;
         let key = if checks_providers { self.content_key()? } else { self.record_key()? };

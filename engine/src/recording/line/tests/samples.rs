@@ -16,15 +16,15 @@ use crate::{
         SizeEstimate, StoredProvider, StoredRecord, Via, Way,
     },
     event::{
-        AddressCheck, AddressReport, Announcement, Caption, CaptionSpan, CommandId, CommandReply, CopyKind, CopyReport,
+        AddressCheck, AddressReport, Announcement, Caption, CaptionSpan, CommandId, CommandReply, CopyReport,
         CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, CuePosition, DataWarning, DialStatus, EarlierNotice, Event,
         GroundTruth, History, IgnoredResponse, KeyReport, LostPeer, LyingPeers, MdnsInterface, MdnsReport,
         NetworkFaults, NodeIndex, NodeRoles, PeerCopy, PingReport, ProviderCheck, ProviderStatus, Quorum, Reachability,
-        RemoteBucket, RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, UncheckedReason, UnusableReason,
-        VisitedPeer, Warning, verdict::OutcomeCode,
+        RecordKind, RemoteBucket, RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, UncheckedReason,
+        UnusableReason, VisitedPeer, Warning, verdict::OutcomeCode,
     },
     format::Message,
-    recording::line::{Derived, FinishedQuery},
+    recording::line::{CommandResult, Derived, FinishedQuery},
 };
 
 const QUERY_ID: QueryId = QueryId(7);
@@ -100,6 +100,8 @@ pub(super) fn sample_events() -> Vec<(Event, Derived)> {
     all.sort_by_key(|(event, _)| golden_file_section(event));
 
     all.extend(without_derived(appended_events()));
+    all.push((NodeEvent::Session(SessionInfo::new(peer(1))).into(), Derived::Acknowledges));
+    all.push((Event::CommandAccepted { command_id: CommandId(1) }, Derived::Nothing));
     all
 }
 
@@ -113,7 +115,7 @@ fn appended_events() -> Vec<Event> {
     });
     events.extend(notices().take(FOURTH_WARNING_GROUP).skip(THIRD_WARNING_GROUP));
     events.push(Event::Truth { query: QUERY_ID, truth: GroundTruth { unreachable: 180, ..GroundTruth::default() } });
-    for (kind, query) in [(CopyKind::Value, Some(QUERY_ID)), (CopyKind::Provider, None)] {
+    for (kind, query) in [(RecordKind::Value, Some(QUERY_ID)), (RecordKind::Provider, None)] {
         events.push(Event::RecordUnsent { key: key(), kind, query });
         events.push(Event::RecordSent { key: key(), kind, query });
         events.push(Event::SendCanceled { key: key(), kind });
@@ -182,7 +184,7 @@ fn reachability_events() -> Vec<Event> {
         [(1, ProviderStatus::ThisNode), (2, ProviderStatus::Connected)]
             .map(|(index, status)| ProviderCheck::new(peer(index), status)),
     );
-    let copies = CopyReport { needs_reachable: true, ..CopyReport::new(CopyKind::Provider, Vec::new(), false) };
+    let copies = CopyReport { needs_reachable: true, ..CopyReport::new(RecordKind::Provider, Vec::new(), false) };
 
     let check = |result, why| AddressCheck { address: direct(), result, why };
     let mut verdicts = vec![check(Reachability::Reachable, None), check(Reachability::NotReachable, None)];
@@ -250,7 +252,7 @@ fn events_with_rare_fields() -> Vec<Event> {
     for failure in Failure::samples().into_iter().filter(has_details) {
         let failed = Phase::Failed { failure: failure.clone() };
         let closest = vec![PeerCopy::failed(peer(3), failure.clone())];
-        let copies = CopyReport::new(CopyKind::Value, closest, false);
+        let copies = CopyReport::new(RecordKind::Value, closest, false);
         events.extend([
             Event::Node(NodeEvent::DialFailed { peer: peer(2), failure: failure.clone() }),
             Event::Node(NodeEvent::Rpc(rpc(Direction::Out, RpcKind::FindNode, failed))),
@@ -681,9 +683,9 @@ fn query_events() -> Vec<(Event, Derived)> {
         Outcome { timed_out: true, closest: vec![peer(2)], unseen: true, unconfirmed: vec![peer(3)], is_unused: true };
     let unresponsive = PeerCopy::failed(peer(3), Failure::Idle(Duration::from_secs(10)));
 
-    let copies = CopyReport::new(CopyKind::Value, Vec::new(), false);
+    let copies = CopyReport::new(RecordKind::Value, Vec::new(), false);
     let provider_copies = CopyReport {
-        kind: CopyKind::Provider,
+        kind: RecordKind::Provider,
         closest: vec![
             PeerCopy {
                 has_record: true,
@@ -700,8 +702,8 @@ fn query_events() -> Vec<(Event, Derived)> {
         checks: Vec::new(),
         needs_reachable: false,
     };
-    let minimal_derived = derived_query(None, OutcomeCode::Ok);
-    let full_derived = derived_query(Some(CommandId(1)), OutcomeCode::QuorumMissed);
+    let minimal_derived = derived_query(false, OutcomeCode::Ok);
+    let full_derived = derived_query(true, OutcomeCode::QuorumMissed);
     events.extend([
         (started(Kind::Bootstrap, Cause::Automatic, Vec::new()), Derived::Nothing),
         (found(None, b"hello"), Derived::Nothing),
@@ -722,23 +724,41 @@ fn query_events() -> Vec<(Event, Derived)> {
     events
 }
 
-/// Returns the derived data of a finished query. The optional fields are set only if `command_id` is given.
-fn derived_query(command_id: Option<CommandId>, outcome: OutcomeCode) -> Derived {
-    let optional_peers = |peer| if command_id.is_some() { vec![peer] } else { Vec::new() };
+/// Returns the derived data of a finished query. The optional fields are set only if `is_full`.
+fn derived_query(is_full: bool, outcome: OutcomeCode) -> Derived {
+    let optional_peers = |peer| if is_full { vec![peer] } else { Vec::new() };
     Derived::Query(Box::new(FinishedQuery {
         kind: Kind::Get,
         key: key(),
-        command_id,
         outcome,
         verdict: "get greeting: hello".to_owned(),
         rounds: 3,
         duration: SHORT_DURATION,
         stored: optional_peers(peer(2)),
-        values: if command_id.is_some() { vec![b"hello".to_vec(), BINARY_DATA.to_vec()] } else { Vec::new() },
+        values: if is_full { vec![b"hello".to_vec(), BINARY_DATA.to_vec()] } else { Vec::new() },
         providers: optional_peers(peer(3)),
-        more_providers: command_id.map_or(0, |_| 4),
-        without_address: command_id.map_or(0, |_| 5),
+        more_providers: if is_full { 4 } else { 0 },
+        without_address: if is_full { 5 } else { 0 },
     }))
+}
+
+/// Returns the result of the command that ends with a sample, if any does. Of two equal steps, the second ends one.
+pub(super) fn result_after(event: &Event, derived: &Derived, previous: Option<&Event>) -> Option<CommandResult> {
+    match (event, derived) {
+        (_, Derived::Query(summary)) if summary.outcome != OutcomeCode::Ok => Some(CommandResult {
+            command_id: CommandId(1),
+            answer: CommandReply::new(summary.outcome, summary.verdict.as_str()),
+            query: Some(QUERY_ID),
+            step: None,
+        }),
+        (Event::Stepped { step, .. }, _) if previous == Some(event) => Some(CommandResult {
+            command_id: CommandId(3),
+            answer: CommandReply::ok("step 2"),
+            query: None,
+            step: Some(*step),
+        }),
+        _ => None,
+    }
 }
 
 /// Returns the events for commands, and for pausing and stepping queries.
@@ -749,8 +769,6 @@ fn command_events() -> Vec<(Event, Derived)> {
     let mut events = vec![Event::Command { command_id: CommandId(1), line: "get greeting".to_owned() }];
     events
         .extend(OutcomeCode::ALL.into_iter().filter(|code| !REACHABILITY_CODES.contains(code)).map(finished_with_code));
-    events.extend([finished(refused_result()), Event::Paused, Event::Resumed, stepped()]);
-    let mut events: Vec<_> = without_derived(events).collect();
-    events.push((stepped(), Derived::Step { command_id: CommandId(3), verdict: "step 2".to_owned() }));
-    events
+    events.extend([finished(refused_result()), Event::Paused, Event::Resumed, stepped(), stepped()]);
+    without_derived(events).collect()
 }

@@ -100,11 +100,8 @@ fn describe_delay(query: &Query, state: &State) -> Option<Message> {
     let unresponsive = Message::list(&breakdown.unresponsive_peers, MAX_LISTED_PEERS, 0);
     // The direct requests that follow the lookup are not part of this time.
     let took = if query.kind.asks_each() { "The lookup took" } else { "Took" };
-    Some(
-        Message::from(format!("{took} {} because ", format_short_duration(elapsed)))
-            + unresponsive
-            + " did not respond",
-    )
+    let took = Message::from(format!("{took} {} because ", format_short_duration(elapsed)));
+    Some((took + unresponsive + " did not respond").into_cause())
 }
 
 /// Describes when a tapped program's own copy expired, if its `get` found nothing.

@@ -3,7 +3,7 @@
 use super::{
     failures::{FailureSummary, explain_no_response},
     no_peers::timeout_suffix,
-    success,
+    opening, success,
 };
 use crate::{
     dht::Way,
@@ -28,15 +28,16 @@ pub(super) fn closest_verdict(query: &Query, state: &State) -> Verdict {
         query.outcome.closest.len()
     };
     let failures = FailureSummary::from_query(query);
-    success(format!(
-        "{found_count} found, {} of {} queried peers responded{}{}{}{}",
+    let details = format!(
+        ", {} of {} queried peers responded{}{}{}{}",
         query.responses,
         query.requests,
         failures.format_suffix(),
         failures.cause_suffix(),
         timeout_suffix(query),
         target_peer_suffix(query, state, &failures)
-    ))
+    );
+    success(opening(format!("{found_count} found")) + details)
 }
 
 /// Describes whether the target peer itself was found. The text is empty if the target is a key or this node.

@@ -2,10 +2,10 @@
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
-use super::{failures::explain_no_response, is_invalid_record, success};
+use super::{failures::explain_no_response, is_invalid_record, opening, success};
 use crate::{
     dht::{PeerId, SignedValue, describe_record_value},
-    event::{CopyKind, CopyReport, ProviderCheck, ProviderStatus, Verdict, verdict::OutcomeCode},
+    event::{CopyReport, ProviderCheck, ProviderStatus, RecordKind, Verdict, verdict::OutcomeCode},
     format::{Message, inflect, pluralize},
     state::{Query, State},
 };
@@ -42,7 +42,7 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
         OutcomeCode::NotFound
     };
 
-    let mut text = Message::from(format_holder_count(copies));
+    let mut text = opening(format_holder_count(copies));
     append_provider_checks(&mut text, copies, &checks);
     append_local_copy(&mut text, query, copies, best_value, state);
     append_differing_values(&mut text, query, copies, best_value);
@@ -56,7 +56,7 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
 /// Describes the copies that had expired by the time the last peer responded, if any.
 fn describe_expired_copies(query: &Query, state: &State) -> Option<String> {
     let rounds =
-        state.copy_history.get(&query.key, CopyKind::Value).filter(|rounds| rounds.latest.query == query.id)?;
+        state.copy_history.get(&query.key, RecordKind::Value).filter(|rounds| rounds.latest.query == query.id)?;
     state.known_copies(&query.key).describe_expired(rounds.latest.at)
 }
 
@@ -73,16 +73,16 @@ fn format_holder_count(copies: &CopyReport) -> String {
     let providers = pluralize(copies.distinct_provider_count(), "provider");
 
     match (copies.kind, copies.holder_count()) {
-        (CopyKind::Value, 0) => format!("held by none {of_closest}"),
-        (CopyKind::Value, count) => format!("held by {count} {of_closest}"),
-        (CopyKind::Provider, 0) => format!("none {of_closest} knows a provider"),
-        (CopyKind::Provider, 1) => format!("1 {of_closest} knows {providers}"),
-        (CopyKind::Provider, count) if copies.peers_with_all_providers() < count => {
+        (RecordKind::Value, 0) => format!("held by none {of_closest}"),
+        (RecordKind::Value, count) => format!("held by {count} {of_closest}"),
+        (RecordKind::Provider, 0) => format!("none {of_closest} knows a provider"),
+        (RecordKind::Provider, 1) => format!("1 {of_closest} knows {providers}"),
+        (RecordKind::Provider, count) if copies.peers_with_all_providers() < count => {
             let complete_count = copies.peers_with_all_providers();
             let verb = inflect(complete_count, "knows", "know");
             format!("{count} {of_closest} know at least one of {providers}, and {complete_count} {verb} all of them")
         }
-        (CopyKind::Provider, count) => format!("{count} {of_closest} know {providers}"),
+        (RecordKind::Provider, count) => format!("{count} {of_closest} know {providers}"),
     }
 }
 
@@ -117,15 +117,15 @@ fn append_local_copy(text: &mut Message, query: &Query, copies: &CopyReport, bes
 
     let local_value = state.records.find_value(&query.key).and_then(|record| record.value.as_deref());
     match (copies.kind, local_value, best_value) {
-        (CopyKind::Value, Some(local_value), Some(best_value)) if local_value != best_value => {
+        (RecordKind::Value, Some(local_value), Some(best_value)) if local_value != best_value => {
             let local_value = describe_record_value(&query.key, local_value, query.wall_clock_start);
             let _ = write!(text, "; this node holds a different value: {local_value}");
             if let Some(signed) = SignedValue::decode(&query.key, best_value) {
                 let _ = write!(text, "; the peers hold {}", signed.describe(query.wall_clock_start));
             }
         }
-        (CopyKind::Value, ..) => text.push_str("; this node holds a copy"),
-        (CopyKind::Provider, ..) => text.push_str("; this node knows a provider"),
+        (RecordKind::Value, ..) => text.push_str("; this node holds a copy"),
+        (RecordKind::Provider, ..) => text.push_str("; this node knows a provider"),
     }
 }
 
@@ -161,8 +161,8 @@ fn append_peers_without_copy(text: &mut Message, query: &Query, copies: &CopyRep
 
     if copies.holder_count() > 0 {
         match copies.kind {
-            CopyKind::Value => append_group(text, &others, "has no copy", "have no copy"),
-            CopyKind::Provider => append_group(text, &others, "knows no providers", "know no providers"),
+            RecordKind::Value => append_group(text, &others, "has no copy", "have no copy"),
+            RecordKind::Provider => append_group(text, &others, "knows no providers", "know no providers"),
         }
     }
     append_group(text, &newcomers, "joined after the record was stored", "joined after the record was stored");

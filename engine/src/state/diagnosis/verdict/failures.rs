@@ -154,13 +154,13 @@ pub(super) fn explain_no_response(query: &Query, state: &State) -> Explanation {
     } else if let Some(summary) = failures.format() {
         let _ = write!(text, "; {summary}");
     }
-    text.push_str(&failures.cause_suffix());
+    let mut details = failures.cause_suffix();
     if query.outcome.timed_out {
-        text.push_str(timeout_suffix(query));
+        details.push_str(timeout_suffix(query));
     } else if let Some(advice) = no_response_advice(query, state, &failures) {
-        let _ = write!(text, ". {advice}");
+        let _ = write!(details, ". {advice}");
     }
-    Explanation::new(code, text)
+    Explanation::new(code, text).with_details(details)
 }
 
 fn no_response_advice(query: &Query, state: &State, failures: &FailureSummary) -> Option<String> {

@@ -6,7 +6,7 @@ use super::{
     Explanation,
     failures::{FailureSummary, explain_no_response},
     no_peers::timeout_suffix,
-    success,
+    opening, success,
     values::{explain_not_found, explain_nothing_sent, unsent_suffix},
 };
 use crate::{
@@ -35,10 +35,11 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
         return explanation.into_verdict(if is_noted_here { "noted here only" } else { "sent to none" });
     }
 
+    let recipients = format_peer_count(sent_count);
     let mut text = if is_reprovide {
-        format!("sent to {}", format_peer_count(sent_count))
+        opening(format!("sent to {recipients}"))
     } else {
-        format!("told {} that this node has it (the protocol has no acknowledgment)", format_peer_count(sent_count))
+        opening(format!("told {recipients} that this node has it")) + " (the protocol has no acknowledgment)"
     };
     if failures.count > 0 {
         let _ = write!(text, ", failed to reach {} more{}", failures.count, failures.format_reason());
@@ -53,7 +54,9 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
             _ => format!("{full_count} of them"),
         };
         let limit = pluralize(state.session.k, "provider");
-        let _ = write!(text, ", but {subject} discarded the record (limit of {limit} per key reached)");
+        text += ", but ";
+        text +=
+            Message::from(format!("{subject} discarded the record (limit of {limit} per key reached)")).into_cause();
     }
     text.push_str(&ignored_announcement_suffix(query, state));
     text.push_str(&failures.cause_suffix());
@@ -101,8 +104,8 @@ fn explain_failed_announcement(responder_count: usize, failures: &FailureSummary
         )
     };
     let responders = format_peer_count(responder_count);
-    let text = format!("{responders} responded, but {problem}{}. Run `provide` again", failures.cause_suffix());
-    Explanation::new(OutcomeCode::StoredLocallyOnly, text)
+    Explanation::new(OutcomeCode::StoredLocallyOnly, format!("{responders} responded, but {problem}"))
+        .with_details(failures.cause_suffix() + ". Run `provide` again")
 }
 
 /// Describes the peers that are known to ignore the announcement, which they do without reporting an error. The text is
@@ -142,12 +145,13 @@ fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
 
 pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
     let local_id = state.session.peer;
+    let this_peer = || Message::from("this peer (") + local_id + ")";
 
     let informed_count = count_nodes_knowing_only_local_provider(query);
     if informed_count > 0 {
         let holders = format!("{} {}", pluralize(informed_count, "node"), inflect(informed_count, "holds", "hold"));
         let explanation = format!("{holders} the record, but responses never list the requester");
-        return success(Message::from("this peer (") + local_id + ") is the only provider. " + explanation);
+        return success(opening(this_peer()) + " is the only provider. " + explanation);
     }
     if query.providers.is_empty() {
         return explain_not_found(query, state, "returned no providers").into_verdict("none known");
@@ -156,9 +160,11 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
     let is_local_provider = query.providers.contains(&local_id);
     let remote_providers: Vec<PeerId> = query.providers.iter().copied().filter(|peer| *peer != local_id).collect();
     let remote_count = remote_providers.len() + query.dropped_providers;
-    let list = Message::list(&remote_providers, MAX_LISTED_PROVIDERS, query.dropped_providers);
+    // Scripts have always found the first provider under its ID, so the opening clause extends to it.
+    let items = remote_providers.iter().map(|peer| opening(*peer));
+    let list = Message::join(items, MAX_LISTED_PROVIDERS, query.dropped_providers);
     let mut text = match (is_local_provider, remote_count) {
-        (true, 0) => Message::from("this peer (") + local_id + ")",
+        (true, 0) => opening(this_peer()),
         (true, _) => Message::from(format!("this peer and {} (", format_peer_count(remote_count))) + list + ")",
         (false, _) => Message::from(format_peer_count(remote_count)) + " (" + list + ")",
     };

@@ -241,13 +241,13 @@ fn compare_with_crawl(query: &Query) -> Option<String> {
 
 fn format_share_of_closest(score: &QueryScore, count: usize) -> String {
     let total = score.closest_count;
-    let population = if total == 1 { score.population.trim_end_matches('s') } else { score.population };
+    let population = score.format_population();
     if count != total {
-        format!("{count} of the {total} closest{population}")
+        format!("{count} of the {total} closest {population}")
     } else if total == 1 {
-        format!("the closest{population}")
+        format!("the closest {population}")
     } else {
-        format!("the {total} closest{population}")
+        format!("the {total} closest {population}")
     }
 }
 

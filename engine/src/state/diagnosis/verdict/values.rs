@@ -7,11 +7,12 @@ use super::{
     failures::{FailureSummary, explain_no_response},
     is_invalid_record,
     no_peers::timeout_suffix,
+    opening,
 };
 use crate::{
     dht::{Failure, PeerId, SignedValue, describe_record_value, newest::Criterion},
     event::{StoreCheck, Verdict, verdict::OutcomeCode},
-    format::{Message, format_peer_count, inflect, pluralize, preview_value_with_limit},
+    format::{Message, format_peer_count, format_value, inflect, pluralize, preview_value_with_limit},
     state::{
         FoundValue, Query, State,
         queries::lookup::{PeerStage, StoreStatus},
@@ -40,10 +41,11 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     let empty_note = if value.is_empty() { "empty value, " } else { "" };
     let location = if has_other_values { format_location_with_ids(holders) } else { format_location(holders).into() };
     let sender = sender_suffix(query, state, holders);
-    let mut text = Message::from(format!("{formatted_value} ({empty_note}found ")) + location + sender + ")";
+    let mut text = opening(formatted_value) + format!(" ({empty_note}found ") + location + sender + ")";
 
     if !has_quorum {
-        let _ = write!(text, ", but the quorum requires {} matching values (got {holder_count})", query.quorum_size);
+        let cause = format!("the quorum requires {} matching values (got {holder_count})", query.quorum_size);
+        text += Message::from(", but ") + Message::from(cause).into_cause();
     }
     if has_other_values {
         let is_signed = SignedValue::decode(&query.key, value).is_some();
@@ -138,6 +140,21 @@ fn format_other_values(query: &Query, best_value: &[u8]) -> Message {
     Message::join(items.into_iter(), usize::MAX, 0)
 }
 
+impl Query {
+    /// Returns the plain values other than the best that the verdict leaves out or shortens.
+    pub fn abbreviated_values(&self) -> impl Iterator<Item = &[u8]> {
+        let best = self.best_value().map(|(value, _)| value);
+        let others = self.values.iter().map(|found| found.value.as_slice()).filter(move |value| Some(*value) != best);
+        let is_whole = |index: usize, value: &[u8]| {
+            index < MAX_OTHER_VALUES && preview_value_with_limit(value, MAX_OTHER_VALUE_CHARS) == format_value(value)
+        };
+        others
+            .enumerate()
+            .filter(move |(index, value)| SignedValue::decode(&self.key, value).is_none() && !is_whole(*index, value))
+            .map(|(_, value)| value)
+    }
+}
+
 /// Explains why a query found nothing. `finding` says what the peers that responded were lacking.
 pub(super) fn explain_not_found(query: &Query, state: &State, finding: &str) -> Explanation {
     if query.responses == 0 {
@@ -148,9 +165,8 @@ pub(super) fn explain_not_found(query: &Query, state: &State, finding: &str) -> 
     let code = if failures.is_open_file_limit() { OutcomeCode::OpenFiles } else { OutcomeCode::NotFound };
     let responders = format_peer_count(query.responses as usize);
     let failed = failures.format().map(|summary| format!("; {summary}")).unwrap_or_default();
-    let text =
-        format!("{responders} responded but {finding}{failed}{}{}", failures.cause_suffix(), timeout_suffix(query));
-    Explanation::new(code, text)
+    Explanation::new(code, format!("{responders} responded but {finding}{failed}"))
+        .with_details(failures.cause_suffix() + timeout_suffix(query))
 }
 
 /// Explains why a value or a provider record was not sent to any peer.
@@ -161,11 +177,11 @@ pub(super) fn explain_nothing_sent(query: &Query, state: &State) -> Explanation 
 
     let responders = format_peer_count(query.responses as usize);
     if query.outcome.timed_out {
-        let text = format!("{responders} responded, but nothing was sent within 60 s. Try again");
-        Explanation::new(OutcomeCode::TimedOut, text)
+        let text = format!("{responders} responded, but nothing was sent within 60 s");
+        Explanation::new(OutcomeCode::TimedOut, text).with_details(". Try again")
     } else {
-        let text = format!("{responders} responded, but the query ended before anything was sent. Try again");
-        Explanation::new(OutcomeCode::StoredLocallyOnly, text)
+        let text = format!("{responders} responded, but the query ended before anything was sent");
+        Explanation::new(OutcomeCode::StoredLocallyOnly, text).with_details(". Try again")
     }
 }
 
@@ -186,11 +202,9 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
     };
 
     if holder_count > 0 && query.read_back_count == Some(0) {
-        let text = format!(
-            "acknowledged by {}, but the value is too large to fetch with rust-libp2p's default settings. Responses \
-             are limited to 16 KiB, including the list of closer peers; keep values under about 8 KiB",
-            results.acknowledged
-        );
+        let text = opening(format!("acknowledged by {}", results.acknowledged))
+            + ", but the value is too large to fetch with rust-libp2p's default settings. Responses are limited to \
+               16 KiB, including the list of closer peers; keep values under about 8 KiB";
         return Verdict::new(code, text);
     }
 
@@ -209,14 +223,12 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
     } else if state.session.program.is_some() {
         let quorum = query.format_quorum();
         let servers = pluralize(count_known_servers(query, state), "server");
-        let _ = write!(
-            text,
-            ", but `put_record` needs {quorum}, and this node knows {servers}{cause}. Use `Quorum::One` to accept this \
-             result"
-        );
+        let missed = Message::from(format!("`put_record` needs {quorum}, and this node knows {servers}"));
+        text += Message::from(", but ") + missed.into_cause() + cause + ". Use `Quorum::One` to accept this result";
     } else {
         let advice = missed_quorum_advice(query, state, &results);
-        let _ = write!(text, ", but the quorum requires {} (got {holder_count}){cause}. {advice}", query.quorum_size);
+        let missed = Message::from(format!("the quorum requires {} (got {holder_count})", query.quorum_size));
+        text += Message::from(", but ") + missed.into_cause() + format!("{cause}. {advice}");
     }
     Verdict::new(code, text)
 }
@@ -229,7 +241,7 @@ pub(super) fn republish_verdict(query: &Query, state: &State) -> Verdict {
 
     let results = StoreResults::from_query(query);
     let code = if results.holder_count() > 0 { OutcomeCode::Ok } else { results.failure_code() };
-    Verdict::new(code, results.format_summary() + &results.failures.cause_suffix() + timeout_suffix(query))
+    Verdict::new(code, results.format_summary() + results.failures.cause_suffix() + timeout_suffix(query))
 }
 
 /// Explains why too few peers stored a value, and what to do about it.
@@ -364,8 +376,9 @@ impl StoreResults {
         }
     }
 
-    fn format_summary(&self) -> String {
-        let mut text = format!("acknowledged by {} of {}", self.acknowledged, format_peer_count(self.requests));
+    fn format_summary(&self) -> Message {
+        let mut text =
+            opening(format!("acknowledged by {} of {}", self.acknowledged, format_peer_count(self.requests)));
 
         let CheckCounts { same_value, other_value, no_value, unknown } = self.unacknowledged;
         let groups = [

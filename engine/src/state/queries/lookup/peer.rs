@@ -95,8 +95,10 @@ pub enum LookupEnd {
     ClosestResponded,
     /// Every discovered peer has been queried.
     NoPeersLeft,
-    /// The lookup timed out or was stopped.
+    /// The query timed out.
     TimedOut,
+    /// The query ended although the lookup had peers left to query or to wait for.
+    EndedEarly,
 }
 
 impl LookupPeer {

@@ -167,7 +167,7 @@ fn unresponsive_peer_is_skipped_after_ten_seconds() {
 }
 
 #[test]
-fn unfinished_lookup_ends_as_timed_out() {
+fn unfinished_lookup_times_out_or_ends_early() {
     let peers = sorted_peers(&key(), 5);
     let mut fixture = Fixture::new(&peers, 20, 3);
     fixture.query_next(at(1));
@@ -176,7 +176,7 @@ fn unfinished_lookup_ends_as_timed_out() {
 
     let mut stopped = Fixture::new(&peers, 20, 3);
     stopped.lookup.finish(at(1));
-    assert_eq!(stopped.lookup.end_reason, Some(LookupEnd::TimedOut), "a peer was left to query");
+    assert_eq!(stopped.lookup.end_reason, Some(LookupEnd::EndedEarly), "a peer was left to query");
 }
 
 #[test]

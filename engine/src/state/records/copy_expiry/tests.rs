@@ -7,7 +7,7 @@ use libp2p::identity::Keypair;
 use super::*;
 use crate::{
     dht::{Cause, Direction, NodeEvent, Outcome, Phase, QueryId, Rpc, RpcKind, SessionInfo},
-    event::{CopyKind, Event, PeerCopy},
+    event::{Event, PeerCopy, RecordKind},
 };
 
 fn peer(seed: u8) -> PeerId {
@@ -82,7 +82,7 @@ fn run_copies(state: &mut State, id: u64, seconds: u64, holders: &[(u8, u64)]) -
         None => PeerCopy::empty(peer(seed)),
     };
     let closest = (1..=4).map(copy_at).collect();
-    let copies = Box::new(CopyReport::new(CopyKind::Value, closest, false));
+    let copies = Box::new(CopyReport::new(RecordKind::Value, closest, false));
     let query = QueryId(id);
     state.apply(&Event::Copies { query, key: Key::new("a"), copies }, at(seconds));
     state.queries.get(query).and_then(Query::format_result).expect("the query has finished").into()

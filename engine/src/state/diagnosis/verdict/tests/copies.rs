@@ -1,7 +1,7 @@
 //! Tests for the verdicts on `copies`.
 
 use super::*;
-use crate::event::{CopyKind, CopyReport, PeerCopy};
+use crate::event::{CopyReport, PeerCopy, RecordKind};
 
 fn holder(number: u8) -> PeerCopy {
     PeerCopy { has_record: true, value: Some(b"v".to_vec()), ..PeerCopy::empty(peer_id(number)) }
@@ -59,7 +59,7 @@ fn one_holder_makes_copies_succeed() {
             "held by none of the 1 closest; this node holds a copy",
         ),
     ] {
-        let scenario = run_copies(CopyReport::new(CopyKind::Value, closest, here));
+        let scenario = run_copies(CopyReport::new(RecordKind::Value, closest, here));
         let text = scenario.result_text();
         assert_eq!(scenario.verdict().is_ok(), is_ok, "{text}");
         assert_eq!(scenario.verdict().code, code, "{text}");
@@ -71,7 +71,7 @@ fn one_holder_makes_copies_succeed() {
 fn peers_with_minority_value_are_listed() {
     let other = PeerCopy { value: Some(b"w".to_vec()), ..holder(3) };
     let closest = vec![holder(1), holder(2), other];
-    let scenario = run_copies(CopyReport::new(CopyKind::Value, closest, false));
+    let scenario = run_copies(CopyReport::new(RecordKind::Value, closest, false));
 
     let text = scenario.result_text();
     assert!(scenario.verdict().is_ok(), "{text}");
@@ -109,7 +109,7 @@ fn providers_are_counted_with_unreachable_ones() {
         ),
     ] {
         let text =
-            run_copies(CopyReport { providers, ..CopyReport::new(CopyKind::Provider, closest, false) }).result_text();
+            run_copies(CopyReport { providers, ..CopyReport::new(RecordKind::Provider, closest, false) }).result_text();
         assert!(text.starts_with(&format!("copies --providers k: {expected}")), "{text}");
     }
 }

@@ -3,7 +3,7 @@
 use super::*;
 use crate::{
     dht::StoredRecord,
-    event::{CommandId, CopyKind, CopyReport, PeerCopy, ProviderCheck},
+    event::{CommandId, CopyReport, PeerCopy, ProviderCheck, RecordKind},
 };
 
 #[test]
@@ -173,7 +173,7 @@ fn every_outcome_code_occurs() {
     // This key contains a peer ID whose bytes are valid text.
     let ipns = format!("/ipns/\0$\u{8}\u{1}\u{12} {}", "a".repeat(32));
     let holder = PeerCopy { has_record: true, providers: peer_ids([5]), ..PeerCopy::empty(peer_id(1)) };
-    let copies = CopyReport { needs_reachable: true, ..CopyReport::new(CopyKind::Provider, vec![holder], false) };
+    let copies = CopyReport { needs_reachable: true, ..CopyReport::new(RecordKind::Provider, vec![holder], false) };
     let copies = Box::new(copies.with_checks(vec![ProviderCheck::from_failure(peer_id(5), Failure::Refused)]));
     let health_check = Scenario::new().with_table(1..=20).start(Kind::ProviderCopies, "k", 1..=20).finish();
     let cases = vec![

@@ -1,0 +1,79 @@
+//! Keeps commands and the log from overwriting a file that kadscope needs, such as a private key.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::{PoisonError, RwLock},
+};
+
+use kadscope_engine::{
+    command::{Destination, SessionCommand},
+    data::DataDir,
+    files::is_same_regular_file,
+};
+
+/// Why kadscope needs a file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, strum::Display)]
+pub enum Role {
+    #[strum(to_string = "a file of the data directory")]
+    Data,
+    #[strum(to_string = "the identity file")]
+    Identity,
+    #[strum(to_string = "the swarm key")]
+    SwarmKey,
+    #[strum(to_string = "a certificate file")]
+    Certificate,
+    #[strum(to_string = "the recording")]
+    Recording,
+    #[strum(to_string = "a list of peers")]
+    PeerList,
+    #[strum(to_string = "the configuration file")]
+    Configuration,
+    #[strum(to_string = "the script")]
+    Script,
+    #[strum(to_string = "the log")]
+    Log,
+}
+
+/// The files that the command line names.
+#[derive(Clone, Debug)]
+pub struct FilesInUse {
+    pub data_dir: Option<PathBuf>,
+    pub files: Vec<(Role, PathBuf)>,
+}
+
+static PROTECTED: RwLock<FilesInUse> = RwLock::new(FilesInUse { data_dir: None, files: Vec::new() });
+
+impl FilesInUse {
+    /// Returns why `path` must not be written. A use in the `allowed` role is no obstacle.
+    pub fn find_conflict(&self, path: &Path, allowed: Option<Role>) -> Option<Role> {
+        // A viewer is not told where its node keeps its data.
+        if self.data_dir.as_deref().is_some_and(|dir| DataDir::uses_file(dir, path)) || DataDir::is_data_file(path) {
+            return Some(Role::Data);
+        }
+        let mut files = self.files.iter().filter(|(role, _)| Some(*role) != allowed);
+        files.find(|(_, file)| is_same_regular_file(path, file)).map(|(role, _)| *role)
+    }
+
+    /// Makes [`check`] refuse commands that would write one of these files.
+    pub fn protect(self) {
+        *PROTECTED.write().unwrap_or_else(PoisonError::into_inner) = self;
+    }
+}
+
+/// Checks the file that a command writes, if any.
+///
+/// # Errors
+/// Returns the result of the command if it must not run.
+pub fn check(command: &SessionCommand) -> Result<(), String> {
+    let (name, path, allowed) = match command {
+        SessionCommand::GetToFile { destination: Destination::File(path), .. } => ("get", path, None),
+        SessionCommand::Screen { file, .. } => ("screen", file, None),
+        SessionCommand::Export { file, .. } => ("export", file, Some(Role::PeerList)),
+        SessionCommand::Record { file: Some(file), .. } => ("record", file, Some(Role::Recording)),
+        _ => return Ok(()),
+    };
+    match PROTECTED.read().unwrap_or_else(PoisonError::into_inner).find_conflict(path, allowed) {
+        Some(role) => Err(format!("{name}: cannot write {}: it is {role}; choose another file", path.display())),
+        None => Ok(()),
+    }
+}
