@@ -279,6 +279,11 @@ impl Ui {
                 self.navigation.requests_view = sort::next_variant(self.navigation.requests_view);
             }
             Action::NextView if self.followed_query(state).is_none() => {} // There is no lookup to show.
+            // A query's page has no table of queries.
+            Action::NextView if self.top_page().is_some() => {
+                let is_timeline = self.navigation.lookup_view == LookupView::Timeline;
+                self.navigation.lookup_view = if is_timeline { LookupView::Diagram } else { LookupView::Timeline };
+            }
             Action::NextView => self.navigation.lookup_view = sort::next_variant(self.navigation.lookup_view),
             Action::Filter => self.navigation.focus = Focus::Filter,
             Action::SearchHistory => self.search_history(),

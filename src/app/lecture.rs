@@ -5,10 +5,10 @@ use std::{
     collections::HashMap,
     fs, io,
     path::{Path, PathBuf},
-    pin::pin,
     time::Duration,
 };
 
+use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::{
     select,
     sync::mpsc::UnboundedReceiver,
@@ -50,6 +50,8 @@ use kadscope_engine::{
     state::notices::NoticeKind,
 };
 
+/// A lesson mostly waits for the simulated latency, so several can play at once without slowing each other down.
+const CONCURRENT_LESSONS: usize = 5;
 const TICK_INTERVAL: Duration = Duration::from_millis(10);
 /// A step must stay complete for this many ticks, because demo nodes report their records with a short delay.
 const SETTLE_TICKS: u32 = 12;
@@ -143,18 +145,20 @@ pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
     export_page(config, None, shutdown_signal()?).await
 }
 
-/// Plays the tour and all lessons, one after another, and saves them with an index.
+/// Plays the tour and all lessons, and saves them with an index.
 ///
 /// # Errors
 /// Returns an error if a lesson cannot be played or a file cannot be written.
 pub async fn export_course(CourseConfig { directory, pages }: CourseConfig) -> Result<ExitReason, Error> {
     fs::create_dir_all(&directory).map_err(|error| Error::SavePage(directory.clone(), error))?;
-    let mut stop = pin!(shutdown_signal()?);
 
     let chapters: Vec<Chapter> = pages.iter().map(|(chapter, _)| *chapter).collect();
-    for (index, (_, config)) in pages.into_iter().enumerate() {
+    let export = |(index, (_, config)): (usize, (Chapter, Config))| {
         let links = Links { next: chapters.get(index + 1).copied() };
-        let exit_reason = export_page(config, Some(links), &mut stop).await?;
+        async move { export_page(config, Some(links), shutdown_signal()?).await }
+    };
+    let mut exports = stream::iter(pages.into_iter().enumerate()).map(export).buffer_unordered(CONCURRENT_LESSONS);
+    while let Some(exit_reason) = exports.try_next().await? {
         if exit_reason != ExitReason::Done {
             return Ok(exit_reason);
         }

@@ -487,7 +487,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: ";",
-        description: "on a query's page: show the diagram, the timeline, or both",
+        description: "on a query's page: switch between the diagram and the timeline",
         scope: Scope::EmptyLine,
         condition: Precondition::QueryPage,
         hint: Some(Hint::new(";", HintLabel::View)),

@@ -1,13 +1,13 @@
 //! The rows of each pane. The selection moves among these rows, and the view draws the ones around it.
 
 pub(crate) mod crawl_list;
+pub(crate) mod lookup;
 pub(super) mod movement;
 pub mod node_list;
 pub mod orders;
 pub mod requests;
 pub(super) mod rows;
 pub(super) mod sort;
-pub(crate) mod timeline;
 
 use std::{cell::RefCell, collections::HashMap, iter};
 

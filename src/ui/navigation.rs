@@ -12,10 +12,10 @@ use super::{
     LookupView, OpenPage, Page, Pane, Row, ScrollArea, ScrollOffsets, Sort, Topic, Ui,
     lists::{
         crawl_list::CrawlColumn,
+        lookup::LookupColumn,
         node_list::{NodeListState, NodesView},
         orders::ListOrders,
         requests::RequestsView,
-        timeline::TimelineColumn,
     },
 };
 
@@ -69,7 +69,7 @@ pub(super) struct Navigation {
     /// The view and sort order of the Nodes pane.
     pub(super) nodes: NodeListState,
     pub(super) lookup_view: LookupView,
-    pub(super) timeline_sort: Sort<TimelineColumn>,
+    pub(super) lookup_sort: Sort<LookupColumn>,
     pub(super) orders: ListOrders,
     pub(super) requests_view: RequestsView,
     pub(super) scroll: ScrollOffsets,
@@ -239,8 +239,8 @@ impl Ui {
     }
 
     /// Returns the sort order of a lookup's request timeline.
-    pub fn timeline_sort(&self) -> Sort<TimelineColumn> {
-        self.navigation.timeline_sort
+    pub fn lookup_sort(&self) -> Sort<LookupColumn> {
+        self.navigation.lookup_sort
     }
 
     /// Returns what the Nodes pane shows.

@@ -49,11 +49,11 @@ impl Pane {
 /// How the followed lookup is shown.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, VariantArray)]
 pub enum LookupView {
-    /// The diagram, plus the request timeline if there is enough space.
+    /// The peers in their hops. If there is room, the bars of the timeline are beside them.
     #[default]
-    Both,
-    Timeline,
     Diagram,
+    /// The same rows, with bars in place of the hops.
+    Timeline,
     /// The lookup is hidden, which leaves more space for the list of queries.
     Hidden,
 }

@@ -4,8 +4,6 @@ use std::ops::{Index, IndexMut};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ScrollArea {
-    /// The timeline below a lookup's diagram.
-    Timeline,
     /// The explanation of the selected peer, bucket or record.
     Detail,
     /// The notices in the Command pane, which scroll from the newest to the oldest.
@@ -14,7 +12,7 @@ pub enum ScrollArea {
 
 /// A number of rows for each [`ScrollArea`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct ScrollOffsets([usize; 3]);
+pub struct ScrollOffsets([usize; 2]);
 
 impl ScrollOffsets {
     pub(super) fn scroll_by(&mut self, area: ScrollArea, rows: i32) {

@@ -68,7 +68,7 @@ pub enum NoticeKind {
         step: u64,
         /// The number of requests that the step sent.
         request_count: usize,
-        /// The number that the lookup diagram shows for this step. It counts from the start of the lookup, whereas
+        /// The lookup's own number for this step. It counts from the start of the lookup, whereas
         /// `step` counts from the pause.
         lookup_step: Option<u16>,
     },

@@ -72,7 +72,8 @@ impl Ui {
             ClickTarget::Pane(pane) | ClickTarget::Row(pane, _, Some(_)) => self.navigation.focus_pane(pane),
             ClickTarget::Page | ClickTarget::PageRow(..) => self.navigation.focus = Focus::Pane,
             ClickTarget::Lookup(..) if !self.navigation.pages.is_empty() => self.navigation.focus = Focus::Pane,
-            ClickTarget::Lookup(..) => return self.navigation.scroll.scroll_by(ScrollArea::Timeline, rows),
+            // Only the query's page has all rows of a lookup.
+            ClickTarget::Lookup(query, _) if rows > 0 => return self.open_page(Page::Query(query), state, demo),
             ClickTarget::Detail => return self.navigation.scroll.scroll_by(ScrollArea::Detail, rows),
             // The Command pane is so low that a larger step would skip notices.
             ClickTarget::Prompt | ClickTarget::Notices => {
@@ -80,6 +81,7 @@ impl Ui {
             }
             // A row without a line is part of a chart. Charts do not scroll, and neither do the other targets.
             ClickTarget::Row(_, _, None)
+            | ClickTarget::Lookup(..)
             | ClickTarget::Overlay
             | ClickTarget::Candidate(_)
             | ClickTarget::Menu

@@ -6,9 +6,9 @@ use crate::ui::{
     Pane, Row, Rows, Ui,
     action::Effect,
     lists::{
+        lookup,
         movement::{Movement, row_after_move},
         rows::record_key,
-        timeline,
     },
     page::{Page, Topic},
 };
@@ -127,8 +127,9 @@ impl Ui {
         let Some(open) = self.navigation.pages.last_mut() else { return };
         open.clicked_line = None;
 
-        // A guess starts at the last row, which is the closest to the key.
-        if is_guessing && open.selected_row.is_none() && matches!(movement, Movement::By(_)) {
+        // The selection in a lookup starts at the last row, which is the closest to the key.
+        let is_lookup = matches!(open.page, Page::Query(_)) && !is_guessing && !rows.is_empty();
+        if is_lookup && open.selected_row.is_none() && matches!(movement, Movement::By(_)) {
             open.selected_row = rows.last().copied();
             return;
         }
@@ -220,14 +221,18 @@ impl Ui {
                 entries.map(|entry| Row::Peer(entry.peer)).collect()
             }
             Some(Page::Query(_)) if self.is_guessing() => {
-                self.guess().into_iter().flat_map(|guess| &guess.choices).map(|peer| Row::Peer(*peer)).collect()
+                self.guess().into_iter().flat_map(|guess| guess.choices_by_name(demo)).map(Row::Peer).collect()
             }
             Some(Page::Query(id)) => {
-                let lookup = state.queries.get(*id).and_then(|query| query.lookup());
-                let rows = lookup
-                    .into_iter()
-                    .flat_map(|lookup| timeline::sorted_hops(lookup, self.navigation.timeline_sort, self.now));
-                rows.map(|ranked| Row::Peer(ranked.peer.id)).collect()
+                let Some(shown) = state.queries.get(*id).and_then(|query| query.lookup()) else { return Vec::new() };
+                let mut peers: Vec<_> = shown.peers.values().rev().collect();
+                lookup::sort(
+                    &mut peers,
+                    |peer| Some(*peer),
+                    self.navigation.lookup_sort,
+                    shown.ended.unwrap_or(self.now),
+                );
+                peers.into_iter().map(|peer| Row::Peer(peer.id)).collect()
             }
             Some(Page::Record(id)) => {
                 let key = record_key(*id, state);
@@ -266,7 +271,8 @@ impl Ui {
             (_, Some(row)) => return self.open_row(row, state, demo),
             (_, None) if !self.content_rows(state, demo).is_empty() => {
                 // Nothing is selected yet. Select a row, so that the next Enter opens it.
-                let movement = if self.is_guessing() { Movement::By(1) } else { Movement::First };
+                let is_lookup = matches!(self.top_page(), Some(Page::Query(_)));
+                let movement = if is_lookup { Movement::By(1) } else { Movement::First };
                 self.move_page_selection(movement, state, demo);
             }
             _ => {}

@@ -105,7 +105,7 @@ impl Ui {
             (None, Pane::Peers) => orders.peers = orders.peers.changed(change),
             (None, Pane::Records) => orders.records = orders.records.changed(change),
             (None, Pane::Nodes) => self.change_node_sort(change, state, demo),
-            _ => navigation.timeline_sort = navigation.timeline_sort.changed(change),
+            _ => navigation.lookup_sort = navigation.lookup_sort.changed(change),
         }
     }
 

@@ -9,7 +9,7 @@ use crate::ui::{Page, Script, Ui, action::Effect, node_command_effect};
 use kadscope_engine::{
     command::NodeCommand,
     dht::{PeerId, Position, QueryId, Timestamp},
-    format::{inflect, list_names, pluralize},
+    format::{list_names, pluralize},
     state::{
         DemoNetwork, Lookup, Query, State,
         queries::lookup::{LookupPeer, PeerStage, StepReason},
@@ -34,13 +34,24 @@ pub struct Guess {
     pub required_marks: usize,
     /// The peers that the user has marked.
     pub marked: Vec<PeerId>,
-    /// The peers to choose from, ordered like the rows of the diagram. Within a row, their order gives nothing away.
+    /// The peers to choose from, in an order that gives nothing away.
     pub choices: Vec<PeerId>,
     /// The peers that the next step will query, closest first.
     solution: Vec<PeerId>,
     rule: StepReason,
     /// The hash of the key.
     target: Position,
+}
+
+/// The bit that separates the right answers to a guess from the wrong ones.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Decision {
+    /// The farthest of the choices that the step queries.
+    pub winner: PeerId,
+    /// The closest of the wrongly marked peers, or else of the choices that the step does not query.
+    pub loser: PeerId,
+    /// The index of the first bit in which their hashes differ.
+    pub bit: u16,
 }
 
 /// The reason why a guess is not possible.
@@ -128,6 +139,29 @@ impl Guess {
             && !self.marked.contains(peer)
     }
 
+    /// Returns the choices in the order in which they are offered.
+    pub fn choices_by_name(&self, demo: &DemoNetwork) -> Vec<PeerId> {
+        let mut choices = self.choices.clone();
+        choices.sort_by_cached_key(|peer| {
+            let name = demo.short_name(peer);
+            (name.len(), name)
+        });
+        choices
+    }
+
+    /// Returns what decided a complete guess, unless all choices are right.
+    pub fn decision(&self) -> Option<Decision> {
+        let distance = |peer: &&PeerId| Position::from_peer(peer).distance(&self.target);
+        let closest_wrong =
+            |peers: &[PeerId]| peers.iter().filter(|peer| !self.is_correct(peer)).min_by_key(distance).copied();
+        let winner = *self.choices.iter().filter(|peer| self.is_correct(peer)).max_by_key(distance)?;
+        let loser = closest_wrong(&self.marked).or_else(|| closest_wrong(&self.choices))?;
+        let bit = Position::from_peer(&winner).common_prefix(&Position::from_peer(&loser));
+        // A guess that is typed can name any peer, such as a closer one that has already been queried.
+        let is_decided = !self.is_incomplete() && distance(&&winner) < distance(&&loser);
+        is_decided.then_some(Decision { winner, loser, bit })
+    }
+
     /// Returns whether all marked peers are correct.
     pub fn is_all_correct(&self) -> bool {
         self.marked.iter().all(|peer| self.is_correct(peer))
@@ -162,22 +196,20 @@ impl Guess {
             0 => String::new(),
             total => format!("{} of {total} right. ", total - wrong.len()),
         };
-        let correction = match (&wrong[..], self.solution.last()) {
-            ([], _) => String::new(),
-            ([peer], Some(rival)) if self.loses_within_row(peer, rival) => {
-                let bit = Position::from_peer(peer).common_prefix(&Position::from_peer(rival)) + 1;
-                format!(". At bit {bit}, {} matches the key and {} does not", peer_name(rival), peer_name(peer))
+        let correction = match self.decision() {
+            Some(Decision { winner, loser, bit }) if !self.marked.is_empty() => {
+                format!(
+                    ". At bit {}, {} matches the key and {} does not",
+                    bit + 1,
+                    peer_name(&winner),
+                    peer_name(&loser)
+                )
             }
-            (peers, _) => format!(". {} {} farther from the key", list_peers(peers), inflect(peers.len(), "is", "are")),
+            _ if wrong.is_empty() => String::new(),
+            _ => format!(", but not {}", list_peers(&wrong)),
         };
         let subject = if self.rule == StepReason::Stalled { "The stalled lookup" } else { "The lookup" };
         format!("{score}{subject} queried {} ({}){correction}", self.describe_rule(), list_peers(&self.solution))
-    }
-
-    /// Returns whether `peer` is farther from the key than `rival`, although both share as many bits with it.
-    fn loses_within_row(&self, peer: &PeerId, rival: &PeerId) -> bool {
-        let [distance, rival_distance] = [peer, rival].map(|id| Position::from_peer(id).distance(&self.target));
-        distance > rival_distance && distance.leading_zeros() == rival_distance.leading_zeros()
     }
 
     fn describe_rule(&self) -> String {
@@ -191,23 +223,23 @@ impl Guess {
 
 /// Picks `required` peers from the solution, and adds plausible decoys.
 ///
-/// The first decoy is the peer that most narrowly misses the step, so a guess may take more than comparing rows.
+/// The first decoy is the peer that most narrowly misses the step, so a guess may take more than counting shared bits.
 fn pick_choices(lookup: &Lookup, solution: &[PeerId], required: usize, rule: StepReason) -> Vec<PeerId> {
     let eligible_stage =
         if matches!(rule, StepReason::Finished(_)) { PeerStage::Responded } else { PeerStage::Discovered };
     let (correct, mut decoys): (Vec<&LookupPeer>, Vec<&LookupPeer>) =
         lookup.peers.values().filter(|hop| hop.stage == eligible_stage).partition(|hop| solution.contains(&hop.id));
 
-    // Spread the decoys over the rows: each row's closest peer comes before any row's second.
-    let mut decoys_per_row: BTreeMap<u16, usize> = BTreeMap::new();
+    // Spread the decoys over the prefix lengths: the closest peer with each comes before the second with any.
+    let mut decoys_per_cpl: BTreeMap<u16, usize> = BTreeMap::new();
     decoys.sort_by_cached_key(|decoy| {
-        let position_in_row = decoys_per_row.entry(decoy.cpl).or_default();
-        *position_in_row += 1;
-        *position_in_row
+        let place = decoys_per_cpl.entry(decoy.cpl).or_default();
+        *place += 1;
+        *place
     });
 
     let mut choices: Vec<&LookupPeer> = correct.into_iter().take(required).chain(decoys).take(MAX_CHOICES).collect();
-    choices.sort_by_key(|hop| (hop.cpl, hop.id));
+    choices.sort_by_key(|peer| peer.id);
     choices.into_iter().map(|hop| hop.id).collect()
 }
 
@@ -217,6 +249,15 @@ impl Ui {
         let guess = self.stepping.guess.as_ref()?;
         let is_page_open = self.navigation.pages.iter().any(|open| open.page == Page::Query(guess.query));
         is_page_open.then_some(guess)
+    }
+
+    /// Returns a copy of the UI in which the current guess has been answered correctly.
+    pub(crate) fn with_solved_guess(&self) -> Self {
+        let mut ui = self.clone();
+        if let Some(guess) = &mut ui.stepping.guess {
+            guess.marked = guess.choices.iter().copied().filter(|peer| guess.solution.contains(peer)).collect();
+        }
+        ui
     }
 
     /// Returns whether the view must hide the peers of the next step so that the user can guess them.

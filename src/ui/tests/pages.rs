@@ -72,33 +72,34 @@ fn enter_on_lookup_row_opens_its_peer() {
         known,
     });
     state.apply(&started, Timestamp::from(Duration::from_secs(2)));
-    let by_distance: Vec<PeerId> = state
+    let rows: Vec<PeerId> = state
         .queries
         .get(QueryId(7))
         .and_then(Query::lookup)
         .expect("the query should be running")
         .peers
         .values()
+        .rev()
         .map(|hop| hop.id)
         .collect();
     perform(&mut ui, &state, [Action::SelectFirst, Action::Open, Action::Open]);
-    assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(7))), "the first Enter selects the first row");
-    assert_eq!(ui.selected_page_row(), Some(Row::Peer(by_distance[0])));
-    perform(&mut ui, &state, [Action::Move(2)]);
-    assert_eq!(ui.selected_page_row(), Some(Row::Peer(by_distance[2])));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(7))), "the first Enter selects the closest peer");
+    assert_eq!(ui.selected_page_row(), Some(Row::Peer(rows[3])));
+    perform(&mut ui, &state, [Action::Move(-1)]);
+    assert_eq!(ui.selected_page_row(), Some(Row::Peer(rows[2])));
     assert_eq!(ui.page_scroll(), 0);
     perform(&mut ui, &state, [Action::Move(9), Action::Move(3)]);
-    assert_eq!(ui.selected_page_row(), Some(Row::Peer(by_distance[3])), "after the last row, the page scrolls");
+    assert_eq!(ui.selected_page_row(), Some(Row::Peer(rows[3])), "after the last row, the page scrolls");
     assert_eq!(ui.page_scroll(), 3);
     perform(&mut ui, &state, [Action::Move(-2), Action::Move(-1), Action::Move(-1)]);
-    assert_eq!(ui.selected_page_row(), Some(Row::Peer(by_distance[2])), "scrolling back selects the row again");
+    assert_eq!(ui.selected_page_row(), Some(Row::Peer(rows[2])), "scrolling back selects the row again");
     assert_eq!(ui.page_scroll(), 0);
-    assert_eq!(perform(&mut ui, &state, [Action::Copy]), Some(Effect::Copy(by_distance[2].to_base58())));
+    assert_eq!(perform(&mut ui, &state, [Action::Copy]), Some(Effect::Copy(rows[2].to_base58())));
     perform(&mut ui, &state, [Action::Open]);
-    assert_eq!(ui.top_page().cloned(), Some(Page::Peer(by_distance[2])));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Peer(rows[2])));
     perform(&mut ui, &state, [Action::Back]);
     assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(7))), "the page has the same selection as before");
-    assert_eq!(ui.selected_page_row(), Some(Row::Peer(by_distance[2])));
+    assert_eq!(ui.selected_page_row(), Some(Row::Peer(rows[2])));
     perform(&mut ui, &state, [Action::Back]);
     assert_eq!(ui.top_page(), None);
     assert_eq!(ui.focus(), Focus::Pane);

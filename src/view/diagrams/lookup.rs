@@ -1,21 +1,24 @@
-//! A lookup, as the Queries pane shows it: a sentence or two, the diagram, and the timeline of its requests.
+//! A lookup, as the Queries pane shows it: a sentence or two, and the diagram of its peers.
 
-mod contents;
-pub(crate) mod diagram;
-mod grid;
+mod bars;
+mod cause;
+mod diagram;
+mod fold;
+mod hashes;
 pub(crate) mod keyspace;
+mod layout;
 pub(crate) mod narration;
-mod peer_state;
-mod referrals;
-pub(crate) mod timeline;
+mod rows;
+mod status;
+mod tree;
 
 use ratatui::{
-    layout::{Rect, Size},
+    layout::Rect,
     text::{Line, Span},
 };
 
 use crate::{
-    ui::{ClickTarget, LookupView},
+    ui::ClickTarget,
     view::{
         Scene,
         widgets::{
@@ -34,62 +37,28 @@ use kadscope_engine::{
         queries::lookup::{LookupPeer, PeerStage},
     },
 };
-use timeline::Timeline;
 
 pub(crate) use diagram::Diagram;
 pub(crate) use narration::tour_caption;
+pub(crate) use status::describe_problem;
 
 const MIN_SENTENCE_LINES: u16 = 2;
 /// If there is room, the sentences always get this many lines, so that the diagram does not move as they change.
 const RESERVED_SENTENCE_LINES: u16 = 3;
 const MAX_SENTENCE_LINES: u16 = 4;
-/// From this height on, longer sentences get more lines, and a blank line follows them.
+/// From this height on, longer sentences get more lines.
 const MIN_SPACIOUS_HEIGHT: u16 = 15;
-/// The timeline appears below the diagram if there is room for its two title lines and this many requests.
-const MIN_TIMELINE_ROWS: usize = 4;
+/// The column titles, this node, the divider and the key.
+const LINES_WITHOUT_PEERS: u16 = 4;
 
 /// Draws a query's current lookup, and returns the legend. `area` reaches from one side of the frame to the other.
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
-    let ui = scene.ui;
     let Some(lookup) = query.lookup() else { return Legend::default() };
     canvas.add_click_target(area, ClickTarget::Lookup(query.id, None));
 
     // In the tour, the card has the sentences.
-    let area = if ui.is_in_tour() { area } else { draw_sentences(canvas, area, scene, query, lookup) };
-    let timeline = Timeline::new(scene, query, lookup, padded(area).width, timeline::Scope::Requests);
-    // The ranks in the timeline would give a guess away.
-    let may_show_timeline = !scene.hides_next_step() && scene.quiz() != Some(ScriptVariable::Asked);
-    if ui.lookup_view() == LookupView::Timeline && may_show_timeline {
-        timeline.draw(canvas, area);
-        return timeline.legend();
-    }
-
-    let mut diagram = Diagram::new(scene, query, lookup, padded(area).as_size());
-    let is_narrated = ui.is_presenting() || ui.spotlight(scene.state).is_some();
-    let timeline_height = to_u16(2 + timeline.len().min(MIN_TIMELINE_ROWS));
-    let has_timeline = ui.lookup_view() == LookupView::Both
-        && may_show_timeline
-        && !is_narrated
-        && timeline.len() > 0
-        && diagram.height() + timeline_height <= area.height;
-    if has_timeline {
-        let spare = area.height.saturating_sub(to_u16(timeline.len() + 3));
-        diagram.spread(spare);
-        let has_blank_line = diagram.height() + timeline_height < area.height;
-        timeline.draw(canvas, split_top(area, diagram.height() + u16::from(has_blank_line)).1);
-    } else {
-        diagram.spread(area.height);
-    }
-    diagram.draw(canvas, padded(area));
-    if has_timeline { diagram.legend().merged(timeline.legend()) } else { diagram.legend() }
-}
-
-/// Returns the lines that a lookup needs to show everything, without blank lines between the rows of its diagram.
-pub(crate) fn full_height(scene: &Scene, query: &Query, width: u16) -> u16 {
-    let Some(lookup) = query.lookup() else { return 0 };
-    let request_count = lookup.peers.values().filter(|peer| peer.requested_at.is_some()).count();
-    let diagram = Diagram::new(scene, query, lookup, Size::new(width, u16::MAX));
-    MAX_SENTENCE_LINES.saturating_add(diagram.height()).saturating_add(to_u16(request_count + 3))
+    let area = if scene.ui.is_in_tour() { area } else { draw_sentences(canvas, area, scene, query, lookup) };
+    draw_diagram(canvas, padded(area), scene, query)
 }
 
 /// Draws only the diagram, and returns its legend.
@@ -98,6 +67,12 @@ pub(crate) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query
     let diagram = Diagram::new(scene, query, lookup, area.as_size());
     diagram.draw(canvas, area);
     diagram.legend()
+}
+
+/// Returns the lines that a lookup needs to show all of its peers.
+pub(crate) fn full_height(query: &Query) -> u16 {
+    let peer_count = query.lookup().map_or(0, |lookup| lookup.peers.len());
+    to_u16(peer_count).saturating_add(MAX_SENTENCE_LINES + LINES_WITHOUT_PEERS)
 }
 
 /// Draws the sentences about a lookup, and returns the area below them.

@@ -194,7 +194,7 @@ fn section_for_main_view(scene: &Scene) -> &'static Section {
     }
     match ui.lookup_view() {
         _ if ui.followed_query(state).is_none() => glossary::section(MAP_SECTION),
-        LookupView::Both | LookupView::Diagram => section_for(Topic::Lookup),
+        LookupView::Diagram => section_for(Topic::Lookup),
         LookupView::Timeline => glossary::section(TIMELINE_SECTION),
         LookupView::Hidden => section_for(Topic::Pane(Pane::Queries)),
     }

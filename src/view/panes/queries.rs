@@ -62,19 +62,25 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Optio
 
 fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
     let Scene { state, theme, .. } = *scene;
-    if !has_detail
-        && !shows_table(scene)
-        && let Some(figure) = LessonFigure::new(scene, padded(inside))
-    {
-        return vec![part(0, figure.title(), theme.strong)];
+    let mut title = vec![part(0, "Queries", theme.strong)];
+    if !has_detail {
+        let figure = LessonFigure::new(scene, padded(inside)).filter(|_| !shows_table(scene));
+        title.extend(
+            figure
+                .as_ref()
+                .map(LessonFigure::title)
+                .or_else(|| view_name(scene))
+                .map(|name| part(1, name, Style::new())),
+        );
+        if figure.is_some() {
+            return title;
+        }
     }
 
     let in_flight = state.queries.running_count();
-    let mut title = if state.queries.is_empty() && idle::has_map(scene) && !has_detail {
-        vec![part(0, idle::MAP_TITLE, theme.strong), part(1, "no queries yet", theme.quiet)]
-    } else {
-        vec![part(0, "Queries", theme.strong)]
-    };
+    if state.queries.is_empty() {
+        title.push(part(4, "none yet", theme.quiet));
+    }
     if in_flight > 0 {
         title.push(part(1, format!("{in_flight} in flight"), theme.active));
     }
@@ -85,6 +91,16 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
         title.push(part(3, format!("{} incoming", state.requests.received_count()), theme.quiet));
     }
     title
+}
+
+/// Returns what the pane shows below the list of queries.
+fn view_name(scene: &Scene) -> Option<&'static str> {
+    match (scene.ui.lookup_view(), scene.ui.followed_query(scene.state)) {
+        _ if shows_table(scene) => Some("table"),
+        (_, None) => idle::has_map(scene).then_some("bucket map"),
+        (LookupView::Timeline, Some(_)) => Some("timeline"),
+        (_, Some(_)) => Some("lookup"),
+    }
 }
 
 /// Draws everything inside the frame. Returns the legend, and whether queries are hidden.
@@ -98,7 +114,8 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
         pulse::draw(canvas, charts, scene);
     }
     if shows_table(scene) {
-        return (Legend::default(), table::draw(canvas, area, scene));
+        let legend = Legend::default().with(";", scene.theme.strong_accent, "diagram");
+        return (legend, table::draw(canvas, area, scene));
     }
     if let Some(figure) = LessonFigure::new(scene, padded(area)) {
         return (figure.draw(canvas, padded(area), scene), Overflow::default());
@@ -129,7 +146,7 @@ fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&
         && !is_narrated(scene)
         && (hidden_queries > 0 || incoming_height < incoming_count)
     {
-        let needed = lookup::full_height(scene, query, padded(area).width);
+        let needed = lookup::full_height(query);
         let spare = area.height.saturating_sub(query_height + incoming_height + 1).saturating_sub(needed);
         let more_queries = hidden_queries.min(spare - (incoming_count - incoming_height).min(spare / 2));
         query_height += more_queries;
@@ -149,9 +166,7 @@ fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&
         return rest;
     }
 
-    let has_map_title = followed.is_none() && idle::has_map(scene) && !scene.state.queries.is_empty();
-    let title = if has_map_title { vec![Span::styled(idle::MAP_TITLE, scene.theme.strong)] } else { Vec::new() };
-    frame::draw_divider(canvas, rest, scene, title);
+    frame::draw_divider(canvas, rest, scene, Vec::new());
     frame::draw_note_on_divider(canvas, rest, scene, &notes.join(" · "));
     split_top(rest, 1).1
 }

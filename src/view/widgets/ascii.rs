@@ -23,12 +23,6 @@ pub(crate) fn replace(buffer: &mut Buffer, charset: Charset) {
     }
 }
 
-/// Returns what must stand between a glyph and a name, so that a glyph that becomes a letter does not join the name.
-pub(crate) fn name_separator(glyph: &str, charset: Charset) -> &'static str {
-    let becomes_letter = glyph.chars().filter_map(ascii_equivalent).any(|plain| plain.is_ascii_alphanumeric());
-    if charset != Charset::Unicode && becomes_letter { ":" } else { "" }
-}
-
 /// Returns whether a letter is next to another: a single α is a mark.
 fn is_in_word(buffer: &Buffer, at: usize) -> bool {
     let is_letter =

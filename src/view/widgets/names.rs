@@ -3,9 +3,12 @@
 use crate::view::Scene;
 use kadscope_engine::{
     dht::{PeerId, short_id},
-    format::list_names,
+    format::{format_peer_count, list_names},
     state::Query,
 };
+
+/// A sentence lists at most this many peers by name, and otherwise gives their number.
+pub(crate) const MAX_NAMED: usize = 4;
 
 /// Returns a peer's demo node name, if any, and the end of its peer ID. The local node is marked as such.
 pub(crate) fn full(scene: &Scene, peer: &PeerId) -> String {
@@ -29,6 +32,19 @@ pub(crate) fn short(scene: &Scene, peer: &PeerId) -> String {
 /// Returns the short names of up to `limit` peers, and the number of the others.
 pub(crate) fn format_list(scene: &Scene, peers: &[PeerId], limit: usize) -> String {
     list_names(peers.iter().map(|peer| short(scene, peer)), limit, 0)
+}
+
+/// Lists a few peers by name, or gives the number of many.
+pub(crate) fn in_sentence(scene: &Scene, peers: &[PeerId]) -> String {
+    if peers.len() > MAX_NAMED {
+        return format_peer_count(peers.len());
+    }
+    let names: Vec<String> = peers.iter().map(|peer| short(scene, peer)).collect();
+    match names.split_last() {
+        Some((last, [])) => last.clone(),
+        Some((last, others)) => format!("{} and {last}", others.join(", ")),
+        None => "no peers".to_owned(),
+    }
 }
 
 /// Returns the width of the longest name of a demo node, or of the title "peer".

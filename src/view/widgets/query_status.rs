@@ -31,6 +31,7 @@ pub(crate) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
         }
         (Some(_), Some(verdict)) if !verdict.is_ok() => Span::styled("✗", theme.bad),
         (Some(_), _) if !scene.state.visible_violations(query).is_empty() => Span::styled("✗", theme.bad),
+        (Some(_), _) if query.is_found_only_locally() => Span::styled("!", theme.active),
         (Some(_), _) => Span::styled("✓", theme.good),
     }
 }
@@ -102,6 +103,7 @@ fn short_result(scene: &Scene, query: &Query) -> String {
         (Kind::Get, Some((value, copy_count))) => {
             let source = match query.best_holders().iter().flatten().count() {
                 _ if lacks_quorum => format!("{copy_count} of {} required nodes", query.quorum_size),
+                0 if query.is_found_only_locally() => "this node only".to_owned(),
                 0 => "this node".to_owned(),
                 count => format_peer_count(count),
             };

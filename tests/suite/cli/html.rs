@@ -95,7 +95,8 @@ fn captions_appear_with_the_effect_of_their_command() {
     assert_eq!(find_step(&page, "One copy is enough"), find_step(&page, "✓ get greeting: hello"));
 
     let bytes_per_step = page.len() / steps.len();
-    assert!(bytes_per_step < 10_000, "a step has {bytes_per_step} bytes on average");
+    // A step has two figures of up to 20 rows, at about 450 bytes per row.
+    assert!(bytes_per_step < 18_000, "a step has {bytes_per_step} bytes on average");
 
     // A recording also has a step for the network before the first command.
     assert_eq!(put, 0);
@@ -266,6 +267,7 @@ fn narrow_diagram_keeps_all_names() {
         let is_name = |word: &&str| word.strip_prefix('n').is_some_and(|number| number.parse::<u32>().is_ok());
         let mut names: Vec<String> = texts.flat_map(str::split_whitespace).filter(is_name).map(str::to_owned).collect();
         names.sort();
+        names.dedup();
         names
     };
 
@@ -273,7 +275,7 @@ fn narrow_diagram_keeps_all_names() {
     let section = sections(&page)[find_step(&page, "✓ put greeting")];
     let narrow = between(section, "<figure class=narrow>", "</figure>");
     let wide = between(section, "<figure class=wide>", "</figure>");
-    assert!(names(wide).len() >= 8, "four peers should be named as responders and as holders: {wide}");
+    assert!(names(wide).len() >= 8, "the holders and the path to them should be named: {wide}");
     assert_eq!(names(narrow), names(wide));
 
     let columns: usize = between(narrow, "--columns:", "\"").parse().expect("the width should be a number");
@@ -284,14 +286,16 @@ fn narrow_diagram_keeps_all_names() {
 fn sybils_are_marked_in_diagram_and_header() {
     let lecture = Lecture::new("sybils milk\nput milk green\nscreen put.txt\nput --region milk green\n");
     let steps = step_texts(&lecture.export_script());
-    assert_contains(&steps.concat(), "but 4 sybils (▲) discarded it.");
+    assert_contains(&steps.concat(), "but 4 sybils° discarded it.");
     assert_contains(steps.last().expect("the page should have steps"), "in the region acknowledged it");
 
     // Without `--html`, `screen` saves the whole screen.
     lecture.run_successfully(&["run", "lecture.kad"]);
     let screen = lecture.read("put.txt");
-    // The keys of sybils are random, and the diagram leaves out the names that do not fit.
-    assert!((60..64).any(|number| screen.contains(&format!("▲n{number}"))), "no sybil is named in:\n{screen}");
+    for number in 60..64 {
+        let row = screen.lines().find(|line| line.contains(&format!("n{number} ")) && line.contains('▲'));
+        assert_contains(row.unwrap_or(&screen), "discarded°");
+    }
     assert_contains(&screen.lines().take(2).collect::<String>(), "4 sybils");
 }
 
@@ -332,8 +336,9 @@ fn diagram_is_saved_alone_and_cropped() {
 
     let text = lecture.read("x.txt");
     let lines: Vec<&str> = text.lines().collect();
-    assert_contains(lines[0], "hash of “a”");
-    assert_contains(lines[lines.len() - 1], "● responded");
+    assert_contains(lines[0], "hop 1");
+    assert_contains(&text, "hash of “a”");
+    assert_contains(lines[lines.len() - 1], "shared");
     assert_lacks(&text, "acknowledged");
     assert_lacks(&text, "\n\n\n");
 

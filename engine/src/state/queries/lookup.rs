@@ -24,13 +24,13 @@ mod tests;
 pub mod time;
 mod violations;
 
-pub use peer::{LookupEnd, LookupPeer, PeerStage, ResponseAnomaly, StoreStatus};
+pub use peer::{LookupEnd, LookupPeer, PEER_TIMEOUT, PeerStage, ResponseAnomaly, StoreStatus};
 pub use rule::StepReason;
 pub use rule_set::RuleSet;
 pub use sorted_peers::LookupPeers;
 pub use violations::{FailingPeer, RuleViolation};
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use crate::{
     dht::{Distance, Key, PeerId, Phase, Position, Reply, Rpc, RpcKind, STEP_TIMEOUT, Timestamp},
@@ -71,7 +71,7 @@ pub struct LookupCounts {
     pub late_failures: u32,
 }
 
-/// Assigns step numbers to a lookup's requests, starting at 1. Each step is a column in the lookup diagram.
+/// Assigns step numbers to a lookup's requests, starting at 1.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct StepCounter {
     /// The highest step number assigned so far.
@@ -137,8 +137,6 @@ pub struct Lookup {
     pub steps: StepCounter,
     /// The number of peers that were discovered but not kept.
     pub dropped: usize,
-    /// The number of peers dropped when the lookup ended, by their common prefix length with the key.
-    pub dropped_by_cpl: BTreeMap<u16, usize>,
     /// The number of consecutive responses without a closer peer, capped at α.
     responses_without_progress: usize,
     /// How far kad's timer was ahead of the observed requests when the search ended. See [`MAX_TIMER_LEAD`].
@@ -173,7 +171,6 @@ impl Lookup {
             left_behind: Vec::new(),
             steps: StepCounter::default(),
             dropped: 0,
-            dropped_by_cpl: BTreeMap::new(),
             responses_without_progress: 0,
             timer_lead: Duration::ZERO,
             search_ended: None,
@@ -231,7 +228,7 @@ impl Lookup {
         let waited_until = self.search_ended.or(self.ended).unwrap_or(now).after(self.timer_lead);
         let waited = peer.requested_at.map(|start| waited_until.since(start));
         // The generic rules have no timeout of their own.
-        is_unanswered && waited >= Some(peer::PEER_TIMEOUT) && !self.checker.rules.is_generic()
+        is_unanswered && waited >= Some(PEER_TIMEOUT) && !self.checker.rules.is_generic()
     }
 
     /// Returns the peers that are [silent](Self::is_silent).
@@ -301,6 +298,12 @@ impl Lookup {
         } else {
             Some(LookupEnd::NoPeersLeft)
         }
+    }
+
+    /// Returns the peers whose response or acknowledgment the query cannot end without.
+    pub fn awaited_peers(&self, now: Timestamp) -> impl Iterator<Item = &LookupPeer> {
+        let queried = self.outstanding_peers(now).filter(|peer| peer.requested_at.is_some());
+        queried.chain(self.peers.values().filter(|peer| peer.store_status == Some(StoreStatus::Pending)))
     }
 
     /// Returns the peers that keep the lookup from ending, closest first. These are the unqueried or pending peers that
@@ -404,8 +407,7 @@ impl Lookup {
         if self.search_ended.is_some() || self.ended.is_some() {
             return;
         }
-        let deadlines =
-            self.outstanding_peers(now).filter_map(|peer| Some(peer.requested_at?.after(peer::PEER_TIMEOUT)));
+        let deadlines = self.outstanding_peers(now).filter_map(|peer| Some(peer.requested_at?.after(PEER_TIMEOUT)));
         let lead = deadlines.map(|deadline| deadline.since(now)).max().unwrap_or_default();
         if lead <= MAX_TIMER_LEAD && self.end_condition(now.after(lead)).is_some() {
             self.timer_lead = lead;
@@ -439,7 +441,6 @@ impl Lookup {
             if unqueried <= MAX_UNQUERIED_AFTER_END {
                 return true;
             }
-            *self.dropped_by_cpl.entry(peer.cpl).or_default() += 1;
             self.dropped += 1;
             false
         });

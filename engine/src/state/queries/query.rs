@@ -6,7 +6,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use super::lookup::{LookupCounts, LookupPeer, RuleViolation};
+use super::lookup::{LookupCounts, LookupEnd, LookupPeer, RuleViolation};
 use crate::{
     dht::{
         Cause, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionPutSummary, Rpc,
@@ -249,6 +249,14 @@ impl Query {
             late_responses: count(|peer| peer.is_late && peer.stage != PeerStage::Failed),
             late_failures: count(|peer| peer.is_late && peer.stage == PeerStage::Failed),
         }
+    }
+
+    /// Returns whether a `get` queried all the peers that it could, and yet found a value only in the local store.
+    pub fn is_found_only_locally(&self) -> bool {
+        let end = self.lookup().and_then(|lookup| lookup.end_reason);
+        let has_searched = end.is_some_and(|end| end != LookupEnd::EndedEarly) && !self.is_partly_observed();
+        let mut holders = self.values.iter().flat_map(|found| &found.holders);
+        self.kind == Kind::Get && has_searched && !self.values.is_empty() && holders.all(Option::is_none)
     }
 
     /// Returns whether `peer` was a sybil or a liar when the query ended. Only a demo network knows that.

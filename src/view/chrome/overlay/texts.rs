@@ -1,16 +1,15 @@
 //! What the overlay says about each pane and page. The glossary has the remaining terms.
 
-use ratatui::layout::Size;
+use ratatui::style::Style;
 
 use crate::{
     ui::{LookupView, Page, Pane, Topic},
     view::{
         Scene,
-        diagrams::{lookup::Diagram, map},
+        diagrams::map,
         widgets::{frame::Legend, page_writer::Answer},
     },
 };
-use kadscope_engine::state::Query;
 
 pub(super) struct Explanation {
     pub(super) title: &'static str,
@@ -34,7 +33,7 @@ pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
             (None, _) => bucket_map(scene),
             (Some(_), LookupView::Timeline) => timeline(scene),
             (Some(_), LookupView::Hidden) if ui.top_page().is_none() => query_table(scene),
-            (Some(query), _) => lookup(scene, query),
+            (Some(_), _) => lookup(scene),
         },
         Topic::Pane(Pane::Peers) => peers(scene),
         Topic::Pane(Pane::Buckets) => routing_table(scene),
@@ -47,18 +46,22 @@ pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
     }
 }
 
-fn lookup(scene: &Scene, query: &Query) -> Explanation {
-    let diagram = query.lookup().map(|lookup| Diagram::new(scene, query, lookup, Size::new(100, 30)));
+fn lookup(scene: &Scene) -> Explanation {
+    let theme = scene.theme;
     Explanation {
         title: "Reading a lookup",
         answer: Answer::new(
-            "Down is closer to the key.",
-            "A lower row shares more leading bits with its hash, so the XOR distance is smaller. Each column is a hop, and hop 1 comes from your routing table.",
+            "Each row is a peer, and down is closer to the key.",
+            "A lower hash has a smaller XOR distance from the key's, and the k closest are numbered. Each column is a hop, and hop 1 comes from your routing table.",
         ),
-        glyphs: diagram.map(|diagram| diagram.legend_of_peers()).unwrap_or_default(),
+        glyphs: Legend::default().with("╰─", theme.accent, "referred you to").with(
+            "°",
+            Style::new(),
+            "known only in a demo",
+        ),
         notes: &[
             "Requests are never forwarded: your node sends each one.",
-            "Only one peer's referrals are drawn per column. Bright lines lead to the closest peers.",
+            "Lines start only at the peers on the bright path. For other peers, “via” names the referrer.",
         ],
         keys: &[(";", "diagram or timeline"), ("Alt-P", "pause, then Space to step")],
     }
@@ -69,7 +72,7 @@ fn timeline(scene: &Scene) -> Explanation {
     Explanation {
         title: "Reading a timeline",
         answer: Answer::new(
-            "Each row is one peer that was queried.",
+            "Each row is a peer, as in the diagram.",
             "Time runs from left to right, without the pauses between steps.",
         ),
         glyphs: Legend::default()

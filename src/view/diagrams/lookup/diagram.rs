@@ -1,295 +1,431 @@
-//! The lookup diagram. Peers closer to the key are further down, and later hops are further right.
+//! The lookup diagram: a list of peers that closes in on the key.
 //!
 //! ```text
-//! ◆ 0011 0111 …  hash of “coffee”
-//!   prefix     nodes           hop 1         hop 2     has it
-//!   1             98  @ you ─╮
-//!   01            57         ├─●n88 ●n193
-//!   0010          12         ╰─●n154 ──────╮
-//!   0011 0110      2                       ╰─●n26      ■n26
+//! rank ↓ closer (XOR)   hop 1      hop 2     result
+//!      0101 0110 0010 @ you
+//!      1111 1011 1000 ├─● n815               no value
+//!      1010 0111 1011 ╰─● n207 ──╮           no value
+//! 2 closest that responded ╌╌╌╌╌╌│╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌
+//!    2 1010 1011 1101            ├─● n75     no value
+//!    1 1010 1000 0010            ╰─■ n445    has “green”
+//!      1010 1001 1111 ◆ the key: hash of “tea”
 //! ```
 //!
-//! A row holds the nodes with one prefix: the first bits of the key, followed by one bit that differs.
+//! The timeline has the same rows, with bars in place of the hops.
+
+use std::ops::Range;
 
 use ratatui::{
     layout::{Rect, Size},
+    style::Style,
     text::Span,
 };
 
 use super::{
-    contents,
-    grid::{Grid, GridRow, Piece, PieceKind},
-    peer_state::PeerState,
-    referrals::{self, Referrer},
+    bars::Bars,
+    fold::{self, Entry, Fold},
+    hashes::{self, Differences, GROUP_WIDTH, Hashes},
+    layout::{Layout, MIN_RESULT_WIDTH, Needs},
+    referral_path,
+    rows::{PeerRow, Rows},
+    status::{Mark, Status},
+    tree::Tree,
 };
 use crate::{
-    ui::{ClickTarget, Row},
+    ui::{ClickTarget, LookupView, Row, lists::lookup::LookupColumn, player::guess::Guess},
     view::{
         Scene,
         widgets::{
-            bits,
             canvas::{Canvas, split_top, to_u16},
+            columns::title,
             frame::Legend,
-            text,
+            names, text,
         },
     },
 };
 use kadscope_engine::{
-    dht::{KEY_BITS, Kind, Position, truncate_chars},
+    dht::{Kind, PeerId, Position, TAIL, truncate_chars},
     state::{Lookup, Query},
 };
 
 /// The length at which the key is cut, which leaves a CID whole.
 const MAX_KEY_CHARS: usize = 60;
-/// The prefixes are indented to line up with the key's bits, which follow its glyph.
-const PREFIX_INDENT: usize = 2;
-const PREFIX_TITLE: &str = "prefix";
-/// Replaces the prefixes by their lengths in a narrow diagram.
-const CPL_TITLE: &str = "shared";
-/// Prefixes are shown only if they leave this many columns to the peers.
-const MIN_GRID_WIDTH: usize = 26;
-/// The width of the column of node counts, with a gap before it.
-const COUNT_WIDTH: usize = 8;
-/// A diagram that keeps all names shows prefixes and node counts only from this width on.
-const MIN_WIDTH_FOR_NAMES_AND_PREFIXES: u16 = 70;
+/// In a lower diagram, only the ranks mark the closest peers, which saves up to two lines.
+const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
 
 pub(crate) struct Diagram<'a> {
     scene: &'a Scene<'a>,
     query: &'a Query,
-    key: Position,
-    grid: Grid,
-    referrers: Vec<Referrer>,
-    /// The number of the key's bits that the longest prefix has, or `None` if only the prefix lengths are shown.
-    prefix_bits: Option<u16>,
-    has_counts: bool,
-    has_key_line: bool,
-    /// The number of lines from one row to the next.
-    pitch: usize,
-    width: usize,
+    lookup: &'a Lookup,
+    guess: Option<&'a Guess>,
+    /// The rows, whose peers have moved to `entries`.
+    rows: Rows<'a>,
+    entries: Vec<Entry<'a>>,
+    layout: Layout,
+    hashes: Hashes,
+    tree: Tree,
+    bars: Bars<'a>,
+    /// The number of running demo nodes with each common prefix length with the key.
+    counts_by_cpl: Vec<(u16, usize)>,
+}
+
+/// One line of the screen, addressed by the columns of the diagram.
+struct Pen<'c, 'a, 'b> {
+    canvas: &'c mut Canvas<'a, 'b>,
+    line: Rect,
+}
+
+impl Pen<'_, '_, '_> {
+    fn print(&mut self, x: usize, spans: &[Span]) {
+        self.canvas.print(self.line, self.line.x.saturating_add(to_u16(x)), self.line.y, spans);
+    }
+
+    /// Writes text from the left of a column, cut to its width.
+    fn left(&mut self, column: &Range<usize>, content: &str, style: Style) {
+        if !column.is_empty() {
+            self.print(column.start, &[Span::styled(text::truncate(content, column.len()), style)]);
+        }
+    }
+
+    /// Writes text so that it ends before the last blank of a column.
+    fn right(&mut self, column: &Range<usize>, content: &str, style: Style) {
+        if let Some(indent) = column.len().checked_sub(text::width(content) + 1) {
+            self.print(column.start + indent, &[Span::styled(content, style)]);
+        }
+    }
 }
 
 impl<'a> Diagram<'a> {
-    /// Lays out the diagram so that it fits into `size`.
-    pub(crate) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &Lookup, size: Size) -> Self {
-        let width = usize::from(size.width);
-        let height = usize::from(size.height);
-        let mut grid = contents::build_grid(scene, query, lookup);
+    /// Lays out the diagram so that it fits into `size`, including the line of titles.
+    pub(crate) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, size: Size) -> Self {
+        let Scene { state, demo, ui, .. } = *scene;
+        let guess = ui.guess().filter(|guess| guess.query == query.id);
+        let mut rows = Rows::new(scene, query, lookup);
+        if size.height < MIN_HEIGHT_FOR_DIVIDER && guess.is_none() {
+            rows.remove_divider();
+        }
+        let peers = std::mem::take(&mut rows.peers);
+        let entries = fold::fold(peers, rows.divider.is_some(), usize::from(size.height.saturating_sub(1)));
 
-        let has_key_line = height >= 6;
-        let grid_height = height.saturating_sub(1 + usize::from(has_key_line));
-        grid.fit_height(grid_height);
-        contents::add_candidate_hashes(&mut grid, scene, lookup, grid_height);
-        let deepest = grid.rows.iter().rev().map(|row| *row.cpls.end()).find(|cpl| *cpl < KEY_BITS).unwrap_or(0);
-        // The row of an exact match needs room for its label.
-        let has_exact_match = grid.rows.last().is_some_and(|row| *row.cpls.start() == KEY_BITS);
-        let prefix_bits = (deepest + 1).max(if has_exact_match { 9 } else { 6 });
+        let shown = || entries.iter().filter_map(|entry| if let Entry::Peer(row) = entry { Some(row) } else { None });
+        let positions = shown().map(|row| lookup.target.at_distance(&row.distance)).chain([lookup.target]);
+        let differences = Differences::new(positions.collect());
+        let statuses = shown().map(|row| &row.status).chain(&rows.own_status);
+        let hops = shown().filter_map(PeerRow::hop).fold(usize::from(lookup.rounds().max(1)), usize::max);
+        let has_demo_names = demo.exists() && demo.guests.iter().len() == 0;
+        let needs = Needs {
+            hops,
+            name_width: if has_demo_names {
+                names::demo_name_width(scene)
+            } else {
+                TAIL.max(names::demo_name_width(scene))
+            },
+            result_width: statuses.map(|status| text::width(&status.words)).fold(MIN_RESULT_WIDTH, usize::max),
+            hash_groups: differences.needed_groups(),
+            essential_hash_groups: if guess.is_some() { differences.needed_groups() } else { 0 },
+            has_counts: demo.exists() && !scene.hides_peer_counts() && guess.is_none(),
+            has_chains: state.session.disjoint_paths && hops > 1,
+            has_times: query.requests > 0 && !ui.is_presenting() && ui.active_script().is_none(),
+        };
+        let mut layout = Layout::diagram(needs, size.width.into());
+        if ui.lookup_view() == LookupView::Timeline {
+            layout = layout.into_timeline(needs.name_width, size.width.into());
+        }
 
-        let mut diagram = Self {
+        let counts_by_cpl =
+            if layout.count.is_empty() { Vec::new() } else { demo.running_counts_by_cpl(&lookup.target).collect() };
+        Self {
             scene,
             query,
-            key: lookup.target,
-            grid,
-            referrers: Vec::new(),
-            prefix_bits: Some(prefix_bits)
-                .filter(|count| PREFIX_INDENT + bits::width(*count) + MIN_GRID_WIDTH <= width),
-            has_counts: false,
-            has_key_line,
-            pitch: 1,
-            width,
-        };
-        let room = width.saturating_sub(diagram.grid_offset());
-        diagram.has_counts = !scene.hides_peer_counts()
-            && (diagram.grid.comfortable_width().max(MIN_GRID_WIDTH + 6) + COUNT_WIDTH <= room || room >= 80);
-        diagram.grid.fit_width(width.saturating_sub(diagram.grid_offset()));
-        diagram.referrers = referrals::choose_referrers(&mut diagram.grid);
-        diagram
-    }
-
-    /// Lays out a diagram of any height, in which every peer has its name. Crowded cells take several lines.
-    ///
-    /// The diagram is wider than `width` if one name per line is still too much.
-    pub(crate) fn with_all_names(scene: &'a Scene<'a>, query: &'a Query, width: u16) -> Option<Self> {
-        let lookup = query.lookup()?;
-        let mut diagram = Self::new(scene, query, lookup, Size::new(width, u16::MAX));
-        if width < MIN_WIDTH_FOR_NAMES_AND_PREFIXES {
-            diagram.prefix_bits = None;
-            diagram.has_counts = false;
-        }
-
-        diagram.grid = contents::build_grid(scene, query, lookup);
-        contents::add_candidate_hashes(&mut diagram.grid, scene, lookup, usize::MAX);
-        let offset = diagram.grid_offset();
-        let needed = diagram.grid.wrap_cells(diagram.width.saturating_sub(offset));
-        diagram.width = diagram.width.max(offset + needed);
-        diagram.grid.fit_width(diagram.width - offset);
-        diagram.referrers = referrals::choose_referrers(&mut diagram.grid);
-        Some(diagram)
-    }
-
-    pub(crate) fn size(&self) -> Size {
-        Size::new(to_u16(self.width), self.height())
-    }
-
-    /// Puts a blank line between the rows if the diagram then still fits into `height` lines.
-    pub(crate) fn spread(&mut self, height: u16) {
-        self.pitch = 2;
-        if self.height() > height {
-            self.pitch = 1;
+            lookup,
+            guess,
+            hashes: differences.choose(layout.hash.len() / GROUP_WIDTH),
+            tree: Tree::new(&entries, &rows.path),
+            bars: Bars::new(scene, query, lookup),
+            rows,
+            entries,
+            layout,
+            counts_by_cpl,
         }
     }
 
-    pub(crate) fn height(&self) -> u16 {
-        to_u16(usize::from(self.has_key_line) + 2 + self.grid.rows.len().saturating_sub(1) * self.pitch)
+    /// Returns the peer in each line below the titles, if the line has one that the lookup knows.
+    pub(crate) fn line_peers(&self) -> impl Iterator<Item = Option<PeerId>> {
+        self.entries.iter().map(|entry| match entry {
+            Entry::Peer(row) => row.peer.map(|peer| peer.id),
+            _ => None,
+        })
     }
 
-    fn prefix_width(&self) -> usize {
-        self.prefix_bits.map_or(CPL_TITLE.len(), |count| PREFIX_INDENT + bits::width(count))
-    }
-
-    /// Returns the number of columns left of the grid.
-    fn grid_offset(&self) -> usize {
-        self.prefix_width() + if self.has_counts { COUNT_WIDTH } else { 0 } + 2
-    }
-
-    pub(crate) fn draw(&self, canvas: &mut Canvas, area: Rect) {
-        let theme = self.scene.theme;
-        let (key_line, rest) = split_top(area, self.has_key_line.into());
-        let (titles, body) = split_top(rest, 1);
-        let key = key_spans(self.scene, &self.key, self.prefix_bits.unwrap_or(8), &self.key_description(), self.width);
-        canvas.print(key_line, area.x, area.y, &key);
+    pub(super) fn draw(&self, canvas: &mut Canvas, area: Rect) {
+        let Scene { ui, theme, .. } = *self.scene;
+        let (titles, body) = split_top(area, 1);
         self.draw_titles(canvas, titles);
-
-        let grid_x = body.x.saturating_add(to_u16(self.grid_offset()));
-        for (point, junction) in referrals::route(&self.grid, &self.referrers, self.pitch) {
-            let style = if junction.is_on_path { theme.accent } else { theme.frame };
-            let x = grid_x.saturating_add(to_u16(point.x));
-            canvas.print(body, x, body.y.saturating_add(to_u16(point.y)), &[Span::styled(junction.glyph(), style)]);
-        }
-
-        for (index, row) in self.grid.rows.iter().enumerate() {
-            let y = body.y.saturating_add(to_u16(index * self.pitch));
-            let is_continuation = index > 0 && self.grid.rows[index - 1].cpls == row.cpls;
-            if !is_continuation {
-                self.draw_row_label(canvas, body, y, row);
+        for ((index, peer), line) in self.line_peers().enumerate().zip(body.rows()) {
+            self.draw_line(canvas, line, index);
+            let Some(peer) = peer else { continue };
+            if ui.top_page().is_none() {
+                canvas.add_click_target(line, ClickTarget::Lookup(self.query.id, Some(peer)));
+                continue;
             }
-            for column in 0..self.grid.columns.len() {
-                let mut x = grid_x.saturating_add(to_u16(self.grid.offset(column)));
-                for piece in self.grid.pieces(index, column) {
-                    x = self.draw_piece(canvas, body, x, y, &piece);
+            canvas.add_click_target(line, ClickTarget::PageRow(Row::Peer(peer), None));
+            if ui.selected_page_row() == Some(Row::Peer(peer)) {
+                canvas.replace_style(line, theme.selected);
+            }
+        }
+    }
+
+    pub(crate) fn draw_titles(&self, canvas: &mut Canvas, line: Rect) {
+        let Self { layout, scene, .. } = self;
+        let sort = scene.ui.lookup_sort();
+        let style = scene.theme.quiet;
+        let mut pen = Pen { canvas, line };
+
+        if self.entries.iter().any(|entry| matches!(entry, Entry::Peer(row) if row.rank.is_some())) {
+            pen.right(&layout.rank, if layout.rank.len() > "rank".len() { "rank" } else { "#" }, style);
+        }
+        let hash_titles = match sort.is_ascending(LookupColumn::Distance) {
+            _ if self.guess.is_some_and(Guess::is_incomplete) => ["hash"; 2],
+            Some(false) => ["↓ closer (XOR)", "↓ closer"],
+            Some(true) => ["↑ closer (XOR)", "↑ closer"],
+            None => ["hash"; 2],
+        };
+        pen.left(&layout.hash, hash_titles[usize::from(self.hashes.shown <= hashes::MIN_GROUPS)], style);
+        pen.right(&layout.count, "nodes°", style);
+        pen.left(&layout.name, "peer", style);
+        for (x, title) in layout.tree.iter().flat_map(|tree| tree.titles()) {
+            pen.print(x, &[Span::styled(title, style)]);
+        }
+        pen.left(&layout.via, "via", style);
+        pen.left(&layout.chain, "chain", style);
+        pen.left(&layout.bars, &self.bars.title(layout.bars.len().saturating_sub(1)), style);
+        pen.right(&layout.took, "took", style);
+        let order = match sort.column {
+            LookupColumn::Distance => "result",
+            LookupColumn::Start => title!(sort, LookupColumn::Start, "by start"),
+            LookupColumn::Duration => title!(sort, LookupColumn::Duration, "by time"),
+        };
+        pen.left(&layout.result, order, style);
+    }
+
+    /// Draws one of the lines below the titles.
+    pub(crate) fn draw_line(&self, canvas: &mut Canvas, line: Rect, index: usize) {
+        let theme = self.scene.theme;
+        let entry = &self.entries[index];
+        let mut pen = Pen { canvas, line };
+
+        if matches!(entry, Entry::Divider) {
+            pen.print(0, &[Span::styled("╌".repeat(self.layout.result.end), theme.frame)]);
+        }
+        let mut first_line_x = self.layout.result.start;
+        for (x, piece) in self.layout.tree.iter().flat_map(|columns| self.tree.pieces(theme, *columns, index, entry)) {
+            pen.print(x, &[piece]);
+            first_line_x = first_line_x.min(x);
+        }
+        match entry {
+            Entry::ThisNode => self.draw_this_node(&mut pen),
+            Entry::Peer(row) => {
+                self.draw_distance(&mut pen, row, index);
+                self.draw_peer(&mut pen, row, self.tree.has_line_to(entry));
+                self.draw_result(&mut pen, &row.status);
+            }
+            Entry::Folded(fold) => self.draw_fold(&mut pen, fold),
+            Entry::Divider => self.draw_divider_label(&mut pen, first_line_x),
+            Entry::Key => self.draw_key(&mut pen),
+        }
+    }
+
+    fn draw_this_node(&self, pen: &mut Pen) {
+        let Self { layout, scene, .. } = self;
+        let theme = scene.theme;
+        self.draw_hash(pen, &scene.state.position, None);
+
+        let mut x = layout.middle_start();
+        let mut label = "@ you";
+        if let Some(tree) = layout.tree.filter(|tree| !tree.has_names()) {
+            pen.left(&layout.name, "you", theme.strong_accent);
+            x = tree.trunk_x(1);
+            label = "@";
+        }
+        pen.print(x, &[Span::styled(label, theme.strong_accent)]);
+        if self.rows.is_local_among_closest {
+            let rest = x + label.len() + 1..layout.result.start.saturating_sub(1);
+            let notes = [format!("(itself among the {} closest)", self.lookup.num_results), "(also close)".to_owned()];
+            let note = notes.iter().find(|note| note.len() <= rest.len());
+            pen.left(&rest, note.map_or("", String::as_str), Style::new());
+        }
+        if let Some(status) = &self.rows.own_status {
+            self.draw_result(pen, status);
+        }
+    }
+
+    /// Draws a peer's rank, its hash, and how many demo nodes share as many bits with the key.
+    fn draw_distance(&self, pen: &mut Pen, row: &PeerRow, index: usize) {
+        let theme = self.scene.theme;
+        if let Some(rank) = row.rank {
+            pen.right(&self.layout.rank, &rank.to_string(), theme.strong);
+        }
+        self.draw_hash(pen, &self.lookup.target.at_distance(&row.distance), Some(row));
+
+        let cpl = row.distance.leading_zeros();
+        let is_repeated =
+            matches!(&self.entries[index - 1], Entry::Peer(above) if above.distance.leading_zeros() == cpl);
+        if !is_repeated {
+            let sharing = self.counts_by_cpl.iter().filter(|(other, _)| *other >= cpl).map(|(_, count)| count);
+            pen.right(&self.layout.count, &sharing.sum::<usize>().to_string(), theme.quiet);
+        }
+    }
+
+    /// Draws a hash with the bits that it shares with the key in bold. An open guess gets no such help.
+    fn draw_hash(&self, pen: &mut Pen, position: &Position, row: Option<&PeerRow>) {
+        let theme = self.scene.theme;
+        let is_key = row.is_none() && *position == self.lookup.target;
+        let is_choice = self.guess.is_some_and(Guess::is_incomplete) && row.is_some_and(|row| row.is_below_divider);
+        let decision = self.guess.and_then(Guess::decision);
+        let deciding_bit = decision
+            .filter(|decision| is_key || row.is_some_and(|row| [decision.winner, decision.loser].contains(&row.id)))
+            .map(|decision| decision.bit);
+
+        let shared = position.common_prefix(&self.lookup.target);
+        let style_of = |bit: u16| match bit {
+            _ if Some(bit) == deciding_bit => theme.badge.patch(theme.active),
+            _ if is_key => theme.mark.patch(theme.strong),
+            _ if is_choice => Style::new(),
+            _ if bit < shared => theme.strong,
+            _ => theme.quiet,
+        };
+        pen.print(self.layout.hash.start, &self.hashes.spans(theme, position, style_of));
+    }
+
+    /// Draws the middle of a peer's row: its name in its hop, its referrer, and its bar.
+    fn draw_peer(&self, pen: &mut Pen, row: &PeerRow, has_line: bool) {
+        let Self { layout, scene, .. } = self;
+        let theme = scene.theme;
+        let mark = row.status.mark;
+        let is_choice = self.guess.is_some_and(|guess| guess.choices.contains(&row.id));
+        let style = if mark == Mark::Unused && is_choice { Style::new() } else { mark.style(theme) };
+        let style = if self.rows.path.contains(&row.id) { style.patch(theme.strong) } else { style };
+        let name = names::short(scene, &row.id);
+        let label = format!("{} {name} ", mark.glyph());
+
+        let Some(peer) = row.peer else {
+            let note = if mark == Mark::Missed { "never referred to you" } else { "" };
+            let room = layout.middle_start()..layout.result.start;
+            let note = if text::width(&label) + note.len() < room.len() { note } else { "not found" };
+            pen.print(
+                room.start,
+                &[Span::styled(label, style), Span::raw(if mark == Mark::Missed { note } else { "" })],
+            );
+            return;
+        };
+
+        let referrer = peer.referrer.map(|referrer| names::short(scene, &referrer));
+        let referrer_style = if mark == Mark::Unused { theme.quiet } else { Style::new() };
+        let hop = usize::from(peer.depth) + 1;
+        match layout.tree {
+            Some(tree) if tree.has_names() => {
+                pen.print(tree.glyph_x(hop), &[Span::styled(label, style)]);
+                if let Some(referrer) = referrer.filter(|_| !has_line && hop > 1) {
+                    pen.right(&(tree.glyph_x(hop - 1)..tree.trunk_x(hop)), &format!("via {referrer}"), referrer_style);
                 }
             }
-        }
-    }
-
-    fn key_description(&self) -> String {
-        let lookups = self.query.lookups.len();
-        match self.query.kind {
-            Kind::Bootstrap if lookups > 1 => format!("a random key (lookup {lookups})"),
-            Kind::Bootstrap => "hash of this node's ID".to_owned(),
-            _ if self.query.target_peer.is_some() => {
-                format!("hash of {}", self.scene.demo.render(&self.query.format_target()))
+            Some(tree) => {
+                pen.left(&layout.name, &name, style);
+                pen.print(tree.glyph_x(hop), &[Span::styled(mark.glyph(), style)]);
+                pen.left(&layout.via, referrer.as_deref().unwrap_or_default(), referrer_style);
             }
-            _ => format!("hash of “{}”", truncate_chars(&self.scene.state.key_label(&self.query.key), MAX_KEY_CHARS)),
+            None => pen.left(&layout.name, &label, style),
+        }
+
+        if !layout.chain.is_empty() {
+            let start = referral_path(self.lookup, peer)[0].id;
+            let style = if self.rows.path.first() == Some(&start) { theme.strong_accent } else { referrer_style };
+            pen.left(&layout.chain, &names::short(scene, &start), style);
+        }
+        if layout.bars.len() > 1 {
+            pen.print(layout.bars.start, &self.bars.spans(peer, mark, layout.bars.len() - 1));
+        }
+        if let Some(duration) = self.bars.duration(peer) {
+            pen.right(&layout.took, &text::format_short_duration(duration), referrer_style);
         }
     }
 
-    fn draw_titles(&self, canvas: &mut Canvas, area: Rect) {
-        let mut print = |offset: usize, title: &str| {
-            let x = area.x.saturating_add(to_u16(offset));
-            canvas.print(area, x, area.y, &[Span::styled(title, self.scene.theme.quiet)]);
+    fn draw_result(&self, pen: &mut Pen, status: &Status) {
+        let style = if status.mark == Mark::Responded { Style::new() } else { status.mark.style(self.scene.theme) };
+        pen.left(&self.layout.result, &status.words, style);
+    }
+
+    fn draw_fold(&self, pen: &mut Pen, fold: &Fold) {
+        let Self { layout, scene, .. } = self;
+        let start = if layout.hash.is_empty() { 0 } else { layout.hash.start };
+        pen.print(start, &[Span::raw(format!("{} more", fold.count))]);
+        // Candidates can be in a hop that has no column, and the counts would then not add up.
+        if let Some(tree) = layout.tree.filter(|tree| fold.count_by_hop.keys().all(|hop| *hop <= tree.hops)) {
+            for (hop, count) in &fold.count_by_hop {
+                let count = if tree.has_names() { format!("+{count}") } else { count.to_string() };
+                let count = if count.len() < tree.pitch { count.as_str() } else { "⋮" };
+                pen.print(tree.glyph_x(*hop), &[Span::styled(count, scene.theme.quiet)]);
+            }
+        }
+        if let Some(status) = &fold.status {
+            self.draw_result(pen, status);
+        }
+    }
+
+    fn draw_divider_label(&self, pen: &mut Pen, room: usize) {
+        let Some([long, short]) = &self.rows.divider else { return };
+        let label = if long.len() < room { long } else { short };
+        pen.print(0, &[Span::styled(format!("{label} "), self.scene.theme.strong)]);
+    }
+
+    fn draw_key(&self, pen: &mut Pen) {
+        let Self { layout, scene, query, .. } = self;
+        let name = match query.kind {
+            Kind::Bootstrap if query.lookups.len() > 1 => format!("random key {}", query.lookups.len() - 1),
+            Kind::Bootstrap => "this node's ID".to_owned(),
+            _ if query.target_peer.is_some() => scene.demo.render(&query.format_target()),
+            _ => format!("“{}”", truncate_chars(&scene.state.key_label(&query.key), MAX_KEY_CHARS)),
         };
-        match self.prefix_bits {
-            Some(_) => print(PREFIX_INDENT, PREFIX_TITLE),
-            None => print(0, CPL_TITLE),
-        }
-        if self.has_counts {
-            let title = if self.scene.demo.exists() { "nodes°" } else { "known" };
-            print(self.prefix_width() + COUNT_WIDTH - "nodes".len(), title);
-        }
-        for (index, column) in self.grid.columns.iter().enumerate() {
-            print(self.grid_offset() + self.grid.offset(index), column.fitting_title());
-        }
+        let badge = " ◆ key ";
+        let room = usize::from(pen.line.width).saturating_sub(layout.middle_start() + text::width(badge) + 1);
+        let description = if text::width(&name) + "hash of ".len() <= room { format!("hash of {name}") } else { name };
+        let spans = [
+            Span::styled(badge, scene.theme.badge.patch(scene.theme.mark)),
+            Span::styled(format!(" {}", text::escape_key(&description, room)), scene.theme.mark),
+        ];
+        self.draw_hash(pen, &self.lookup.target, None);
+        pen.print(layout.middle_start(), &spans);
     }
 
-    fn draw_row_label(&self, canvas: &mut Canvas, area: Rect, y: u16, row: &GridRow) {
-        let theme = self.scene.theme;
-        let first = *row.cpls.start();
-        let last = *row.cpls.end();
-        if self.prefix_bits.is_some() {
-            canvas.print(area, area.x + to_u16(PREFIX_INDENT), y, &bits::range_prefix(theme, &self.key, &row.cpls));
-        } else {
-            let label = if first == last { first.to_string() } else { format!("{first}–{last}") };
-            canvas.print(area, area.x, y, &[Span::raw(format!("{label:>0$}", CPL_TITLE.len()))]);
-        }
-        if self.has_counts && (row.node_count > 0 || self.scene.demo.exists()) {
-            let count = Span::styled(format!("{:>COUNT_WIDTH$}", row.node_count), theme.quiet);
-            canvas.print(area, area.x.saturating_add(to_u16(self.prefix_width())), y, &[count]);
-        }
-    }
-
-    /// Draws one part of a cell, and returns the column after it. A single peer can be clicked.
-    fn draw_piece(&self, canvas: &mut Canvas, clip: Rect, x: u16, y: u16, piece: &Piece) -> u16 {
-        let Scene { state, ui, theme, .. } = *self.scene;
-        let mark = piece.mark;
-        let style = if piece.kind == PieceKind::Remainder {
-            theme.quiet
-        } else if piece.kind == PieceKind::Count {
-            mark.state.style(theme)
-        } else if ui.selected_page_row() == Some(Row::Peer(mark.peer)) {
-            theme.selected
-        } else if mark.is_on_path {
-            mark.state.style(theme).patch(theme.strong)
-        } else {
-            mark.state.style(theme)
-        };
-        let word = piece.text.trim_start();
-        let separator = &piece.text[..piece.text.len() - word.len()];
-        let area = canvas.print(clip, x, y, &[Span::raw(separator), Span::styled(word, style)]);
-
-        if piece.kind == PieceKind::Peer && mark.peer != state.session.peer {
-            let target = match ui.top_page() {
-                Some(_) => ClickTarget::PageRow(Row::Peer(mark.peer), None),
-                None => ClickTarget::Lookup(self.query.id, Some(mark.peer)),
-            };
-            canvas.add_click_target(area, target);
-        }
-        area.right()
-    }
-
-    /// Returns the meanings of the glyphs that the diagram contains.
+    /// Explains what the words in the diagram do not.
     pub(crate) fn legend(&self) -> Legend {
-        let legend = self.legend_of_peers();
-        if self.has_counts && self.scene.demo.exists() {
-            legend.with("°", self.scene.theme.quiet, "demo only")
-        } else {
-            legend
+        let Self { layout, scene, .. } = self;
+        let theme = scene.theme;
+        let mut legend = Legend::default();
+        if layout.tree.is_none() && !scene.ui.is_web_page() {
+            let next = if scene.ui.top_page().is_some() { "diagram" } else { "table, then diagram" };
+            legend.push(";", theme.strong_accent, next);
         }
-    }
-
-    /// Returns the part of the legend that is the same at every width.
-    pub(crate) fn legend_of_peers(&self) -> Legend {
-        let theme = self.scene.theme;
-        let marks = self.grid.rows.iter().flat_map(|row| row.cells.iter().flatten());
-        let mut legend =
-            PeerState::legend(marks.map(|mark| mark.state), contents::holder_label(self.query.kind), theme);
-        if self.referrers.iter().any(|referrer| referrer.peer != self.scene.state.session.peer) {
-            legend.push_either("─", theme.accent, ["referred (not forwarded)", "referred"]);
+        if layout.tree.is_some() && self.tree.has_referrals() {
+            legend.push_either("╰─", theme.accent, ["referred you to (not forwarded)", "referred you to"]);
         }
-
+        if !layout.bars.is_empty() {
+            legend.push("─", theme.quiet, "connecting");
+            legend.push("━", theme.good, "request");
+            if self.query.store_requests > 0 {
+                legend.push("═", theme.mark, "storing");
+            }
+        }
+        if !layout.hash.is_empty() {
+            legend.push_either("1010", theme.strong, ["bits shared with the key", "shared bits"]);
+        }
+        if !layout.count.is_empty() {
+            legend.push_either("nodes", Style::new(), ["with those bits", "with them"]);
+        }
+        let is_demo_only = |entry: &Entry| matches!(entry, Entry::Peer(row) if row.status.words.ends_with('°'));
+        if !layout.count.is_empty() || self.entries.iter().any(is_demo_only) {
+            legend.push("°", Style::new(), "demo only");
+        }
         legend
     }
-}
-
-/// Returns the line with the first bits of a key's hash, and what the key is.
-pub(super) fn key_spans(
-    scene: &Scene,
-    key: &Position,
-    bit_count: u16,
-    description: &str,
-    width: usize,
-) -> Vec<Span<'static>> {
-    let theme = scene.theme;
-    let bits = format!("{}…  ", bits::format_bits(key.bytes(), bit_count.next_multiple_of(4)));
-    let description = text::escape_key(description, width.saturating_sub(PREFIX_INDENT + text::width(&bits)));
-    vec![Span::styled("◆ ", theme.mark), Span::styled(bits, theme.strong), Span::styled(description, theme.quiet)]
 }

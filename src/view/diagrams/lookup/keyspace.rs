@@ -1,11 +1,9 @@
-//! The lookup diagram before any lookup: all nodes of the demo network in their rows, with the k closest to a key marked.
+//! The keyspace before a lookup: all nodes of the demo network in their rows, with the k closest to a key marked.
+
+use std::ops::RangeInclusive;
 
 use ratatui::{layout::Rect, style::Style, text::Span};
 
-use super::{
-    diagram::key_spans,
-    grid::{Grid, GridRow},
-};
 use crate::view::{
     Scene,
     widgets::{
@@ -23,43 +21,68 @@ use kadscope_engine::{
 
 const COUNT_WIDTH: usize = 8;
 
+/// The running nodes whose common prefix with the key has a length in some range.
+struct PrefixRow {
+    cpls: RangeInclusive<u16>,
+    node_count: usize,
+}
+
+/// Returns a row for each prefix length, farthest first. Outer rows are merged until at most `height` are left.
+fn prefix_rows(scene: &Scene, target: &Position, height: usize) -> Vec<PrefixRow> {
+    let counts = scene.demo.running_counts_by_cpl(target);
+    let mut rows: Vec<PrefixRow> = counts.map(|(cpl, node_count)| PrefixRow { cpls: cpl..=cpl, node_count }).collect();
+    let mut index = 0;
+    while rows.len() > height.max(1) {
+        if index + 1 >= rows.len() {
+            index = 0;
+        }
+        let outer = rows.remove(index);
+        rows[index].cpls = *outer.cpls.start()..=*rows[index].cpls.end();
+        rows[index].node_count += outer.node_count;
+        index += 1;
+    }
+    rows
+}
+
+/// Returns the line with the first bits of a key's hash, and what the key is.
+fn key_spans(scene: &Scene, key: &Key, bit_count: u16, width: usize) -> Vec<Span<'static>> {
+    let theme = scene.theme;
+    let bits = format!("{}…  ", bits::format_bits(key.position().bytes(), bit_count.next_multiple_of(4)));
+    let description = format!("hash of “{}”", scene.state.key_label(key));
+    let description = text::escape_key(&description, width.saturating_sub(2 + text::width(&bits)));
+    vec![Span::styled("◆ ", theme.mark), Span::styled(bits, theme.strong), Span::styled(description, theme.quiet)]
+}
+
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) -> Legend {
     let Scene { state, demo, theme, .. } = *scene;
     let target = key.position();
     let closest = demo.closest(&target, state.session.k, Some(&state.session.peer));
 
-    let rows = demo.running_counts_by_cpl(&target).map(|(cpl, node_count)| GridRow {
-        cpls: cpl..=cpl,
-        node_count,
-        cells: Vec::new(),
-    });
-    let mut grid = Grid::new(Vec::new(), rows.collect());
     let (header, body) = split_top(area, 2);
-    grid.fit_height(body.height.into());
-    let prefix_bits = grid.rows.last().map_or(0, |row| row.cpls.end() + 1).clamp(6, KEY_BITS);
+    let rows = prefix_rows(scene, &target, body.height.into());
+    let prefix_bits = rows.last().map_or(0, |row| row.cpls.end() + 1).clamp(6, KEY_BITS);
     let prefix_width = 2 + bits::width(prefix_bits);
-    let description = format!("hash of “{}”", scene.state.key_label(key));
-    canvas.print(header, area.x, area.y, &key_spans(scene, &target, prefix_bits, &description, area.width.into()));
+    canvas.print(header, area.x, area.y, &key_spans(scene, key, prefix_bits, area.width.into()));
     let titles = format!("{:prefix_width$}{:>COUNT_WIDTH$}  ↓ closer to the key", "  prefix", "nodes");
     canvas.print(header, area.x, area.y + 1, &[Span::styled(titles, theme.quiet)]);
 
     let dots_x = area.x.saturating_add(to_u16(prefix_width + COUNT_WIDTH + 2));
     let dots_width = usize::from(area.right().saturating_sub(dots_x));
     // The closest nodes, the sybils and this node are drawn in front of the dots of their rows.
-    let row_marks = |row: &GridRow| marks(scene, &target, row, &closest, dots_width);
-    let dot_lines = |row: &GridRow| {
+    let row_marks = |row: &PrefixRow| marks(scene, &target, row, &closest, dots_width);
+    let dot_lines = |row: &PrefixRow| {
         let (spans, marked) = row_marks(row);
         let width = spans.iter().map(Span::width).sum::<usize>() + row.node_count.saturating_sub(marked);
         width.div_ceil(dots_width.max(1)).max(1)
     };
     let height = usize::from(body.height);
-    let has_all_dots = grid.rows.iter().map(dot_lines).sum::<usize>() <= height;
-    let row_height = |row: &GridRow| if has_all_dots { dot_lines(row) } else { 1 };
-    let spaced_height = grid.rows.iter().map(|row| row_height(row).max(2)).sum::<usize>();
+    let has_all_dots = rows.iter().map(dot_lines).sum::<usize>() <= height;
+    let row_height = |row: &PrefixRow| if has_all_dots { dot_lines(row) } else { 1 };
+    let spaced_height = rows.iter().map(|row| row_height(row).max(2)).sum::<usize>();
     let min_row_height = if spaced_height <= height + 1 { 2 } else { 1 };
 
     let mut y = body.y;
-    for row in &grid.rows {
+    for row in &rows {
         canvas.print(body, area.x + 2, y, &bits::range_prefix(theme, &target, &row.cpls));
         let count = Span::styled(format!("{:>COUNT_WIDTH$}", row.node_count), theme.quiet);
         canvas.print(body, area.x.saturating_add(to_u16(prefix_width)), y, &[count]);
@@ -98,7 +121,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) ->
 fn marks(
     scene: &Scene,
     target: &Position,
-    row: &GridRow,
+    row: &PrefixRow,
     closest: &[NodeIndex],
     width: usize,
 ) -> (Vec<Span<'static>>, usize) {

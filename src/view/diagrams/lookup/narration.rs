@@ -1,13 +1,20 @@
 //! The sentences above a lookup's diagram: its result, and why it does what it does now.
 
-use ratatui::text::Span;
+use ratatui::{style::Style, text::Span};
 
-use super::{closest_responder, peer_state::PeerState};
+use super::{
+    cause::{self, Cause},
+    closest_responder,
+    status::{self, Mark},
+};
 use crate::{
     ui::Script,
     view::{
         Scene,
-        widgets::{names, query_status},
+        widgets::{
+            names::{self, MAX_NAMED},
+            query_status,
+        },
     },
 };
 use kadscope_engine::{
@@ -19,9 +26,6 @@ use kadscope_engine::{
         queries::lookup::{LookupEnd, PeerStage, StepReason},
     },
 };
-
-/// A sentence lists at most this many peers by name, and otherwise gives their number.
-const MAX_NAMED: usize = 4;
 
 /// Returns the sentences about a lookup, most important first.
 pub(crate) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<'static>> {
@@ -39,22 +43,35 @@ pub(crate) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Sp
         return vec![Span::styled(guess.status_text(scene.demo) + ending, theme.strong)];
     }
 
-    let mut sentences = Vec::new();
-    if query.finished.is_some() && !is_successful(query) {
-        sentences.push(Span::styled(outcome_sentence(scene, query), theme.bad));
-    } else if !scene.hides_holders()
-        && let Some(result) = result(scene, query, lookup)
-    {
-        sentences.push(Span::styled(result, theme.strong));
+    if scene.hides_holders() {
+        return vec![progress(scene, query, lookup)];
     }
-    sentences.extend(progress(scene, query, lookup));
-    sentences
+    let has_failed = query.finished.is_some() && !is_successful(query);
+    let (headline, style) = if has_failed {
+        (Some(outcome_sentence(scene, query)), theme.bad)
+    } else if query.is_found_only_locally() {
+        (result(scene, query, lookup), theme.active)
+    } else {
+        (result(scene, query, lookup), Style::new())
+    };
+    let style = style.patch(theme.strong);
+
+    let needs_cause = (has_failed || query.is_found_only_locally()) && !breaks_rule(scene, query);
+    let cause = if needs_cause { cause::of_failure(scene, query, lookup) } else { None };
+    if let (Some(headline), Some(Cause { clause, detail })) = (&headline, cause) {
+        let headline = format!("{}: {clause}.", headline.trim_end_matches('.'));
+        return [Span::styled(headline, style)].into_iter().chain(detail.map(Span::raw)).collect();
+    }
+
+    let delay = cause::of_delay(scene, lookup).filter(|_| scene.state.paused.is_none() && !breaks_rule(scene, query));
+    let explanation = delay.map_or_else(|| progress(scene, query, lookup), |delay| Span::styled(delay, theme.strong));
+    headline.map(|headline| Span::styled(headline, style)).into_iter().chain([explanation]).collect()
 }
 
 /// Returns the tour's caption for the current step of its first lookup.
 pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
     let Some(lookup) = query.lookup() else { return String::new() };
-    let explanation = explain(scene, query, lookup).unwrap_or_default();
+    let explanation = explain(scene, query, lookup);
     if lookup.awaited_responses(scene.now) > 0 {
         return explanation;
     }
@@ -64,7 +81,7 @@ pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
             let first = format_peer_count(query.next_recipients(scene.now).len());
             format!(
                 "Your routing table groups peers into buckets by how their hashes start. The lookup starts from bucket \
-                 #{bucket} (◆), which matches the key's hash. You will query {first} in that bucket (▸)."
+                 #{bucket} (◆), which matches the key's hash. You will query {first} in that bucket."
             )
         }
         1 => format!("The peers you queried now show as connected (●) under Peers. {explanation}"),
@@ -137,6 +154,9 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
     } else {
         " Other peers have a different value."
     };
+    if query.is_found_only_locally() {
+        return Some(format!("Found {text} only on this node."));
+    }
     let stopped = stopped_since(&holders, |peer| scene.has_stopped_since(peer, query));
     let remarks = stopped + conflict + &unqueried_publisher(scene, query, &holders);
     Some(format!("Found {text} on {}.{remarks}", list_with_self(scene, &holders)))
@@ -155,9 +175,8 @@ fn unqueried_publisher(scene: &Scene, query: &Query, found_on: &[PeerId]) -> Str
 
 fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let stored: Vec<PeerId> = query.stored_at.iter().copied().collect();
-    let attackers: Vec<PeerState> =
-        stored.iter().filter_map(|peer| PeerState::for_attacker(scene, query, peer)).collect();
-    let attacker = if attackers.contains(&PeerState::Sybil) { PeerState::Sybil } else { PeerState::Liar };
+    let attackers: Vec<Mark> = stored.iter().filter_map(|peer| status::attacker(scene, query, peer)).collect();
+    let attacker = if attackers.contains(&Mark::Sybil) { "sybil" } else { "liar" };
     let recipients = recipients_phrase(scene, query, lookup, stored.len());
 
     let sentence = if attackers.is_empty() {
@@ -166,11 +185,7 @@ fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         let stopped = stopped_since(&stored, |peer| scene.has_stopped_since(peer, query));
         format!("Stored on {recipients}{own_copy}.{stopped}")
     } else {
-        format!(
-            "Acknowledged by {recipients}, but {} ({}) discarded it.",
-            pluralize(attackers.len(), attacker.label()),
-            attacker.glyph()
-        )
+        format!("Acknowledged by {recipients}, but {}° discarded it.", pluralize(attackers.len(), attacker))
     };
     match query.region.map_or(0, |region| region.acknowledged) {
         0 => sentence,
@@ -184,8 +199,8 @@ fn found_closest(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     }
     let closest: Vec<PeerId> = lookup.closest_responders().map(|hop| hop.id).collect();
     match closest.len() {
-        1 => format!("The closest peer is {}.", list(scene, &closest)),
-        count @ 2..=MAX_NAMED => format!("The {count} closest peers are {}.", list(scene, &closest)),
+        1 => format!("The closest peer is {}.", names::in_sentence(scene, &closest)),
+        count @ 2..=MAX_NAMED => format!("The {count} closest peers are {}.", names::in_sentence(scene, &closest)),
         count => format!("Found the {count} closest peers."),
     }
 }
@@ -218,26 +233,13 @@ fn recipients_phrase(scene: &Scene, query: &Query, lookup: &Lookup, count: usize
     }
 }
 
-/// Lists a few peers by name, or gives the number of many.
-fn list(scene: &Scene, listed: &[PeerId]) -> String {
-    if listed.len() > MAX_NAMED {
-        return format_peer_count(listed.len());
-    }
-    let names: Vec<String> = listed.iter().map(|peer| names::short(scene, peer)).collect();
-    match names.split_last() {
-        Some((last, [])) => last.clone(),
-        Some((last, others)) => format!("{} and {last}", others.join(", ")),
-        None => "no peers".to_owned(),
-    }
-}
-
 fn list_with_self(scene: &Scene, nodes: &[PeerId]) -> String {
     let others: Vec<PeerId> = nodes.iter().copied().filter(|peer| *peer != scene.state.session.peer).collect();
     match others.len() {
         0 => "this node".to_owned(),
-        count if count == nodes.len() => list(scene, &others),
-        2..=MAX_NAMED => format!("this node, {}", list(scene, &others)),
-        _ => format!("this node and {}", list(scene, &others)),
+        count if count == nodes.len() => names::in_sentence(scene, &others),
+        2..=MAX_NAMED => format!("this node, {}", names::in_sentence(scene, &others)),
+        _ => format!("this node and {}", names::in_sentence(scene, &others)),
     }
 }
 
@@ -252,71 +254,77 @@ fn as_sentence(text: &str) -> String {
 }
 
 /// Returns which rule the lookup breaks, or else why it continues or has ended.
-pub(crate) fn progress(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<Span<'static>> {
+pub(crate) fn progress(scene: &Scene, query: &Query, lookup: &Lookup) -> Span<'static> {
     let broken = scene.state.visible_violations(query);
-    let Some(first) = broken.first() else { return explain(scene, query, lookup).map(Span::raw) };
+    let Some(first) = broken.first() else { return Span::raw(explain(scene, query, lookup)) };
     let opening = if broken.len() > 1 {
         "This lookup breaks several rules. For example, it"
     } else {
         "This lookup breaks a rule: it"
     };
     let violation = first.describe(|peer| names::short(scene, peer));
-    Some(Span::styled(as_sentence(&format!("{opening} {violation}")), scene.theme.bad))
+    Span::styled(as_sentence(&format!("{opening} {violation}")), scene.theme.bad)
 }
 
-fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
+fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let Scene { state, now, .. } = *scene;
     if query.finished_before_attach() {
-        return Some("The query ended before kadscope attached, so its requests are unknown.".to_owned());
+        return "The query ended before kadscope attached, so its requests are unknown.".to_owned();
     }
     if query.started_before_attach() {
         let moment = if state.session.is_demo() { "this node was selected" } else { "kadscope attached" };
-        return Some(format!("The query began before {moment}, so its first requests are unknown."));
+        return format!("The query began before {moment}, so its first requests are unknown.");
     }
     if query.finished.is_some()
         && let Some(end) = lookup.end_reason
     {
         if lookup.peers.is_empty() && state.is_routing_table_unknown() {
-            return Some("No initial peers and no requests were logged.".to_owned());
+            return "No initial peers and no requests were logged.".to_owned();
         }
-        return Some(explain_end(query, lookup, end));
+        return explain_end(query, lookup, end);
     }
     if query.store_requests > 0 {
         let recipients = recipients_phrase(scene, query, lookup, query.store_requests as usize);
-        return Some(if query.kind.is_provide() {
+        return if query.kind.is_provide() {
             format!("Announcing this node to {recipients}: {} sent so far.", query.stored_at.len())
         } else {
             format!("Sending the value to {recipients}: {} acknowledged so far.", query.stored_at.len())
-        });
+        };
     }
     if state.session.disjoint_paths {
-        return Some("The lookup follows several disjoint paths, so its next requests cannot be predicted.".to_owned());
+        return "The lookup follows several disjoint paths, so its next requests cannot be predicted.".to_owned();
     }
     if state.paused.is_none() {
-        return Some(explain_running(scene, query, lookup));
+        return explain_running(scene, query, lookup);
     }
 
     let awaited = lookup.awaited_responses(now);
     if awaited > 0 {
-        return Some(format!("Waiting for {}…", pluralize(awaited, "response")));
+        return format!("Waiting for {}…", pluralize(awaited, "response"));
     }
     let next = query.next_recipients(now);
     if scene.hides_next_step() && !next.is_empty() {
-        return None;
+        return "The candidates stay hidden until you guess which of them are next.".to_owned();
     }
-    Some(explain_next_step(scene, query, lookup, &next))
+    explain_next_step(scene, query, lookup, &next)
 }
 
 fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
+    let unresponsive = cause::unresponsive_closest(lookup).len();
     match end {
         _ if !lookup.left_behind.is_empty() => format!(
-            "The lookup had a good result, so it ended without waiting for {} (◇).",
+            "The lookup had a good result, so it ended without waiting for {}.",
             pluralize(lookup.left_behind.len(), "slow peer")
         ),
         LookupEnd::TimedOut => "The lookup timed out.".to_owned(),
         LookupEnd::EndedEarly => explain_early_end(query).to_owned(),
         LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),
         LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),
+        LookupEnd::ClosestResponded if unresponsive > 0 => format!(
+            "{} did not respond, so the lookup went on until {} had.",
+            pluralize(unresponsive, "close peer"),
+            pluralize(lookup.num_results, "other")
+        ),
         LookupEnd::ClosestResponded if has_missed_closest_node(query, lookup) => {
             format!("The lookup ended when {} that it knew of had responded.", final_peers(lookup))
         }
@@ -393,11 +401,11 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
     };
     match lookup.step_reason(scene.now) {
         StepReason::Start => {
-            format!("The lookup starts with the peers in your routing table. It queries {closest_next} (▸).")
+            format!("The lookup starts with the peers in your routing table. It queries {closest_next}.")
         }
         StepReason::NoneResponded(count) => {
             format!(
-                "{} failed to respond. Of the remaining peers, the lookup tries {closest_next} (▸).",
+                "{} failed to respond. Of the remaining peers, the lookup tries {closest_next}.",
                 format_peer_count(count)
             )
         }
@@ -409,8 +417,8 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
                 }
             };
             let sequel = match query.kind {
-                kind if kind.is_provide() => " Next, you announce yourself to them (▸).",
-                kind if kind.stores() => " Next, you send them the value (▸).",
+                kind if kind.is_provide() => " Next, you announce yourself to them.",
+                kind if kind.stores() => " Next, you send them the value.",
                 Kind::Bootstrap if query.lookups.len() == 1 => " Next, the bootstrap refreshes the distant buckets.",
                 Kind::Bootstrap => " The bootstrap may start another lookup.",
                 kind if kind.asks_each() => " Next, you request the record from each of them.",
@@ -431,7 +439,6 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
     let closer: Vec<_> = closer.collect();
     let referrer = closer.first()?.referrer?;
 
-    // The diagram draws a line to each of the next peers that this referrer returned, whether it is closer or not.
     let is_referral = |peer: &PeerId| lookup.peer(peer).is_some_and(|hop| hop.referrer == Some(referrer));
     let referrals: Vec<PeerId> = next.iter().copied().filter(is_referral).collect();
     let closer_referrals: Vec<PeerId> = closer.iter().map(|hop| hop.id).filter(is_referral).collect();
@@ -439,7 +446,7 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
     let comparison = if closer_referrals.len() == referrals.len() {
         format!("which {verb} closer to the key")
     } else {
-        format!("of which {} {verb} the closest to the key so far", list(scene, &closer_referrals))
+        format!("of which {} {verb} the closest to the key so far", names::in_sentence(scene, &closer_referrals))
     };
     let queried = match next.len() {
         count if count > closer_referrals.len() => format!("the {count} closest new peers"),
@@ -447,9 +454,9 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
         _ => "them".to_owned(),
     };
     Some(format!(
-        "{} referred you to {}, {comparison}. Next, you query {queried} (▸).",
+        "{} referred you to {}, {comparison}. Next, you query {queried}.",
         names::short(scene, &referrer),
-        list(scene, &referrals)
+        names::in_sentence(scene, &referrals)
     ))
 }
 
@@ -458,17 +465,17 @@ fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Stri
     let best = closest_responder(lookup).map(|hop| names::short(scene, &hop.id)).unwrap_or_default();
     let wanted = lookup.num_results;
     let width = format_result_count(scene, lookup);
-    let queried = list(scene, next);
+    let queried = names::in_sentence(scene, next);
     if next.len() > lookup.alpha {
         format!(
             "No live peer closer than {best} has turned up. The lookup still needs all {width} closest peers, so it \
-             may now query that many at once instead of {} (α). Next, you query {queried} (▸).",
+             may now query that many at once instead of {} (α). Next, you query {queried}.",
             lookup.alpha
         )
     } else {
         format!(
             "No live peer closer than {best} has turned up. The lookup ends only when the {wanted} closest peers have \
-             all responded, so you query {queried} next (▸)."
+             all responded, so you query {queried} next."
         )
     }
 }

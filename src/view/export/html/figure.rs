@@ -7,9 +7,7 @@ use ratatui::{buffer::Buffer, layout::Size};
 use crate::{
     ui::{Pane, Spotlight},
     view::{
-        Scene,
-        diagrams::lookup,
-        draw_page_or_pane,
+        Scene, draw_page_or_pane,
         export::{capture, svg},
         is_body_covered,
         panes::{self, queries::idle::LessonFigure},
@@ -26,6 +24,7 @@ const PAGE_HEIGHT: u16 = 120;
 /// The height of figures and panes with a map, which fills whatever height it gets.
 const MAP_HEIGHT: u16 = 24;
 const LESSON_FIGURE_HEIGHT: u16 = 20;
+const LOOKUP_HEIGHT: u16 = 20;
 
 /// What a script wants to show with a caption, instead of the current lookup or the map.
 #[derive(Clone, Copy)]
@@ -125,20 +124,13 @@ fn pane_height(pane: Pane) -> u16 {
 fn draw_current(scene: &Scene, columns: u16) -> Drawing {
     let ui = scene.ui;
     let mut legend = Legend::default();
-    let followed = ui.followed_query(scene.state);
 
     let buffer = if shows_page_or_pane(scene) {
         let size = Size::new(columns, if ui.top_page().is_some() { PAGE_HEIGHT } else { pane_height(ui.pane()) });
         capture::render_cropped(size, |canvas, area| draw_page_or_pane(canvas, area, scene))
-    } else if let Some(mut diagram) = followed.and_then(|query| lookup::Diagram::with_all_names(scene, query, columns))
-    {
-        if columns == WIDE_COLUMNS {
-            diagram.spread(MAP_HEIGHT);
-        }
-        legend = diagram.legend();
-        capture::render_cropped(diagram.size(), |canvas, area| diagram.draw(canvas, area))
     } else {
-        let size = Size::new(columns, MAP_HEIGHT);
+        let size =
+            Size::new(columns, if ui.followed_query(scene.state).is_some() { LOOKUP_HEIGHT } else { MAP_HEIGHT });
         capture::render_cropped(size, |canvas, area| legend = capture::draw_lookup_or_map(canvas, area, scene))
     };
     Drawing { buffer, legend }

@@ -5,7 +5,7 @@
 
 use std::{fmt::Write as _, ops::RangeInclusive};
 
-use super::escape;
+use super::{escape, figure};
 use crate::{
     script::variables,
     ui::{
@@ -105,13 +105,13 @@ fn quiz_answer(scene: &Scene, variable: ScriptVariable, number: usize) -> String
         replies.push(feedback(Reply::Number(close.clone()), Grade::Close, correct + 1));
     }
     replies.push(feedback(Reply::Other, Grade::Wrong, close.end() + 1));
-    render_answer(number, &quiz_feedback(scene, variable, None), &replies)
+    render_answer(number, &quiz_feedback(scene, variable, None), "", &replies)
 }
 
 fn guess_fields(scene: &Scene, guess: &Guess) -> String {
     let marks = guess.required_marks;
     let mut html = format!("<fieldset data-marks={marks}><legend>{GUESS_QUESTION} Mark {marks}.</legend>");
-    for (index, peer) in guess.choices.iter().enumerate() {
+    for (index, peer) in guess.choices_by_name(scene.demo).iter().enumerate() {
         let name = escape(&names::short(scene, peer));
         let _ = write!(html, "<label><input type=checkbox value={index}>{name}</label>");
     }
@@ -119,25 +119,27 @@ fn guess_fields(scene: &Scene, guess: &Guess) -> String {
 }
 
 fn guess_answer(scene: &Scene, guess: &Guess, number: usize) -> String {
+    let choices = guess.choices_by_name(scene.demo);
     let feedback = |indices: Vec<usize>| {
-        let peers: Vec<PeerId> = indices.iter().map(|index| guess.choices[*index]).collect();
+        let peers: Vec<PeerId> = indices.iter().map(|index| choices[*index]).collect();
         let guess = guess.clone().with_peers(&peers);
         let grade = if guess.is_all_correct() { Grade::Right } else { Grade::Wrong };
         Feedback { reply: Reply::Marks(indices), grade, text: guess.feedback(scene.demo) }
     };
 
     // A guess has only a handful of candidates, so there are few ways to mark them.
-    let count = guess.choices.len();
+    let count = choices.len();
     let subsets = (0..1_usize << count).map(|mask| (0..count).filter(|index| mask & (1 << index) != 0).collect());
     let replies: Vec<Feedback> =
         subsets.filter(|indices: &Vec<usize>| indices.len() == guess.required_marks).map(feedback).collect();
-    render_answer(number, &guess.feedback(scene.demo), &replies)
+    let sorted_choices = figure::render(&Scene { ui: &scene.ui.with_solved_guess(), ..*scene });
+    render_answer(number, &guess.feedback(scene.demo), &sorted_choices, &replies)
 }
 
 /// Returns the folded solution to a question, with the feedback for each reply. The first one that matches applies.
-fn render_answer(number: usize, solution: &str, replies: &[Feedback]) -> String {
+fn render_answer(number: usize, solution: &str, figure: &str, replies: &[Feedback]) -> String {
     let mut html = format!("<details id=q{number}-answer><summary>Show the answer</summary>\n");
-    let _ = write!(html, "<p class=answer>{}</p>\n<template>", escape(solution));
+    let _ = write!(html, "<p class=answer>{}</p>\n{figure}<template>", escape(solution));
     for Feedback { reply, grade, text } in replies {
         let condition = match reply {
             Reply::Number(range) => format!(" data-min={} data-max={}", range.start(), range.end()),

@@ -120,7 +120,7 @@ fn holders(scene: &Scene, query: &Query) -> Option<(&'static str, Vec<PeerId>)> 
     Some(match query.kind {
         Kind::Get => {
             let holders = query.best_holders().iter();
-            ("held by", holders.map(|holder| holder.unwrap_or(local_peer)).collect())
+            ("found on", holders.map(|holder| holder.unwrap_or(local_peer)).collect())
         }
         Kind::Put | Kind::Republish | Kind::Replicate => ("stored on", query.stored_at.iter().copied().collect()),
         Kind::Provide | Kind::Reprovide => ("sent to", query.stored_at.iter().copied().collect()),

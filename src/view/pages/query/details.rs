@@ -1,4 +1,4 @@
-//! The facts about a query that its page lists below the timeline: result, counts, values, failures, and what only a demo
+//! The facts about a query that its page lists below the diagram: result, counts, values, failures, and what only a demo
 //! network knows.
 
 use std::collections::BTreeMap;
@@ -37,7 +37,7 @@ pub(crate) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -
         page.field("result", &query_status::outcome(scene, query));
         write_records(&mut page, scene, query);
     }
-    page.optional_field("lookup", narration::progress(scene, query, lookup).map(|sentence| sentence.content));
+    page.field("lookup", &narration::progress(scene, query, lookup).content);
     write_counts(&mut page, scene, query);
     page.field("hops", &format_hops(scene, lookup));
     page.optional_field("wider round", format_stalls(lookup));

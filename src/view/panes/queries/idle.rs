@@ -33,8 +33,6 @@ const MAX_FULL_MESH_SIZE: usize = 64;
 /// With buckets this small, the user has already chosen to keep the tables incomplete.
 const SMALL_K: usize = 4;
 
-pub(super) const MAP_TITLE: &str = "Bucket map";
-
 pub(super) fn has_map(scene: &Scene) -> bool {
     scene.state.buckets.entry_count() > 0
 }
@@ -129,12 +127,12 @@ impl LessonFigure {
 
     pub(super) fn title(&self) -> &'static str {
         match self {
-            Self::Keyspace(_) => "Keyspace",
+            Self::Keyspace(_) => "keyspace",
             Self::Xor => "XOR distance",
-            Self::Map => MAP_TITLE,
-            Self::Bucket(_) => "One bucket",
-            Self::Copies(_) => "Copies",
-            Self::Hops(_) => "Hops",
+            Self::Map => "bucket map",
+            Self::Bucket(_) => "one bucket",
+            Self::Copies(_) => "copies",
+            Self::Hops(_) => "hops",
         }
     }
 

@@ -53,8 +53,7 @@ fn lookup_that_breaks_a_rule_has_no_check_mark_and_shows_the_skipped_peer() {
     let screen = screen_of_put(&without_lines(&example_log(), &["\"rpc\"", "\"peer\":\"node1\""]));
     assert_not_contains(&screen, "✓");
     assert_contains(&screen, "✗ put whale");
-    assert_contains(&screen, "✗node1");
-    assert_contains(&screen, "✗ skipped");
+    assert_contains(screen.lines().find(|line| line.contains("✗ node1")).unwrap_or_default(), "skipped");
     assert_contains(&screen, "Stored on 1 peer.");
 }
 
@@ -62,7 +61,7 @@ fn lookup_that_breaks_a_rule_has_no_check_mark_and_shows_the_skipped_peer() {
 fn own_copy_is_shown_only_if_the_node_reports_it() {
     let screen = screen_of_put(&example_log());
     assert_contains(&screen, "Stored on the 2 closest peers.");
-    assert_not_contains(&screen, "■you");
+    assert_not_contains(&screen, "own copy");
 
     let screen = screen_of_put(&without_lines(&example_log(), &["STORE"]));
     assert_contains(&screen, "put whale: not stored on any peer");
@@ -71,7 +70,7 @@ fn own_copy_is_shown_only_if_the_node_reports_it() {
     let stored = "{\"t\":1,\"event\":\"record_stored\",\"key\":\"whale\",\"size\":1}\n{\"t\":1.02";
     let screen = screen_of_put(&edited_example(&[("{\"t\":1.02", stored)]));
     assert_contains(&screen, "Stored on the 2 closest peers and on this node.");
-    assert_contains(&screen, "■you");
+    assert_contains(&screen, "own copy");
 }
 
 #[test]

@@ -80,7 +80,7 @@ fn viewers_share_node_and_survive_its_restart() {
     for viewer in [&direct, &piped] {
         viewer.wait_for("the node was restarted");
         // The only query is the bootstrap, because the new process knows nothing of the earlier ones.
-        viewer.wait_for("Queries · 1 done");
+        viewer.wait_for("· 1 done");
     }
 
     direct.type_keys(key::CTRL_C);

@@ -217,7 +217,7 @@ fn explorer_and_viewer_move_values_through_files() {
 fn panes_show_a_key_as_the_cid_that_was_typed() {
     let mut terminal = Terminal::start_small_demo();
     terminal.run("provide bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq", "told ");
-    terminal.wait_for("hash of “bafkrei");
+    terminal.wait_for("◆ key  “bafkrei");
     terminal.run("records", "Records");
     terminal.wait_for_screen("the record's row", |screen| {
         screen.lines().any(|line| line.contains("bafkrei") && line.contains("provid") && !line.contains("provide "))

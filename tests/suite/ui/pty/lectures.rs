@@ -173,7 +173,7 @@ fn presenter_key_leaves_guess_and_makes_step() {
     press_until(&mut session, FORWARD, GUESS_QUESTION);
     session.assert_hides("F2 ");
     session.type_keys(FORWARD);
-    session.wait_for("step 1");
+    session.wait_for("3 responded");
     for text in ["Now half of them stop.", "The end.", "the script has ended"] {
         press_until(&mut session, FORWARD, text);
     }

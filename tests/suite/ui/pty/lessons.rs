@@ -24,7 +24,7 @@ enum Viewer {
 
 /// How the lesson judged an answer or a guess.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Feedback {
+pub(super) enum Feedback {
     Right,
     Wrong,
     Skipped,
@@ -220,24 +220,23 @@ fn guess(session: &mut Terminal, state: &ScriptState, viewer: Viewer) -> Option<
 
 /// Works out the XOR distances from the hashes on the page of a guess. Returns the places of the candidates, counted
 /// from the top, with the closest first.
-fn rank_candidates(screen: &str) -> Option<Vec<usize>> {
-    let read_bits = |text: &str| {
-        let digits: String = text.chars().take_while(|c| matches!(c, '0' | '1' | ' ')).filter(|c| *c != ' ').collect();
-        u32::from_str_radix(&digits, 2).ok()
+pub(super) fn rank_candidates(screen: &str) -> Option<Vec<usize>> {
+    let read_bits = |line: &str| {
+        let hash = line.trim_start_matches(['│', ' ']).chars().take_while(|c| matches!(c, '0' | '1' | ' '));
+        u64::from_str_radix(&hash.filter(|c| *c != ' ').collect::<String>(), 2).ok()
     };
-    let (_, table) = screen.split_once("next? ◆")?;
-    // The legend is drawn last.
-    let (table, _) = table.split_once("· candidate")?;
-    let key = read_bits(table)?;
+    let (_, table) = screen.split_once("│ choices")?;
+    let (table, _) = table.split_once("◆ key")?;
+    let mut hashes: Vec<u64> = table.lines().skip(1).map(read_bits).collect::<Option<_>>()?;
+    let key = hashes.pop()?;
 
-    let hashes = table.lines().filter_map(|line| read_bits(line.split_once("·n")?.1.split_once(' ')?.1));
-    let mut distances: Vec<(u32, usize)> = hashes.map(|hash| hash ^ key).zip(0..).collect();
+    let mut distances: Vec<(u64, usize)> = hashes.into_iter().map(|hash| hash ^ key).zip(0..).collect();
     distances.sort_unstable();
     Some(distances.into_iter().map(|(_, place)| place).collect())
 }
 
 /// Marks the candidates in these places until the guess is complete.
-fn mark_peers(session: &mut Terminal, places: impl IntoIterator<Item = usize>) -> Feedback {
+pub(super) fn mark_peers(session: &mut Terminal, places: impl IntoIterator<Item = usize>) -> Feedback {
     for (marked, place) in (1..).zip(places) {
         session.type_line(&format!("{}{}", key::HOME, key::DOWN.repeat(place)));
         let progress = format!("query? {marked} of ");
@@ -279,7 +278,7 @@ fn distance_lesson_judges_answers() {
 }
 
 #[test]
-fn lookup_lesson_has_a_guess_that_the_lowest_lines_do_not_win() {
+fn lookup_lesson_names_the_bit_that_decided_a_wrong_guess() {
     let mut session = start_lesson("lookup", &[]);
     loop {
         let state = wait_for_invitation(&session);
@@ -291,8 +290,8 @@ fn lookup_lesson_has_a_guess_that_the_lowest_lines_do_not_win() {
         }
     }
     session.type_keys(key::ENTER);
-    let candidate_count = session.wait_for_value("the candidates", rank_candidates).len();
-    assert_eq!(mark_peers(&mut session, (0..candidate_count).rev()), Feedback::Wrong);
+    let closest_first = session.wait_for_value("the candidates", rank_candidates);
+    assert_eq!(mark_peers(&mut session, closest_first.into_iter().rev()), Feedback::Wrong);
     session.wait_for_wrapped("matches the key and");
     session.terminate();
 }
@@ -425,9 +424,7 @@ mod slow {
         let mut session = start_lesson("attack", &[]);
         play_until(&mut session, "peers acknowledged the value");
         session.type_line("1");
-        session.wait_for_screen("the sybils to have a column of their own", |screen| {
-            screen.lines().any(|line| line.contains("has it") && line.contains("discarded") && line.contains("prefix"))
-        });
+        session.wait_for_screen("the rows of the sybils", |screen| screen.matches("discarded°").count() == 4);
         session.quit();
 
         let mut session = play_to_end("attack", "8", Viewer::AlwaysRight, &headless_output);

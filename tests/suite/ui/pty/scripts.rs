@@ -4,6 +4,7 @@ use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 
 use super::{
     headless_command,
+    lessons::{mark_peers, rank_candidates},
     playback::{advance, wait_for_invitation},
     tour, write_file,
 };
@@ -18,7 +19,7 @@ use crate::common::{
 const PAGES: [(&str, &str); 11] = [
     ("buckets", "One box per bucket"),
     ("peers", "found by"),
-    ("queries", "has it"),
+    ("queries", "stored it"),
     ("network", "60 running"),
     ("records", "TTL left"),
     ("copies greeting", "Copies of greeting"),
@@ -122,7 +123,7 @@ fn start_paused_lookup() -> Terminal {
     let mut session = Terminal::start(&["demo", "60", "--k", "4", "--seed", "7", "--latency", "0", "--expert"]);
     session.wait_for("demo, 60 nodes");
     session.type_line("pause");
-    session.run("closest coffee", "▸ next");
+    session.run("closest coffee", "query next");
     session
 }
 
@@ -144,14 +145,10 @@ fn next_peers_are_hidden_while_they_can_be_guessed() {
     session.run("guess", "Which peers does the next step query?");
     session.assert_hides(NEXT_GLYPH);
 
-    // The first press of Up selects the closest candidate.
-    let mark_next = [key::UP, key::ENTER].concat();
-    session.type_keys(&mark_next.repeat(2));
-    session.wait_for("2 of 3 marked.");
-    // Of the two candidates in the next row, the upper one is closer.
-    session.type_keys(&[key::UP, &mark_next].concat());
+    let closest_first = session.wait_for_value("the candidates", rank_candidates);
+    mark_peers(&mut session, closest_first);
     session.wait_for("3 of 3 right. The lookup queried");
-    session.wait_for("✓ right");
+    session.wait_for("✓ n");
     session.wait_for("3 responded");
     session.assert_hides(NEXT_GLYPH);
 

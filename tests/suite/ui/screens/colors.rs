@@ -30,11 +30,11 @@ const TERMINAL_PALETTES: [(&str, u32, u32); 10] = [
 /// Texts that start in the color of a role, except in a selected row, a dimmed pane or an explanation.
 const TEXTS_BY_ROLE: [(&str, &[&str]); 7] = [
     ("accent", &["@ you", "F2 Peers", "F6 Network", "─ referred"]),
-    ("good", &["✓", "● connected", "● responded", "● running"]),
-    ("active", &["1 in flight", "◐ waiting", "▸ next", "□ close, but no copy", "+ pending"]),
-    ("mark", &["◆ key", "◆ 0001", "■you", "■ holds", "around “"]),
-    ("bad", &["✗", "× failed", "× not reached", "× stopped", "≠ another  ", "Not found."]),
-    ("quiet", &["hash of “", "referred by ", "bucket, prefix", "type a command", "↓ more"]),
+    ("good", &["✓", "● connected", "● running"]),
+    ("active", &["1 in flight", "◐ n", "query next", "□ close, but no copy", "+ pending"]),
+    ("mark", &["◆ key", "◆ 0001", "own copy", "■ holds", "around “"]),
+    ("bad", &["✗", "× failed", "× not reached", "× stopped", "≠ another  ", "Not found: "]),
+    ("quiet", &["↓ closer", "bucket, prefix", "type a command", "↓ more"]),
     ("frame", &["░ many nodes", "╭ 1… "]),
 ];
 

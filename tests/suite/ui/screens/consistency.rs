@@ -147,29 +147,33 @@ fn count_before(text: &str, label: &str) -> usize {
     numbers.next().unwrap_or(0)
 }
 
-/// A query's page, its timeline, its row and its result have the same counts.
+/// A query's page, its diagram, its row and its result have the same counts.
 fn check_counts(world: &World, query: &Query) {
     let frame = world.clone().with_page(Page::Query(query.id)).draw(PAGE_SIZE.0, PAGE_SIZE.1, &Theme::color());
     let page = frame.text();
     check_glyphs(&page);
-    let (_, timeline) = page.split_once("├ Requests").expect("the page should have a timeline");
-    let (timeline, details) = timeline.split_once("│ Details").expect("the page should have details");
-    let rows_with = |glyphs: &str| {
-        timeline.lines().filter(|line| line.chars().nth(2).is_some_and(|glyph| glyphs.contains(glyph))).count()
-    };
+    let (_, rows) = page.split_once("@ you").expect("the page should have a diagram");
+    let (rows, details) = rows.split_once("│ Details").expect("the page should have details");
     let counts = line_with(details, "│ requests ");
     let count = |label: &str| count_before(counts, label);
 
     let unfinished = count(" not needed") + count(" not awaited") + count(" abandoned") + count(" waiting");
-    let results = [
-        (count(" responded"), "●▲△"),
-        (count(" failed"), "×"),
-        (count(" silent"), "∅"),
-        (count(" not serving"), "◌"),
-        (unfinished, "◐◇◦◉"),
+    // The result of a store replaces that of the request before it, which was a response.
+    let responded = ["responded", "no value", "no record", "no copy", "has ", "stor", "notified", "now stopped"];
+    let results: [(usize, &[&str]); 5] = [
+        (count(" responded"), &[&responded[..], &["other value", "sybil°", "liar°", "discarded°"]].concat()),
+        (count(" failed"), &["failed", "timed out", "refused", "unreachable", "not running", "no address"]),
+        (count(" silent"), &["silent"]),
+        (count(" not serving"), &["client", "other DHT"]),
+        (unfinished, &["not needed", "too slow", "abandoned", "waiting", "connecting"]),
     ];
-    for (expected, glyphs) in results {
-        assert_eq!(rows_with(glyphs), expected, "rows with {glyphs} in\n{page}");
+    let (before_results, _) = line_with(&page, "↓ closer").split_once("result").expect("the results have a title");
+    let result_column = before_results.chars().count();
+    let result_of = |line: &str| line.chars().skip(result_column).collect::<String>();
+    let queried = || rows.lines().skip(1).filter(|line| !line.contains("has it°") && !line.contains("◆ key"));
+    for (expected, words) in results {
+        let has_word = |line: &&str| words.iter().any(|word| result_of(line).contains(word));
+        assert_eq!(queried().filter(has_word).count(), expected, "rows with {words:?} in\n{page}");
     }
     assert_eq!(results.iter().map(|(count, _)| count).sum::<usize>(), count(" attempted"), "{page}");
 
@@ -230,7 +234,7 @@ async fn queries_pane_agrees_with_the_result() {
             ["“dr. Who” from 3 of 4 required", "Got “dr. Who”, but the quorum requires 4"],
         ),
         (&["provide a", "unprovide a", "providers a"], ["only this node", "is the only provider."]),
-        (&["put a b", "kill holders:all", "restart random:100%"], ["† stopped", "All of them have since stopped"]),
+        (&["put a b", "kill holders:all", "restart random:100%"], ["now stopped", "All of them have since stopped"]),
     ];
     for (commands, expected) in cases {
         let screen = to_world(&network_after(commands).await).screen(200, 48);

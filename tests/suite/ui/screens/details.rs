@@ -362,11 +362,11 @@ fn query_page_starts_with_the_answer_and_draws_the_store_phase() {
     world.finish_query(83.0, 1, 2, 1);
 
     let text = screen(&press_all(world, &[KeyCode::F(4), KeyCode::Enter]));
-    let (answer, timeline) = text.split_once("─ connecting").expect("the page should have a timeline");
+    let (answer, timeline) = text.split_once("@ you").expect("the page should have a timeline");
     assert_shows(line_with(answer, "│ time"), "2.0 s storing");
     assert_shows(line_with(answer, "│ failed"), "connection refused: n2");
     assert_shows(line_with(answer, "│ stored on"), "n1");
-    assert_shows(line_with(timeline, "● n1 "), "━═");
+    assert_shows(line_with(timeline, "■ n1 "), "━═");
 }
 
 #[test]
@@ -387,12 +387,11 @@ fn newest_request_stays_selected_until_the_user_moves() {
 }
 
 #[test]
-fn wheel_scrolls_the_timeline() {
-    let mut world = lookups::done().at_prompt().with_lookup_view(LookupView::Timeline);
+fn wheel_over_a_lookup_opens_the_page_with_all_of_its_rows() {
+    let mut world = lookups::done().at_prompt();
     let query = world.ui.followed_query(&world.state).expect("the world should have a query").id;
-    let top = world.screen(80, 24);
-    world.perform(Action::Scroll(ClickTarget::Lookup(query, None), 3));
-    assert_ne!(world.screen(80, 24), top);
     world.perform(Action::Scroll(ClickTarget::Lookup(query, None), -3));
-    assert_eq!(world.screen(80, 24), top);
+    assert_eq!(world.ui.top_page(), None);
+    world.perform(Action::Scroll(ClickTarget::Lookup(query, None), 3));
+    assert_eq!(world.ui.top_page(), Some(&Page::Query(query)));
 }

@@ -161,9 +161,9 @@ fn invalid_responses() -> World {
     simulation.into_page()
 }
 
-/// Returns the peers in the timeline on a query's page, from top to bottom.
-fn timeline_peers(world: &World) -> Vec<PeerId> {
-    let targets = world.drawn(120, 130).click_targets.into_iter();
+/// Returns the peers on a query's page, from top to bottom.
+fn listed_peers(world: &World) -> Vec<PeerId> {
+    let targets = world.drawn(120, 200).click_targets.into_iter();
     let rows = targets.filter_map(|(_, target)| match target {
         ClickTarget::PageRow(Row::Peer(peer), Some(_)) => Some(peer),
         _ => None,
@@ -193,7 +193,7 @@ fn paused_lookup_shows_next_peers_and_reason_at_every_size() {
     let world = paused().at_prompt();
     for (width, height) in [(80, 20), (80, 24), (100, 30), (120, 40), (160, 48)] {
         let screen = world.screen(width, height);
-        for text in ["next", "▸", "No live peer closer than"] {
+        for text in ["query next", "▸", "No live peer closer than"] {
             assert_shows(&screen, text);
         }
     }
@@ -213,7 +213,7 @@ fn found_value_is_shown_before_next_step() {
     let screen = world.screen(80, 24);
     let holder = world.name(&asked[0]);
     assert_shows(&screen, &format!("Found “hello” on {holder}."));
-    assert_shows(&screen, &format!("■{holder}"));
+    assert_shows(line_with(&screen, &format!("■ {holder} ")), "has “hello”");
 }
 
 #[test]
@@ -259,36 +259,23 @@ fn diagram_of_large_network_shows_key_and_responses() {
     world.grow_demo_network(5_000);
     for (width, height) in [(80, 24), (160, 48)] {
         let queries = world.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
-        assert_shows(&queries, "◆ 0001 1000");
-        assert_shows(&queries, "●n");
+        assert_shows(line_with(&queries, "◆ key"), "0001");
+        assert_shows(&queries, "●");
     }
 }
 
 #[test]
-fn diagram_rows_keep_their_places_from_start_to_result() {
-    let prefixes = |world: &World, width, height| -> Vec<(usize, String)> {
-        let world = world.clone().with_lookup_view(LookupView::Diagram);
-        let queries = world.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
-        let labels =
-            queries.lines().map(|line| line.trim_start_matches(['│', ' ']).chars().take(9).collect::<String>());
-        labels.enumerate().filter(|(_, label)| label.starts_with("others") || label.starts_with(['0', '1'])).collect()
-    };
+fn rows_keep_their_order_from_start_to_result() {
     let after_responses = |count| {
         let mut simulation = Simulation::new(Kind::Closest, "greeting");
         simulation.run(count);
-        if count == usize::MAX {
-            simulation.finish();
-        }
-        simulation.world
+        listed_peers(&simulation.into_page())
     };
-    let worlds = [0, 1, 3, 6, 12, 24, 48, usize::MAX].map(after_responses);
+    let snapshots = [0, 1, 3, 6, 12, 24, usize::MAX].map(after_responses);
 
-    for (width, height) in [(80, 24), (100, 30), (120, 40)] {
-        let first = prefixes(&worlds[0], width, height);
-        assert!(first.len() > 4, "{}", worlds[0].screen(width, height));
-        for world in &worlds {
-            assert_eq!(prefixes(world, width, height), first, "\n{}", world.screen(width, height));
-        }
+    for pair in snapshots.windows(2) {
+        let kept: Vec<PeerId> = pair[1].iter().copied().filter(|peer| pair[0].contains(peer)).collect();
+        assert_eq!(kept, pair[0]);
     }
 }
 
@@ -322,9 +309,9 @@ fn highlighted_path_leads_through_referrer_to_selected_peer() {
         if index > 0 {
             world = world.with_page_selection(Row::Peer(*peer));
         }
-        let frame = world.draw(160, 48, &Theme::color());
+        let frame = world.draw(160, 200, &Theme::color());
         let is_path = |cell: &Cell| cell.fg == Colors::TERMINAL.accent() && "─╮╯┤┬┴┼├╰╭".contains(cell.symbol());
-        let locate = |peer: &PeerId| frame.find_all(&format!("●{} ", world.name(peer)))[0];
+        let locate = |peer: &PeerId| frame.find_all(&format!("● {} ", world.name(peer)))[0];
 
         let end = locate(peer);
         let rows_with_path: Vec<u16> = (2..frame.buffer.area.height)
@@ -334,62 +321,160 @@ fn highlighted_path_leads_through_referrer_to_selected_peer() {
         assert!(rows_with_path.contains(&start.y), "{}", frame.text());
         assert!(rows_with_path.contains(&end.y), "{}", frame.text());
 
-        let after_referrer = start.x + u16::try_from(world.name(referrer).len()).expect("names are short") + 2;
+        let after_referrer = start.x + u16::try_from(world.name(referrer).len()).expect("names are short") + 3;
         assert!(is_path(&frame.buffer[(after_referrer, start.y)]), "{}", frame.text());
     }
 }
 
 #[test]
-fn angle_brackets_sort_timeline() {
+fn angle_brackets_sort_rows() {
     let mut world = not_found();
-    let hops = lookup(&world).clone();
-    let hop = |peer: &PeerId| hops.peer(peer).expect("the peer should be part of the lookup");
+    let peers = lookup(&world).clone();
+    let find = |peer: &PeerId| peers.peer(peer).expect("the peer should be part of the lookup");
     let queried = |world: &World| -> Vec<PeerId> {
-        timeline_peers(world).into_iter().filter(|peer| hop(peer).requested_at.is_some()).collect()
+        listed_peers(world).into_iter().filter(|peer| find(peer).requested_at.is_some()).collect()
     };
-    let duration = |peer: &PeerId| Some(hop(peer).completed_at?.since(hop(peer).requested_at?));
-    let mut by_distance: Vec<PeerId> = hops.peers.values().map(|hop| hop.id).collect();
+    let duration = |peer: &PeerId| Some(find(peer).completed_at?.since(find(peer).requested_at?));
+    let closest_first: Vec<PeerId> = peers.peers.values().map(|peer| peer.id).collect();
 
-    assert!(queried(&world).len() >= 20);
-    assert!(queried(&world).is_sorted_by_key(|peer| hop(peer).requested_at));
+    assert!(listed_peers(&world).iter().eq(closest_first.iter().rev()));
+    world.press(KeyCode::Char('<'));
+    assert_eq!(listed_peers(&world), closest_first);
 
     world.press(KeyCode::Char('>'));
-    assert_eq!(timeline_peers(&world), by_distance);
-
-    world.press(KeyCode::Char('<'));
-    by_distance.reverse();
-    assert_eq!(timeline_peers(&world), by_distance);
+    assert!(queried(&world).len() >= 20);
+    assert!(queried(&world).is_sorted_by_key(|peer| find(peer).requested_at));
 
     world.press(KeyCode::Char('>'));
     assert!(queried(&world).iter().rev().is_sorted_by_key(duration));
-
-    world.press(KeyCode::Char('>'));
-    assert!(queried(&world).is_sorted_by_key(|peer| hop(peer).requested_at));
 }
 
 #[test]
-fn timeline_sorted_by_distance_has_rule_after_kth_reachable_peer() {
-    const RULE: &str = "↑ the 20 closest reachable peers";
+fn only_peers_that_responded_are_numbered_below_the_divider() {
+    const DIVIDER: &str = "20 closest that responded";
 
     let mut world = done();
-    assert_hides(&world.screen(120, 130), RULE);
+    let screen = world.screen(120, 200);
+    let rows = screen.lines().skip_while(|line| !line.contains(DIVIDER)).skip(1);
+    let rows: Vec<&str> = rows.take_while(|line| !line.contains("◆ key")).collect();
+    let rank = |line: &&str| line.chars().skip(1).take(6).collect::<String>().trim().parse::<usize>().ok();
+    assert!(rows.iter().filter_map(rank).eq((1..=20).rev()), "{screen}");
 
-    world.press(KeyCode::Char('>'));
-    let screen = world.screen(120, 130);
-    assert_shows(&screen, RULE);
-    let rows = screen.lines().skip_while(|line| !line.contains("referred by")).skip(1);
-    let above_rule: Vec<&str> = rows.take_while(|line| !line.contains(RULE)).collect();
-    assert_eq!(above_rule.iter().filter(|line| line.starts_with("│ ●")).count(), 20, "{screen}");
-    assert!(above_rule.len() > 20, "failed peers should not count\n{screen}");
+    let unnumbered: Vec<&&str> = rows.iter().filter(|line| rank(line).is_none()).collect();
+    assert!(!unnumbered.is_empty() && unnumbered.iter().all(|line| line.contains("failed")), "{screen}");
 
     world.press(KeyCode::Char('<'));
-    assert_hides(&world.screen(120, 130), RULE);
+    assert_hides(&world.screen(120, 200), DIVIDER);
+}
+
+#[test]
+fn folded_rows_add_up_and_leave_no_line_blank() {
+    let world = running().at_prompt();
+    for (width, height) in [(80, 24), (120, 36), (160, 48)] {
+        let pane = world.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
+        let rows = pane.lines().skip_while(|line| !line.contains("you")).skip(1);
+        let rows = rows.take_while(|line| !line.contains("◆ key")).filter(|line| !line.contains('╌'));
+        let count = |line: &str| match line.split_once(" more") {
+            Some((count, _)) => count.trim_start_matches(['│', ' ']).parse().expect("a fold starts with its count"),
+            None => 1,
+        };
+        assert_eq!(rows.map(count).sum::<usize>(), lookup(&world).peers.len(), "{pane}");
+        assert_shows(pane.lines().rev().nth(1).unwrap_or_default(), "◆ key");
+    }
+}
+
+#[test]
+fn eight_hops_with_long_names_fit_into_a_small_window() {
+    let mut simulation = Simulation::start(lonely(), Kind::Closest, Key::new("greeting"), 0);
+    let target = simulation.key.position();
+    let mut chain: Vec<PeerId> = (1..=8).map(id).collect();
+    chain.sort_by_key(|peer| std::cmp::Reverse(Position::from_peer(peer).distance(&target)));
+    for (index, peer) in chain.iter().enumerate() {
+        simulation.report(RpcKind::FindNode, *peer, ASKED);
+        simulation.wait(0.01);
+        simulation.report(RpcKind::FindNode, *peer, answered(chain.get(index + 1).copied().into_iter().collect()));
+    }
+    simulation.finish();
+
+    let pane = simulation.world.draw(80, 24, &Theme::color()).pane_text(Pane::Queries);
+    assert_shows(&pane, "hop 1 2 3 4 5 6 7 8");
+    assert_shows(line_with(&pane, &format!("1 {}", simulation.world.name(&chain[7]))), "responded");
+}
+
+/// Returns a lookup of a value among peers that know nobody else, none of which has responded yet.
+fn get_from_three_peers() -> Simulation {
+    let mut simulation = Simulation::start(demo_network(NODE_COUNT), Kind::Get, Key::new("greeting"), 3);
+    for number in 1..=3 {
+        simulation.report(RpcKind::GetValue, id(number), ASKED);
+    }
+    simulation
+}
+
+#[test]
+fn headline_tells_missing_key_from_missing_responses() {
+    let headline = |response: Phase| {
+        let mut simulation = get_from_three_peers();
+        for number in 1..=3 {
+            simulation.report(RpcKind::GetValue, id(number), response.clone());
+        }
+        simulation.finish();
+        simulation.world.draw(160, 48, &Theme::color()).pane_text(Pane::Queries)
+    };
+
+    assert_shows(&headline(answered(Vec::new())), "Not found: none of the 3 closest peers has a copy.");
+    assert_shows(&headline(Phase::Failed { failure: Failure::Unreachable }), "Not found: no peer responded.");
+}
+
+#[test]
+fn stuck_lookup_names_the_peer_that_it_is_waiting_for() {
+    let mut simulation = get_from_three_peers();
+    for number in 1..=2 {
+        simulation.report(RpcKind::GetValue, id(number), answered(Vec::new()));
+    }
+    simulation.wait(6.5);
+
+    let screen = simulation.world.screen(120, 36);
+    assert_shows(&screen, "Waiting for n3: no response after 6 s.");
+    assert_shows(line_with(&screen, "◐ n3"), "waiting 6 s");
+}
+
+#[test]
+fn value_that_only_this_node_has_is_a_warning() {
+    let mut simulation = get_from_three_peers();
+    simulation.world.apply(70.0, NodeEvent::RecordFound { query: QUERY, peer: None, value: b"hello".to_vec() });
+    for number in 1..=3 {
+        simulation.report(RpcKind::GetValue, id(number), Phase::Failed { failure: Failure::NoListener });
+    }
+    simulation.finish();
+
+    assert!(simulation.query().verdict.as_ref().is_some_and(|verdict| verdict.is_ok()));
+    let pane = simulation.world.draw(120, 36, &Theme::color()).pane_text(Pane::Queries);
+    assert_shows(&pane, "! get greeting");
+    assert_shows(&pane, "Found “hello” only on this node: no peer responded.");
+}
+
+#[test]
+fn holders_behind_a_partition_explain_a_failed_get() {
+    let mut simulation = get_from_three_peers();
+    simulation.world.demo.conditions.partition_count = 2;
+    simulation.world.demo.nodes[NodeIndex(3)].partition = 1;
+    for number in 1..=2 {
+        simulation.report(RpcKind::GetValue, id(number), answered(Vec::new()));
+    }
+    simulation.report(RpcKind::GetValue, id(3), Phase::Failed { failure: Failure::TimedOut });
+    let truth = GroundTruth { closest: vec![id(3)], holders: vec![id(3)], ..GroundTruth::default() };
+    simulation.world.apply(simulation.seconds, Event::Truth { query: QUERY, truth });
+    simulation.finish();
+
+    let screen = simulation.into_page().screen(160, 48);
+    assert_shows(&screen, "Not found: n3 did not respond, and the other close peers have no copy.");
+    assert_shows(&screen, "1 running node has it, behind the partition.");
 }
 
 #[test]
 fn query_page_works_out_distance_of_selected_peer_from_key() {
     let mut world = not_found();
-    assert_hides(&world.screen(120, 40), "XOR");
+    assert_hides(&world.screen(120, 40), "│ XOR");
 
     let target = lookup(&world).target;
     let second = lookup(&world).peers.values().nth(1).expect("the lookup should know many peers").id;
@@ -397,7 +482,7 @@ fn query_page_works_out_distance_of_selected_peer_from_key() {
     for (width, height) in [(80, 24), (120, 40)] {
         let screen = world.screen(width, height);
         panes::assert_shows_xor(&screen, target, Position::from_peer(&second));
-        assert_shows(&screen, "rank 2 of");
+        assert_shows(&screen, "1 closer peer known");
     }
 }
 
@@ -416,9 +501,9 @@ fn peer_that_was_left_behind_is_shown_as_slow() {
 
     let world = simulation.into_page().with_lookup_view(LookupView::Diagram);
     let diagram = world.screen(160, 48);
-    assert_shows(&diagram, "◇ slow");
-    assert_shows(&diagram, "ended without waiting for 1 slow peer");
+    assert_shows(line_with(&diagram, "◐ n1"), "too slow");
+    assert_shows(&diagram, "did not wait for n1, which was slow");
 
     let timeline = world.with_lookup_view(LookupView::Timeline).screen(160, 48);
-    assert_shows(line_with(&timeline, "◇ n1"), "slow");
+    assert_shows(line_with(&timeline, "◐ n1"), "too slow");
 }

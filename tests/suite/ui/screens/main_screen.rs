@@ -57,23 +57,23 @@ fn three_running_queries_each_update_their_row() {
 
 #[test]
 fn semicolon_cycles_through_views_of_lookup() {
-    const DIAGRAM: &str = "hash of “greeting”";
-    const TIMELINE: &str = "├ Requests";
-
     let mut world = lookups::scored().at_prompt();
-    for view in [LookupView::Both, LookupView::Timeline, LookupView::Diagram, LookupView::Hidden] {
+    for (view, title) in
+        [(LookupView::Diagram, "lookup"), (LookupView::Timeline, "timeline"), (LookupView::Hidden, "table")]
+    {
         assert_eq!(world.ui.lookup_view(), view);
         for (width, height) in WINDOW_SIZES {
             let screen = world.screen(width, height);
-            let has_diagram = matches!(view, LookupView::Both | LookupView::Diagram);
-            let has_timeline = view == LookupView::Timeline || view == LookupView::Both && height >= 40;
-            assert_eq!(screen.contains(DIAGRAM), has_diagram, "{view:?}\n{screen}");
-            assert_eq!(screen.contains(TIMELINE), has_timeline, "{view:?}\n{screen}");
+            assert_shows(&screen, &format!("Queries · {title}"));
             assert_shows(&screen, "put greeting");
+            assert_eq!(screen.contains("◆ key  hash of “greeting”"), view != LookupView::Hidden, "{view:?}\n{screen}");
+            assert_eq!(screen.contains("hop 1"), view == LookupView::Diagram, "{view:?}\n{screen}");
+            let says_way_back = screen.contains("; diagram") || screen.contains("; table, then diagram");
+            assert_eq!(says_way_back, view != LookupView::Diagram, "{view:?}\n{screen}");
         }
         world.press(KeyCode::Char(';'));
     }
-    assert_eq!(world.ui.lookup_view(), LookupView::Both);
+    assert_eq!(world.ui.lookup_view(), LookupView::Diagram);
 }
 
 #[test]
@@ -135,11 +135,11 @@ fn result_of_put_counts_nodes_that_stopped_later() {
 }
 
 #[test]
-fn audience_sees_only_first_sentence_of_failure() {
+fn audience_sees_only_result_and_cause_of_failure() {
     let screen = presented(lookups::not_found()).screen(100, 30);
     // The last line has the complete result, for the presenter.
     let (above_last_line, _) = screen.rsplit_once('\n').expect("the screen should have several lines");
-    assert_shows(above_last_line, "Not found.");
+    assert_shows(above_last_line, "Not found: none of the 20 closest peers has a copy.");
     assert_hides(above_last_line, "returned no value");
 }
 
@@ -186,8 +186,8 @@ fn result_that_does_not_fit_starts_with_its_warning() {
 
 #[test]
 fn title_names_bucket_map_until_first_query() {
-    assert_shows(&panes::demo_network(40).screen(120, 36), "F4 Bucket map · no queries yet");
-    assert_shows(&lookups::done().at_prompt().screen(120, 36), "F4 Queries");
+    assert_shows(&panes::demo_network(40).screen(120, 36), "F4 Queries · bucket map · none yet");
+    assert_shows(&lookups::done().at_prompt().screen(120, 36), "F4 Queries · lookup");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use kadscope::{ui::action::Effect, view::Colors};
 use kadscope_engine::{command::ScriptVariable, replay::LinkState};
 
 use super::{
-    simulation::{NODE_COUNT, Simulation},
+    simulation::{NODE_COUNT, Simulation, lookup, number_of},
     *,
 };
 
@@ -76,7 +76,7 @@ fn each_quiz_hides_its_answer_in_all_panes() {
             ScriptVariable::Peers => &["87 peers", "87 in table", "Table 87", "16/20"],
             ScriptVariable::Far => &["of 100 known", "100 nodes", "nodes°"],
             ScriptVariable::FarPeers => &["20/20+", "20 of 100 known"],
-            ScriptVariable::Asked => &["├ Requests", "By type"],
+            ScriptVariable::Asked => &["By type"],
             // The query that this asks about has not started yet.
             ScriptVariable::Hops => &[],
         };
@@ -128,39 +128,33 @@ fn guess_hides_next_peers_in_all_panes() {
     assert!(world.ui.is_guessing());
     let hidden = all_views(&world);
 
-    // The timeline ranks the peers by distance.
-    for giveaway in ["▸", "├ Requests"] {
+    for giveaway in ["▸", "closest so far"] {
         assert_shows(&open, giveaway);
         assert!(!hidden.contains(giveaway), "{}", line_with(&hidden, giveaway));
     }
 }
 
-/// Returns the peers at which the lines of the diagram start.
-fn drawn_referrers(world: &World) -> Vec<String> {
-    let screen = world.clone().at_prompt().with_zoomed(Pane::Queries).screen(200, 60);
-    let referrer = |text: &str| {
-        let (name, rest) = text.split_at(text.find(|c: char| !c.is_ascii_alphanumeric())?);
-        rest.trim_start_matches(' ').starts_with('─').then(|| name.to_owned())
-    };
-    screen.split('●').skip(1).filter_map(referrer).collect()
-}
-
 #[test]
-fn referral_lines_stay_with_their_peers_from_step_to_step() {
-    let mut line_count = 0;
-    for key in ["greeting", "coffee", "tea", "film", "color", "a", "b", "c"] {
-        let mut simulation = Simulation::paused(Kind::Closest, key);
-        let mut previous = Vec::new();
-        while !simulation.next_peers().is_empty() {
-            simulation.step();
-            let current = drawn_referrers(&simulation.world);
-            let has_kept_lines = previous.iter().all(|peer| current.contains(peer));
-            assert!(has_kept_lines, "{key}: {previous:?}, then\n{}", simulation.world.screen(200, 60));
-            previous = current;
-        }
-        line_count += previous.len();
+fn guess_lists_choices_by_name_and_sorts_them_after_the_answer() {
+    let mut world = guessing();
+    let guess = world.ui.guess().expect("a guess should be open").clone();
+    let listed = |world: &World| -> Vec<PeerId> {
+        let targets = world.drawn(160, 48).click_targets.into_iter();
+        let rows = targets.filter_map(|(_, target)| match target {
+            ClickTarget::PageRow(Row::Peer(peer), _) => Some(peer),
+            _ => None,
+        });
+        rows.filter(|peer| guess.choices.contains(peer)).collect()
+    };
+    assert_eq!(listed(&world).len(), guess.choices.len());
+    assert!(listed(&world).is_sorted_by_key(number_of));
+
+    for peer in guess.choices.iter().filter(|peer| guess.is_correct(peer)) {
+        world = world.with_page_selection(Row::Peer(*peer)).after(Action::Open);
     }
-    assert!(line_count >= 8, "only {line_count} lines were found");
+    let target = lookup(&world).target;
+    assert!(listed(&world).iter().rev().is_sorted_by_key(|peer| Position::from_peer(peer).distance(&target)));
+    assert_shows(&world.screen(160, 48), "matches the key and");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::dht::{Failure, MAX_K, PeerId, Rpc, RpcKind, Timestamp};
 
 /// How long kad waits for a peer before it continues without it (`ClosestPeersIterConfig::peer_timeout`).
-pub(super) const PEER_TIMEOUT: Duration = Duration::from_secs(10);
+pub const PEER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Something unusual about a response that does not harm the lookup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

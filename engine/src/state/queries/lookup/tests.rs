@@ -379,6 +379,35 @@ fn unneeded_request_does_not_become_silent_while_storing() {
 }
 
 #[test]
+fn only_the_peer_that_held_up_the_result_is_blamed() {
+    let peers = sorted_peers(&key(), 3);
+    let mut fixture = Fixture::new(&peers, 1, 3);
+    fixture.send_request(peers[0], at(0));
+    fixture.send_request(peers[1], at(0));
+    fixture.respond(peers[1], &[], at(1));
+    fixture.send_request(peers[2], at(2));
+    fixture.lookup.finish(at(10));
+
+    let breakdown = fixture.lookup.time_breakdown().expect("the lookup has ended");
+    assert_eq!(breakdown.unresponsive_peers, [peers[0]]);
+}
+
+#[test]
+fn dial_counts_as_connecting_even_while_another_peer_responds() {
+    let peers = sorted_peers(&key(), 2);
+    let mut fixture = Fixture::new(&peers, 2, 2);
+    fixture.apply(&rpc(RpcKind::FindNode, peers[0], Phase::Dialing), at(0));
+    fixture.send_request(peers[1], at(0));
+    fixture.send_request(peers[0], at(2));
+    fixture.respond(peers[1], &[], at(2));
+    fixture.respond(peers[0], &[], at(3));
+    fixture.lookup.finish(at(3));
+
+    let breakdown = fixture.lookup.time_breakdown().expect("the lookup has ended");
+    assert_eq!((breakdown.connecting.as_secs(), breakdown.responses.as_secs()), (2, 1));
+}
+
+#[test]
 fn store_results_are_kept_apart_from_responses() {
     let peers = sorted_peers(&key(), 3);
     let mut fixture = Fixture::new(&peers, 20, 3);

@@ -30,8 +30,7 @@ impl Interval {
 
 /// How a lookup spent its time.
 ///
-/// Requests overlap, so each moment is attributed to the most useful one: first a request that gets a response, then a
-/// dial that succeeds, and last a peer that never responds.
+/// Requests overlap, so the time is divided as in the sequence of requests that led to the last response of the result.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct TimeBreakdown {
     pub responses: Duration,
@@ -47,47 +46,61 @@ impl Lookup {
     /// not counted.
     pub fn time_breakdown(&self) -> Option<TimeBreakdown> {
         let ended_at = self.ended.map(|ended| self.search_ended.unwrap_or(ended))?;
-        let is_complete = self.end_reason == Some(LookupEnd::ClosestResponded);
         let final_wait = self.final_wait(ended_at);
+        let last_of_result = self.closest_responders().nth(self.num_results.saturating_sub(1)).map(|peer| peer.id);
+        let is_complete = self.end_reason == Some(LookupEnd::ClosestResponded);
 
-        // `useful` covers the same requests as `responses`, but includes their dials.
-        let mut responses = Vec::new();
         let mut useful = Vec::new();
         let mut unanswered = Vec::new();
+        let mut is_beyond_result = false;
         for peer in self.peers.values() {
-            let Some(requested_at) = peer.requested_at else { continue };
+            let Some(start) = peer.requested_at else { continue };
             let end = peer.completed_at.unwrap_or(ended_at).min(ended_at);
-            let was_unneeded = is_complete
-                && peer.stage != PeerStage::Failed
-                && !self.left_behind.contains(&peer.id)
-                && ended_at.since(requested_at) < PEER_TIMEOUT / 2;
-
             if peer.stage == PeerStage::Responded {
-                let sent_at = peer.sent_at.unwrap_or(requested_at);
-                responses.extend(Interval { start: sent_at, end }.excluding(final_wait));
-                useful.extend(Interval { start: requested_at, end }.excluding(final_wait));
-            } else if !was_unneeded {
-                let wait = Interval { start: requested_at, end: end.min(requested_at.after(PEER_TIMEOUT)) };
-                unanswered.push((peer.id, wait));
+                useful.extend(Interval { start, end }.excluding(final_wait));
+            } else {
+                // A peer beyond the result can delay it only by taking up one of the α requests.
+                let end = if is_beyond_result { end.min(final_wait.start) } else { end };
+                unanswered.push((peer.id, Interval { start, end: end.min(start.after(PEER_TIMEOUT)) }));
             }
+            is_beyond_result |= is_complete && Some(peer.id) == last_of_result;
         }
-        let response_time = union_duration(responses);
         let useful_time = union_duration(useful.iter().copied());
+        let connecting = self.connecting_time(final_wait.start).min(useful_time);
 
-        // A peer is blamed only if waiting for it added more than 5% to the useful time.
+        // A peer is blamed only if waiting for it accounts for more than 5% of the lookup.
         let time_with = |wait: Interval| union_duration(useful.iter().copied().chain([wait]));
+        let noticeable = union_duration(useful.iter().chain(unanswered.iter().map(|(_, wait)| wait)).copied()) / 20;
         unanswered.sort_by_key(|(_, wait)| Reverse(wait.duration()));
         unanswered.truncate(MAX_UNRESPONSIVE_PEERS);
-        unanswered.retain(|(_, wait)| time_with(*wait) > useful_time + useful_time / 20);
+        unanswered.retain(|(_, wait)| time_with(*wait) > useful_time + noticeable);
 
         let (peer_ids, waits): (Vec<_>, Vec<_>) = unanswered.into_iter().unzip();
         let total_time = union_duration(useful.into_iter().chain(waits));
         Some(TimeBreakdown {
-            responses: response_time,
-            connecting: useful_time.saturating_sub(response_time),
+            responses: useful_time.saturating_sub(connecting),
+            connecting,
             wasted: total_time.saturating_sub(useful_time),
             unresponsive_peers: peer_ids,
         })
+    }
+
+    /// Sums the dials in the sequence of requests that ends at `end`, in which each follows the previous response.
+    fn connecting_time(&self, end: Timestamp) -> Duration {
+        let responders = self.peers.values().filter(|peer| peer.stage == PeerStage::Responded);
+        let mut requests: Vec<_> =
+            responders.filter_map(|peer| Some((peer.completed_at?, peer.requested_at?, peer.sent_at?))).collect();
+        requests.sort_unstable();
+
+        let mut total = Duration::ZERO;
+        let mut before = end;
+        for (completed_at, requested_at, sent_at) in requests.into_iter().rev() {
+            if completed_at <= before {
+                total += sent_at.since(requested_at);
+                before = requested_at;
+            }
+        }
+        total
     }
 
     /// Returns the period after the last response of the closest peers in which the lookup still waited for an even

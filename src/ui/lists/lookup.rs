@@ -1,0 +1,46 @@
+//! Sorts the peers of a lookup.
+
+use std::cmp::Reverse;
+
+use strum::VariantArray;
+
+use super::sort::SortColumn;
+use crate::ui::Sort;
+use kadscope_engine::{dht::Timestamp, state::queries::lookup::LookupPeer};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]
+pub enum LookupColumn {
+    /// The peer's distance to the key.
+    #[default]
+    Distance,
+    /// The time at which the request started.
+    Start,
+    /// The time that the request took.
+    Duration,
+}
+
+impl SortColumn for LookupColumn {
+    fn ascends_by_default(self) -> bool {
+        self == Self::Start
+    }
+}
+
+/// Sorts rows that start with the peer farthest from the key.
+///
+/// Unless the order is by distance, peers that were never queried come last.
+pub(crate) fn sort<'a, T>(
+    rows: &mut [T],
+    peer_of: impl Fn(&T) -> Option<&'a LookupPeer>,
+    sort: Sort<LookupColumn>,
+    lookup_end: Timestamp,
+) {
+    let start = |row: &T| peer_of(row)?.requested_at;
+    let duration = |row: &T| Some(peer_of(row)?.completed_at.unwrap_or(lookup_end).since(start(row)?));
+    match sort.column {
+        LookupColumn::Distance => return sort.reverse_if_needed(rows),
+        LookupColumn::Start => rows.sort_by_key(start),
+        LookupColumn::Duration => rows.sort_by_key(|row| Reverse(duration(row))),
+    }
+    sort.reverse_if_needed(rows);
+    rows.sort_by_key(|row| start(row).is_none());
+}

@@ -1,0 +1,153 @@
+//! Why a lookup failed, was slow, or is stuck.
+
+use std::time::Duration;
+
+use super::status::{self, Mark};
+use crate::view::{
+    Scene,
+    widgets::{names, text},
+};
+use kadscope_engine::{
+    dht::{Kind, PeerId},
+    format::{inflect, pluralize},
+    state::{
+        Lookup, Query,
+        queries::lookup::{LookupPeer, PEER_TIMEOUT, PeerStage},
+    },
+};
+
+/// A shorter wait is not worth a sentence.
+const NOTICEABLE_WAIT: Duration = Duration::from_secs(2);
+
+/// Why a query did not get what it was looking for.
+pub(super) struct Cause {
+    /// Continues the result.
+    pub(super) clause: String,
+    /// A sentence with what else is known.
+    pub(super) detail: Option<String>,
+}
+
+/// Explains why no peer returned or took the record.
+pub(super) fn of_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<Cause> {
+    if query.requests == 0 || query.is_partly_observed() || query.finished_before_attach() {
+        return None;
+    }
+    let closest: Vec<PeerId> = lookup.closest_responders().map(|peer| peer.id).collect();
+    if closest.is_empty() {
+        let detail = format!("{} got no response.", pluralize(query.requests as usize, "request"));
+        return Some(Cause { clause: "no peer responded".to_owned(), detail: Some(detail) });
+    }
+    if !matches!(query.kind, Kind::Get | Kind::Providers) || lookup.peers.values().any(|peer| peer.has_record) {
+        return None;
+    }
+
+    let attackers: Vec<Mark> = closest.iter().filter_map(|peer| status::attacker(scene, query, peer)).collect();
+    let unresponsive = unresponsive_closest(lookup);
+    let clause = if attackers.len() == closest.len() {
+        let noun = if attackers.contains(&Mark::Sybil) { "sybil" } else { "liar" };
+        match closest.len() {
+            1 => format!("the closest peer that you found is a {noun}°"),
+            count => format!("the {count} closest peers that you found are {noun}s°"),
+        }
+    } else if unresponsive.len() >= lookup.num_results {
+        "the closest peers did not respond".to_owned()
+    } else if !unresponsive.is_empty() {
+        format!("{} did not respond, and the other close peers have no copy", names::in_sentence(scene, &unresponsive))
+    } else if closest.len() == 1 {
+        "the closest peer has no copy".to_owned()
+    } else {
+        format!("none of the {} closest peers has a copy", closest.len())
+    };
+    Some(Cause { clause, detail: locate_record(scene, query, lookup) })
+}
+
+/// Says where the record is, which only a demo network knows.
+fn locate_record(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
+    let truth = query.truth.as_ref()?;
+    let local_peer = scene.state.session.peer;
+    let holders: Vec<PeerId> = truth.holders.iter().copied().filter(|peer| *peer != local_peer).collect();
+    if holders.is_empty() {
+        return truth.is_lost.then(|| "All nodes that held it have stopped.°".to_owned());
+    }
+
+    let subject = format!("{} {} it", pluralize(holders.len(), "running node"), inflect(holders.len(), "has", "have"));
+    let was_queried = |peer: &PeerId| lookup.peer(peer).is_some_and(|peer| peer.requested_at.is_some());
+    let cut_off = holders.iter().filter(|peer| scene.demo.are_partitioned(peer, &local_peer)).count();
+    Some(if cut_off == holders.len() {
+        format!("{subject}, behind the partition.°")
+    } else if cut_off > 0 {
+        format!("{subject}, {cut_off} of them behind the partition.°")
+    } else if crowded_out(scene, query, lookup).next().is_some() {
+        format!("{subject}, but the liars crowded out the honest referrals.°")
+    } else if holders.iter().any(was_queried) {
+        format!("{subject}, but did not respond.°")
+    } else {
+        format!("{subject}, but the lookup never got there.°")
+    })
+}
+
+/// Returns the peers that did not respond, although they are closer to the key than the last of the lookup's result.
+pub(super) fn unresponsive_closest(lookup: &Lookup) -> Vec<PeerId> {
+    let last = lookup.closest_responders().nth(lookup.num_results.saturating_sub(1)).map(|peer| peer.id);
+    let closer = lookup.peers.values().take_while(|peer| Some(peer.id) != last);
+    let is_unresponsive = |peer: &&LookupPeer| peer.requested_at.is_some() && peer.stage != PeerStage::Responded;
+    closer.filter(is_unresponsive).filter(|peer| !peer.is_client()).map(|peer| peer.id).collect()
+}
+
+/// Returns the closest referrals from honest peers that were never queried, if the lookup ended at liars only.
+pub(super) fn crowded_out<'a>(
+    scene: &Scene,
+    query: &Query,
+    lookup: &'a Lookup,
+) -> impl Iterator<Item = &'a LookupPeer> {
+    let role = |peer: &PeerId| status::attacker(scene, query, peer);
+    let is_captured =
+        query.finished.is_some() && lookup.closest_responders().all(|peer| role(&peer.id) == Some(Mark::Liar));
+    let is_honest_referral = move |peer: &&LookupPeer| {
+        peer.stage == PeerStage::Discovered
+            && role(&peer.id).is_none()
+            && peer.referrer.is_some_and(|referrer| role(&referrer).is_none())
+    };
+    lookup.peers.values().filter(is_honest_referral).take(if is_captured { lookup.alpha } else { 0 })
+}
+
+/// Returns the peers that held the lookup up, or are doing so now, starting with the longest wait.
+pub(super) fn delaying_peers(scene: &Scene, lookup: &Lookup) -> Vec<PeerId> {
+    if let Some(breakdown) = lookup.time_breakdown() {
+        let is_noticeable = breakdown.wasted >= NOTICEABLE_WAIT && lookup.left_behind.is_empty();
+        return if is_noticeable { breakdown.unresponsive_peers } else { lookup.left_behind.clone() };
+    }
+    let mut awaited: Vec<_> = lookup.awaited_peers(scene.now).filter(|peer| is_overdue(scene, peer)).collect();
+    awaited.sort_by_key(|peer| peer.store_started_at.or(peer.requested_at));
+    awaited.into_iter().map(|peer| peer.id).collect()
+}
+
+fn is_overdue(scene: &Scene, peer: &LookupPeer) -> bool {
+    peer.slow_at.is_some() || waited_for(scene, peer) >= NOTICEABLE_WAIT
+}
+
+fn waited_for(scene: &Scene, peer: &LookupPeer) -> Duration {
+    peer.store_started_at.or(peer.requested_at).map_or(Duration::ZERO, |start| scene.now.since(start))
+}
+
+/// Says whom a lookup is waiting for, or waited for.
+pub(super) fn of_delay(scene: &Scene, lookup: &Lookup) -> Option<String> {
+    let peers = delaying_peers(scene, lookup);
+    let longest = lookup.peer(peers.first()?)?;
+    let names = if peers.len() > names::MAX_NAMED {
+        format!("{} and {} others", names::short(scene, &longest.id), peers.len() - 1)
+    } else {
+        names::in_sentence(scene, &peers)
+    };
+
+    let seconds = waited_for(scene, longest).as_secs();
+    Some(if lookup.ended.is_none() {
+        format!("Waiting for {names}: no response after {seconds} s.")
+    } else if lookup.left_behind.is_empty() {
+        let end = longest.completed_at.or(lookup.ended)?.min(lookup.ended?);
+        let waited = text::format_short_duration(end.since(longest.requested_at?).min(PEER_TIMEOUT));
+        format!("It waited {waited} for {names}, which never responded.")
+    } else {
+        format!("It did not wait for {names}, which {} slow.", inflect(peers.len(), "was", "were"))
+    })
+}

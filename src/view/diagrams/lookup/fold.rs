@@ -1,0 +1,101 @@
+//! Fits the rows of a lookup into a number of lines, by folding the least informative ones into counts.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use super::{
+    rows::{Importance, PeerRow},
+    status::Status,
+};
+
+/// Folded peers are counted by result only if the counts then take at most one line in this many.
+const LINES_PER_FOLD: usize = 4;
+
+/// One line of the diagram.
+#[derive(Debug)]
+pub(super) enum Entry<'a> {
+    ThisNode,
+    Peer(PeerRow<'a>),
+    Folded(Fold),
+    Divider,
+    Key,
+}
+
+/// Peers that share one line.
+#[derive(Debug)]
+pub(super) struct Fold {
+    pub(super) count: usize,
+    pub(super) count_by_hop: BTreeMap<usize, usize>,
+    /// The status that all of the peers have, if there is one.
+    pub(super) status: Option<Status>,
+}
+
+impl Fold {
+    fn new(rows: &[PeerRow]) -> Self {
+        let mut count_by_hop = BTreeMap::new();
+        for hop in rows.iter().filter_map(PeerRow::hop) {
+            *count_by_hop.entry(hop).or_default() += 1;
+        }
+        let first = rows.first().map(|row| row.status.clone());
+        let status = first.filter(|first| rows.iter().all(|row| row.status == *first));
+        Self { count: rows.len(), count_by_hop, status }
+    }
+}
+
+/// Identifies the line that a peer is folded into: its side of the divider, and its result unless results are mixed.
+type FoldKey = (bool, String);
+
+/// Returns the lines of a diagram. There are more than `height` only if even a diagram without any peer has more.
+pub(super) fn fold(rows: Vec<PeerRow<'_>>, has_divider: bool, height: usize) -> Vec<Entry<'_>> {
+    let room = height.saturating_sub(2 + usize::from(has_divider));
+    let mut keys = choose(&rows, room, |row| (row.is_below_divider, row.status.words.to_string()));
+    if keys.iter().flatten().collect::<BTreeSet<_>>().len() * LINES_PER_FOLD > room {
+        keys = choose(&rows, room, |row| (row.is_below_divider, String::new()));
+    }
+
+    // A line for one folded peer would save nothing.
+    let mut counts: BTreeMap<FoldKey, usize> = BTreeMap::new();
+    for key in keys.iter().flatten() {
+        *counts.entry(key.clone()).or_default() += 1;
+    }
+    let mut folds: BTreeMap<FoldKey, Vec<PeerRow>> = BTreeMap::new();
+    let mut sides = [Vec::new(), Vec::new()];
+    for (row, key) in rows.into_iter().zip(keys) {
+        match key.filter(|key| counts[key] > 1 || row.importance == Importance::Concealed) {
+            Some(key) => folds.entry(key).or_default().push(row),
+            None => sides[usize::from(row.is_below_divider)].push(Entry::Peer(row)),
+        }
+    }
+    for ((is_below_divider, _), rows) in folds.into_iter().rev() {
+        sides[usize::from(is_below_divider)].insert(0, Entry::Folded(Fold::new(&rows)));
+    }
+
+    let [above, below] = sides;
+    let mut entries = vec![Entry::ThisNode];
+    entries.extend(above);
+    entries.extend(has_divider.then_some(Entry::Divider));
+    entries.extend(below);
+    entries.push(Entry::Key);
+    entries
+}
+
+/// Folds rows until the rest and the folds fit into `room` lines. Returns the fold of each row, if it has one.
+fn choose(rows: &[PeerRow], room: usize, key_of: impl Fn(&PeerRow) -> FoldKey) -> Vec<Option<FoldKey>> {
+    let mut order: Vec<usize> = (0..rows.len()).collect();
+    order.sort_by_key(|index| (rows[*index].importance, Reverse(rows[*index].distance)));
+
+    let mut keys = vec![None; rows.len()];
+    let mut folds = BTreeSet::new();
+    for (folded, index) in order.into_iter().enumerate() {
+        let fits = rows.len() - folded + folds.len() <= room;
+        if fits && rows[index].importance != Importance::Concealed {
+            break;
+        }
+        let key = key_of(&rows[index]);
+        folds.insert(key.clone());
+        keys[index] = Some(key);
+    }
+    keys
+}

@@ -1,0 +1,142 @@
+//! The columns of the lookup diagram. Each gets room in the order of its importance.
+//!
+//! ```text
+//! rank  hash  nodes°  [name]  tree  [via]  chain  bars  took  result     the diagram
+//! rank  hash  nodes°  name    bars                      took  result     the timeline
+//! ```
+
+use std::ops::Range;
+
+use super::{
+    hashes::{self, GROUP_WIDTH},
+    tree::TreeColumns,
+};
+
+/// Any result fits into this many columns, except for a value.
+pub(super) const MIN_RESULT_WIDTH: usize = 11;
+const NARROW_RANK_WIDTH: usize = 3;
+const RANK_WIDTH: usize = "rank ".len();
+const COUNT_WIDTH: usize = 7;
+const TOOK_WIDTH: usize = 8;
+const MIN_BARS_WIDTH: usize = 14;
+/// If there is room to spare, this much goes before the results, which leaves it to the notes about single nodes.
+const MAX_GAP: usize = 16;
+
+/// What the columns have to hold.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Needs {
+    pub(super) hops: usize,
+    pub(super) name_width: usize,
+    pub(super) result_width: usize,
+    pub(super) hash_groups: usize,
+    /// How many of those groups matter more than any other column. In a guess, all of them do.
+    pub(super) essential_hash_groups: usize,
+    pub(super) has_counts: bool,
+    pub(super) has_chains: bool,
+    pub(super) has_times: bool,
+}
+
+/// The range of each column, including the blank after it. A column that is left out is empty.
+#[derive(Clone, Debug)]
+pub(super) struct Layout {
+    pub(super) rank: Range<usize>,
+    pub(super) hash: Range<usize>,
+    pub(super) count: Range<usize>,
+    pub(super) name: Range<usize>,
+    pub(super) tree: Option<TreeColumns>,
+    pub(super) via: Range<usize>,
+    pub(super) chain: Range<usize>,
+    pub(super) bars: Range<usize>,
+    pub(super) took: Range<usize>,
+    pub(super) result: Range<usize>,
+}
+
+/// The columns that have not been given away yet.
+struct Budget(usize);
+
+impl Budget {
+    /// Takes `width` columns if they are wanted and there are that many. Returns how many it took.
+    fn take(&mut self, is_wanted: bool, width: usize) -> usize {
+        let taken = if is_wanted && width <= self.0 { width } else { 0 };
+        self.0 -= taken;
+        taken
+    }
+
+    /// Takes up to `count` times `unit` columns, and returns how many it took.
+    fn take_up_to(&mut self, count: usize, unit: usize) -> usize {
+        self.take(true, count.min(self.0 / unit) * unit)
+    }
+}
+
+impl Layout {
+    pub(super) fn diagram(needs: Needs, width: usize) -> Self {
+        let name = needs.name_width + 1;
+        let compact = TreeColumns::compact(needs.hops);
+        let named = TreeColumns::named(needs.hops, needs.name_width);
+        let mut budget = Budget(width.saturating_sub(NARROW_RANK_WIDTH + name + compact.width() + MIN_RESULT_WIDTH));
+
+        let mut hash = budget.take(true, hashes::MIN_GROUPS * GROUP_WIDTH);
+        let more_groups =
+            |hash: usize| if hash == 0 { 0 } else { needs.hash_groups.saturating_sub(hash / GROUP_WIDTH) };
+        hash += budget.take_up_to(more_groups(hash).min(needs.essential_hash_groups), GROUP_WIDTH);
+        let via = budget.take(needs.hops > 1, name);
+        let chain = budget.take(needs.has_chains, name.max("chain ".len()));
+        hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
+        let rank = NARROW_RANK_WIDTH + budget.take(true, RANK_WIDTH - NARROW_RANK_WIDTH);
+
+        // A tree with names needs neither the column of names nor that of referrers.
+        let freed = name + compact.width() + via;
+        let has_names = hash > 0 && named.width() <= budget.0 + freed;
+        if has_names {
+            budget.0 = budget.0 + freed - named.width();
+        }
+        let result = MIN_RESULT_WIDTH + budget.take_up_to(needs.result_width.saturating_sub(MIN_RESULT_WIDTH), 1);
+        hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
+        let count = budget.take(needs.has_counts && hash > 0, COUNT_WIDTH);
+        hash += budget.take_up_to(more_groups(hash), GROUP_WIDTH);
+
+        let mut tree = if has_names { named } else { compact };
+        let has_bars = needs.has_times && budget.0 >= MIN_BARS_WIDTH + TOOK_WIDTH;
+        let took = budget.take(needs.has_times, TOOK_WIDTH);
+        let bars = budget.take(has_bars, budget.0);
+        budget.0 -= tree.widen(budget.0);
+        let gap = budget.take_up_to(MAX_GAP, 1);
+
+        let mut end = 0;
+        let mut next = |width: usize| {
+            end += width;
+            end - width..end
+        };
+        Self {
+            rank: next(rank),
+            hash: next(hash),
+            count: next(count),
+            name: next(if has_names { 0 } else { name }),
+            tree: Some(tree.starting_at(next(tree.width()).start)),
+            via: next(if has_names { 0 } else { via }),
+            chain: next(chain),
+            bars: next(bars),
+            took: next(took),
+            result: {
+                next(gap);
+                next(result)
+            },
+        }
+    }
+
+    /// Replaces the middle columns of a diagram by names and bars.
+    pub(super) fn into_timeline(self, name_width: usize, width: usize) -> Self {
+        let name = self.count.end..self.count.end + name_width + "● ".len() + 1;
+        let room = width.saturating_sub(name.end + self.result.len());
+        let took_width = if room >= 2 * MIN_BARS_WIDTH + TOOK_WIDTH { TOOK_WIDTH } else { 0 };
+        let bars = name.end..name.end + room - took_width;
+        let took = bars.end..bars.end + took_width;
+        let result = took.end..took.end + self.result.len();
+        Self { name, tree: None, via: 0..0, chain: 0..0, bars, took, result, ..self }
+    }
+
+    /// Returns the first column after the hashes, where the nodes begin.
+    pub(super) fn middle_start(&self) -> usize {
+        self.count.end
+    }
+}

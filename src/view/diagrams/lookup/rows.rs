@@ -1,0 +1,276 @@
+//! The rows of the lookup diagram: which nodes get one, in which order, and how much each of them matters.
+
+use std::{cmp::Reverse, collections::HashMap};
+
+use super::{
+    cause, closest_responder, referral_path,
+    status::{self, Mark, Status},
+};
+use crate::{
+    ui::{
+        Row,
+        lists::lookup::{self as order, LookupColumn},
+        player::guess::Guess,
+    },
+    view::{Scene, widgets::query_status::next_peers},
+};
+use kadscope_engine::{
+    command::ScriptVariable,
+    dht::{Distance, Kind, PeerId},
+    state::{
+        Lookup, Query,
+        queries::lookup::{LookupPeer, PeerStage},
+    },
+};
+
+/// When lines run out, rows are folded in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Importance {
+    /// The row would give a guess away, so it is always folded.
+    Concealed,
+    Unqueried,
+    Unneeded,
+    Queried,
+    Closest,
+    /// The peer has the record, is being waited for, is next, or failed among the closest.
+    Notable,
+    Path,
+    /// The peer explains a failure or a delay, or is part of a guess.
+    Cause,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct PeerRow<'a> {
+    pub(super) id: PeerId,
+    pub(super) distance: Distance,
+    /// What the lookup knows about the node, or `None` if it never heard of it.
+    pub(super) peer: Option<&'a LookupPeer>,
+    /// The peer's place among the k closest, from 1.
+    pub(super) rank: Option<usize>,
+    pub(super) status: Status,
+    pub(super) importance: Importance,
+    pub(super) is_below_divider: bool,
+}
+
+pub(super) struct Rows<'a> {
+    pub(super) peers: Vec<PeerRow<'a>>,
+    /// The long and the short label of the divider, if there is one.
+    pub(super) divider: Option<[String; 2]>,
+    /// The highlighted chain of referrals, starting with hop 1.
+    pub(super) path: Vec<PeerId>,
+    pub(super) own_status: Option<Status>,
+    /// Whether this node is closer to the key than the last of the k closest peers.
+    pub(super) is_local_among_closest: bool,
+}
+
+impl<'a> Rows<'a> {
+    pub(super) fn new(scene: &Scene, query: &Query, lookup: &'a Lookup) -> Self {
+        let mut records = status::record_statuses(scene, query, lookup);
+        let own_status = records.remove(&scene.state.session.peer);
+        let next = next_peers(scene, query);
+        let path = highlighted_path(scene, lookup, &next, &records);
+
+        let is_guessed = scene.hides_next_step() && query.finished.is_none();
+        let is_search_over = lookup.ended.is_some() || lookup.end_condition(scene.now).is_some();
+        let hides_ranks = is_guessed || scene.quiz() == Some(ScriptVariable::K);
+        let ranked = if hides_ranks { Vec::new() } else { closest_peers(scene, lookup, is_search_over) };
+        let boundary = ranked.get(lookup.num_results.saturating_sub(1)).copied();
+
+        let mut peers = Vec::with_capacity(lookup.peers.len());
+        for (distance, peer) in lookup.peers.iter() {
+            let status = match (next.contains(&peer.id), records.remove(&peer.id)) {
+                (true, _) if peer.stage == PeerStage::Responded => Status::new(Mark::Next, "store next"),
+                (true, _) => Status::new(Mark::Next, "query next"),
+                (false, Some(status)) => status,
+                (false, None) => Status::of_request(scene, query, lookup, peer),
+            };
+            let rank = ranked.binary_search(distance).ok().map(|index| index + 1);
+            peers.push(PeerRow { peer: Some(peer), rank, ..PeerRow::unknown(peer.id, *distance, status) });
+        }
+        let distance_to = |peer: &PeerId| scene.state.peers.position(peer).distance(&lookup.target);
+        peers.extend(records.into_iter().map(|(id, status)| PeerRow::unknown(id, distance_to(&id), status)));
+        for row in &mut peers {
+            row.is_below_divider = boundary.is_some_and(|boundary| row.distance <= boundary);
+            row.importance = row.base_importance(is_guessed).max(path_importance(&path, row));
+        }
+
+        let own_distance = scene.state.position.distance(&lookup.target);
+        let mut rows = Self {
+            peers,
+            divider: boundary.map(|_| divider_labels(lookup.num_results, is_search_over)),
+            path,
+            own_status,
+            is_local_among_closest: boundary.is_some_and(|boundary| own_distance < boundary),
+        };
+        rows.mark_causes(scene, query, lookup);
+        rows.add_missed_nodes(scene, query, distance_to, boundary);
+        // Afterwards, the candidates that were left over would only distract. The query's page still has them.
+        if is_search_over && scene.ui.top_page().is_none() {
+            rows.peers.retain(|row| row.importance != Importance::Unqueried);
+        }
+        rows.sort(scene, lookup);
+        if let Some(guess) = scene.ui.guess().filter(|guess| guess.query == query.id) {
+            rows.add_guess(scene, guess);
+        }
+        rows
+    }
+
+    fn find(&mut self, peer: &PeerId) -> Option<&mut PeerRow<'a>> {
+        self.peers.iter_mut().find(|row| row.id == *peer)
+    }
+
+    /// Raises the importance of the peers that explain a delay or a failure, and marks those involved in a broken rule.
+    fn mark_causes(&mut self, scene: &Scene, query: &Query, lookup: &Lookup) {
+        let mut causes: Vec<(PeerId, Option<Status>)> =
+            cause::delaying_peers(scene, lookup).into_iter().map(|peer| (peer, None)).collect();
+        let crowded_out = Status::new(Mark::Next, "crowded out");
+        causes.extend(cause::crowded_out(scene, query, lookup).map(|peer| (peer.id, Some(crowded_out.clone()))));
+        for rule in scene.state.visible_violations(query) {
+            causes.extend(rule.peer().map(|peer| (peer, Some(Status::new(Mark::Wrong, "broke rule")))));
+            let is_unqueried = |peer: &&PeerId| lookup.peer(peer).is_some_and(|peer| peer.requested_at.is_none());
+            let skipped = rule.expected_peers().iter().filter(is_unqueried);
+            causes.extend(skipped.map(|peer| (*peer, Some(Status::new(Mark::Wrong, "skipped")))));
+        }
+
+        for (peer, status) in causes {
+            let Some(row) = self.find(&peer) else { continue };
+            row.importance = Importance::Cause;
+            if let Some(status) = status {
+                row.status = status;
+            }
+        }
+    }
+
+    /// Adds the closest demo nodes that the lookup missed. If it was looking for a record, only their holders matter.
+    fn add_missed_nodes(
+        &mut self,
+        scene: &Scene,
+        query: &Query,
+        distance_to: impl Fn(&PeerId) -> Distance,
+        boundary: Option<Distance>,
+    ) {
+        let Some(truth) = query.truth.as_ref().filter(|_| !scene.hides_holders()) else { return };
+        let has_found_record = query.values.iter().flat_map(|found| &found.holders).any(Option::is_some);
+        if has_found_record || !query.providers.is_empty() || query.is_partly_observed() || query.requests == 0 {
+            return;
+        }
+
+        let is_search = matches!(query.kind, Kind::Get | Kind::Providers);
+        let status = Status::new(Mark::Missed, if is_search { "has it°" } else { "missed°" });
+        let missed = truth.closest.iter().filter(|id| !is_search || truth.holders.contains(id));
+        for (index, id) in missed.enumerate() {
+            let importance = if is_search && index == 0 { Importance::Cause } else { Importance::Notable };
+            let status = status.clone();
+            match self.find(id) {
+                Some(row) if is_search && row.importance == Importance::Unqueried => {
+                    row.status = status;
+                    row.importance = importance;
+                }
+                Some(_) => {}
+                None => {
+                    let distance = distance_to(id);
+                    let is_below_divider = boundary.is_some_and(|boundary| distance < boundary);
+                    self.peers.push(PeerRow {
+                        importance,
+                        is_below_divider,
+                        ..PeerRow::unknown(*id, distance, status)
+                    });
+                }
+            }
+        }
+    }
+
+    fn sort(&mut self, scene: &Scene, lookup: &Lookup) {
+        let sort = scene.ui.lookup_sort();
+        self.peers.sort_by_key(|row| Reverse(row.distance));
+        order::sort(&mut self.peers, |row| row.peer, sort, lookup.ended.unwrap_or(scene.now));
+
+        let is_farthest_first = sort.is_ascending(LookupColumn::Distance) == Some(false);
+        if !is_farthest_first {
+            self.remove_divider();
+        }
+    }
+
+    pub(super) fn remove_divider(&mut self) {
+        self.divider = None;
+        for row in &mut self.peers {
+            row.is_below_divider = false;
+        }
+    }
+
+    /// Marks the choices of a guess. Until it is complete, they are listed last, by name.
+    fn add_guess(&mut self, scene: &Scene, guess: &Guess) {
+        for choice in guess.choices_by_name(scene.demo) {
+            let Some(index) = self.peers.iter().position(|row| row.id == choice) else { continue };
+            self.peers[index].status = Status::of_choice(guess, &choice);
+            self.peers[index].importance = Importance::Cause;
+            if guess.is_incomplete() {
+                let row = self.peers.remove(index);
+                self.peers.push(PeerRow { is_below_divider: true, ..row });
+            }
+        }
+        if guess.is_incomplete() {
+            self.divider = Some(["choices, by name", "choices"].map(str::to_owned));
+        }
+    }
+}
+
+impl PeerRow<'_> {
+    fn unknown(id: PeerId, distance: Distance, status: Status) -> Self {
+        let importance = Importance::Notable;
+        Self { id, distance, peer: None, rank: None, status, importance, is_below_divider: false }
+    }
+
+    /// Returns the hop in which the lookup learned of the peer, from 1.
+    pub(super) fn hop(&self) -> Option<usize> {
+        self.peer.map(|peer| usize::from(peer.depth) + 1)
+    }
+
+    fn base_importance(&self, is_guessed: bool) -> Importance {
+        let is_unqueried = self.peer.is_some_and(|peer| peer.stage == PeerStage::Discovered);
+        match self.status.mark {
+            Mark::Unused if is_unqueried && is_guessed => Importance::Concealed,
+            Mark::Holder | Mark::OtherValue | Mark::Next | Mark::Waiting => Importance::Notable,
+            Mark::Failed if self.is_below_divider => Importance::Notable,
+            _ if self.rank.is_some() => Importance::Closest,
+            Mark::Unused if is_unqueried => Importance::Unqueried,
+            Mark::Unused => Importance::Unneeded,
+            _ => Importance::Queried,
+        }
+    }
+}
+
+fn path_importance(path: &[PeerId], row: &PeerRow) -> Importance {
+    if path.contains(&row.id) { Importance::Path } else { Importance::Concealed }
+}
+
+/// Returns the distances of the k closest peers that have responded, or may still do so.
+fn closest_peers(scene: &Scene, lookup: &Lookup, is_search_over: bool) -> Vec<Distance> {
+    let counts = |peer: &LookupPeer| match peer.stage {
+        PeerStage::Responded => true,
+        PeerStage::Failed => false,
+        _ => !is_search_over && !lookup.is_silent(peer, scene.now),
+    };
+    let counted = lookup.peers.iter().filter(|(_, peer)| counts(peer));
+    counted.map(|(distance, _)| *distance).take(lookup.num_results).collect()
+}
+
+fn divider_labels(count: usize, is_search_over: bool) -> [String; 2] {
+    let qualifier = if is_search_over { "that responded" } else { "so far" };
+    [format!("{count} closest {qualifier}"), format!("{count} closest")]
+}
+
+/// Returns the chain of referrals to the selected peer, or else to the closest one that has the record, has responded
+/// or is next.
+fn highlighted_path(scene: &Scene, lookup: &Lookup, next: &[PeerId], records: &HashMap<PeerId, Status>) -> Vec<PeerId> {
+    let selected = match scene.ui.selected_page_row() {
+        Some(Row::Peer(peer)) if !scene.ui.is_guessing() => lookup.peer(&peer),
+        _ => None,
+    };
+    let has_record = |peer: &&LookupPeer| records.get(&peer.id).is_some_and(|status| status.mark == Mark::Holder);
+    let responder = closest_responder(lookup).map(|peer| peer.id);
+    let end = selected
+        .or_else(|| lookup.peers.values().find(has_record))
+        .or_else(|| lookup.peers.values().find(|peer| Some(peer.id) == responder || next.contains(&peer.id)));
+    end.map_or_else(Vec::new, |end| referral_path(lookup, end).iter().map(|peer| peer.id).collect())
+}

@@ -1,0 +1,234 @@
+//! What became of a peer in a lookup: a few words, and a glyph that groups them.
+
+use std::{borrow::Cow, collections::HashMap};
+
+use ratatui::style::Style;
+
+use super::format_oddities;
+use crate::{
+    ui::player::guess::Guess,
+    view::{
+        Scene,
+        theme::Theme,
+        widgets::{names, text},
+    },
+};
+use kadscope_engine::{
+    dht::{Failure, Kind, PeerId, describe_record_value},
+    event::StoreCheck,
+    state::{
+        FoundValue, Lookup, Query,
+        demo::NodeRole,
+        queries::lookup::{LookupEnd, LookupPeer, PeerStage, StoreStatus},
+    },
+};
+
+const MAX_VALUE_WIDTH: usize = 18;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Mark {
+    /// The peer was not queried, or its response did not matter.
+    Unused,
+    Next,
+    Waiting,
+    Responded,
+    Holder,
+    /// A demo node that the lookup should have reached.
+    Missed,
+    OtherValue,
+    Failed,
+    Liar,
+    Sybil,
+    Guessed,
+    Right,
+    Wrong,
+}
+
+impl Mark {
+    pub(super) fn glyph(self) -> &'static str {
+        match self {
+            Self::Unused => "·",
+            Self::Next => "▸",
+            Self::Waiting => "◐",
+            Self::Responded => "●",
+            Self::Holder => "■",
+            Self::Missed => "□",
+            Self::OtherValue => "≠",
+            Self::Failed => "×",
+            Self::Liar => "△",
+            Self::Sybil => "▲",
+            Self::Guessed => "?",
+            Self::Right => "✓",
+            Self::Wrong => "✗",
+        }
+    }
+
+    pub(super) fn style(self, theme: &Theme) -> Style {
+        match self {
+            Self::Unused => theme.quiet,
+            Self::Next | Self::Waiting => theme.active,
+            Self::Responded | Self::Right => theme.good,
+            Self::Holder | Self::Missed => theme.mark,
+            Self::OtherValue | Self::Failed | Self::Liar | Self::Sybil | Self::Wrong => theme.bad,
+            Self::Guessed => theme.strong_accent,
+        }
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Status {
+    pub(super) mark: Mark,
+    /// A final `°` marks what only a demo network can know.
+    pub(super) words: Cow<'static, str>,
+}
+
+impl Status {
+    pub(super) fn new(mark: Mark, words: impl Into<Cow<'static, str>>) -> Self {
+        Self { mark, words: words.into() }
+    }
+
+    /// Returns the state of the lookup's request to a peer.
+    pub(super) fn of_request(scene: &Scene, query: &Query, lookup: &Lookup, peer: &LookupPeer) -> Self {
+        let waited = peer.requested_at.map_or(0, |start| scene.now.since(start).as_secs());
+        let is_over = lookup.ended.is_some() || query.store_requests > 0;
+        match peer.stage {
+            PeerStage::Discovered if is_over => Self::new(Mark::Unused, "not queried"),
+            PeerStage::Discovered => Self::new(Mark::Unused, "candidate"),
+            PeerStage::Responded => Self::of_response(scene, query, peer),
+            PeerStage::Failed if !peer.is_late => Self::of_failure(scene, peer),
+            // What happens after the end of the lookup does not change what the lookup saw.
+            _ if lookup.is_silent(peer, scene.now) => Self::new(Mark::Failed, "silent 10 s"),
+            _ if lookup.left_behind.contains(&peer.id) => Self::new(Mark::Waiting, "too slow"),
+            _ if !is_over && waited > 0 => Self::new(Mark::Waiting, format!("waiting {waited} s")),
+            PeerStage::Dialing if !is_over => Self::new(Mark::Waiting, "connecting"),
+            _ if !is_over => Self::new(Mark::Waiting, "waiting"),
+            _ if matches!(lookup.end_reason, None | Some(LookupEnd::ClosestResponded)) => {
+                Self::new(Mark::Unused, "not needed")
+            }
+            _ => Self::new(Mark::Unused, "abandoned"),
+        }
+    }
+
+    fn of_response(scene: &Scene, query: &Query, peer: &LookupPeer) -> Self {
+        let is_empty = !peer.has_record && !scene.hides_holders();
+        match (attacker(scene, query, &peer.id), query.kind) {
+            (Some(Mark::Sybil), _) => Self::new(Mark::Sybil, "sybil°"),
+            (Some(mark), _) => Self::new(mark, "liar°"),
+            (None, Kind::Get) if is_empty => Self::new(Mark::Responded, "no value"),
+            (None, Kind::Providers) if is_empty => Self::new(Mark::Responded, "no record"),
+            (None, _) => Self::new(Mark::Responded, "responded"),
+        }
+    }
+
+    fn of_failure(scene: &Scene, peer: &LookupPeer) -> Self {
+        if peer.is_client() {
+            let serves_other_dht = scene.state.peers.get(&peer.id).is_some_and(|peer| peer.is_foreign_server);
+            return Self::new(Mark::Unused, if serves_other_dht { "other DHT" } else { "client" });
+        }
+        let words = match peer.failure {
+            Some(Failure::TimedOut) => "timed out",
+            Some(Failure::Refused) => "refused",
+            Some(Failure::Unreachable) => "unreachable",
+            Some(Failure::NoListener) => "not running",
+            Some(Failure::NoAddress) => "no address",
+            _ => "failed",
+        };
+        Self::new(Mark::Failed, words)
+    }
+
+    /// Returns the status of one of the peers that a guess offers.
+    pub(super) fn of_choice(guess: &Guess, peer: &PeerId) -> Self {
+        match (guess.marked.contains(peer), guess.is_incomplete()) {
+            (true, true) => Self::new(Mark::Guessed, "your guess"),
+            (true, false) if guess.is_correct(peer) => Self::new(Mark::Right, "right"),
+            (true, false) => Self::new(Mark::Wrong, "wrong"),
+            (false, false) if guess.has_missed(peer) => Self::new(Mark::Next, "missed"),
+            (false, false) if guess.is_correct(peer) => Self::new(Mark::Next, "queried too"),
+            (false, _) => Self::new(Mark::Unused, "candidate"),
+        }
+    }
+}
+
+/// Returns the mark of a demo node that is a sybil or a liar now, or was one when the query ended.
+pub(super) fn attacker(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Mark> {
+    let role = match &query.truth {
+        Some(truth) if truth.lying.as_ref()?.sybils.contains(peer) => NodeRole::Sybil,
+        Some(truth) if truth.lying.as_ref()?.liars.contains(peer) => NodeRole::Liar,
+        Some(_) => NodeRole::Honest,
+        None => scene.demo.nodes[scene.demo.index_of(peer)?].role,
+    };
+    match role {
+        NodeRole::Sybil => Some(Mark::Sybil),
+        NodeRole::Liar => Some(Mark::Liar),
+        NodeRole::Honest | NodeRole::Unreachable => None,
+    }
+}
+
+/// Returns the status of each node that has the record or was sent it, including this node.
+pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
+    let mut statuses = HashMap::new();
+    if scene.hides_holders() {
+        return statuses;
+    }
+
+    let local_peer = scene.state.session.peer;
+    let best_value = query.best_value().map(|(value, _)| value);
+    for FoundValue { value, holders } in &query.values {
+        let mark = if Some(&value[..]) == best_value { Mark::Holder } else { Mark::OtherValue };
+        let value = describe_record_value(&query.key, value, query.wall_clock_start);
+        let status = Status::new(mark, format!("has “{}”", text::escape_truncated(&value, MAX_VALUE_WIDTH)));
+        statuses.extend(holders.iter().map(|holder| (holder.unwrap_or(local_peer), status.clone())));
+    }
+    for peer in lookup.peers.values() {
+        statuses.extend(store_status(query, peer).map(|status| (peer.id, status)));
+    }
+    for copy in query.copies.iter().flat_map(|copies| &copies.closest).filter(|copy| copy.failure.is_none()) {
+        let (mark, words) = if copy.has_record { (Mark::Holder, "has a copy") } else { (Mark::Responded, "no copy") };
+        statuses.insert(copy.peer, Status::new(mark, words));
+    }
+    let has_own_copy = query.copies.as_ref().is_some_and(|copies| copies.is_stored_locally)
+        || query.store_requests > 0 && scene.state.holds_own_copy(query);
+    if has_own_copy {
+        statuses.insert(local_peer, Status::new(Mark::Holder, "own copy"));
+    }
+
+    for (peer, status) in statuses.iter_mut().filter(|(_, status)| status.mark == Mark::Holder) {
+        if let Some(mark) = attacker(scene, query, peer).filter(|_| query.kind.stores()) {
+            *status = Status::new(mark, "discarded°");
+        } else if scene.has_stopped_since(peer, query) {
+            *status = Status::new(Mark::Failed, "now stopped");
+        }
+    }
+    statuses
+}
+
+fn store_status(query: &Query, peer: &LookupPeer) -> Option<Status> {
+    // Asking a peer what it holds is more reliable than its acknowledgment.
+    let check = query.store_checks.as_ref().and_then(|checks| checks.get(&peer.id));
+    let (mark, words) = match (check, peer.store_status) {
+        (Some(StoreCheck::Same), _) => (Mark::Holder, "stored it"),
+        (Some(StoreCheck::Different), _) => (Mark::OtherValue, "other value"),
+        (Some(StoreCheck::Missing), _) | (_, Some(StoreStatus::Failed | StoreStatus::NotSent)) => {
+            (Mark::Failed, "not stored")
+        }
+        (_, Some(StoreStatus::Done)) if query.kind.is_provide() => (Mark::Holder, "notified"),
+        (_, Some(StoreStatus::Done)) => (Mark::Holder, "stored it"),
+        (_, Some(StoreStatus::Pending)) => (Mark::Waiting, "storing"),
+        (_, None) if query.kind == Kind::Providers && peer.has_record && !peer.is_late => (Mark::Holder, "has record"),
+        (_, None) => return None,
+    };
+    Some(Status::new(mark, words))
+}
+
+/// Returns what went wrong with a peer, if anything did.
+pub(crate) fn describe_problem(scene: &Scene, query: &Query, peer: &LookupPeer) -> Option<String> {
+    if let Some(rule) = scene.state.visible_violations(query).iter().find(|rule| rule.peer() == Some(peer.id)) {
+        return Some(rule.describe(|peer| names::short(scene, peer)));
+    }
+    match &peer.failure {
+        Some(failure) if peer.is_late => Some(format!("later: {failure}")),
+        Some(failure) => Some(failure.to_string()),
+        None if peer.anomalies.is_empty() => None,
+        None => Some(format_oddities(&peer.anomalies)),
+    }
+}
