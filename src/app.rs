@@ -91,6 +91,8 @@ pub async fn start(config: Config) -> Result<ExitReason, Error> {
     let shutdown = shutdown_signal()?;
     let script = config.script.map(|script| script.load(&config.session)).transpose()?;
 
+    let saves_records = matches!(&config.session, session::Config::Node(node) if node.data.is_some());
+
     // The recording starts first, so that its errors are printed before the screen opens.
     let (session, ()) = lifecycle::start_session(config.session, config.record.as_ref(), |_| Ok(()))?;
     if let Some(listener) = config.metrics {
@@ -100,7 +102,7 @@ pub async fn start(config: Config) -> Result<ExitReason, Error> {
     let Session { task, observed, demo, commands } = session;
     let hub = commands.hub.clone();
     let state = observed.current();
-    let feed = Feed { observed, demo, backend: Backend::Live(commands), playback: None };
+    let feed = Feed { observed, demo, backend: Backend::Live(commands), playback: None, saves_records };
     let loop_result = run_in_terminal(config.settings, script, feed, shutdown).await;
     let session_result = lifecycle::finish_session(task, &hub).await;
     // The screen has shown all other warnings.
@@ -132,7 +134,8 @@ pub async fn replay(settings: Settings, source: EventSource) -> Result<ExitReaso
     };
 
     let remote = controls.remote().cloned();
-    let feed = Feed { observed, demo, backend: Backend::Replay(controls), playback: Some(playback) };
+    let feed =
+        Feed { observed, demo, backend: Backend::Replay(controls), playback: Some(playback), saves_records: false };
     let loop_result = run_in_terminal(settings, None, feed, shutdown).await;
     if let Some(warning) = remote.and_then(|remote| remote.close()) {
         stderr::print_message(&warning);
@@ -151,6 +154,7 @@ struct Feed {
     demo: watch::Receiver<DemoNetwork>,
     backend: Backend,
     playback: Option<watch::Receiver<PlaybackState>>,
+    saves_records: bool,
 }
 
 /// Takes over the terminal, shows a session until it ends, and restores the terminal.
@@ -159,7 +163,7 @@ struct Feed {
 async fn run_in_terminal(
     settings: Settings,
     script: Option<Script>,
-    Feed { observed, demo, backend, playback: replay }: Feed,
+    Feed { observed, demo, backend, playback: replay, saves_records }: Feed,
     shutdown: impl Future<Output = Result<ExitReason, Error>>,
 ) -> Result<ExitReason, Error> {
     let history = History::load();
@@ -168,6 +172,7 @@ async fn run_in_terminal(
         mode: if settings.is_presentation { ScreenMode::Presentation } else { ScreenMode::Explorer },
         script,
         history: history.lines().to_vec(),
+        saves_records,
     });
 
     let has_mouse = settings.mouse.unwrap_or_else(terminal::has_usable_mouse);

@@ -23,7 +23,9 @@ use std::{
     time::Duration,
 };
 
-use clap::{Args, CommandFactory, Parser, Subcommand, builder::TypedValueParser as _, error::ErrorKind};
+use clap::{
+    Args, CommandFactory, FromArgMatches as _, Parser, Subcommand, builder::TypedValueParser as _, error::ErrorKind,
+};
 use clap_complete::Shell;
 
 use crate::{
@@ -70,7 +72,7 @@ const DEFAULT_READY_TIMEOUT: Duration = Duration::from_secs(10);
 #[command(
     name = "kadscope",
     version,
-    about = "A full-screen terminal explorer for the libp2p Kademlia DHT",
+    about = help::PROGRAM_ABOUT,
     args_conflicts_with_subcommands = false,
     args_override_self = true,
     max_term_width = 100,
@@ -394,7 +396,8 @@ fn parse_with_config(args: &[OsString], default_config: Option<&ConfigLocation>)
 
 /// Runs clap's parser, and merges the options after the subcommand into those before it.
 fn parse_args(args: &[OsString]) -> Result<Arguments, clap::Error> {
-    let mut arguments = Arguments::try_parse_from(values::join_tcp_address(args))?;
+    let matches = help::shorten(Arguments::command()).try_get_matches_from(values::join_tcp_address(args))?;
+    let mut arguments = Arguments::from_arg_matches(&matches)?;
     arguments.subcommand = arguments.subcommand.map(Subcommands::expand_lesson);
 
     if let Some(options) = arguments.subcommand.as_mut().and_then(Subcommands::options_mut) {

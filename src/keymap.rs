@@ -47,7 +47,7 @@ const EXIT_HINTS: &[HintLabel] = &[HintLabel::Back, HintLabel::ShowAll, HintLabe
 pub enum Scope {
     /// In every mode, even while typing.
     Everywhere,
-    /// The command line is not empty. It then receives all editing keys, regardless of the focus.
+    /// The command line is not empty. It then receives all editing keys, and `↑` and `↓` unless a pane has the focus.
     CommandLine,
     /// The command line is empty, regardless of the focus.
     EmptyLine,
@@ -65,6 +65,9 @@ pub enum Scope {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Precondition {
     Always,
+    /// A pane or page has the focus.
+    PaneFocused,
+    PromptFocused,
     /// A page covers the panes.
     PageOpen,
     /// The top page shows a query.
@@ -81,7 +84,7 @@ pub enum Precondition {
     /// No page is open, and the demo network or a crawl is shown.
     NodesPane,
     /// The Queries pane or a query's page is shown.
-    TimelineShown,
+    LookupShown,
     Replay,
     /// A recording is being presented to an audience.
     Lecture,
@@ -94,9 +97,16 @@ pub enum Precondition {
 }
 
 impl Precondition {
+    /// Returns whether the condition can hold at some point of this session.
+    pub(crate) fn is_possible(self, ui: &Ui) -> bool {
+        !matches!(self, Self::Replay | Self::Lecture | Self::Live) || self.is_met(ui)
+    }
+
     fn is_met(self, ui: &Ui) -> bool {
         match self {
             Self::Always => true,
+            Self::PaneFocused => ui.focus() == Focus::Pane,
+            Self::PromptFocused => ui.focus() != Focus::Pane,
             Self::PageOpen => ui.top_page().is_some(),
             Self::QueryPage => matches!(ui.top_page(), Some(Page::Query(_))),
             Self::NoPage => ui.top_page().is_none(),
@@ -108,7 +118,7 @@ impl Precondition {
             Self::HelpPage => matches!(ui.top_page(), Some(Page::Help { topic: None } | Page::Glossary(_))),
             Self::SharedScreen => ui.top_page().is_none() && !ui.pane().is_full_screen(),
             Self::NodesPane => ui.top_page().is_none() && ui.pane() == Pane::Nodes,
-            Self::TimelineShown => match ui.top_page() {
+            Self::LookupShown => match ui.top_page() {
                 Some(page) => matches!(page, Page::Query(_)),
                 None => ui.pane() == Pane::Queries,
             },
@@ -172,7 +182,7 @@ impl Hint {
     pub fn is_essential(self) -> bool {
         LEADING_HINTS.contains(&self.label)
             || EXIT_HINTS.contains(&self.label)
-            || matches!(self.label, HintLabel::Help | HintLabel::Explain | HintLabel::Glossary)
+            || matches!(self.label, HintLabel::Help | HintLabel::Explain | HintLabel::Glossary | HintLabel::Clear)
     }
 }
 
@@ -238,7 +248,7 @@ fn has_effect(label: HintLabel, ui: &Ui, state: &State, demo: &DemoNetwork) -> b
         HintLabel::Open => ui.can_open(state, demo),
         HintLabel::Copy => ui.can_copy(state, demo),
         HintLabel::History => !ui.prompt().history.is_empty(),
-        HintLabel::Sort if Precondition::TimelineShown.is_met(ui) => {
+        HintLabel::Sort if Precondition::LookupShown.is_met(ui) => {
             ui.followed_query(state).is_some() && !ui.is_guessing()
         }
         HintLabel::Sort | HintLabel::Select | HintLabel::Filter => ui.has_rows(state, demo),

@@ -10,7 +10,10 @@ use std::time::Duration;
 use kadscope_engine::{
     command::{ChangeFilter, SessionCommand},
     dht::{Direction, PeerId, RpcKind, Timestamp, name::display_key},
-    format::{Message, describe_routing_change, format_ago, format_session_time, pluralize},
+    format::{
+        Message, describe_routing_change, format_ago, format_long_duration, format_session_time, pluralize,
+        preview_value,
+    },
     state::{
         DemoNetwork, Notice, PeerStatus, State,
         peers::changes::{NO_CHANGES_MESSAGE, NO_MATCHING_CHANGES_MESSAGE},
@@ -106,6 +109,8 @@ fn format_records(view: SessionView, node: Option<PeerId>) -> Result<String, Str
     Ok(lines.join("\n"))
 }
 
+const MAX_EXPIRY_IN_SECONDS: Duration = Duration::from_secs(120);
+
 fn format_record(record: &RecordEntry, demo: &DemoNetwork, now: Timestamp) -> String {
     let provider = record.identity.provider().map(|peer| peer_name(demo, &peer));
     let title = format_record_name(&display_key(&record.identity.key), provider.as_deref());
@@ -116,16 +121,23 @@ fn format_record(record: &RecordEntry, demo: &DemoNetwork, now: Timestamp) -> St
     let expiry = match record.expires_at.map(|at| at.since(now)) {
         None => "never expires".to_owned(),
         Some(Duration::ZERO) => "expired, not yet dropped".to_owned(),
-        Some(remaining) => format!("expires in {} s", remaining.as_secs()),
+        Some(remaining) if remaining < MAX_EXPIRY_IN_SECONDS => format!("expires in {} s", remaining.as_secs()),
+        Some(remaining) => format!("expires in {}", format_long_duration(remaining.as_secs())),
     };
-    format!("{title}: {origin}, {expiry}")
+    let value = record.value.as_deref().map(|value| format!(", value {}", preview_value(value))).unwrap_or_default();
+    format!("{title}: {origin}, {expiry}{value}")
 }
 
 /// Lists the peers that the node knows, with connected peers first.
 fn format_peers(SessionView { state, demo, .. }: SessionView) -> String {
     let mut lines = vec![pluralize(state.peers.iter().count(), "peer")];
     for peer in state.peers.iter() {
-        let status = if peer.status == PeerStatus::Connected { "connected" } else { "not connected" };
+        let status = match peer.status {
+            PeerStatus::Connected => "connected",
+            _ if peer.has_left() => "not connected (it has left)",
+            PeerStatus::Unreachable => "not connected (unreachable)",
+            PeerStatus::Known => "not connected",
+        };
         let agent = peer.agent.as_deref().map(|agent| format!(", {agent}")).unwrap_or_default();
         lines.push(format!("{}: {status}, cpl {}{agent}", peer_name(demo, &peer.id), peer.cpl));
     }

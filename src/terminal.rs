@@ -7,6 +7,7 @@
 mod clipboard;
 mod escape;
 pub mod guard;
+mod repaint;
 
 use std::{
     backtrace::{Backtrace, BacktraceStatus},
@@ -21,13 +22,13 @@ use std::{
 
 use crossterm::{
     clipboard::CopyToClipboard,
-    cursor::{Hide, MoveTo, Show},
+    cursor::{Hide, MoveTo, RestorePosition, SavePosition, Show},
     event::{self, DisableBracketedPaste, EnableBracketedPaste, Event, KeyCode},
     execute, queue,
     style::Print,
     terminal::{
-        self, BeginSynchronizedUpdate, Clear, ClearType, EndSynchronizedUpdate, EnterAlternateScreen,
-        LeaveAlternateScreen,
+        self, BeginSynchronizedUpdate, Clear, ClearType, DisableLineWrap, EnableLineWrap, EndSynchronizedUpdate,
+        EnterAlternateScreen, LeaveAlternateScreen,
     },
 };
 use parking_lot::Mutex;
@@ -43,6 +44,7 @@ use tokio::{
 
 use guard::Guard;
 use kadscope_engine::files;
+use repaint::UncertainRows;
 
 /// The number of input events that can be queued while a frame is drawn. It is more than anyone types in the 33 ms of a
 /// frame, and a paste is a single event.
@@ -286,6 +288,7 @@ pub async fn wait_for_panic() {
 pub struct Tty {
     /// This is never dropped. Its destructor prints an error if it cannot show the cursor, which panics after a hangup.
     terminal: ManuallyDrop<Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
+    uncertain_rows: UncertainRows,
     mouse_capture: MouseCapture,
     /// The guard is `None` if it could not be started. A crash then leaves the terminal in full-screen mode.
     #[cfg_attr(windows, expect(dead_code, reason = "on Windows, the guard is only dropped"))]
@@ -312,7 +315,12 @@ impl Tty {
             }
         };
 
-        let mut tty = Self { terminal: ManuallyDrop::new(terminal), mouse_capture, guard };
+        let mut tty = Self {
+            terminal: ManuallyDrop::new(terminal),
+            uncertain_rows: UncertainRows::default(),
+            mouse_capture,
+            guard,
+        };
         tty.set_mouse(mouse_capture)?;
         Ok(tty)
     }
@@ -321,12 +329,19 @@ impl Tty {
 impl Screen for Tty {
     /// Uses a synchronized update, so that the terminal never shows a partly drawn frame.
     fn draw(&mut self, render: impl FnOnce(&mut Frame)) -> io::Result<()> {
-        queue!(self.terminal.backend_mut(), BeginSynchronizedUpdate)?;
+        queue!(self.terminal.backend_mut(), BeginSynchronizedUpdate, DisableLineWrap)?;
         if self.terminal.get_frame().area() != screen_area() {
             self.clear()?;
         }
-        self.terminal.draw(render)?;
-        execute!(self.terminal.backend_mut(), EndSynchronizedUpdate)
+        let rows = self.uncertain_rows.update(self.terminal.draw(render)?.buffer);
+
+        let backend = self.terminal.backend_mut();
+        for (y, row) in rows {
+            queue!(backend, SavePosition)?;
+            repaint::repaint(backend, y, &row)?;
+            queue!(backend, RestorePosition)?;
+        }
+        execute!(backend, EnableLineWrap, EndSynchronizedUpdate)
     }
 
     fn copy(&mut self, text: &str) -> io::Result<()> {
@@ -348,6 +363,7 @@ impl Screen for Tty {
     /// Avoids `Terminal::clear`, which asks the terminal for the cursor position. The input thread would consume the
     /// response.
     fn clear(&mut self) -> io::Result<()> {
+        self.uncertain_rows = UncertainRows::default();
         self.terminal.resize(screen_area())
     }
 
@@ -405,7 +421,7 @@ fn restore_terminal() {
     let _ = execute!(stdout(), EndSynchronizedUpdate);
     let _ = disable_mouse_capture();
     let _ = execute!(stdout(), DisableBracketedPaste);
-    let _ = execute!(stdout(), Clear(ClearType::All), MoveTo(0, 0), LeaveAlternateScreen);
+    let _ = execute!(stdout(), Clear(ClearType::All), MoveTo(0, 0), EnableLineWrap, LeaveAlternateScreen);
     let _ = execute!(stdout(), Show);
     let _ = terminal::disable_raw_mode();
     files::set_terminal_in_use(false);

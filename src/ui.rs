@@ -92,6 +92,8 @@ pub struct UiOptions {
     pub script: Option<Script>,
     /// The command history, oldest line first.
     pub history: Vec<String>,
+    /// Whether the node's records outlive this process, because it has a data directory.
+    pub saves_records: bool,
 }
 
 /// The state of the user interface.
@@ -105,13 +107,14 @@ pub struct Ui {
     status: Status,
     source: Source,
     mode: ScreenMode,
+    saves_records: bool,
     /// The time of the last input or tick.
     now: Timestamp,
 }
 
 impl Ui {
     pub fn new(options: UiOptions) -> Self {
-        let UiOptions { source, mode, script, history } = options;
+        let UiOptions { source, mode, script, history, saves_records } = options;
 
         let mut navigation = Navigation::default();
         if script.is_some() {
@@ -121,8 +124,15 @@ impl Ui {
             // Few commands work in a replay, so the playback keys are more useful than the prompt.
             navigation.focus = Focus::Pane;
         }
-        let mut ui =
-            Self { navigation, prompt: Prompt::with_history(history), script, source, mode, ..Self::default() };
+        let mut ui = Self {
+            navigation,
+            prompt: Prompt::with_history(history),
+            script,
+            source,
+            mode,
+            saves_records,
+            ..Self::default()
+        };
         ui.status.message = ui.script.as_ref().and_then(Script::warning);
         ui
     }
@@ -236,10 +246,10 @@ impl Ui {
         );
 
         if let Some(alt_p) = self.stepping.ambiguous_alt_p.take()
-            && let Action::Edit(request @ InputRequest::InsertChar(character)) = action
+            && let Action::Edit(InputRequest::InsertChar(character)) = action
             && character.is_alphabetic()
         {
-            return self.on_letter_after_alt_p(request, alt_p);
+            return self.on_letter_after_alt_p(character, alt_p);
         }
 
         match action {
@@ -305,10 +315,11 @@ impl Ui {
             Action::ClearOrQuit => {
                 let has_cleared_input = self.clear_input();
                 if !has_cleared_input {
-                    return self.request_quit(confirmed, demo);
+                    let loss = self.unfinished_writes(state);
+                    return self.request_quit(confirmed, loss, demo);
                 }
             }
-            Action::Quit => return self.request_quit(confirmed, demo),
+            Action::Quit => return self.request_quit(confirmed, None, demo),
         }
         None
     }

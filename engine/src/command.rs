@@ -25,6 +25,7 @@ pub use parse::{TypedKey, free_text_warning, interpret, is_pacing_line, parse, t
 pub use pasted::{has_command, strip_decorations};
 pub use spec::CommandSpec;
 pub use spec::arguments::{MAX_CHURN_RATE, MIN_PEER_SUFFIX_LEN, SPEED_EXPONENTS, parse_node_index};
+pub(crate) use table::NO_LISTING;
 pub use table::{COMMANDS, command_for_line, commands_mentioning};
 pub use variable::ScriptVariable;
 

@@ -27,6 +27,7 @@ pub use kadscope_tap::{
 };
 pub use network_size::{SizeEstimate, SizeEstimator};
 pub use quirks::AgentQuirks;
+pub(crate) use quirks::PROBE_AGENT_SUFFIX;
 pub use region::{RegionPutSummary, RegionSearch, estimate_network_size, region_bits};
 pub use signed::{Flaw, SignedValue, describe_record_value, format_if_shortened};
 

@@ -1,7 +1,9 @@
-//! The headings of `--help`, and the examples at the end of each command's help.
+//! The headings of `--help`, the options that `-h` keeps, and the examples at the end of each command's help.
 //!
 //! clap orders the headings by the first option that uses each, so the order of the fields in the argument structs
 //! matters.
+
+use clap::{Arg, Command};
 
 pub(super) const DEMO_NETWORK: &str = "Demo network";
 pub(super) const NETWORK: &str = "Network";
@@ -9,6 +11,37 @@ pub(super) const IDENTITY: &str = "Identity and data";
 pub(super) const KADEMLIA: &str = "Kademlia";
 pub(super) const RECORDING: &str = "Recording";
 pub(super) const DISPLAY: &str = "Display";
+
+/// The options under a heading that `-h` shows for each command. Options without a heading are always shown.
+const COMMON_OPTIONS: [(&str, &[&str]); 6] = [
+    ("kadscope", &["peer", "network", "data"]),
+    ("demo", &["seed", "latency", "k"]),
+    ("inspect", &["network", "protocol", "record"]),
+    ("run", &["seed", "peer"]),
+    ("compare", &["k", "alpha"]),
+    ("serve", &["listen", "peer", "data", "metrics"]),
+];
+const MORE_HELP: &str = "Use --help to see all options.";
+
+/// Limits `-h` to the common options of a command and of its subcommands. `--help` keeps everything.
+pub(super) fn shorten(command: Command) -> Command {
+    let common = COMMON_OPTIONS.iter().find(|(name, _)| *name == command.get_name()).map_or(&[][..], |(_, list)| list);
+    let hide_unless_common = |arg: Arg| {
+        let is_common = arg.get_long().is_none_or(|name| common.contains(&name));
+        let is_shared = arg.get_help_heading().is_some() || arg.is_global_set();
+        arg.hide_short_help(is_shared && !is_common)
+    };
+    let examples = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    // The program's own help needs the lines for its list of commands.
+    let ending = if command.has_subcommands() { MORE_HELP.to_owned() } else { format!("{examples}\n\n{MORE_HELP}") };
+    command.mut_args(hide_unless_common).after_help(ending).after_long_help(examples).mut_subcommands(shorten)
+}
+
+pub(super) const PROGRAM_ABOUT: &str = "\
+A full-screen terminal explorer for the libp2p Kademlia DHT
+
+Without a command, kadscope starts a node, finds its peers on the local network, and opens the explorer. \
+To look around without a network, run `kadscope demo`.";
 
 pub(super) const PROGRAM_EXAMPLES: &str = r#"Examples:
   # Take a guided tour of a demo network

@@ -68,6 +68,20 @@ fn help_texts() -> Vec<(String, String)> {
     commands.map(|command| (command.get_name().to_owned(), command.clone().render_help().to_string())).collect()
 }
 
+#[test]
+fn short_help_fits_a_screen_and_long_help_has_everything() {
+    let help = |args: &[&str]| parse([&["kadscope"], args].concat(), None).expect_err("help is an error").to_string();
+    for command in [&[][..], &["demo"], &["learn"], &["inspect"], &["run"], &["compare"], &["serve"]] {
+        let short = help(&[command, &["-h"]].concat());
+        assert!(short.lines().count() <= 50 && !short.contains("--certificate"), "{short}");
+        assert!(help(&[command, &["--help"]].concat()).contains("--theme"), "{command:?}");
+    }
+
+    let program = help(&["-h"]);
+    assert!(program.lines().count() <= 42 && program.contains("Without a command"), "{program}");
+    assert!(help(&["learn", "--help"]).contains("--certificate"));
+}
+
 /// Splits a shell command into words, up to the first pipe or redirection. Only double quotes are recognized.
 fn shell_words(command: &str) -> Vec<&str> {
     let mut words = Vec::new();

@@ -32,10 +32,23 @@ pub static BINDINGS: &[Binding] = &[
         chords: &[(KeyCode::Tab, NONE, Action::Complete), (KeyCode::BackTab, NONE, Action::CompletePrevious)],
     },
     Binding {
+        keys: "↑ ↓",
+        description: "after a function key: select a row of its pane",
+        scope: Scope::CommandLine,
+        condition: Precondition::PaneFocused,
+        hint: Some(Hint::new("↑↓", HintLabel::Select)),
+        chords: &[
+            (KeyCode::Up, NONE, Action::Move(-1)),
+            (KeyCode::Down, NONE, Action::Move(1)),
+            (KeyCode::Char('p'), CTRL, Action::HistoryPrevious),
+            (KeyCode::Char('n'), CTRL, Action::HistoryNext),
+        ],
+    },
+    Binding {
         keys: "↑ ↓ Ctrl-P Ctrl-N",
         description: "browse the command history",
         scope: Scope::CommandLine,
-        condition: Precondition::Always,
+        condition: Precondition::PromptFocused,
         hint: Some(Hint::new("↑↓", HintLabel::History)),
         chords: &[
             (KeyCode::Up, NONE, Action::HistoryPrevious),
@@ -130,7 +143,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Ctrl-U Ctrl-K Ctrl-Y",
-        description: "cut to the start of the line, cut to the end, or paste",
+        description: "cut to the start of the line (all of a rejected line), cut to the end, or paste",
         scope: Scope::CommandLine,
         condition: Precondition::Always,
         hint: None,
@@ -139,6 +152,14 @@ pub static BINDINGS: &[Binding] = &[
             (KeyCode::Char('k'), CTRL, Action::Edit(InputRequest::DeleteTillEnd)),
             (KeyCode::Char('y'), CTRL, Action::Edit(InputRequest::Yank)),
         ],
+    },
+    Binding {
+        keys: "Alt-P",
+        description: "pause or resume this node's queries",
+        scope: Scope::CommandLine,
+        condition: Precondition::Live,
+        hint: None,
+        chords: &[(KeyCode::Char('p'), ALT, Action::TogglePause)],
     },
     Binding {
         keys: "any character",
@@ -448,9 +469,9 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "< >",
-        description: "in the request timeline: < reverses the order, > sorts by start time, distance or duration",
+        description: "in a lookup: < reverses the order, > sorts by distance, start time or duration",
         scope: Scope::Panes,
-        condition: Precondition::TimelineShown,
+        condition: Precondition::LookupShown,
         hint: Some(Hint::new("< >", HintLabel::Sort)),
         chords: &[
             (KeyCode::Char('>'), NONE, Action::SortByNextColumn),
@@ -576,7 +597,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "F2 … F8, Alt-2 … Alt-8",
-        description: "show the peers, buckets, queries, notices, demo network, records or requests",
+        description: "show the Peers, Routing table, Queries, Log, Network, Records or Requests",
         scope: Scope::Everywhere,
         condition: Precondition::Always,
         hint: None,

@@ -126,7 +126,7 @@ fn key_action_depends_on_scope() {
         (&typed, Char('3'), ALT, Some(Action::ShowView(2))),
         (&typed, F(9), NONE, None),
         (&typed, Char('l'), CTRL, Some(Action::Redraw)),
-        (&typed_in_panes, Down, NONE, Some(Action::HistoryNext)),
+        (&typed_in_panes, Down, NONE, Some(Action::Move(1))),
         (&typed_in_panes, Left, NONE, Some(Action::Edit(InputRequest::GoToPrevChar))),
         (&typed_in_panes, Enter, NONE, Some(Action::Submit)),
         (&typed_in_panes, Esc, NONE, Some(Action::Back)),

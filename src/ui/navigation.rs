@@ -238,7 +238,7 @@ impl Ui {
         self.navigation.lookup_view
     }
 
-    /// Returns the sort order of a lookup's request timeline.
+    /// Returns the sort order of a lookup's peers.
     pub fn lookup_sort(&self) -> Sort<LookupColumn> {
         self.navigation.lookup_sort
     }

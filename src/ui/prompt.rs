@@ -105,6 +105,10 @@ impl Prompt {
             InputRequest::InsertChar(character) if self.line().len() + character.len_utf8() > MAX_PROMPT_BYTES => {
                 return false;
             }
+            // The cursor of a rejected line is where the error is, not where the user left it.
+            InputRequest::DeleteFromStart if self.is_rejected => {
+                self.input.handle(InputRequest::GoToEnd);
+            }
             InputRequest::Yank => {
                 // `Input` does not expose its yank buffer, so try the edit on a copy.
                 let mut preview = self.input.clone();
@@ -258,7 +262,16 @@ impl Prompt {
         if line.trim().is_empty() || !is_typing || self.error.is_some() || !self.candidates.is_empty() {
             return None;
         }
-        self.suggest_from_history(line).or_else(|| suggest_from_commands(line))
+        // If the line already names a command, Enter runs that one, so no other may be suggested.
+        let typed = command_for_line(line).map(|spec| spec.name);
+        let keeps_command = |rest: &String| {
+            typed.is_none_or(|name| command_for_line(&format!("{line}{rest}")).is_some_and(|spec| spec.name == name))
+        };
+        let own_name = || Some(typed?.strip_prefix(line)?.to_owned()).filter(|rest| !rest.is_empty());
+        self.suggest_from_history(line)
+            .filter(keeps_command)
+            .or_else(own_name)
+            .or_else(|| suggest_from_commands(line).filter(keeps_command))
     }
 
     /// Returns the rest of the newest history line that starts with `prefix`, skipping lines with an unknown command.

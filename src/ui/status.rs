@@ -3,6 +3,7 @@
 use super::{Ui, action::Effect, status_message::StatusMessage};
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
+    format::pluralize,
     state::{DemoNetwork, Notice, State, notices::NoticeKind},
 };
 
@@ -72,22 +73,36 @@ impl Ui {
             .filter(move |notice| !(hides_query_results && matches!(notice.kind, NoticeKind::QueryFinished { .. })))
     }
 
-    /// Quits, or first asks for confirmation if quitting would end a demo network or a recording.
-    pub(super) fn request_quit(&mut self, confirmed: Option<Confirmation>, demo: &DemoNetwork) -> Option<Effect> {
-        let owns_demo_network = demo.exists() && self.is_live();
-        let needs_confirmation = owns_demo_network || self.status.is_recording;
-        if confirmed == Some(Confirmation::Quit) || !needs_confirmation {
-            return Some(Effect::Quit);
+    /// Describes the writes that would be lost if the node in this process stopped now.
+    pub(super) fn unfinished_writes(&self, state: &State) -> Option<String> {
+        if !self.is_live() {
+            return None;
         }
+        let mut writes = state.queries.running().filter(|query| query.is_from_command() && query.kind.stores());
+        if let Some(query) = writes.next() {
+            return Some(format!("abandon the running {}", query.kind.word()));
+        }
+        let unsent = state.unsent_records.len();
+        (unsent > 0 && !self.saves_records)
+            .then(|| format!("lose {} that no peer has yet", pluralize(unsent, "record")))
+    }
 
-        let warning = if owns_demo_network {
-            "press again to quit and discard the demo network"
-        } else {
-            "press again to quit and stop recording"
+    /// Quits, or first asks for confirmation if that would end a demo network or a recording, or cause a `loss`.
+    pub(super) fn request_quit(
+        &mut self,
+        confirmed: Option<Confirmation>,
+        loss: Option<String>,
+        demo: &DemoNetwork,
+    ) -> Option<Effect> {
+        let demo_loss = (demo.exists() && self.is_live()).then(|| "discard the demo network".to_owned());
+        let recording_loss = self.status.is_recording.then(|| "stop recording".to_owned());
+        let Some(loss) = demo_loss.or(loss).or(recording_loss).filter(|_| confirmed != Some(Confirmation::Quit)) else {
+            return Some(Effect::Quit);
         };
+
         self.status.pending_confirmation = Some(Confirmation::Quit);
         // An error in the prompt would hide the warning.
         self.prompt.error = None;
-        self.show_error(warning)
+        self.show_error(format!("press again to quit and {loss}"))
     }
 }

@@ -341,7 +341,10 @@ fn quitting_demo_network_needs_second_press() {
         assert!(ui.status_message().is_none());
         assert_eq!(update(&mut ui, quit.clone(), &state, &demo), None);
         assert_eq!(update(&mut ui, quit.clone(), &state, &demo), Some(Effect::Quit));
-        assert_eq!(update(&mut Ui::default(), quit.clone(), &state, &DemoNetwork::default()), Some(Effect::Quit));
+        assert_eq!(
+            update(&mut Ui::default(), quit.clone(), &empty_state(), &DemoNetwork::default()),
+            Some(Effect::Quit)
+        );
         let mut replayed = Ui::new(UiOptions { source: recording(), ..UiOptions::default() });
         assert_eq!(update(&mut replayed, quit, &state, &demo), Some(Effect::Quit), "quitting a replay loses nothing");
     }

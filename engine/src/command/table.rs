@@ -525,6 +525,16 @@ const MAC_OPTION_KEYS: [(char, &str); 9] = [
     ('π', "pause"),
 ];
 
+/// Says why no command lists the keys of a DHT.
+pub(crate) const NO_LISTING: &str = "a DHT cannot be listed or searched; `records` shows what this node stores";
+
+/// The commands of other key-value stores and shells, each with what to do instead.
+const HABITS: [(&[&str], &str); 3] = [
+    (&["set", "write"], "to store a value, use `put KEY VALUE`"),
+    (&["del", "delete", "rm"], "to remove a value from this node, use `remove KEY`"),
+    (&["keys", "ls", "list", "dump", "scan"], NO_LISTING),
+];
+
 /// Builds the error for an unknown command, with a suggestion if the intent can be guessed.
 pub(super) fn unknown_command(name: &str, span: Range<usize>) -> ParseError {
     let input = sanitize_input(name);
@@ -536,6 +546,8 @@ pub(super) fn unknown_command(name: &str, span: Range<usize>) -> ParseError {
             commands.join(", ")
         );
         return ParseError { span, message, recommends_pages: !commands.contains(&"pause") };
+    } else if let Some((_, advice)) = HABITS.iter().find(|(words, _)| words.contains(&&*name.to_ascii_lowercase())) {
+        format!("unknown command {input}; {advice}")
     } else if let Some(suggestion) = suggest(name) {
         format!("unknown command {input}; did you mean {}?", suggestion.name)
     } else {

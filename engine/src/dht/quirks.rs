@@ -2,6 +2,8 @@
 
 use super::name::is_binary_cid;
 
+/// Ends the agent version of the short-lived clients with which kadscope sends direct requests.
+pub(crate) const PROBE_AGENT_SUFFIX: &str = " (probe)";
 /// The minor version of the first Kubo release (0.30, with go-libp2p-kad-dht 0.26) that adds a peer to its routing
 /// table even if that peer knows no other peers.
 const FIRST_KUBO_WITHOUT_PEER_CHECK: u32 = 30;

@@ -101,6 +101,12 @@ pub enum Warning {
          machines cannot connect to this node. Use `dial` or --peer to connect to them instead"
     )]
     InWsl,
+    /// mDNS has heard no other machine, and a dial within the subnet got no reply.
+    #[error(
+        "mDNS hears nobody, and a dial within this subnet got no reply. If that machine is up, this network may \
+         isolate its clients, as guest Wi-Fi often does; connect all machines to a phone's hotspot instead"
+    )]
+    MaybeIsolated,
     /// A demo network accepted a signed record without validating it. The field describes the record.
     #[error(
         "demo networks accept any record, but a real network rejects forged, expired and outdated ones. This record: \
@@ -289,7 +295,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 43] {
+    pub fn samples() -> [Self; 44] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -335,6 +341,7 @@ impl Warning {
             },
             Self::LowMemory,
             Self::InWsl,
+            Self::MaybeIsolated,
             Self::UncheckedRecord("sequence 7".to_owned()),
             Self::NotRepublished { key: Key::new("NAME"), why: reason() },
             Self::SeenAtOtherInterface { by: peer(), at: "192.168.1.7".to_owned() },

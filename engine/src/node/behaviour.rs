@@ -86,10 +86,11 @@ impl Behaviour {
     }
 }
 
+pub(super) const AGENT: &str = concat!("kadscope/", env!("CARGO_PKG_VERSION"));
+
 /// Returns the identify configuration for a node with the given identity.
 pub(super) fn identify_config(identity: &Keypair) -> identify::Config {
-    identify::Config::new("/kadscope/1.0.0".to_owned(), identity.public())
-        .with_agent_version(concat!("kadscope/", env!("CARGO_PKG_VERSION")).to_owned())
+    identify::Config::new("/kadscope/1.0.0".to_owned(), identity.public()).with_agent_version(AGENT.to_owned())
 }
 
 fn build_connection_limits(config: &Config) -> Option<connection_limits::Behaviour> {

@@ -126,17 +126,15 @@ impl ReplayModel {
             return;
         }
 
-        let previous_crawls = self.state().map(|state| state.crawls.clone());
+        let previous = self.shared_state();
         let mut node = if let Some(index) = self.visited.iter().position(|node| node.peer == peer) {
             self.visited.remove(index)
         } else {
             let state = State { rule_set: self.rule_set, ..State::new(self.provisional_session(peer)) };
             NodeState { peer, state: Arc::new(state) }
         };
-        if let Some(crawls) = previous_crawls
-            && crawls.latest.is_some()
-        {
-            Arc::make_mut(&mut node.state).crawls.adopt_if_newer(&crawls);
+        if let Some(previous) = previous {
+            Arc::make_mut(&mut node.state).catch_up(&previous);
         }
 
         self.visited.push(node);

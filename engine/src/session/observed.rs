@@ -106,8 +106,8 @@ impl ObserverFactory for ObservedNodes {
         let state = self.take_state(session);
         if !is_selected {
             if let Some(previous) = self.visited.back() {
-                let crawls = previous.state.borrow().crawls.clone();
-                state.send_modify(|state| Arc::make_mut(state).crawls.adopt_if_newer(&crawls));
+                let previous = Arc::clone(&previous.state.borrow());
+                state.send_modify(|state| Arc::make_mut(state).catch_up(&previous));
             }
             self.selected_tx.send_replace(state.subscribe());
         }

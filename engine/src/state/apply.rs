@@ -408,6 +408,12 @@ impl State {
         self.has_snapshot = false;
     }
 
+    /// Takes over what belongs to the whole demo network from the node that was selected before.
+    pub(crate) fn catch_up(&mut self, previous: &Self) {
+        self.crawls.adopt_if_newer(&previous.crawls);
+        self.notices.catch_up(&previous.notices);
+    }
+
     /// Resets the parts of the state that the snapshot of a newly selected node will replace.
     fn on_selected(&mut self, name: String, now: Timestamp) -> bool {
         self.reset_connections();

@@ -6,7 +6,7 @@ pub use crate::event::Tone;
 
 use super::push_bounded;
 use crate::{
-    command::{Command, NameMatch, NodeCommand, SessionCommand, parse},
+    command::{Command, DemoCommand, NameMatch, NodeCommand, SessionCommand, parse},
     dht::{Failure, Key, Kind, Multiaddr, PeerId, QueryId, Timestamp, name::display_key, truncate_chars},
     event::{CommandId, CommandReply, ReplyDetail, Verdict, Warning},
     format::{Message, pluralize},
@@ -22,6 +22,7 @@ const MAX_COMMAND_CHARS: usize = 200;
 pub(super) const MAX_MESSAGE_CHARS: usize = 1_000;
 /// The limit on presenter commands that await a result. They finish immediately, except in a damaged recording.
 const MAX_PRESENTER_COMMANDS: usize = 20;
+const MAX_NETWORK_CHANGES: usize = 32;
 /// How many of the latest notices are searched when a verdict is updated.
 const VERDICT_SEARCH_DEPTH: usize = 20;
 /// Peers that are lost or regained within this time of each other share a notice.
@@ -227,6 +228,10 @@ pub struct Notices {
     entries: VecDeque<Notice>,
     /// The IDs of presenter commands that have not returned a result yet.
     presenter_commands: VecDeque<CommandId>,
+    /// The latest command that changes the demo network if it succeeds.
+    network_command: Option<CommandId>,
+    /// The latest results of such commands, oldest first. They concern every node.
+    network_changes: VecDeque<(Timestamp, CommandReply)>,
     /// The latest commands that have ended without a query.
     answered_commands: VecDeque<CommandId>,
     /// When the latest notices about replaced values were added, oldest first.
@@ -238,6 +243,9 @@ impl Notices {
     pub(super) fn on_command_started(&mut self, command_id: CommandId, line: &str, at: Timestamp) -> bool {
         if is_presenter_command(line) {
             push_bounded(&mut self.presenter_commands, command_id, MAX_PRESENTER_COMMANDS);
+        }
+        if changes_network(line) {
+            self.network_command = Some(command_id);
         }
         self.add(NoticeKind::CommandEntered(truncate_chars(line, MAX_COMMAND_CHARS)), at)
     }
@@ -256,7 +264,28 @@ impl Notices {
                 answer.detail = Some(ReplyDetail::Incidental);
             }
         }
+        if self.network_command == Some(command_id) && answer.is_ok() {
+            push_bounded(&mut self.network_changes, (at, answer.clone()), MAX_NETWORK_CHANGES);
+        }
         self.add(NoticeKind::CommandResult(answer), at)
+    }
+
+    /// Adds the changes to the demo network that were made from other nodes since this one was last selected.
+    pub(super) fn catch_up(&mut self, previous: &Self) {
+        if let Some(left_at) = self.entries.back().map(|notice| notice.at) {
+            for (at, answer) in previous.network_changes.iter().filter(|(at, _)| *at > left_at) {
+                // An audience has seen the result already.
+                self.add(
+                    NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::Incidental), ..answer.clone() }),
+                    *at,
+                );
+            }
+        }
+        self.network_changes.clone_from(&previous.network_changes);
+    }
+
+    pub fn has_warning(&self, warning: &Warning) -> bool {
+        self.entries.iter().any(|notice| matches!(&notice.kind, NoticeKind::Warning(other) if other == warning))
     }
 
     /// Forgets the IDs of commands, which a restarted node uses again.
@@ -363,6 +392,13 @@ impl Notices {
     pub fn newest_first(&self) -> impl Iterator<Item = &Notice> {
         self.entries.iter().rev()
     }
+}
+
+/// Returns whether a command changes the demo network for all of its nodes.
+fn changes_network(line: &str) -> bool {
+    // It does not matter which node a name stands for.
+    let command = parse(line, &|_| NameMatch::One(PeerId::random()));
+    matches!(command, Ok(Command::Demo(command)) if !matches!(command, DemoCommand::Be { .. }))
 }
 
 /// Returns whether a command only controls the presentation, as `pause` and `screen` do.

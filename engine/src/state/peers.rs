@@ -301,6 +301,13 @@ impl Peers {
         })
     }
 
+    /// Removes a peer that has just disconnected, if it will never be back.
+    pub(super) fn remove_if_temporary(&mut self, id: PeerId) {
+        if self.get(&id).is_some_and(|peer| peer.is_temporary() && !peer.is_in_table) {
+            self.remove(id);
+        }
+    }
+
     /// Returns whether a peer that has just disconnected has said goodbye, and if so, remembers it as a server.
     pub(super) fn take_goodbye(&mut self, id: PeerId, dht_protocol: &str, now: Timestamp) -> bool {
         let stopped_at = self.get(&id).and_then(|peer| peer.stopped_serving_at);

@@ -12,11 +12,11 @@ use crate::ui::{Pane, Row, RowAnchor, Rows, Sort, Ui};
 use kadscope_engine::{
     dht::{Key, Kind, Position, QueryId, Timestamp},
     event::{NodeIndex, RecordKind},
-    state::{DemoNetwork, Queries, Query, State, crawl::Crawl, demo::DistanceOrder, filter::matches_filter},
+    state::{
+        DemoNetwork, Queries, Query, State, crawl::Crawl, demo::DistanceOrder, filter::matches_filter,
+        queries::lookup::PeerStage,
+    },
 };
-
-/// The filter keyword that matches the nodes holding the target key.
-const HOLDER_KEYWORD: &str = "holds";
 
 /// The size of the largest network that is filtered and sorted for every frame. Larger ones use a cached order.
 const MAX_UNCACHED_NODES: usize = 10_000;
@@ -236,16 +236,21 @@ impl<'a> NodeList<'a> {
             {
                 Arc::clone(order)
             }
-            _ => Arc::new(list.compute_order(params)),
+            _ => Arc::new(list.compute_order(params, state)),
         };
         list.order = Some(order);
         list
     }
 
-    fn compute_order(&self, params: OrderParams) -> NodeOrder {
+    fn compute_order(&self, params: OrderParams, state: &State) -> NodeOrder {
+        let marked = self.marked_as(&params.filter, state);
         let node_count = self.demo.nodes.len();
-        let mut node_by_row: Vec<_> =
-            self.demo.nodes.indices().filter(|index| self.matches(*index, &params.filter)).collect();
+        let mut node_by_row: Vec<_> = self
+            .demo
+            .nodes
+            .indices()
+            .filter(|index| marked.contains(index) || self.demo.nodes[*index].matches_filter(*index, &params.filter))
+            .collect();
         node_by_row.sort_by_cached_key(|index| self.rank(*index));
 
         let mut row_by_node = vec![None; node_count];
@@ -255,11 +260,34 @@ impl<'a> NodeList<'a> {
         NodeOrder { params, node_by_row, row_by_node }
     }
 
-    /// Returns whether the filter occurs in the node's name, ID or status, or asks for holders and the node is one.
-    fn matches(&self, node_index: NodeIndex, filter: &str) -> bool {
-        filter.is_empty()
-            || self.demo.nodes[node_index].matches_filter(node_index, filter)
-            || (matches_filter(filter, HOLDER_KEYWORD) && self.is_holder(node_index))
+    /// Returns the nodes that the list or the map's legend describes with words that match the filter.
+    fn marked_as(&self, filter: &str, state: &State) -> HashSet<NodeIndex> {
+        let demo = self.demo;
+        let local_peer = &state.session.peer;
+        let is_asked = |words: &[&str]| !filter.is_empty() && words.iter().any(|word| matches_filter(filter, word));
+        let mut nodes = HashSet::new();
+        let Some(target) = &self.target else { return nodes };
+
+        if is_asked(&["holds", "has it", "has the record"]) {
+            nodes.extend(&self.holders);
+        }
+        if is_asked(&["has it, but cut off", "cut-off copy"]) {
+            nodes.extend(
+                self.holders.iter().filter(|index| demo.are_partitioned(&demo.nodes[**index].peer, local_peer)),
+            );
+        }
+        if is_asked(&["close, but no copy"]) {
+            let closest = demo.closest(&target.position, state.session.k, Some(local_peer));
+            nodes.extend(closest.into_iter().filter(|index| !self.is_holder(*index)));
+        }
+        if is_asked(&["responded"]) {
+            let peers =
+                state.queries.iter().find(|query| query.key == target.key).into_iter().flat_map(Query::lookup_peers);
+            nodes.extend(
+                peers.filter(|peer| peer.stage == PeerStage::Responded).filter_map(|peer| demo.index_of(&peer.id)),
+            );
+        }
+        nodes
     }
 
     pub fn len(&self) -> usize {

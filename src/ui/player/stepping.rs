@@ -7,18 +7,21 @@ use tui_input::InputRequest;
 use super::guess::Guess;
 use crate::ui::{Script, Ui, action::Effect, node_command_effect};
 use kadscope_engine::{
-    command::{Command, NodeCommand},
+    command::{COMMANDS, Command, NodeCommand, command_for_line},
     dht::Timestamp,
     state::State,
 };
 
-/// If a letter follows `Alt-P` within this time, the user is assumed to have typed `Esc` and `p` instead.
+/// If letters follow `Alt-P` at this pace and spell a command, the user has typed `Esc` and `p` instead.
 const ESCAPE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The state needed to undo an `Alt-P`. Terminals send the same bytes for `Esc` followed quickly by `p`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(in crate::ui) struct AmbiguousAltP {
+    /// When the key or the latest letter was pressed.
     pressed_at: Timestamp,
+    /// The `p` and the letters that have followed it.
+    word: String,
     undo_command: NodeCommand,
     /// The state of the script before the key press.
     previous_script: Option<Script>,
@@ -46,8 +49,12 @@ impl Ui {
 
         let is_paused = state.paused.is_some();
         let undo = if is_paused { NodeCommand::Pause } else { NodeCommand::Resume };
-        self.stepping.ambiguous_alt_p =
-            Some(AmbiguousAltP { pressed_at: self.now, undo_command: undo, previous_script: self.script.clone() });
+        self.stepping.ambiguous_alt_p = Some(AmbiguousAltP {
+            pressed_at: self.now,
+            word: "p".to_owned(),
+            undo_command: undo,
+            previous_script: self.script.clone(),
+        });
 
         // The user may have pressed Esc to close a layer. Resuming a lookup cannot be undone, so it is deferred.
         if is_paused && self.has_open_layer() {
@@ -60,15 +67,19 @@ impl Ui {
         Some(node_command_effect(command))
     }
 
-    /// Handles a letter that follows `Alt-P`. If it arrived quickly, the `Alt-P` is undone and treated as `Esc` and
-    /// `p`.
-    pub(in crate::ui) fn on_letter_after_alt_p(
-        &mut self,
-        letter: InputRequest,
-        alt_p: AmbiguousAltP,
-    ) -> Option<Effect> {
-        if self.now.since(alt_p.pressed_at) > ESCAPE_TIMEOUT {
-            self.edit(letter);
+    /// Types a letter that follows `Alt-P`. Once the letters spell a command that starts with `p`, the key is undone
+    /// and treated as `Esc` and `p`.
+    pub(in crate::ui) fn on_letter_after_alt_p(&mut self, letter: char, mut alt_p: AmbiguousAltP) -> Option<Effect> {
+        self.edit(InputRequest::InsertChar(letter));
+        alt_p.word.push(letter);
+        let is_quick = self.now.since(alt_p.pressed_at) <= ESCAPE_TIMEOUT;
+        let starts_command = COMMANDS.iter().any(|spec| spec.name.starts_with(&alt_p.word));
+        if !is_quick || !starts_command || self.prompt.line() != &alt_p.word[1..] {
+            return None;
+        }
+        if command_for_line(&alt_p.word).is_none() {
+            self.stepping.resumes_at = self.stepping.resumes_at.map(|_| self.now.after(ESCAPE_TIMEOUT));
+            self.stepping.ambiguous_alt_p = Some(AmbiguousAltP { pressed_at: self.now, ..alt_p });
             return None;
         }
 
@@ -77,14 +88,12 @@ impl Ui {
         if needs_undo {
             self.script = alt_p.previous_script;
         }
-
+        self.prompt.clear();
         self.go_back(None);
         self.status.message = None;
         self.status.pending_confirmation = None;
-        self.edit(InputRequest::InsertChar('p'));
-        self.edit(letter);
-
-        if needs_undo { Some(node_command_effect(alt_p.undo_command)) } else { None }
+        self.paste(&alt_p.word);
+        needs_undo.then(|| node_command_effect(alt_p.undo_command))
     }
 
     /// Resumes the queries if the timeout after `Alt-P` has expired without a letter being typed.

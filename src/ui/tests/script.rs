@@ -213,7 +213,7 @@ fn typing_suggested_command_continues_tour_and_another_command_suspends_it() {
 
 /// A terminal reports `Esc` followed by `p` as `Alt-P`, which pauses the queries.
 #[test]
-fn letter_at_once_after_pause_undoes_it_and_types_both() {
+fn pause_is_undone_only_if_the_next_letters_spell_a_command() {
     let mut harness = Harness::new();
     harness.perform(Action::Help);
     let mut press = |action: Action, wait| {
@@ -222,12 +222,21 @@ fn letter_at_once_after_pause_undoes_it_and_types_both() {
         let line = if let Some(Effect::Run { line, .. }) = effect { line } else { String::new() };
         (line, harness.ui.prompt().line().to_owned(), harness.ui.pages().len())
     };
-    let letter = || Action::Edit(InputRequest::InsertChar('u'));
+    let letter = |letter| Action::Edit(InputRequest::InsertChar(letter));
     assert_eq!(press(Action::TogglePause, 0), ("pause".to_owned(), String::new(), 1));
-    assert_eq!(press(letter(), 600), (String::new(), "u".to_owned(), 1), "a late letter does not undo the pause");
+    press(letter('u'), 600);
+    assert_eq!(press(letter('t'), 5), (String::new(), "ut".to_owned(), 1), "late letters do not undo the pause");
+
     assert_eq!(press(Action::ClearOrQuit, 0).1, "");
-    assert_eq!(press(Action::TogglePause, 0), ("pause".to_owned(), String::new(), 1));
-    assert_eq!(press(letter(), 5), ("resume".to_owned(), "pu".to_owned(), 0));
+    assert_eq!(press(Action::TogglePause, 0).0, "pause");
+    let typed = ['g', 'e', 't'].map(|character| press(letter(character), 5));
+    assert_eq!(typed[2], (String::new(), "get".to_owned(), 1), "`pget` is no command");
+    assert_eq!(press(Action::TogglePause, 0), ("pause".to_owned(), "get".to_owned(), 1));
+
+    assert_eq!(press(Action::ClearOrQuit, 0).1, "");
+    assert_eq!(press(Action::TogglePause, 0).0, "pause");
+    press(letter('u'), 5);
+    assert_eq!(press(letter('t'), 5), ("resume".to_owned(), "put".to_owned(), 0));
 }
 
 #[test]
@@ -480,8 +489,9 @@ fn command_typed_after_escape_leaves_queries_paused() {
     harness.perform(Action::Help);
     assert_eq!(harness.update(Action::TogglePause), None);
     assert!(harness.ui.needs_ticks());
-    assert_eq!(harness.perform(Action::Edit(InputRequest::InsertChar('u'))), NO_COMMANDS);
-    assert_eq!(harness.ui.prompt().line(), "pu");
+    assert_eq!(harness.update(Action::Edit(InputRequest::InsertChar('u'))), None);
+    assert_eq!(harness.perform(Action::Edit(InputRequest::InsertChar('t'))), NO_COMMANDS);
+    assert_eq!(harness.ui.prompt().line(), "put");
     assert_eq!(harness.ui.pages().len(), 0);
     harness.perform(Action::ClearOrQuit);
     harness.perform(Action::Help);

@@ -76,9 +76,9 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
     }
     if rounds.summaries.len() > 1 {
         page.paragraph(if kind == RecordKind::Provider {
-            "rounds, oldest first: ■ has providers  · none  × no response  blank: not among the closest"
+            "rounds, oldest first: ■ has providers  · none  × failed  blank: not among the closest"
         } else {
-            "rounds, oldest first: ■ has it  ≠ different value  · no value  × no response  blank: not among the \
+            "rounds, oldest first: ■ has it  ≠ different value  · no value  × failed  blank: not among the \
              closest"
         });
     }

@@ -1,5 +1,7 @@
 //! The help pages. Commands, keys and terms come from the program's own tables.
 
+mod overview;
+
 use ratatui::text::Line;
 
 use crate::{
@@ -19,40 +21,6 @@ use kadscope_engine::{
 /// Sections of the glossary that have no [`Topic`] of their own.
 const MAP_SECTION: &str = "map";
 const TIMELINE_SECTION: &str = "request timeline";
-
-/// The commands by task. A test checks that every command is in exactly one group.
-const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
-    ("Store and find data", &["put", "get", "provide", "providers"]),
-    (
-        "Manage this node",
-        &["id", "dial", "bootstrap", "add", "forget", "remove", "unprovide", "mode", "quorum", "reachable"],
-    ),
-    ("Inspect peers and the network", &["closest", "ping", "ask", "table", "copies", "crawl", "census"]),
-    ("Follow a lookup step by step", &["pause", "step", "guess", "resume"]),
-    (
-        "Change the demo network",
-        &[
-            "be",
-            "spawn",
-            "kill",
-            "restart",
-            "churn",
-            "latency",
-            "loss",
-            "partition",
-            "heal",
-            "sybils",
-            "liars",
-            "unreachable",
-        ],
-    ),
-    ("Open a view", &["peers", "buckets", "queries", "log", "network", "records", "requests", "changes", "mdns"]),
-    (
-        "Record, replay and script",
-        &["record", "export", "screen", "jump", "speed", "tour", "script", "wait", "expect", "quiz"],
-    ),
-    ("Terminal", &["help", "theme", "mouse", "clear", "quit"]),
-];
 
 const KEY_GROUPS: [(Scope, &str); 7] = [
     (Scope::Everywhere, "Keys that always work"),
@@ -120,37 +88,35 @@ fn write_term(page: &mut PageWriter, term: &str) {
 }
 
 fn write_everything(page: &mut PageWriter, scene: &Scene) {
-    // A search is usually for the meaning of a term, so the glossary comes first then.
-    let is_searching = !scene.ui.active_filter().is_empty();
-    if is_searching {
-        write_whole_glossary(page, scene);
+    if scene.ui.active_filter().is_empty() {
+        overview::write(page, scene);
     }
+    write_commands(page, scene);
 
     for (scope, title) in KEY_GROUPS {
-        let bindings = BINDINGS.iter().filter(|binding| binding.scope == scope);
+        let bindings =
+            BINDINGS.iter().filter(|binding| binding.scope == scope && binding.condition.is_possible(scene.ui));
         write_section(page, scene, title, bindings.map(|binding| (binding.keys, binding.description)));
     }
     write_section(page, scene, "Mouse", MOUSE_ACTIONS.iter().copied());
-
-    for (title, names) in COMMAND_GROUPS {
-        let specs = names.iter().filter_map(|name| COMMANDS.iter().find(|spec| spec.name == *name));
-        let available = specs.filter(|spec| is_available(spec, scene));
-        write_section(page, scene, title, available.map(|spec| (spec.usage(), describe_command(spec))));
-    }
-    if !is_searching {
-        write_whole_glossary(page, scene);
-    }
+    write_whole_glossary(page, scene);
     explain_if_empty(page, scene);
 }
 
-/// Returns whether the help lists a command.
-fn is_available(spec: &CommandSpec, scene: &Scene) -> bool {
-    // The tour needs a demo network in this process.
-    if spec.name == "tour" {
-        return scene.ui.is_live();
+/// Writes the syntax of each command. A search lists those first whose name it matches.
+fn write_commands(page: &mut PageWriter, scene: &Scene) {
+    let search = scene.ui.active_filter();
+    let entry = |spec: &CommandSpec| (spec.usage(), describe_command(spec));
+    if search.is_empty() {
+        for (title, specs) in overview::available_groups(scene) {
+            write_section(page, scene, title, specs.into_iter().map(entry));
+        }
+        return;
     }
-    // A tapped program takes no commands, which leaves only those of the viewer itself.
-    scene.state.session.program.is_none() || spec.is_session_command()
+
+    let mut specs: Vec<&CommandSpec> = overview::available_groups(scene).flat_map(|(_, specs)| specs).collect();
+    specs.sort_by_key(|spec| (!spec.name.eq_ignore_ascii_case(search), !matches_filter(search, spec.name)));
+    write_section(page, scene, "Commands", specs.into_iter().map(entry));
 }
 
 fn write_whole_glossary(page: &mut PageWriter, scene: &Scene) {
@@ -262,14 +228,5 @@ mod tests {
         for section in topics.map(section_for).chain([MAP_SECTION, TIMELINE_SECTION].map(glossary::section)) {
             assert!(!section.entries.is_empty(), "{}", section.title);
         }
-    }
-
-    #[test]
-    fn every_command_is_in_exactly_one_group() {
-        let mut grouped: Vec<&str> = COMMAND_GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
-        let mut commands: Vec<&str> = COMMANDS.iter().map(|spec| spec.name).collect();
-        grouped.sort_unstable();
-        commands.sort_unstable();
-        assert_eq!(grouped, commands);
     }
 }

@@ -160,7 +160,7 @@ fn write_identification(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
 fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     let Scene { state, now, .. } = *scene;
     page.heading("Connection");
-    page.field_lines("status", vec![StatusLabel::for_peer(scene, peer, peer.status).to_line()]);
+    page.field_lines("status", vec![StatusLabel::for_peer(scene, &peer.id).to_line()]);
     let direction = peer.direction.map(|direction| match direction {
         Direction::In => "dialed by the peer",
         Direction::Out => "dialed by this node",
@@ -168,7 +168,7 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     page.optional_field("last connection", direction);
     page.optional_field("why not connected", peer.last_failure.as_ref());
     if peer.status == PeerStatus::Unreachable {
-        page.optional_field("not reached", state.loopback_only_advice(&peer.id));
+        page.optional_field("unreachable", state.loopback_only_advice(&peer.id));
     }
     page.list("addresses", &state.format_addresses(&peer.id));
 

@@ -33,7 +33,7 @@ use crate::{
 use kadscope_engine::{
     dht::{Bucket, Change, PeerId, kad_index},
     format::pluralize,
-    state::{PeerStatus, Query},
+    state::Query,
 };
 
 /// How long a slot is highlighted after a peer was inserted into it or removed from it.
@@ -112,12 +112,10 @@ fn legend(scene: &Scene, skipped: usize) -> Legend {
             [&format!("{skipped} empty not shown"), &format!("{skipped} empty")],
         );
     }
-    let entries = || state.buckets.iter().flat_map(|bucket| &bucket.entries);
-    for status in PeerStatus::ALL {
-        if entries().any(|entry| peer_status::entry_status(scene, entry) == status) {
-            let label = peer_status::StatusLabel::new(scene, status);
-            legend.push(label.glyph, label.style, label.word);
-        }
+    let mut entries: Vec<_> = state.buckets.iter().flat_map(|bucket| &bucket.entries).collect();
+    entries.sort_by_cached_key(|entry| peer_status::status(scene, &entry.peer));
+    for label in entries.iter().map(|entry| peer_status::StatusLabel::for_peer(scene, &entry.peer)) {
+        legend.push(label.glyph, label.style, label.word);
     }
     if key_bucket(scene).is_some() {
         legend.push("◆", theme.mark, "key");
@@ -333,8 +331,7 @@ fn slots(scene: &Scene, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<
         .iter()
         .flat_map(|bucket| &bucket.entries)
         .map(|entry| {
-            let status = peer_status::entry_status(scene, entry);
-            let label = peer_status::StatusLabel::new(scene, status);
+            let label = peer_status::StatusLabel::for_peer(scene, &entry.peer);
             Span::styled(label.glyph, if inserted.contains(&entry.peer) { highlight } else { label.style })
         })
         .collect();

@@ -32,8 +32,8 @@ use kadscope_engine::{
 
 /// A key in the title is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 24;
-/// From this width on, the list stands beside the map.
-const MIN_WIDTH_FOR_BOTH: u16 = 140;
+/// From this width on, the list stands beside the map. It is the inside of a window of 120 columns.
+const MIN_WIDTH_FOR_BOTH: u16 = 118;
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = *scene;
@@ -220,7 +220,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
         .number(title!(sort, NodeColumn::Distance, "shared"), [7, 7], 6, |index, _| {
             node(index).position.common_prefix(origin).to_string()
         })
-        .number("rank", [4, 4], 7, |index, _| rank(&closest, index))
+        .number("rank", [4, 4], 5, |index, _| rank(&closest, index))
         .text(title!(sort, NodeColumn::Holder, "key"), width_if(shows_holders, 7), 4, |index, _| {
             Line::styled(if node_list.is_holder(*index) { "■ holds" } else { "" }, theme.mark)
         })

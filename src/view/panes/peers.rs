@@ -7,7 +7,7 @@ use ratatui::{layout::Rect, style::Style, text::Line, widgets::LineGauge};
 
 use super::queries::incoming;
 use crate::{
-    ui::{Pane, Row, Sort, lists::orders::PeerColumn},
+    ui::{Pane, Row, RowAnchor, Sort, lists::orders::PeerColumn},
     view::{
         Scene,
         widgets::{
@@ -28,7 +28,6 @@ use kadscope_engine::{
     format::count_to_f64,
     state::{
         Peer, PeerStatus, Query,
-        notices::NoticeKind,
         peers::{MAX_FILTERED_PEERS, source_label},
     },
 };
@@ -64,7 +63,9 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return draw_own_address(canvas, split_top(inside, used).1, scene);
     }
 
-    let window = frame::visible_rows(scene, Pane::Peers, inside, ui.peer_rows(ui.anchor_for(Pane::Peers), state, demo));
+    // Without the focus, the list returns to its top, where the connected peers are.
+    let anchor = if frame::has_focus(scene, Pane::Peers) { ui.anchor_for(Pane::Peers) } else { RowAnchor::Top };
+    let window = frame::visible_rows(scene, Pane::Peers, inside, ui.peer_rows(anchor, state, demo));
     if window.rows.is_empty() {
         return frame::draw_no_match(
             canvas,
@@ -109,7 +110,7 @@ fn legend<'a>(scene: &Scene, width: u16, peers: impl Iterator<Item = &'a Peer>) 
     }
 
     for peer in peers.filter(|peer| !peer.is_only_mentioned()) {
-        let label = StatusLabel::for_peer(scene, peer, peer.status);
+        let label = StatusLabel::for_peer(scene, &peer.id);
         let is_unusual = label.glyph != StatusLabel::new(scene, peer.status).glyph;
         if is_unusual {
             legend.push(label.glyph, label.style, label.word);
@@ -161,43 +162,42 @@ fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     };
     let area = padded(area);
     let mut lines = vec![Line::styled(label, theme.quiet)];
-    lines.extend(text::wrap_escaped(&address.to_string(), area.width.into()));
+    lines.extend(wrap_address(address, area.width.into()));
     let height = to_u16(lines.len());
     if area.height > height && !ui.is_presenting() {
         canvas.write_lines(split_top(area, area.height - height).1, lines);
     }
 }
 
+/// Breaks an address between its parts. Only a part that is too long for one line is broken inside.
+fn wrap_address(address: &Multiaddr, width: usize) -> Vec<Line<'static>> {
+    let mut lines: Vec<String> = Vec::new();
+    for part in address.iter().map(|part| part.to_string()) {
+        match lines.last_mut() {
+            Some(line) if line.len() + part.len() <= width => line.push_str(&part),
+            _ => lines.push(part),
+        }
+    }
+    lines.iter().flat_map(|line| text::wrap_escaped(line, width)).collect()
+}
+
 /// A peer in a table. Of a routing table entry, only the ID may be known.
 #[derive(Clone, Copy)]
 pub(crate) struct PeerRow<'a> {
     id: PeerId,
-    status: PeerStatus,
     cpl: u16,
     peer: Option<&'a Peer>,
 }
 
 impl<'a> From<&'a Peer> for PeerRow<'a> {
     fn from(peer: &'a Peer) -> Self {
-        Self { id: peer.id, status: peer.status, cpl: peer.cpl, peer: Some(peer) }
+        Self { id: peer.id, cpl: peer.cpl, peer: Some(peer) }
     }
 }
 
 impl<'a> PeerRow<'a> {
     pub(crate) fn from_entry(entry: &Entry, cpl: u16, peer: Option<&'a Peer>) -> Self {
-        let status = match peer {
-            _ if entry.connected => PeerStatus::Connected,
-            Some(peer) if peer.status != PeerStatus::Connected => peer.status,
-            _ => PeerStatus::Known,
-        };
-        Self { id: entry.peer, status, cpl, peer }
-    }
-
-    fn status_label(&self, scene: &Scene) -> StatusLabel {
-        self.peer.map_or_else(
-            || StatusLabel::new(scene, self.status),
-            |peer| StatusLabel::for_peer(scene, peer, self.status),
-        )
+        Self { id: entry.peer, cpl, peer }
     }
 }
 
@@ -209,7 +209,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let width_if = |is_shown: bool, widths: [usize; 2]| if is_shown { widths } else { [0, 0] };
 
     let name_width = if is_demo && demo.guests.iter().len() == 0 { demo_name_width(scene) } else { TAIL };
-    let status_width = if is_detailed { 11 } else { 1 };
+    let status_width = if is_detailed { "× unreachable".chars().count() } else { 1 };
     let has_addresses = !ui.is_presenting() && (!is_demo || is_detailed);
     let has_announcements = is_detailed && !state.mdns.announcements.is_empty();
     let active_peers = incoming::recent_senders(scene);
@@ -236,7 +236,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
 
     Columns::<PeerRow>::new()
         .text(status_title, [status_width; 2], 0, |row, _| {
-            let label = row.status_label(scene);
+            let label = StatusLabel::for_peer(scene, &row.id);
             if is_detailed { label.to_line() } else { Line::styled(label.glyph, label.style) }
         })
         .text(title!(sort, PeerColumn::Name, "peer"), [name_width, name_width + 1], 0, |row, _| {
@@ -308,6 +308,7 @@ fn bucket(scene: &Scene, row: &PeerRow) -> Line<'static> {
 
 fn found_by(scene: &Scene, peer: &Peer) -> Line<'static> {
     let word = match peer.primary_source() {
+        _ if peer.is_temporary() => "temporary",
         _ if scene.demo.guests.contains(&peer.id) => "guest",
         Some(Via::Mdns) if peer.is_mdns_expired => "stale",
         Some(via) => source_label(via),
@@ -410,8 +411,10 @@ fn why_empty(scene: &Scene) -> String {
         format!("No peers found. {hint}.")
     } else if session.mdns && has_no_ipv4 {
         "mDNS needs IPv4, but this machine has only a loopback address. Use `dial` or --peer.".to_owned()
-    } else if state.notices.newest_first().any(|notice| notice.kind == NoticeKind::Warning(Warning::InWsl)) {
+    } else if state.notices.has_warning(&Warning::InWsl) {
         format!("No peers found yet, and {}.", Warning::InWsl)
+    } else if state.notices.has_warning(&Warning::MaybeIsolated) {
+        format!("No peers found: {}.", Warning::MaybeIsolated)
     } else if session.mdns {
         "No peers found yet. Start a second kadscope on this network, `dial` a peer, or run `kadscope demo`.".to_owned()
     } else {

@@ -3,7 +3,7 @@
 use super::text;
 use crate::view::Scene;
 use kadscope_engine::{
-    dht::{Entry, Multiaddr, PeerId, Way},
+    dht::{Multiaddr, PeerId, Way},
     state::{Peer, PeerStatus, peers::mdns::ReceivedAnnouncement},
 };
 use ratatui::{
@@ -25,21 +25,21 @@ impl StatusLabel {
         match status {
             PeerStatus::Connected => Self { glyph: "●", word: "connected", style: theme.good },
             PeerStatus::Known => Self { glyph: "○", word: "known", style: theme.quiet },
-            PeerStatus::Unreachable => Self { glyph: "×", word: "failed", style: theme.bad },
+            PeerStatus::Unreachable => Self { glyph: "×", word: "unreachable", style: theme.bad },
         }
     }
 
-    pub(crate) fn for_peer(scene: &Scene, peer: &Peer, status: PeerStatus) -> Self {
-        if peer.is_foreign_server && status == PeerStatus::Connected {
-            Self { glyph: "≠", word: "other DHT", style: scene.theme.active }
-        } else if peer.has_left() {
-            Self { glyph: "×", word: "left", style: scene.theme.quiet }
-        } else if peer.is_silent() {
-            Self { glyph: "∅", word: "silent", style: scene.theme.active }
-        } else if peer.is_only_mentioned() {
-            Self { glyph: "·", word: "mentioned", style: scene.theme.quiet }
-        } else {
-            Self::new(scene, status)
+    /// Returns the label that every pane gives a peer.
+    pub(crate) fn for_peer(scene: &Scene, id: &PeerId) -> Self {
+        let theme = scene.theme;
+        match scene.state.peers.get(id) {
+            Some(peer) if peer.is_foreign_server && peer.status == PeerStatus::Connected => {
+                Self { glyph: "≠", word: "other DHT", style: theme.active }
+            }
+            Some(peer) if peer.has_left() => Self { glyph: "×", word: "left", style: theme.quiet },
+            Some(peer) if peer.is_silent() => Self { glyph: "∅", word: "silent", style: theme.active },
+            Some(peer) if peer.is_only_mentioned() => Self { glyph: "·", word: "mentioned", style: theme.quiet },
+            _ => Self::new(scene, status(scene, id)),
         }
     }
 
@@ -86,11 +86,8 @@ pub(crate) fn format_time_left(scene: &Scene, announcement: &ReceivedAnnouncemen
     }
 }
 
-/// Returns the status of a bucket's entry. The table knows better than the peer whether it is connected.
-pub(crate) fn entry_status(scene: &Scene, entry: &Entry) -> PeerStatus {
-    match scene.state.peers.get(&entry.peer) {
-        _ if entry.connected => PeerStatus::Connected,
-        Some(peer) if peer.status == PeerStatus::Unreachable => PeerStatus::Unreachable,
-        _ => PeerStatus::Known,
-    }
+/// Returns the status of a peer. It follows the node's connections, and not the flag in the routing table, which
+/// libp2p-kad can leave set after a connection has closed.
+pub(crate) fn status(scene: &Scene, peer: &PeerId) -> PeerStatus {
+    scene.state.peers.get(peer).map_or(PeerStatus::Known, |peer| peer.status)
 }

@@ -943,7 +943,7 @@ fn record_and_request_lists_describe_selected_node() {
         let stdout = stdout_text(&output);
         let count_lines = |prefix: &str| stdout.lines().filter(|line| line.starts_with(prefix)).count();
         assert_eq!(count_lines("a: typed here, never expires"), 2, "{stdout}");
-        assert_eq!(count_lines("a: sent by n0, expires in 1727"), 1, "{stdout}");
+        assert_eq!(count_lines("a: sent by n0, expires in 47 h, value "), 1, "{stdout}");
         assert_eq!(count_lines("FIND_NODE: "), 0, "{stdout}");
         assert_eq!(count_lines("ok: No changes yet."), 1, "{stdout}");
         assert_contains(&stdout, "ok: FIND_NODE: 1 in, 0 out\n");
@@ -961,7 +961,11 @@ fn long_list_is_printed_completely() {
 
     let stdout = stdout_text(&run(&["--demo", "2", "--seed", "7"], &commands));
 
-    assert_eq!(stdout.lines().filter(|line| line.ends_with("typed here, never expires")).count(), 60, "{stdout}");
+    assert_eq!(
+        stdout.lines().filter(|line| line.ends_with("typed here, never expires, value value")).count(),
+        60,
+        "{stdout}"
+    );
 }
 
 #[test]

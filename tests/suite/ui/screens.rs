@@ -5,6 +5,7 @@ mod consistency;
 mod crawl;
 mod details;
 mod expiry;
+mod habits;
 mod incoming;
 mod layout;
 mod lookups;

@@ -92,6 +92,7 @@ impl Peers {
         if let Some(warning) = self.diagnostics.on_dial_failure(&failure) {
             ctx.warn(warning);
         }
+        self.check_isolation(ctx, error, &failure);
         if matches!(failure, Failure::Ourselves | Failure::Twin) {
             // An apparent twin may be this node at an address that it does not know.
             self.warnings.on_dialed_itself();

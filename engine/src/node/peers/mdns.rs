@@ -400,6 +400,13 @@ impl Mdns {
         }
     }
 
+    /// Returns whether `address` is in the subnet of an interface on which no other machine has been heard.
+    pub(super) fn hears_nobody_near(&self, address: Ipv4Addr) -> bool {
+        let is_quiet =
+            |interface: &ActiveInterface| interface.network.contains(&address) && interface.stats.remote_queries == 0;
+        self.peers.is_empty() && !self.is_local_address(address) && self.interfaces.iter().any(is_quiet)
+    }
+
     /// Returns whether `address` belongs to this machine.
     fn is_local_address(&self, address: Ipv4Addr) -> bool {
         self.interfaces.iter().any(|interface| interface.network.addr() == address)

@@ -1,10 +1,12 @@
 //! Warns once about each problem with this node's setup that the behavior of peers reveals.
 
-use libp2p::swarm::ListenError;
+use std::net::IpAddr;
+
+use libp2p::swarm::{DialError, ListenError};
 
 use super::Peers;
 use crate::{
-    dht::{Direction, Mode, Multiaddr, PeerId, Rpc},
+    dht::{Direction, Failure, Mode, Multiaddr, PeerId, Rpc},
     event::Warning,
     node::{
         context::Context,
@@ -29,6 +31,7 @@ pub(super) struct WarningState {
     has_warned_of_twin: bool,
     /// Whether this node may have dialed itself, which is indistinguishable from a connection from a twin.
     has_dialed_itself: bool,
+    has_warned_of_isolation: bool,
 }
 
 impl WarningState {
@@ -38,6 +41,17 @@ impl WarningState {
 }
 
 impl Peers {
+    /// Warns once if nothing on the local network seems to get through to this node.
+    pub(super) fn check_isolation(&mut self, ctx: &mut Context, error: &DialError, failure: &Failure) {
+        let (DialError::Transport(attempts), Some(mdns)) = (error, &self.mdns) else { return };
+        let is_neighbor = |address: &Multiaddr| matches!(transport::ip_address(address), Some(IpAddr::V4(ip)) if mdns.hears_nobody_near(ip));
+        let is_suspicious = matches!(failure, Failure::TimedOut | Failure::Unreachable)
+            && attempts.iter().any(|(address, _)| is_neighbor(address));
+        if is_suspicious && !std::mem::replace(&mut self.warnings.has_warned_of_isolation, true) {
+            ctx.warn(Warning::MaybeIsolated);
+        }
+    }
+
     /// Warns once if a peer observes this server at an address on which it does not listen, as happens behind NAT.
     /// Peers still add such a server to their routing tables, and waste time dialing it once it has disconnected.
     pub(super) fn on_observed_address(

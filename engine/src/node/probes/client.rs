@@ -27,7 +27,7 @@ use super::{
     target::QueryTarget,
 };
 use crate::{
-    dht::{Failure, Key, Multiaddr, PeerId, RpcKind, strip_peer_id},
+    dht::{Failure, Key, Multiaddr, PROBE_AGENT_SUFFIX, PeerId, RpcKind, strip_peer_id},
     event::{AddressReport, DialStatus, IDENTIFY_TIMEOUT},
     node::{
         behaviour,
@@ -367,7 +367,11 @@ fn build_swarm(
     let behaviour = Behaviour {
         dht: wire::outbound_behaviour(&config.protocol).map_err(|error| reason::from_error_chain(&error))?,
         // With a cache, a request after a lost connection would dial whatever addresses the peer has reported.
-        identify: identify::Behaviour::new(behaviour::identify_config(&config.identity).with_cache_size(0)),
+        identify: identify::Behaviour::new(
+            behaviour::identify_config(&config.identity)
+                .with_agent_version(format!("{}{PROBE_AGENT_SUFFIX}", behaviour::AGENT))
+                .with_cache_size(0),
+        ),
         ping: (ping_support == PingSupport::Enabled).then(|| ping::Behaviour::new(ping_config)).into(),
     };
 

@@ -15,6 +15,7 @@ impl State {
         if may_be_goodbye && self.peers.take_goodbye(peer, &self.session.protocol, now) {
             self.on_dial_failed(peer, &Failure::Other(LEFT.to_owned()), now);
         }
+        self.peers.remove_if_temporary(peer);
         has_changed
     }
 

@@ -9,6 +9,7 @@ mod closest;
 mod copies;
 mod failures;
 mod hash_hint;
+mod near_miss;
 mod no_peers;
 mod providers;
 #[cfg(test)]
@@ -185,7 +186,7 @@ fn observed_verdict(query: &Query, state: &State) -> Verdict {
     }
     append_sentence(text, truth::compare_with_truth(query, state));
     if is_not_found {
-        append_sentence(text, state.lookalike_key_hint(&query.key));
+        append_sentence(text, near_miss::suggest(query, state).or_else(|| state.lookalike_key_hint(&query.key)));
     }
     append_sentence(text, truth::describe_competing_publishers(query));
     if is_not_found {

@@ -5,8 +5,8 @@ use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 use super::{Classification, SortKey};
 use crate::{
     dht::{
-        AgentQuirks, Direction, Failure, LAN_PROTOCOL, Multiaddr, PROTOCOL, PeerId, Position, Timestamp, Via, Way,
-        strip_peer_id,
+        AgentQuirks, Direction, Failure, LAN_PROTOCOL, Multiaddr, PROBE_AGENT_SUFFIX, PROTOCOL, PeerId, Position,
+        Timestamp, Via, Way, strip_peer_id,
     },
     state::{DemoNetwork, filter::matches_filter, time_series::TimeSeries},
 };
@@ -194,6 +194,11 @@ impl Peer {
             && self.sources.iter().eq(&[Via::Kad])
     }
 
+    /// Returns whether the peer is a client that another kadscope has created for a few direct requests.
+    pub fn is_temporary(&self) -> bool {
+        self.agent.as_deref().is_some_and(|agent| agent.starts_with("kadscope/") && agent.ends_with(PROBE_AGENT_SUFFIX))
+    }
+
     /// Returns whether the peer has said goodbye and disconnected, and has not been seen since.
     pub fn has_left(&self) -> bool {
         self.status != PeerStatus::Connected && matches!(&self.last_failure, Some(Failure::Other(why)) if why == LEFT)
@@ -230,6 +235,7 @@ impl Peer {
             || demo.name(&self.id).is_some_and(|name| matches_filter(filter, &name))
             || matches_filter(filter, &self.base58_id)
             || matches_filter(filter, self.status.word())
+            || self.status == PeerStatus::Unreachable && matches_filter(filter, "unreachable")
             || self.agent.as_ref().is_some_and(|agent| matches_filter(filter, agent))
             || source_labels.any(|label| label.eq_ignore_ascii_case(filter))
     }

@@ -52,7 +52,7 @@ fn lookup(scene: &Scene) -> Explanation {
         title: "Reading a lookup",
         answer: Answer::new(
             "Each row is a peer, and down is closer to the key.",
-            "A lower hash has a smaller XOR distance from the key's, and the k closest are numbered. Each column is a hop, and hop 1 comes from your routing table.",
+            "Rows are sorted by the XOR distance between their hash and the key's, and the k closest are numbered. Each column is a hop, and hop 1 comes from your routing table.",
         ),
         glyphs: Legend::default().with("╰─", theme.accent, "referred you to").with(
             "°",
@@ -106,7 +106,7 @@ fn peer_glyphs(scene: &Scene) -> Legend {
     Legend::default().with("●", theme.good, "connected").with("○", theme.quiet, "known, not connected").with(
         "×",
         theme.bad,
-        "last dial failed",
+        "unreachable",
     )
 }
 
@@ -186,7 +186,7 @@ fn crawl() -> Explanation {
         title: "Reading a crawl",
         answer: Answer::new(
             "A crawl reads the routing table of every peer that it can reach.",
-            "Peers that appear in a table but do not respond are counted as not reached.",
+            "Peers that appear in a table but cannot be connected to are counted as unreachable.",
         ),
         glyphs: Legend::default(),
         notes: &[
@@ -255,7 +255,7 @@ fn copies(scene: &Scene) -> Explanation {
             .with("■", theme.mark, "has it")
             .with("≠", theme.bad, "has a different value")
             .with("·", theme.quiet, "has no copy")
-            .with("×", theme.bad, "did not respond"),
+            .with("×", theme.bad, "failed"),
         notes: &[],
         keys: &[],
     }

@@ -12,7 +12,7 @@ use kadscope_engine::{
     format::{inflect, pluralize},
     state::{
         Lookup, Query,
-        queries::lookup::{LookupPeer, PEER_TIMEOUT, PeerStage},
+        queries::lookup::{LookupEnd, LookupPeer, PEER_TIMEOUT, PeerStage},
     },
 };
 
@@ -49,6 +49,10 @@ pub(super) fn of_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> Optio
             1 => format!("the closest peer that you found is a {noun}°"),
             count => format!("the {count} closest peers that you found are {noun}s°"),
         }
+    } else if lookup.end_reason == Some(LookupEnd::TimedOut) {
+        "the lookup timed out".to_owned()
+    } else if lookup.end_reason == Some(LookupEnd::EndedEarly) {
+        return None;
     } else if unresponsive.len() >= lookup.num_results {
         "the closest peers did not respond".to_owned()
     } else if !unresponsive.is_empty() {
@@ -71,7 +75,7 @@ fn locate_record(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String
     }
 
     let subject = format!("{} {} it", pluralize(holders.len(), "running node"), inflect(holders.len(), "has", "have"));
-    let was_queried = |peer: &PeerId| lookup.peer(peer).is_some_and(|peer| peer.requested_at.is_some());
+    let queried = holders.iter().filter_map(|peer| lookup.peer(peer)?.requested_at).count();
     let cut_off = holders.iter().filter(|peer| scene.demo.are_partitioned(peer, &local_peer)).count();
     Some(if cut_off == holders.len() {
         format!("{subject}, behind the partition.°")
@@ -79,8 +83,8 @@ fn locate_record(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String
         format!("{subject}, {cut_off} of them behind the partition.°")
     } else if crowded_out(scene, query, lookup).next().is_some() {
         format!("{subject}, but the liars crowded out the honest referrals.°")
-    } else if holders.iter().any(was_queried) {
-        format!("{subject}, but did not respond.°")
+    } else if queried > 0 {
+        format!("{subject}, but the lookup queried only {queried}, without a response.°")
     } else {
         format!("{subject}, but the lookup never got there.°")
     })
@@ -146,7 +150,7 @@ pub(super) fn of_delay(scene: &Scene, lookup: &Lookup) -> Option<String> {
     } else if lookup.left_behind.is_empty() {
         let end = longest.completed_at.or(lookup.ended)?.min(lookup.ended?);
         let waited = text::format_short_duration(end.since(longest.requested_at?).min(PEER_TIMEOUT));
-        format!("It waited {waited} for {names}, which never responded.")
+        format!("It waited {waited} for {names}, which did not respond in time.")
     } else {
         format!("It did not wait for {names}, which {} slow.", inflect(peers.len(), "was", "were"))
     })

@@ -161,7 +161,11 @@ impl<'a> Diagram<'a> {
         let Scene { ui, theme, .. } = *self.scene;
         let (titles, body) = split_top(area, 1);
         self.draw_titles(canvas, titles);
-        for ((index, peer), line) in self.line_peers().enumerate().zip(body.rows()) {
+        // Only the choices of a guess can overflow. They then scroll with the selection.
+        let selected =
+            self.line_peers().position(|peer| peer.is_some() && peer.map(Row::Peer) == ui.selected_page_row());
+        let first = selected.map_or(0, |line| (line + 2).saturating_sub(body.height.into()).min(line));
+        for ((index, peer), line) in self.line_peers().enumerate().skip(first).zip(body.rows()) {
             self.draw_line(canvas, line, index);
             let Some(peer) = peer else { continue };
             if ui.top_page().is_none() {
@@ -196,6 +200,7 @@ impl<'a> Diagram<'a> {
         for (x, title) in layout.tree.iter().flat_map(|tree| tree.titles()) {
             pen.print(x, &[Span::styled(title, style)]);
         }
+        pen.right(&layout.hop, "hop", style);
         pen.left(&layout.via, "via", style);
         pen.left(&layout.chain, "chain", style);
         pen.left(&layout.bars, &self.bars.title(layout.bars.len().saturating_sub(1)), style);
@@ -269,7 +274,7 @@ impl<'a> Diagram<'a> {
 
         let cpl = row.distance.leading_zeros();
         let is_repeated =
-            matches!(&self.entries[index - 1], Entry::Peer(above) if above.distance.leading_zeros() == cpl);
+            matches!(self.entries[..index].last(), Some(Entry::Peer(above)) if above.distance.leading_zeros() == cpl);
         if !is_repeated {
             let sharing = self.counts_by_cpl.iter().filter(|(other, _)| *other >= cpl).map(|(_, count)| count);
             pen.right(&self.layout.count, &sharing.sum::<usize>().to_string(), theme.quiet);
@@ -294,7 +299,7 @@ impl<'a> Diagram<'a> {
             _ if bit < shared => theme.strong,
             _ => theme.quiet,
         };
-        pen.print(self.layout.hash.start, &self.hashes.spans(theme, position, style_of));
+        pen.print(self.layout.hash.start, &self.hashes.for_shared_bits(shared).spans(theme, position, style_of));
     }
 
     /// Draws the middle of a peer's row: its name in its hop, its referrer, and its bar.
@@ -325,17 +330,18 @@ impl<'a> Diagram<'a> {
         match layout.tree {
             Some(tree) if tree.has_names() => {
                 pen.print(tree.glyph_x(hop), &[Span::styled(label, style)]);
-                if let Some(referrer) = referrer.filter(|_| !has_line && hop > 1) {
+                if let Some(referrer) = referrer.as_ref().filter(|_| !has_line && hop > 1) {
                     pen.right(&(tree.glyph_x(hop - 1)..tree.trunk_x(hop)), &format!("via {referrer}"), referrer_style);
                 }
             }
             Some(tree) => {
                 pen.left(&layout.name, &name, style);
                 pen.print(tree.glyph_x(hop), &[Span::styled(mark.glyph(), style)]);
-                pen.left(&layout.via, referrer.as_deref().unwrap_or_default(), referrer_style);
             }
             None => pen.left(&layout.name, &label, style),
         }
+        pen.right(&layout.hop, &hop.to_string(), referrer_style);
+        pen.left(&layout.via, referrer.as_deref().unwrap_or_default(), referrer_style);
 
         if !layout.chain.is_empty() {
             let start = referral_path(self.lookup, peer)[0].id;
@@ -359,17 +365,20 @@ impl<'a> Diagram<'a> {
         let Self { layout, scene, .. } = self;
         let start = if layout.hash.is_empty() { 0 } else { layout.hash.start };
         pen.print(start, &[Span::raw(format!("{} more", fold.count))]);
-        // Candidates can be in a hop that has no column, and the counts would then not add up.
-        if let Some(tree) = layout.tree.filter(|tree| fold.count_by_hop.keys().all(|hop| *hop <= tree.hops)) {
-            for (hop, count) in &fold.count_by_hop {
-                let count = if tree.has_names() { format!("+{count}") } else { count.to_string() };
+        if let Some(tree) = layout.tree {
+            for hop in 1..=tree.hops {
+                // The last column also counts the candidates beyond it.
+                let last = if hop == tree.hops { usize::MAX } else { hop };
+                let count = match fold.count_by_hop.range(hop..=last).map(|(_, count)| count).sum::<usize>() {
+                    0 => continue,
+                    count if tree.has_names() => format!("+{count}"),
+                    count => count.to_string(),
+                };
                 let count = if count.len() < tree.pitch { count.as_str() } else { "⋮" };
-                pen.print(tree.glyph_x(*hop), &[Span::styled(count, scene.theme.quiet)]);
+                pen.print(tree.glyph_x(hop), &[Span::styled(count, scene.theme.quiet)]);
             }
         }
-        if let Some(status) = &fold.status {
-            self.draw_result(pen, status);
-        }
+        self.draw_result(pen, &fold.status);
     }
 
     fn draw_divider_label(&self, pen: &mut Pen, room: usize) {
@@ -402,7 +411,7 @@ impl<'a> Diagram<'a> {
         let Self { layout, scene, .. } = self;
         let theme = scene.theme;
         let mut legend = Legend::default();
-        if layout.tree.is_none() && !scene.ui.is_web_page() {
+        if scene.ui.lookup_view() == LookupView::Timeline {
             let next = if scene.ui.top_page().is_some() { "diagram" } else { "table, then diagram" };
             legend.push(";", theme.strong_accent, next);
         }

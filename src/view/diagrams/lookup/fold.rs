@@ -7,7 +7,7 @@ use std::{
 
 use super::{
     rows::{Importance, PeerRow},
-    status::Status,
+    status::{Mark, Status},
 };
 
 /// Folded peers are counted by result only if the counts then take at most one line in this many.
@@ -28,8 +28,7 @@ pub(super) enum Entry<'a> {
 pub(super) struct Fold {
     pub(super) count: usize,
     pub(super) count_by_hop: BTreeMap<usize, usize>,
-    /// The status that all of the peers have, if there is one.
-    pub(super) status: Option<Status>,
+    pub(super) status: Status,
 }
 
 impl Fold {
@@ -40,19 +39,22 @@ impl Fold {
         }
         let first = rows.first().map(|row| row.status.clone());
         let status = first.filter(|first| rows.iter().all(|row| row.status == *first));
-        Self { count: rows.len(), count_by_hop, status }
+        Self { count: rows.len(), count_by_hop, status: status.unwrap_or_else(|| Status::new(Mark::Unused, "various")) }
     }
 }
 
 /// Identifies the line that a peer is folded into: its side of the divider, and its result unless results are mixed.
+/// Nodes without a hop are never mixed with the others, whose counts per hop would then not add up.
 type FoldKey = (bool, String);
 
-/// Returns the lines of a diagram. There are more than `height` only if even a diagram without any peer has more.
+/// Returns the lines of a diagram. There are more than `height` only if nothing is left to fold.
 pub(super) fn fold(rows: Vec<PeerRow<'_>>, has_divider: bool, height: usize) -> Vec<Entry<'_>> {
     let room = height.saturating_sub(2 + usize::from(has_divider));
     let mut keys = choose(&rows, room, |row| (row.is_below_divider, row.status.words.to_string()));
     if keys.iter().flatten().collect::<BTreeSet<_>>().len() * LINES_PER_FOLD > room {
-        keys = choose(&rows, room, |row| (row.is_below_divider, String::new()));
+        keys = choose(&rows, room, |row| {
+            (row.is_below_divider, if row.peer.is_some() { String::new() } else { row.status.words.to_string() })
+        });
     }
 
     // A line for one folded peer would save nothing.
@@ -78,6 +80,12 @@ pub(super) fn fold(rows: Vec<PeerRow<'_>>, has_divider: bool, height: usize) -> 
     entries.extend(has_divider.then_some(Entry::Divider));
     entries.extend(below);
     entries.push(Entry::Key);
+
+    // A guess needs nothing but its choices and the key.
+    let is_choice = |entry: &Entry| matches!(entry, Entry::Peer(row) if row.importance == Importance::Choice);
+    if entries.len() > height && entries.iter().any(is_choice) {
+        entries.retain(|entry| is_choice(entry) || matches!(entry, Entry::Key));
+    }
     entries
 }
 
@@ -90,7 +98,8 @@ fn choose(rows: &[PeerRow], room: usize, key_of: impl Fn(&PeerRow) -> FoldKey) -
     let mut folds = BTreeSet::new();
     for (folded, index) in order.into_iter().enumerate() {
         let fits = rows.len() - folded + folds.len() <= room;
-        if fits && rows[index].importance != Importance::Concealed {
+        let importance = rows[index].importance;
+        if fits && importance != Importance::Concealed || importance == Importance::Choice {
             break;
         }
         let key = key_of(&rows[index]);

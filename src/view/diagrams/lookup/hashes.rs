@@ -30,7 +30,7 @@ impl Differences {
     /// Chooses `shown` groups so that as many differences as possible are visible.
     pub(super) fn choose(&self, shown: usize) -> Hashes {
         let hidden_count = |skipped: &usize| {
-            let is_hidden = |group: &&usize| **group > 0 && !(1 + skipped..shown + skipped).contains(group);
+            let is_hidden = |group: &&usize| **group >= shown && !(1 + skipped..shown + skipped).contains(group);
             self.0.iter().filter(is_hidden).count()
         };
         let skipped = (0..=self.needed_groups().saturating_sub(shown)).min_by_key(hidden_count).unwrap_or(0);
@@ -46,6 +46,11 @@ pub(super) struct Hashes {
 }
 
 impl Hashes {
+    /// Leaves nothing out of a hash that differs from the key within the gap.
+    pub(super) fn for_shared_bits(self, count: u16) -> Self {
+        if usize::from(count / GROUP_BITS) > self.skipped { self } else { Self { skipped: 0, ..self } }
+    }
+
     /// Returns the bits of a position, each in the style that `style_of` returns for its index.
     pub(super) fn spans(
         self,

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! rank  hash  nodes°  [name]  tree  [via]  chain  bars  took  result     the diagram
+//! rank  hash          name    hop   via                       result     a diagram with too many hops for a tree
 //! rank  hash  nodes°  name    bars                      took  result     the timeline
 //! ```
 
@@ -16,6 +17,7 @@ use super::{
 pub(super) const MIN_RESULT_WIDTH: usize = 11;
 const NARROW_RANK_WIDTH: usize = 3;
 const RANK_WIDTH: usize = "rank ".len();
+const HOP_WIDTH: usize = "hop ".len();
 const COUNT_WIDTH: usize = 7;
 const TOOK_WIDTH: usize = 8;
 const MIN_BARS_WIDTH: usize = 14;
@@ -44,6 +46,7 @@ pub(super) struct Layout {
     pub(super) count: Range<usize>,
     pub(super) name: Range<usize>,
     pub(super) tree: Option<TreeColumns>,
+    pub(super) hop: Range<usize>,
     pub(super) via: Range<usize>,
     pub(super) chain: Range<usize>,
     pub(super) bars: Range<usize>,
@@ -70,23 +73,27 @@ impl Budget {
 
 impl Layout {
     pub(super) fn diagram(needs: Needs, width: usize) -> Self {
-        let name = needs.name_width + 1;
+        let via_width = needs.name_width + 1;
         let compact = TreeColumns::compact(needs.hops);
         let named = TreeColumns::named(needs.hops, needs.name_width);
-        let mut budget = Budget(width.saturating_sub(NARROW_RANK_WIDTH + name + compact.width() + MIN_RESULT_WIDTH));
+        let room = width.saturating_sub(NARROW_RANK_WIDTH + MIN_RESULT_WIDTH);
+        let has_tree = via_width + compact.width() + hashes::MIN_GROUPS * GROUP_WIDTH <= room;
+        // Without a tree, the glyph stands before the name.
+        let name = if has_tree { via_width } else { via_width + 2 };
+        let mut budget = Budget(room.saturating_sub(name + if has_tree { compact.width() } else { HOP_WIDTH }));
 
         let mut hash = budget.take(true, hashes::MIN_GROUPS * GROUP_WIDTH);
         let more_groups =
             |hash: usize| if hash == 0 { 0 } else { needs.hash_groups.saturating_sub(hash / GROUP_WIDTH) };
         hash += budget.take_up_to(more_groups(hash).min(needs.essential_hash_groups), GROUP_WIDTH);
-        let via = budget.take(needs.hops > 1, name);
-        let chain = budget.take(needs.has_chains, name.max("chain ".len()));
+        let via = budget.take(needs.hops > 1, via_width);
+        let chain = budget.take(needs.has_chains, via_width.max("chain ".len()));
         hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
         let rank = NARROW_RANK_WIDTH + budget.take(true, RANK_WIDTH - NARROW_RANK_WIDTH);
 
         // A tree with names needs neither the column of names nor that of referrers.
         let freed = name + compact.width() + via;
-        let has_names = hash > 0 && named.width() <= budget.0 + freed;
+        let has_names = has_tree && named.width() <= budget.0 + freed;
         if has_names {
             budget.0 = budget.0 + freed - named.width();
         }
@@ -95,11 +102,11 @@ impl Layout {
         let count = budget.take(needs.has_counts && hash > 0, COUNT_WIDTH);
         hash += budget.take_up_to(more_groups(hash), GROUP_WIDTH);
 
-        let mut tree = if has_names { named } else { compact };
+        let mut tree = has_tree.then_some(if has_names { named } else { compact });
         let has_bars = needs.has_times && budget.0 >= MIN_BARS_WIDTH + TOOK_WIDTH;
         let took = budget.take(needs.has_times, TOOK_WIDTH);
         let bars = budget.take(has_bars, budget.0);
-        budget.0 -= tree.widen(budget.0);
+        budget.0 -= tree.as_mut().map_or(0, |tree| tree.widen(budget.0));
         let gap = budget.take_up_to(MAX_GAP, 1);
 
         let mut end = 0;
@@ -112,7 +119,8 @@ impl Layout {
             hash: next(hash),
             count: next(count),
             name: next(if has_names { 0 } else { name }),
-            tree: Some(tree.starting_at(next(tree.width()).start)),
+            tree: tree.map(|tree| tree.starting_at(next(tree.width()).start)),
+            hop: next(if has_tree { 0 } else { HOP_WIDTH }),
             via: next(if has_names { 0 } else { via }),
             chain: next(chain),
             bars: next(bars),
@@ -126,13 +134,13 @@ impl Layout {
 
     /// Replaces the middle columns of a diagram by names and bars.
     pub(super) fn into_timeline(self, name_width: usize, width: usize) -> Self {
-        let name = self.count.end..self.count.end + name_width + "● ".len() + 1;
+        let name = self.count.end..self.count.end + name_width + "● ".chars().count() + 1;
         let room = width.saturating_sub(name.end + self.result.len());
         let took_width = if room >= 2 * MIN_BARS_WIDTH + TOOK_WIDTH { TOOK_WIDTH } else { 0 };
         let bars = name.end..name.end + room - took_width;
         let took = bars.end..bars.end + took_width;
         let result = took.end..took.end + self.result.len();
-        Self { name, tree: None, via: 0..0, chain: 0..0, bars, took, result, ..self }
+        Self { name, tree: None, hop: 0..0, via: 0..0, chain: 0..0, bars, took, result, ..self }
     }
 
     /// Returns the first column after the hashes, where the nodes begin.

@@ -35,8 +35,10 @@ pub(super) enum Importance {
     /// The peer has the record, is being waited for, is next, or failed among the closest.
     Notable,
     Path,
-    /// The peer explains a failure or a delay, or is part of a guess.
+    /// The peer explains a failure or a delay.
     Cause,
+    /// The peer is offered in a guess. Folding the farthest of these would give the answer away.
+    Choice,
 }
 
 #[derive(Clone, Debug)]
@@ -68,9 +70,9 @@ impl<'a> Rows<'a> {
         let mut records = status::record_statuses(scene, query, lookup);
         let own_status = records.remove(&scene.state.session.peer);
         let next = next_peers(scene, query);
-        let path = highlighted_path(scene, lookup, &next, &records);
-
         let is_guessed = scene.hides_next_step() && query.finished.is_none();
+        let path = if is_guessed { Vec::new() } else { highlighted_path(scene, lookup, &next, &records) };
+
         let is_search_over = lookup.ended.is_some() || lookup.end_condition(scene.now).is_some();
         let hides_ranks = is_guessed || scene.quiz() == Some(ScriptVariable::K);
         let ranked = if hides_ranks { Vec::new() } else { closest_peers(scene, lookup, is_search_over) };
@@ -105,7 +107,7 @@ impl<'a> Rows<'a> {
         rows.mark_causes(scene, query, lookup);
         rows.add_missed_nodes(scene, query, distance_to, boundary);
         // Afterwards, the candidates that were left over would only distract. The query's page still has them.
-        if is_search_over && scene.ui.top_page().is_none() {
+        if query.finished.is_some() && scene.ui.top_page().is_none() {
             rows.peers.retain(|row| row.importance != Importance::Unqueried);
         }
         rows.sort(scene, lookup);
@@ -123,8 +125,11 @@ impl<'a> Rows<'a> {
     fn mark_causes(&mut self, scene: &Scene, query: &Query, lookup: &Lookup) {
         let mut causes: Vec<(PeerId, Option<Status>)> =
             cause::delaying_peers(scene, lookup).into_iter().map(|peer| (peer, None)).collect();
-        let crowded_out = Status::new(Mark::Next, "crowded out");
-        causes.extend(cause::crowded_out(scene, query, lookup).map(|peer| (peer.id, Some(crowded_out.clone()))));
+        for (index, peer) in cause::crowded_out(scene, query, lookup).enumerate() {
+            let Some(row) = self.find(&peer.id) else { continue };
+            row.status = Status::new(Mark::CrowdedOut, "crowded out°");
+            row.importance = if index == 0 { Importance::Cause } else { Importance::Closest };
+        }
         for rule in scene.state.visible_violations(query) {
             causes.extend(rule.peer().map(|peer| (peer, Some(Status::new(Mark::Wrong, "broke rule")))));
             let is_unqueried = |peer: &&PeerId| lookup.peer(peer).is_some_and(|peer| peer.requested_at.is_none());
@@ -202,8 +207,10 @@ impl<'a> Rows<'a> {
     fn add_guess(&mut self, scene: &Scene, guess: &Guess) {
         for choice in guess.choices_by_name(scene.demo) {
             let Some(index) = self.peers.iter().position(|row| row.id == choice) else { continue };
-            self.peers[index].status = Status::of_choice(guess, &choice);
-            self.peers[index].importance = Importance::Cause;
+            if let Some(status) = Status::of_choice(guess, &choice) {
+                self.peers[index].status = status;
+            }
+            self.peers[index].importance = Importance::Choice;
             if guess.is_incomplete() {
                 let row = self.peers.remove(index);
                 self.peers.push(PeerRow { is_below_divider: true, ..row });
@@ -264,7 +271,7 @@ fn divider_labels(count: usize, is_search_over: bool) -> [String; 2] {
 /// or is next.
 fn highlighted_path(scene: &Scene, lookup: &Lookup, next: &[PeerId], records: &HashMap<PeerId, Status>) -> Vec<PeerId> {
     let selected = match scene.ui.selected_page_row() {
-        Some(Row::Peer(peer)) if !scene.ui.is_guessing() => lookup.peer(&peer),
+        Some(Row::Peer(peer)) => lookup.peer(&peer),
         _ => None,
     };
     let has_record = |peer: &&LookupPeer| records.get(&peer.id).is_some_and(|status| status.mark == Mark::Holder);

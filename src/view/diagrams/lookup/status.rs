@@ -35,6 +35,8 @@ pub(super) enum Mark {
     Holder,
     /// A demo node that the lookup should have reached.
     Missed,
+    /// An honest referral that lost to those of liars.
+    CrowdedOut,
     OtherValue,
     Failed,
     Liar,
@@ -47,7 +49,7 @@ pub(super) enum Mark {
 impl Mark {
     pub(super) fn glyph(self) -> &'static str {
         match self {
-            Self::Unused => "·",
+            Self::Unused | Self::CrowdedOut => "·",
             Self::Next => "▸",
             Self::Waiting => "◐",
             Self::Responded => "●",
@@ -66,7 +68,7 @@ impl Mark {
     pub(super) fn style(self, theme: &Theme) -> Style {
         match self {
             Self::Unused => theme.quiet,
-            Self::Next | Self::Waiting => theme.active,
+            Self::Next | Self::Waiting | Self::CrowdedOut => theme.active,
             Self::Responded | Self::Right => theme.good,
             Self::Holder | Self::Missed => theme.mark,
             Self::OtherValue | Self::Failed | Self::Liar | Self::Sybil | Self::Wrong => theme.bad,
@@ -136,16 +138,15 @@ impl Status {
         Self::new(Mark::Failed, words)
     }
 
-    /// Returns the status of one of the peers that a guess offers.
-    pub(super) fn of_choice(guess: &Guess, peer: &PeerId) -> Self {
-        match (guess.marked.contains(peer), guess.is_incomplete()) {
+    /// Returns what a guess says about one of its choices, if anything.
+    pub(super) fn of_choice(guess: &Guess, peer: &PeerId) -> Option<Self> {
+        Some(match (guess.marked.contains(peer), guess.is_incomplete()) {
             (true, true) => Self::new(Mark::Guessed, "your guess"),
             (true, false) if guess.is_correct(peer) => Self::new(Mark::Right, "right"),
             (true, false) => Self::new(Mark::Wrong, "wrong"),
             (false, false) if guess.has_missed(peer) => Self::new(Mark::Next, "missed"),
-            (false, false) if guess.is_correct(peer) => Self::new(Mark::Next, "queried too"),
-            (false, _) => Self::new(Mark::Unused, "candidate"),
-        }
+            (false, _) => return None,
+        })
     }
 }
 

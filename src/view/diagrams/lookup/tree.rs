@@ -103,7 +103,8 @@ impl Tree {
         let referrers = [None].into_iter().chain(path.iter().copied().map(Some));
 
         let trunk = |(hop, referrer): (usize, Option<PeerId>)| {
-            let from = referrer.as_ref().map_or(Some(0), line_of)?;
+            let own_line = || entries.iter().position(|entry| matches!(entry, Entry::ThisNode));
+            let from = referrer.as_ref().map_or_else(own_line, line_of)?;
             let first = entries.iter().position(|entry| is_referred_by(entry, referrer))?;
             let last = entries.iter().rposition(|entry| is_referred_by(entry, referrer))?;
             let path_to = path.get(hop - 1).and_then(line_of);

@@ -88,7 +88,7 @@ pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Le
         }
         Crowd::Crawled { .. } => {
             legend.push("○", theme.quiet, "reached");
-            legend.push("×", theme.bad, "not reached");
+            legend.push("×", theme.bad, "unreachable");
         }
         Crowd::Known { .. } if state.peers.len() <= MAX_NAMED_PEERS => legend.push("○", Style::new(), "known peer"),
         Crowd::Known { .. } | Crowd::None => legend.push("·", theme.quiet, "known peer"),

@@ -47,11 +47,12 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
     for entry in state.buckets.iter().flat_map(|bucket| &bucket.entries) {
         let position = state.peers.position(&entry.peer);
         let has_stopped = demo.count(LifecycleState::Stopped) > 0 && scene.is_stopped(&entry.peer);
-        let glyph = match (has_stopped, entry.connected) {
-            (true, _) => Span::styled("×", theme.bad),
-            (false, _) if demo.are_partitioned(&entry.peer, &state.session.peer) => Span::styled("◌", theme.active),
-            (false, true) => Span::styled("●", theme.good),
-            (false, false) => Span::raw("○"),
+        let glyph = match StatusLabel::for_peer(scene, &entry.peer) {
+            _ if has_stopped => Span::styled("×", theme.bad),
+            _ if demo.are_partitioned(&entry.peer, &state.session.peer) => Span::styled("◌", theme.active),
+            // Gray would be lost among the dots of the other nodes.
+            label if label.style == theme.quiet => Span::raw(label.glyph),
+            label => label.to_glyph(),
         };
         let label = (state.buckets.entry_count() <= MAX_NAMED_ENTRIES).then(|| names::short(scene, &entry.peer));
         highlights.insert(position, Dot { label, ..dot(entry.peer, position, glyph, pane) });

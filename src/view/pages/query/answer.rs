@@ -50,7 +50,7 @@ fn time(scene: &Scene, query: &Query, lookup: &Lookup) -> Line<'static> {
     {
         phases.push((breakdown.connecting, "connecting"));
         phases.push((breakdown.responses, "for responses"));
-        phases.push((breakdown.wasted, "on unresponsive peers"));
+        phases.push((breakdown.wasted, "on failed or silent peers"));
     }
     if let Some(time) = store_time(lookup, query.finished.unwrap_or(scene.now)) {
         phases.push((time, "storing"));

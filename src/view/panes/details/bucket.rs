@@ -17,7 +17,7 @@ use crate::view::{
         line::part,
         names,
         page_writer::{Answer, PageWriter},
-        peer_status::{StatusLabel, entry_status},
+        peer_status::{self, StatusLabel},
         text,
     },
 };
@@ -64,8 +64,9 @@ pub(in crate::view::panes) fn overview(scene: &Scene, cpl: u16, width: u16) -> D
     write_history(&mut page, scene, cpl);
 
     let mut legend = Legend::default();
-    for status in
-        PeerStatus::ALL.into_iter().filter(|status| entries.iter().any(|entry| entry_status(scene, entry) == *status))
+    for status in PeerStatus::ALL
+        .into_iter()
+        .filter(|status| entries.iter().any(|entry| peer_status::status(scene, &entry.peer) == *status))
     {
         let label = StatusLabel::new(scene, status);
         legend.push(label.glyph, label.style, label.word);
@@ -104,7 +105,7 @@ fn answer(scene: &Scene, cpl: u16, bucket: Option<&Bucket>) -> Answer {
             format!("Room for {}.", pluralize(free, "more peer")),
             "The next server with this prefix that this node connects to gets a slot at once.",
         )
-    } else if bucket.entries.iter().all(|entry| entry.connected) {
+    } else if bucket.entries.iter().all(|entry| peer_status::status(scene, &entry.peer) == PeerStatus::Connected) {
         Answer::new(
             "Full of connected peers.",
             "Newcomers are turned away, because Kademlia prefers old peers that still respond.",
@@ -123,8 +124,10 @@ fn answer(scene: &Scene, cpl: u16, bucket: Option<&Bucket>) -> Answer {
 fn explain_failed_peers(scene: &Scene, bucket: &Bucket) -> Option<String> {
     let state = scene.state;
     let staying = bucket.entries.iter().skip(bucket.pending.into());
-    let failed: Vec<PeerId> =
-        staying.filter(|entry| entry_status(scene, entry) == PeerStatus::Unreachable).map(|entry| entry.peer).collect();
+    let failed: Vec<PeerId> = staying
+        .filter(|entry| peer_status::status(scene, &entry.peer) == PeerStatus::Unreachable)
+        .map(|entry| entry.peer)
+        .collect();
     let cause = state.peers.get(failed.first()?).and_then(|peer| peer.last_failure.as_ref());
     let cause = cause.filter(|_| failed.len() == 1).map(|failure| format!(" ({failure})")).unwrap_or_default();
 
@@ -136,7 +139,7 @@ fn explain_failed_peers(scene: &Scene, bucket: &Bucket) -> Option<String> {
         "A dead peer is evicted once another peer's response shows that this machine is online, unless you configured it."
     };
     let is_oldest_failed =
-        bucket.entries.first().is_some_and(|entry| entry_status(scene, entry) == PeerStatus::Unreachable);
+        bucket.entries.first().is_some_and(|entry| peer_status::status(scene, &entry.peer) == PeerStatus::Unreachable);
     let too = if bucket.pending && is_oldest_failed { " too" } else { "" };
     Some(format!("{} failed{too}{cause}. {rule}", format_peers(scene, &failed)))
 }

@@ -17,7 +17,7 @@ use crate::view::{
     Scene,
     widgets::{
         line, names,
-        peer_status::{StatusLabel, entry_status},
+        peer_status::{self, StatusLabel},
         text,
     },
 };
@@ -90,7 +90,7 @@ impl<'a> Queue<'a> {
         let mut rows = vec![Line::default(); 4];
         for slot in 0..self.slot_count {
             let contents = match self.entries.get(slot) {
-                Some(entry) => self.card_contents(&entry.peer, entry_status(self.scene, entry)),
+                Some(entry) => self.card_contents(&entry.peer, peer_status::status(self.scene, &entry.peer)),
                 None => [Line::styled("· free", theme.quiet), Line::default()],
             };
             let is_threatened = slot == 0 && self.has_pending;
@@ -124,13 +124,15 @@ impl<'a> Queue<'a> {
 
     /// Returns the color of the first peer's card while a pending peer waits for its slot.
     fn threat_style(&self) -> Style {
-        let has_failed =
-            self.entries.first().is_some_and(|entry| entry_status(self.scene, entry) == PeerStatus::Unreachable);
+        let has_failed = self
+            .entries
+            .first()
+            .is_some_and(|entry| peer_status::status(self.scene, &entry.peer) == PeerStatus::Unreachable);
         if has_failed { self.scene.theme.bad } else { self.scene.theme.active }
     }
 
     fn pending_status(&self, pending: &PendingPeer) -> PeerStatus {
-        self.scene.state.peers.get(&pending.peer).map_or(PeerStatus::Known, |peer| peer.status)
+        peer_status::status(self.scene, &pending.peer)
     }
 
     fn card_contents(&self, peer: &PeerId, status: PeerStatus) -> [Line<'static>; 2] {
@@ -173,8 +175,7 @@ impl<'a> Queue<'a> {
             if slot == 0 || has_walls {
                 cells.push_span(Span::styled("│", theme.frame));
             }
-            let label =
-                self.entries.get(slot).map(|entry| StatusLabel::new(self.scene, entry_status(self.scene, entry)));
+            let label = self.entries.get(slot).map(|entry| StatusLabel::for_peer(self.scene, &entry.peer));
             let (glyph, style) = label.map_or(("·", theme.frame), |label| (label.glyph, label.style));
             cells.push_span(Span::styled(format!("{glyph:^inner$}"), style));
         }
@@ -194,7 +195,7 @@ impl<'a> Queue<'a> {
         let members: Vec<Line> = (1..)
             .zip(self.entries)
             .map(|(position, entry)| {
-                let mut member = name_line(self.scene, &entry.peer, entry_status(self.scene, entry));
+                let mut member = name_line(self.scene, &entry.peer, peer_status::status(self.scene, &entry.peer));
                 member.spans.insert(0, Span::styled(format!("{position:>2} "), theme.quiet));
                 member
             })

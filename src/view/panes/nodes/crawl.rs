@@ -133,7 +133,7 @@ fn title(scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Vec<Part> {
         title.insert(1, part(1, format!("by {}", names::short(scene, &crawl.local_peer)), theme.strong));
     }
     if crawl.counts.unreachable > 0 {
-        title.push(part(4, format!("{} not reached", crawl.counts.unreachable), theme.bad));
+        title.push(part(4, format!("{} unreachable", crawl.counts.unreachable), theme.bad));
     }
     if crawl.finished.is_some() && crawl.pending_count() > 0 {
         title.push(part(4, format!("{} skipped", crawl.pending_count()), theme.active));
@@ -159,8 +159,8 @@ pub(crate) fn reach_label(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -
         _ if crawled.peer == scene.state.session.peer => ("@", "this node", theme.strong_accent),
         _ if crawled.peer == crawl.local_peer => ("@", "crawler", theme.strong),
         Reachability::Responded => ("●", "responded", theme.good),
-        Reachability::Unresponsive => ("∅", "no response", theme.active),
-        Reachability::Unreachable => ("×", "not reached", theme.bad),
+        Reachability::Unresponsive => ("∅", "silent", theme.active),
+        Reachability::Unreachable => ("×", "unreachable", theme.bad),
         Reachability::Pending => ("…", "not queried", theme.quiet),
     };
     Line::styled(format!("{glyph} {word}"), style)

@@ -4,14 +4,14 @@ use ratatui::text::{Line, Span};
 
 use crate::view::{
     Scene,
-    widgets::{frame::Legend, line, names, page_writer::PageWriter, text},
+    widgets::{frame::Legend, line, names, page_writer::PageWriter, peer_status, text},
 };
 use kadscope_engine::{
     command::format_key,
     dht::{Kind, PeerId, TAIL},
     event::PeerCopy,
     format::preview_value_with_limit,
-    state::{Query, records::RecordEntry},
+    state::{PeerStatus, Query, queries::lookup::PeerStage, records::RecordEntry},
 };
 
 /// With more peers, a grid of names replaces the rows.
@@ -98,18 +98,29 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     legend
 }
 
-/// Marks a copy as missing if it has expired since the query saw it, or if an attacker discarded it.
+/// Updates the copies that have been lost since a query saw them, or that an attacker only pretended to store.
 fn mark_lost_copies(scene: &Scene, query: &Query, record: &RecordEntry, copies: &mut [SeenCopy]) {
     let known = super::remote_copies(scene, record).unwrap_or_default();
-    for copy in copies.iter_mut().filter(|copy| copy.status == Status::Same) {
-        let note = if query.is_attacker(&copy.peer) {
-            "discarded the record"
+    let later_queries: Vec<&Query> =
+        scene.state.queries.iter().filter(|later| later.key == query.key && later.started > query.started).collect();
+    let has_failed_later = |peer: &PeerId| {
+        let mut requests = later_queries.iter().filter_map(|later| later.lookup()?.peer(peer));
+        requests.any(|request| request.stage == PeerStage::Failed)
+    };
+
+    for copy in copies.iter_mut().filter(|copy| matches!(copy.status, Status::Same | Status::Different)) {
+        let (status, note) = if peer_status::known_status(scene, &copy.peer) == Some(PeerStatus::Unreachable) {
+            (Status::Failed, "had a copy, but is unreachable now")
+        } else if has_failed_later(&copy.peer) {
+            (Status::Failed, "had a copy, but a later request failed")
+        } else if query.is_attacker(&copy.peer) {
+            (Status::Missing, "discarded the record")
         } else if known.is_expired(&copy.peer, scene.now) && !known.is_expired(&copy.peer, query.started) {
-            "its copy has expired"
+            (Status::Missing, "its copy has expired")
         } else {
             continue;
         };
-        *copy = SeenCopy { peer: copy.peer, status: Status::Missing, note: note.to_owned() };
+        *copy = SeenCopy { peer: copy.peer, status, note: note.to_owned() };
     }
 }
 
@@ -139,10 +150,29 @@ fn seen_copies(query: &Query, record: &RecordEntry) -> Vec<SeenCopy> {
         (Kind::Get, None) => {
             let holders =
                 query.values.iter().flat_map(|found| found.holders.iter().flatten().map(|peer| (*peer, &found.value)));
-            holders.map(|(peer, value)| returned_copy(peer, value, record)).collect()
+            let mut copies: Vec<SeenCopy> = holders.map(|(peer, value)| returned_copy(peer, value, record)).collect();
+            if !copies.is_empty() {
+                copies.extend(failed_among_closest(query));
+            }
+            copies
+        }
+        (Kind::Providers, Some(_)) => {
+            let holders = query.lookup_peers().filter(|peer| peer.has_record);
+            holders
+                .map(|peer| SeenCopy { peer: peer.id, status: Status::Same, note: "returned a provider".to_owned() })
+                .collect()
         }
         _ => Vec::new(),
     }
+}
+
+/// Returns the peers that failed, although they are closer to the key than the last of a lookup's result.
+fn failed_among_closest(query: &Query) -> impl Iterator<Item = SeenCopy> {
+    let last = query.lookup().and_then(|lookup| lookup.closest_responders().nth(lookup.num_results.checked_sub(1)?));
+    let closer = query.lookup_peers().take_while(move |peer| last.is_none_or(|last| last.id != peer.id));
+    closer.filter(|peer| !peer.is_client()).filter_map(|peer| {
+        Some(SeenCopy { peer: peer.id, status: Status::Failed, note: peer.failure.as_ref()?.to_string() })
+    })
 }
 
 fn checked_copy(copy: &PeerCopy, record: &RecordEntry) -> SeenCopy {

@@ -159,3 +159,15 @@ fn run_never_rewrites_lines_when_commands_are_typed() {
     assert!(!session.bytes().contains(&0x1b), "{}", session.contents());
     session.quit();
 }
+
+#[test]
+fn log_shows_a_change_that_was_made_from_another_node() {
+    let mut session = Terminal::start_small_demo();
+    session.run("partition n5-n8", "partitioned into 2");
+    session.run("be n1", "n1>");
+    session.run("heal", "the partition has ended");
+    session.run("be n0", "n0>");
+    session.run("log", "Notices, newest first");
+    session.wait_for("the partition has ended");
+    session.terminate();
+}

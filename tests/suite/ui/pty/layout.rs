@@ -94,3 +94,24 @@ fn crawl_and_probes_of_another_node_are_named() {
     session.wait_for("← probe ");
     session.quit();
 }
+
+#[test]
+fn indic_text_leaves_no_stray_letters_and_shifts_no_border() {
+    let mut session = Terminal::start_small_demo();
+    let is_clean = |screen: &str| !screen.contains(|c| ('\u{0900}'..='\u{0bff}').contains(&c));
+    let has_borders = |screen: &str| {
+        let mut framed = screen.lines().filter(|line| line.starts_with('│'));
+        framed.all(|line| line.ends_with(['│', '┤', '╮', '╯']))
+    };
+    for (index, text) in ["कक्षा नमस्ते", "வகுப்பு வணக்கம்", "ক্লাস নমস্কার"].into_iter().enumerate()
+    {
+        session.run(&format!("put {text}"), &format!("{} done", index + 1));
+        session.wait_for_screen("straight borders", has_borders);
+    }
+
+    session.type_line("clear");
+    session.type_line("help");
+    session.wait_for("put greeting hello");
+    session.wait_for_screen("no stray letters", is_clean);
+    session.terminate();
+}

@@ -33,7 +33,7 @@ const TEXTS_BY_ROLE: [(&str, &[&str]); 7] = [
     ("good", &["✓", "● connected", "● running"]),
     ("active", &["1 in flight", "◐ n", "query next", "□ close, but no copy", "+ pending"]),
     ("mark", &["◆ key", "◆ 0001", "own copy", "■ holds", "around “"]),
-    ("bad", &["✗", "× failed", "× not reached", "× stopped", "≠ another  ", "Not found: "]),
+    ("bad", &["✗", "× unreachable", "× stopped", "≠ another  ", "Not found: "]),
     ("quiet", &["↓ closer", "bucket, prefix", "type a command", "↓ more"]),
     ("frame", &["░ many nodes", "╭ 1… "]),
 ];

@@ -93,9 +93,22 @@ fn check_screens(world: &World) {
         check_names(world, &frame.text());
         check_glyphs(&frame.text());
     }
+    check_peer_statuses(world);
     check_names(world, &world.clone().with_page(Page::Notices).screen(120, 60));
     for pane in [Pane::Nodes, Pane::Records, Pane::Requests] {
         check_glyphs(&world.clone().with_pane(pane).screen(120, 36));
+    }
+}
+
+/// The routing table has as many slots with each status as the Peers pane has rows with that status and a bucket.
+fn check_peer_statuses(world: &World) {
+    let frame = world.clone().at_prompt().draw(160, 120, &Theme::color());
+    let (peers, table) = (frame.pane_text(Pane::Peers), frame.pane_text(Pane::Buckets));
+    for glyph in ['●', '○', '×', '∅'] {
+        let rows = peers.lines().filter(|line| line.starts_with(&format!("│ {glyph} ")) && line.contains('#')).count();
+        let slots: usize =
+            table.lines().filter(|line| line.starts_with("│ #")).map(|line| line.matches(glyph).count()).sum();
+        assert_eq!(rows, slots, "{glyph} in\n{peers}\n{table}");
     }
 }
 
@@ -265,6 +278,34 @@ async fn records_pane_does_not_count_discarded_or_expired_copies() {
     let screen = expired.with_pane(Pane::Records).screen(160, 48);
     assert_shows(&screen, "its copy has expired");
     assert_hides(&screen, "■ has it");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn records_pane_follows_later_queries() {
+    let records_after =
+        async |commands: &[&str]| to_world(&network_after(commands).await).with_pane(Pane::Records).screen(160, 48);
+
+    let stopped = records_after(&["put a b", "kill holders:all", "get a"]).await;
+    assert_eq!(stopped.matches("had a copy, but").count(), 4, "{stopped}");
+    assert_hides(&stopped, "■ has it");
+
+    assert_shows(&records_after(&["provide a", "be closest:1:a", "providers a"]).await, "returned a provider");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn network_pane_names_the_holders_and_filters_by_its_legend() {
+    let world = to_world(&network_after(&["put a b"]).await).with_pane(Pane::Nodes);
+    assert!(world.screen(120, 36).matches("■ holds").count() >= 4, "{}", world.screen(120, 36));
+    assert_shows(&world.with_filter("has it").screen(120, 36), &format!("5 of {NODE_COUNT} match"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn result_names_the_record_that_was_probably_meant() {
+    let mut network = network_after(&["PUT_PROVIDER film", "PUT foo bar"]).await;
+    network.assert_fails("GET film", "knows a provider for this key; try `providers film`").await;
+    network.assert_fails("GET_PROVIDERS foo", "knows a value for this key; try `get foo`").await;
+    network.assert_fails("GET Foo", "case-sensitive; try `get foo`").await;
+    network.assert_fails("get user:*", "a DHT cannot be listed").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -35,7 +35,10 @@ fn single_peer_in_high_bucket_is_visible() {
     let mut world = lonely();
     let peer =
         std::iter::repeat_with(PeerId::random).find(|peer| world.cpl(peer) >= 12).expect("the search is endless");
-    world.apply(10.0, NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: Vec::new() });
+    world.apply(
+        10.0,
+        NodeEvent::Connected { peer, direction: Direction::Out, address: multiaddr("/ip4/192.168.1.9/tcp/4001") },
+    );
     world.fill_routing_table(10.0, [Entry { peer, connected: true }]);
 
     for (width, height) in [(80, 20), (80, 24), (120, 36)] {

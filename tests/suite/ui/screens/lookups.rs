@@ -397,8 +397,9 @@ fn eight_hops_with_long_names_fit_into_a_small_window() {
     simulation.finish();
 
     let pane = simulation.world.draw(80, 24, &Theme::color()).pane_text(Pane::Queries);
-    assert_shows(&pane, "hop 1 2 3 4 5 6 7 8");
-    assert_shows(line_with(&pane, &format!("1 {}", simulation.world.name(&chain[7]))), "responded");
+    let [referrer, last] = [6, 7].map(|index| simulation.world.name(&chain[index]));
+    assert_shows(&pane, "↓ closer");
+    assert_shows(line_with(&pane, &format!("● {last}   8 {referrer}")), "responded");
 }
 
 /// Returns a lookup of a value among peers that know nobody else, none of which has responded yet.

@@ -119,7 +119,7 @@ fn large_network_is_shaded_and_keeps_nodes_that_matter() {
 fn nodes_keep_their_places() {
     let mut world = network_map(lookups::done());
     let places = |world: &World| -> BTreeMap<PeerId, _> {
-        let areas = node_areas(&world.draw(120, 40, &Theme::color()));
+        let areas = node_areas(&world.draw(119, 40, &Theme::color()));
         areas.into_iter().map(|(peer, area)| (peer, area.as_position())).collect()
     };
     let before = places(&world);

@@ -116,7 +116,7 @@ fn help_offers_no_tour_when_attached() {
     let playback = PlaybackState { link: Some(LinkState::Connected), ..PlaybackState::default() };
     for world in [tapped, demo_network(10)] {
         let screen = help(world.after(AppAction::SetSource(playback.clone().into())));
-        assert_shows(&screen, "Record, replay and script");
+        assert_shows(&screen, "Record and script");
         assert_hides(&screen, DESCRIPTION);
     }
 }
@@ -131,6 +131,15 @@ fn guess_hides_next_peers_in_all_panes() {
     for giveaway in ["▸", "closest so far"] {
         assert_shows(&open, giveaway);
         assert!(!hidden.contains(giveaway), "{}", line_with(&hidden, giveaway));
+    }
+}
+
+#[test]
+fn guess_shows_all_choices_in_a_small_window() {
+    let world = guessing();
+    let screen = world.screen(80, 20);
+    for choice in &world.ui.guess().expect("a guess should be open").choices {
+        assert_shows(&screen, &format!("· {} ", world.name(choice)));
     }
 }
 

@@ -40,6 +40,10 @@ pub(super) fn explain_empty_table(state: &State) -> String {
         return format!("No peers to query: {diagnosis}");
     }
 
+    if state.peers.connected_count() == 0 && state.notices.has_warning(&Warning::MaybeIsolated) {
+        return format!("No peers to query: {}", Warning::MaybeIsolated);
+    }
+
     let ipv6_hint = state.explain_ipv6_only();
     if are_bootstrap_peers_down(state) {
         return format!("No peers to query: no bootstrap peer responded. {}", ipv6_hint.unwrap_or(JOIN_ADVICE));

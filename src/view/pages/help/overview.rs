@@ -1,0 +1,167 @@
+//! The first screen of the help: the key-value commands, the other commands by task, and the most useful keys.
+
+use ratatui::text::{Line, Span};
+
+use crate::view::{
+    Scene,
+    widgets::{line, page_writer::PageWriter, text},
+};
+use kadscope_engine::command::{COMMANDS, CommandSpec};
+
+const KEY_VALUE_TITLE: &str = "Store and find data";
+const DEMO_TITLE: &str = "Change the demo network";
+
+/// The commands by task. A test checks that every command is in exactly one group.
+const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
+    (KEY_VALUE_TITLE, &["put", "get", "provide", "providers"]),
+    ("Inspect the network", &["copies", "closest", "ping", "ask", "table", "crawl", "census"]),
+    ("Step through a lookup", &["pause", "step", "guess", "resume"]),
+    (
+        DEMO_TITLE,
+        &[
+            "be",
+            "spawn",
+            "kill",
+            "restart",
+            "churn",
+            "latency",
+            "loss",
+            "partition",
+            "heal",
+            "sybils",
+            "liars",
+            "unreachable",
+        ],
+    ),
+    (
+        "Manage this node",
+        &["id", "dial", "bootstrap", "add", "forget", "remove", "unprovide", "mode", "quorum", "reachable"],
+    ),
+    ("Open a view", &["peers", "buckets", "queries", "log", "network", "records", "requests", "changes", "mdns"]),
+    ("Record and script", &["record", "export", "screen", "jump", "speed", "tour", "script", "wait", "expect", "quiz"]),
+    ("Terminal", &["help", "theme", "mouse", "clear", "quit"]),
+];
+
+/// An example of each key-value command, and what it does.
+const EXAMPLES: [(&str, &str); 4] = [
+    ("put greeting hello", "store a value on the peers closest to its key"),
+    ("get greeting", "fetch the value"),
+    ("provide film", "announce that this node has the content for a key"),
+    ("providers film", "find the nodes that have announced it"),
+];
+
+const VIEW_KEYS: [(&str, &str); 7] = [
+    ("F2", "Peers"),
+    ("F3", "Routing table"),
+    ("F4", "Queries"),
+    ("F5", "Log"),
+    ("F6", "Network"),
+    ("F7", "Records"),
+    ("F8", "Requests"),
+];
+const GENERAL_KEYS: [(&str, &str); 9] = [
+    ("Tab", "complete, or next pane"),
+    ("↑ ↓", "select a row, or history"),
+    ("Enter", "run the line, or open a row"),
+    ("Esc", "go back"),
+    ("?", "explain the view"),
+    (";", "switch the view"),
+    ("/", "filter, or search this help"),
+    ("=", "copy the selection"),
+    ("Ctrl-C", "clear the line, or quit"),
+];
+const LIVE_KEYS: [(&str, &str); 2] = [("Alt-P", "pause or resume queries"), ("Space", "step a paused query")];
+const REPLAY_KEYS: [(&str, &str); 5] = [
+    ("Space", "play or pause"),
+    ("← →", "previous or next event"),
+    ("( )", "previous or next query"),
+    ("{ }", "start or end"),
+    ("[ ]", "slower or faster"),
+];
+
+const LABEL_WIDTH: usize = 25;
+const KEY_WIDTH: usize = 8;
+const KEY_CELL_WIDTH: usize = 38;
+
+/// Returns the groups of commands that work in this session.
+pub(super) fn available_groups(scene: &Scene) -> impl Iterator<Item = (&'static str, Vec<&'static CommandSpec>)> {
+    let groups = COMMAND_GROUPS.into_iter().filter(|(title, _)| *title != DEMO_TITLE || scene.demo.exists());
+    let groups = groups.map(|(title, names)| {
+        let specs = names.iter().filter_map(|name| COMMANDS.iter().find(|spec| spec.name == *name));
+        (title, specs.filter(|spec| is_available(spec, scene)).collect::<Vec<_>>())
+    });
+    groups.filter(|(_, specs)| !specs.is_empty())
+}
+
+fn is_available(spec: &CommandSpec, scene: &Scene) -> bool {
+    match spec.name {
+        // The tour needs a demo network in this process.
+        "tour" => scene.ui.is_live(),
+        "jump" | "speed" => !scene.ui.is_live(),
+        // Neither a recording nor a tapped program takes commands, which leaves those of the viewer itself.
+        _ => spec.is_session_command() || scene.state.session.program.is_none() && !scene.ui.is_replay(),
+    }
+}
+
+pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
+    let theme = scene.theme;
+    let (key_value, others): (Vec<_>, Vec<_>) =
+        available_groups(scene).partition(|(title, _)| *title == KEY_VALUE_TITLE);
+    if !key_value.is_empty() {
+        page.heading(KEY_VALUE_TITLE);
+        for (example, meaning) in EXAMPLES {
+            let lines = text::wrap_escaped(meaning, page.width.saturating_sub(LABEL_WIDTH));
+            page.lines.extend(line::hanging_indent(
+                &format!("{example:LABEL_WIDTH$}"),
+                LABEL_WIDTH,
+                theme.strong_accent,
+                lines,
+            ));
+        }
+    }
+
+    page.heading("More commands: type `help NAME`, or scroll down for their syntax");
+    for (title, specs) in others {
+        let names: Vec<&str> = specs.iter().map(|spec| spec.name).collect();
+        let lines = text::wrap(&names.join(" "), page.width.saturating_sub(LABEL_WIDTH));
+        let lines = lines.into_iter().map(|names| Line::from(Span::styled(names, theme.accent))).collect();
+        page.lines.extend(line::hanging_indent(&format!("{title:LABEL_WIDTH$}"), LABEL_WIDTH, theme.quiet, lines));
+    }
+
+    page.heading("Keys");
+    let views = VIEW_KEYS.map(|(key, name)| [Span::styled(key, theme.strong_accent), Span::raw(format!(" {name}   "))]);
+    page.lines.extend(line::wrap(views.as_flattened(), page.width, usize::MAX));
+    let session_keys = if scene.ui.is_live() { &LIVE_KEYS[..] } else { &REPLAY_KEYS[..] };
+    let cell = |(key, meaning): &(&'static str, &'static str)| {
+        Line::from(vec![Span::styled(format!("{key:KEY_WIDTH$}"), theme.strong_accent), Span::raw(*meaning)])
+    };
+    let cells: Vec<Line> = GENERAL_KEYS.iter().chain(session_keys).map(cell).collect();
+    page.lines.extend(line::grid(&cells, KEY_CELL_WIDTH, page.width + 2));
+}
+
+#[cfg(test)]
+mod tests {
+    use kadscope_engine::command::{NameMatch, parse};
+
+    use super::*;
+    use crate::keymap::BINDINGS;
+
+    #[test]
+    fn every_command_is_in_exactly_one_group() {
+        let mut grouped: Vec<&str> = COMMAND_GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
+        let mut commands: Vec<&str> = COMMANDS.iter().map(|spec| spec.name).collect();
+        grouped.sort_unstable();
+        commands.sort_unstable();
+        assert_eq!(grouped, commands);
+    }
+
+    #[test]
+    fn examples_parse_and_keys_are_bound() {
+        for (example, _) in EXAMPLES {
+            assert!(parse(example, &|_| NameMatch::None).is_ok(), "{example}");
+        }
+        for (key, _) in GENERAL_KEYS.iter().chain(&LIVE_KEYS).chain(&REPLAY_KEYS) {
+            assert!(BINDINGS.iter().any(|binding| binding.keys.starts_with(key)), "{key}");
+        }
+    }
+}
