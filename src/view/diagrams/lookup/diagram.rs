@@ -105,13 +105,13 @@ impl<'a> Diagram<'a> {
             rows.remove_divider();
         }
         let peers = std::mem::take(&mut rows.peers);
+        let hops = peers.iter().filter_map(PeerRow::hop).max().unwrap_or(1);
         let entries = fold::fold(peers, rows.divider.is_some(), usize::from(size.height.saturating_sub(1)));
 
         let shown = || entries.iter().filter_map(|entry| if let Entry::Peer(row) = entry { Some(row) } else { None });
         let positions = shown().map(|row| lookup.target.at_distance(&row.distance)).chain([lookup.target]);
         let differences = Differences::new(positions.collect());
         let statuses = shown().map(|row| &row.status).chain(&rows.own_status);
-        let hops = shown().filter_map(PeerRow::hop).fold(usize::from(lookup.rounds().max(1)), usize::max);
         let has_demo_names = demo.exists() && demo.guests.iter().len() == 0;
         let needs = Needs {
             hops,
@@ -366,16 +366,10 @@ impl<'a> Diagram<'a> {
         let start = if layout.hash.is_empty() { 0 } else { layout.hash.start };
         pen.print(start, &[Span::raw(format!("{} more", fold.count))]);
         if let Some(tree) = layout.tree {
-            for hop in 1..=tree.hops {
-                // The last column also counts the candidates beyond it.
-                let last = if hop == tree.hops { usize::MAX } else { hop };
-                let count = match fold.count_by_hop.range(hop..=last).map(|(_, count)| count).sum::<usize>() {
-                    0 => continue,
-                    count if tree.has_names() => format!("+{count}"),
-                    count => count.to_string(),
-                };
+            for (hop, count) in &fold.count_by_hop {
+                let count = if tree.has_names() { format!("+{count}") } else { count.to_string() };
                 let count = if count.len() < tree.pitch { count.as_str() } else { "⋮" };
-                pen.print(tree.glyph_x(hop), &[Span::styled(count, scene.theme.quiet)]);
+                pen.print(tree.glyph_x(*hop), &[Span::styled(count, scene.theme.quiet)]);
             }
         }
         self.draw_result(pen, &fold.status);

@@ -24,7 +24,7 @@ const MAX_EXTRA_PITCH: usize = 3;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TreeColumns {
     start: usize,
-    pub(super) hops: usize,
+    hops: usize,
     /// The distance from one hop to the next.
     pub(super) pitch: usize,
     /// The width of the names that follow the glyphs, or `None` if the names have a column of their own.
