@@ -40,6 +40,11 @@ async fn assert_lookups_follow_deployments(deployment_count: usize) {
         let query = node.state.queries.iter().find(|query| query.is_from_command()).expect("the query has run");
         let found: BTreeSet<_> = query.outcome.closest.iter().copied().collect();
         assert_eq!(found, peers, "deployment {deployment}: {output}");
+
+        // A member that says goodbye would be removed as having left, not as stopped.
+        for member in cluster {
+            member.crash();
+        }
     }
 
     let removals = node.events.iter().filter(|event| is_removal_of_stopped_peer(event)).count();
