@@ -44,7 +44,7 @@ impl Download {
         if self.session_start.is_some() && self.session_start != state.session.started {
             return not_saved("the node was restarted");
         }
-        match state.queries.of_command(command_id) {
+        match state.queries.for_command(command_id) {
             None if state.notices.has_answer_to(command_id) => not_saved("the lookup did not start"),
             Some(query) if query.finished.is_some() => match value_files::found_value(query) {
                 Some(value) => Some(value_files::save(query, value, &self.path)),

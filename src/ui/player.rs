@@ -474,7 +474,8 @@ impl Ui {
         };
 
         script.end_query(&ended);
-        if let Some(query) = ended.query(state).filter(|_| !ended.should_repeat)
+        if !ended.should_repeat
+            && let Some(query) = ended.query(state)
             && let Some(Prediction { given }) = script.prediction.take()
         {
             script.feedback = variables::prediction_feedback(given, query);

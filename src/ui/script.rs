@@ -541,7 +541,7 @@ impl Script {
 impl ScriptQuery {
     /// Returns the query once it has started.
     pub(super) fn query<'a>(&self, state: &'a State) -> Option<&'a Query> {
-        state.queries.of_command(self.command_id?)
+        state.queries.for_command(self.command_id?)
     }
 
     /// Returns whether the query has finished, did not start in time, or belongs to a node that is no longer shown.

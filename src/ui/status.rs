@@ -94,9 +94,13 @@ impl Ui {
         loss: Option<String>,
         demo: &DemoNetwork,
     ) -> Option<Effect> {
+        if confirmed == Some(Confirmation::Quit) {
+            return Some(Effect::Quit);
+        }
+
         let demo_loss = (demo.exists() && self.is_live()).then(|| "discard the demo network".to_owned());
         let recording_loss = self.status.is_recording.then(|| "stop recording".to_owned());
-        let Some(loss) = demo_loss.or(loss).or(recording_loss).filter(|_| confirmed != Some(Confirmation::Quit)) else {
+        let Some(loss) = demo_loss.or(loss).or(recording_loss) else {
             return Some(Effect::Quit);
         };
 

@@ -39,7 +39,7 @@ impl Queries {
     }
 
     /// Returns the query that a command has started.
-    pub fn of_command(&self, command_id: CommandId) -> Option<&Query> {
+    pub fn for_command(&self, command_id: CommandId) -> Option<&Query> {
         self.iter().find(|query| query.cause == Cause::Command(command_id.0))
     }
 

@@ -28,7 +28,7 @@ pub(super) struct Cause {
 }
 
 /// Explains why no peer returned or took the record.
-pub(super) fn of_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<Cause> {
+pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<Cause> {
     if query.requests == 0 || query.is_partly_observed() || query.finished_before_attach() {
         return None;
     }
@@ -135,7 +135,7 @@ fn waited_for(scene: &Scene, peer: &LookupPeer) -> Duration {
 }
 
 /// Says whom a lookup is waiting for, or waited for.
-pub(super) fn of_delay(scene: &Scene, lookup: &Lookup) -> Option<String> {
+pub(super) fn explain_delay(scene: &Scene, lookup: &Lookup) -> Option<String> {
     let peers = delaying_peers(scene, lookup);
     let longest = lookup.peer(peers.first()?)?;
     let names = if peers.len() > names::MAX_NAMED {

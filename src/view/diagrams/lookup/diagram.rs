@@ -330,7 +330,10 @@ impl<'a> Diagram<'a> {
         match layout.tree {
             Some(tree) if tree.has_names() => {
                 pen.print(tree.glyph_x(hop), &[Span::styled(label, style)]);
-                if let Some(referrer) = referrer.as_ref().filter(|_| !has_line && hop > 1) {
+                if !has_line
+                    && hop > 1
+                    && let Some(referrer) = &referrer
+                {
                     pen.right(&(tree.glyph_x(hop - 1)..tree.trunk_x(hop)), &format!("via {referrer}"), referrer_style);
                 }
             }

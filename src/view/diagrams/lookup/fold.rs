@@ -77,7 +77,9 @@ pub(super) fn fold(rows: Vec<PeerRow<'_>>, has_divider: bool, height: usize) -> 
     let [above, below] = sides;
     let mut entries = vec![Entry::ThisNode];
     entries.extend(above);
-    entries.extend(has_divider.then_some(Entry::Divider));
+    if has_divider {
+        entries.push(Entry::Divider);
+    }
     entries.extend(below);
     entries.push(Entry::Key);
 

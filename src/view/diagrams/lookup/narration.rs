@@ -57,13 +57,14 @@ pub(crate) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Sp
     let style = style.patch(theme.strong);
 
     let needs_cause = (has_failed || query.is_found_only_locally()) && !breaks_rule(scene, query);
-    let cause = if needs_cause { cause::of_failure(scene, query, lookup) } else { None };
+    let cause = if needs_cause { cause::explain_failure(scene, query, lookup) } else { None };
     if let (Some(headline), Some(Cause { clause, detail })) = (&headline, cause) {
         let headline = format!("{}: {clause}.", headline.trim_end_matches('.'));
         return [Span::styled(headline, style)].into_iter().chain(detail.map(Span::raw)).collect();
     }
 
-    let delay = cause::of_delay(scene, lookup).filter(|_| scene.state.paused.is_none() && !breaks_rule(scene, query));
+    let delay =
+        cause::explain_delay(scene, lookup).filter(|_| scene.state.paused.is_none() && !breaks_rule(scene, query));
     let explanation = delay.map_or_else(|| progress(scene, query, lookup), |delay| Span::styled(delay, theme.strong));
     headline.map(|headline| Span::styled(headline, style)).into_iter().chain([explanation]).collect()
 }

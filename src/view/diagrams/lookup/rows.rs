@@ -84,7 +84,7 @@ impl<'a> Rows<'a> {
                 (true, _) if peer.stage == PeerStage::Responded => Status::new(Mark::Next, "store next"),
                 (true, _) => Status::new(Mark::Next, "query next"),
                 (false, Some(status)) => status,
-                (false, None) => Status::of_request(scene, query, lookup, peer),
+                (false, None) => Status::for_request(scene, query, lookup, peer),
             };
             let rank = ranked.binary_search(distance).ok().map(|index| index + 1);
             peers.push(PeerRow { peer: Some(peer), rank, ..PeerRow::unknown(peer.id, *distance, status) });
@@ -154,7 +154,10 @@ impl<'a> Rows<'a> {
         distance_to: impl Fn(&PeerId) -> Distance,
         boundary: Option<Distance>,
     ) {
-        let Some(truth) = query.truth.as_ref().filter(|_| !scene.hides_holders()) else { return };
+        if scene.hides_holders() {
+            return;
+        }
+        let Some(truth) = &query.truth else { return };
         let has_found_record = query.values.iter().flat_map(|found| &found.holders).any(Option::is_some);
         if has_found_record || !query.providers.is_empty() || query.is_partly_observed() || query.requests == 0 {
             return;
@@ -207,7 +210,7 @@ impl<'a> Rows<'a> {
     fn add_guess(&mut self, scene: &Scene, guess: &Guess) {
         for choice in guess.choices_by_name(scene.demo) {
             let Some(index) = self.peers.iter().position(|row| row.id == choice) else { continue };
-            if let Some(status) = Status::of_choice(guess, &choice) {
+            if let Some(status) = Status::for_choice(guess, &choice) {
                 self.peers[index].status = status;
             }
             self.peers[index].importance = Importance::Choice;

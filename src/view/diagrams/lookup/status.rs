@@ -90,14 +90,14 @@ impl Status {
     }
 
     /// Returns the state of the lookup's request to a peer.
-    pub(super) fn of_request(scene: &Scene, query: &Query, lookup: &Lookup, peer: &LookupPeer) -> Self {
+    pub(super) fn for_request(scene: &Scene, query: &Query, lookup: &Lookup, peer: &LookupPeer) -> Self {
         let waited = peer.requested_at.map_or(0, |start| scene.now.since(start).as_secs());
         let is_over = lookup.ended.is_some() || query.store_requests > 0;
         match peer.stage {
             PeerStage::Discovered if is_over => Self::new(Mark::Unused, "not queried"),
             PeerStage::Discovered => Self::new(Mark::Unused, "candidate"),
-            PeerStage::Responded => Self::of_response(scene, query, peer),
-            PeerStage::Failed if !peer.is_late => Self::of_failure(scene, peer),
+            PeerStage::Responded => Self::for_response(scene, query, peer),
+            PeerStage::Failed if !peer.is_late => Self::for_failure(scene, peer),
             // What happens after the end of the lookup does not change what the lookup saw.
             _ if lookup.is_silent(peer, scene.now) => Self::new(Mark::Failed, "silent 10 s"),
             _ if lookup.left_behind.contains(&peer.id) => Self::new(Mark::Waiting, "too slow"),
@@ -111,7 +111,7 @@ impl Status {
         }
     }
 
-    fn of_response(scene: &Scene, query: &Query, peer: &LookupPeer) -> Self {
+    fn for_response(scene: &Scene, query: &Query, peer: &LookupPeer) -> Self {
         let is_empty = !peer.has_record && !scene.hides_holders();
         match (attacker(scene, query, &peer.id), query.kind) {
             (Some(Mark::Sybil), _) => Self::new(Mark::Sybil, "sybil°"),
@@ -122,7 +122,7 @@ impl Status {
         }
     }
 
-    fn of_failure(scene: &Scene, peer: &LookupPeer) -> Self {
+    fn for_failure(scene: &Scene, peer: &LookupPeer) -> Self {
         if peer.is_client() {
             let serves_other_dht = scene.state.peers.get(&peer.id).is_some_and(|peer| peer.is_foreign_server);
             return Self::new(Mark::Unused, if serves_other_dht { "other DHT" } else { "client" });
@@ -139,7 +139,7 @@ impl Status {
     }
 
     /// Returns what a guess says about one of its choices, if anything.
-    pub(super) fn of_choice(guess: &Guess, peer: &PeerId) -> Option<Self> {
+    pub(super) fn for_choice(guess: &Guess, peer: &PeerId) -> Option<Self> {
         Some(match (guess.marked.contains(peer), guess.is_incomplete()) {
             (true, true) => Self::new(Mark::Guessed, "your guess"),
             (true, false) if guess.is_correct(peer) => Self::new(Mark::Right, "right"),
@@ -194,7 +194,9 @@ pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     }
 
     for (peer, status) in statuses.iter_mut().filter(|(_, status)| status.mark == Mark::Holder) {
-        if let Some(mark) = attacker(scene, query, peer).filter(|_| query.kind.stores()) {
+        if query.kind.stores()
+            && let Some(mark) = attacker(scene, query, peer)
+        {
             *status = Status::new(mark, "discarded°");
         } else if scene.has_stopped_since(peer, query) {
             *status = Status::new(Mark::Failed, "now stopped");
