@@ -107,7 +107,7 @@ use context::Context;
 use lies::ResponseForger;
 use listeners::Listeners;
 use peers::Peers;
-use probes::Probes;
+use probes::{Probes, ProbesEvent, QueryWork};
 use queries::Queries;
 use reachability::ReachabilityChecks;
 use routing::{Routing, table};
@@ -278,11 +278,7 @@ impl Node {
                         cache.on_event(&mut self.ctx, &mut self.peers, event);
                     }
                 }
-                event = self.probes.next_event() => {
-                    if let Some(result) = self.probes.on_event(&mut self.ctx, &mut self.peers, event) {
-                        self.queries.on_probe_result(&mut self.ctx, result);
-                    }
-                }
+                event = self.probes.next_event() => self.on_probes_event(event),
                 event = self.queries.next_event() => self.queries.on_event(&mut self.ctx, event),
             }
 
@@ -294,6 +290,15 @@ impl Node {
             self.leave().await;
         }
         Ok(())
+    }
+
+    fn on_probes_event(&mut self, event: ProbesEvent) {
+        let ctx = &mut self.ctx;
+        match self.probes.on_event(ctx, &mut self.peers, event) {
+            Some(QueryWork::FollowUp(result)) => self.queries.on_probe_result(ctx, result),
+            Some(QueryWork::Lookup(request)) => self.queries.peer_lookups.start(ctx, &self.peers, request),
+            None => {}
+        }
     }
 
     /// Handles a control message. Returns `Break` if the node should stop.
@@ -440,7 +445,13 @@ impl Node {
     /// Updates the addresses that mDNS and kad announce, after the listen addresses or the mode have changed.
     fn update_announced_addresses(&mut self) {
         self.peers.update_mdns_addresses(&self.ctx);
-        listeners::update_external_addresses(&mut self.ctx);
+        let has_new_address = listeners::update_external_addresses(&mut self.ctx);
+        if has_new_address
+            && self.last_announced_at.is_some()
+            && let Some(upkeep) = self.queries.upkeep()
+        {
+            upkeep.on_new_address(Instant::now().into_std());
+        }
         if let Some(reachability) = &mut self.reachability {
             reachability.update_addresses(&mut self.ctx);
         }

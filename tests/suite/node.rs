@@ -16,6 +16,7 @@ mod ipns;
 mod keep_alive;
 mod links;
 pub(super) mod names;
+mod peer_search;
 mod peer_turnover;
 mod reachability;
 mod reasons;

@@ -92,7 +92,7 @@ pub fn was_dialed(failure: &Failure) -> bool {
 /// Describes why an address was not dialed, or why a dial failed, without calling the peer reachable.
 pub(super) fn describe_obstacle(failure: &Failure) -> String {
     match failure {
-        Failure::NotFollowed => "another peer supplied a private or DNS address".to_owned(),
+        Failure::NotFollowed => "a peer on a wider network supplied a private address".to_owned(),
         Failure::NoTransport(ways) if *ways == [Way::Relay] => "use `ping` to dial through the relay".to_owned(),
         Failure::NoTransport(ways) if !ways.is_empty() && !ways.contains(&Way::Spoken) => {
             let ways: Vec<String> = ways.iter().map(Way::to_string).collect();

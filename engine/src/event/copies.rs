@@ -8,7 +8,7 @@ use std::{
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{
-    provider_check::{MAX_DIALED_PROVIDERS, ProviderCheck, ProviderStatus},
+    provider_check::{ProviderCheck, ProviderStatus, provider_dial_limit},
     record_name::RecordKind,
 };
 use crate::{
@@ -148,11 +148,13 @@ impl CopyReport {
         self.providers.iter().map(to_check).collect()
     }
 
-    /// Says how many providers were not dialed because there are too many, if any.
+    /// Says how many providers were not dialed, if any.
     pub fn describe_excess_providers(&self) -> Option<String> {
         let count = self.distinct_provider_count().saturating_sub(self.providers.len());
         let verb = inflect(count, "was", "were");
-        (count > 0).then(|| format!("{count} more {verb} not dialed (the limit is {MAX_DIALED_PROVIDERS})"))
+        let limit = provider_dial_limit(self.needs_reachable);
+        let reason = if self.providers.len() < limit { String::new() } else { format!(" (the limit is {limit})") };
+        (count > 0).then(|| format!("{count} more {verb} not dialed{reason}"))
     }
 
     /// Returns how many of the closest peers hold the record.

@@ -14,8 +14,15 @@ use crate::{
     format::format_short_duration,
 };
 
-/// The limit on providers that are dialed in one round.
+/// The number of providers that are dialed at once.
 pub const MAX_DIALED_PROVIDERS: usize = 20;
+/// The limit on providers that `--reachable` tries. Each one that fails costs a lookup.
+const MAX_TRIED_PROVIDERS: usize = 100;
+
+/// Returns the limit on providers that are dialed in one round.
+pub fn provider_dial_limit(needs_reachable: bool) -> usize {
+    if needs_reachable { MAX_TRIED_PROVIDERS } else { MAX_DIALED_PROVIDERS }
+}
 
 kadscope_tap::enum_with_words! {
     /// Whether a provider was reached.

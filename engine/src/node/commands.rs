@@ -5,13 +5,13 @@ use libp2p::kad::{RoutingUpdate, store::RecordStore as _};
 use super::{
     Node, SubmittedCommand, behaviour,
     message_size::{self, MAX_MESSAGE_SIZE},
-    queries::{self, CopyTarget, PeerSearch, RecordScope, key_too_long_answer, write_error_answer},
+    queries::{self, CopyTarget, RecordScope, key_too_long_answer, write_error_answer},
     reachability::not_checked_reply,
     store::record_key,
 };
 use crate::{
     command::{ModeChoice, NodeCommand},
-    dht::{Change, ChangeCause, Key, Mode, Multiaddr, NodeEvent, PeerId, Via, name::display_key},
+    dht::{Change, ChangeCause, Circuit, Key, Mode, Multiaddr, NodeEvent, PeerId, Via, name::display_key},
     event::{CommandId, CommandReply, Event, Quorum},
     format::Message,
 };
@@ -22,24 +22,6 @@ impl Node {
         let SubmittedCommand { command_id, line, command } = submitted;
         self.ctx.emit(Event::Command { command_id, line });
 
-        match PeerSearch::for_command(command_id, &command).filter(|search| self.needs_lookup(search)) {
-            Some(search) => self.queries.start_peer_search(&mut self.ctx, search),
-            None => self.dispatch(command_id, command),
-        }
-    }
-
-    /// Returns whether only a lookup can tell how to reach a peer.
-    fn needs_lookup(&mut self, search: &PeerSearch) -> bool {
-        let peer = search.peer();
-        let returned = self.peers.returned();
-        let addresses = if self.ctx.kademlia().is_paused() { returned.get(&peer) } else { returned.get_fresh(&peer) };
-        peer != self.ctx.local_peer_id
-            && !self.ctx.swarm.is_connected(&peer)
-            && !search.can_use_any(addresses)
-            && self.peers.addresses(&mut self.ctx, peer).is_empty()
-    }
-
-    pub(super) fn dispatch(&mut self, command_id: CommandId, command: NodeCommand) {
         let ctx = &mut self.ctx;
         match command {
             NodeCommand::Get { key }
@@ -82,7 +64,11 @@ impl Node {
             }
             NodeCommand::Crawl(plan) => self.probes.start_crawl(ctx, &mut self.peers, command_id, plan),
             NodeCommand::StopCrawl => self.probes.stop_crawl(ctx, command_id),
-            NodeCommand::Dial(target) => self.peers.dial(ctx, command_id, target),
+            NodeCommand::Dial(target) => {
+                if let Some(peer) = self.peers.dial(ctx, command_id, target) {
+                    self.probes.start_dial(ctx, &self.peers, command_id, peer);
+                }
+            }
             NodeCommand::Add { peer, address } => self.add_peer(command_id, peer, address),
             NodeCommand::Forget { peer } => self.forget(command_id, peer),
             NodeCommand::Remove { key } => self.remove(command_id, &key),
@@ -99,7 +85,9 @@ impl Node {
         }
 
         let update = self.routing.add_address(&mut self.ctx, &peer, address.clone(), ChangeCause::Added);
-        self.peers.trust_typed_relay(peer, &address);
+        if Circuit::from_address(&address).is_some() {
+            self.peers.trust_address(peer, &address);
+        }
         self.ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address] });
         self.routing.schedule_report();
 

@@ -21,8 +21,6 @@ pub(super) struct Context {
     observer: Option<Box<dyn Observer>>,
     /// The mode that was last reported.
     mode: Mode,
-    /// The running commands whose target had to be looked up.
-    looked_up: Vec<CommandId>,
 }
 
 impl Context {
@@ -34,7 +32,7 @@ impl Context {
             libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle_timeout);
         let mut swarm = Swarm::new(transport, Behaviour::new(&config)?, local_peer_id, swarm_config);
         let mode = kadscope_tap::convert_mode(swarm.behaviour_mut().kad.kad_mut().mode());
-        Ok(Self { config, local_peer_id, swarm, observer, mode, looked_up: Vec::new() })
+        Ok(Self { config, local_peer_id, swarm, observer, mode })
     }
 
     /// Returns libp2p's Kademlia behaviour. Queries must be started through the wrapper instead.
@@ -105,10 +103,6 @@ impl Context {
 
     /// Reports the result of a command that has not started a query.
     pub(super) fn finish_command(&mut self, command_id: CommandId, mut answer: CommandReply) {
-        if self.needed_lookup(command_id) {
-            self.looked_up.retain(|id| *id != command_id);
-            answer.text.push_str(". Its address was found by a lookup");
-        }
         if answer.failure == Some(Failure::Unreachable)
             && !self.config.policy.is_simulated
             && interfaces::has_only_ipv6()
@@ -119,15 +113,6 @@ impl Context {
             answer.text.push_str(RELAY_HINT);
         }
         self.emit(Event::CommandFinished { command_id, answer });
-    }
-
-    /// Makes the result of a command say that its target had to be looked up.
-    pub(super) fn mark_looked_up(&mut self, command_id: CommandId) {
-        self.looked_up.push(command_id);
-    }
-
-    pub(super) fn needed_lookup(&self, command_id: CommandId) -> bool {
-        self.looked_up.contains(&command_id)
     }
 
     /// Reports a statistic. `build` is only called if the node has a statistics sink.

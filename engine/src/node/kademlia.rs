@@ -22,6 +22,7 @@ pub(super) use early_end::{EarlyEnd, Goal};
 
 use std::{
     collections::{HashMap, HashSet, VecDeque},
+    convert::Infallible,
     task::{Context, Poll},
 };
 
@@ -68,8 +69,8 @@ pub(super) enum Event {
     ValueReturned { id: QueryId, response_size: usize },
     /// A message was sent or received, or a request failed. `id` identifies the query; `rpc.query` is not set yet.
     Rpc { id: Option<QueryId>, rpc: Rpc },
-    /// A response contained these peers. Demo nodes do not report this.
-    PeersReturned { sender: PeerId, peers: Vec<ReturnedPeer> },
+    /// A response contained these peers, some of them as providers. Demo nodes do not report this.
+    PeersReturned { id: QueryId, sender: PeerId, peers: Vec<ReturnedPeer>, providers: Vec<PeerId> },
     /// A request of a lookup has become slow.
     RequestSlow { id: QueryId, peer: PeerId },
     /// A lookup is about to end without these slow peers, which are among the k closest.
@@ -108,8 +109,12 @@ struct RunningQuery {
     /// When the current lookup or store phase started.
     phase_started_at: Instant,
     timed_out: bool,
-    /// The addresses that the lookup returned. They are only tracked for queries that store something.
-    learned_addresses: Option<LearnedAddresses>,
+    /// Whether the query goes on to store something, for which it needs the addresses that its lookup returned.
+    stores: bool,
+    /// The addresses that the query may need, and that kad does not keep.
+    learned_addresses: LearnedAddresses,
+    /// The peer that the query is looking for on behalf of a task.
+    sought_peer: Option<PeerId>,
     /// This is `None` for a query that waits for its slow peers.
     early_end: Option<Box<EarlyEnd>>,
 }
@@ -240,6 +245,18 @@ impl Kademlia {
         self.tap.finish(id);
     }
 
+    /// Starts a lookup of `peer`. While it runs, kad does not dial that peer by a DNS name, which the task that is
+    /// searching for the peer has to check first.
+    pub(super) fn seek_peer(&mut self, peer: PeerId) -> Option<QueryId> {
+        let Ok(id) = self.start_query(|kad| Ok::<_, Infallible>(kad.get_closest_peers(peer)));
+        self.queries.get_mut(&id)?.sought_peer = Some(peer);
+        Some(id)
+    }
+
+    fn is_sought(&self, peer: PeerId) -> bool {
+        self.queries.values().any(|query| query.sought_peer == Some(peer))
+    }
+
     fn emit(&mut self, event: Event) {
         self.pending_events.push_back(ToSwarm::GenerateEvent(event));
     }
@@ -335,7 +352,9 @@ impl Kademlia {
                         started_at: now,
                         phase_started_at: now,
                         timed_out: false,
-                        learned_addresses: kind.stores().then(LearnedAddresses::new),
+                        stores: kind.stores(),
+                        learned_addresses: LearnedAddresses::new(),
+                        sought_peer: None,
                         early_end: None,
                     };
                     self.queries.insert(id, query);
@@ -445,18 +464,21 @@ impl Kademlia {
     }
 
     fn report_returned_peers(&mut self, sender: PeerId, event: &FromHandler) {
-        let (closer, providers) = match event {
+        let (id, closer, providers) = match event {
             _ if !self.reports_returned_peers => return,
-            FromHandler::FindNodeRes { closer_peers, .. } | FromHandler::GetRecordRes { closer_peers, .. } => {
-                (closer_peers, &[][..])
+            FromHandler::FindNodeRes { query_id, closer_peers }
+            | FromHandler::GetRecordRes { query_id, closer_peers, .. } => (*query_id, closer_peers, &[][..]),
+            FromHandler::GetProvidersRes { query_id, closer_peers, provider_peers } => {
+                (*query_id, closer_peers, &provider_peers[..])
             }
-            FromHandler::GetProvidersRes { closer_peers, provider_peers, .. } => (closer_peers, &provider_peers[..]),
             _ => return,
         };
-        let peers = closer.iter().take(MAX_KEPT_CLOSER_PEERS).chain(providers.iter().take(MAX_KEPT_PROVIDERS));
+        let providers = providers.iter().take(MAX_KEPT_PROVIDERS);
+        let peers = closer.iter().take(MAX_KEPT_CLOSER_PEERS).chain(providers.clone());
         let peers =
             peers.map(|peer| (peer.node_id, peer.multiaddrs.iter().take(MAX_PEER_ADDRESSES).cloned().collect()));
-        self.emit(Event::PeersReturned { sender, peers: peers.collect() });
+        let providers = providers.map(|provider| provider.node_id).collect();
+        self.emit(Event::PeersReturned { id, sender, peers: peers.collect(), providers });
     }
 
     /// Inspects an event from a connection handler before it is passed to kad.
@@ -475,7 +497,13 @@ impl Kademlia {
         }
 
         match event {
-            FromHandler::FindNodeRes { closer_peers, query_id } => self.learn_addresses(*query_id, closer_peers),
+            FromHandler::FindNodeRes { closer_peers, query_id }
+                if self.queries.get(query_id).is_some_and(|query| query.stores) =>
+            {
+                for peer in closer_peers {
+                    self.learn_addresses(*query_id, peer.node_id, &peer.multiaddrs);
+                }
+            }
             FromHandler::GetRecordRes { closer_peers, query_id, record: Some(record) } => {
                 self.emit(Event::ValueReturned {
                     id: *query_id,

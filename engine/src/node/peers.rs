@@ -16,6 +16,7 @@ mod returned;
 mod warnings;
 
 pub(super) use connected_peer::{ConnectedPeer, ConnectionStatus, IdentifyInfo};
+pub(super) use dial::dial_failure_answer;
 #[cfg(feature = "fuzzing")]
 pub use mdns::fuzz_mdns_packet;
 pub(super) use returned::SourcedAddress;
@@ -164,10 +165,10 @@ impl Peers {
         }
 
         // `dial` commands must finish after the `Connected` event, because a script may use the peer right away.
-        for command_id in self.pending_dials.resolve(id, Some(peer)) {
+        for waiter in self.pending_dials.on_connected(id, peer) {
             self.keep_dialed_peer(ctx, peer);
             let text = Message::from("connected to ") + peer + format!(" at {address}");
-            ctx.finish_command(command_id, CommandReply::ok(text));
+            waiter.finish(ctx, CommandReply::ok(text));
         }
     }
 

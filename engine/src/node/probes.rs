@@ -7,15 +7,18 @@ mod crawl;
 mod dial_candidates;
 mod dialer;
 mod lending;
+mod node_link;
 mod relay;
 mod requester;
+mod search;
 mod table_reader;
 mod target;
 
 pub(super) use client::{ClientConfig, PingSupport};
 pub(super) use dialer::{DialOutcome, Dialer};
+pub(super) use node_link::{LookupEnd, LookupRequest, LookupUpdate, NodeLink};
 pub(super) use requester::Requester;
-pub(super) use target::QueryTarget;
+pub(super) use search::PeerSearch;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -24,20 +27,26 @@ use tokio::{sync::mpsc, task::JoinSet};
 
 use super::{
     context::Context,
-    peers::{ConnectionStatus, Peers, SourcedAddress},
+    peers::{ConnectionStatus, Peers, SourcedAddress, dial_failure_answer},
     statistics::Statistic,
+    transport::DialLog,
     wire,
 };
 use crate::{
     command::{DialTarget, DirectQuery},
     dht::{Circuit, Failure, Multiaddr, PeerId, QueryId, Way},
-    event::{CLOSED_HANDSHAKE_HINT, CommandId, CommandReply, Event, ReplyDetail, verdict::OutcomeCode},
+    event::{
+        AddressReport, CLOSED_HANDSHAKE_HINT, CommandId, CommandReply, DialStatus, Event, ReplyDetail,
+        verdict::OutcomeCode,
+    },
     format::Message,
 };
 use crawl::RunningCrawl;
 use lending::{LoanRequest, Loans};
-use requester::ReturnedPeers;
-pub(super) use requester::failure_report;
+use node_link::SearchRequest;
+use requester::{ReturnedPeers, Route, failure_report};
+use search::Miss;
+use target::QueryTarget;
 
 /// The maximum number of concurrent direct queries.
 const MAX_DIRECT_QUERIES: usize = 32;
@@ -45,7 +54,7 @@ const MAX_DIRECT_QUERIES: usize = 32;
 /// The probes in flight.
 pub(super) struct Probes {
     tasks: Tasks,
-    /// The addresses that each running direct query dials, by command ID.
+    /// The running commands, each with the addresses that the user has typed for it.
     commands: HashMap<CommandId, Vec<Multiaddr>>,
     crawl: Option<RunningCrawl>,
     loans: Loans,
@@ -58,13 +67,16 @@ struct Tasks {
     event_rx: mpsc::UnboundedReceiver<Event>,
     returned_tx: mpsc::UnboundedSender<ReturnedPeers>,
     returned_rx: mpsc::UnboundedReceiver<ReturnedPeers>,
+    search_tx: mpsc::UnboundedSender<SearchRequest>,
+    search_rx: mpsc::UnboundedReceiver<SearchRequest>,
 }
 
 impl Tasks {
     fn new() -> Self {
         let (event_tx, event_rx) = mpsc::unbounded_channel();
         let (returned_tx, returned_rx) = mpsc::unbounded_channel();
-        Self { running: JoinSet::new(), event_tx, event_rx, returned_tx, returned_rx }
+        let (search_tx, search_rx) = mpsc::unbounded_channel();
+        Self { running: JoinSet::new(), event_tx, event_rx, returned_tx, returned_rx, search_tx, search_rx }
     }
 }
 
@@ -76,6 +88,14 @@ pub(super) enum ProbesEvent {
     PeersReturned(ReturnedPeers),
     /// A client wants to use one of the node's connections.
     LoanRequested(LoanRequest),
+    /// A task needs the node to reach a peer.
+    SearchRequested(SearchRequest),
+}
+
+/// What a task has for the `queries` part.
+pub(super) enum QueryWork {
+    FollowUp(FollowUpResult),
+    Lookup(LookupRequest),
 }
 
 /// The result of a follow-up to a query. The `queries` part emits it, because it may end a command.
@@ -97,28 +117,28 @@ impl Probes {
             biased;
             Some(returned) = self.tasks.returned_rx.recv() => ProbesEvent::PeersReturned(returned),
             Some(request) = self.loans.next_request() => ProbesEvent::LoanRequested(request),
+            Some(request) = self.tasks.search_rx.recv() => ProbesEvent::SearchRequested(request),
             Some(event) = self.tasks.event_rx.recv() => ProbesEvent::Reported(event),
         }
     }
 
-    /// Handles an event. A result that belongs to a query is returned instead of emitted.
-    pub(super) fn on_event(
-        &mut self,
-        ctx: &mut Context,
-        peers: &mut Peers,
-        event: ProbesEvent,
-    ) -> Option<FollowUpResult> {
+    /// Handles an event, unless it concerns a query.
+    pub(super) fn on_event(&mut self, ctx: &mut Context, peers: &mut Peers, event: ProbesEvent) -> Option<QueryWork> {
         match event {
-            ProbesEvent::Reported(event) => self.on_task_event(ctx, peers, event),
+            ProbesEvent::Reported(event) => return self.on_task_event(ctx, peers, event).map(QueryWork::FollowUp),
             ProbesEvent::PeersReturned(returned) => {
                 peers.keep_returned_addresses(ctx, returned.peers, returned.source_scope);
-                None
             }
-            ProbesEvent::LoanRequested(request) => {
-                self.loans.on_request(ctx, peers, request);
-                None
+            ProbesEvent::LoanRequested(request) => self.loans.on_request(ctx, peers, request),
+            ProbesEvent::SearchRequested(SearchRequest::Addresses { peer, reply_tx }) => {
+                let _ = reply_tx.send(peers.sourced_addresses(ctx, peer));
             }
+            ProbesEvent::SearchRequested(SearchRequest::Dial { peer, addresses, reply_tx }) => {
+                peers.dial_for_search(ctx, peer, addresses, reply_tx);
+            }
+            ProbesEvent::SearchRequested(SearchRequest::Lookup(request)) => return Some(QueryWork::Lookup(request)),
         }
+        None
     }
 
     fn on_task_event(&mut self, ctx: &mut Context, peers: &mut Peers, event: Event) -> Option<FollowUpResult> {
@@ -134,7 +154,14 @@ impl Probes {
                 self.on_direct_query_finished(peers, command_id, &mut answer);
                 ctx.finish_command(command_id, answer);
             }
-            Event::PeerAddresses { .. } if !ctx.config.policy.extends_kad => {}
+            Event::PeerAddresses { peer, ref addresses } => {
+                if let Some(reached) = addresses.iter().find(|report| report.status == DialStatus::Reached) {
+                    peers.trust_address(peer, &reached.address);
+                }
+                if ctx.config.policy.extends_kad {
+                    ctx.emit(event);
+                }
+            }
             _ => ctx.emit(event),
         }
         None
@@ -174,13 +201,13 @@ impl Probes {
     ) {
         let peer = target.peer();
         let quic = ctx.config.security.quic_support();
-        let target = match (target, peer) {
-            (DialTarget::Peer(peer), _) => QueryTarget::new(peer, &peers.sourced_addresses(ctx, peer), quic),
+        let route = match (target, peer) {
+            (DialTarget::Peer(peer), _) => Route::Search(self.new_search(ctx, peers, peer)),
             (DialTarget::Address(address), _) if Way::from_address(&address) != Way::Relay => {
-                QueryTarget::direct(peer, vec![address])
+                Route::Fixed(QueryTarget::direct(peer, vec![address]))
             }
             (DialTarget::Address(address), Some(peer)) if Circuit::from_address(&address).is_some() => {
-                QueryTarget::new(peer, &[SourcedAddress::trusted(address)], quic)
+                Route::Fixed(QueryTarget::new(peer, &[SourcedAddress::trusted(address)], quic))
             }
             (DialTarget::Address(_), _) => {
                 let text = "a relay address must have the form ADDRESS/p2p/RELAY/p2p-circuit/p2p/PEER";
@@ -189,7 +216,7 @@ impl Probes {
             }
         };
 
-        if let Some(answer) = self.direct_query_refusal(ctx, &target) {
+        if let Some(answer) = self.direct_query_refusal(ctx, peer) {
             if let Some(failure) = answer.failure.clone()
                 && let Some(event) = failure_report(&query, peer, Duration::ZERO, failure)
             {
@@ -199,18 +226,38 @@ impl Probes {
             return;
         }
 
-        self.commands.insert(command_id, target.dialed_addresses().collect());
-        let requester = self.new_requester(ctx, target);
+        let typed_addresses = match &route {
+            Route::Fixed(target) => target.dialed_addresses().collect(),
+            Route::Search(_) => Vec::new(),
+        };
+        self.commands.insert(command_id, typed_addresses);
+        let requester = self.new_requester(ctx, route);
         self.spawn(async move {
             let answer = requester.run(query).await;
             Event::CommandFinished { command_id, answer }
         });
     }
 
-    fn new_requester(&self, ctx: &Context, target: QueryTarget) -> Requester {
+    /// Starts a `dial` command for a peer that is given by its ID alone.
+    pub(super) fn start_dial(&mut self, ctx: &mut Context, peers: &Peers, command_id: CommandId, peer: PeerId) {
+        let search = self.new_search(ctx, peers, peer);
+        self.commands.insert(command_id, Vec::new());
+        self.spawn(async move { Event::CommandFinished { command_id, answer: search_and_dial(&search).await } });
+    }
+
+    fn new_search(&self, ctx: &mut Context, peers: &Peers, peer: PeerId) -> PeerSearch {
+        let known = peers.sourced_addresses(ctx, peer);
+        PeerSearch { peer, known, quic: ctx.config.security.quic_support(), node: self.node_link() }
+    }
+
+    pub(super) fn node_link(&self) -> NodeLink {
+        NodeLink(self.tasks.search_tx.clone())
+    }
+
+    fn new_requester(&self, ctx: &Context, route: Route) -> Requester {
         Requester {
             config: self.new_client_config(ctx),
-            target,
+            route,
             event_tx: self.tasks.event_tx.clone(),
             returned_tx: self.tasks.returned_tx.clone(),
         }
@@ -228,7 +275,7 @@ impl Probes {
         if addresses.is_empty() {
             addresses.extend_from_slice(fallback_addresses);
         }
-        self.new_requester(ctx, QueryTarget::direct(Some(peer), addresses))
+        self.new_requester(ctx, Route::Fixed(QueryTarget::direct(Some(peer), addresses)))
     }
 
     /// Returns client settings with a newly generated identity.
@@ -246,24 +293,11 @@ impl Probes {
         }
     }
 
-    /// Returns the error for the user if `target` cannot be queried right now.
-    fn direct_query_refusal(&self, ctx: &Context, target: &QueryTarget) -> Option<CommandReply> {
-        if target.peer == Some(ctx.local_peer_id) {
+    /// Returns the error for the user if `peer` cannot be queried right now.
+    fn direct_query_refusal(&self, ctx: &Context, peer: Option<PeerId>) -> Option<CommandReply> {
+        if peer == Some(ctx.local_peer_id) {
             let text = "the target is this node itself; name another peer, or run `export FILE` to save its state";
             return Some(CommandReply { failure: Some(Failure::Ourselves), ..CommandReply::failed(text) });
-        }
-
-        if target.is_empty()
-            && let Some(peer) = target.peer
-        {
-            let text = if ctx.swarm.is_connected(&peer) {
-                Message::from("cannot query ")
-                    + peer
-                    + " directly: its connection is inbound, and its address is unknown"
-            } else {
-                Message::from(peer) + " has no known address; specify one, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID"
-            };
-            return Some(CommandReply { failure: Some(Failure::NoAddress), ..CommandReply::failed(text) });
         }
 
         if self.commands.len() >= MAX_DIRECT_QUERIES {
@@ -279,7 +313,9 @@ impl Probes {
         let addresses = self.commands.remove(&command_id);
         match (addresses, &answer.detail, &answer.failure) {
             (Some(addresses), Some(ReplyDetail::Responded(peer) | ReplyDetail::TableRead(peer)), _) => {
-                peers.cache_probed_addresses(*peer, addresses);
+                for address in &addresses {
+                    peers.trust_address(*peer, address);
+                }
             }
             (_, Some(ReplyDetail::Unreachable(Some(peer))), Some(failure)) => {
                 if let Some(connected) = peers.connected().get(peer) {
@@ -290,6 +326,27 @@ impl Probes {
             _ => {}
         }
     }
+}
+
+/// Connects the node itself to the peer of a search.
+async fn search_and_dial(search: &PeerSearch) -> CommandReply {
+    let attempt = |target: QueryTarget| async move {
+        // The node can dial neither relays nor these addresses, but its error should mention both.
+        let is_unsupported = |report: &&AddressReport| matches!(report.failure, Some(Failure::NoTransport(_)));
+        let unsupported = target.skipped.iter().filter(is_unsupported).map(|report| report.address.clone());
+        let answer = search.node.dial(search.peer, target.dialed_addresses().chain(unsupported).collect()).await;
+        if answer.failure.is_none() { Ok(answer) } else { Err(answer) }
+    };
+    let (result, trail) = search.run(&DialLog::default(), attempt).await;
+    let mut answer = match result {
+        // Another dial has succeeded in the meantime.
+        Err(_) if trail.lookup_end == Some(LookupEnd::Connected) => search.node.dial(search.peer, Vec::new()).await,
+        Ok(answer) | Err(Miss::Failed(answer)) => answer,
+        Err(Miss::Untried(failure)) => dial_failure_answer(&failure),
+    };
+    let note = trail.describe(answer.failure.as_ref());
+    answer.text.push_str(note);
+    answer
 }
 
 /// Returns the result of a direct query that could not connect. `status` describes the node's own connection.

@@ -4,7 +4,7 @@ mod commands;
 mod copies;
 mod ipns;
 mod network_size;
-mod peer_search;
+mod peer_lookups;
 mod provider_checks;
 mod region;
 mod running_commands;
@@ -17,7 +17,6 @@ mod upkeep_runner;
 
 pub(super) use commands::{key_too_long_answer, write_error_answer};
 pub(super) use copies::CopyTarget;
-pub(super) use peer_search::PeerSearch;
 pub(super) use region::RecordScope;
 pub(super) use steps::pause;
 
@@ -48,6 +47,7 @@ use crate::{
 };
 use copies::{CopyChecks, CopyRound};
 use ipns::IpnsCheck;
+use peer_lookups::PeerLookups;
 use region::RegionJob;
 use running_commands::RunningCommands;
 use slow_peers::TrialStore;
@@ -66,8 +66,7 @@ pub(super) struct Queries {
     ids: QueryIds,
     commands: RunningCommands,
     follow_ups: HashMap<kad::QueryId, FollowUp>,
-    /// The lookups that a `dial` or a direct query is waiting for.
-    peer_searches: HashMap<kad::QueryId, PeerSearch>,
+    pub(super) peer_lookups: PeerLookups,
     unreported: Vec<UnreportedQuery>,
     /// The running queries that started while no observer was attached.
     unobserved: Vec<UnobservedQuery>,
@@ -164,7 +163,7 @@ impl Queries {
             ids: QueryIds::new(config.query_counter.clone()),
             commands: RunningCommands::default(),
             follow_ups: HashMap::new(),
-            peer_searches: HashMap::new(),
+            peer_lookups: PeerLookups::default(),
             unreported: Vec::new(),
             unobserved: Vec::new(),
             regions: HashMap::new(),
@@ -212,9 +211,7 @@ impl Queries {
     /// been reported yet, and now never will be.
     pub(super) fn abandon_commands(&mut self, ctx: &mut Context) -> Vec<CommandId> {
         self.commands.cancel_steps(ctx);
-        let mut unfinished = self.commands.take_unstarted();
-        unfinished.extend(self.peer_searches.drain().map(|(_, search)| search.command_id));
-        unfinished
+        self.commands.take_unstarted()
     }
 
     /// Reports the queries that have finished while no observer was attached, and the running ones that started then.
@@ -301,6 +298,7 @@ impl Queries {
             upkeep.on_rpc(id, rpc);
         }
         self.on_region_rpc(ctx, id, rpc);
+        self.peer_lookups.on_rpc(ctx, peers, id);
         if let Some(estimator) = &mut self.size_estimator {
             estimator.on_rpc(id, rpc);
         }
@@ -406,6 +404,7 @@ impl Queries {
         }
 
         self.finish_upkeep_job(ctx, id);
+        self.peer_lookups.on_query_finished(ctx, peers, id);
         self.on_initial_query_finished(ctx, id, observed_query);
 
         let found = result.as_ref().map(closest_peers).unwrap_or_default();

@@ -17,6 +17,7 @@ use super::{
     context::Context,
     peers::Peers,
     timing::{lenient_timeout, sleep_until_some},
+    transport::{is_dns_name, look_up_name},
 };
 use crate::{
     dht::{AddressScope, Mode, Multiaddr, strip_peer_id},
@@ -44,12 +45,17 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(10 * 60);
 /// How long a verdict stays in place of later checks that give none.
 const VERDICT_TTL: Duration = Duration::from_secs(60 * 60);
 
+type ResolvedNames = HashMap<Multiaddr, Vec<Multiaddr>>;
+
 /// The running check, and the schedule of automatic checks.
 #[derive(Default)]
 pub(super) struct ReachabilityChecks {
     servers: Vec<Server>,
     /// The addresses to check.
     addresses: Vec<Multiaddr>,
+    /// What the names in `--external` stood for at the last check. go-libp2p refuses to dial a name.
+    resolved: ResolvedNames,
+    is_resolving: bool,
     /// The results of the latest check.
     results: Vec<AddressCheck>,
     /// When each address last got a verdict.
@@ -68,6 +74,7 @@ pub(super) struct ReachabilityEvent(Step);
 
 enum Step {
     Due,
+    Resolved(ResolvedNames),
     Responded { nonce: u64, response: Response },
     DialedBack { nonce: u64, dial_back: DialBack },
     StreamEnded,
@@ -90,6 +97,12 @@ impl ReachabilityChecks {
                 if !self.servers.is_empty() && !self.addresses.is_empty() && expects_connections(ctx) {
                     self.start(ctx);
                 }
+            }
+            Step::Resolved(resolved) => {
+                self.is_resolving = false;
+                self.resolved = resolved;
+                self.addresses = self.public_addresses(ctx);
+                self.begin_check(ctx);
             }
             Step::Responded { nonce, response } => {
                 let request = self.running.as_mut().and_then(|check| check.on_response(nonce, response));
@@ -155,7 +168,7 @@ impl ReachabilityChecks {
 
     /// Handles a change of the listen addresses or of the mode.
     pub(super) fn update_addresses(&mut self, ctx: &mut Context) {
-        let addresses = public_addresses(ctx);
+        let addresses = self.public_addresses(ctx);
         if addresses != self.addresses {
             self.addresses = addresses;
             self.due = None;
@@ -202,13 +215,47 @@ impl ReachabilityChecks {
         self.streams.push(step.map(ReachabilityEvent).boxed());
     }
 
+    /// Starts a check, unless one is running. It begins by resolving this node's names, if it has any.
     fn start(&mut self, ctx: &mut Context) {
-        if self.running.is_none() {
-            // This spreads the requests, and keeps one server from deciding every check.
-            fastrand::shuffle(&mut self.servers);
-            self.running = Some(Check::new(&self.addresses));
-            self.advance(ctx);
+        if self.running.is_some() || self.is_resolving {
+            return;
         }
+        let names: Vec<Multiaddr> =
+            ctx.config.external.iter().filter(|address| is_dns_name(address)).cloned().collect();
+        if names.is_empty() {
+            self.begin_check(ctx);
+        } else {
+            self.is_resolving = true;
+            self.spawn(resolve_names(names).map(Step::Resolved));
+        }
+    }
+
+    fn begin_check(&mut self, ctx: &mut Context) {
+        // This spreads the requests, and keeps one server from deciding every check.
+        fastrand::shuffle(&mut self.servers);
+        self.running = Some(Check::new(&self.addresses));
+        self.advance(ctx);
+    }
+
+    /// Returns the addresses from `--external`, with each name replaced by its addresses if it has any.
+    fn external_addresses(&self, ctx: &Context) -> Vec<Multiaddr> {
+        let expand = |address: &Multiaddr| self.resolved.get(address).cloned().unwrap_or_else(|| vec![address.clone()]);
+        ctx.config.external.iter().flat_map(expand).map(strip_peer_id).collect()
+    }
+
+    /// Returns the external addresses, and the listen addresses that are public.
+    fn public_addresses(&self, ctx: &Context) -> Vec<Multiaddr> {
+        let is_public = |address: &&Multiaddr| AddressScope::from_address(address) == Some(AddressScope::Public);
+        let mut listeners: Vec<Multiaddr> = ctx.swarm.listeners().filter(is_public).cloned().collect();
+        listeners.sort();
+
+        let mut addresses = Vec::new();
+        for address in self.external_addresses(ctx).into_iter().chain(listeners) {
+            if addresses.len() < MAX_ADDRESSES && !addresses.contains(&address) {
+                addresses.push(address);
+            }
+        }
+        addresses
     }
 
     /// Sends the next requests, or finishes the check if there are none left.
@@ -242,8 +289,9 @@ impl ReachabilityChecks {
         let reply = CommandReply::new(overall.outcome_code(), describe_results(&results, should_be_client));
 
         // A listen address that fails is normal as long as another one works, but the user has vouched for `--external`.
+        let external = self.external_addresses(ctx);
         let is_news = |check: &&AddressCheck| {
-            let matters = !is_reachable || ctx.config.external.contains(&check.address);
+            let matters = !is_reachable || external.contains(&check.address);
             check.result == Reachability::NotReachable && matters && !self.results.contains(check)
         };
         let failed: Vec<Multiaddr> = results.iter().filter(is_news).map(|check| check.address.clone()).collect();
@@ -296,19 +344,17 @@ pub(super) fn not_checked_reply(reason: &str) -> CommandReply {
     CommandReply::new(OutcomeCode::NotChecked, format!("not checked: {reason}"))
 }
 
-/// Returns the addresses from `--external`, and the listen addresses that are public.
-fn public_addresses(ctx: &Context) -> Vec<Multiaddr> {
-    let is_public = |address: &&Multiaddr| AddressScope::from_address(address) == Some(AddressScope::Public);
-    let mut listeners: Vec<&Multiaddr> = ctx.swarm.listeners().filter(is_public).collect();
-    listeners.sort();
-
-    let mut addresses = Vec::new();
-    for address in ctx.config.external.iter().chain(listeners).cloned().map(strip_peer_id) {
-        if addresses.len() < MAX_ADDRESSES && !addresses.contains(&address) {
-            addresses.push(address);
+/// Looks up the addresses of each name. Names without any are left out.
+async fn resolve_names(names: Vec<Multiaddr>) -> ResolvedNames {
+    let mut resolved = ResolvedNames::new();
+    for name in names {
+        if let Ok(mut addresses) = look_up_name(&name).await {
+            // Name servers rotate their answers, which must not look like a change.
+            addresses.sort();
+            resolved.insert(name, addresses);
         }
     }
-    addresses
+    resolved
 }
 
 /// Returns whether peers are told to dial this node, because it is a server or a provider with `--external`.

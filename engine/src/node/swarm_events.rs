@@ -148,8 +148,12 @@ impl Node {
             kademlia::Event::ValueReturned { id, response_size } => self.queries.on_value_returned(id, response_size),
             kademlia::Event::QueryProgressed { id, result } => self.queries.on_query_progressed(ctx, id, &result),
             kademlia::Event::Rpc { id, rpc } => self.on_rpc(id, rpc),
-            kademlia::Event::PeersReturned { sender, peers } => {
+            kademlia::Event::PeersReturned { id, sender, peers, providers } => {
                 self.peers.keep_returned_addresses(ctx, peers, self.peers.scope_of(&sender));
+                // kad would dial a provider only at the addresses in its record, which may be a day old.
+                for provider in providers {
+                    ctx.kademlia_mut().learn_addresses(id, provider, &self.peers.safe_returned_addresses(&provider));
+                }
             }
             kademlia::Event::RequestSlow { id, peer } => {
                 if let Some(query) = self.queries.reported_id(id) {
@@ -166,11 +170,7 @@ impl Node {
             }
             kademlia::Event::Stepped(step) => self.queries.on_stepped(ctx, step),
             kademlia::Event::QueryFinished(finished) => {
-                let search = self.queries.finish_peer_search(ctx, &self.peers, finished.end.id);
                 self.queries.on_query_finished(ctx, &mut self.routing, &self.peers, &mut self.probes, finished);
-                if let Some(search) = search {
-                    self.dispatch(search.command_id, search.command);
-                }
             }
         }
     }
@@ -215,18 +215,13 @@ impl Node {
                 reachability.schedule();
             }
         }
-        let mut finished_search = None;
         if let Some(id) = id {
             self.queries.on_query_rpc(ctx, &self.peers, id, &rpc);
-            finished_search = self.queries.on_peer_search_rpc(ctx, &self.peers, id, &rpc);
         }
 
         // A query that started without an observer has no ID, and its requests are not reported.
         if id.is_none() || rpc.query.is_some() {
             ctx.emit(NodeEvent::Rpc(rpc));
-        }
-        if let Some(search) = finished_search {
-            self.dispatch(search.command_id, search.command);
         }
     }
 }

@@ -7,12 +7,11 @@ mod closed_port;
 mod diagnostics;
 mod dial_log;
 mod dialing;
-mod dnsaddr;
 mod handshake;
 mod handshake_error;
 pub mod link;
-mod lookup;
-mod reloading_dns;
+mod names;
+mod resolver;
 mod shared;
 mod swarm_key;
 mod websocket;
@@ -45,13 +44,12 @@ pub(super) use circuit::{CircuitError, build_circuit_transport};
 pub(super) use diagnostics::Diagnostics;
 pub(super) use dial_log::{DialLog, failed_addresses};
 use dialing::DialPolicy;
-use dnsaddr::DnsaddrTransport;
 use handshake::Handshaker;
 use handshake_error::HandshakeError;
 pub(super) use handshake_error::describe_refused_upgrade;
 use link::{LinkTransport, PathEnd};
-pub(super) use lookup::{is_dns_name, look_up_name};
-use reloading_dns::ReloadingDns;
+use names::NameTransport;
+pub(super) use resolver::{is_dns_name, look_up_name};
 pub(super) use shared::SharedTransport;
 pub use swarm_key::{SwarmKey, SwarmKeyError};
 use websocket::WebSocketTransport;
@@ -125,14 +123,12 @@ pub(super) fn build(
     if security.quic_support() == QuicSupport::Enabled {
         direct = or_transport(quic_transport(identity), direct);
     }
-    let direct = ReloadingDns::new(direct).map_err(io::Error::other).boxed();
-
-    // WebSocket resolves host names below itself, because it needs the name to verify the certificate.
-    let web_socket = WebSocketTransport::new(ReloadingDns::new(tcp_transport()).boxed(), security.certificates.clone());
+    let web_socket = WebSocketTransport::new(tcp_transport(), security.certificates.clone());
     let web_socket = secure_and_multiplex(web_socket.boxed(), &end, handshaker);
 
-    let network = DnsaddrTransport::new(or_transport(web_socket, direct), security.quic_support()).boxed();
-    let transport = DialPolicy::new(or_transport(memory, network), identity.public().to_peer_id());
+    let transport = or_transport(memory, or_transport(web_socket, direct));
+    let transport = DialPolicy::new(transport, identity.public().to_peer_id());
+    let transport = NameTransport::new(transport.boxed(), security.quic_support());
     Ok(TransportTimeout::new(transport, HANDSHAKE_TIMEOUT).boxed())
 }
 

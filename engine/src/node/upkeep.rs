@@ -12,6 +12,7 @@
 //! | soon after a `put` from outside the k closest nodes | no peer would send it the value of an overlapping `put` |
 //! | when a server connects, if it has reached no peer | the user wants it published |
 //! | when a peer that missed its command responds | that peer has an old value, or none |
+//! | soon after this node gets a new address, if it is a provider record | peers hand out the addresses in the record |
 //! | at exit | this node may have the last copy |
 //!
 //! A server that joins is handed its values without a lookup, which is safe because its store ignores older copies.
@@ -59,6 +60,8 @@ const MAX_RUNNING_JOBS: usize = 8;
 /// How many milliseconds a publisher waits after a peer has sent another value. An overlapping `put` has ended by then,
 /// and two publishers are unlikely to look at the same moment.
 const RECOVERY_DELAY_MILLIS: Range<u64> = 1_000..3_000;
+/// How long a provider waits after it has got a new address. The listeners of its other transports follow by then.
+const ADDRESS_CHANGE_DELAY: Duration = Duration::from_secs(1);
 /// An unsent value is given up once this many servers have refused it, because the others probably would too.
 const MAX_REFUSALS: usize = 5;
 /// The number of failed renewals in a row after which the user is warned.
@@ -237,6 +240,12 @@ impl Upkeep {
         }
         for (record, time) in due {
             self.schedule.advance(&record, time);
+        }
+    }
+
+    pub(super) fn on_new_address(&mut self, now: Instant) {
+        for record in self.schedule.select(|record, _| record.kind == RecordKind::Provider) {
+            self.schedule.advance(&record, now + ADDRESS_CHANGE_DELAY);
         }
     }
 

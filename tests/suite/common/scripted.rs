@@ -9,6 +9,7 @@ use libp2p::{
     core::{transport::MemoryTransport, upgrade::Version},
     identify,
     identity::Keypair,
+    multiaddr::Protocol,
     noise,
     request_response::{self, Codec, Event, Message, ProtocolSupport},
     swarm::{
@@ -75,7 +76,14 @@ pub(crate) struct ScriptedPeer {
 impl ScriptedPeer {
     /// Starts a peer that calls `respond` for each request, with the message type and its own peer ID.
     pub(crate) async fn start(respond: impl Fn(u8, PeerId) -> ScriptedResponse + Send + Sync + 'static) -> Self {
-        Self::spawn(None, respond).await
+        Self::spawn(None, None, respond).await
+    }
+
+    /// Starts a peer that counts as public, because it is dialed by a name, which could lead anywhere.
+    pub(crate) async fn start_public(respond: impl Fn(u8, PeerId) -> ScriptedResponse + Send + Sync + 'static) -> Self {
+        let loopback = "/ip4/127.0.0.1/tcp/0".parse().expect("valid multiaddr");
+        let Self { peer, address } = Self::spawn(None, Some(loopback), respond).await;
+        Self { peer, address: by_localhost(&address) }
     }
 
     /// Starts a peer that also reports an agent version through the identify protocol.
@@ -83,20 +91,48 @@ impl ScriptedPeer {
         agent: &str,
         respond: impl Fn(u8, PeerId) -> ScriptedResponse + Send + Sync + 'static,
     ) -> Self {
-        Self::spawn(Some(agent), respond).await
+        Self::spawn(Some(agent), None, respond).await
     }
 
     async fn spawn(
         agent: Option<&str>,
+        listen_address: Option<Multiaddr>,
         respond: impl Fn(u8, PeerId) -> ScriptedResponse + Send + Sync + 'static,
     ) -> Self {
-        let (keypair, peer_id, address) = random_identity();
+        let (keypair, peer_id, memory_address) = random_identity();
         let mut swarm = build_swarm(keypair, agent);
-        swarm.listen_on(address.clone()).expect("the memory port should be free");
-        while !matches!(swarm.select_next_some().await, SwarmEvent::NewListenAddr { .. }) {}
+        swarm.listen_on(listen_address.unwrap_or(memory_address)).expect("the port should be free");
+        let address = loop {
+            if let SwarmEvent::NewListenAddr { address, .. } = swarm.select_next_some().await {
+                break address;
+            }
+        };
 
         tokio::spawn(serve_requests(swarm, move |message_type| respond(message_type, peer_id)));
         Self { peer: peer_id, address }
+    }
+}
+
+/// Replaces the IP address in a loopback address with the name `localhost`.
+pub(crate) fn by_localhost(address: &Multiaddr) -> Multiaddr {
+    address.replace(0, |_| Some(Protocol::Dns4("localhost".into()))).expect("the address has a host")
+}
+
+/// A message type, a field of its response, and the peers in that field.
+type ReturnedPeers<'a> = (u8, u8, &'a [(PeerId, Vec<Multiaddr>)]);
+
+/// Returns a script for a peer whose responses contain these peers, and nothing else.
+pub(crate) fn return_peers(lists: &[ReturnedPeers<'_>]) -> impl Fn(u8, PeerId) -> ScriptedResponse + use<> {
+    let mut fields: HashMap<u8, Vec<Vec<u8>>> = HashMap::new();
+    for &(message_type, field, peers) in lists {
+        for (peer, addresses) in peers {
+            let addresses: Vec<_> = addresses.iter().map(Multiaddr::to_vec).collect();
+            let entry = encode_field(field, encode_peer(&peer.to_bytes(), &addresses));
+            fields.entry(message_type).or_default().push(entry);
+        }
+    }
+    move |requested, _| {
+        ScriptedResponse::Bytes(encode_message(requested, fields.get(&requested).map_or(&[], Vec::as_slice)))
     }
 }
 

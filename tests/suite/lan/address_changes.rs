@@ -1,6 +1,7 @@
 //! Tests that nodes reconnect automatically after an address or interface changes.
 
 use super::net::{Lan, LineProcess};
+use crate::common::assertions::assert_contains;
 
 /// Two nodes that found each other by mDNS.
 struct NodePair {
@@ -54,6 +55,18 @@ fn nodes_reconnect_after_address_change() {
     let Some(mut pair) = NodePair::connect() else { return };
     pair.lan.run_ip(1, &["addr", "del", "10.99.0.1/24", "dev", "lan"]);
     pair.assert_recovers(|lan| lan.run_ip(1, &["addr", "add", "10.99.0.77/24", "dev", "lan"]));
+}
+
+#[test]
+fn provider_announces_again_after_address_change() {
+    let Some(mut pair) = NodePair::connect() else { return };
+    pair.first.send_line("provide film");
+    pair.second.wait_for(r#""event":"provider_added""#);
+
+    pair.lan.run_ip(1, &["addr", "del", "10.99.0.1/24", "dev", "lan"]);
+    pair.lan.run_ip(1, &["addr", "add", "10.99.0.77/24", "dev", "lan"]);
+
+    assert_contains(&pair.second.wait_for(r#""event":"provider_added""#), "film");
 }
 
 #[test]

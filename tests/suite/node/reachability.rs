@@ -22,7 +22,7 @@ use crate::common::{
     NodeHarness, TEST_TIMEOUT,
     assertions::{assert_contains, assert_starts_with},
     bind_refusing_port, reserve_port,
-    scripted::length_prefixed,
+    scripted::{by_localhost, length_prefixed},
 };
 
 fn loopback(port: u16) -> Multiaddr {
@@ -209,6 +209,15 @@ async fn each_address_gets_a_verdict_every_time() {
     }
     assert_eq!(node.state.reachable_address(), Some(&external[1]));
     assert_eq!(node.state.session.mode, Mode::Client);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn name_is_checked_at_its_addresses() {
+    let (_reserved, port) = reserve_port();
+    let name = by_localhost(&loopback(port));
+    let mut node = start_node(port, &[name], ModeChoice::Client, start_libp2p_server().await).await;
+
+    assert_eq!(run_reachable(&mut node).await, (OutcomeCode::Ok, format!("reachable at {}", loopback(port))));
 }
 
 #[tokio::test(flavor = "multi_thread")]

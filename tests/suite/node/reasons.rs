@@ -178,7 +178,8 @@ async fn unsupported_transports_of_peer_are_all_listed() {
     let (failure, output) = failing_dial(&mut node, OFFLINE_PEER).await;
     assert_eq!(failure, Failure::NoTransport(vec![Way::Relay, Way::WebRtc]));
     let expected = "could not connect: must be dialed through a relay or over WebRTC, which this node does not use. \
-                    Only `ping`, `ask`, `table` and `copies --providers` dial through a relay";
+                    A lookup found no other address. Only `ping`, `ask`, `table` and `copies --providers` dial \
+                    through a relay";
     assert_eq!(output, expected);
 
     let (_socket, refused) = bind_refusing_port();

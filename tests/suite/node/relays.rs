@@ -26,6 +26,7 @@ use libp2p::{
 use libp2p_relay as relay;
 use tokio::task::JoinHandle;
 
+use super::reasons::start_node_with_table;
 use crate::common::{
     NodeHarness, TEST_TIMEOUT,
     assertions::assert_contains,
@@ -33,12 +34,12 @@ use crate::common::{
     process::kadscope,
     scripted::{
         ADD_PROVIDER, CLOSER_PEERS_FIELD, FIND_NODE, GET_PROVIDERS, KEY_FIELD, PROVIDER_PEERS_FIELD, ScriptedClient,
-        ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_peer,
+        ScriptedPeer, by_localhost, encode_field, encode_message, encode_peer, return_peers,
     },
     wait::wait_until_async,
 };
 
-fn loopback(port: u16) -> Multiaddr {
+pub(super) fn loopback(port: u16) -> Multiaddr {
     format!("/ip4/127.0.0.1/tcp/{port}").parse().expect("valid multiaddr")
 }
 
@@ -104,8 +105,7 @@ impl Relay {
 
     /// Returns an address that leads to this relay through a DNS name.
     fn circuit_by_name(&self) -> Multiaddr {
-        let address = self.address.replace(0, |_| Some(Protocol::Dns4("localhost".into())));
-        self.circuit_at(address.expect("the address has a host"))
+        self.circuit_at(by_localhost(&self.address))
     }
 }
 
@@ -148,20 +148,8 @@ impl HiddenPeer {
 
 /// Starts a node whose only peer returns `peers` in `field` of its responses to requests of `message_type`.
 async fn start_node_told_of(message_type: u8, field: u8, peers: &[(PeerId, Vec<Multiaddr>)]) -> NodeHarness {
-    let encode = |(peer, addresses): &(PeerId, Vec<Multiaddr>)| {
-        let addresses: Vec<_> = addresses.iter().map(Multiaddr::to_vec).collect();
-        encode_field(field, encode_peer(&peer.to_bytes(), &addresses))
-    };
-    let fields: Vec<_> = peers.iter().map(encode).collect();
-    let server = ScriptedPeer::start(move |requested, _| {
-        ScriptedResponse::Bytes(encode_message(requested, if requested == message_type { &fields } else { &[] }))
-    })
-    .await;
-
-    let mut config = default_node_config();
-    config.listen = vec![loopback(0)];
-    config.initial_table = Some(vec![(server.peer, server.address)]);
-    NodeHarness::start_node(config).await
+    let server = ScriptedPeer::start(return_peers(&[(message_type, field, peers)])).await;
+    start_node_with_table(vec![(server.peer, server.address)]).await
 }
 
 async fn start_node_with_providers(providers: &[(PeerId, Vec<Multiaddr>)]) -> NodeHarness {
@@ -169,7 +157,10 @@ async fn start_node_with_providers(providers: &[(PeerId, Vec<Multiaddr>)]) -> No
 }
 
 /// Runs `copies --providers film` with `options`. Returns its outcome, its text and the results of the providers.
-async fn check_providers(node: &mut NodeHarness, options: &str) -> (OutcomeCode, String, Vec<ProviderCheck>) {
+pub(super) async fn check_providers(
+    node: &mut NodeHarness,
+    options: &str,
+) -> (OutcomeCode, String, Vec<ProviderCheck>) {
     let (_, text) = node.run(&format!("copies --providers film {options}")).await;
     let round = &node.state.copy_history.iter().next().expect("the round should be stored").latest;
     let query = node.state.queries.get(round.query).expect("the query should be stored");
@@ -310,12 +301,14 @@ async fn ping_looks_up_a_peer_behind_a_relay() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn relay_with_a_dns_name_is_dialed_only_if_the_user_typed_it() {
+async fn relay_behind_a_name_is_dialed_only_within_the_scope_of_its_source() {
     let relay = Relay::start().await;
     let provider = HiddenPeer::start(&relay).await;
     // TCP would dial the host at the end of this address.
     let disguised = relay.circuit().iter().chain(relay.address.iter()).collect();
-    let mut node = start_node_with_providers(&[(provider.id, vec![relay.circuit_by_name(), disguised])]).await;
+    let providers = [(provider.id, vec![relay.circuit_by_name(), disguised])];
+    let server = ScriptedPeer::start_public(return_peers(&[(GET_PROVIDERS, PROVIDER_PEERS_FIELD, &providers)])).await;
+    let mut node = start_node_with_table(vec![(server.peer, server.address)]).await;
 
     let (code, text, checks) = check_providers(&mut node, "--reachable").await;
     assert_eq!(code, OutcomeCode::NotReachable, "{text}");
@@ -328,6 +321,10 @@ async fn relay_with_a_dns_name_is_dialed_only_if_the_user_typed_it() {
 
     node.assert_fails(&format!("ping {}", relay.circuit_by_name()), "/p2p-circuit/p2p/PEER").await;
     node.assert_succeeds(&format!("ping {}/p2p/{}", relay.circuit_by_name(), provider.id), "through relay").await;
+
+    let mut told_by_local_peer = start_node_with_providers(&providers).await;
+    let (code, text, _) = check_providers(&mut told_by_local_peer, "--reachable").await;
+    assert_eq!(code, OutcomeCode::Ok, "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -39,24 +39,20 @@ impl PendingAnnouncement {
 }
 
 impl Kademlia {
-    /// Remembers the addresses of `peers` if the query is going to store something.
-    pub(super) fn learn_addresses(&mut self, id: QueryId, peers: &[KadPeer]) {
+    /// Offers these addresses to every dial of `peer`, for as long as the query runs.
+    pub(in crate::node) fn learn_addresses(&mut self, id: QueryId, peer: PeerId, addresses: &[Multiaddr]) {
         let Some(query) = self.queries.get_mut(&id) else { return };
-        let Some(learned) = &mut query.learned_addresses else { return };
-
-        for peer in peers {
-            let addresses = learned.entry(peer.node_id).or_default();
-            for address in &peer.multiaddrs {
-                if addresses.len() < MAX_REPORTED_ADDRESSES && !addresses.contains(address) {
-                    addresses.push(address.clone());
-                }
+        let learned = query.learned_addresses.entry(peer).or_default();
+        for address in addresses {
+            if learned.len() < MAX_REPORTED_ADDRESSES && !learned.contains(address) {
+                learned.push(address.clone());
             }
         }
     }
 
     /// Returns the addresses that running queries have learned for `peer`.
     pub(super) fn learned_addresses(&self, peer: &PeerId) -> impl Iterator<Item = Multiaddr> {
-        self.queries.values().filter_map(|query| query.learned_addresses.as_ref()?.get(peer)).flatten().cloned()
+        self.queries.values().filter_map(|query| query.learned_addresses.get(peer)).flatten().cloned()
     }
 
     pub(super) fn has_pending_announcement(&self, query: QueryId, peer: PeerId) -> bool {

@@ -13,6 +13,7 @@ use libp2p::{
 };
 
 use super::{Event, Handler, Kademlia};
+use crate::node::transport::is_dns_name;
 
 /// The number of consecutive events after which `poll` returns `Pending` once. The swarm only polls its connections at
 /// that point. Without this limit, responses would time out while kad works through thousands of peers that have no
@@ -57,6 +58,9 @@ impl NetworkBehaviour for Kademlia {
         if let Some(peer) = peer {
             known_addresses.extend(self.learned_addresses(&peer));
             known_addresses.extend(self.moved_peers.candidates(&peer));
+            if self.is_sought(peer) {
+                known_addresses.retain(|address| !is_dns_name(address));
+            }
         }
         Ok(known_addresses)
     }

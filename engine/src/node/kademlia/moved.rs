@@ -91,7 +91,8 @@ impl Kademlia {
 
         for peer in closer_peers {
             let addresses = self.moved_peers.add_candidates(peer);
-            if !addresses.is_empty() {
+            // The task that is searching for a peer dials its new addresses.
+            if !addresses.is_empty() && !self.is_sought(peer.node_id) {
                 info!(
                     target: log_target::DIAL,
                     node = %self.local_peer_id,

@@ -28,7 +28,9 @@ pub(in crate::node) fn report_expired_addresses(ctx: &mut Context, addresses: Ve
 /// Link-local listen addresses are never included, and loopback addresses only if no other address can be dialed
 /// from another machine. In auto mode, only the addresses specified by the user are included, because the node
 /// becomes a server as soon as an external address is confirmed.
-pub(in crate::node) fn update_external_addresses(ctx: &mut Context) {
+///
+/// Returns whether an address was added.
+pub(in crate::node) fn update_external_addresses(ctx: &mut Context) -> bool {
     let mut wanted: Vec<Multiaddr> = ctx.swarm.listeners().cloned().collect();
 
     wanted.retain(|address| !transport::is_link_local(address));
@@ -46,9 +48,11 @@ pub(in crate::node) fn update_external_addresses(ctx: &mut Context) {
     for address in current.iter().filter(|address| !wanted.contains(address)) {
         ctx.swarm.remove_external_address(address);
     }
-    for address in wanted.into_iter().filter(|address| !current.contains(address)) {
-        ctx.swarm.add_external_address(address);
+    wanted.retain(|address| !current.contains(address));
+    for address in &wanted {
+        ctx.swarm.add_external_address(address.clone());
     }
+    !wanted.is_empty()
 }
 
 /// Returns whether `address` is known to lead to one of this node's listeners.

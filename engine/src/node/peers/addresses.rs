@@ -9,7 +9,7 @@ use super::{
     returned::{ReturnedAddresses, SourcedAddress},
 };
 use crate::{
-    dht::{AddressScope, Circuit, Direction, Key, Multiaddr, PeerId},
+    dht::{AddressScope, Direction, Key, Multiaddr, PeerId},
     event::{AddressReport, DialStatus, Event, MAX_PEER_ADDRESSES},
     node::{
         context::Context,
@@ -86,10 +86,6 @@ impl Peers {
             .map_or(AddressScope::Public, |connected| AddressScope::from_peer_address(&connected.address))
     }
 
-    pub(in crate::node) fn returned(&self) -> &ReturnedAddresses {
-        &self.address_book.returned
-    }
-
     /// Stores the addresses in a response from a peer in `source_scope`, and reports the new ones.
     pub(in crate::node) fn keep_returned_addresses(
         &mut self,
@@ -131,13 +127,23 @@ impl Peers {
         }
     }
 
-    /// Allows direct queries to dial the relay in an address that the user has typed.
-    pub(in crate::node) fn trust_typed_relay(&mut self, peer: PeerId, address: &Multiaddr) {
-        if Circuit::from_address(address).is_some() {
-            let earlier = self.address_book.probed.remove(&peer).unwrap_or_default();
-            let addresses = std::iter::once(address.clone()).chain(earlier).take(MAX_PEER_ADDRESSES);
-            self.cache_probed_addresses(peer, addresses.collect());
+    /// Returns the addresses that responses have contained for a peer, newest first, as far as they are safe to dial.
+    pub(in crate::node) fn safe_returned_addresses(&self, peer: &PeerId) -> Vec<Multiaddr> {
+        let returned = self.address_book.returned.get(peer).iter().rev();
+        returned.filter(|sourced| sourced.is_safe()).map(|sourced| sourced.address.clone()).collect()
+    }
+
+    /// Allows direct queries to dial an address that the user has typed, or at which the peer has been reached.
+    pub(in crate::node) fn trust_address(&mut self, peer: PeerId, address: &Multiaddr) {
+        let mut addresses = self.address_book.probed.remove(&peer).unwrap_or_default();
+        addresses.retain(|earlier| earlier != address);
+        addresses.insert(0, address.clone());
+        addresses.truncate(MAX_PEER_ADDRESSES);
+
+        if self.address_book.probed.len() >= MAX_PROBED_PEERS {
+            self.address_book.probed.clear();
         }
+        self.address_book.probed.insert(peer, addresses);
     }
 
     /// Caches a peer's listen addresses, so that it can later be dialed by its peer ID alone.
@@ -153,14 +159,6 @@ impl Peers {
             let addresses = addresses.map(|address| SourcedAddress::known(address, scope));
             self.address_book.identified.insert(peer, addresses.collect());
         }
-    }
-
-    /// Caches the addresses at which a peer has responded to a direct query.
-    pub(in crate::node) fn cache_probed_addresses(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
-        if self.address_book.probed.len() >= MAX_PROBED_PEERS {
-            self.address_book.probed.clear();
-        }
-        self.address_book.probed.insert(peer, addresses);
     }
 
     pub(in crate::node) fn clear_probed_addresses(&mut self) {

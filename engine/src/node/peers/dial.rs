@@ -1,10 +1,17 @@
 //! The `dial` command and the handling of failed dials, including dials that lead back to this node.
 
 use kadscope_tap::reason;
-use libp2p::swarm::{ConnectionId, DialError, dial_opts::DialOpts};
+use libp2p::swarm::{
+    ConnectionId, DialError,
+    dial_opts::{DialOpts, PeerCondition},
+};
+use tokio::sync::oneshot;
 use tracing::{debug, field, info};
 
-use super::{Peers, pending_dials::AwaitedDial};
+use super::{
+    Peers,
+    pending_dials::{AwaitedDial, DialWaiter},
+};
 use crate::{
     command::DialTarget,
     dht::{Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address},
@@ -21,55 +28,76 @@ use crate::{
 };
 
 impl Peers {
-    /// Dials an address, or a peer at all its known addresses.
-    pub(in crate::node) fn dial(&mut self, ctx: &mut Context, command_id: CommandId, target: DialTarget) {
+    /// Runs the `dial` command. Returns the peer if it is given by its ID alone, and has yet to be searched for.
+    #[must_use]
+    pub(in crate::node) fn dial(
+        &mut self,
+        ctx: &mut Context,
+        command_id: CommandId,
+        target: DialTarget,
+    ) -> Option<PeerId> {
         let refusal = match &target {
             DialTarget::Address(address) => self_dial_failure(ctx, address),
             DialTarget::Peer(peer) => (*peer == ctx.local_peer_id).then_some(Failure::Ourselves),
         };
         if let Some(failure) = refusal {
             ctx.finish_command(command_id, dial_failure_answer(&failure));
-            return;
+            return None;
         }
 
         if let Some(peer) = target.peer()
             && ctx.swarm.is_connected(&peer)
         {
             self.keep_dialed_peer(ctx, peer);
-            let already = if ctx.needed_lookup(command_id) { "" } else { "already " };
-            ctx.finish_command(command_id, CommandReply::ok(Message::from(already) + "connected to " + peer));
+            ctx.finish_command(command_id, CommandReply::ok(Message::from("already connected to ") + peer));
+            return None;
+        }
+
+        let address = match target {
+            DialTarget::Address(address) => address,
+            DialTarget::Peer(peer) => return Some(peer),
+        };
+        info!(target: log_target::DIAL, node = %ctx.local_peer_id, address = address.to_string(), "dialing for a command");
+        if let Some(peer) = peer_id_from_address(&address) {
+            ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
+        }
+        self.start_dial(ctx, DialWaiter::Command(command_id), dial_options(address));
+        None
+    }
+
+    /// Dials some addresses of a peer that a `dial` command is searching for.
+    pub(in crate::node) fn dial_for_search(
+        &mut self,
+        ctx: &mut Context,
+        peer: PeerId,
+        addresses: Vec<Multiaddr>,
+        reply_tx: oneshot::Sender<CommandReply>,
+    ) {
+        let waiter = DialWaiter::Search(peer, reply_tx);
+        if ctx.swarm.is_connected(&peer) {
+            self.keep_dialed_peer(ctx, peer);
+            waiter.finish(ctx, CommandReply::ok(Message::from("connected to ") + peer));
             return;
         }
 
-        let opts = match target {
-            DialTarget::Address(address) => {
-                info!(
-                    target: log_target::DIAL,
-                    node = %ctx.local_peer_id,
-                    address = address.to_string(),
-                    "dialing for a command"
-                );
-                if let Some(peer) = peer_id_from_address(&address) {
-                    ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
-                }
-                dial_options(address)
-            }
-            DialTarget::Peer(peer) => {
-                info!(target: log_target::DIAL, node = %ctx.local_peer_id, %peer, "dialing for a command");
-                // This node cannot dial a relay, but the error should mention it.
-                let known = self.sourced_addresses(ctx, peer).into_iter();
-                let addresses = known.filter(|known| known.is_safe() || known.is_relayed()).map(|known| known.address);
-                DialOpts::peer_id(peer).addresses(addresses.collect()).build()
-            }
-        };
+        info!(target: log_target::DIAL, node = %ctx.local_peer_id, %peer, "dialing for a command");
+        // A dial that is already running may lack these addresses.
+        let opts = DialOpts::peer_id(peer).condition(PeerCondition::Disconnected).addresses(addresses).build();
+        self.start_dial(ctx, waiter, opts);
+    }
+
+    fn start_dial(&mut self, ctx: &mut Context, waiter: DialWaiter, opts: DialOpts) {
         let id = opts.connection_id();
         let peer = opts.get_peer_id();
         match (ctx.swarm.dial(opts), peer) {
-            (Ok(()), _) => self.pending_dials.insert(command_id, AwaitedDial::Own(id)),
+            (Ok(()), _) => self.pending_dials.insert(waiter, AwaitedDial::Own(id)),
             (Err(DialError::DialPeerConditionFalse(_)), Some(peer)) => {
-                self.pending_dials.insert(command_id, AwaitedDial::InProgress(peer));
+                self.pending_dials.insert(waiter, AwaitedDial::InProgress(peer));
             }
-            (Err(error), _) => ctx.finish_command(command_id, dial_failure_answer(&classify_dial_error(ctx, &error))),
+            (Err(error), _) => {
+                let failure = classify_dial_error(ctx, &error);
+                waiter.finish(ctx, dial_failure_answer(&failure));
+            }
         }
     }
 
@@ -98,7 +126,7 @@ impl Peers {
             self.warnings.on_dialed_itself();
         }
 
-        for command_id in self.pending_dials.resolve(id, peer) {
+        for waiter in self.pending_dials.resolve(id, peer) {
             let mut answer = dial_failure_answer(&failure);
             if failure == Failure::NotLibp2p
                 && let Some(reason) = transport::describe_refused_upgrade(error)
@@ -110,7 +138,7 @@ impl Peers {
             {
                 answer.text = format!("could not connect: {}", describe_dial_failure(address, &failure)).into();
             }
-            ctx.finish_command(command_id, answer);
+            waiter.finish(ctx, answer);
         }
 
         // A node that finds itself behind a shared name must not be listed as an unreachable peer.
@@ -156,7 +184,7 @@ pub(super) fn self_dial_failure(ctx: &Context, address: &Multiaddr) -> Option<Fa
     (peer_id_from_address(address) == Some(ctx.local_peer_id)).then_some(Failure::Twin)
 }
 
-fn dial_failure_answer(failure: &Failure) -> CommandReply {
+pub(in crate::node) fn dial_failure_answer(failure: &Failure) -> CommandReply {
     CommandReply { failure: Some(failure.clone()), ..CommandReply::failed(format!("could not connect: {failure}")) }
 }
 

@@ -111,7 +111,7 @@ impl Names {
             if name.lookup_due.take_if(|due| *due <= now).is_some() {
                 let name = address.clone();
                 let lookup = async move {
-                    let addresses = transport::look_up_name(&name).await;
+                    let addresses = transport::look_up_name(&name).await.unwrap_or_default();
                     ResolvedName { name, addresses }
                 };
                 self.lookups.push(lookup.boxed());

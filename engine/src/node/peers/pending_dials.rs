@@ -1,7 +1,12 @@
 //! The `dial` commands that are waiting for their result.
 
-use crate::event::CommandId;
 use libp2p::{PeerId, swarm::ConnectionId};
+use tokio::sync::oneshot;
+
+use crate::{
+    event::{CommandId, CommandReply},
+    node::context::Context,
+};
 
 /// The dial whose result a command reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -12,26 +17,57 @@ pub(super) enum AwaitedDial {
     InProgress(PeerId),
 }
 
-/// The ID of each waiting command with its dial, oldest first.
+/// Where the result of a dial goes.
+pub(super) enum DialWaiter {
+    /// The result ends this command.
+    Command(CommandId),
+    /// A task is searching for this peer. It accepts any connection to it, and may go on to other addresses.
+    Search(PeerId, oneshot::Sender<CommandReply>),
+}
+
+impl DialWaiter {
+    pub(super) fn finish(self, ctx: &mut Context, answer: CommandReply) {
+        match self {
+            Self::Command(command_id) => ctx.finish_command(command_id, answer),
+            Self::Search(_, reply_tx) => {
+                // The search may have succeeded at another address.
+                let _ = reply_tx.send(answer);
+            }
+        }
+    }
+}
+
+/// Each waiter with its dial, oldest first.
 #[derive(Default)]
-pub(super) struct PendingDials(Vec<(CommandId, AwaitedDial)>);
+pub(super) struct PendingDials(Vec<(DialWaiter, AwaitedDial)>);
 
 impl PendingDials {
-    pub(super) fn insert(&mut self, command_id: CommandId, dial: AwaitedDial) {
-        self.0.push((command_id, dial));
+    pub(super) fn insert(&mut self, waiter: DialWaiter, dial: AwaitedDial) {
+        self.0.push((waiter, dial));
     }
 
-    /// Removes and returns the commands that were waiting for this connection, or for any connection to its peer.
-    pub(super) fn resolve(&mut self, id: ConnectionId, peer: Option<PeerId>) -> Vec<CommandId> {
+    /// Removes and returns those that a new connection satisfies.
+    pub(super) fn on_connected(&mut self, id: ConnectionId, peer: PeerId) -> Vec<DialWaiter> {
+        let mut waiters = self.resolve(id, Some(peer));
+        let is_searching = |waiter: &DialWaiter| matches!(waiter, DialWaiter::Search(sought, _) if *sought == peer);
+        waiters.extend(self.0.extract_if(.., |(waiter, _)| is_searching(waiter)).map(|(waiter, _)| waiter));
+        waiters
+    }
+
+    /// Removes and returns those that were waiting for this dial, or for any dial of its peer.
+    pub(super) fn resolve(&mut self, id: ConnectionId, peer: Option<PeerId>) -> Vec<DialWaiter> {
         let is_resolved = |dial: AwaitedDial| match dial {
             AwaitedDial::Own(own) => own == id,
             AwaitedDial::InProgress(awaited) => Some(awaited) == peer,
         };
-        self.0.extract_if(.., |(_, dial)| is_resolved(*dial)).map(|(command_id, _)| command_id).collect()
+        self.0.extract_if(.., |(_, dial)| is_resolved(*dial)).map(|(waiter, _)| waiter).collect()
     }
 
-    /// Removes and returns all waiting commands.
+    /// Removes all waiters, and returns the commands among them.
     pub(super) fn drain(&mut self) -> impl Iterator<Item = CommandId> {
-        self.0.drain(..).map(|(command_id, _)| command_id)
+        self.0.drain(..).filter_map(|(waiter, _)| match waiter {
+            DialWaiter::Command(command_id) => Some(command_id),
+            DialWaiter::Search(..) => None,
+        })
     }
 }

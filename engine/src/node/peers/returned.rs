@@ -1,11 +1,6 @@
 //! Keeps the addresses that responses return for other peers. kad drops them when the query ends.
 
-use std::{
-    collections::{HashMap, VecDeque},
-    time::Duration,
-};
-
-use tokio::time::Instant;
+use std::collections::{HashMap, VecDeque};
 
 use crate::{
     dht::{AddressScope, Circuit, Multiaddr, PeerId, Way, is_safe_to_dial, strip_peer_id},
@@ -15,11 +10,9 @@ use crate::{
 
 /// The limit on peers, which covers several lookups on a large network.
 const MAX_PEERS: usize = 2_048;
-/// How long returned addresses are used without looking the peer up again, which is as long as go-libp2p keeps them.
-const FRESH_FOR: Duration = Duration::from_secs(2 * 60);
 
 /// An address, and how far its source is trusted.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(in crate::node) struct SourcedAddress {
     pub(in crate::node) address: Multiaddr,
     /// The scope of the peer that supplied the address, or `None` if the address needs no check.
@@ -44,7 +37,7 @@ impl SourcedAddress {
         Self { source_scope: trusted.is_relayed().then_some(source_scope), ..trusted }
     }
 
-    pub(in crate::node) fn is_relayed(&self) -> bool {
+    fn is_relayed(&self) -> bool {
         Way::from_address(&self.address) == Way::Relay
     }
 
@@ -60,27 +53,16 @@ impl SourcedAddress {
 
 /// The addresses of the peers that were returned most recently.
 #[derive(Default)]
-pub(in crate::node) struct ReturnedAddresses {
-    by_peer: HashMap<PeerId, Entry>,
+pub(super) struct ReturnedAddresses {
+    /// The addresses of each peer, oldest first.
+    by_peer: HashMap<PeerId, Vec<SourcedAddress>>,
     /// The peers in `by_peer`, oldest first.
     order: VecDeque<PeerId>,
 }
 
-struct Entry {
-    /// The addresses, oldest first.
-    addresses: Vec<SourcedAddress>,
-    returned_at: Instant,
-}
-
 impl ReturnedAddresses {
-    pub(in crate::node) fn get(&self, peer: &PeerId) -> &[SourcedAddress] {
-        self.by_peer.get(peer).map_or(&[], |entry| &entry.addresses)
-    }
-
-    /// Returns the addresses of a peer, unless no response has contained it for a while.
-    pub(in crate::node) fn get_fresh(&self, peer: &PeerId) -> &[SourcedAddress] {
-        let entry = self.by_peer.get(peer).filter(|entry| entry.returned_at.elapsed() < FRESH_FOR);
-        entry.map_or(&[], |entry| &entry.addresses)
+    pub(super) fn get(&self, peer: &PeerId) -> &[SourcedAddress] {
+        self.by_peer.get(peer).map_or(&[], Vec::as_slice)
     }
 
     /// Stores the addresses that a peer in `source_scope` has returned for `peer`. Returns those that are new.
@@ -95,23 +77,23 @@ impl ReturnedAddresses {
             return new_addresses;
         }
 
-        let entry = self.refresh_entry(peer);
+        let entry = self.entry(peer);
         for address in
             addresses.into_iter().filter(|address| address.len() <= MAX_ADDRESS_SIZE).take(MAX_PEER_ADDRESSES)
         {
             let sourced = SourcedAddress::returned(address, source_scope);
-            if let Some(known) = entry.addresses.iter_mut().find(|known| known.address == sourced.address) {
+            if let Some(known) = entry.iter_mut().find(|known| known.address == sourced.address) {
                 known.source_scope = known.source_scope.min(sourced.source_scope);
             } else if !sourced.address.is_empty() {
                 new_addresses.push(sourced.address.clone());
-                entry.addresses.push(sourced);
+                entry.push(sourced);
             }
         }
-        entry.addresses.drain(..entry.addresses.len().saturating_sub(MAX_PEER_ADDRESSES));
+        entry.drain(..entry.len().saturating_sub(MAX_PEER_ADDRESSES));
         new_addresses
     }
 
-    fn refresh_entry(&mut self, peer: PeerId) -> &mut Entry {
+    fn entry(&mut self, peer: PeerId) -> &mut Vec<SourcedAddress> {
         if !self.by_peer.contains_key(&peer) {
             if self.order.len() == MAX_PEERS
                 && let Some(oldest) = self.order.pop_front()
@@ -120,10 +102,7 @@ impl ReturnedAddresses {
             }
             self.order.push_back(peer);
         }
-        let now = Instant::now();
-        let entry = self.by_peer.entry(peer).or_insert(Entry { addresses: Vec::new(), returned_at: now });
-        entry.returned_at = now;
-        entry
+        self.by_peer.entry(peer).or_default()
     }
 }
 

@@ -15,7 +15,8 @@ use tokio::{
 use super::{
     client::{CircuitFailure, Client, ClientConfig, PingSupport, RETRY_DELAY},
     relay::RelayConnection,
-    target::{QueryTarget, RelayRoute},
+    search::{Miss, PeerSearch, SearchTrail},
+    target::{QueryTarget, RelayRoute, skip_reason},
 };
 use crate::{
     dht::{Circuit, Failure, PeerId},
@@ -48,13 +49,26 @@ pub(in crate::node) struct Dialer {
     relays: Mutex<HashMap<PeerId, Arc<SharedRelay>>>,
 }
 
-/// The result of [`Dialer::connect`].
+/// The result of connecting to a peer.
 pub(in crate::node) struct DialOutcome {
     /// The error is that of the direct addresses, unless none was dialed.
     pub(in crate::node) client: Result<Client, Failure>,
     /// Why the peer could not be reached through a relay, if one was tried.
     pub(in crate::node) relay_failure: Option<Failure>,
     pub(in crate::node) addresses: Vec<AddressReport>,
+    pub(in crate::node) trail: SearchTrail,
+}
+
+impl DialOutcome {
+    fn new(client: Result<Client, Failure>, log: DialLog, trail: SearchTrail) -> Self {
+        let addresses = log.finish();
+        let relay_failure = if client.is_err() { relay_failure(&addresses) } else { None };
+        let client = match (client, &relay_failure) {
+            (Err(failure), Some(relay_failure)) if !was_dialed(&failure) => Err(relay_failure.clone()),
+            (client, _) => client,
+        };
+        Self { client, relay_failure, addresses, trail }
+    }
 }
 
 struct SharedRelay {
@@ -87,16 +101,23 @@ impl Dialer {
         Self { config, ping_support, timeout, relays: Mutex::default() }
     }
 
-    pub(in crate::node) async fn connect(&self, target: &QueryTarget) -> DialOutcome {
+    /// Connects to a peer at the given addresses.
+    pub(super) async fn connect(&self, target: &QueryTarget) -> DialOutcome {
         let log = DialLog::new(target.initial_reports());
         let client = self.connect_first(target, &log).await;
-        let addresses = log.finish();
-        let relay_failure = if client.is_err() { relay_failure(&addresses) } else { None };
-        let client = match (client, &relay_failure) {
-            (Err(failure), Some(relay_failure)) if !was_dialed(&failure) => Err(relay_failure.clone()),
-            (client, _) => client,
+        DialOutcome::new(client, log, SearchTrail::default())
+    }
+
+    /// Connects to a peer at any address that can be found.
+    pub(in crate::node) async fn search(&self, search: &PeerSearch) -> DialOutcome {
+        let log = DialLog::default();
+        let attempt = |target: QueryTarget| {
+            let log = &log;
+            async move { self.connect_first(&target, log).await }
         };
-        DialOutcome { client, relay_failure, addresses }
+        let (result, trail) = search.run(&log, attempt).await;
+        let client = result.map_err(|(Miss::Failed(failure) | Miss::Untried(failure))| failure);
+        DialOutcome::new(client, log, trail)
     }
 
     /// Returns the first connection that any route yields, or else the failure of the direct addresses.
@@ -129,7 +150,7 @@ impl Dialer {
 
     async fn connect_directly(&self, target: &QueryTarget, log: &DialLog) -> Result<Client, Failure> {
         if target.addresses.is_empty() {
-            return Err(target.skip_reason());
+            return Err(skip_reason(&target.skipped));
         }
         let result = Client::connect(&self.config, target, self.ping_support, self.timeout, log).await;
         if result.is_err() {

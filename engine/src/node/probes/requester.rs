@@ -10,6 +10,8 @@ use tokio::{
 use super::{
     client::{Client, ClientConfig, LatencySamples, PingSupport},
     dialer::{DialOutcome, Dialer},
+    node_link::LookupEnd,
+    search::{PeerSearch, SearchTrail},
     table_reader::TableReader,
     target::QueryTarget,
 };
@@ -23,6 +25,7 @@ use crate::{
     format::Message,
     node::{
         message_size::{MAX_KEPT_CLOSER_PEERS, MAX_KEPT_PROVIDERS},
+        peers::dial_failure_answer,
         timing::lenient_timeout,
         wire,
     },
@@ -40,9 +43,25 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Sends requests to one peer, and emits an event for each message and result.
 pub(in crate::node) struct Requester {
     pub(super) config: ClientConfig,
-    pub(super) target: QueryTarget,
+    pub(super) route: Route,
     pub(super) event_tx: mpsc::UnboundedSender<Event>,
     pub(super) returned_tx: mpsc::UnboundedSender<ReturnedPeers>,
+}
+
+/// How a requester reaches its peer.
+pub(super) enum Route {
+    /// At these addresses, and no others.
+    Fixed(QueryTarget),
+    Search(PeerSearch),
+}
+
+impl Route {
+    pub(super) fn peer(&self) -> Option<PeerId> {
+        match self {
+            Self::Fixed(target) => target.peer,
+            Self::Search(search) => Some(search.peer),
+        }
+    }
 }
 
 /// The peers in a response, and the scope of its sender.
@@ -56,23 +75,20 @@ impl Requester {
     pub(super) async fn run(&self, query: DirectQuery) -> CommandReply {
         let started_at = Instant::now();
         let ping_support = if query == DirectQuery::Ping { PingSupport::Enabled } else { PingSupport::Disabled };
-        let DialOutcome { client, relay_failure, addresses } = self.dial(ping_support).await;
-        if let Some(peer) = self.target.peer {
+        let DialOutcome { client, relay_failure, addresses, trail } = self.dial(ping_support).await;
+        let peer = self.route.peer();
+        if let Some(peer) = peer
+            && !addresses.is_empty()
+        {
             self.emit(Event::PeerAddresses { peer, addresses });
         }
         let client = match client {
             Ok(client) => client,
             Err(failure) => {
-                let peer = self.target.peer;
                 if let Some(event) = failure_report(&query, peer, started_at.elapsed(), failure.clone()) {
                     self.emit(event);
                 }
-                let relay_failure = relay_failure.filter(|other| *other != failure);
-                let mut answer = super::unreachable_answer(peer, failure, None);
-                if let Some(failure) = relay_failure {
-                    let _ = write!(answer.text, ". Through its relay: {failure}");
-                }
-                return answer;
+                return connect_failure_answer(peer, &failure, relay_failure, trail);
             }
         };
 
@@ -85,6 +101,7 @@ impl Requester {
         if let Some(circuit) = circuit {
             answer.text += Message::from(". Reached through relay ") + circuit.relay;
         }
+        answer.text.push_str(trail.describe(None));
         answer
     }
 
@@ -100,7 +117,8 @@ impl Requester {
 
     /// Returns the widest scope of the peer's addresses.
     pub(in crate::node) fn address_scope(&self) -> AddressScope {
-        let direct = self.target.addresses.iter().filter(|address| Circuit::from_address(address).is_none());
+        let Route::Fixed(target) = &self.route else { return AddressScope::Public };
+        let direct = target.addresses.iter().filter(|address| Circuit::from_address(address).is_none());
         direct.map(AddressScope::from_peer_address).max().unwrap_or(AddressScope::Public)
     }
 
@@ -125,7 +143,11 @@ impl Requester {
     }
 
     async fn dial(&self, ping_support: PingSupport) -> DialOutcome {
-        Dialer::new(self.config.clone(), ping_support, CONNECT_TIMEOUT).connect(&self.target).await
+        let dialer = Dialer::new(self.config.clone(), ping_support, CONNECT_TIMEOUT);
+        match &self.route {
+            Route::Fixed(target) => dialer.connect(target).await,
+            Route::Search(search) => dialer.search(search).await,
+        }
     }
 
     async fn ping(&self, mut client: Client) -> CommandReply {
@@ -267,6 +289,31 @@ impl Requester {
     }
 }
 
+/// Returns the result of a direct query that could not connect.
+fn connect_failure_answer(
+    peer: Option<PeerId>,
+    failure: &Failure,
+    relay_failure: Option<Failure>,
+    trail: SearchTrail,
+) -> CommandReply {
+    let failed = |text: Message| CommandReply { failure: Some(failure.clone()), ..CommandReply::failed(text) };
+    let mut answer = match (peer, failure, trail.lookup_end) {
+        (Some(peer), Failure::NoAddress, Some(LookupEnd::Connected)) => failed(
+            Message::from("cannot query ") + peer + " directly: its connection is inbound, and its address is unknown",
+        ),
+        (Some(peer), Failure::NoAddress, Some(_)) => failed(Message::from(peer) + " has no known address"),
+        (.., Some(LookupEnd::Finished)) if !trail.had_address && relay_failure.is_none() => {
+            dial_failure_answer(failure)
+        }
+        _ => super::unreachable_answer(peer, failure.clone(), None),
+    };
+    if let Some(relay_failure) = relay_failure.filter(|other| other != failure) {
+        let _ = write!(answer.text, ". Through its relay: {relay_failure}");
+    }
+    answer.text.push_str(trail.describe(Some(failure)));
+    answer
+}
+
 fn outcome_phase(result: &Result<wire::Response, Failure>) -> Phase {
     match result {
         Ok(response) => {
@@ -305,7 +352,7 @@ fn merge_response(report: &mut KeyReport, response: wire::Response) {
 }
 
 /// Returns the report for a query that received no response, or `None` if the report needs a peer ID and there is none.
-pub(in crate::node) fn failure_report(
+pub(super) fn failure_report(
     query: &DirectQuery,
     peer: Option<PeerId>,
     took: Duration,

@@ -5,7 +5,11 @@ use std::collections::BTreeSet;
 use crate::{
     dht::{Circuit, Failure, Multiaddr, PeerId, Way, strip_peer_id},
     event::{AddressReport, DialStatus, MAX_PEER_ADDRESSES},
-    node::{message_size::MAX_REPORTED_ADDRESSES, peers::SourcedAddress, transport::QuicSupport},
+    node::{
+        message_size::MAX_REPORTED_ADDRESSES,
+        peers::SourcedAddress,
+        transport::{QuicSupport, is_dns_name},
+    },
 };
 
 /// The limit on relays per peer. Kubo uses two.
@@ -22,7 +26,7 @@ pub(in crate::node) struct QueryTarget {
     pub(super) addresses: Vec<Multiaddr>,
     pub(super) relays: Vec<RelayRoute>,
     /// The addresses that must not or cannot be dialed.
-    skipped: Vec<AddressReport>,
+    pub(super) skipped: Vec<AddressReport>,
 }
 
 /// A relay, and the addresses at which it may be dialed.
@@ -50,7 +54,7 @@ impl QueryTarget {
     }
 
     /// Creates a target from the addresses that are supported and safe to dial. One safe source per address is enough.
-    pub(in crate::node) fn new(peer: PeerId, known: &[SourcedAddress], quic: QuicSupport) -> Self {
+    pub(super) fn new(peer: PeerId, known: &[SourcedAddress], quic: QuicSupport) -> Self {
         let mut target = Self { peer: Some(peer), ..Self::default() };
         let mut skipped = Vec::new();
         for sourced in known {
@@ -63,6 +67,11 @@ impl QueryTarget {
         skipped.retain(|report| seen.insert(report.address.clone()));
         skipped.truncate(MAX_PEER_ADDRESSES);
         Self { skipped, ..target }
+    }
+
+    /// Returns whether an address could be dialed, but has a name that must be resolved to check its scope.
+    pub(super) fn needs_resolving(sourced: &SourcedAddress, quic: QuicSupport) -> bool {
+        is_dns_name(&sourced.address) && Self::default().add(sourced, quic) == Err(Failure::NotFollowed)
     }
 
     fn add(&mut self, sourced: &SourcedAddress, quic: QuicSupport) -> Result<(), Failure> {
@@ -104,13 +113,8 @@ impl QueryTarget {
         self.addresses.iter().cloned().chain(self.relays.iter().flat_map(RelayRoute::circuit_addresses))
     }
 
-    pub(in crate::node) fn is_dialable(&self) -> bool {
+    pub(super) fn is_dialable(&self) -> bool {
         !self.addresses.is_empty() || !self.relays.is_empty()
-    }
-
-    /// Returns whether there are no addresses at all, not even skipped ones.
-    pub(super) fn is_empty(&self) -> bool {
-        !self.is_dialable() && self.skipped.is_empty()
     }
 
     /// Returns the state of all addresses before the dial.
@@ -118,19 +122,19 @@ impl QueryTarget {
         let untried = self.dialed_addresses().map(|address| AddressReport::new(address, DialStatus::NotTried));
         untried.chain(self.skipped.iter().cloned()).collect()
     }
+}
 
-    /// Explains why there is no address to dial.
-    pub(super) fn skip_reason(&self) -> Failure {
-        let mut ways = BTreeSet::new();
-        for report in &self.skipped {
-            match &report.failure {
-                Some(Failure::NotFollowed) => return Failure::NotFollowed,
-                Some(Failure::NoTransport(unsupported)) => ways.extend(unsupported.iter().copied()),
-                _ => {}
-            }
+/// Explains why none of these skipped addresses can be dialed.
+pub(super) fn skip_reason(skipped: &[AddressReport]) -> Failure {
+    let mut ways = BTreeSet::new();
+    for report in skipped {
+        match &report.failure {
+            Some(Failure::NotFollowed) => return Failure::NotFollowed,
+            Some(Failure::NoTransport(unsupported)) => ways.extend(unsupported.iter().copied()),
+            _ => {}
         }
-        if ways.is_empty() { Failure::NoAddress } else { Failure::NoTransport(ways.into_iter().collect()) }
     }
+    if ways.is_empty() { Failure::NoAddress } else { Failure::NoTransport(ways.into_iter().collect()) }
 }
 
 #[cfg(test)]
@@ -170,7 +174,7 @@ mod tests {
     #[test]
     fn one_safe_source_is_enough() {
         let address = "/ip4/10.0.0.1/tcp/1";
-        assert_eq!(target(&[(address, Some(Public))]).skip_reason(), Failure::NotFollowed);
+        assert_eq!(skip_reason(&target(&[(address, Some(Public))]).skipped), Failure::NotFollowed);
 
         let reports = target(&[(address, Some(Public)), (address, Some(Private))]).initial_reports();
         assert_eq!(reports, [AddressReport::new(address.parse().expect(address), DialStatus::NotTried)]);

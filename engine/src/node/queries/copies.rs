@@ -237,10 +237,11 @@ impl Queries {
 
         let CopyTarget { key, kind, needs_reachable } = round.target.clone();
         let is_stored_locally = holds_locally(ctx, &key, kind);
-        let checker = (kind == RecordKind::Provider).then(|| ProviderChecker::new(ctx, peers, probes, &round.closest));
+        let checker = (kind == RecordKind::Provider).then(|| ProviderChecker::new(ctx, peers, probes));
 
         probes.spawn(async move {
-            let (held, providers) = request_from_all(requesters, &key, kind).await;
+            let mut providers = FoundProviders::new(needs_reachable);
+            let held = request_from_all(requesters, &key, kind, &mut providers).await;
             let closest = round.merge_unresponsive(held);
             let mut copies = CopyReport { needs_reachable, ..CopyReport::new(kind, closest, is_stored_locally) };
             if let Some(checker) = checker {
@@ -272,12 +273,13 @@ fn holds_locally(ctx: &mut Context, key: &Key, kind: RecordKind) -> bool {
     }
 }
 
-/// Queries all peers concurrently. Returns what each peer holds, and the distinct providers in their responses.
+/// Queries all peers concurrently. Returns what each peer holds, and collects the providers in their responses.
 async fn request_from_all(
     requesters: Vec<(PeerId, Requester)>,
     key: &Key,
     kind: RecordKind,
-) -> (Vec<PeerCopy>, FoundProviders) {
+    providers: &mut FoundProviders,
+) -> Vec<PeerCopy> {
     let rpc_kind = match kind {
         RecordKind::Value => RpcKind::GetValue,
         RecordKind::Provider => RpcKind::GetProviders,
@@ -288,7 +290,6 @@ async fn request_from_all(
     let responses = futures::future::join_all(requests).await;
 
     let mut copies = Vec::new();
-    let mut providers = FoundProviders::default();
     for ((peer, requester), response) in requesters.iter().zip(responses) {
         match response.unwrap_or(Err(Failure::TimedOut)) {
             Ok(response) => {
@@ -298,7 +299,7 @@ async fn request_from_all(
             Err(failure) => copies.push(PeerCopy::failed(*peer, failure)),
         }
     }
-    (copies, providers)
+    copies
 }
 
 /// Extracts what a peer holds from its response. A value for a different key is ignored.

@@ -44,6 +44,10 @@ impl DialLog {
         }
     }
 
+    pub(in crate::node) fn get(&self, address: &Multiaddr) -> Option<AddressReport> {
+        self.0.lock().iter().find(|report| report.address == *address).cloned()
+    }
+
     /// Records a timeout for those of `addresses` that are still being dialed.
     pub(in crate::node) fn time_out(&self, addresses: &[Multiaddr]) {
         for report in self.0.lock().iter_mut() {

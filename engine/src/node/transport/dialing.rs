@@ -156,7 +156,7 @@ impl libp2p::Transport for DialPolicy {
     }
 
     fn dial(&mut self, address: Multiaddr, opts: DialOpts) -> Result<Self::Dial, TransportError<io::Error>> {
-        // The inner transports would resolve a name before `/p2p-circuit`, or dial a host that follows it.
+        // The inner transports would dial a host that follows `/p2p-circuit`.
         if Way::from_address(&address) == Way::Relay {
             return Err(TransportError::MultiaddrNotSupported(address));
         }

@@ -1,5 +1,5 @@
-//! A cloneable handle to a transport. It lets one transport survive a reload of the DNS settings, and serve all clients
-//! of a crawl.
+//! A cloneable handle to a transport. It lets one transport dial the addresses of a name as they are resolved, and
+//! serve all clients of a crawl.
 
 use std::{
     io,

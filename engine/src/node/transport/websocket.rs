@@ -35,7 +35,6 @@ pub(super) struct WebSocketTransport {
 }
 
 impl WebSocketTransport {
-    /// Creates the transport on top of `tcp`, which must be able to resolve host names.
     pub(super) fn new(tcp: Boxed<TcpStream>, certificates: Certificates) -> Self {
         let tcp = SharedTransport::from(tcp);
         let mut listeners = websocket::Config::new(tcp.clone());

@@ -35,19 +35,18 @@ pub(super) struct Target {
 }
 
 impl Target {
-    /// Returns `None` if `address` is not a valid WebSocket address.
+    /// Returns `None` if `address` is not a valid WebSocket address with an IP address.
     pub(super) fn from_address(address: &Multiaddr) -> Option<Self> {
         let address = strip_peer_id(address.clone());
         let parts: Vec<_> = address.iter().collect();
-        let [host, Protocol::Tcp(port), layers @ ..] = parts.as_slice() else { return None };
+        let [_, Protocol::Tcp(port), layers @ ..] = parts.as_slice() else { return None };
 
-        let host_name = match host {
-            Protocol::Dns(name) | Protocol::Dns4(name) | Protocol::Dns6(name) => name.to_string(),
-            _ => ip_address(&address)?.to_string(),
-        };
+        let ip = ip_address(&address)?.to_string();
         let (name, path) = match layers {
-            [Protocol::Ws(path) | Protocol::Wss(path)] | [Protocol::Tls, Protocol::Ws(path)] => (host_name, path),
-            [Protocol::Tls, Protocol::Sni(name), Protocol::Ws(path)] => (name.to_string(), path),
+            [Protocol::Ws(path) | Protocol::Wss(path)] | [Protocol::Tls, Protocol::Ws(path)] => (ip, path),
+            [Protocol::Sni(name), Protocol::Ws(path)] | [Protocol::Tls, Protocol::Sni(name), Protocol::Ws(path)] => {
+                (name.to_string(), path)
+            }
             _ => return None,
         };
 
@@ -57,7 +56,7 @@ impl Target {
             return None;
         }
 
-        let is_plain = matches!(layers, [Protocol::Ws(_)]);
+        let is_plain = matches!(layers, [Protocol::Ws(_)] | [Protocol::Sni(_), Protocol::Ws(_)]);
         let is_ipv6 = name.contains(':');
         Some(Self {
             tcp_address: address.iter().take(2).collect(),

@@ -1,4 +1,6 @@
-//! Tests of `/dnsaddr` names, and of a DNS configuration that cannot be used.
+//! Tests of dialing DNS names, and of a DNS configuration that cannot be used.
+
+use serde_json::Value;
 
 use super::net::{Lan, LineProcess};
 use crate::common::{assertions::assert_contains, fixed_peer_id, process::combined_output};
@@ -59,7 +61,7 @@ fn start_server(lan: &Lan, options: &[&str]) -> LineProcess {
     server
 }
 
-/// Starts a name server for the first host. Each record is a name and a text, separated by a space.
+/// Starts a name server for the first host. Each record is a name and its data, separated by a space.
 fn start_name_server(lan: &Lan, records: &[String]) -> LineProcess {
     lan.set_name_server(1, "10.99.0.2");
     let mut name_server = LineProcess::start_helper(lan, 2, "names");
@@ -76,10 +78,10 @@ fn dnsaddr_rejects_peer_that_its_record_does_not_name() {
     let Some(lan) = super::create_lan(2) else { return };
     let replaced = fixed_peer_id(1);
     let stopped = fixed_peer_id(2);
-    let _server = start_server(&lan, &[]);
+    let (_server, _) = start_remote_server(&lan, "/ip4/10.99.0.2");
     let records = [
-        format!("_dnsaddr.peers.example dnsaddr=/ip4/127.0.0.1/tcp/4001/p2p/{replaced}"),
-        format!("_dnsaddr.peers.example dnsaddr=/ip4/127.0.0.1/tcp/4009/p2p/{stopped}"),
+        format!("_dnsaddr.peers.example dnsaddr=/ip4/10.99.0.2/tcp/4001/p2p/{replaced}"),
+        format!("_dnsaddr.peers.example dnsaddr=/ip4/10.99.0.2/tcp/4009/p2p/{stopped}"),
     ];
     let _name_server = start_name_server(&lan, &records);
 
@@ -112,6 +114,63 @@ fn quic_records_do_not_crowd_out_tcp_in_private_network() {
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--no-mdns", "--swarm-key", SWARM_KEY, "-c", "dial /dnsaddr/n0.example"]);
     assert_contains(&combined_output(&command.output().expect("failed to run kadscope")), "ok: connected to");
+}
+
+/// Starts a node on the second host. Returns it, and the part of its address that follows the host.
+fn start_remote_server(lan: &Lan, ip: &str) -> (LineProcess, String) {
+    let mut command = lan.kadscope_command(2);
+    command.args(["run", "--no-mdns", "--json", "--listen", &format!("{ip}/tcp/4001"), "-"]);
+    let server = LineProcess::start(command);
+    let session: Value = serde_json::from_str(&server.wait_for(r#""event":"session""#)).expect("the event is JSON");
+    server.wait_for(r#""event":"listening""#);
+    (server, format!("/tcp/4001/p2p/{}", session["peer"].as_str().expect("the session has a peer ID")))
+}
+
+/// Makes the first host send the packets for `ip` to a machine that does not exist.
+fn drop_packets(lan: &Lan, ip: &str) {
+    lan.run_ip(1, &["neigh", "add", ip, "lladdr", "02:00:00:00:00:99", "dev", "lan"]);
+}
+
+#[test]
+fn name_is_dialed_at_all_of_its_addresses() {
+    let Some(lan) = super::create_lan(2) else { return };
+    drop_packets(&lan, "10.99.0.9");
+    let _stranger = start_server(&lan, &[]);
+    let (_server, suffix) = start_remote_server(&lan, "/ip4/10.99.0.2");
+    let records =
+        ["silent.example 10.99.0.9", "silent.example 10.99.0.2", "taken.example 127.0.0.1", "taken.example 10.99.0.2"];
+    let _name_server = start_name_server(&lan, &records.map(str::to_owned));
+
+    for name in ["silent", "taken"] {
+        assert_contains(&dial(&lan, &format!("/dns4/{name}.example{suffix}")), "ok: connected to");
+    }
+}
+
+#[test]
+fn name_is_reached_over_either_ip_version() {
+    let Some(lan) = super::create_lan(2) else { return };
+    for host in [1, 2] {
+        lan.run_ip(host, &["addr", "add", &format!("fd99::{host}/64"), "dev", "lan", "nodad"]);
+    }
+    drop_packets(&lan, "10.99.0.9");
+    drop_packets(&lan, "fd99::9");
+    let (_over_ipv4, ipv4_suffix) = start_remote_server(&lan, "/ip4/10.99.0.2");
+    let (_over_ipv6, ipv6_suffix) = start_remote_server(&lan, "/ip6/fd99::2");
+    let records = ["four.example 10.99.0.2", "four.example fd99::9", "six.example 10.99.0.9", "six.example fd99::2"];
+    let _name_server = start_name_server(&lan, &records.map(str::to_owned));
+
+    assert_contains(&dial(&lan, &format!("/dns/four.example{ipv4_suffix}")), "ok: connected to");
+    assert_contains(&dial(&lan, &format!("/dns/six.example{ipv6_suffix}")), "ok: connected to");
+}
+
+#[test]
+fn reply_without_an_answer_fails_the_dial() {
+    let Some(lan) = super::create_lan(2) else { return };
+    let _name_server = start_name_server(&lan, &["odd.example additional=10.99.0.2".to_owned()]);
+
+    for protocol in ["dns", "dns4"] {
+        assert_contains(&dial(&lan, &format!("/{protocol}/odd.example/tcp/4001")), "not ok: could not connect");
+    }
 }
 
 #[test]

@@ -1,0 +1,229 @@
+//! Reaches a peer by its ID, for `ping`, `dial`, `ask`, `table` and the check of a provider.
+//!
+//! A search tries the known addresses first. If there are none, or all of them fail, it has the node look the peer up,
+//! and tries each new address as soon as a response contains it. A DNS name that another peer supplied is resolved
+//! once, and stands for those of its addresses that the same peer could have supplied directly.
+
+use std::collections::{HashMap, HashSet};
+
+use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
+use libp2p::multiaddr::Protocol;
+use tokio::sync::mpsc;
+
+use super::{
+    node_link::{LookupEnd, LookupUpdate, NodeLink},
+    target::{QueryTarget, skip_reason},
+};
+use crate::{
+    dht::{Circuit, Failure, Multiaddr, PeerId, strip_peer_id},
+    event::{AddressReport, DialStatus, MAX_PEER_ADDRESSES},
+    node::{
+        peers::SourcedAddress,
+        transport::{self, DialLog, QuicSupport},
+    },
+};
+
+/// The limit on addresses that one search dials. Any response can contain new ones.
+const MAX_DIALED_ADDRESSES: usize = 48;
+/// The limit on addresses with a DNS name that one search resolves.
+const MAX_NAMES: usize = 8;
+
+/// A peer to reach, and the addresses to start from.
+#[derive(Clone)]
+pub(in crate::node) struct PeerSearch {
+    pub(in crate::node) peer: PeerId,
+    pub(in crate::node) known: Vec<SourcedAddress>,
+    pub(in crate::node) quic: QuicSupport,
+    pub(in crate::node) node: NodeLink,
+}
+
+/// Why a search has not reached its peer.
+pub(super) enum Miss<E> {
+    /// The last attempt has failed with this error.
+    Failed(E),
+    /// No address could be tried.
+    Untried(Failure),
+}
+
+/// How a search came by its addresses.
+#[derive(Clone, Copy, Default)]
+pub(in crate::node) struct SearchTrail {
+    /// Whether an address could be tried without a lookup.
+    pub(super) had_address: bool,
+    /// Whether the lookup has supplied an address to try.
+    pub(super) found_address: bool,
+    /// This is `None` unless a lookup was needed and has ended.
+    pub(in crate::node) lookup_end: Option<LookupEnd>,
+}
+
+impl SearchTrail {
+    /// Returns the text that follows a command's result, and says what the lookup has contributed.
+    pub(super) fn describe(self, failure: Option<&Failure>) -> &'static str {
+        match (self.lookup_end, failure) {
+            _ if self.found_address => ". Its address was found by a lookup",
+            (Some(LookupEnd::Paused), Some(Failure::NoAddress)) => {
+                "; queries are paused, so it was not looked up. Step through `closest PEER` first, or `resume`"
+            }
+            (Some(LookupEnd::Finished), Some(Failure::NoAddress)) => {
+                "; a lookup did not reach it either. Specify an address, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID"
+            }
+            (Some(LookupEnd::Finished), Some(Failure::NotFollowed)) => {
+                ". Specify an address, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID"
+            }
+            (Some(LookupEnd::Finished), Some(_)) => ". A lookup found no other address",
+            _ => "",
+        }
+    }
+}
+
+impl PeerSearch {
+    /// Calls `attempt` for each set of new addresses, until one succeeds. Attempts may run concurrently, and should
+    /// record their results in `log`.
+    pub(super) async fn run<T, E, F: Future<Output = Result<T, E>>>(
+        &self,
+        log: &DialLog,
+        attempt: impl Fn(QueryTarget) -> F,
+    ) -> (Result<T, Miss<E>>, SearchTrail) {
+        let mut candidates = Candidates::new(self.peer, self.quic, log);
+        let mut attempts = FuturesUnordered::new();
+        let mut lookup: Option<mpsc::UnboundedReceiver<LookupUpdate>> = None;
+        let mut trail = SearchTrail::default();
+        let mut last_error = None;
+        let mut addresses = self.known.clone();
+
+        let result = loop {
+            if let Some(target) = candidates.add(std::mem::take(&mut addresses)) {
+                trail.had_address |= lookup.is_none();
+                trail.found_address |= lookup.is_some();
+                attempts.push(attempt(target));
+            }
+            if attempts.is_empty() && candidates.resolving.is_empty() && lookup.is_none() {
+                lookup = Some(self.node.look_up(self.peer));
+            }
+
+            tokio::select! {
+                Some(result) = attempts.next() => match result {
+                    Ok(reached) => break Ok(reached),
+                    Err(error) => last_error = Some(error),
+                },
+                Some(resolved) = candidates.next_resolved() => addresses = resolved,
+                Some(update) = async { lookup.as_mut()?.recv().await } => match update {
+                    LookupUpdate::Addresses(found) => addresses = found,
+                    LookupUpdate::Ended(end) => trail.lookup_end = Some(end),
+                },
+                else => break Err(last_error.map_or_else(|| Miss::Untried(candidates.obstacle()), Miss::Failed)),
+            }
+        };
+        candidates.report_names();
+        (result, trail)
+    }
+}
+
+/// The addresses that a search has seen.
+struct Candidates<'a> {
+    peer: PeerId,
+    quic: QuicSupport,
+    log: &'a DialLog,
+    dialed: HashSet<Multiaddr>,
+    skipped: Vec<AddressReport>,
+    /// The addresses with a name that have been resolved or are being resolved, and what they stand for.
+    names: HashMap<SourcedAddress, Vec<Multiaddr>>,
+    resolving: FuturesUnordered<BoxFuture<'static, (SourcedAddress, Result<Vec<Multiaddr>, Failure>)>>,
+    /// Why a name could not be resolved, if any.
+    name_failure: Option<Failure>,
+}
+
+impl<'a> Candidates<'a> {
+    fn new(peer: PeerId, quic: QuicSupport, log: &'a DialLog) -> Self {
+        Self {
+            peer,
+            quic,
+            log,
+            dialed: HashSet::new(),
+            skipped: Vec::new(),
+            names: HashMap::new(),
+            resolving: FuturesUnordered::new(),
+            name_failure: None,
+        }
+    }
+
+    /// Starts resolving the new names among `addresses`. Returns the other new ones, if any of them can be dialed.
+    fn add(&mut self, mut addresses: Vec<SourcedAddress>) -> Option<QueryTarget> {
+        if self.dialed.len() >= MAX_DIALED_ADDRESSES {
+            return None;
+        }
+        addresses.retain(|sourced| !self.dialed.contains(&sourced.address));
+        let quic = self.quic;
+        let names: Vec<_> = addresses.extract_if(.., |sourced| QueryTarget::needs_resolving(sourced, quic)).collect();
+
+        let target = QueryTarget::new(self.peer, &addresses, self.quic);
+        for address in target.dialed_addresses() {
+            self.log.record(AddressReport::new(address.clone(), DialStatus::NotTried));
+            self.dialed.insert(address);
+        }
+        for report in &target.skipped {
+            if self.skipped.len() < MAX_PEER_ADDRESSES && !self.skipped.contains(report) {
+                self.log.record(report.clone());
+                self.skipped.push(report.clone());
+            }
+        }
+        for name in names {
+            self.resolve(name);
+        }
+        target.is_dialable().then_some(target)
+    }
+
+    fn resolve(&mut self, name: SourcedAddress) {
+        if self.names.len() >= MAX_NAMES || self.names.contains_key(&name) || self.dialed.contains(&name.address) {
+            return;
+        }
+        self.names.insert(name.clone(), Vec::new());
+        let peer = self.peer;
+        let query = async move {
+            let result = look_up_peer_name(&name.address, peer).await;
+            (name, result)
+        };
+        self.resolving.push(query.boxed());
+    }
+
+    /// Waits until a name is resolved, and returns its addresses. This method is cancel safe.
+    async fn next_resolved(&mut self) -> Option<Vec<SourcedAddress>> {
+        let (name, result) = self.resolving.next().await?;
+        let addresses = result.unwrap_or_else(|failure| {
+            self.log.record(AddressReport::from_failure(name.address.clone(), failure.clone()));
+            self.name_failure = Some(failure);
+            Vec::new()
+        });
+        let source_scope = name.source_scope;
+        self.names.insert(name, addresses.clone());
+        Some(addresses.into_iter().map(|address| SourcedAddress { address, source_scope }).collect())
+    }
+
+    /// Gives each name the result of its best address.
+    fn report_names(&self) {
+        for (name, addresses) in &self.names {
+            let reports = addresses.iter().filter_map(|address| self.log.get(address));
+            let rank =
+                |report: &AddressReport| (report.status != DialStatus::Reached, report.status == DialStatus::NotTried);
+            if let Some(best) = reports.min_by_key(rank) {
+                self.log.record(AddressReport { address: name.address.clone(), ..best });
+            }
+        }
+    }
+
+    /// Explains why no address could be dialed.
+    fn obstacle(&self) -> Failure {
+        self.name_failure.clone().unwrap_or_else(|| skip_reason(&self.skipped))
+    }
+}
+
+/// Resolves the name in an address of `peer`, or in that of its relay.
+async fn look_up_peer_name(address: &Multiaddr, peer: PeerId) -> Result<Vec<Multiaddr>, Failure> {
+    // The peer ID selects among the records of a `/dnsaddr` name.
+    let Some(Circuit { relay, relay_address }) = Circuit::from_address(address) else {
+        let resolved = transport::look_up_name(&address.clone().with(Protocol::P2p(peer))).await?;
+        return Ok(resolved.into_iter().map(strip_peer_id).collect());
+    };
+    let resolved = transport::look_up_name(&relay_address.with(Protocol::P2p(relay))).await?;
+    Ok(resolved.into_iter().map(|address| address.with(Protocol::P2pCircuit)).collect())
+}
