@@ -245,11 +245,17 @@ impl Ui {
                 | Action::Step
         );
 
-        if let Some(alt_p) = self.stepping.ambiguous_alt_p.take()
-            && let Action::Edit(InputRequest::InsertChar(character)) = action
-            && character.is_alphabetic()
-        {
-            return self.on_letter_after_alt_p(character, alt_p);
+        match (self.stepping.ambiguous_alt_p.take(), &action) {
+            (Some(alt_p), &Action::Edit(InputRequest::InsertChar(letter))) if letter.is_alphabetic() => {
+                return self.on_letter_after_alt_p(letter, alt_p);
+            }
+            // The letters so far begin a command only with the `p`.
+            (Some(alt_p), Action::Complete) if !self.prompt.line().is_empty() => {
+                let effect = self.undo_alt_p(alt_p);
+                self.complete(state, demo);
+                return effect;
+            }
+            _ => {}
         }
 
         match action {

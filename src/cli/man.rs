@@ -5,7 +5,7 @@ use std::io;
 use clap::{Arg, Command, CommandFactory as _};
 use clap_mangen::Man;
 
-use super::Arguments;
+use super::{Arguments, help::PROGRAM_ABOUT};
 
 /// The hand-written sections that follow the generated ones.
 const EXTRA_SECTIONS: &str = include_str!("../../assets/man.roff");
@@ -13,11 +13,13 @@ const EXTRA_SECTIONS: &str = include_str!("../../assets/man.roff");
 /// Renders the man page as roff, with a section for each subcommand.
 pub(super) fn render() -> String {
     let program = Arguments::command();
-    let mut page = render_to_string(&program, |man, buffer| {
+    // `whatis` shows the NAME section, which must be a single line.
+    let (summary, description) = PROGRAM_ABOUT.split_once("\n\n").unwrap_or((PROGRAM_ABOUT, ""));
+    let mut page = render_to_string(&program.clone().about(summary).long_about(description), |man, buffer| {
         man.render_title(buffer)?;
         man.render_name_section(buffer)?;
         buffer.extend_from_slice(b".SH SYNOPSIS\n\\fBkadscope\\fR [\\fIOPTIONS\\fR] [\\fICOMMAND\\fR]\n");
-        Ok(())
+        man.render_description_section(buffer)
     });
     page.push_str(".SH OPTIONS\n");
     page.push_str(&render_options(&program));

@@ -529,10 +529,12 @@ const MAC_OPTION_KEYS: [(char, &str); 9] = [
 pub(crate) const NO_LISTING: &str = "a DHT cannot be listed or searched; `records` shows what this node stores";
 
 /// The commands of other key-value stores and shells, each with what to do instead.
-const HABITS: [(&[&str], &str); 3] = [
+const HABITS: [(&[&str], &str); 5] = [
     (&["set", "write"], "to store a value, use `put KEY VALUE`"),
     (&["del", "delete", "rm"], "to remove a value from this node, use `remove KEY`"),
     (&["keys", "ls", "list", "dump", "scan"], NO_LISTING),
+    (&["where", "who", "holders"], "to see which peers hold a value, use `copies KEY`"),
+    (&["stop", "shutdown"], "to stop a node of a demo network, use `kill NODE`; to exit, use `quit`"),
 ];
 
 /// Builds the error for an unknown command, with a suggestion if the intent can be guessed.

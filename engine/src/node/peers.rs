@@ -146,6 +146,7 @@ impl Peers {
             ctx.kademlia_mut().resend_on_newest_connection(peer);
         }
         self.warn_if_bootstrap_peer_replaced(ctx, id, peer);
+        self.disprove_isolation(&address);
         self.redials.on_connected(id, peer);
         self.on_member_connected(id, peer);
         self.remembered.on_connected(id);

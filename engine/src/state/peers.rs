@@ -326,6 +326,7 @@ impl Peers {
             self.iter().filter(|peer| peer.status == PeerStatus::Connected).map(|peer| peer.id).collect();
         for id in connected {
             self.update(id, |peer| peer.status = PeerStatus::Known);
+            self.remove_if_temporary(id);
         }
     }
 

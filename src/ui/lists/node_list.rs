@@ -266,19 +266,21 @@ impl<'a> NodeList<'a> {
         let local_peer = &state.session.peer;
         let is_asked = |words: &[&str]| !filter.is_empty() && words.iter().any(|word| matches_filter(filter, word));
         let mut nodes = HashSet::new();
+        let is_cut_off = |index: &NodeIndex| demo.are_partitioned(&demo.nodes[*index].peer, local_peer);
+        if is_asked(&["cut off"]) {
+            nodes.extend(demo.nodes.indices().filter(is_cut_off));
+        }
         let Some(target) = &self.target else { return nodes };
 
         if is_asked(&["holds", "has it", "has the record"]) {
             nodes.extend(&self.holders);
         }
         if is_asked(&["has it, but cut off", "cut-off copy"]) {
-            nodes.extend(
-                self.holders.iter().filter(|index| demo.are_partitioned(&demo.nodes[**index].peer, local_peer)),
-            );
+            nodes.extend(self.holders.iter().copied().filter(is_cut_off));
         }
         if is_asked(&["close, but no copy"]) {
             let closest = demo.closest(&target.position, state.session.k, Some(local_peer));
-            nodes.extend(closest.into_iter().filter(|index| !self.is_holder(*index)));
+            nodes.extend(closest.into_iter().filter(|index| !self.is_holder(*index) && !is_cut_off(index)));
         }
         if is_asked(&["responded"]) {
             let peers =

@@ -12,13 +12,12 @@ use kadscope_engine::{
     state::State,
 };
 
-/// If letters follow `Alt-P` at this pace and spell a command, the user has typed `Esc` and `p` instead.
+/// If letters start to follow `Alt-P` within this time and spell a command, the user has typed `Esc` and `p` instead.
 const ESCAPE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The state needed to undo an `Alt-P`. Terminals send the same bytes for `Esc` followed quickly by `p`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(in crate::ui) struct AmbiguousAltP {
-    /// When the key or the latest letter was pressed.
     pressed_at: Timestamp,
     /// The `p` and the letters that have followed it.
     word: String,
@@ -72,17 +71,21 @@ impl Ui {
     pub(in crate::ui) fn on_letter_after_alt_p(&mut self, letter: char, mut alt_p: AmbiguousAltP) -> Option<Effect> {
         self.edit(InputRequest::InsertChar(letter));
         alt_p.word.push(letter);
-        let is_quick = self.now.since(alt_p.pressed_at) <= ESCAPE_TIMEOUT;
+        let is_quick = alt_p.word.len() > 2 || self.now.since(alt_p.pressed_at) <= ESCAPE_TIMEOUT;
         let starts_command = COMMANDS.iter().any(|spec| spec.name.starts_with(&alt_p.word));
         if !is_quick || !starts_command || self.prompt.line() != &alt_p.word[1..] {
             return None;
         }
         if command_for_line(&alt_p.word).is_none() {
             self.stepping.resumes_at = self.stepping.resumes_at.map(|_| self.now.after(ESCAPE_TIMEOUT));
-            self.stepping.ambiguous_alt_p = Some(AmbiguousAltP { pressed_at: self.now, ..alt_p });
+            self.stepping.ambiguous_alt_p = Some(alt_p);
             return None;
         }
+        self.undo_alt_p(alt_p)
+    }
 
+    /// Treats `Alt-P` as `Esc` and `p`.
+    pub(in crate::ui) fn undo_alt_p(&mut self, alt_p: AmbiguousAltP) -> Option<Effect> {
         // A deferred resume has not taken effect yet, so canceling it is enough.
         let needs_undo = self.stepping.resumes_at.take().is_none();
         if needs_undo {

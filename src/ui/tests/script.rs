@@ -236,7 +236,12 @@ fn pause_is_undone_only_if_the_next_letters_spell_a_command() {
     assert_eq!(press(Action::ClearOrQuit, 0).1, "");
     assert_eq!(press(Action::TogglePause, 0).0, "pause");
     press(letter('u'), 5);
-    assert_eq!(press(letter('t'), 5), ("resume".to_owned(), "put".to_owned(), 0));
+    assert_eq!(press(letter('t'), 900), ("resume".to_owned(), "put".to_owned(), 0));
+
+    assert_eq!(press(Action::ClearOrQuit, 0).1, "");
+    assert_eq!(press(Action::TogglePause, 0).0, "pause");
+    press(letter('i'), 5);
+    assert_eq!(press(Action::Complete, 5), ("resume".to_owned(), "ping ".to_owned(), 0));
 }
 
 #[test]

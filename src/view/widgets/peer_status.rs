@@ -11,6 +11,8 @@ use ratatui::{
     text::{Line, Span},
 };
 
+const CONNECTED: &str = "connected";
+
 /// The glyph and the word for a peer's connection status.
 #[derive(Clone, Copy)]
 pub(crate) struct StatusLabel {
@@ -23,7 +25,7 @@ impl StatusLabel {
     pub(crate) fn new(scene: &Scene, status: PeerStatus) -> Self {
         let theme = scene.theme;
         match status {
-            PeerStatus::Connected => Self { glyph: "●", word: "connected", style: theme.good },
+            PeerStatus::Connected => Self { glyph: "●", word: CONNECTED, style: theme.good },
             PeerStatus::Known => Self { glyph: "○", word: "known", style: theme.quiet },
             PeerStatus::Unreachable => Self { glyph: "×", word: "unreachable", style: theme.bad },
         }
@@ -49,10 +51,23 @@ impl StatusLabel {
             _ if *peer == scene.state.session.peer => {
                 Self { glyph: "@", word: "this node", style: scene.theme.strong_accent }
             }
-            Some(PeerStatus::Known) => Self { style: Style::new(), ..Self::new(scene, PeerStatus::Known) },
-            Some(status) => Self::new(scene, status),
+            _ if scene.is_stopped(peer) => Self::new(scene, PeerStatus::Unreachable),
+            Some(PeerStatus::Known) => Self { style: Style::new(), ..Self::for_peer(scene, peer) },
+            Some(_) => Self::for_peer(scene, peer),
             None => Self { glyph: "?", word: "unknown", style: scene.theme.quiet },
         }
+    }
+
+    /// Returns each of these labels once, for a legend.
+    pub(crate) fn distinct(labels: impl Iterator<Item = Self>) -> Vec<Self> {
+        let mut labels: Vec<Self> = labels.collect();
+        labels.sort_by_key(|label| label.word);
+        labels.dedup_by_key(|label| label.word);
+        labels
+    }
+
+    pub(crate) fn is_connected(self) -> bool {
+        self.word == CONNECTED
     }
 
     pub(crate) fn to_glyph(self) -> Span<'static> {

@@ -31,7 +31,8 @@ pub(super) struct WarningState {
     has_warned_of_twin: bool,
     /// Whether this node may have dialed itself, which is indistinguishable from a connection from a twin.
     has_dialed_itself: bool,
-    has_warned_of_isolation: bool,
+    /// Whether the user has been told that the network may isolate its clients, or a neighbor has disproved it.
+    is_isolation_settled: bool,
 }
 
 impl WarningState {
@@ -43,12 +44,23 @@ impl WarningState {
 impl Peers {
     /// Warns once if nothing on the local network seems to get through to this node.
     pub(super) fn check_isolation(&mut self, ctx: &mut Context, error: &DialError, failure: &Failure) {
-        let (DialError::Transport(attempts), Some(mdns)) = (error, &self.mdns) else { return };
-        let is_neighbor = |address: &Multiaddr| matches!(transport::ip_address(address), Some(IpAddr::V4(ip)) if mdns.hears_nobody_near(ip));
+        let DialError::Transport(attempts) = error else { return };
         let is_suspicious = matches!(failure, Failure::TimedOut | Failure::Unreachable)
-            && attempts.iter().any(|(address, _)| is_neighbor(address));
-        if is_suspicious && !std::mem::replace(&mut self.warnings.has_warned_of_isolation, true) {
+            && attempts.iter().any(|(address, _)| self.is_unheard_neighbor(address));
+        if is_suspicious && !std::mem::replace(&mut self.warnings.is_isolation_settled, true) {
             ctx.warn(Warning::MaybeIsolated);
+        }
+    }
+
+    /// Rules out isolation if a peer on the local network has connected.
+    pub(super) fn disprove_isolation(&mut self, address: &Multiaddr) {
+        self.warnings.is_isolation_settled |= self.is_unheard_neighbor(address);
+    }
+
+    fn is_unheard_neighbor(&self, address: &Multiaddr) -> bool {
+        match (&self.mdns, transport::ip_address(address)) {
+            (Some(mdns), Some(IpAddr::V4(ip))) => mdns.hears_nobody_near(ip),
+            _ => false,
         }
     }
 

@@ -87,9 +87,4 @@ impl Buckets {
     pub fn entry_count(&self) -> usize {
         self.buckets.iter().map(|bucket| bucket.entries.len()).sum()
     }
-
-    /// Returns the number of connected peers in the table.
-    pub fn connected_count(&self) -> usize {
-        self.buckets.iter().flat_map(|bucket| &bucket.entries).filter(|entry| entry.connected).count()
-    }
 }

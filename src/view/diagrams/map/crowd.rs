@@ -114,7 +114,7 @@ impl<'a> Crowd<'a> {
             Self::Known { peers, cpls } => {
                 let to_dot = |index: usize| {
                     let peer = peers[index];
-                    let label = StatusLabel::new(scene, peer.status);
+                    let label = StatusLabel::for_peer(scene, &peer.id);
                     let glyph = if peer.status == PeerStatus::Unreachable { label.glyph } else { "·" };
                     let style = if peer.status == PeerStatus::Unreachable { label.style } else { theme.quiet };
                     dot(peer.id, peer.position, Span::styled(glyph, style), Pane::Peers)

@@ -94,7 +94,7 @@ pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Le
         Crowd::Known { .. } | Crowd::None => legend.push("·", theme.quiet, "known peer"),
     }
     if !demo.exists() && state.peers.filter_candidates().any(|peer| peer.status == PeerStatus::Unreachable) {
-        legend.push("×", theme.bad, "failed");
+        legend.push("×", theme.bad, "unreachable");
     }
     if has_shading {
         legend.push("░", theme.frame, "many nodes");

@@ -24,7 +24,7 @@ use crate::{
 use kadscope_engine::{
     dht::{PeerId, Position},
     format::pluralize,
-    state::{Buckets, demo::LifecycleState, peers::MAX_FILTERED_PEERS},
+    state::{Buckets, PeerStatus, demo::LifecycleState, peers::MAX_FILTERED_PEERS},
 };
 
 /// The peers of a table up to this size are labeled with their names.
@@ -84,7 +84,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
     }
 
     let mut legend = Legend::default().with("○", Style::new(), "in your table");
-    if state.buckets.connected_count() > 0 {
+    if state.peers.iter().any(|peer| peer.is_in_table && peer.status == PeerStatus::Connected) {
         legend.push("●", theme.good, "connected");
     }
     legend = legend.merged(fault_legend(scene));

@@ -64,11 +64,7 @@ pub(in crate::view::panes) fn overview(scene: &Scene, cpl: u16, width: u16) -> D
     write_history(&mut page, scene, cpl);
 
     let mut legend = Legend::default();
-    for status in PeerStatus::ALL
-        .into_iter()
-        .filter(|status| entries.iter().any(|entry| peer_status::status(scene, &entry.peer) == *status))
-    {
-        let label = StatusLabel::new(scene, status);
+    for label in StatusLabel::distinct(entries.iter().map(|entry| StatusLabel::for_peer(scene, &entry.peer))) {
         legend.push(label.glyph, label.style, label.word);
     }
     if entries.len() < state.session.k {

@@ -42,9 +42,9 @@ pub(super) fn format_time_left(scene: &Scene, pending: &PendingPeer) -> String {
 }
 
 /// Returns a peer's status glyph and its name.
-pub(super) fn name_line(scene: &Scene, peer: &PeerId, status: PeerStatus) -> Line<'static> {
-    let label = StatusLabel::new(scene, status);
-    let style = if status == PeerStatus::Unreachable { label.style } else { Style::new() };
+fn name_line(scene: &Scene, peer: &PeerId) -> Line<'static> {
+    let label = StatusLabel::for_peer(scene, peer);
+    let style = if peer_status::status(scene, peer) == PeerStatus::Unreachable { label.style } else { Style::new() };
     Line::from(vec![label.to_glyph(), Span::styled(format!(" {}", names::short(scene, peer)), style)])
 }
 
@@ -74,7 +74,9 @@ impl<'a> Queue<'a> {
             // A recording can claim any k.
             slot_count: scene.state.session.k.min(width).max(entries.len()).max(1),
             width,
-            name_width: peers.map(|peer| 2 + names::short(scene, peer).len()).fold("failed".len(), usize::max),
+            name_width: peers
+                .map(|peer| 2 + names::short(scene, peer).len())
+                .fold("· free".chars().count(), usize::max),
         }
     }
 
@@ -90,7 +92,7 @@ impl<'a> Queue<'a> {
         let mut rows = vec![Line::default(); 4];
         for slot in 0..self.slot_count {
             let contents = match self.entries.get(slot) {
-                Some(entry) => self.card_contents(&entry.peer, peer_status::status(self.scene, &entry.peer)),
+                Some(entry) => self.card_contents(&entry.peer, inner),
                 None => [Line::styled("· free", theme.quiet), Line::default()],
             };
             let is_threatened = slot == 0 && self.has_pending;
@@ -106,7 +108,7 @@ impl<'a> Queue<'a> {
                 row.push_span(Span::styled(if index == 1 { ARROW } else { "   " }, theme.active));
             }
             let contents = match self.pending {
-                Some(pending) => self.card_contents(&pending.peer, self.pending_status(pending)),
+                Some(pending) => self.card_contents(&pending.peer, inner),
                 None => [Line::raw("a peer"), Line::default()],
             };
             self.append_card(
@@ -131,18 +133,18 @@ impl<'a> Queue<'a> {
         if has_failed { self.scene.theme.bad } else { self.scene.theme.active }
     }
 
-    fn pending_status(&self, pending: &PendingPeer) -> PeerStatus {
-        peer_status::status(self.scene, &pending.peer)
-    }
-
-    fn card_contents(&self, peer: &PeerId, status: PeerStatus) -> [Line<'static>; 2] {
+    fn card_contents(&self, peer: &PeerId, width: usize) -> [Line<'static>; 2] {
+        let label = StatusLabel::for_peer(self.scene, peer);
         let rtt = self.scene.state.peers.get(peer).and_then(Peer::current_rtt);
-        let note = match (status, rtt) {
-            (PeerStatus::Connected, Some(rtt)) => text::format_short_duration(rtt),
-            (PeerStatus::Connected, None) => String::new(),
-            _ => StatusLabel::new(self.scene, status).word.to_owned(),
+        // The legend explains the glyph if its word does not fit.
+        let note = if label.is_connected() {
+            rtt.map(text::format_short_duration).unwrap_or_default()
+        } else if label.word.len() < width {
+            label.word.to_owned()
+        } else {
+            String::new()
         };
-        [name_line(self.scene, peer, status), Line::styled(note, self.scene.theme.quiet)]
+        [name_line(self.scene, peer), Line::styled(note, self.scene.theme.quiet)]
     }
 
     fn append_card(&self, rows: &mut [Line<'static>], contents: [Line<'static>; 2], inner: usize, border: Border) {
@@ -185,7 +187,7 @@ impl<'a> Queue<'a> {
             cells.push_span(Span::styled(ARROW, theme.active));
         }
         if let Some(pending) = self.pending {
-            let name = name_line(self.scene, &pending.peer, self.pending_status(pending));
+            let name = name_line(self.scene, &pending.peer);
             let span_count = if cells.width() + name.width() <= self.width { 2 } else { 1 };
             cells.spans.extend(name.spans.into_iter().take(span_count));
         }
@@ -195,7 +197,7 @@ impl<'a> Queue<'a> {
         let members: Vec<Line> = (1..)
             .zip(self.entries)
             .map(|(position, entry)| {
-                let mut member = name_line(self.scene, &entry.peer, peer_status::status(self.scene, &entry.peer));
+                let mut member = name_line(self.scene, &entry.peer);
                 member.spans.insert(0, Span::styled(format!("{position:>2} "), theme.quiet));
                 member
             })

@@ -103,20 +103,24 @@ fn mark_lost_copies(scene: &Scene, query: &Query, record: &RecordEntry, copies: 
     let known = super::remote_copies(scene, record).unwrap_or_default();
     let later_queries: Vec<&Query> =
         scene.state.queries.iter().filter(|later| later.key == query.key && later.started > query.started).collect();
-    let has_failed_later = |peer: &PeerId| {
-        let mut requests = later_queries.iter().filter_map(|later| later.lookup()?.peer(peer));
-        requests.any(|request| request.stage == PeerStage::Failed)
+    let latest_request = |peer: &PeerId| {
+        let mut requests = later_queries.iter().filter_map(|later| Some((later.kind, later.lookup()?.peer(peer)?)));
+        requests.find(|(_, request)| request.completed_at.is_some())
     };
+    let reading_kind = if record.identity.provider().is_some() { Kind::Providers } else { Kind::Get };
 
     for copy in copies.iter_mut().filter(|copy| matches!(copy.status, Status::Same | Status::Different)) {
-        let (status, note) = if peer_status::known_status(scene, &copy.peer) == Some(PeerStatus::Unreachable) {
-            (Status::Failed, "had a copy, but is unreachable now")
-        } else if has_failed_later(&copy.peer) {
-            (Status::Failed, "had a copy, but a later request failed")
-        } else if query.is_attacker(&copy.peer) {
+        let latest = latest_request(&copy.peer);
+        let (status, note) = if query.is_attacker(&copy.peer) {
             (Status::Missing, "discarded the record")
+        } else if peer_status::known_status(scene, &copy.peer) == Some(PeerStatus::Unreachable) {
+            (Status::Failed, "had a copy, but is unreachable now")
+        } else if latest.is_some_and(|(_, request)| request.stage == PeerStage::Failed) {
+            (Status::Failed, "had a copy, but a later request failed")
         } else if known.is_expired(&copy.peer, scene.now) && !known.is_expired(&copy.peer, query.started) {
             (Status::Missing, "its copy has expired")
+        } else if latest.is_some_and(|(kind, request)| kind == reading_kind && !request.has_record) {
+            (Status::Missing, "had a copy, but did not return it later")
         } else {
             continue;
         };
@@ -156,11 +160,12 @@ fn seen_copies(query: &Query, record: &RecordEntry) -> Vec<SeenCopy> {
             }
             copies
         }
-        (Kind::Providers, Some(_)) => {
+        (Kind::Providers, Some(provider)) if query.providers.contains(&provider) => {
+            // The events do not say which peer returned which provider.
+            let is_only_one = query.providers.len() == 1;
+            let note = if is_only_one { "returned this provider" } else { "returned providers, perhaps not this one" };
             let holders = query.lookup_peers().filter(|peer| peer.has_record);
-            holders
-                .map(|peer| SeenCopy { peer: peer.id, status: Status::Same, note: "returned a provider".to_owned() })
-                .collect()
+            holders.map(|peer| SeenCopy { peer: peer.id, status: Status::Same, note: note.to_owned() }).collect()
         }
         _ => Vec::new(),
     }

@@ -289,7 +289,10 @@ async fn records_pane_follows_later_queries() {
     assert_eq!(stopped.matches("had a copy, but").count(), 4, "{stopped}");
     assert_hides(&stopped, "■ has it");
 
-    assert_shows(&records_after(&["provide a", "be closest:1:a", "providers a"]).await, "returned a provider");
+    assert_shows(&records_after(&["provide a", "be closest:1:a", "providers a"]).await, "returned this provider");
+
+    let removed = records_after(&["put a b", "be closest:1:a", "remove a", "be n0", "get a"]).await;
+    assert_eq!(removed.matches("returned b").count(), 3, "{removed}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -297,6 +300,9 @@ async fn network_pane_names_the_holders_and_filters_by_its_legend() {
     let world = to_world(&network_after(&["put a b"]).await).with_pane(Pane::Nodes);
     assert!(world.screen(120, 36).matches("■ holds").count() >= 4, "{}", world.screen(120, 36));
     assert_shows(&world.with_filter("has it").screen(120, 36), &format!("5 of {NODE_COUNT} match"));
+
+    let world = to_world(&network_after(&["partition n1 n2"]).await).with_pane(Pane::Nodes);
+    assert_shows(&world.with_filter("cut off").screen(120, 36), &format!("2 of {NODE_COUNT} match"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

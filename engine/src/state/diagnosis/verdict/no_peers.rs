@@ -40,7 +40,7 @@ pub(super) fn explain_empty_table(state: &State) -> String {
         return format!("No peers to query: {diagnosis}");
     }
 
-    if state.peers.connected_count() == 0 && state.notices.has_warning(&Warning::MaybeIsolated) {
+    if state.notices.has_warning(&Warning::MaybeIsolated) && state.peers.iter().all(|peer| peer.agent.is_none()) {
         return format!("No peers to query: {}", Warning::MaybeIsolated);
     }
 
