@@ -82,7 +82,8 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
         title.push(part(4, "none yet", theme.quiet));
     }
     if in_flight > 0 {
-        title.push(part(1, format!("{in_flight} in flight"), theme.active));
+        let activity = if state.paused.is_some() { "paused" } else { "in flight" };
+        title.push(part(1, format!("{in_flight} {activity}"), theme.active));
     }
     if state.queries.len() > in_flight {
         title.push(part(2, format!("{} done", state.queries.len() - in_flight), theme.quiet));

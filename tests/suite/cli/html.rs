@@ -338,7 +338,7 @@ fn diagram_is_saved_alone_and_cropped() {
     let lines: Vec<&str> = text.lines().collect();
     assert_contains(lines[0], "hop 1");
     assert_contains(&text, "hash of “a”");
-    assert_contains(lines[lines.len() - 1], "shared");
+    assert_contains(lines[lines.len() - 1], "match the key");
     assert_lacks(&text, "acknowledged");
     assert_lacks(&text, "\n\n\n");
 

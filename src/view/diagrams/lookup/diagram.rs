@@ -6,8 +6,8 @@
 //!      1111 1011 1000 ├─● n815               no value
 //!      1010 0111 1011 ╰─● n207 ──╮           no value
 //! 2 closest that responded ╌╌╌╌╌╌│╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌
-//!    2 1010 1011 1101            ├─● n75     no value
-//!    1 1010 1000 0010            ╰─■ n445    has “green”
+//!    2 1010 1011 1101   via n207 ├─● n75     no value
+//!    1 1010 1000 0010   via n207 ╰─■ n445    has “green”
 //!      1010 1001 1111 ◆ the key: hash of “tea”
 //! ```
 //!
@@ -50,6 +50,7 @@ use kadscope_engine::{
 
 /// The length at which the key is cut, which leaves a CID whole.
 const MAX_KEY_CHARS: usize = 60;
+const MISSED_NOTES: [&str; 3] = ["never referred to you", "never referred", "missed"];
 /// In a lower diagram, only the ranks mark the closest peers, which saves up to two lines.
 const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
 
@@ -123,7 +124,7 @@ impl<'a> Diagram<'a> {
             result_width: statuses.map(|status| text::width(&status.words)).fold(MIN_RESULT_WIDTH, usize::max),
             hash_groups: differences.needed_groups(),
             essential_hash_groups: if guess.is_some() { differences.needed_groups() } else { 0 },
-            has_counts: demo.exists() && !scene.hides_peer_counts() && guess.is_none(),
+            has_counts: demo.exists() && ui.active_script().is_none() && !scene.hides_peer_counts() && guess.is_none(),
             has_chains: state.session.disjoint_paths && hops > 1,
             has_times: query.requests > 0 && !ui.is_presenting() && ui.active_script().is_none(),
         };
@@ -231,7 +232,7 @@ impl<'a> Diagram<'a> {
             Entry::ThisNode => self.draw_this_node(&mut pen),
             Entry::Peer(row) => {
                 self.draw_distance(&mut pen, row, index);
-                self.draw_peer(&mut pen, row, self.tree.has_line_to(entry));
+                self.draw_peer(&mut pen, row);
                 self.draw_result(&mut pen, &row.status);
             }
             Entry::Folded(fold) => self.draw_fold(&mut pen, fold),
@@ -303,7 +304,7 @@ impl<'a> Diagram<'a> {
     }
 
     /// Draws the middle of a peer's row: its name in its hop, its referrer, and its bar.
-    fn draw_peer(&self, pen: &mut Pen, row: &PeerRow, has_line: bool) {
+    fn draw_peer(&self, pen: &mut Pen, row: &PeerRow) {
         let Self { layout, scene, .. } = self;
         let theme = scene.theme;
         let mark = row.status.mark;
@@ -314,13 +315,10 @@ impl<'a> Diagram<'a> {
         let label = format!("{} {name} ", mark.glyph());
 
         let Some(peer) = row.peer else {
-            let note = if mark == Mark::Missed { "never referred to you" } else { "" };
-            let room = layout.middle_start()..layout.result.start;
-            let note = if text::width(&label) + note.len() < room.len() { note } else { "not found" };
-            pen.print(
-                room.start,
-                &[Span::styled(label, style), Span::raw(if mark == Mark::Missed { note } else { "" })],
-            );
+            let room = layout.result.start.saturating_sub(layout.middle_start() + text::width(&label));
+            let notes = if mark == Mark::Missed { &MISSED_NOTES[..] } else { &[] };
+            let note = notes.iter().find(|note| note.len() < room).copied().unwrap_or_default();
+            pen.print(layout.middle_start(), &[Span::styled(label, style), Span::raw(note)]);
             return;
         };
 
@@ -330,8 +328,7 @@ impl<'a> Diagram<'a> {
         match layout.tree {
             Some(tree) if tree.has_names() => {
                 pen.print(tree.glyph_x(hop), &[Span::styled(label, style)]);
-                if !has_line
-                    && hop > 1
+                if hop > 1
                     && let Some(referrer) = &referrer
                 {
                     pen.right(&(tree.glyph_x(hop - 1)..tree.trunk_x(hop)), &format!("via {referrer}"), referrer_style);
@@ -370,8 +367,8 @@ impl<'a> Diagram<'a> {
         pen.print(start, &[Span::raw(format!("{} more", fold.count))]);
         if let Some(tree) = layout.tree {
             for (hop, count) in &fold.count_by_hop {
-                let count = if tree.has_names() { format!("+{count}") } else { count.to_string() };
-                let count = if count.len() < tree.pitch { count.as_str() } else { "⋮" };
+                let wordings = [format!("+{count}"), count.to_string()];
+                let count = wordings.iter().find(|count| count.len() < tree.pitch).map_or("⋮", String::as_str);
                 pen.print(tree.glyph_x(*hop), &[Span::styled(count, scene.theme.quiet)]);
             }
         }
@@ -413,7 +410,7 @@ impl<'a> Diagram<'a> {
             legend.push(";", theme.strong_accent, next);
         }
         if layout.tree.is_some() && self.tree.has_referrals() {
-            legend.push_either("╰─", theme.accent, ["referred you to (not forwarded)", "referred you to"]);
+            legend.push_either("╰─", theme.accent, ["path of referrals (not forwarded)", "path of referrals"]);
         }
         if !layout.bars.is_empty() {
             legend.push("─", theme.quiet, "connecting");
@@ -423,10 +420,10 @@ impl<'a> Diagram<'a> {
             }
         }
         if !layout.hash.is_empty() {
-            legend.push_either("1010", theme.strong, ["bits shared with the key", "shared bits"]);
+            legend.push_either("1010", theme.strong, ["bits that match the key", "match the key"]);
         }
         if !layout.count.is_empty() {
-            legend.push_either("nodes", Style::new(), ["with those bits", "with them"]);
+            legend.push_either("nodes", Style::new(), ["how many share those bits", "sharing them"]);
         }
         let is_demo_only = |entry: &Entry| matches!(entry, Entry::Peer(row) if row.status.words.ends_with('°'));
         if !layout.count.is_empty() || self.entries.iter().any(is_demo_only) {

@@ -86,8 +86,8 @@ impl Layout {
         let more_groups =
             |hash: usize| if hash == 0 { 0 } else { needs.hash_groups.saturating_sub(hash / GROUP_WIDTH) };
         hash += budget.take_up_to(more_groups(hash).min(needs.essential_hash_groups), GROUP_WIDTH);
-        let via = budget.take(needs.hops > 1, via_width);
-        let chain = budget.take(needs.has_chains, via_width.max("chain ".len()));
+        let via = budget.take(needs.hops > 1, via_width + usize::from(needs.has_chains));
+        let chain = budget.take(needs.has_chains, via_width.max("chain  ".len()));
         hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
         let rank = NARROW_RANK_WIDTH + budget.take(true, RANK_WIDTH - NARROW_RANK_WIDTH);
 

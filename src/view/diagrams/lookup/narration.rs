@@ -81,11 +81,11 @@ pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
             let bucket = lookup.target.common_prefix(&scene.state.position);
             let first = format_peer_count(query.next_recipients(scene.now).len());
             format!(
-                "Your routing table groups peers into buckets by how their hashes start. The lookup starts from bucket \
-                 #{bucket} (◆), which matches the key's hash. You will query {first} in that bucket."
+                "Each row is a peer from your routing table. The more leading bits of its hash match the key (bold), \
+                 the closer it is, and the lower its row. You query the closest {first} (▸), from bucket #{bucket} (◆)."
             )
         }
-        1 => format!("The peers you queried now show as connected (●) under Peers. {explanation}"),
+        1 => format!("Each peer (●) returned the closest peers that it knows, listed in hop 2. {explanation}"),
         _ => explanation,
     }
 }

@@ -93,7 +93,9 @@ impl<'a> Rows<'a> {
         peers.extend(records.into_iter().map(|(id, status)| PeerRow::unknown(id, distance_to(&id), status)));
         for row in &mut peers {
             row.is_below_divider = boundary.is_some_and(|boundary| row.distance <= boundary);
-            row.importance = row.base_importance(is_guessed).max(path_importance(&path, row));
+            let starts_chain = scene.state.session.disjoint_paths && row.hop() == Some(1) && row.was_queried();
+            let is_on_path = starts_chain || path.contains(&row.id);
+            row.importance = if is_on_path { Importance::Path } else { row.base_importance(is_guessed) };
         }
 
         let own_distance = scene.state.position.distance(&lookup.target);
@@ -146,7 +148,7 @@ impl<'a> Rows<'a> {
         }
     }
 
-    /// Adds the closest demo nodes that the lookup missed. If it was looking for a record, only their holders matter.
+    /// Adds the demo nodes that the lookup missed: the holders if it was looking for a record, and else the closest.
     fn add_missed_nodes(
         &mut self,
         scene: &Scene,
@@ -165,8 +167,8 @@ impl<'a> Rows<'a> {
 
         let is_search = matches!(query.kind, Kind::Get | Kind::Providers);
         let status = Status::new(Mark::Missed, if is_search { "has it°" } else { "missed°" });
-        let missed = truth.closest.iter().filter(|id| !is_search || truth.holders.contains(id));
-        for (index, id) in missed.enumerate() {
+        let missed = if is_search { &truth.holders } else { &truth.closest };
+        for (index, id) in missed.iter().filter(|id| **id != scene.state.session.peer).enumerate() {
             let importance = if is_search && index == 0 { Importance::Cause } else { Importance::Notable };
             let status = status.clone();
             match self.find(id) {
@@ -236,6 +238,10 @@ impl PeerRow<'_> {
         self.peer.map(|peer| usize::from(peer.depth) + 1)
     }
 
+    fn was_queried(&self) -> bool {
+        self.peer.is_some_and(|peer| peer.requested_at.is_some())
+    }
+
     fn base_importance(&self, is_guessed: bool) -> Importance {
         let is_unqueried = self.peer.is_some_and(|peer| peer.stage == PeerStage::Discovered);
         match self.status.mark {
@@ -248,10 +254,6 @@ impl PeerRow<'_> {
             _ => Importance::Queried,
         }
     }
-}
-
-fn path_importance(path: &[PeerId], row: &PeerRow) -> Importance {
-    if path.contains(&row.id) { Importance::Path } else { Importance::Concealed }
 }
 
 /// Returns the distances of the k closest peers that have responded, or may still do so.

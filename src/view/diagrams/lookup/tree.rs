@@ -5,7 +5,7 @@
 //! ├─● n88                     n88      ├●
 //! ╰─● n154 ──╮                n154     ╰●╮
 //!    via n88 │ ● n7           n7         │●
-//!            ╰─■ n90          n90        ╰■
+//!   via n154 ╰─■ n90          n90        ╰■
 //! ```
 //!
 //! Lines for every referral would cross and be misread, so only the peers on the highlighted path have them.
@@ -111,11 +111,6 @@ impl Tree {
             Some(Trunk { hop, referrer, from, top: first.min(from), bottom: last.max(from), path_to })
         };
         Self((1..).zip(referrers).filter_map(trunk).collect())
-    }
-
-    /// Returns whether a line leads from a peer's referrer to it.
-    pub(super) fn has_line_to(&self, entry: &Entry) -> bool {
-        self.0.iter().any(|trunk| is_referred_by(entry, trunk.referrer))
     }
 
     pub(super) fn has_referrals(&self) -> bool {
