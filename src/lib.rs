@@ -43,7 +43,7 @@
 //! | [`cli`] | safeguard identity certificate ui view lessons terminal stderr metrics check lifecycle app headless serve compare | turns command-line arguments into a configuration |
 //! | `main` | terminal stderr log check lifecycle app headless serve compare cli | the entry point |
 //!
-//! See `docs/architecture.md` for where to make common changes.
+//! See `docs/internals/architecture.md` for where to make common changes.
 
 pub mod report;
 

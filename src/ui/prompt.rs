@@ -2,7 +2,7 @@
 //!
 //! Editing is delegated to `tui-input`. This module does no file I/O.
 
-pub(crate) mod key_names;
+pub mod key_names;
 mod search;
 mod typing;
 

@@ -34,7 +34,7 @@ pub(crate) fn command_for_key(key: &str) -> Option<&'static str> {
 }
 
 /// Returns the description of a command, followed by its key if it has one.
-pub(crate) fn describe_command(spec: &CommandSpec) -> Cow<'static, str> {
+pub fn describe_command(spec: &CommandSpec) -> Cow<'static, str> {
     match key_for_command(spec.name) {
         Some(key) => format!("{} ({key})", spec.about).into(),
         None => spec.about.into(),
@@ -42,7 +42,7 @@ pub(crate) fn describe_command(spec: &CommandSpec) -> Cow<'static, str> {
 }
 
 /// Replaces each reference to a page in a glossary definition, such as `{log}`, with the key of that page.
-pub(crate) fn expand_page_references(definition: &str) -> String {
+pub fn expand_page_references(definition: &str) -> String {
     let mut text = definition.to_owned();
     for (command, key) in PAGE_KEYS {
         text = text.replace(&format!("{{{command}}}"), key);

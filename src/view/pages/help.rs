@@ -2,6 +2,8 @@
 
 mod overview;
 
+pub use overview::COMMAND_GROUPS;
+
 use ratatui::text::Line;
 
 use crate::{
@@ -22,7 +24,8 @@ use kadscope_engine::{
 const MAP_SECTION: &str = "map";
 const TIMELINE_SECTION: &str = "request timeline";
 
-const KEY_GROUPS: [(Scope, &str); 7] = [
+/// The scopes of the key bindings, each with its title in the help and the manual.
+pub const KEY_GROUPS: [(Scope, &str); 7] = [
     (Scope::Everywhere, "Keys that always work"),
     (Scope::EmptyLine, "Keys on an empty line"),
     (Scope::Panes, "Keys on an empty line, in a pane or page"),
@@ -32,7 +35,8 @@ const KEY_GROUPS: [(Scope, &str); 7] = [
     (Scope::Search, "Keys while searching the history"),
 ];
 
-const MOUSE_ACTIONS: &[(&str, &str)] = &[
+/// Each use of the mouse, and what it does.
+pub const MOUSE_ACTIONS: &[(&str, &str)] = &[
     ("click", "select a row or a node; click it again to open it"),
     ("wheel", "scroll whatever is under the pointer"),
     ("Shift-drag", "select text in the terminal (on macOS: Option-drag)"),

@@ -559,7 +559,7 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 
 /// Returns the example recording from the manual.
 fn manual_example() -> String {
-    let manual = include_str!("../../../docs/events.md").replace("\r\n", "\n");
+    let manual = include_str!("../../../docs/reference/events.md").replace("\r\n", "\n");
     let (_, rest) = manual.split_once("<!-- lines -->\n").expect("the start marker is missing");
     let (example, _) = rest.split_once("<!-- end -->").expect("the end marker is missing");
     example.trim_start().to_owned()

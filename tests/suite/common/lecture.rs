@@ -28,7 +28,7 @@ impl Lecture {
 
     /// Creates the example lecture of the manual.
     pub(crate) fn from_manual() -> Self {
-        let manual = include_str!("../../../docs/learn.md");
+        let manual = include_str!("../../../docs/guide/teaching.md");
         let (_, rest) = manual.split_once(SHEBANG).expect("the manual should have a lecture");
         let (script, _) = rest.split_once("```").expect("the code block should end");
         Self::new(script)

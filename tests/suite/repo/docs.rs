@@ -1,14 +1,13 @@
-//! Checks README.md and the manual: links must resolve, examples must be valid, and the tables of codes must match the
-//! program.
-//!
-//! `KADSCOPE_BLESS=1 cargo test --test suite docs` regenerates the tables.
+//! Checks README.md and the manual: links must resolve, examples must work, and generated tables must match the program.
 
 mod events;
+#[cfg(unix)]
+mod examples;
 mod services;
+mod survival;
+mod tables;
 
 use std::{
-    env,
-    fmt::Write as _,
     fs, mem,
     path::{Path, PathBuf},
     process::Command,
@@ -16,9 +15,8 @@ use std::{
 
 use kadscope::cli;
 use kadscope_engine::{
-    command::{COMMANDS, NameMatch, parse},
-    dht::{Failure, PeerId},
-    event::{Warning, verdict::OutcomeCode},
+    command::{NameMatch, parse},
+    dht::PeerId,
 };
 use kadscope_tap::{Key, Position};
 
@@ -37,6 +35,25 @@ struct CodeLine<'a> {
     text: &'a str,
 }
 
+/// A fenced block of example code.
+struct CodeBlock<'a> {
+    language: &'a str,
+    /// The word after the language, which GitHub does not show.
+    attribute: &'a str,
+    lines: Vec<CodeLine<'a>>,
+}
+
+impl CodeBlock<'_> {
+    fn text(&self) -> String {
+        self.lines.iter().flat_map(|line| [line.text, "\n"]).collect()
+    }
+
+    /// Returns the name under which the reader saves the block, if any.
+    fn file_name(&self) -> Option<&str> {
+        self.attribute.strip_prefix("file=")
+    }
+}
+
 impl Page {
     fn load(path: PathBuf) -> Self {
         let text = fs::read_to_string(&path).expect("failed to read the page").replace("\r\n", "\n");
@@ -47,21 +64,40 @@ impl Page {
         self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 
-    /// Returns the lines of all code blocks in the given language.
-    fn code_block_lines(&self, language: &str) -> Vec<CodeLine<'_>> {
-        let mut current_language = None;
-        let mut lines = Vec::new();
-        for (number, line) in (1..).zip(self.text.lines()) {
-            if let Some(info_string) = line.trim_start().strip_prefix("```") {
-                current_language = match current_language {
-                    None => Some(info_string.trim()),
-                    Some(_) => None,
-                };
-            } else if current_language == Some(language) {
-                lines.push(CodeLine { number, text: line.trim() });
+    fn code_blocks(&self) -> Vec<CodeBlock<'_>> {
+        let mut blocks = Vec::new();
+        let mut open_block: Option<CodeBlock> = None;
+        for (number, text) in (1..).zip(self.text.lines()) {
+            match (text.trim_start().strip_prefix("```"), &mut open_block) {
+                (Some(_), Some(_)) => blocks.extend(open_block.take()),
+                (Some(info_string), None) => {
+                    let (language, attribute) = info_string.split_once(' ').unwrap_or((info_string, ""));
+                    open_block = Some(CodeBlock { language, attribute, lines: Vec::new() });
+                }
+                (None, Some(block)) => block.lines.push(CodeLine { number, text }),
+                (None, None) => {}
             }
         }
-        lines
+        blocks
+    }
+
+    /// Returns the lines of all code blocks in the given language.
+    fn code_block_lines(&self, language: &str) -> Vec<CodeLine<'_>> {
+        let blocks = self.code_blocks().into_iter().filter(|block| block.language == language);
+        blocks.flat_map(|block| block.lines).collect()
+    }
+
+    /// Returns what is typed after `prompt` in the transcripts, including the lines that continue a command.
+    fn transcript_lines(&self, prompt: &str) -> Vec<CodeLine<'_>> {
+        let mut typed: Vec<CodeLine> = Vec::new();
+        for line in self.code_block_lines("console") {
+            if let Some(text) = line.text.strip_prefix(prompt) {
+                typed.push(CodeLine { text, ..line });
+            } else if typed.last().is_some_and(|last| last.text.ends_with('\\')) {
+                typed.push(line);
+            }
+        }
+        typed
     }
 
     /// Returns the complete shell commands that appear as inline code. This excludes bare subcommands such as
@@ -97,10 +133,12 @@ impl Page {
 fn load_pages() -> Vec<Page> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut paths = vec![root.join("README.md"), root.join("CONTRIBUTING.md")];
-    for entry in fs::read_dir(root.join("docs")).expect("failed to list the manual") {
-        let path = entry.expect("failed to read a directory entry").path();
-        if path.extension().is_some_and(|extension| extension == "md") {
-            paths.push(path);
+    for folder in ["guide", "reference", "internals"] {
+        for entry in fs::read_dir(root.join("docs").join(folder)).expect("failed to list the manual") {
+            let path = entry.expect("failed to read a directory entry").path();
+            if path.extension().is_some_and(|extension| extension == "md") {
+                paths.push(path);
+            }
         }
     }
     paths.into_iter().map(Page::load).collect()
@@ -156,17 +194,28 @@ fn links_point_to_existing_files_and_headings() {
 }
 
 #[test]
+fn readme_links_to_every_page() {
+    let readme = load_page("README.md");
+    let linked: Vec<PathBuf> = readme.link_targets().map(|target| readme.path.with_file_name(target)).collect();
+
+    let unlinked = load_pages().into_iter().filter(|page| page.path != readme.path && !linked.contains(&page.path));
+    let errors: Vec<String> = unlinked.map(|page| format!("README.md does not link to {}", page.name())).collect();
+
+    assert_no_errors(&errors);
+}
+
+#[test]
 fn python_example_computes_same_prefix_length_as_kadscope() {
     const ED25519_PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
     const SECP256K1_PEER: &str = "16Uiu2HAm3U9x8hKUFqvvbmU6hmWGnTeZBWwUfprfKrtZfUD9BzHB";
     const RSA_PEER: &str = "QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezGAJN";
 
-    let page = load_page("learn.md");
-    let (_, rest) = page.text.split_once("```python\n").expect("the page should have a Python example");
-    let program = rest.split("```").next().unwrap_or_default();
+    let page = load_page("kademlia.md");
+    let example = page.code_blocks().into_iter().find(|block| block.language == "python");
+    let program = example.expect("the page should have a Python example").text();
 
     for peer in [ED25519_PEER, SECP256K1_PEER, RSA_PEER] {
-        let Ok(output) = Command::new("python3").args(["-c", program, "greeting", peer]).output() else {
+        let Ok(output) = Command::new("python3").args(["-c", &program, "greeting", peer]).output() else {
             report_missing_tool("python3");
             return;
         };
@@ -252,8 +301,9 @@ fn shell_examples_have_valid_options() {
 
     for page in &load_pages() {
         let mut logical_line = String::new();
-        for CodeLine { number, text } in page.code_block_lines("sh").into_iter().chain(page.inline_commands()) {
-            logical_line.push_str(text.trim_start_matches("$ ").trim_end_matches('\\'));
+        let lines = [page.code_block_lines("sh"), page.transcript_lines("$ "), page.inline_commands()];
+        for CodeLine { number, text } in lines.into_iter().flatten() {
+            logical_line.push_str(text.trim_end_matches('\\'));
             if text.ends_with('\\') {
                 continue;
             }
@@ -278,7 +328,9 @@ fn prompt_examples_are_valid_commands() {
     let mut example_count = 0;
 
     for page in &load_pages() {
-        for CodeLine { number, text } in page.code_block_lines("kadscope") {
+        for CodeLine { number, text } in
+            page.code_block_lines("kadscope").into_iter().chain(page.transcript_lines("> "))
+        {
             if text.is_empty() || text.starts_with('#') {
                 continue;
             }
@@ -291,79 +343,4 @@ fn prompt_examples_are_valid_commands() {
 
     assert_no_errors(&errors);
     assert!(example_count > 20, "only {example_count} examples were found");
-}
-
-#[test]
-fn command_overview_lists_every_command() {
-    let page = load_page("commands.md");
-    let (overview, _) = page.text.split_once("## Arguments").expect("the page should have this heading");
-
-    let missing: Vec<_> =
-        COMMANDS.iter().map(|spec| format!("`{}`", spec.name)).filter(|name| !overview.contains(name)).collect();
-
-    assert!(missing.is_empty(), "the overview lacks {}", missing.join(" "));
-}
-
-#[test]
-fn generated_tables_are_up_to_date() {
-    // The WebSocket variant of this failure occurs only in older recordings.
-    let describe_failure = |failure: &Failure| failure.to_string().replace(" or over WebSocket", "");
-    let failures = Failure::samples().into_iter().map(|failure| (failure.code(), describe_failure(&failure)));
-    let outcomes = OutcomeCode::ALL.iter().map(|code| (code.word(), code.about().to_owned()));
-    let warnings = Warning::samples().into_iter().map(|warning| (warning.code(), warning.to_string()));
-    let tables = [
-        ("failures", format_code_table("| `failure` | for example |", failures)),
-        ("outcomes", format_code_table("| `outcome` | means |", outcomes)),
-        ("warnings", format_code_table("| `code` | for example |", warnings)),
-    ];
-
-    let mut unused_markers: Vec<&str> = tables.iter().map(|(marker, _)| *marker).collect();
-    for page in load_pages() {
-        let mut expected = page.text.clone();
-        for (marker, table) in &tables {
-            if let Some(updated) = replace_table(&expected, marker, table) {
-                expected = updated;
-                unused_markers.retain(|unused| unused != marker);
-            }
-        }
-
-        if env::var_os("KADSCOPE_BLESS").is_some() {
-            fs::write(&page.path, expected).expect("failed to write the page");
-        } else {
-            let name = page.name();
-            assert!(page.text == expected, "{name} is outdated: run KADSCOPE_BLESS=1 cargo test --test suite docs");
-        }
-    }
-    assert!(unused_markers.is_empty(), "no page has <!-- {} -->", unused_markers.join(", "));
-}
-
-/// Replaces the text between `<!-- marker -->` and the next `<!-- end -->`. Returns `None` if either is missing.
-fn replace_table(text: &str, marker: &str, table: &str) -> Option<String> {
-    let opening = format!("<!-- {marker} -->\n");
-    let start = text.find(&opening)? + opening.len();
-    let end = start + text[start..].find("<!-- end -->")?;
-    Some(format!("{}\n{table}\n{}", &text[..start], &text[end..]))
-}
-
-/// Formats a Markdown table of codes, each with the first sentence of its description.
-fn format_code_table(header: &str, rows: impl Iterator<Item = (&'static str, String)>) -> String {
-    let escape = |cell: &str| cell.replace('|', "\\|");
-
-    let mut table = format!("{header}\n|---|---|\n");
-    for (code, description) in rows {
-        let summary = first_sentence(&description);
-        writeln!(table, "| `{}` | {} |", escape(code), escape(summary)).expect("writing to a String cannot fail");
-    }
-    table
-}
-
-/// Returns the text before the first period that is followed by another sentence.
-fn first_sentence(text: &str) -> &str {
-    for (index, separator) in text.match_indices(". ") {
-        // A lowercase letter follows an abbreviation such as "e.g.".
-        if !text[index + separator.len()..].starts_with(char::is_lowercase) {
-            return &text[..index];
-        }
-    }
-    text
 }

@@ -253,7 +253,12 @@ fn files_referenced_in_docs_exist() {
     let source_paths: Vec<_> = read_sources(&dirs).iter().map(|source| format!("/{}", source.path)).collect();
 
     let mut missing = Vec::new();
-    for page in ["docs/architecture.md", "docs/libp2p.md", "docs/performance.md", "CONTRIBUTING.md"] {
+    for page in [
+        "docs/internals/architecture.md",
+        "docs/internals/libp2p.md",
+        "docs/reference/performance.md",
+        "CONTRIBUTING.md",
+    ] {
         let text = fs::read_to_string(repo_root().join(page)).expect("failed to read page");
         let code_spans = text.lines().flat_map(|line| line.split('`').skip(1).step_by(2));
         for span in code_spans {

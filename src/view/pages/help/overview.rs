@@ -12,7 +12,7 @@ const KEY_VALUE_TITLE: &str = "Store and find data";
 const DEMO_TITLE: &str = "Change the demo network";
 
 /// The commands by task. A test checks that every command is in exactly one group.
-const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
+pub const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
     (KEY_VALUE_TITLE, &["put", "get", "provide", "providers"]),
     ("Inspect the network", &["copies", "closest", "ping", "ask", "table", "crawl", "census"]),
     ("Step through a lookup", &["pause", "step", "guess", "resume"]),

@@ -1,21 +1,28 @@
-//! Runs the example and the grading script in docs/courses.md.
+//! Runs the example and the grading script in docs/guide/teaching.md.
 
 use kadscope::check::Outcome;
 
 use super::check_logs;
 
-const PAGE: &str = include_str!("../../../../docs/courses.md");
+const PAGE: &str = include_str!("../../../../docs/guide/teaching.md");
 
-/// Returns the contents of the page's code blocks in the given language.
-fn code_blocks(language: &str) -> Vec<String> {
+/// Returns the contents of the page's code blocks that have the given text after their opening fence.
+fn code_blocks(info_string: &str) -> Vec<String> {
     let page = PAGE.replace("\r\n", "\n");
-    let opening = format!("```{language}\n");
+    let opening = format!("```{info_string}\n");
     page.split(&opening).skip(1).map(|rest| rest.split("```").next().unwrap_or_default().to_owned()).collect()
+}
+
+/// Returns the output below each `kadscope check` in the page's transcripts.
+fn documented_results() -> Vec<String> {
+    let transcripts = code_blocks("console").concat();
+    let steps = transcripts.split("$ ").filter_map(|step| step.split_once('\n'));
+    steps.filter(|(command, _)| command.contains("kadscope check")).map(|(_, output)| output.to_owned()).collect()
 }
 
 /// Returns the example log: a `put`, a `get` and a node lookup, all of them correct.
 pub(super) fn example_log() -> String {
-    code_blocks("json").remove(0)
+    code_blocks("json file=node0.jsonl").remove(0)
 }
 
 /// Returns `log` without the lines that contain all of the given texts.
@@ -38,7 +45,7 @@ fn repeat_lines(log: &str, text: &str) -> String {
 
 #[test]
 fn example_has_the_documented_results() {
-    let documented = code_blocks("text");
+    let documented = documented_results();
 
     let result = check_logs(&[&example_log()]);
     assert_eq!(result.output, documented[0]);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The tables of docs/events.md must list exactly the fields that each event has.
+/// The tables of docs/reference/events.md must list exactly the fields that each event has.
 #[test]
 fn manual_lists_every_field() {
     let backticked_words = |cell: &str| -> BTreeSet<String> {
@@ -10,7 +10,7 @@ fn manual_lists_every_field() {
         let cell = cell.replace("*why*", "`failure` `reason` `found` `after` `ways` `limit`");
         cell.split('`').skip(1).step_by(2).map(str::to_owned).collect()
     };
-    let tables = include_str!("../../../../docs/events.md").split("| event | fields |").skip(1);
+    let tables = include_str!("../../../../docs/reference/events.md").split("| Event | Fields |").skip(1);
     let rows = tables.flat_map(|table| table.lines().skip(2).take_while(|line| line.starts_with('|')));
     let mut documented = BTreeMap::new();
     for row in rows {

@@ -25,7 +25,7 @@ fn find_code_block(text: &str) -> String {
 fn alert_expressions() -> Vec<String> {
     let mut expressions = Vec::new();
     for page in load_pages() {
-        let Some((_, table)) = page.text.split_once("| alert if |") else { continue };
+        let Some((_, table)) = page.text.split_once("| Alert if |") else { continue };
         // Skip the rest of the header and the separator line.
         for row in table.lines().skip(2).take_while(|line| line.starts_with("| `")) {
             expressions.push(row.split('`').nth(1).expect("the row starts with inline code").to_owned());

@@ -35,11 +35,6 @@ fn script_from_manual(page: &str, text: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs").join(page);
     let page = fs::read_to_string(path).expect("failed to read the page");
     let block = page.split("```").find(|block| block.contains(text)).expect("the page should contain the script");
-    if let Some((_, rest)) = block.split_once("<<'END'\n")
-        && let Some((here_document, _)) = rest.split_once("\nEND\n")
-    {
-        return here_document.to_owned();
-    }
     let (_language, script) = block.split_once('\n').expect("the block should have several lines");
     script.to_owned()
 }
@@ -47,8 +42,8 @@ fn script_from_manual(page: &str, text: &str) -> String {
 #[test]
 fn scripts_of_manual_run_in_each_way_with_an_extra_option() {
     let folder = temp_dir();
-    let survive = &write_file(&folder, "survive.kad", script_from_manual("scripting.md", "# A value must survive"));
-    let lecture = &write_file(&folder, "lecture.kad", script_from_manual("learn.md", "# One copy is enough."));
+    let survive = &write_file(&folder, "survive.kad", script_from_manual("guide/scripts.md", "# A value must survive"));
+    let lecture = &write_file(&folder, "lecture.kad", script_from_manual("guide/teaching.md", "# One copy is enough."));
     fs::set_permissions(lecture, fs::Permissions::from_mode(0o755)).expect("failed to set permissions");
 
     for (program, arguments, expected) in [
@@ -64,8 +59,8 @@ fn scripts_of_manual_run_in_each_way_with_an_extra_option() {
 
     for (arguments, caption) in [
         (&["learn", survive, "--latency", "0"][..], "A value must survive the loss of half of its copies."),
-        (&["learn", lecture, "--k", "6"], "60 nodes run here. Each value is stored at the 6 closest."),
-        (&["demo", "--script", lecture, "--k", "6"], "60 nodes run here. Each value is stored at the 6 closest."),
+        (&["learn", lecture, "--k", "6"], "60 nodes are running. Each value is stored on the 6 closest."),
+        (&["demo", "--script", lecture, "--k", "6"], "60 nodes are running. Each value is stored on the 6 closest."),
     ] {
         let session = Terminal::start(arguments);
         session.wait_for_wrapped(caption);
