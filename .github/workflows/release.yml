@@ -9,7 +9,22 @@ permissions:
   contents: read
 
 jobs:
+  notices:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v7
+      - run: cargo install --locked --features cli cargo-about
+      - name: Collect the license notices of the dependencies
+        run: |
+          cargo about generate --locked --fail --features jemalloc --config .github/notices/about.toml \
+            --output-file THIRD-PARTY-NOTICES.txt .github/notices/template.hbs
+      - uses: actions/upload-artifact@v7
+        with:
+          name: notices
+          path: THIRD-PARTY-NOTICES.txt
+
   build:
+    needs: notices
     strategy:
       matrix:
         include:
@@ -44,16 +59,22 @@ jobs:
           # jemalloc otherwise takes the page size of this machine; some ARM systems have pages of 64 KiB
           if [ "$TARGET" = aarch64-unknown-linux-gnu ]; then export JEMALLOC_SYS_WITH_LG_PAGE=16; fi
           cargo build --release --locked --features jemalloc --target "$TARGET"
+      - name: Check that the program needs no C runtime DLL
+        if: runner.os == 'Windows'
+        run: if grep -qai vcruntime140.dll "target/$TARGET/release/kadscope.exe"; then exit 1; fi
+      - uses: actions/download-artifact@v8
+        with:
+          name: notices
       - name: Pack the program with its licenses
         run: |
           mkdir "$NAME" archives
           program=kadscope
           if [ "$RUNNER_OS" = Windows ]; then program=kadscope.exe; fi
-          cp "target/$TARGET/release/$program" README.md LICENSE-APACHE LICENSE-MIT "$NAME"
+          cp "target/$TARGET/release/$program" README.md LICENSE-APACHE LICENSE-MIT THIRD-PARTY-NOTICES.txt "$NAME"
           if [ "$RUNNER_OS" = Windows ]; then 7z a "archives/$NAME.zip" "$NAME"; else tar czf "archives/$NAME.tgz" "$NAME"; fi
       - uses: actions/upload-artifact@v7
         with:
-          name: ${{ matrix.target }}
+          name: archive-${{ matrix.target }}
           path: archives/*
 
   publish:
@@ -67,6 +88,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v8
         with:
+          pattern: archive-*
           merge-multiple: true
       - run: sha256sum kadscope-* > SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes kadscope-* SHA256SUMS

@@ -6,13 +6,17 @@ use tokio::{io::AsyncWriteExt, process::Command, task::JoinHandle, time::timeout
 
 /// A clipboard program that has not finished after this time is stopped.
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(5);
+/// Copies its input, which it reads as UTF-8 whatever the console's code page. `clip.exe` guesses the encoding, and
+/// garbles even some ASCII texts.
+const POWERSHELL_SCRIPT: &str =
+    "Set-Clipboard -Value ([IO.StreamReader]::new([Console]::OpenStandardInput()).ReadToEnd())";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Program {
     Pbcopy,
     WlCopy,
     Xclip,
-    ClipExe,
+    PowerShell,
 }
 
 impl Program {
@@ -21,7 +25,7 @@ impl Program {
             Self::Pbcopy => ("pbcopy", &[]),
             Self::WlCopy => ("wl-copy", &[]),
             Self::Xclip => ("xclip", &["-selection", "clipboard"]),
-            Self::ClipExe => ("clip.exe", &[]),
+            Self::PowerShell => ("powershell.exe", &["-NoProfile", "-NonInteractive", "-Command", POWERSHELL_SCRIPT]),
         };
         let mut command = Command::new(name);
         command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true);
@@ -31,20 +35,11 @@ impl Program {
         command
     }
 
-    /// Encodes text for the program. `clip.exe` would read UTF-8 as the console's code page, but recognizes UTF-16.
-    fn encode(self, text: &str) -> Vec<u8> {
-        if self == Self::ClipExe && !text.is_ascii() {
-            text.encode_utf16().flat_map(u16::to_le_bytes).collect()
-        } else {
-            text.as_bytes().to_vec()
-        }
-    }
-
     /// Returns whether the program accepted the text.
     async fn run(self, text: &str) -> io::Result<bool> {
         let mut child = self.command().spawn()?;
         if let Some(mut stdin) = child.stdin.take() {
-            stdin.write_all(&self.encode(text)).await?;
+            stdin.write_all(text.as_bytes()).await?;
         }
         Ok(child.wait().await?.success())
     }
@@ -70,9 +65,13 @@ fn programs(is_set: impl Fn(&str) -> bool) -> Vec<Program> {
     if ["SSH_CONNECTION", "SSH_CLIENT", "SSH_TTY"].into_iter().any(&is_set) {
         return Vec::new();
     }
+    // Windows Terminal has already copied the text, unless tmux has kept the escape sequence from it.
+    if is_set("WT_SESSION") && !is_set("TMUX") {
+        return Vec::new();
+    }
     let candidates = [
         (Program::Pbcopy, cfg!(target_os = "macos")),
-        (Program::ClipExe, cfg!(windows) || is_set("WSL_DISTRO_NAME")),
+        (Program::PowerShell, cfg!(windows) || is_set("WSL_DISTRO_NAME")),
         (Program::WlCopy, is_set("WAYLAND_DISPLAY")),
         (Program::Xclip, is_set("DISPLAY")),
     ];
@@ -95,8 +94,10 @@ mod tests {
     }
 
     #[test]
-    fn windows_gets_other_scripts_as_utf16() {
-        assert_eq!(Program::ClipExe.encode("é"), [0xe9, 0]);
-        assert_eq!(Program::ClipExe.encode("e"), b"e");
+    fn no_program_overwrites_what_windows_terminal_has_copied() {
+        assert_eq!(programs(|name| matches!(name, "WT_SESSION" | "WSL_DISTRO_NAME" | "DISPLAY")), []);
+
+        let inside_tmux = programs(|name| matches!(name, "WT_SESSION" | "WSL_DISTRO_NAME" | "TMUX"));
+        assert!(inside_tmux.contains(&Program::PowerShell), "{inside_tmux:?}");
     }
 }

@@ -376,6 +376,13 @@ function swipe(from, to) {
   if (touch('touchmove', to)) swipesLeftToBrowser += 1
   touch('touchend', to)
 }
+// Safari refuses to change the link too often.
+let refusals = 2
+const replaceState = history.replaceState.bind(history)
+history.replaceState = (...values) => {
+  if (refusals-- > 0) throw new DOMException('too many changes', 'SecurityError')
+  replaceState(...values)
+}
 onload = () => {
   const actions = [
     () => {},
