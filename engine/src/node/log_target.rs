@@ -1,6 +1,7 @@
 //! The `tracing` targets under which kadscope logs its own decisions.
 //!
-//! Users select them in `KADSCOPE_LOG`, so they do not follow the module paths. docs/configuration.md lists them.
+//! Users select them in `KADSCOPE_LOG`, so they do not follow the module paths. The manual lists them in
+//! docs/reference/configuration.md.
 //!
 //! Never log a private key or the value of a record. Log text from users and peers as a string, not with `%`, so that
 //! the subscriber quotes it and it cannot start a new line.

@@ -20,7 +20,11 @@ pub(super) use node_link::{LookupEnd, LookupRequest, LookupUpdate, NodeLink};
 pub(super) use requester::Requester;
 pub(super) use search::PeerSearch;
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use libp2p::{identity::Keypair, request_response};
 use tokio::{sync::mpsc, task::JoinSet};
@@ -35,10 +39,7 @@ use super::{
 use crate::{
     command::{DialTarget, DirectQuery},
     dht::{Circuit, Failure, Multiaddr, PeerId, QueryId, Way},
-    event::{
-        AddressReport, CLOSED_HANDSHAKE_HINT, CommandId, CommandReply, DialStatus, Event, ReplyDetail,
-        verdict::OutcomeCode,
-    },
+    event::{CLOSED_HANDSHAKE_HINT, CommandId, CommandReply, DialStatus, Event, ReplyDetail, verdict::OutcomeCode},
     format::Message,
 };
 use crawl::RunningCrawl;
@@ -54,8 +55,10 @@ const MAX_DIRECT_QUERIES: usize = 32;
 /// The probes in flight.
 pub(super) struct Probes {
     tasks: Tasks,
-    /// The running commands, each with the addresses that the user has typed for it.
+    /// The running direct queries, each with the addresses that the user has typed for it.
     commands: HashMap<CommandId, Vec<Multiaddr>>,
+    /// The `dial` commands that are searching for their peer.
+    dials: HashSet<CommandId>,
     crawl: Option<RunningCrawl>,
     loans: Loans,
 }
@@ -106,7 +109,7 @@ pub(super) struct FollowUpResult {
 
 impl Probes {
     pub(super) fn new() -> Self {
-        Self { tasks: Tasks::new(), commands: HashMap::new(), crawl: None, loans: Loans::new() }
+        Self { tasks: Tasks::new(), commands: HashMap::new(), dials: HashSet::new(), crawl: None, loans: Loans::new() }
     }
 
     /// Waits for a message from a task. This method is cancel safe.
@@ -151,6 +154,7 @@ impl Probes {
             }
             Event::Crawling(_) | Event::Crawled(_) | Event::CrawlFinished(_) => self.on_crawl_event(ctx, peers, event),
             Event::CommandFinished { command_id, mut answer } => {
+                self.dials.remove(&command_id);
                 self.on_direct_query_finished(peers, command_id, &mut answer);
                 ctx.finish_command(command_id, answer);
             }
@@ -187,7 +191,7 @@ impl Probes {
         // Replacing the channel also discards the events that the tasks have already sent.
         self.tasks = Tasks::new();
         peers.clear_probed_addresses();
-        std::mem::take(&mut self.commands).into_keys().chain(crawl_command).collect()
+        std::mem::take(&mut self.commands).into_keys().chain(self.dials.drain()).chain(crawl_command).collect()
     }
 
     /// Starts a direct query to one peer.
@@ -240,14 +244,14 @@ impl Probes {
 
     /// Starts a `dial` command for a peer that is given by its ID alone.
     pub(super) fn start_dial(&mut self, ctx: &mut Context, peers: &Peers, command_id: CommandId, peer: PeerId) {
-        let search = self.new_search(ctx, peers, peer);
-        self.commands.insert(command_id, Vec::new());
+        let search = PeerSearch { uses_relays: false, ..self.new_search(ctx, peers, peer) };
+        self.dials.insert(command_id);
         self.spawn(async move { Event::CommandFinished { command_id, answer: search_and_dial(&search).await } });
     }
 
     fn new_search(&self, ctx: &mut Context, peers: &Peers, peer: PeerId) -> PeerSearch {
         let known = peers.sourced_addresses(ctx, peer);
-        PeerSearch { peer, known, quic: ctx.config.security.quic_support(), node: self.node_link() }
+        PeerSearch { peer, known, quic: ctx.config.security.quic_support(), uses_relays: true, node: self.node_link() }
     }
 
     pub(super) fn node_link(&self) -> NodeLink {
@@ -331,10 +335,7 @@ impl Probes {
 /// Connects the node itself to the peer of a search.
 async fn search_and_dial(search: &PeerSearch) -> CommandReply {
     let attempt = |target: QueryTarget| async move {
-        // The node can dial neither relays nor these addresses, but its error should mention both.
-        let is_unsupported = |report: &&AddressReport| matches!(report.failure, Some(Failure::NoTransport(_)));
-        let unsupported = target.skipped.iter().filter(is_unsupported).map(|report| report.address.clone());
-        let answer = search.node.dial(search.peer, target.dialed_addresses().chain(unsupported).collect()).await;
+        let answer = search.node.dial(search.peer, target.addresses).await;
         if answer.failure.is_none() { Ok(answer) } else { Err(answer) }
     };
     let (result, trail) = search.run(&DialLog::default(), attempt).await;

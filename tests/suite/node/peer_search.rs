@@ -6,7 +6,7 @@ use std::{
 };
 
 use kadscope_engine::{
-    dht::{Failure, Multiaddr, NodeEvent, PeerId, Phase},
+    dht::{Circuit, Failure, Multiaddr, NodeEvent, PeerId, Phase, short_id},
     event::{DialStatus, Event, ProviderStatus, verdict::OutcomeCode},
 };
 
@@ -104,6 +104,17 @@ async fn failure_of_the_known_address_is_reported_if_the_lookup_finds_no_other()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn relay_address_does_not_hide_why_dial_has_failed() {
+    let (_socket, refusing_port) = bind_refusing_port();
+    let stopped = PeerId::random();
+    let circuit = Circuit { relay: PeerId::random(), relay_address: loopback(refusing_port) }.to_address();
+    let server = start_server(&[(stopped, vec![circuit])], &[]).await;
+    let entries = vec![(server.peer, server.address), (stopped, loopback(refusing_port))];
+
+    start_node_with_table(entries).await.assert_fails(&format!("dial {stopped}"), "connection refused").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn provider_without_an_address_is_looked_up() {
     let provider = Target::start().await;
     // Only a lookup of the provider's own ID finds it, as with a client that is connected to Kubo.
@@ -169,13 +180,14 @@ async fn reachable_goes_on_until_a_provider_is_reached() {
     let (code, text, checks) = check_providers(&mut node, "--reachable").await;
     assert_eq!(code, OutcomeCode::Ok, "{text}");
     assert_contains(&text, "1 of 60 reachable");
+    assert_contains(&text, &format!("{} is reachable", short_id(&live.id)));
     assert_ends_with(&text, "11 more were not dialed");
     assert_eq!((checks[40].peer, checks[40].status), (live.id, ProviderStatus::Reached));
 
     let mut node = start_client(start_server(&[], &stopped(101).collect::<Vec<_>>()).await).await;
     let (code, text, _) = check_providers(&mut node, "--reachable").await;
     assert_eq!(code, OutcomeCode::NotReachable, "{text}");
-    assert_contains(&text, "1 more was not dialed (the limit is 100)");
+    assert_contains(&text, "1 more was not dialed (the limit is 100). There may be more providers");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -90,9 +90,12 @@ impl Kademlia {
         };
 
         for peer in closer_peers {
+            // The task that is searching for a peer checks and dials its new addresses.
+            if self.is_sought(peer.node_id) {
+                continue;
+            }
             let addresses = self.moved_peers.add_candidates(peer);
-            // The task that is searching for a peer dials its new addresses.
-            if !addresses.is_empty() && !self.is_sought(peer.node_id) {
+            if !addresses.is_empty() {
                 info!(
                     target: log_target::DIAL,
                     node = %self.local_peer_id,

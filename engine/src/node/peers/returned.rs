@@ -37,7 +37,7 @@ impl SourcedAddress {
         Self { source_scope: trusted.is_relayed().then_some(source_scope), ..trusted }
     }
 
-    fn is_relayed(&self) -> bool {
+    pub(in crate::node) fn is_relayed(&self) -> bool {
         Way::from_address(&self.address) == Way::Relay
     }
 

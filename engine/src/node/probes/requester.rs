@@ -17,7 +17,9 @@ use super::{
 };
 use crate::{
     command::DirectQuery,
-    dht::{AddressScope, AgentQuirks, Circuit, Direction, Failure, Key, NodeEvent, PeerId, Phase, Rpc, RpcKind},
+    dht::{
+        AddressScope, AgentQuirks, Circuit, Direction, Failure, Key, Multiaddr, NodeEvent, PeerId, Phase, Rpc, RpcKind,
+    },
     event::{
         CommandReply, Event, KEY_REPORT_REQUESTS, KeyReport, PING_ROUND_TRIPS, PingReport, RemoteEntry, RemoteTable,
         ReplyDetail, StoreCheck, group_into_buckets, verdict::OutcomeCode,
@@ -25,7 +27,7 @@ use crate::{
     format::Message,
     node::{
         message_size::{MAX_KEPT_CLOSER_PEERS, MAX_KEPT_PROVIDERS},
-        peers::dial_failure_answer,
+        peers::{SourcedAddress, dial_failure_answer},
         timing::lenient_timeout,
         wire,
     },
@@ -76,6 +78,8 @@ impl Requester {
         let started_at = Instant::now();
         let ping_support = if query == DirectQuery::Ping { PingSupport::Enabled } else { PingSupport::Disabled };
         let DialOutcome { client, relay_failure, addresses, trail } = self.dial(ping_support).await;
+        let has_relay = addresses.iter().any(|report| Circuit::from_address(&report.address).is_some());
+        let trail = SearchTrail { had_address: trail.had_address || has_relay, ..trail };
         let peer = self.route.peer();
         if let Some(peer) = peer
             && !addresses.is_empty()
@@ -142,6 +146,13 @@ impl Requester {
         self.dial(PingSupport::Disabled).await.client
     }
 
+    /// Connects again, without repeating a search.
+    async fn reconnect(&self, address: Multiaddr) -> Result<Client, Failure> {
+        let Route::Search(search) = &self.route else { return self.connect().await };
+        let target = QueryTarget::new(search.peer, &[SourcedAddress::trusted(address)], search.quic);
+        Dialer::new(self.config.clone(), PingSupport::Disabled, CONNECT_TIMEOUT).connect(&target).await.client
+    }
+
     async fn dial(&self, ping_support: PingSupport) -> DialOutcome {
         let dialer = Dialer::new(self.config.clone(), ping_support, CONNECT_TIMEOUT);
         match &self.route {
@@ -201,7 +212,7 @@ impl Requester {
             let mut result = self.find_node(&mut client, key.clone(), deadline).await;
             if can_reconnect && result == Err(Failure::ClosedThere) {
                 can_reconnect = false;
-                if let Ok(new_client) = self.connect().await {
+                if let Ok(Ok(new_client)) = timeout_at(deadline, self.reconnect(client.address.clone())).await {
                     client = new_client;
                     result = self.find_node(&mut client, key, deadline).await;
                 }
@@ -302,9 +313,7 @@ fn connect_failure_answer(
             Message::from("cannot query ") + peer + " directly: its connection is inbound, and its address is unknown",
         ),
         (Some(peer), Failure::NoAddress, Some(_)) => failed(Message::from(peer) + " has no known address"),
-        (.., Some(LookupEnd::Finished)) if !trail.had_address && relay_failure.is_none() => {
-            dial_failure_answer(failure)
-        }
+        (.., Some(LookupEnd::Finished)) if !trail.had_address => dial_failure_answer(failure),
         _ => super::unreachable_answer(peer, failure.clone(), None),
     };
     if let Some(relay_failure) = relay_failure.filter(|other| other != failure) {

@@ -15,7 +15,7 @@ use super::{
     target::{QueryTarget, skip_reason},
 };
 use crate::{
-    dht::{Circuit, Failure, Multiaddr, PeerId, strip_peer_id},
+    dht::{Circuit, Failure, Multiaddr, PeerId, Way, strip_peer_id},
     event::{AddressReport, DialStatus, MAX_PEER_ADDRESSES},
     node::{
         peers::SourcedAddress,
@@ -23,7 +23,7 @@ use crate::{
     },
 };
 
-/// The limit on addresses that one search dials. Any response can contain new ones.
+/// Once a search has dialed this many addresses, it ignores those that other peers supply.
 const MAX_DIALED_ADDRESSES: usize = 48;
 /// The limit on addresses with a DNS name that one search resolves.
 const MAX_NAMES: usize = 8;
@@ -34,6 +34,8 @@ pub(in crate::node) struct PeerSearch {
     pub(in crate::node) peer: PeerId,
     pub(in crate::node) known: Vec<SourcedAddress>,
     pub(in crate::node) quic: QuicSupport,
+    /// A client can dial through a relay, but the node itself cannot.
+    pub(in crate::node) uses_relays: bool,
     pub(in crate::node) node: NodeLink,
 }
 
@@ -48,7 +50,7 @@ pub(super) enum Miss<E> {
 /// How a search came by its addresses.
 #[derive(Clone, Copy, Default)]
 pub(in crate::node) struct SearchTrail {
-    /// Whether an address could be tried without a lookup.
+    /// Whether an address was known before the lookup, not counting those that may not be dialed.
     pub(super) had_address: bool,
     /// Whether the lookup has supplied an address to try.
     pub(super) found_address: bool,
@@ -84,10 +86,11 @@ impl PeerSearch {
         log: &DialLog,
         attempt: impl Fn(QueryTarget) -> F,
     ) -> (Result<T, Miss<E>>, SearchTrail) {
-        let mut candidates = Candidates::new(self.peer, self.quic, log);
+        let mut candidates = Candidates::new(self, log);
         let mut attempts = FuturesUnordered::new();
         let mut lookup: Option<mpsc::UnboundedReceiver<LookupUpdate>> = None;
-        let mut trail = SearchTrail::default();
+        let had_address = self.known.iter().any(|sourced| sourced.source_scope.is_none());
+        let mut trail = SearchTrail { had_address, ..SearchTrail::default() };
         let mut last_error = None;
         let mut addresses = self.known.clone();
 
@@ -111,7 +114,13 @@ impl PeerSearch {
                     LookupUpdate::Addresses(found) => addresses = found,
                     LookupUpdate::Ended(end) => trail.lookup_end = Some(end),
                 },
-                else => break Err(last_error.map_or_else(|| Miss::Untried(candidates.obstacle()), Miss::Failed)),
+                else => break Err(match last_error {
+                    Some(error) => Miss::Failed(error),
+                    None if trail.lookup_end == Some(LookupEnd::Paused) && !had_address => {
+                        Miss::Untried(Failure::NoAddress)
+                    }
+                    None => Miss::Untried(candidates.obstacle()),
+                }),
             }
         };
         candidates.report_names();
@@ -119,25 +128,26 @@ impl PeerSearch {
     }
 }
 
+/// An address with a name, and the result of resolving it.
+type ResolvedName = (SourcedAddress, Result<Vec<Multiaddr>, Failure>);
+
 /// The addresses that a search has seen.
 struct Candidates<'a> {
-    peer: PeerId,
-    quic: QuicSupport,
+    search: &'a PeerSearch,
     log: &'a DialLog,
     dialed: HashSet<Multiaddr>,
     skipped: Vec<AddressReport>,
     /// The addresses with a name that have been resolved or are being resolved, and what they stand for.
     names: HashMap<SourcedAddress, Vec<Multiaddr>>,
-    resolving: FuturesUnordered<BoxFuture<'static, (SourcedAddress, Result<Vec<Multiaddr>, Failure>)>>,
+    resolving: FuturesUnordered<BoxFuture<'static, ResolvedName>>,
     /// Why a name could not be resolved, if any.
     name_failure: Option<Failure>,
 }
 
 impl<'a> Candidates<'a> {
-    fn new(peer: PeerId, quic: QuicSupport, log: &'a DialLog) -> Self {
+    fn new(search: &'a PeerSearch, log: &'a DialLog) -> Self {
         Self {
-            peer,
-            quic,
+            search,
             log,
             dialed: HashSet::new(),
             skipped: Vec::new(),
@@ -149,23 +159,22 @@ impl<'a> Candidates<'a> {
 
     /// Starts resolving the new names among `addresses`. Returns the other new ones, if any of them can be dialed.
     fn add(&mut self, mut addresses: Vec<SourcedAddress>) -> Option<QueryTarget> {
-        if self.dialed.len() >= MAX_DIALED_ADDRESSES {
-            return None;
+        let PeerSearch { peer, quic, uses_relays, .. } = *self.search;
+        let has_room = self.dialed.len() < MAX_DIALED_ADDRESSES;
+        addresses
+            .retain(|sourced| (has_room || sourced.source_scope.is_none()) && !self.dialed.contains(&sourced.address));
+        for relayed in addresses.extract_if(.., |sourced| !uses_relays && sourced.is_relayed()) {
+            self.skip(AddressReport::from_failure(relayed.address, Failure::NoTransport(vec![Way::Relay])));
         }
-        addresses.retain(|sourced| !self.dialed.contains(&sourced.address));
-        let quic = self.quic;
         let names: Vec<_> = addresses.extract_if(.., |sourced| QueryTarget::needs_resolving(sourced, quic)).collect();
 
-        let target = QueryTarget::new(self.peer, &addresses, self.quic);
+        let target = QueryTarget::new(peer, &addresses, quic);
         for address in target.dialed_addresses() {
             self.log.record(AddressReport::new(address.clone(), DialStatus::NotTried));
             self.dialed.insert(address);
         }
         for report in &target.skipped {
-            if self.skipped.len() < MAX_PEER_ADDRESSES && !self.skipped.contains(report) {
-                self.log.record(report.clone());
-                self.skipped.push(report.clone());
-            }
+            self.skip(report.clone());
         }
         for name in names {
             self.resolve(name);
@@ -173,12 +182,19 @@ impl<'a> Candidates<'a> {
         target.is_dialable().then_some(target)
     }
 
+    fn skip(&mut self, report: AddressReport) {
+        if self.skipped.len() < MAX_PEER_ADDRESSES && !self.skipped.contains(&report) {
+            self.log.record(report.clone());
+            self.skipped.push(report);
+        }
+    }
+
     fn resolve(&mut self, name: SourcedAddress) {
         if self.names.len() >= MAX_NAMES || self.names.contains_key(&name) || self.dialed.contains(&name.address) {
             return;
         }
         self.names.insert(name.clone(), Vec::new());
-        let peer = self.peer;
+        let peer = self.search.peer;
         let query = async move {
             let result = look_up_peer_name(&name.address, peer).await;
             (name, result)

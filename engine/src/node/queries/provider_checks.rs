@@ -100,7 +100,7 @@ impl ProviderChecker {
 
         let mut known = record_addresses.to_vec();
         known.extend(self.node.addresses(peer).await);
-        let search = PeerSearch { peer, known, quic: self.quic, node: self.node.clone() };
+        let search = PeerSearch { peer, known, quic: self.quic, uses_relays: true, node: self.node.clone() };
         let DialOutcome { client, relay_failure, addresses, trail } = self.dialer.search(&search).await;
         match client {
             Ok(client) if client.connect_time.is_none() && self.inbound_peers.contains(&peer) => {

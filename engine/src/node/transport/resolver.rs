@@ -1,6 +1,10 @@
 //! Resolves the DNS name in an address to the addresses that it stands for.
 
-use std::{fs, net::IpAddr, time::SystemTime};
+use std::{
+    fs,
+    net::IpAddr,
+    time::{Duration, SystemTime},
+};
 
 use futures::{
     FutureExt as _, Stream, StreamExt as _,
@@ -14,11 +18,14 @@ use hickory_resolver::{
     proto::rr::{RData, RecordType},
 };
 use libp2p::{Multiaddr, multiaddr::Protocol};
+use tokio::time::{Instant, sleep_until};
 
 use crate::dht::Failure;
 
 /// The limit on DNS queries per address, which ends cycles of names. It is the same as libp2p's.
 const MAX_LOOKUPS: usize = 32;
+/// How long [`look_up_name`] waits for further answers. A chain of slow names could take minutes.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The files that configure name resolution. They do not exist on systems that keep these settings elsewhere.
 const CONFIG_FILES: [&str; 2] = ["/etc/resolv.conf", "/etc/hosts"];
 
@@ -35,11 +42,12 @@ pub(in crate::node) fn is_dns_name(address: &Multiaddr) -> bool {
 
 /// Returns all addresses that the name at the start of `address` stands for, which is at least one.
 pub(in crate::node) async fn look_up_name(address: &Multiaddr) -> Result<Vec<Multiaddr>, Failure> {
-    let answers: Vec<Answer> = Resolver::new().resolve(address).collect().await;
+    let deadline = Instant::now() + LOOKUP_TIMEOUT;
+    let answers: Vec<Answer> = Resolver::new().resolve(address).take_until(sleep_until(deadline)).collect().await;
     let addresses: Vec<Multiaddr> = answers.iter().flatten().flatten().map(remove_plain_host).collect();
     if !addresses.is_empty() {
         Ok(addresses)
-    } else if answers.contains(&Err(Failure::NameServers)) {
+    } else if answers.contains(&Err(Failure::NameServers)) || Instant::now() >= deadline {
         Err(Failure::NameServers)
     } else {
         Err(Failure::NoSuchName)

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
-use super::{failures::explain_no_response, is_invalid_record, opening, success};
+use super::{failures::explain_no_response, is_invalid_record, opening, providers::hint_at_more_providers, success};
 use crate::{
     dht::{PeerId, SignedValue, describe_record_value},
     event::{CopyReport, ProviderCheck, ProviderStatus, RecordKind, Verdict, verdict::OutcomeCode},
@@ -50,6 +50,9 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
     if let Some(expired) = describe_expired_copies(query, state) {
         let _ = write!(text, "; {expired}");
     }
+    if code == OutcomeCode::NotReachable {
+        text.push_str(&hint_at_more_providers(copies.distinct_provider_count(), state));
+    }
     Verdict { code, text }
 }
 
@@ -86,7 +89,7 @@ fn format_holder_count(copies: &CopyReport) -> String {
     }
 }
 
-/// Appends how many providers were reached, and names those that were not reached directly.
+/// Appends how many providers were reached, and names them unless all were reached directly.
 fn append_provider_checks(text: &mut Message, copies: &CopyReport, checks: &[ProviderCheck]) {
     let count = |status| checks.iter().filter(|check| check.status == status).count();
     let reached = count(ProviderStatus::Reached);
@@ -96,7 +99,9 @@ fn append_provider_checks(text: &mut Message, copies: &CopyReport, checks: &[Pro
     }
 
     let mut groups: BTreeMap<(ProviderStatus, String), Vec<PeerId>> = BTreeMap::new();
-    for check in checks.iter().filter(|check| check.status != ProviderStatus::Reached || check.relay().is_some()) {
+    let is_notable =
+        |check: &&ProviderCheck| reached < total || check.status != ProviderStatus::Reached || check.relay().is_some();
+    for check in checks.iter().filter(is_notable) {
         groups.entry((check.status, check.describe_status())).or_default().push(check.peer);
     }
     for ((status, description), peers) in groups.iter().rev().take(MAX_PROVIDER_GROUPS) {

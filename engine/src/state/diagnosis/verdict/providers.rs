@@ -172,9 +172,15 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
         return explain_no_response(query, state).into_verdict(text);
     }
 
-    let k = state.session.k;
-    if remote_count + usize::from(is_local_provider) >= k {
-        let _ = write!(text, ". There may be more providers, since many peers store only {k} per key");
-    }
+    text.push_str(&hint_at_more_providers(remote_count + usize::from(is_local_provider), state));
     success(text)
+}
+
+/// Returns a further sentence if `count` providers are as many as a peer stores, and otherwise nothing.
+pub(super) fn hint_at_more_providers(count: usize, state: &State) -> String {
+    let k = state.session.k;
+    if count < k {
+        return String::new();
+    }
+    format!(". There may be more providers, since many peers store only {k} per key")
 }
