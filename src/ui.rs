@@ -34,7 +34,7 @@ pub use script::{CaptionParts, Progress, Script};
 pub use scroll::{ScrollArea, ScrollOffsets};
 pub use source::Source;
 
-use std::mem;
+use std::{mem, ops::ControlFlow};
 
 use crate::ui::lists::sort;
 use action::{Action, AppAction, Effect};
@@ -48,7 +48,6 @@ use lists::{movement::Movement, sort::SortChange};
 use navigation::Navigation;
 use player::stepping::Stepping;
 use status::{Confirmation, Status};
-use tui_input::InputRequest;
 
 /// How many rows Page Up and Page Down move. In a large window every pane shows more rows, so none is skipped.
 const ROWS_PER_PAGE: i32 = 10;
@@ -245,17 +244,8 @@ impl Ui {
                 | Action::Step
         );
 
-        match (self.stepping.ambiguous_alt_p.take(), &action) {
-            (Some(alt_p), &Action::Edit(InputRequest::InsertChar(letter))) if letter.is_alphabetic() => {
-                return self.on_letter_after_alt_p(letter, alt_p);
-            }
-            // The letters so far begin a command only with the `p`.
-            (Some(alt_p), Action::Complete) if !self.prompt.line().is_empty() => {
-                let effect = self.undo_alt_p(alt_p);
-                self.complete(state, demo);
-                return effect;
-            }
-            _ => {}
+        if let ControlFlow::Break(effect) = self.on_action_after_alt_p(&action, state, demo) {
+            return effect;
         }
 
         match action {

@@ -132,8 +132,8 @@ pub(super) struct Options {
     /// Use disjoint paths for lookups (S/Kademlia)
     #[arg(long, help_heading = help::KADEMLIA)]
     pub(super) disjoint_paths: bool,
-    /// When a request counts as slow. Once they have a good result, get, providers and closest do not wait for slow
-    /// peers [default: auto, or off in demo networks]
+    /// When a request counts as slow. Once it has a good result, a query does not wait for slow peers
+    /// [default: auto, or off in demo networks]
     #[arg(long, value_name = "auto|DUR|off", value_parser = parse_slow_after)]
     #[arg(help_heading = help::KADEMLIA)]
     pub(super) slow_after: Option<SlowAfter>,

@@ -1,15 +1,19 @@
 //! Pauses, steps and resumes the queries in response to keys.
 
-use std::time::Duration;
+use std::{ops::ControlFlow, time::Duration};
 
 use tui_input::InputRequest;
 
 use super::guess::Guess;
-use crate::ui::{Script, Ui, action::Effect, node_command_effect};
+use crate::ui::{
+    Script, Ui,
+    action::{Action, Effect},
+    node_command_effect,
+};
 use kadscope_engine::{
     command::{COMMANDS, Command, NodeCommand, command_for_line},
     dht::Timestamp,
-    state::State,
+    state::{DemoNetwork, State},
 };
 
 /// If letters start to follow `Alt-P` within this time and spell a command, the user has typed `Esc` and `p` instead.
@@ -66,9 +70,30 @@ impl Ui {
         Some(node_command_effect(command))
     }
 
+    /// Handles an action if it may show that `Alt-P` was really `Esc` and `p`.
+    pub(in crate::ui) fn on_action_after_alt_p(
+        &mut self,
+        action: &Action,
+        state: &State,
+        demo: &DemoNetwork,
+    ) -> ControlFlow<Option<Effect>> {
+        match (self.stepping.ambiguous_alt_p.take(), action) {
+            (Some(alt_p), &Action::Edit(InputRequest::InsertChar(letter))) if letter.is_alphabetic() => {
+                ControlFlow::Break(self.on_letter_after_alt_p(letter, alt_p))
+            }
+            // The letters so far begin a command only with the `p`.
+            (Some(alt_p), Action::Complete) if !self.prompt.line().is_empty() => {
+                let effect = self.undo_alt_p(alt_p);
+                self.complete(state, demo);
+                ControlFlow::Break(effect)
+            }
+            _ => ControlFlow::Continue(()),
+        }
+    }
+
     /// Types a letter that follows `Alt-P`. Once the letters spell a command that starts with `p`, the key is undone
     /// and treated as `Esc` and `p`.
-    pub(in crate::ui) fn on_letter_after_alt_p(&mut self, letter: char, mut alt_p: AmbiguousAltP) -> Option<Effect> {
+    fn on_letter_after_alt_p(&mut self, letter: char, mut alt_p: AmbiguousAltP) -> Option<Effect> {
         self.edit(InputRequest::InsertChar(letter));
         alt_p.word.push(letter);
         let is_quick = alt_p.word.len() > 2 || self.now.since(alt_p.pressed_at) <= ESCAPE_TIMEOUT;
@@ -85,7 +110,7 @@ impl Ui {
     }
 
     /// Treats `Alt-P` as `Esc` and `p`.
-    pub(in crate::ui) fn undo_alt_p(&mut self, alt_p: AmbiguousAltP) -> Option<Effect> {
+    fn undo_alt_p(&mut self, alt_p: AmbiguousAltP) -> Option<Effect> {
         // A deferred resume has not taken effect yet, so canceling it is enough.
         let needs_undo = self.stepping.resumes_at.take().is_none();
         if needs_undo {

@@ -3,10 +3,10 @@
 //! ```text
 //! rank ↓ closer (XOR)   hop 1      hop 2     result
 //!      0101 0110 0010 @ you
-//!      1111 1011 1000 ├─● n815               no value
+//!      1111 1011 1000 │ ● n815               no value
 //!      1010 0111 1011 ╰─● n207 ──╮           no value
 //! 2 closest that responded ╌╌╌╌╌╌│╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌
-//!    2 1010 1011 1101   via n207 ├─● n75     no value
+//!    2 1010 1011 1101   via n207 │ ● n75     no value
 //!    1 1010 1000 0010   via n207 ╰─■ n445    has “green”
 //!      1010 1001 1111 ◆ the key: hash of “tea”
 //! ```
@@ -28,8 +28,8 @@ use super::{
     layout::{Layout, MIN_RESULT_WIDTH, Needs},
     referral_path,
     rows::{PeerRow, Rows},
-    status::{Mark, Status},
-    tree::Tree,
+    status::{self, Mark, Status},
+    tree::Path,
 };
 use crate::{
     ui::{ClickTarget, LookupView, Row, lists::lookup::LookupColumn, player::guess::Guess},
@@ -50,7 +50,7 @@ use kadscope_engine::{
 
 /// The length at which the key is cut, which leaves a CID whole.
 const MAX_KEY_CHARS: usize = 60;
-const MISSED_NOTES: [&str; 3] = ["never referred to you", "never referred", "missed"];
+const MISSED_NOTES: [&str; 3] = ["(you never heard of it)", "(never heard of)", "(missed)"];
 /// In a lower diagram, only the ranks mark the closest peers, which saves up to two lines.
 const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
 
@@ -64,7 +64,7 @@ pub(crate) struct Diagram<'a> {
     entries: Vec<Entry<'a>>,
     layout: Layout,
     hashes: Hashes,
-    tree: Tree,
+    path: Path,
     bars: Bars<'a>,
     /// The number of running demo nodes with each common prefix length with the key.
     counts_by_cpl: Vec<(u16, usize)>,
@@ -141,7 +141,7 @@ impl<'a> Diagram<'a> {
             lookup,
             guess,
             hashes: differences.choose(layout.hash.len() / GROUP_WIDTH),
-            tree: Tree::new(&entries, &rows.path),
+            path: Path::new(&entries, &rows.path),
             bars: Bars::new(scene, query, lookup),
             rows,
             entries,
@@ -224,8 +224,8 @@ impl<'a> Diagram<'a> {
             pen.print(0, &[Span::styled("╌".repeat(self.layout.result.end), theme.frame)]);
         }
         let mut first_line_x = self.layout.result.start;
-        for (x, piece) in self.layout.tree.iter().flat_map(|columns| self.tree.pieces(theme, *columns, index, entry)) {
-            pen.print(x, &[piece]);
+        for (x, piece) in self.layout.tree.iter().flat_map(|columns| self.path.pieces(*columns, index)) {
+            pen.print(x, &[Span::styled(piece, theme.accent)]);
             first_line_x = first_line_x.min(x);
         }
         match entry {
@@ -345,7 +345,11 @@ impl<'a> Diagram<'a> {
 
         if !layout.chain.is_empty() {
             let start = referral_path(self.lookup, peer)[0].id;
-            let style = if self.rows.path.first() == Some(&start) { theme.strong_accent } else { referrer_style };
+            let style = match status::attacker(scene, self.query, &start) {
+                _ if self.rows.path.first() == Some(&start) => theme.strong_accent,
+                Some(mark) => mark.style(theme),
+                None => referrer_style,
+            };
             pen.left(&layout.chain, &names::short(scene, &start), style);
         }
         if layout.bars.len() > 1 {
@@ -409,7 +413,7 @@ impl<'a> Diagram<'a> {
             let next = if scene.ui.top_page().is_some() { "diagram" } else { "table, then diagram" };
             legend.push(";", theme.strong_accent, next);
         }
-        if layout.tree.is_some() && self.tree.has_referrals() {
+        if layout.tree.is_some() && self.path.has_referrals() {
             legend.push_either("╰─", theme.accent, ["path of referrals (not forwarded)", "path of referrals"]);
         }
         if !layout.bars.is_empty() {
@@ -419,11 +423,11 @@ impl<'a> Diagram<'a> {
                 legend.push("═", theme.mark, "storing");
             }
         }
-        if !layout.hash.is_empty() {
+        if !layout.hash.is_empty() && !self.guess.is_some_and(Guess::is_incomplete) {
             legend.push_either("1010", theme.strong, ["bits that match the key", "match the key"]);
         }
         if !layout.count.is_empty() {
-            legend.push_either("nodes", Style::new(), ["how many share those bits", "sharing them"]);
+            legend.push_either("nodes", Style::new(), ["that share those bits", "that do"]);
         }
         let is_demo_only = |entry: &Entry| matches!(entry, Entry::Peer(row) if row.status.words.ends_with('°'));
         if !layout.count.is_empty() || self.entries.iter().any(is_demo_only) {

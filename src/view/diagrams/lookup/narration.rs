@@ -82,7 +82,8 @@ pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
             let first = format_peer_count(query.next_recipients(scene.now).len());
             format!(
                 "Each row is a peer from your routing table. The more leading bits of its hash match the key (bold), \
-                 the closer it is, and the lower its row. You query the closest {first} (▸), from bucket #{bucket} (◆)."
+                 the closer it is. You query {first} at a time (α), starting with the closest (▸), which are in bucket \
+                 #{bucket} (◆)."
             )
         }
         1 => format!("Each peer (●) returned the closest peers that it knows, listed in hop 2. {explanation}"),
@@ -449,8 +450,9 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
     } else {
         format!("of which {} {verb} the closest to the key so far", names::in_sentence(scene, &closer_referrals))
     };
+    let symbol = if next.len() == lookup.alpha { " (α)" } else { "" };
     let queried = match next.len() {
-        count if count > closer_referrals.len() => format!("the {count} closest new peers"),
+        count if count > closer_referrals.len() => format!("the {count}{symbol} closest new peers"),
         1 => "it".to_owned(),
         _ => "them".to_owned(),
     };

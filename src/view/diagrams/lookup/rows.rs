@@ -17,6 +17,7 @@ use crate::{
 use kadscope_engine::{
     command::ScriptVariable,
     dht::{Distance, Kind, PeerId},
+    event::NodeIndex,
     state::{
         Lookup, Query,
         queries::lookup::{LookupPeer, PeerStage},
@@ -166,11 +167,14 @@ impl<'a> Rows<'a> {
         }
 
         let is_search = matches!(query.kind, Kind::Get | Kind::Providers);
-        let status = Status::new(Mark::Missed, if is_search { "has it°" } else { "missed°" });
+        let words = if is_search { "has it°" } else { "missed°" };
+        let publishers = scene.demo.publishers(&query.key);
         let missed = if is_search { &truth.holders } else { &truth.closest };
         for (index, id) in missed.iter().filter(|id| **id != scene.state.session.peer).enumerate() {
             let importance = if is_search && index == 0 { Importance::Cause } else { Importance::Notable };
-            let status = status.clone();
+            let is_publisher = |index: &NodeIndex| scene.demo.nodes[*index].peer == *id;
+            let has_published = is_search && publishers.iter().any(is_publisher);
+            let status = Status::new(Mark::Missed, if has_published { "publisher°" } else { words });
             match self.find(id) {
                 Some(row) if is_search && row.importance == Importance::Unqueried => {
                     row.status = status;

@@ -1,19 +1,16 @@
-//! The columns of hops, and the lines that show who referred whom.
+//! The columns of hops, and the line that follows one path of referrals.
 //!
 //! ```text
 //! @ you                                @
-//! ├─● n88                     n88      ├●
+//! │ ● n88                     n88      │●
 //! ╰─● n154 ──╮                n154     ╰●╮
 //!    via n88 │ ● n7           n7         │●
 //!   via n154 ╰─■ n90          n90        ╰■
 //! ```
 //!
-//! Lines for every referral would cross and be misread, so only the peers on the highlighted path have them.
-
-use ratatui::text::Span;
+//! Lines for every referral would cross and be misread, so only the highlighted path has one.
 
 use super::fold::Entry;
-use crate::view::Theme;
 use kadscope_engine::dht::PeerId;
 
 /// The columns between the end of a name and the next hop's glyph are never fewer than this, so that "via" fits.
@@ -82,77 +79,42 @@ impl TreeColumns {
     }
 }
 
-/// The lines from one referrer to the peers that it returned first.
-struct Trunk {
-    hop: usize,
-    /// `None` stands for this node.
-    referrer: Option<PeerId>,
-    /// The line of the referrer.
-    from: usize,
-    top: usize,
-    bottom: usize,
-    /// The line of the next peer on the highlighted path.
-    path_to: Option<usize>,
-}
+/// The lines of the diagram that a path of referrals passes through: this node's, and then one per hop.
+pub(super) struct Path(Vec<Option<usize>>);
 
-pub(super) struct Tree(Vec<Trunk>);
-
-impl Tree {
-    pub(super) fn new(entries: &[Entry], path: &[PeerId]) -> Self {
+impl Path {
+    pub(super) fn new(entries: &[Entry], peers: &[PeerId]) -> Self {
         let line_of = |id: &PeerId| entries.iter().position(|entry| matches!(entry, Entry::Peer(row) if row.id == *id));
-        let referrers = [None].into_iter().chain(path.iter().copied().map(Some));
-
-        let trunk = |(hop, referrer): (usize, Option<PeerId>)| {
-            let own_line = || entries.iter().position(|entry| matches!(entry, Entry::ThisNode));
-            let from = referrer.as_ref().map_or_else(own_line, line_of)?;
-            let first = entries.iter().position(|entry| is_referred_by(entry, referrer))?;
-            let last = entries.iter().rposition(|entry| is_referred_by(entry, referrer))?;
-            let path_to = path.get(hop - 1).and_then(line_of);
-            Some(Trunk { hop, referrer, from, top: first.min(from), bottom: last.max(from), path_to })
-        };
-        Self((1..).zip(referrers).filter_map(trunk).collect())
+        let own_line = entries.iter().position(|entry| matches!(entry, Entry::ThisNode));
+        Self([own_line].into_iter().chain(peers.iter().map(line_of)).collect())
     }
 
+    /// Returns each referral whose two ends are shown: its hop, the line of the referrer, and that of the peer.
+    fn referrals(&self) -> impl Iterator<Item = (usize, usize, usize)> {
+        (1..).zip(self.0.windows(2)).filter_map(|(hop, ends)| Some((hop, ends[0]?, ends[1]?)))
+    }
+
+    /// Returns whether the path goes beyond this node's routing table.
     pub(super) fn has_referrals(&self) -> bool {
-        self.0.iter().any(|trunk| trunk.referrer.is_some())
+        self.referrals().any(|(hop, ..)| hop > 1)
     }
 
-    /// Returns the pieces of all lines in one line of the diagram, each with its column. The name of a referrer is
-    /// meant to be drawn over the start of its line.
-    pub(super) fn pieces(
-        &self,
-        theme: &Theme,
-        columns: TreeColumns,
-        line: usize,
-        entry: &Entry,
-    ) -> Vec<(usize, Span<'static>)> {
-        // The index has one bit each for up, down, left and right.
-        const JUNCTIONS: [&str; 16] = [" ", "│", "│", "│", "─", "╯", "╮", "┤", "─", "╰", "╭", "├", "─", "┴", "┬", "┼"];
-
-        let style = |is_on_path: bool| if is_on_path { theme.accent } else { theme.frame };
+    /// Returns the pieces of the path in one line of the diagram, each with its column. The name of a referrer is
+    /// meant to be drawn over the start of its piece.
+    pub(super) fn pieces(&self, columns: TreeColumns, line: usize) -> Vec<(usize, String)> {
         let mut pieces = Vec::new();
-        for trunk in self.0.iter().filter(|trunk| (trunk.top..=trunk.bottom).contains(&line)) {
-            let x = columns.trunk_x(trunk.hop);
-            let is_start = line == trunk.from && trunk.hop > 1;
-            let is_end = is_referred_by(entry, trunk.referrer);
-            let is_on_path = trunk.path_to.is_some_and(|to| (to.min(trunk.from)..=to.max(trunk.from)).contains(&line));
-
-            let directions = [line > trunk.top, line < trunk.bottom, is_start, is_end];
-            let index = directions.iter().rev().fold(0, |index, is_set| index * 2 + usize::from(*is_set));
-            pieces.push((x, Span::styled(JUNCTIONS[index], style(is_on_path))));
-            if is_start {
-                let start = columns.glyph_x(trunk.hop - 1);
-                pieces.push((start, Span::styled("─".repeat(x - start), style(is_on_path))));
-            }
-            if is_end {
-                let branch = "─".repeat(columns.glyph_x(trunk.hop) - x - 1);
-                pieces.push((x + 1, Span::styled(branch, style(trunk.path_to == Some(line)))));
+        for (hop, from, to) in self.referrals() {
+            let x = columns.trunk_x(hop);
+            let (leaving, arriving) = if from < to { ('╮', '╰') } else { ('╯', '╭') };
+            if line == to {
+                pieces.push((x, format!("{arriving}{}", "─".repeat(columns.glyph_x(hop) - x - 1))));
+            } else if line == from && hop > 1 {
+                let start = columns.glyph_x(hop - 1);
+                pieces.push((start, format!("{}{leaving}", "─".repeat(x - start))));
+            } else if (from.min(to)..from.max(to)).contains(&line) {
+                pieces.push((x, "│".to_owned()));
             }
         }
         pieces
     }
-}
-
-fn is_referred_by(entry: &Entry, referrer: Option<PeerId>) -> bool {
-    matches!(entry, Entry::Peer(row) if row.peer.is_some_and(|peer| peer.referrer == referrer))
 }
