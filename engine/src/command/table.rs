@@ -133,7 +133,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         arguments: "[N]",
         example: "step 3",
         about: "advance paused queries by one step, or by N",
-        parse: |args| Ok(Node(NodeCommand::Step { steps: args.optional_count("steps")?.unwrap_or(1) as u64 })),
+        parse: step,
     },
     CommandSpec {
         aliases: &["continue"],
@@ -564,6 +564,14 @@ fn commands_for_option_keys(text: &str) -> Option<Vec<&'static str>> {
         return None;
     }
     text.chars().map(|c| MAC_OPTION_KEYS.iter().find(|(key, _)| *key == c).map(|(_, command)| *command)).collect()
+}
+
+fn step(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
+    if let Some(word) = args.words.peek().filter(|word| find(word.unquoted()).is_some()) {
+        let advice = "step: to step through a query, run `pause`, then the query, and then `step`";
+        return Err(ParseError::new(word.span.clone(), advice.to_owned()));
+    }
+    Ok(Node(NodeCommand::Step { steps: args.optional_count("steps")?.unwrap_or(1) as u64 }))
 }
 
 /// Parses the optional topic of `help`: a command, or a glossary term of one or more words.

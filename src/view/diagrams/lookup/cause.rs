@@ -34,7 +34,7 @@ pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     }
     let closest: Vec<PeerId> = lookup.closest_responders().map(|peer| peer.id).collect();
     if closest.is_empty() {
-        let detail = format!("{} got no response.", pluralize(query.requests as usize, "request"));
+        let detail = explain_silence(scene, query, lookup);
         return Some(Cause { clause: "no peer responded".to_owned(), detail: Some(detail) });
     }
     if !matches!(query.kind, Kind::Get | Kind::Providers) || lookup.peers.values().any(|peer| peer.has_record) {
@@ -63,6 +63,19 @@ pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> 
         format!("none of the {} closest peers has a copy", closest.len())
     };
     Some(Cause { clause, detail: locate_record(scene, query, lookup) })
+}
+
+/// Says which fault of a demo network has kept all peers from responding, or else how many requests were sent.
+fn explain_silence(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
+    let local_peer = &scene.state.session.peer;
+    let mut queried = lookup.peers.values().filter(|peer| peer.requested_at.is_some());
+    match scene.demo.faults().map_or(0, |faults| faults.loss_percent) {
+        _ if queried.all(|peer| scene.demo.are_partitioned(&peer.id, local_peer)) => {
+            "All of them are behind the partition.°".to_owned()
+        }
+        0 => format!("{} got no response.", pluralize(query.requests as usize, "request")),
+        loss => format!("The network loses {loss}% of its packets.°"),
+    }
 }
 
 /// Says where the record is, which only a demo network knows.

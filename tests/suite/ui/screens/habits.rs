@@ -92,9 +92,15 @@ fn completion_shows_the_command_that_enter_runs() {
 
 #[test]
 fn commands_of_other_stores_name_the_equivalent() {
-    for (line, advice) in
-        [("set a b", "`put KEY VALUE`"), ("KEYS", "cannot be listed"), ("ls", "`records`"), ("dump", "`records`")]
-    {
+    for (line, advice) in [
+        ("set a b", "`put KEY VALUE`"),
+        ("KEYS", "cannot be listed"),
+        ("ls", "`records`"),
+        ("dump", "`records`"),
+        ("where a", "`copies KEY`"),
+        ("stop n1", "`kill NODE`"),
+        ("step get a", "run `pause`"),
+    ] {
         let mut world = panes::lonely().with_typed(line);
         world.press(KeyCode::Enter);
         assert_shows(&world.screen(120, 36), advice);

@@ -455,6 +455,19 @@ fn value_that_only_this_node_has_is_a_warning() {
 }
 
 #[test]
+fn partition_explains_why_no_peer_responded() {
+    let mut simulation = get_from_three_peers();
+    simulation.world.demo.conditions.partition_count = 2;
+    for number in 1..=3 {
+        simulation.world.demo.nodes[NodeIndex(number.into())].partition = 1;
+        simulation.report(RpcKind::GetValue, id(number), Phase::Failed { failure: Failure::TimedOut });
+    }
+    simulation.finish();
+
+    assert_shows(&simulation.into_page().screen(160, 48), "no peer responded. All of them are behind the partition.");
+}
+
+#[test]
 fn holders_behind_a_partition_explain_a_failed_get() {
     let mut simulation = get_from_three_peers();
     simulation.world.demo.conditions.partition_count = 2;
