@@ -469,3 +469,9 @@ fn prediction_is_answered_by_a_query_that_is_not_stepped() {
         assert_contains(sections(&page).last().expect("a step"), "The lookup took");
     }
 }
+
+#[test]
+fn number_of_queried_peers_leaves_out_the_stores_of_a_put() {
+    let lecture = Lecture::new("#! no-steps\nput a b\n# You queried {asked} peers.\n");
+    assert_contains(&lecture.export(&["run", "--demo", "3", "lecture.kad"]), "You queried 2 peers.");
+}
