@@ -18,6 +18,8 @@ jobs:
         run: |
           cargo about generate --locked --fail --features jemalloc --config .github/notices/about.toml \
             --output-file THIRD-PARTY-NOTICES.txt .github/notices/template.hbs
+          # The jemalloc crate contains a C library with a license of its own.
+          { printf '\n\njemalloc\n\n'; cat ~/.cargo/registry/src/*/tikv-jemalloc-sys-*/jemalloc/COPYING; } >> THIRD-PARTY-NOTICES.txt
       - uses: actions/upload-artifact@v7
         with:
           name: notices

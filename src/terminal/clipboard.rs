@@ -45,9 +45,14 @@ impl Program {
     }
 }
 
-/// Starts to copy `text` in the background. The task returns whether a program accepted it.
+/// Starts to copy `text` in the background. The task returns whether it is known to have been copied.
 pub(super) fn start_copy(text: &str) -> JoinHandle<bool> {
-    let programs = programs(|name| env::var_os(name).is_some_and(|value| !value.is_empty()));
+    let is_set = |name: &str| env::var_os(name).is_some_and(|value| !value.is_empty());
+    if terminal_copies(is_set) {
+        return tokio::spawn(async { true });
+    }
+
+    let programs = programs(is_set);
     let text = text.to_owned();
     tokio::spawn(async move {
         for program in programs {
@@ -59,14 +64,15 @@ pub(super) fn start_copy(text: &str) -> JoinHandle<bool> {
     })
 }
 
+/// Returns whether the escape sequence is known to work. It does in Windows Terminal, unless tmux is in between.
+fn terminal_copies(is_set: impl Fn(&str) -> bool) -> bool {
+    is_set("WT_SESSION") && !is_set("TMUX")
+}
+
 /// Returns the programs to try, given which environment variables are set.
 fn programs(is_set: impl Fn(&str) -> bool) -> Vec<Program> {
     // Over SSH, a program would fill the clipboard of the wrong machine.
     if ["SSH_CONNECTION", "SSH_CLIENT", "SSH_TTY"].into_iter().any(&is_set) {
-        return Vec::new();
-    }
-    // Windows Terminal has already copied the text, unless tmux has kept the escape sequence from it.
-    if is_set("WT_SESSION") && !is_set("TMUX") {
         return Vec::new();
     }
     let candidates = [
@@ -94,10 +100,8 @@ mod tests {
     }
 
     #[test]
-    fn no_program_overwrites_what_windows_terminal_has_copied() {
-        assert_eq!(programs(|name| matches!(name, "WT_SESSION" | "WSL_DISTRO_NAME" | "DISPLAY")), []);
-
-        let inside_tmux = programs(|name| matches!(name, "WT_SESSION" | "WSL_DISTRO_NAME" | "TMUX"));
-        assert!(inside_tmux.contains(&Program::PowerShell), "{inside_tmux:?}");
+    fn windows_terminal_needs_no_program_except_inside_tmux() {
+        assert!(terminal_copies(|name| name == "WT_SESSION"));
+        assert!(!terminal_copies(|name| matches!(name, "WT_SESSION" | "TMUX")));
     }
 }
