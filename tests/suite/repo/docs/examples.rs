@@ -165,6 +165,7 @@ impl Reader {
                     continue;
                 }
             };
+            assert!(stays_on_this_machine(command), "`{command}` would use the network; put it in an `sh` block");
             steps.push(Step { prompt, command: command.to_owned(), output: ExpectedOutput::new(numbers) });
         }
         steps
@@ -217,6 +218,11 @@ impl Reader {
         let output = || String::from_utf8_lossy(&fs::read(&path).expect("failed to read the output")).into_owned();
         wait_until(|| expected.matches_start(&output()), || format!("`{command}` printed:\n{}", output()));
     }
+}
+
+fn stays_on_this_machine(command: &str) -> bool {
+    let rest = command.replace("/ip4/127.0.0.1/", "").replace("--tcp=127.0.0.1", "");
+    !["--network", "--mdns", "--tcp", "/ip4/", "/ip6/", "/dns"].iter().any(|text| rest.contains(text))
 }
 
 fn find_missing_tool(command: &str) -> Option<&'static str> {
