@@ -361,7 +361,12 @@ impl Peers {
             peer.last_seen = Some(now);
 
             let is_server = protocols.iter().any(|protocol| protocol == dht_protocol);
-            peer.stopped_serving_at = (peer.is_server == Some(true) && !is_server).then_some(now);
+            // A peer repeats its goodbye on each of its connections.
+            if is_server {
+                peer.stopped_serving_at = None;
+            } else if peer.is_server == Some(true) {
+                peer.stopped_serving_at = Some(now);
+            }
             peer.is_server = Some(is_server);
             peer.is_foreign_server = !is_server && serves_other_dht(&protocols, quirks, dht_protocol);
             peer.protocols = protocols.into_iter().take(MAX_PROTOCOLS).map(truncate_name).collect();

@@ -1,7 +1,8 @@
 //! Tests what the peers of a node see when it quits, becomes a client, or restarts.
 
 use kadscope_engine::{
-    dht::{Change, Multiaddr},
+    dht::{Change, Multiaddr, NodeEvent},
+    event::Event,
     node::Config,
     state::{Peer, State},
 };
@@ -33,6 +34,25 @@ async fn node_that_quits_has_left_until_it_returns() {
     let _node = join(&mut observer, |config| config.identity = identity).await;
     assert!(!has_left(&observer.state));
     assert!(observer.state.notices.newest_first().any(|notice| notice.kind.text().contains("is back")));
+}
+
+/// Two nodes that discover each other through mDNS usually have two connections.
+#[tokio::test]
+async fn goodbye_counts_if_it_arrives_on_two_connections() {
+    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let node = join(&mut observer, |_| {}).await;
+    let peer = node.state.session.peer;
+    node.stop().await;
+    observer.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;
+
+    let mut state = State::new(observer.state.session.clone());
+    for event in &observer.events {
+        state.apply(event, observer.now());
+        if matches!(event, Event::Node(NodeEvent::Identified { .. })) {
+            state.apply(event, observer.now());
+        }
+    }
+    assert!(state.peers.get(&peer).is_some_and(Peer::has_left));
 }
 
 #[tokio::test]
