@@ -68,11 +68,12 @@ pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> 
 /// Says which fault of a demo network has kept all peers from responding, or else how many requests were sent.
 fn explain_silence(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let local_peer = &scene.state.session.peer;
-    let mut queried = lookup.peers.values().filter(|peer| peer.requested_at.is_some());
+    let queried: Vec<PeerId> =
+        lookup.peers.values().filter(|peer| peer.requested_at.is_some()).map(|peer| peer.id).collect();
+    if !queried.is_empty() && queried.iter().all(|peer| scene.demo.are_partitioned(peer, local_peer)) {
+        return "All of them are behind the partition.°".to_owned();
+    }
     match scene.demo.faults().map_or(0, |faults| faults.loss_percent) {
-        _ if queried.all(|peer| scene.demo.are_partitioned(&peer.id, local_peer)) => {
-            "All of them are behind the partition.°".to_owned()
-        }
         0 => format!("{} got no response.", pluralize(query.requests as usize, "request")),
         loss => format!("The network loses {loss}% of its packets.°"),
     }
