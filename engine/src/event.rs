@@ -34,7 +34,7 @@ pub use lookup_details::LookupDetails;
 pub use mdns::{
     Announcement, IgnoredResponse, MDNS_GRACE_PERIOD, MdnsInterface, MdnsReport, UnusableReason, format_mdns_counts,
 };
-pub use provider_check::{MAX_DIALED_PROVIDERS, ProviderCheck, ProviderStatus, provider_dial_limit};
+pub use provider_check::{PROVIDER_BATCH_SIZE, ProviderCheck, ProviderStatus, provider_dial_limit};
 pub use query::{GroundTruth, LyingPeers, Quorum, StoreCheck};
 pub use reachability::{AddressCheck, Reachability, UncheckedReason, reachability_advice};
 pub use record_name::{RecordKind, RecordName};

@@ -183,12 +183,7 @@ pub fn evaluate(variable: ScriptVariable, state: &State, demo: &DemoNetwork, rec
         ScriptVariable::Peers => state.buckets.entry_count(),
         ScriptVariable::Far => demo.count_running_with_cpl(&state.position, 0),
         ScriptVariable::FarPeers => state.buckets.get(0).map_or(0, |bucket| bucket.entries.len()),
-        ScriptVariable::Asked => last_user_query(state).map_or(0, queried_peer_count),
+        ScriptVariable::Asked => last_user_query(state).map_or(0, |query| query.lookup_requests() as usize),
         ScriptVariable::Hops => last_user_query(state).map_or(0, hop_count),
     }
-}
-
-/// Counts the peers of a query's lookup. A `put` then sends its value to some of the same peers.
-fn queried_peer_count(query: &Query) -> usize {
-    query.requests.saturating_sub(query.store_requests) as usize
 }

@@ -15,13 +15,13 @@ use crate::{
 };
 
 /// The number of providers that are dialed at once.
-pub const MAX_DIALED_PROVIDERS: usize = 20;
+pub const PROVIDER_BATCH_SIZE: usize = 20;
 /// The limit on providers that `--reachable` tries. Each one that fails costs a lookup.
 const MAX_TRIED_PROVIDERS: usize = 100;
 
-/// Returns the limit on providers that are dialed in one round.
+/// Returns the limit on providers that are dialed in one round. Without `--reachable`, that is a single batch.
 pub fn provider_dial_limit(needs_reachable: bool) -> usize {
-    if needs_reachable { MAX_TRIED_PROVIDERS } else { MAX_DIALED_PROVIDERS }
+    if needs_reachable { MAX_TRIED_PROVIDERS } else { PROVIDER_BATCH_SIZE }
 }
 
 kadscope_tap::enum_with_words! {

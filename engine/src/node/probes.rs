@@ -46,7 +46,7 @@ use crawl::RunningCrawl;
 use lending::{LoanRequest, Loans};
 use node_link::SearchRequest;
 use requester::{ReturnedPeers, Route, failure_report};
-use search::Miss;
+use search::SearchError;
 use target::QueryTarget;
 
 /// The maximum number of concurrent direct queries.
@@ -338,14 +338,16 @@ async fn search_and_dial(search: &PeerSearch) -> CommandReply {
         let answer = search.node.dial(search.peer, target.addresses).await;
         if answer.failure.is_none() { Ok(answer) } else { Err(answer) }
     };
-    let (result, trail) = search.run(&DialLog::default(), attempt).await;
+    let (result, search_report) = search.run(&DialLog::default(), attempt).await;
     let mut answer = match result {
         // Another dial has succeeded in the meantime.
-        Err(_) if trail.lookup_end == Some(LookupEnd::Connected) => search.node.dial(search.peer, Vec::new()).await,
-        Ok(answer) | Err(Miss::Failed(answer)) => answer,
-        Err(Miss::Untried(failure)) => dial_failure_answer(&failure),
+        Err(_) if search_report.lookup_end == Some(LookupEnd::Connected) => {
+            search.node.dial(search.peer, Vec::new()).await
+        }
+        Ok(answer) | Err(SearchError::AttemptFailed(answer)) => answer,
+        Err(SearchError::NothingToDial(failure)) => dial_failure_answer(&failure),
     };
-    let note = trail.describe(answer.failure.as_ref());
+    let note = search_report.describe(answer.failure.as_ref());
     answer.text.push_str(note);
     answer
 }

@@ -154,9 +154,9 @@ impl Guess {
         let distance = |peer: &&PeerId| Position::from_peer(peer).distance(&self.target);
         let closest_wrong =
             |peers: &[PeerId]| peers.iter().filter(|peer| !self.is_correct(peer)).min_by_key(distance).copied();
-        let missed = self.choices.iter().filter(|peer| self.has_missed(peer)).max_by_key(distance);
-        let winner =
-            *missed.or_else(|| self.choices.iter().filter(|peer| self.is_correct(peer)).max_by_key(distance))?;
+        let farthest_missed = self.choices.iter().filter(|peer| self.has_missed(peer)).max_by_key(distance);
+        let farthest_correct = self.choices.iter().filter(|peer| self.is_correct(peer)).max_by_key(distance);
+        let winner = *farthest_missed.or(farthest_correct)?;
         let loser = closest_wrong(&self.marked).or_else(|| closest_wrong(&self.choices))?;
         let bit = Position::from_peer(&winner).common_prefix(&Position::from_peer(&loser));
         // A guess that is typed can name any peer, such as a closer one that has already been queried.

@@ -16,7 +16,7 @@ use kadscope_engine::{
     state::{DemoNetwork, State},
 };
 
-/// If letters start to follow `Alt-P` within this time and spell a command, the user has typed `Esc` and `p` instead.
+/// How soon after `Alt-P` a command must continue for the key to count as `Esc` and `p`.
 const ESCAPE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The state needed to undo an `Alt-P`. Terminals send the same bytes for `Esc` followed quickly by `p`.

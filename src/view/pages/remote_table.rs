@@ -139,14 +139,7 @@ fn to_local_buckets(read: &TableSnapshot) -> Buckets {
 /// Explains the glyphs of the entries, which say what this node knows about each peer.
 fn entry_legend(scene: &Scene, table: &Buckets) -> Legend {
     let entries = table.iter().flat_map(|bucket| &bucket.entries);
-    let mut labels: Vec<StatusLabel> = entries.map(|entry| StatusLabel::for_remote_entry(scene, &entry.peer)).collect();
-    labels.sort_by_key(|label| label.word);
-
-    let mut legend = Legend::default();
-    for label in labels {
-        legend.push(label.glyph, label.style, label.word);
-    }
-    legend
+    peer_status::legend(entries.map(|entry| StatusLabel::for_remote_entry(scene, &entry.peer)))
 }
 
 /// Returns a bucket's entries as slots.

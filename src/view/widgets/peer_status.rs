@@ -1,6 +1,6 @@
 //! The connection status of a peer, as every list and map shows it.
 
-use super::text;
+use super::{frame::Legend, text};
 use crate::view::Scene;
 use kadscope_engine::{
     dht::{Multiaddr, PeerId, Way},
@@ -58,14 +58,6 @@ impl StatusLabel {
         }
     }
 
-    /// Returns each of these labels once, for a legend.
-    pub(crate) fn distinct(labels: impl Iterator<Item = Self>) -> Vec<Self> {
-        let mut labels: Vec<Self> = labels.collect();
-        labels.sort_by_key(|label| label.word);
-        labels.dedup_by_key(|label| label.word);
-        labels
-    }
-
     pub(crate) fn is_connected(self) -> bool {
         self.word == CONNECTED
     }
@@ -77,6 +69,18 @@ impl StatusLabel {
     pub(crate) fn to_line(self) -> Line<'static> {
         Line::from(Span::styled(format!("{} {}", self.glyph, self.word), self.style))
     }
+}
+
+/// Returns the legend that explains these labels.
+pub(crate) fn legend(labels: impl Iterator<Item = StatusLabel>) -> Legend {
+    let mut labels: Vec<StatusLabel> = labels.collect();
+    labels.sort_by_key(|label| label.word);
+
+    let mut legend = Legend::default();
+    for label in labels {
+        legend.push(label.glyph, label.style, label.word);
+    }
+    legend
 }
 
 /// Returns the status of a peer according to this node or the demo network, or `None` if neither knows it.

@@ -12,7 +12,7 @@ use hickory_proto::{
     rr::{Name, RData, Record, rdata::TXT},
 };
 
-const TTL: u32 = 60;
+const RECORD_TTL_SECS: u32 = 60;
 
 /// The records of one name.
 #[derive(Default)]
@@ -60,7 +60,7 @@ fn build_response(request: &Message, zones: &HashMap<Name, Zone>) -> Message {
             response.metadata.response_code = ResponseCode::NXDomain;
             continue;
         };
-        let to_record = |data: &RData| Record::from_rdata(query.name().clone(), TTL, data.clone());
+        let to_record = |data: &RData| Record::from_rdata(query.name().clone(), RECORD_TTL_SECS, data.clone());
         let answers = zone.answers.iter().filter(|data| data.record_type() == query.query_type());
         response.answers.extend(answers.map(to_record));
         response.additionals.extend(zone.additionals.iter().map(to_record));

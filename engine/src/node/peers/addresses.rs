@@ -127,7 +127,7 @@ impl Peers {
         }
     }
 
-    /// Returns the addresses that responses have contained for a peer, newest first, as far as they are safe to dial.
+    /// Returns the addresses of a peer that came from responses and are safe to dial, newest first.
     pub(in crate::node) fn safe_returned_addresses(&self, peer: &PeerId) -> Vec<Multiaddr> {
         let returned = self.address_book.returned.get(peer).iter().rev();
         returned.filter(|sourced| sourced.is_safe()).map(|sourced| sourced.address.clone()).collect()

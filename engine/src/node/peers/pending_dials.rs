@@ -46,7 +46,7 @@ impl PendingDials {
         self.0.push((waiter, dial));
     }
 
-    /// Removes and returns those that a new connection satisfies.
+    /// Removes and returns the waiters that a new connection satisfies.
     pub(super) fn on_connected(&mut self, id: ConnectionId, peer: PeerId) -> Vec<DialWaiter> {
         let mut waiters = self.resolve(id, Some(peer));
         let is_searching = |waiter: &DialWaiter| matches!(waiter, DialWaiter::Search(sought, _) if *sought == peer);
@@ -54,7 +54,7 @@ impl PendingDials {
         waiters
     }
 
-    /// Removes and returns those that were waiting for this dial, or for any dial of its peer.
+    /// Removes and returns the waiters for this dial, or for any dial of its peer.
     pub(super) fn resolve(&mut self, id: ConnectionId, peer: Option<PeerId>) -> Vec<DialWaiter> {
         let is_resolved = |dial: AwaitedDial| match dial {
             AwaitedDial::Own(own) => own == id,

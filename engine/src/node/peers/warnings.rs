@@ -57,6 +57,7 @@ impl Peers {
         self.warnings.is_isolation_settled |= self.is_unheard_neighbor(address);
     }
 
+    /// Returns whether `address` is in a local subnet in which mDNS has heard no other machine.
     fn is_unheard_neighbor(&self, address: &Multiaddr) -> bool {
         match (&self.mdns, transport::ip_address(address)) {
             (Some(mdns), Some(IpAddr::V4(ip))) => mdns.hears_nobody_near(ip),

@@ -15,7 +15,7 @@ use tokio::{
 use super::{
     client::{CircuitFailure, Client, ClientConfig, PingSupport, RETRY_DELAY},
     relay::RelayConnection,
-    search::{Miss, PeerSearch, SearchTrail},
+    search::{PeerSearch, SearchError, SearchReport},
     target::{QueryTarget, RelayRoute, skip_reason},
 };
 use crate::{
@@ -56,18 +56,18 @@ pub(in crate::node) struct DialOutcome {
     /// Why the peer could not be reached through a relay, if one was tried.
     pub(in crate::node) relay_failure: Option<Failure>,
     pub(in crate::node) addresses: Vec<AddressReport>,
-    pub(in crate::node) trail: SearchTrail,
+    pub(in crate::node) search_report: SearchReport,
 }
 
 impl DialOutcome {
-    fn new(client: Result<Client, Failure>, log: DialLog, trail: SearchTrail) -> Self {
+    fn new(client: Result<Client, Failure>, log: DialLog, search_report: SearchReport) -> Self {
         let addresses = log.finish();
         let relay_failure = if client.is_err() { relay_failure(&addresses) } else { None };
         let client = match (client, &relay_failure) {
             (Err(failure), Some(relay_failure)) if !was_dialed(&failure) => Err(relay_failure.clone()),
             (client, _) => client,
         };
-        Self { client, relay_failure, addresses, trail }
+        Self { client, relay_failure, addresses, search_report }
     }
 }
 
@@ -105,7 +105,7 @@ impl Dialer {
     pub(super) async fn connect(&self, target: &QueryTarget) -> DialOutcome {
         let log = DialLog::new(target.initial_reports());
         let client = self.connect_first(target, &log).await;
-        DialOutcome::new(client, log, SearchTrail::default())
+        DialOutcome::new(client, log, SearchReport::default())
     }
 
     /// Connects to a peer at any address that can be found.
@@ -115,9 +115,10 @@ impl Dialer {
             let log = &log;
             async move { self.connect_first(&target, log).await }
         };
-        let (result, trail) = search.run(&log, attempt).await;
-        let client = result.map_err(|(Miss::Failed(failure) | Miss::Untried(failure))| failure);
-        DialOutcome::new(client, log, trail)
+        let (result, search_report) = search.run(&log, attempt).await;
+        let client =
+            result.map_err(|(SearchError::AttemptFailed(failure) | SearchError::NothingToDial(failure))| failure);
+        DialOutcome::new(client, log, search_report)
     }
 
     /// Returns the first connection that any route yields, or else the failure of the direct addresses.

@@ -37,7 +37,7 @@ pub(in crate::node) enum LookupEnd {
     Paused,
 }
 
-/// A task's handle to its node. If the node has shut down, requests return nothing.
+/// A task's handle to its node. If the node has shut down, requests fail or find nothing.
 #[derive(Clone)]
 pub(in crate::node) struct NodeLink(pub(super) mpsc::UnboundedSender<SearchRequest>);
 

@@ -11,7 +11,7 @@ use super::{
     client::{Client, ClientConfig, LatencySamples, PingSupport},
     dialer::{DialOutcome, Dialer},
     node_link::LookupEnd,
-    search::{PeerSearch, SearchTrail},
+    search::{PeerSearch, SearchReport},
     table_reader::TableReader,
     target::QueryTarget,
 };
@@ -58,7 +58,7 @@ pub(super) enum Route {
 }
 
 impl Route {
-    pub(super) fn peer(&self) -> Option<PeerId> {
+    fn peer(&self) -> Option<PeerId> {
         match self {
             Self::Fixed(target) => target.peer,
             Self::Search(search) => Some(search.peer),
@@ -77,9 +77,8 @@ impl Requester {
     pub(super) async fn run(&self, query: DirectQuery) -> CommandReply {
         let started_at = Instant::now();
         let ping_support = if query == DirectQuery::Ping { PingSupport::Enabled } else { PingSupport::Disabled };
-        let DialOutcome { client, relay_failure, addresses, trail } = self.dial(ping_support).await;
+        let DialOutcome { client, relay_failure, addresses, search_report } = self.dial(ping_support).await;
         let has_relay = addresses.iter().any(|report| Circuit::from_address(&report.address).is_some());
-        let trail = SearchTrail { had_address: trail.had_address || has_relay, ..trail };
         let peer = self.route.peer();
         if let Some(peer) = peer
             && !addresses.is_empty()
@@ -92,7 +91,7 @@ impl Requester {
                 if let Some(event) = failure_report(&query, peer, started_at.elapsed(), failure.clone()) {
                     self.emit(event);
                 }
-                return connect_failure_answer(peer, &failure, relay_failure, trail);
+                return connect_failure_answer(peer, &failure, relay_failure, has_relay, search_report);
             }
         };
 
@@ -105,7 +104,7 @@ impl Requester {
         if let Some(circuit) = circuit {
             answer.text += Message::from(". Reached through relay ") + circuit.relay;
         }
-        answer.text.push_str(trail.describe(None));
+        answer.text.push_str(search_report.describe(None));
         answer
     }
 
@@ -305,21 +304,23 @@ fn connect_failure_answer(
     peer: Option<PeerId>,
     failure: &Failure,
     relay_failure: Option<Failure>,
-    trail: SearchTrail,
+    has_relay: bool,
+    search_report: SearchReport,
 ) -> CommandReply {
     let failed = |text: Message| CommandReply { failure: Some(failure.clone()), ..CommandReply::failed(text) };
-    let mut answer = match (peer, failure, trail.lookup_end) {
+    let mut answer = match (peer, failure, search_report.lookup_end) {
         (Some(peer), Failure::NoAddress, Some(LookupEnd::Connected)) => failed(
             Message::from("cannot query ") + peer + " directly: its connection is inbound, and its address is unknown",
         ),
         (Some(peer), Failure::NoAddress, Some(_)) => failed(Message::from(peer) + " has no known address"),
-        (.., Some(LookupEnd::Finished)) if !trail.had_address => dial_failure_answer(failure),
+        // A peer that had to be looked up has the opening clause of `dial`, which scripts match.
+        (.., Some(LookupEnd::Finished)) if !search_report.had_address && !has_relay => dial_failure_answer(failure),
         _ => super::unreachable_answer(peer, failure.clone(), None),
     };
     if let Some(relay_failure) = relay_failure.filter(|other| other != failure) {
         let _ = write!(answer.text, ". Through its relay: {relay_failure}");
     }
-    answer.text.push_str(trail.describe(Some(failure)));
+    answer.text.push_str(search_report.describe(Some(failure)));
     answer
 }
 

@@ -40,16 +40,16 @@ pub(in crate::node) struct PeerSearch {
 }
 
 /// Why a search has not reached its peer.
-pub(super) enum Miss<E> {
+pub(super) enum SearchError<E> {
     /// The last attempt has failed with this error.
-    Failed(E),
+    AttemptFailed(E),
     /// No address could be tried.
-    Untried(Failure),
+    NothingToDial(Failure),
 }
 
-/// How a search came by its addresses.
+/// Where the addresses of a search came from.
 #[derive(Clone, Copy, Default)]
-pub(in crate::node) struct SearchTrail {
+pub(in crate::node) struct SearchReport {
     /// Whether an address was known before the lookup, not counting those that may not be dialed.
     pub(super) had_address: bool,
     /// Whether the lookup has supplied an address to try.
@@ -58,8 +58,8 @@ pub(in crate::node) struct SearchTrail {
     pub(in crate::node) lookup_end: Option<LookupEnd>,
 }
 
-impl SearchTrail {
-    /// Returns the text that follows a command's result, and says what the lookup has contributed.
+impl SearchReport {
+    /// Returns the text to append to a command's result, which says what came of the lookup.
     pub(super) fn describe(self, failure: Option<&Failure>) -> &'static str {
         match (self.lookup_end, failure) {
             _ if self.found_address => ". Its address was found by a lookup",
@@ -85,19 +85,19 @@ impl PeerSearch {
         &self,
         log: &DialLog,
         attempt: impl Fn(QueryTarget) -> F,
-    ) -> (Result<T, Miss<E>>, SearchTrail) {
+    ) -> (Result<T, SearchError<E>>, SearchReport) {
         let mut candidates = Candidates::new(self, log);
         let mut attempts = FuturesUnordered::new();
         let mut lookup: Option<mpsc::UnboundedReceiver<LookupUpdate>> = None;
         let had_address = self.known.iter().any(|sourced| sourced.source_scope.is_none());
-        let mut trail = SearchTrail { had_address, ..SearchTrail::default() };
+        let mut report = SearchReport { had_address, ..SearchReport::default() };
         let mut last_error = None;
         let mut addresses = self.known.clone();
 
         let result = loop {
             if let Some(target) = candidates.add(std::mem::take(&mut addresses)) {
-                trail.had_address |= lookup.is_none();
-                trail.found_address |= lookup.is_some();
+                report.had_address |= lookup.is_none();
+                report.found_address |= lookup.is_some();
                 attempts.push(attempt(target));
             }
             if attempts.is_empty() && candidates.resolving.is_empty() && lookup.is_none() {
@@ -112,19 +112,19 @@ impl PeerSearch {
                 Some(resolved) = candidates.next_resolved() => addresses = resolved,
                 Some(update) = async { lookup.as_mut()?.recv().await } => match update {
                     LookupUpdate::Addresses(found) => addresses = found,
-                    LookupUpdate::Ended(end) => trail.lookup_end = Some(end),
+                    LookupUpdate::Ended(end) => report.lookup_end = Some(end),
                 },
                 else => break Err(match last_error {
-                    Some(error) => Miss::Failed(error),
-                    None if trail.lookup_end == Some(LookupEnd::Paused) && !had_address => {
-                        Miss::Untried(Failure::NoAddress)
+                    Some(error) => SearchError::AttemptFailed(error),
+                    None if report.lookup_end == Some(LookupEnd::Paused) && !had_address => {
+                        SearchError::NothingToDial(Failure::NoAddress)
                     }
-                    None => Miss::Untried(candidates.obstacle()),
+                    None => SearchError::NothingToDial(candidates.skip_reason()),
                 }),
             }
         };
         candidates.report_names();
-        (result, trail)
+        (result, report)
     }
 }
 
@@ -140,7 +140,7 @@ struct Candidates<'a> {
     /// The addresses with a name that have been resolved or are being resolved, and what they stand for.
     names: HashMap<SourcedAddress, Vec<Multiaddr>>,
     resolving: FuturesUnordered<BoxFuture<'static, ResolvedName>>,
-    /// Why a name could not be resolved, if any.
+    /// The latest failure to resolve a name.
     name_failure: Option<Failure>,
 }
 
@@ -228,7 +228,7 @@ impl<'a> Candidates<'a> {
     }
 
     /// Explains why no address could be dialed.
-    fn obstacle(&self) -> Failure {
+    fn skip_reason(&self) -> Failure {
         self.name_failure.clone().unwrap_or_else(|| skip_reason(&self.skipped))
     }
 }

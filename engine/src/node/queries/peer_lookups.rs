@@ -26,7 +26,7 @@ impl PeerLookups {
         }
     }
 
-    /// Handles a request of a query that has been sent, or has succeeded or failed.
+    /// Passes on the addresses after each request or response, and ends a lookup that is no longer needed.
     pub(super) fn on_rpc(&mut self, ctx: &mut Context, peers: &Peers, id: kad::QueryId) {
         let Some(request) = self.0.get(&id) else { return };
         send_addresses(ctx, peers, request);

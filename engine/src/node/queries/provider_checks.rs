@@ -6,7 +6,7 @@ use futures::future::join_all;
 
 use crate::{
     dht::{AddressScope, Direction, PeerId},
-    event::{DialStatus, MAX_DIALED_PROVIDERS, ProviderCheck, ProviderStatus, provider_dial_limit, was_dialed},
+    event::{DialStatus, PROVIDER_BATCH_SIZE, ProviderCheck, ProviderStatus, provider_dial_limit, was_dialed},
     node::{
         context::Context,
         message_size::MAX_ADDRESS_SIZE,
@@ -76,7 +76,7 @@ impl ProviderChecker {
     pub(super) async fn check_all(&self, found: FoundProviders) -> Vec<ProviderCheck> {
         let is_reached = |check: &ProviderCheck| check.status == ProviderStatus::Reached;
         let mut checks: Vec<ProviderCheck> = Vec::new();
-        for batch in found.providers.chunks(MAX_DIALED_PROVIDERS) {
+        for batch in found.providers.chunks(PROVIDER_BATCH_SIZE) {
             checks.extend(join_all(batch.iter().map(|(peer, addresses)| self.check(*peer, addresses))).await);
             if checks.iter().any(is_reached) {
                 break;
@@ -85,7 +85,7 @@ impl ProviderChecker {
 
         // The addresses of a hundred providers would not fit into one line of a recording.
         let first_reached = checks.iter().position(is_reached);
-        for (index, check) in checks.iter_mut().enumerate().skip(MAX_DIALED_PROVIDERS) {
+        for (index, check) in checks.iter_mut().enumerate().skip(PROVIDER_BATCH_SIZE) {
             if Some(index) != first_reached {
                 check.addresses.clear();
             }
@@ -101,7 +101,7 @@ impl ProviderChecker {
         let mut known = record_addresses.to_vec();
         known.extend(self.node.addresses(peer).await);
         let search = PeerSearch { peer, known, quic: self.quic, uses_relays: true, node: self.node.clone() };
-        let DialOutcome { client, relay_failure, addresses, trail } = self.dialer.search(&search).await;
+        let DialOutcome { client, relay_failure, addresses, search_report } = self.dialer.search(&search).await;
         match client {
             Ok(client) if client.connect_time.is_none() && self.inbound_peers.contains(&peer) => {
                 ProviderCheck { addresses, ..ProviderCheck::new(peer, ProviderStatus::Connected) }
@@ -113,7 +113,7 @@ impl ProviderChecker {
                 addresses,
                 ..ProviderCheck::new(peer, ProviderStatus::Reached)
             },
-            Err(failure) if !was_dialed(&failure) && trail.lookup_end == Some(LookupEnd::Connected) => {
+            Err(failure) if !was_dialed(&failure) && search_report.lookup_end == Some(LookupEnd::Connected) => {
                 ProviderCheck { addresses, ..ProviderCheck::new(peer, ProviderStatus::Connected) }
             }
             Err(failure) => {

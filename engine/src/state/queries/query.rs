@@ -225,12 +225,17 @@ impl Query {
         }
     }
 
+    /// Returns the number of requests, without those that store the record.
+    pub fn lookup_requests(&self) -> u32 {
+        self.requests.saturating_sub(self.store_requests)
+    }
+
     /// Counts the requests of the query's lookups by result. Store requests are not included.
     pub fn counts(&self, now: Timestamp) -> LookupCounts {
         let count =
             |predicate: fn(&LookupPeer) -> bool| to_u32(self.lookup_peers().filter(|peer| predicate(peer)).count());
 
-        let requests = self.requests.saturating_sub(self.store_requests);
+        let requests = self.lookup_requests();
         let responses = self.responses.saturating_sub(to_u32(self.stored_at.len()).saturating_add(self.unsent_stores));
         let failures = self.failures.saturating_sub(self.failed_stores);
         let unresolved = requests.saturating_sub(responses).saturating_sub(failures);

@@ -17,7 +17,6 @@ use crate::{
 use kadscope_engine::{
     command::ScriptVariable,
     dht::{Distance, Kind, PeerId},
-    event::NodeIndex,
     state::{
         Lookup, Query,
         queries::lookup::{LookupPeer, PeerStage},
@@ -149,7 +148,7 @@ impl<'a> Rows<'a> {
         }
     }
 
-    /// Adds the demo nodes that the lookup missed: the holders if it was looking for a record, and else the closest.
+    /// Adds the demo nodes that the lookup missed: the holders if it was looking for a record, otherwise the closest.
     fn add_missed_nodes(
         &mut self,
         scene: &Scene,
@@ -172,9 +171,8 @@ impl<'a> Rows<'a> {
         let missed = if is_search { &truth.holders } else { &truth.closest };
         for (index, id) in missed.iter().filter(|id| **id != scene.state.session.peer).enumerate() {
             let importance = if is_search && index == 0 { Importance::Cause } else { Importance::Notable };
-            let is_publisher = |index: &NodeIndex| scene.demo.nodes[*index].peer == *id;
-            let has_published = is_search && publishers.iter().any(is_publisher);
-            let status = Status::new(Mark::Missed, if has_published { "publisher°" } else { words });
+            let is_publisher = is_search && scene.demo.index_of(id).is_some_and(|node| publishers.contains(&node));
+            let status = Status::new(Mark::Missed, if is_publisher { "publisher°" } else { words });
             match self.find(id) {
                 Some(row) if is_search && row.importance == Importance::Unqueried => {
                     row.status = status;

@@ -13,7 +13,6 @@ use crate::view::{
     widgets::{
         bits,
         detail::Detail,
-        frame::Legend,
         line::part,
         names,
         page_writer::{Answer, PageWriter},
@@ -63,10 +62,7 @@ pub(in crate::view::panes) fn overview(scene: &Scene, cpl: u16, width: u16) -> D
     page.heading("History");
     write_history(&mut page, scene, cpl);
 
-    let mut legend = Legend::default();
-    for label in StatusLabel::distinct(entries.iter().map(|entry| StatusLabel::for_peer(scene, &entry.peer))) {
-        legend.push(label.glyph, label.style, label.word);
-    }
+    let mut legend = peer_status::legend(entries.iter().map(|entry| StatusLabel::for_peer(scene, &entry.peer)));
     if entries.len() < state.session.k {
         legend.push("·", theme.quiet, "free slot");
     }

@@ -28,6 +28,7 @@ use kadscope_engine::{
 };
 
 const MAX_CARD_WIDTH: usize = 15;
+const FREE_SLOT: &str = "· free";
 const ARROW: &str = " ← ";
 const MAX_GAUGE_WIDTH: usize = 20;
 const MIN_GAUGE_WIDTH: usize = 6;
@@ -74,9 +75,7 @@ impl<'a> Queue<'a> {
             // A recording can claim any k.
             slot_count: scene.state.session.k.min(width).max(entries.len()).max(1),
             width,
-            name_width: peers
-                .map(|peer| 2 + names::short(scene, peer).len())
-                .fold("· free".chars().count(), usize::max),
+            name_width: peers.map(|peer| 2 + names::short(scene, peer).len()).fold(text::width(FREE_SLOT), usize::max),
         }
     }
 
@@ -93,7 +92,7 @@ impl<'a> Queue<'a> {
         for slot in 0..self.slot_count {
             let contents = match self.entries.get(slot) {
                 Some(entry) => self.card_contents(&entry.peer, inner),
-                None => [Line::styled("· free", theme.quiet), Line::default()],
+                None => [Line::styled(FREE_SLOT, theme.quiet), Line::default()],
             };
             let is_threatened = slot == 0 && self.has_pending;
             let border = Border {

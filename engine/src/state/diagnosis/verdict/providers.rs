@@ -176,7 +176,7 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
     success(text)
 }
 
-/// Returns a further sentence if `count` providers are as many as a peer stores, and otherwise nothing.
+/// Returns the sentence to append if `count` has reached the limit that peers store, or an empty string.
 pub(super) fn hint_at_more_providers(count: usize, state: &State) -> String {
     let k = state.session.k;
     if count < k {
