@@ -23,6 +23,7 @@ pub(super) use early_end::{EarlyEnd, Goal};
 use std::{
     collections::{HashMap, HashSet, VecDeque},
     convert::Infallible,
+    num::NonZeroUsize,
     task::{Context, Poll},
 };
 
@@ -247,8 +248,8 @@ impl Kademlia {
 
     /// Starts a lookup of `peer`. While it runs, kad does not dial that peer by a DNS name, which the task that is
     /// searching for the peer has to check first.
-    pub(super) fn seek_peer(&mut self, peer: PeerId) -> Option<QueryId> {
-        let Ok(id) = self.start_query(|kad| Ok::<_, Infallible>(kad.get_closest_peers(peer)));
+    pub(super) fn seek_peer(&mut self, peer: PeerId, k: NonZeroUsize) -> Option<QueryId> {
+        let Ok(id) = self.start_query(|kad| Ok::<_, Infallible>(kad.get_n_closest_peers(peer, k)));
         self.queries.get_mut(&id)?.sought_peer = Some(peer);
         Some(id)
     }

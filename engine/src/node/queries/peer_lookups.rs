@@ -16,12 +16,13 @@ pub(in crate::node) struct PeerLookups(HashMap<kad::QueryId, LookupRequest>);
 
 impl PeerLookups {
     pub(in crate::node) fn start(&mut self, ctx: &mut Context, peers: &Peers, request: LookupRequest) {
+        let k = ctx.k();
         send_addresses(ctx, peers, &request);
         if ctx.swarm.is_connected(&request.peer) {
             send_end(&request, LookupEnd::Connected);
         } else if ctx.kademlia().is_paused() {
             send_end(&request, LookupEnd::Paused);
-        } else if let Some(id) = ctx.kademlia_mut().seek_peer(request.peer) {
+        } else if let Some(id) = ctx.kademlia_mut().seek_peer(request.peer, k) {
             self.0.insert(id, request);
         }
     }

@@ -5,7 +5,8 @@ use std::{fs, io::Read as _};
 use super::{TestDir, assert_exit_code, json_events, kadscope_command, loopback_args, result_lines, run};
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
-    process::{stderr_text, stdout_text, wait_for_exit},
+    process::{kadscope, stderr_text, stdout_text, wait_for_exit},
+    temp_dir,
     wait::wait_until,
 };
 
@@ -244,4 +245,14 @@ fn punctuation_in_a_key_does_not_change_how_peers_are_named() {
     for key in ["film", "film.mp4"] {
         assert_ends_with(&result_for(key), " is n0)");
     }
+}
+
+#[test]
+fn lookup_of_a_stopped_peer_follows_the_rules() {
+    let dir = temp_dir();
+    let recording = dir.path().join("dial.jsonl").display().to_string();
+    run(&["--demo=500", "--seed=7", "--k=4", "--record", &recording], &["kill n400", "dial n400"]);
+
+    let output = kadscope().args(["check", &recording]).output().expect("failed to run kadscope");
+    assert_contains(&stdout_text(&output), "the lookup follows the rules");
 }
