@@ -533,8 +533,13 @@ mod slow {
         // Each key takes seven requests.
         const KEY_COUNT: u64 = 150;
 
-        let mut server = NodeHarness::start_isolated(|config| config.max_records = 10_000).await;
-        let mut client = NodeHarness::start_isolated(|config| config.max_records = 10_000).await;
+        let configure = |config: &mut NodeConfig| {
+            config.max_records = 10_000;
+            // A handover would add a lookup for the key whose `put` is running at that moment.
+            config.policy.hands_over = false;
+        };
+        let mut server = NodeHarness::start_isolated(configure).await;
+        let mut client = NodeHarness::start_isolated(configure).await;
         client.run_ok(&format!("dial {}", server.address())).await;
         client.wait_for_table_size(1).await;
 
