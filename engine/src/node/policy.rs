@@ -72,7 +72,7 @@ impl Policy {
         hands_over: true,
     };
 
-    /// The policy for a node in a demo network. It uses libp2p's default timeout for idle connections.
+    /// The policy for a node in a demo network.
     pub const DEMO: Self = Self {
         is_simulated: true,
         extends_kad: false,
@@ -82,7 +82,9 @@ impl Policy {
         refreshes_full_buckets: false,
         offers_to_full_buckets: false,
         pending_timeout: Duration::from_secs(10), // long enough for a dial, short enough for a user to wait
-        idle_timeout: Duration::from_secs(10),
+        // libp2p's default of 10 seconds equals kad's timeout for a peer. After waiting for a silent peer, `provide`
+        // would send its announcements just as the connections close, and lose some of them.
+        idle_timeout: Duration::from_secs(15),
         recovers_connections: false,
         awaits_addresses: false,
         address_cache_size: 0,

@@ -746,3 +746,18 @@ async fn selecting_a_node_does_not_change_later_network_state() {
 
     assert_eq!(final_states[0], final_states[1]);
 }
+
+mod slow {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
+    async fn announcements_arrive_after_a_silent_peer_times_out() {
+        let mut network = NodeHarness::start_demo_with_config(demo_config(16)).await;
+        network.run_ok("kill --silent n3 n8").await;
+
+        let result = network.run_ok("provide talk").await;
+        assert_contains(&result, "told 13 peers");
+        assert_eq!(last_query_truth(&network).holders.len(), 14, "each of them should have the record, like n0");
+    }
+}

@@ -142,7 +142,7 @@ fn explorer_and_replay_save_files() {
     live.run("put greeting hello", "acknowledged by 11 of 11");
     wait_for_connected_table(&live, "a.jsonl", 11);
     live.run("export a.json", "export: saved a.json");
-    // Idle connections close after ten seconds, which changes the routing table again.
+    // Idle connections close after a few seconds, which changes the routing table again.
     live.run("record off", "lines to a.jsonl");
     live.wait_until_hidden(" REC ");
     live.run("screen a.txt", "screen: saved a.txt");
