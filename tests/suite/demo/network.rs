@@ -1,7 +1,10 @@
 //! Tests of demo networks: selecting, stopping and partitioning nodes, and scoring lookups against the true state of
 //! the network.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
 
 use kadscope::ui::Script;
 use kadscope_engine::{
@@ -185,7 +188,7 @@ async fn switching_back_to_a_node_restores_its_state() {
 /// All nodes share one thread, so that no recipient of an announcement is stalled while the wait for it times out.
 #[tokio::test]
 async fn truth_lists_closest_nodes_and_holders() {
-    let mut network = NodeHarness::start_demo_with_config(demo_config(200)).await;
+    let mut network = NodeHarness::start_demo_with_config(demo_config_without_idle_timeout(200)).await;
     let local_peer = network.state.session.peer;
 
     network.run_ok("put greeting hello").await;
@@ -555,9 +558,25 @@ fn assert_buckets_are_valid(network: &NodeHarness, node_index: NodeIndex) {
     }
 }
 
+/// Runs a query, and repeats it if it took so long that kad may have given up on a peer. That happens on a busy
+/// machine while the nodes are being started and dialed. A repetition finds them connected.
+async fn run_without_timeouts(network: &mut NodeHarness, line: &str) -> String {
+    const PEER_TIMEOUT: Duration = Duration::from_secs(10);
+    const MAX_ATTEMPTS: usize = 4;
+
+    for _ in 0..MAX_ATTEMPTS {
+        let start = Instant::now();
+        let result = network.run_ok(line).await;
+        if start.elapsed() < PEER_TIMEOUT {
+            return result;
+        }
+    }
+    panic!("`{line}` took at least {PEER_TIMEOUT:?} in each of {MAX_ATTEMPTS} attempts");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn initial_tables_are_valid_and_lookups_find_closest_nodes() {
-    let mut network = NodeHarness::start_demo_with_config(demo_config(300)).await;
+    let mut network = NodeHarness::start_demo_with_config(demo_config_without_idle_timeout(300)).await;
     network.wait_for_demo(all_nodes_know_k_peers).await;
 
     assert_buckets_are_valid(&network, NodeIndex::FIRST);
@@ -571,7 +590,7 @@ async fn initial_tables_are_valid_and_lookups_find_closest_nodes() {
     let mut expected = 0;
     let mut results = Vec::new();
     for i in 0..12 {
-        results.push(network.run_ok(&format!("closest \"random {i}\"")).await);
+        results.push(run_without_timeouts(&mut network, &format!("closest \"random {i}\"")).await);
         let query = last_query(&network);
         assert_eq!(query.kind, Kind::Closest);
 

@@ -261,7 +261,8 @@ fn routing_change(event: &Event) -> Option<&RoutingChange> {
 
 /// Starts a node that is connected to `holder`, and waits until `holder` has identified it.
 async fn start_sender(holder: &mut NodeHarness) -> NodeHarness {
-    let mut sender = NodeHarness::start_isolated(|_| {}).await;
+    // A handover would offer a refused value a second time.
+    let mut sender = NodeHarness::start_isolated(|config| config.policy.hands_over = false).await;
     sender.run_ok(&format!("dial {}", holder.address())).await;
     sender.wait_for_table_size(1).await;
 
