@@ -356,6 +356,11 @@ fn events_of_a_command_are_printed_without_a_terminal() {
 fn owner_of_socket_is_named() {
     const UNPRIVILEGED_ID: u32 = 65_534;
 
+    if !rustix::process::geteuid().is_root() {
+        report_skipped("only root can run the program as another user");
+        return;
+    }
+
     let mut server = Server::start(&[]);
     fs::set_permissions(server.folder.path(), fs::Permissions::from_mode(0o755)).expect("failed to set permissions");
     let result = attach_lines(&server).current_dir("/").uid(UNPRIVILEGED_ID).gid(UNPRIVILEGED_ID).output();
