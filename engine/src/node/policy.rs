@@ -82,8 +82,8 @@ impl Policy {
         refreshes_full_buckets: false,
         offers_to_full_buckets: false,
         pending_timeout: Duration::from_secs(10), // long enough for a dial, short enough for a user to wait
-        // libp2p's default of 10 seconds equals kad's timeout for a peer. After waiting for a silent peer, `provide`
-        // would send its announcements just as the connections close, and lose some of them.
+        // This must outlast kad's 10-second timeout for a peer. Otherwise, a `provide` that has waited for a silent
+        // peer sends its announcements just as the connections close, and loses some of them.
         idle_timeout: Duration::from_secs(15),
         recovers_connections: false,
         awaits_addresses: false,

@@ -14,7 +14,7 @@ use kadscope_engine::{
     event::{Event, GroundTruth, NodeIndex, RecordKind},
     node::Policy,
     session::{self, Session},
-    state::{DemoNetwork, PeerStatus, Query, State, demo::LifecycleState},
+    state::{DemoNetwork, PeerStatus, Query, State, demo::LifecycleState, queries::lookup::PEER_TIMEOUT},
 };
 
 use crate::common::{
@@ -561,7 +561,6 @@ fn assert_buckets_are_valid(network: &NodeHarness, node_index: NodeIndex) {
 /// Runs a query, and repeats it if it took so long that kad may have given up on a peer. That happens on a busy
 /// machine while the nodes are being started and dialed. A repetition finds them connected.
 async fn run_without_timeouts(network: &mut NodeHarness, line: &str) -> String {
-    const PEER_TIMEOUT: Duration = Duration::from_secs(10);
     const MAX_ATTEMPTS: usize = 4;
 
     for _ in 0..MAX_ATTEMPTS {
