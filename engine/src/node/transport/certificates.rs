@@ -8,7 +8,7 @@ use std::{
 use futures_rustls::{
     TlsConnector,
     pki_types::{CertificateDer, PrivateKeyDer},
-    rustls::{ClientConfig, RootCertStore, crypto::ring},
+    rustls::{ClientConfig, RootCertStore, crypto::{aws_lc_rs, ring}},
 };
 use libp2p::websocket::tls;
 use parking_lot::RwLock;
@@ -95,9 +95,9 @@ fn public_roots() -> RootCertStore {
 }
 
 fn build_connector(roots: RootCertStore) -> TlsConnector {
-    let config = ClientConfig::builder_with_provider(ring::default_provider().into())
+    let config = ClientConfig::builder_with_provider(aws_lc_rs::default_provider().into())
         .with_safe_default_protocol_versions()
-        .expect("ring supports the default protocol versions")
+        .expect("the provider supports the default protocol versions")
         .with_root_certificates(roots)
         .with_no_client_auth();
     Arc::new(config).into()
