@@ -10,9 +10,11 @@ pub(crate) mod events;
 pub(crate) mod files;
 pub(crate) mod lecture;
 pub(crate) mod memory;
+pub(crate) mod pipe;
 pub(crate) mod process;
 pub(crate) mod scripted;
 pub(crate) mod static_network;
+pub(crate) mod swarm;
 #[cfg(unix)]
 pub(crate) mod terminal;
 pub(crate) mod wait;
@@ -42,11 +44,18 @@ use tempfile::TempDir;
 use tokio::{
     sync::{mpsc, watch},
     task::AbortHandle,
-    time::{timeout, timeout_at},
+    time::timeout_at,
 };
+use wait::{Deadline, time_out, within_deadline};
 
 /// The longest that a test waits for anything. It is generous because CI machines are slow.
 pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(180);
+
+/// The limit for something that consists of many waits, such as the life of a process or a whole lesson.
+pub(crate) const SESSION_TIMEOUT: Duration = Duration::from_secs(900);
+
+/// The number of events that a failed wait prints.
+const REPORTED_EVENTS: usize = 10;
 
 /// The number of commands that can be queued for a node or demo network.
 const INBOX_CAPACITY: usize = 16;
@@ -145,6 +154,8 @@ pub(crate) struct NodeHarness {
     pub(crate) events: Vec<Event>,
     /// The state of the demo network, or the default value for a single node.
     pub(crate) demo: watch::Receiver<DemoNetwork>,
+    /// The limit for each wait.
+    pub(crate) timeout: Duration,
     inbox: CommandTarget,
     last_command_id: CommandId,
     event_rx: mpsc::UnboundedReceiver<Event>,
@@ -255,6 +266,7 @@ impl NodeHarness {
             state: State::new(session),
             events: Vec::new(),
             demo,
+            timeout: TEST_TIMEOUT,
             inbox,
             last_command_id: CommandId(0),
             event_rx,
@@ -269,10 +281,14 @@ impl NodeHarness {
         let Self { inbox, mut event_rx, .. } = self;
         drop(inbox);
         let mut events = Vec::new();
-        while let Some(event) = timeout(TEST_TIMEOUT, event_rx.recv()).await.expect("the node did not stop") {
-            events.push(event);
+        let deadline = Deadline::start();
+        loop {
+            match deadline.run(event_rx.recv()).await {
+                Some(Some(event)) => events.push(event),
+                Some(None) => return events,
+                None => time_out(format_last_events(&events)),
+            }
         }
-        events
     }
 
     /// Stops a node at once, so that it hands nothing over and says no goodbye.
@@ -386,21 +402,37 @@ impl NodeHarness {
 
     /// Processes events until one matches the predicate, and returns that event.
     pub(crate) async fn wait_for_event(&mut self, predicate: impl Fn(&Event) -> bool) -> Event {
+        let deadline = Deadline::after(self.timeout);
         loop {
-            let received = timeout(TEST_TIMEOUT, self.event_rx.recv()).await.expect("timed out waiting for an event");
-            let event = received.expect("the node has stopped");
-            self.apply(&event);
+            let event = self.next_event(deadline).await;
             if predicate(&event) {
                 return event;
             }
         }
     }
 
+    /// Processes events until the condition holds.
+    pub(crate) async fn wait_until(&mut self, condition: impl Fn(&Self) -> bool) {
+        let deadline = Deadline::after(self.timeout);
+        while !condition(self) {
+            self.next_event(deadline).await;
+        }
+    }
+
     /// Processes events until the state matches the predicate.
     pub(crate) async fn wait_for_state(&mut self, predicate: impl Fn(&State) -> bool) {
-        while !predicate(&self.state) {
-            self.wait_for_event(|_| true).await;
-        }
+        self.wait_until(|node| predicate(&node.state)).await;
+    }
+
+    async fn next_event(&mut self, deadline: Deadline) -> Event {
+        let Some(received) = deadline.run(self.event_rx.recv()).await else { time_out(self.last_events()) };
+        let event = received.expect("the node has stopped");
+        self.apply(&event);
+        event
+    }
+
+    pub(crate) fn last_events(&self) -> String {
+        format_last_events(&self.events)
     }
 
     /// Processes events until the routing table has at least `min_entries` peers.
@@ -427,13 +459,15 @@ impl NodeHarness {
     /// Waits until the state of the demo network matches the predicate. Does not process events.
     pub(crate) async fn wait_for_demo(&self, predicate: impl FnMut(&DemoNetwork) -> bool) {
         let mut demo = self.demo.clone();
-        let result = timeout(TEST_TIMEOUT, demo.wait_for(predicate)).await;
-        result.expect("timed out waiting for the demo network").expect("the demo network has stopped");
+        within_deadline("the demo network", demo.wait_for(predicate)).await.expect("the demo network has stopped");
     }
 
     /// Processes events for the given duration.
     pub(crate) async fn process_events_for(&mut self, duration: Duration) {
-        let _ = timeout(duration, self.wait_for_event(|_| false)).await;
+        let end = tokio::time::Instant::now() + duration;
+        while let Ok(received) = timeout_at(end, self.event_rx.recv()).await {
+            self.apply(&received.expect("the node has stopped"));
+        }
     }
 
     /// Processes events for the given duration, and returns `true` if no query started in that time.
@@ -467,4 +501,10 @@ impl NodeHarness {
         let now = self.now();
         self.state.apply(event, now);
     }
+}
+
+fn format_last_events(events: &[Event]) -> String {
+    let last = &events[events.len().saturating_sub(REPORTED_EVENTS)..];
+    let lines: Vec<String> = last.iter().map(|event| format!("  {:.300}", format!("{event:?}"))).collect();
+    format!("The last of {} events:\n{}", events.len(), lines.join("\n"))
 }

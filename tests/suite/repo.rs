@@ -1,5 +1,6 @@
-//! Checks of the repository itself: the manual, and the structure of the code.
+//! Checks of the repository itself: the manual, the test helpers, and the structure of the code.
 
 mod docs;
+mod harness;
 mod tidy;
 mod ui_boundary;

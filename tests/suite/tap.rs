@@ -24,11 +24,11 @@ use kadscope_engine::{
     state::State,
 };
 use libp2p::{PeerId, kad::RecordKey};
-
-use crate::common::temp_dir;
 use support::{Program, greeting_key, parse_event, read_recording};
 #[cfg(unix)]
 use viewer::attach;
+
+use crate::common::{process::RunToEnd as _, temp_dir};
 
 /// The tap reads messages that are not part of libp2p's public API. This fails if an upgrade changes their meaning.
 #[tokio::test(flavor = "multi_thread")]
@@ -198,7 +198,7 @@ fn replay(output: &[u8]) -> State {
 /// Runs the manual's example of writing events from another language.
 #[test]
 fn python_program_in_manual_shows_a_lookup() {
-    let Ok(output) = Command::new("python3").arg(docs_dir().join("lookup.py")).output() else {
+    let Ok(output) = Command::new("python3").arg(docs_dir().join("lookup.py")).run_to_end() else {
         crate::common::report_missing_tool("python3");
         return;
     };
@@ -232,7 +232,7 @@ fn javascript_glue_in_manual_shows_a_lookup() {
         for await (const event of seen('get', bytes('greeting'), get())) if (event.name === 'VALUE') break",
         docs_dir().join("kadscope.mjs").display().to_string()
     );
-    let Ok(output) = Command::new("node").args(["--input-type=module", "--eval", &script]).output() else {
+    let Ok(output) = Command::new("node").args(["--input-type=module", "--eval", &script]).run_to_end() else {
         crate::common::report_missing_tool("Node.js");
         return;
     };

@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_starts_with},
     file_not_found_message, fixed_peer_id,
-    process::{kadscope, stderr_text, stdout_text},
+    process::{collect_output, kadscope, stderr_text, stdout_text},
 };
 
 const LOOKUP_KEY: &str = "moby-dick";
@@ -516,7 +516,7 @@ fn run_check_command(file: &str, stdin: &[u8]) -> Output {
         .spawn()
         .expect("failed to start kadscope");
     child.stdin.take().expect("stdin is piped").write_all(stdin).expect("failed to write to stdin");
-    child.wait_with_output().expect("failed to wait for kadscope")
+    collect_output(child)
 }
 
 fn gzip(text: &str) -> Vec<u8> {

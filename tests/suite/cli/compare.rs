@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
-    process::{command_args, kadscope, stderr_text, stdout_text},
+    process::{RunToEnd as _, command_args, kadscope, stderr_text, stdout_text},
 };
 
 #[derive(Debug)]
@@ -25,7 +25,7 @@ struct RunOutput {
 /// Runs kadscope with space-separated arguments, followed by the given commands.
 fn run_kadscope(args: &str, commands: &[impl AsRef<str>]) -> RunOutput {
     let output =
-        kadscope().args(args.split(' ')).args(command_args(commands)).output().expect("failed to run kadscope");
+        kadscope().args(args.split(' ')).args(command_args(commands)).run_to_end().expect("failed to run kadscope");
     RunOutput { exit_code: output.status.code(), stdout: stdout_text(&output), stderr: stderr_text(&output) }
 }
 

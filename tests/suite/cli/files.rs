@@ -5,7 +5,7 @@
 
 use std::{
     fs,
-    io::{BufRead as _, BufReader, Write as _},
+    io::{BufRead as _, Write as _},
     os::unix::{
         fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _, chown, symlink},
         process::CommandExt as _,
@@ -20,7 +20,11 @@ use kadscope_engine::files::{self, DEFAULT_FILE_MODE, WRITE_TIMEOUT};
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_starts_with},
     files::{create_named_pipe, create_null_device},
-    process::{KADSCOPE_BIN, clean_command, combined_output, command_args, kadscope},
+    pipe::read_pipe,
+    process::{
+        KADSCOPE_BIN, RunToEnd as _, clean_command, collect_output, combined_output, command_args, kadscope,
+        wait_for_exit,
+    },
     report_skipped,
 };
 
@@ -51,7 +55,7 @@ fn kadscope_command(args: &[&str], commands: &[&str]) -> Command {
 }
 
 fn run_kadscope(args: &[&str], commands: &[&str]) -> Output {
-    kadscope_command(args, commands).output().expect("failed to run kadscope")
+    kadscope_command(args, commands).run_to_end().expect("failed to run kadscope")
 }
 
 #[test]
@@ -148,7 +152,8 @@ fn saving_screen_to_stdout_keeps_other_output() {
 
     let status = kadscope_command(&["--demo", "2"], &["put a b", "screen /dev/stdout", "put a b"])
         .stdout(stdout_file)
-        .status()
+        .spawn()
+        .map(|mut child| wait_for_exit(&mut child))
         .expect("failed to run kadscope");
 
     assert!(status.success(), "{status}");
@@ -173,7 +178,7 @@ fn file_in_read_only_directory_can_be_written() {
     }
     set_mode(dir.path(), 0o555);
 
-    let output = match command.current_dir("/").output() {
+    let output = match command.current_dir("/").run_to_end() {
         Ok(output) => output,
         Err(error) => {
             report_skipped(&format!("another user cannot run the program: {error}"));
@@ -199,14 +204,14 @@ fn full_disk_leaves_old_contents_intact() {
         "$0" run --demo 30 -c 'put a b' -c 'export now.json'
         cat now.json now.txt; ls -A"#;
 
-    let output = match clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).output()
-    {
-        Ok(output) if output.status.success() => combined_output(&output),
-        failure => {
-            report_skipped(&format!("no small file system can be mounted: {failure:?}"));
-            return;
-        }
-    };
+    let output =
+        match clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).run_to_end() {
+            Ok(output) if output.status.success() => combined_output(&output),
+            failure => {
+                report_skipped(&format!("no small file system can be mounted: {failure:?}"));
+                return;
+            }
+        };
 
     assert_eq!(output.matches("export: cannot write now.json: No space left on device").count(), 2, "{output}");
     assert_ends_with(&output, "old\nold\nnow.json\nnow.txt\nrest\n");
@@ -221,7 +226,7 @@ fn process_killed_while_writing_leaves_old_contents_intact() {
     // The kernel kills a process that exceeds its file size limit.
     let script =
         format!("ulimit -c 0; ulimit -f 8; exec \"$0\" run --demo 30 -c 'put a b' -c 'export {}'", path.display());
-    let output = clean_command("sh").args(["-c", &script, KADSCOPE_BIN]).output().expect("failed to run sh");
+    let output = clean_command("sh").args(["-c", &script, KADSCOPE_BIN]).run_to_end().expect("failed to run sh");
 
     assert_eq!(output.status.code(), None, "a signal should have killed the process: {}", combined_output(&output));
     assert_eq!(read_file(&path), "old");
@@ -238,7 +243,7 @@ fn second_process_cannot_record_to_same_file() {
         .stdout(Stdio::piped())
         .spawn()
         .expect("failed to start kadscope");
-    let mut stdout = BufReader::new(first_process.stdout.take().expect("stdout is piped")).lines();
+    let mut stdout = read_pipe(first_process.stdout.take()).lines();
     assert!(stdout.next().is_some(), "the first process should print its peer ID");
 
     let output = run_second_process();
@@ -257,7 +262,7 @@ fn second_process_cannot_record_to_same_file() {
     assert_eq!(results.iter().filter(|line| line.starts_with("ok: ")).count(), 3, "{results:?}");
     assert_starts_with(&results[2], "not ok: export: cannot write ");
 
-    first_process.wait().expect("failed to wait for kadscope");
+    wait_for_exit(&mut first_process);
     assert_eq!(run_second_process().status.code(), Some(0), "the file should be available again");
 }
 
@@ -287,8 +292,9 @@ fn failure_to_write_stdout_is_reported() {
     ] {
         let full_device = fs::OpenOptions::new().write(true).open("/dev/full").expect("failed to open /dev/full");
 
-        let output =
-            kadscope().args(args).stdin(Stdio::null()).stdout(full_device).output().expect("failed to run kadscope");
+        let output = collect_output(
+            kadscope().args(args).stdout(full_device).stderr(Stdio::piped()).spawn().expect("failed to run kadscope"),
+        );
 
         assert_eq!(output.status.code(), Some(1), "{args:?}");
         let expected = "kadscope: cannot write to standard output: No space left on device\n";
@@ -301,7 +307,7 @@ fn failure_to_write_stdout_is_reported() {
 fn failure_to_write_log_is_reported_once() {
     let output = kadscope_command(&["--demo", "3", "--log", "/dev/full"], &["put a b"])
         .env("KADSCOPE_LOG", "debug")
-        .output()
+        .run_to_end()
         .expect("failed to run kadscope");
 
     assert_eq!(output.status.code(), Some(0));
@@ -345,7 +351,7 @@ fn commands_do_not_overwrite_the_files_of_the_node() {
 
 #[test]
 fn check_refuses_an_endless_line() {
-    let output = kadscope().args(["check", "/dev/zero"]).output().expect("failed to run kadscope");
+    let output = kadscope().args(["check", "/dev/zero"]).run_to_end().expect("failed to run kadscope");
     assert_contains(&combined_output(&output), "line 1 cannot be read: it is longer than 64 MiB");
     assert_eq!(output.status.code(), Some(2));
 }

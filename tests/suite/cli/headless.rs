@@ -10,7 +10,7 @@ use std::{
     collections::BTreeSet,
     fs,
     io::{BufRead as _, BufReader, Lines, Write as _},
-    process::{Child, ChildStdout, Command, Output, Stdio},
+    process::{Child, Command, Output, Stdio},
     time::{Duration, SystemTime},
 };
 
@@ -22,7 +22,8 @@ use tempfile::TempDir;
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
     bind_refusing_port,
-    process::{command_args, kadscope, stderr_text, stdout_text, wait_for_exit},
+    pipe::{Pipe, read_pipe},
+    process::{RunToEnd as _, collect_output, command_args, kadscope, stderr_text, stdout_text, wait_for_exit},
     reserve_port,
 };
 #[cfg(unix)]
@@ -48,7 +49,7 @@ fn kadscope_command(args: &[&str], commands: &[&str]) -> Command {
 }
 
 fn run(args: &[&str], commands: &[&str]) -> Output {
-    kadscope_command(args, commands).output().expect("failed to run kadscope")
+    kadscope_command(args, commands).run_to_end().expect("failed to run kadscope")
 }
 
 fn parse_json(line: &str) -> Value {
@@ -73,7 +74,7 @@ fn assert_exit_code(output: &Output, expected: i32) {
 #[cfg(unix)]
 fn read_stderr(child: &mut Child) -> String {
     let mut stderr = String::new();
-    child.stderr.take().expect("stderr is piped").read_to_string(&mut stderr).expect("failed to read stderr");
+    read_pipe(child.stderr.take()).read_to_string(&mut stderr).expect("failed to read stderr");
     stderr
 }
 
@@ -100,7 +101,7 @@ impl TestDir {
 /// A kadscope process that reads commands from its standard input.
 struct InteractiveProcess {
     child: Child,
-    stdout: Lines<BufReader<ChildStdout>>,
+    stdout: Lines<BufReader<Pipe>>,
 }
 
 impl InteractiveProcess {
@@ -111,7 +112,7 @@ impl InteractiveProcess {
 
     fn spawn(command: &mut Command) -> Self {
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("failed to start kadscope");
-        let stdout = BufReader::new(child.stdout.take().expect("stdout is piped")).lines();
+        let stdout = read_pipe(child.stdout.take()).lines();
         Self { child, stdout }
     }
 
@@ -425,7 +426,7 @@ fn ready_waits_for_peer_that_starts_later() {
     let mut client = kadscope_command(&loopback_args(&["--peer", &address, "--ready", "1h"]), &["put a b"])
         .spawn()
         .expect("failed to start the client");
-    let mut client_stderr = BufReader::new(client.stderr.take().expect("stderr is piped")).lines();
+    let mut client_stderr = read_pipe(client.stderr.take()).lines();
     let warning = client_stderr.next().expect("the client should print a warning").expect("failed to read stderr");
     assert_ends_with(&warning, "connection refused");
 
@@ -503,7 +504,7 @@ fn sigterm_stops_script_cleanly() {
 fn closed_stdout_stops_script_cleanly() {
     let mut child =
         kadscope_command(&["--demo=30", "--json"], &["put a b", "wait 1h"]).spawn().expect("failed to start kadscope");
-    let mut stdout = BufReader::new(child.stdout.take().expect("stdout is piped"));
+    let mut stdout = read_pipe(child.stdout.take());
     stdout.read_line(&mut String::new()).expect("failed to read stdout");
 
     drop(stdout);
@@ -547,7 +548,7 @@ fn full_disk_stops_recording_but_not_script() {
     assert_eq!(process.finish(), Some(0));
 
     let mut process = InteractiveProcess::start(&["--demo=30", "--record", "/dev/full"]);
-    let mut stderr = BufReader::new(process.child.stderr.take().expect("stderr is piped"));
+    let mut stderr = read_pipe(process.child.stderr.take());
     let mut messages = String::new();
     stderr.read_line(&mut messages).expect("failed to read stderr");
     process.send_line("put a b");
@@ -659,7 +660,7 @@ fn signal_inherited_as_ignored_still_stops_program() {
             .stderr(Stdio::piped())
             .spawn()
             .expect("failed to start sh");
-        let mut stdout = BufReader::new(child.stdout.take().expect("stdout is piped"));
+        let mut stdout = read_pipe(child.stdout.take());
         stdout.read_line(&mut String::new()).expect("failed to read stdout");
 
         // The signal is ignored until kadscope has installed its handlers, so it must be sent repeatedly.
@@ -669,7 +670,7 @@ fn signal_inherited_as_ignored_still_stops_program() {
         };
         wait_until(has_exited, || format!("SIG{signal} did not stop kadscope"));
 
-        let status = child.wait().expect("failed to wait for kadscope");
+        let status = wait_for_exit(&mut child);
         assert_eq!(status.code(), Some(128 + signal_number), "SIG{signal}");
         assert_eq!(read_stderr(&mut child), format!("kadscope: stopped by SIG{signal}\n"));
     }
@@ -722,7 +723,7 @@ fn script_runs_with_any_encoding_and_line_ending() {
         let script = dir.write("script.kad", &bytes);
         let from_file = run(&["--demo", "2", &script], &[]);
         let stdin = fs::File::open(&script).expect("failed to open the script");
-        let from_stdin = kadscope_command(&["--demo", "2", "-"], &[]).stdin(stdin).output();
+        let from_stdin = kadscope_command(&["--demo", "2", "-"], &[]).stdin(stdin).run_to_end();
 
         for output in [from_file, from_stdin.expect("failed to run kadscope")] {
             assert_exit_code(&output, 0);
@@ -831,7 +832,7 @@ fn captions_are_printed_and_quiz_waits_for_answer() {
     // Stdin stays open until the process exits, so that the end of the input cannot answer a question.
     let mut stdin = child.stdin.take().expect("stdin is piped");
     stdin.write_all(b"many\n12\n\n").expect("failed to write to stdin");
-    let output = child.wait_with_output().expect("failed to wait for kadscope");
+    let output = collect_output(child);
     drop(stdin);
 
     assert_exit_code(&output, 0);

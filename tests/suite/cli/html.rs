@@ -10,7 +10,7 @@ use std::{fmt::Write as _, path::Path, process::Command};
 
 use serde_json::{Value, json};
 
-use crate::common::{lecture::Lecture, report_missing_tool};
+use crate::common::{lecture::Lecture, process::RunToEnd as _, report_missing_tool};
 
 /// A script with HTML in its caption, its key and its value.
 const SCRIPT_WITH_HTML: &str = "# </p><script>alert(1)</script> {steps}\n\
@@ -414,7 +414,7 @@ onload = () => {
 /// Returns the command that starts a browser without a window or network access, with its profile in `dir`.
 fn browser_command(dir: &Path) -> Option<Command> {
     let is_installed =
-        |name: &&str| Command::new(name).arg("--version").output().is_ok_and(|output| output.status.success());
+        |name: &&str| Command::new(name).arg("--version").run_to_end().is_ok_and(|output| output.status.success());
     // Chrome comes first, because Ubuntu denies its sandbox to the Chromium snapshot on GitHub's runners.
     let Some(browser_name) = ["google-chrome", "chromium"].into_iter().find(is_installed) else {
         report_missing_tool("Chromium");
@@ -441,7 +441,7 @@ fn page_works_in_browser() {
 
     browser.args(["--dump-dom", "--enable-logging=stderr"]);
     browser.arg(format!("file://{}#3", lecture.dir.path().join("test.html").display()));
-    let output = browser.output().expect("failed to start the browser");
+    let output = browser.run_to_end().expect("failed to start the browser");
 
     let log = String::from_utf8_lossy(&output.stderr);
     let console: Vec<&str> = log.lines().filter(|line| line.contains(":CONSOLE")).collect();

@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{combined_output, command_args, kadscope},
+    process::{RunToEnd as _, combined_output, command_args, kadscope},
     temp_dir,
 };
 
@@ -18,7 +18,7 @@ fn run_with_log(filter: Option<&str>, commands: &[&str]) -> String {
         command.env("KADSCOPE_LOG", filter);
     }
 
-    let output = command.output().expect("failed to run kadscope");
+    let output = command.run_to_end().expect("failed to run kadscope");
     assert!(output.status.success(), "{output:?}");
     fs::read_to_string(dir.path().join("log")).expect("failed to read the log")
 }
@@ -56,7 +56,7 @@ fn log_must_not_be_a_file_that_kadscope_uses() {
     let run = |args: &[&str]| {
         let mut command = kadscope();
         command.args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--ready", "0", "script"]);
-        command.args(args).current_dir(&dir).output().expect("failed to run kadscope")
+        command.args(args).current_dir(&dir).run_to_end().expect("failed to run kadscope")
     };
     let swarm_key = include_str!("../../keys/swarm.key");
     for (name, text) in [("script", "peers"), ("peers", "/ip4/127.0.0.1/tcp/1"), ("config", ""), ("swarm", swarm_key)] {

@@ -3,7 +3,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
-    io::{BufRead as _, BufReader, Read as _, Write as _},
+    io::{BufRead as _, Read as _, Write as _},
     net::{SocketAddr, TcpListener, TcpStream},
     process::{Child, Stdio},
     sync::Arc,
@@ -22,7 +22,13 @@ use kadscope_engine::{
 use libp2p::identity::Keypair;
 use tokio::{sync::watch, task::spawn_blocking};
 
-use crate::common::{self, TEST_TIMEOUT, process::kadscope, reserve_port};
+use crate::common::{
+    self, TEST_TIMEOUT,
+    pipe::read_pipe,
+    process::{collect_output, kadscope, wait_for_exit},
+    reserve_port,
+    wait::Deadline,
+};
 
 /// Metric values by series, that is, by metric name and labels.
 type Samples = BTreeMap<String, f64>;
@@ -151,7 +157,9 @@ fn expected_samples(state: &State) -> Samples {
 ///
 /// The state can change at any time, so this retries until it stays the same during a scrape.
 async fn assert_metrics_match(state: &watch::Receiver<Arc<State>>, address: SocketAddr) -> Samples {
+    let deadline = Deadline::start();
     loop {
+        deadline.check(|| "the state keeps changing");
         let expected = expected_samples(&state.borrow());
         let metrics = spawn_blocking(move || scrape(address)).await.expect("the metrics should be valid");
         if expected == expected_samples(&state.borrow()) {
@@ -261,16 +269,16 @@ fn run_and_serve_expose_metrics() {
     let mut run = spawn_with_metrics(port, &["run", "--demo", "20", "-"]);
     let stdin = run.stdin.as_mut().expect("stdin is piped");
     stdin.write_all(b"put greeting hello\n").expect("failed to write");
-    let mut stdout = BufReader::new(run.stdout.take().expect("stdout is piped")).lines().map_while(Result::ok);
+    let mut stdout = read_pipe(run.stdout.take()).lines().map_while(Result::ok);
     assert!(stdout.any(|line| line.starts_with("ok: put greeting")), "the put should succeed");
 
     let run_series: BTreeSet<_> = scrape(([127, 0, 0, 1], port).into()).into_keys().collect();
     run.kill().expect("failed to kill kadscope");
-    run.wait().expect("failed to wait for the process");
+    wait_for_exit(&mut run);
 
     let (_serve_reservation, port) = reserve_port();
     let mut serve = spawn_with_metrics(port, &[&["serve"], &ISOLATED_NODE_ARGS[..]].concat());
-    let mut stderr = BufReader::new(serve.stderr.take().expect("stderr is piped")).lines().map_while(Result::ok);
+    let mut stderr = read_pipe(serve.stderr.take()).lines().map_while(Result::ok);
     let mut log = String::new();
     while !(log.contains("listening on") && log.contains("serving metrics at")) {
         log += &stderr.next().expect("both addresses should be logged");
@@ -284,7 +292,7 @@ fn run_and_serve_expose_metrics() {
     assert_eq!(metrics["kadscope_request_failures_total{code=\"refused\"}"].to_string(), "0");
     assert!(metrics.keys().all(|series| run_series.contains(series)), "{metrics:?}");
     serve.kill().expect("failed to kill kadscope");
-    serve.wait().expect("failed to wait for the process");
+    wait_for_exit(&mut serve);
 }
 
 #[cfg(unix)]
@@ -306,9 +314,7 @@ fn metrics_address_in_use_is_reported() {
     let occupied = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
     let port = occupied.local_addr().expect("the socket is bound").port();
     for arguments in [&["run", "-c", "help"][..], &["serve"]] {
-        let output = spawn_with_metrics(port, &[arguments, &ISOLATED_NODE_ARGS].concat())
-            .wait_with_output()
-            .expect("failed to wait for the process");
+        let output = collect_output(spawn_with_metrics(port, &[arguments, &ISOLATED_NODE_ARGS].concat()));
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(2), "{stderr}");
         assert!(stderr.contains(&format!("--metrics: cannot listen on 127.0.0.1:{port}: ")), "{stderr}");

@@ -32,8 +32,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::common::{
     self, TEST_TIMEOUT,
-    process::kadscope,
-    wait::{wait_until, wait_until_async},
+    process::{RunToEnd as _, kadscope},
+    wait::{Deadline, wait_until, wait_until_async, within_deadline},
 };
 
 const LOCAL_PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
@@ -140,7 +140,9 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
             let Ok(command_id) = commands.submit(line.clone(), command) else { continue };
 
             // A query on a paused node cannot finish, so only its start is awaited.
+            let deadline = Deadline::start();
             loop {
+                deadline.check(|| format!("`{line}` has not ended"));
                 match timeout(TEST_TIMEOUT, progress.recv()).await.expect("timed out").expect("the session ended early")
                 {
                     Progress::Ended(outcome) if outcome.command_id == command_id => break,
@@ -162,7 +164,10 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
     drop(commands);
     let _ = timeout(TEST_TIMEOUT, task).await.expect("timed out");
     if demo.borrow().exists() {
-        while timeout(TEST_TIMEOUT, demo_updates.changed()).await.expect("timed out").is_ok() {}
+        let deadline = Deadline::start();
+        while timeout(TEST_TIMEOUT, demo_updates.changed()).await.expect("timed out").is_ok() {
+            deadline.check(|| "the demo network is still running");
+        }
     }
 
     let mut state_updates = observed.current();
@@ -842,7 +847,7 @@ async fn record_off_does_not_block_while_writing() {
 
     let answer = perform_record(Some(pipe)).answer.expect("starting a recording should finish at once");
     assert!(answer.is_ok(), "{answer:?}");
-    assert!(matches!(progress.recv().await, Some(Progress::Ended(_))));
+    assert!(matches!(within_deadline("a result", progress.recv()).await, Some(Progress::Ended(_))));
 
     // Fill the pipe, so that `record off` cannot finish until the reader drains it.
     hub.emit(Event::Notice { warning: Warning::Recorded("long ".repeat(PIPE_OVERFLOW_BYTES / 5)) });
@@ -851,7 +856,9 @@ async fn record_off_does_not_block_while_writing() {
     assert!(progress.try_recv().is_err());
 
     let recorded = std::io::read_to_string(reader).expect("failed to read the pipe");
-    let Some(Progress::Ended(outcome)) = progress.recv().await else { panic!("`record off` did not finish") };
+    let Some(Progress::Ended(outcome)) = within_deadline("a result", progress.recv()).await else {
+        panic!("`record off` did not finish")
+    };
     assert_eq!(outcome.command_id, receipt.command_id);
     assert_eq!(outcome.code, OutcomeCode::Ok, "{outcome:?}");
 
@@ -1015,7 +1022,7 @@ fn run_in_small_demo(script: &[&str]) -> Output {
     kadscope()
         .args(["run", "--demo", "12", "--seed", "7"])
         .args(script.iter().flat_map(|line| ["-c", line]))
-        .output()
+        .run_to_end()
         .expect("failed to start the process")
 }
 
@@ -1098,7 +1105,7 @@ fn start_of_large_network_is_recorded_in_few_lines() {
         .args(["run", "--demo", "12000", "--seed", "7", "-c", "kill n5", "-c", "record off", "-c", &record])
         .args(["-c", "put a b", "--record"])
         .arg(&early)
-        .output()
+        .run_to_end()
         .expect("failed to start the process");
     assert!(output.status.success(), "{output:?}");
 

@@ -4,11 +4,14 @@
 #![cfg(unix)]
 
 use std::{
-    io::{BufRead as _, BufReader},
+    io::BufRead as _,
     process::{Child, Command, Output, Stdio},
 };
 
-use crate::common::process::{KADSCOPE_BIN, clean_command};
+use crate::common::{
+    pipe::read_pipe,
+    process::{KADSCOPE_BIN, RunToEnd as _, clean_command, wait_for_exit},
+};
 
 /// `ulimit` options that do not affect these tests: they only disable core dumps.
 const NO_FILE_LIMIT: &str = "-c 0";
@@ -25,7 +28,7 @@ fn kadscope_with_ulimit(ulimit: &str, arguments: &[&str]) -> Command {
 fn run_client(ulimit: &str, peer: &str, commands: &[&str]) -> Output {
     kadscope_with_ulimit(ulimit, &["--no-mdns", "--mode", "client", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", peer])
         .args(commands.iter().flat_map(|line| ["-c", line]))
-        .output()
+        .run_to_end()
         .expect("failed to start the process")
 }
 
@@ -44,7 +47,7 @@ impl DemoProcess {
             .spawn()
             .expect("failed to start the process");
 
-        let stdout = BufReader::new(process.stdout.take().expect("stdout is piped"));
+        let stdout = read_pipe(process.stdout.take());
         let address = stdout
             .lines()
             .map(|line| line.expect("failed to read stdout"))
@@ -80,8 +83,9 @@ fn crawl_reaches_every_peer_under_low_file_limit() {
 #[test]
 #[cfg(target_os = "linux")]
 fn crawl_reports_file_limit_when_no_descriptor_is_left() {
-    use rustix::process::{Pid, Resource, Rlimit, prlimit};
     use std::io::Write as _;
+
+    use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
     // The standard streams occupy all descriptors below this limit, whichever other files the process closes.
     const MAX_FILES: u64 = 3;
@@ -97,7 +101,7 @@ fn crawl_reports_file_limit_when_no_descriptor_is_left() {
     .stdout(Stdio::piped())
     .spawn()
     .expect("failed to start the process");
-    let mut lines = BufReader::new(client.stdout.take().expect("the stream is piped")).lines().map_while(Result::ok);
+    let mut lines = read_pipe(client.stdout.take()).lines().map_while(Result::ok);
     lines.find(|line| line.starts_with("listening ")).expect("the server should be listening");
 
     let limit = Rlimit { current: Some(MAX_FILES), maximum: Some(MAX_FILES) };
@@ -110,13 +114,13 @@ fn crawl_reports_file_limit_when_no_descriptor_is_left() {
     assert!(output.contains("not queried"), "{output}");
     assert!(!output.contains("unreachable"), "{output}");
     assert!(output.contains(&format!("open file limit of {MAX_FILES} reached")), "{output}");
-    assert_eq!(client.wait().expect("failed to wait for the process").code(), Some(1), "{output}");
+    assert_eq!(wait_for_exit(&mut client).code(), Some(1), "{output}");
 }
 
 #[test]
 fn demo_network_that_exceeds_file_limit_is_refused() {
     let output = kadscope_with_ulimit("-n 64", &["--demo", "400", "--tcp=127.0.0.1", "-c", "help"])
-        .output()
+        .run_to_end()
         .expect("failed to start the process");
     let stderr = String::from_utf8(output.stderr).expect("the output should be UTF-8");
     assert!(
@@ -134,7 +138,7 @@ fn demo_nodes_wait_until_memory_is_available() {
         "$0" run --demo 30 -c 'put a b' 2>&1 | while read -r line; do
             echo "$line"; echo "MemAvailable: 5000000 kB" > free
         done"#;
-    let output = clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).output();
+    let output = clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).run_to_end();
 
     let stdout = match output {
         Ok(output) if output.status.success() => String::from_utf8(output.stdout).expect("the output should be UTF-8"),

@@ -6,13 +6,13 @@ use std::{
     process::Command,
 };
 
-use super::report_skipped;
+use super::{process::RunToEnd as _, report_skipped};
 
 /// Creates a device like `/dev/null` in `dir`. If that is not permitted, reports the test as skipped and returns
 /// `None`.
 pub(crate) fn create_null_device(dir: &Path) -> Option<PathBuf> {
     let path = dir.join("null");
-    let mknod = Command::new("mknod").arg(&path).args(["c", "1", "3"]).output();
+    let mknod = Command::new("mknod").arg(&path).args(["c", "1", "3"]).run_to_end();
     let was_created = mknod.is_ok_and(|output| output.status.success());
 
     if was_created && fs::write(&path, "").is_ok() {

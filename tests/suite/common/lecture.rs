@@ -4,7 +4,7 @@ use std::{fs, process::Stdio};
 
 use tempfile::TempDir;
 
-use super::process::kadscope;
+use super::process::{RunToEnd as _, kadscope};
 
 pub(crate) const SHEBANG: &str = "#!/usr/bin/env -S kadscope run --demo 60 --k 4 --seed 7\n";
 
@@ -37,7 +37,7 @@ impl Lecture {
     pub(crate) fn run(&self, args: &[&str]) -> RunResult {
         let mut command = kadscope();
         command.args(args).current_dir(&self.dir).stdin(Stdio::null());
-        let output = command.output().expect("failed to start kadscope");
+        let output = command.run_to_end().expect("failed to start kadscope");
         RunResult {
             exit_code: output.status.code(),
             output: String::from_utf8([output.stdout, output.stderr].concat()).expect("output should be UTF-8"),

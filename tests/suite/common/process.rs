@@ -3,12 +3,17 @@
 use std::{
     env,
     ffi::OsStr,
+    io::{self, Read},
     iter,
     path::Path,
-    process::{Child, Command, ExitStatus, Output},
+    process::{Child, Command, ExitStatus, Output, Stdio},
+    thread::{self, JoinHandle},
 };
 
-use super::{TEST_TIMEOUT, report_missing_tool, temp_dir, wait::poll_for};
+use super::{
+    SESSION_TIMEOUT, TEST_TIMEOUT, report_missing_tool, temp_dir,
+    wait::{poll_for, time_out, wait_until},
+};
 
 /// The path of the binary under test, as an argument for a [`clean_command`] that starts it.
 pub(crate) const KADSCOPE_BIN: &str = env!("CARGO_BIN_EXE_kadscope");
@@ -32,6 +37,7 @@ pub(crate) fn clean_command(program: impl AsRef<OsStr>) -> Command {
 
     let mut command = Command::new(program);
     command
+        .stdin(Stdio::null())
         .env_clear()
         .envs(INHERITED_VARIABLES.into_iter().filter_map(|name| Some((name, env::var_os(name)?))))
         .env("PATH", search_path.expect("the directory of the binary should be valid in PATH"))
@@ -50,7 +56,7 @@ pub(super) fn set_home(command: &mut Command, home: &Path) {
 /// Returns a command that runs Node.js in `tests/js`, or `None` if Node.js or the npm packages are not installed.
 pub(crate) fn node_js_command() -> Option<Command> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/js");
-    if !dir.join("node_modules").exists() || Command::new("node").arg("--version").output().is_err() {
+    if !dir.join("node_modules").exists() || Command::new("node").arg("--version").run_to_end().is_err() {
         report_missing_tool("js-libp2p (Node.js, and `npm install` in tests/js)");
         return None;
     }
@@ -65,9 +71,45 @@ pub(crate) fn node_js_command() -> Option<Command> {
 pub(crate) fn wait_for_exit(child: &mut Child) -> ExitStatus {
     let Some(status) = poll_for(TEST_TIMEOUT, || child.try_wait().expect("failed to get the process status")) else {
         let _ = child.kill();
-        panic!("timed out waiting for the process to exit");
+        time_out("the process did not exit");
     };
     status
+}
+
+pub(crate) trait RunToEnd {
+    /// Like [`Command::output`], but with the deadline of [`collect_output`].
+    fn run_to_end(&mut self) -> io::Result<Output>;
+}
+
+impl RunToEnd for Command {
+    fn run_to_end(&mut self) -> io::Result<Output> {
+        self.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().map(collect_output)
+    }
+}
+
+/// Like [`Child::wait_with_output`], but kills the process and panics after [`SESSION_TIMEOUT`].
+pub(crate) fn collect_output(mut child: Child) -> Output {
+    drop(child.stdin.take());
+    let readers = [read_in_background(child.stdout.take()), read_in_background(child.stderr.take())];
+    let status = poll_for(SESSION_TIMEOUT, || child.try_wait().expect("failed to get the process status"));
+    if status.is_none() {
+        let _ = child.kill();
+    }
+
+    wait_until(|| readers.iter().all(JoinHandle::is_finished), || "the output is still open".to_owned());
+    let [stdout, stderr] = readers.map(|reader| reader.join().expect("the reader panicked"));
+    let Some(status) = status else { time_out(String::from_utf8_lossy(&[stdout, stderr].concat())) };
+    Output { status, stdout, stderr }
+}
+
+fn read_in_background(stream: Option<impl Read + Send + 'static>) -> JoinHandle<Vec<u8>> {
+    thread::spawn(move || {
+        let mut bytes = Vec::new();
+        if let Some(mut stream) = stream {
+            stream.read_to_end(&mut bytes).expect("failed to read the output");
+        }
+        bytes
+    })
 }
 
 /// Sends a signal such as `TERM` to a process.

@@ -24,7 +24,10 @@ use tokio::{
     time::timeout,
 };
 
-use super::static_network::random_identity;
+use super::{
+    static_network::random_identity,
+    swarm::{wait_for_connection, wait_for_listen_address},
+};
 
 // The message types of the Kademlia protobuf schema.
 pub(crate) const PUT_VALUE: u8 = 0;
@@ -102,11 +105,7 @@ impl ScriptedPeer {
         let (keypair, peer_id, memory_address) = random_identity();
         let mut swarm = build_swarm(keypair, agent);
         swarm.listen_on(listen_address.unwrap_or(memory_address)).expect("the port should be free");
-        let address = loop {
-            if let SwarmEvent::NewListenAddr { address, .. } = swarm.select_next_some().await {
-                break address;
-            }
-        };
+        let address = wait_for_listen_address(&mut swarm).await;
 
         tokio::spawn(serve_requests(swarm, move |message_type| respond(message_type, peer_id)));
         Self { peer: peer_id, address }
@@ -166,7 +165,7 @@ async fn serve_requests(mut swarm: Swarm<Behaviour>, respond: impl Fn(u8) -> Scr
 async fn open_second_connection(swarm: &mut Swarm<Behaviour>, peer: PeerId, address: Multiaddr) {
     let opts = DialOpts::peer_id(peer).condition(PeerCondition::Always).addresses(vec![address]).build();
     swarm.dial(opts).expect("the address should be dialable");
-    while !matches!(swarm.select_next_some().await, SwarmEvent::ConnectionEstablished { .. }) {}
+    wait_for_connection(swarm).await;
     let _ = timeout(NEW_CONNECTION_DELAY, swarm.select_next_some()).await;
 }
 
@@ -204,11 +203,7 @@ impl ScriptedClient {
         let (keypair, local_peer, _) = random_identity();
         let mut swarm = build_swarm(keypair, agent);
         swarm.dial(address.clone()).expect("the address should be dialable");
-        let server = loop {
-            if let SwarmEvent::ConnectionEstablished { peer_id, .. } = swarm.select_next_some().await {
-                break peer_id;
-            }
-        };
+        let server = wait_for_connection(&mut swarm).await;
         // The node closes idle connections, so the swarm needs the address to reconnect.
         swarm.add_peer_address(server, address);
 

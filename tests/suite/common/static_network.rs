@@ -24,7 +24,10 @@ use libp2p::{
 };
 use tokio::sync::mpsc;
 
-use super::{NodeHarness, wait::wait_until_async};
+use super::{
+    NodeHarness,
+    wait::{wait_until_async, within_deadline},
+};
 
 /// The next unused memory port. It starts far above the ports of demo networks, which count from 1.
 static NEXT_PORT: AtomicU64 = AtomicU64::new(1 << 40);
@@ -84,9 +87,12 @@ impl StaticNetwork {
         }
 
         let mut ready_peers = BTreeSet::new();
-        while ready_peers.len() < inboxes.len() {
-            ready_peers.insert(ready_rx.recv().await.expect("every node should report its routing table"));
-        }
+        within_deadline("the routing tables", async {
+            while ready_peers.len() < inboxes.len() {
+                ready_peers.insert(ready_rx.recv().await.expect("every node should report its routing table"));
+            }
+        })
+        .await;
 
         let node = NodeHarness::start_node(node_config(0)).await;
         Self { node, requests, _inboxes: inboxes }

@@ -14,9 +14,10 @@ use vt100::MouseProtocolMode;
 
 use super::{
     TEST_TIMEOUT,
+    pipe::Pipe,
     process::{KADSCOPE_BIN, clean_command, send_signal, set_home},
     temp_dir,
-    wait::{poll_for, wait_until},
+    wait::{Deadline, poll_for, time_out, wait_until},
 };
 
 pub(crate) const BEGIN_FRAME: &str = "\x1b[?2026h";
@@ -195,7 +196,7 @@ impl Terminal {
     #[track_caller]
     pub(crate) fn wait_for_value<T>(&self, description: &str, extract: impl Fn(&str) -> Option<T>) -> T {
         let Some(value) = poll_for(TEST_TIMEOUT, || extract(&self.contents())) else {
-            panic!("timed out waiting for {description}:\n{}", self.contents());
+            time_out(format!("waited for {description}:\n{}", self.contents()));
         };
         value
     }
@@ -342,7 +343,8 @@ pub(crate) fn exit_on_close(program: &str, arguments: &[&str], marker: &str) -> 
     let mut child = spawn_child(slave.as_ref(), clean_command(program).args(arguments), &home);
     drop(slave);
 
-    let mut reader = master.try_clone_reader().expect("failed to open the terminal for reading");
+    let source = master.try_clone_reader().expect("failed to open the terminal for reading");
+    let mut reader = Pipe::new(source, Deadline::start());
     let mut terminal = emulator(size);
     let mut chunk = [0; 4096];
     while !terminal.screen().contents().contains(marker) {

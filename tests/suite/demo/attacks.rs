@@ -17,7 +17,7 @@ use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
     bind_refusing_port, default_node_config, key,
-    process::{command_args, kadscope},
+    process::{RunToEnd as _, command_args, kadscope},
     static_network::{NodeCondition, StaticNetwork},
 };
 
@@ -200,7 +200,7 @@ fn sybil_keys_are_never_printed_or_saved() {
         .args(command_args(&["sybils coffee 1", "put coffee black", "table n3", "export all.json"]))
         .current_dir(&dir)
         .env("KADSCOPE_LOG", "debug")
-        .output()
+        .run_to_end()
         .expect("failed to run kadscope");
     assert!(output.status.success(), "{output:?}");
 

@@ -21,6 +21,7 @@ use crate::common::{
     self, NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_starts_with},
     default_node_config, key,
+    wait::Deadline,
 };
 
 fn demo_config(node_count: usize) -> demo::Config {
@@ -521,7 +522,9 @@ async fn churn_is_reproducible_and_keeps_node_count() {
         network.run_ok("churn 600").await;
 
         let mut stopped = Vec::new();
+        let deadline = Deadline::start();
         while stopped.len() < 15 {
+            deadline.check(|| network.last_events());
             if let Event::NodeStopped { name, .. } = network.wait_for_event(|_| true).await {
                 stopped.push(name);
             }
@@ -642,7 +645,9 @@ async fn external_node_is_listed_as_guest_and_not_scored() {
     // Keep looking up the stopped guest until the network notices that it has left.
     drop(external);
     let has_left = |event: &Event| matches!(event, Event::GuestLeft { peer, .. } if *peer == guest_id);
+    let deadline = Deadline::start();
     while !network.events.iter().any(has_left) {
+        deadline.check(|| network.last_events());
         network.run(&find_guest).await;
     }
     assert_eq!(network.demo.borrow().guests.present().count(), 0);

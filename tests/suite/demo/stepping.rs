@@ -26,6 +26,7 @@ use crate::common::{
         ScriptedClient, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_peer, encode_record,
     },
     static_network::{NodeCondition, StaticNetwork, random_identity},
+    wait::Deadline,
 };
 
 /// An idle timeout that is short enough to wait for. On a busy machine, a shorter one would close connections before
@@ -89,20 +90,18 @@ async fn step(node: &mut NodeHarness, query: QueryId) -> StepPeers {
 
 /// Steps through a query until only its store requests remain, then waits until all idle connections have closed.
 async fn step_until_store_phase(node: &mut NodeHarness, query: QueryId) {
+    let deadline = Deadline::start();
     while current_lookup(node, query).and_then(|lookup| lookup.end_condition(node.now())).is_none() {
+        deadline.check(|| node.last_events());
         step(node, query).await;
         wait_for_responses(node, query).await;
     }
-    while node.state.peers.connected_count() > 0 {
-        node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;
-    }
+    node.wait_until(|node| node.state.peers.connected_count() == 0).await;
 }
 
 /// Waits until all queried peers have responded or failed.
 async fn wait_for_responses(node: &mut NodeHarness, query: QueryId) {
-    while has_requests_in_flight(node, query) {
-        node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Rpc(_)))).await;
-    }
+    node.wait_until(|node| !has_requests_in_flight(node, query)).await;
 }
 
 fn has_requests_in_flight(node: &NodeHarness, query: QueryId) -> bool {
@@ -135,7 +134,9 @@ async fn assert_steps_query_announced_peers(settings: &[(usize, usize)], lookup_
         for index in 0..lookup_count {
             let query = start_query(node, NodeCommand::Closest { key: key(&format!("key {index}")) }).await;
             let mut steps = 0;
+            let deadline = Deadline::start();
             while !is_finished(node, query) {
+                deadline.check(|| node.last_events());
                 // kad raises the parallelism of a stalled lookup to k.
                 let is_stalled = current_lookup(node, query).is_some_and(Lookup::is_stalled);
                 let max_parallelism = if is_stalled { k.max(alpha) } else { alpha };
@@ -216,7 +217,9 @@ async fn assert_serves_requests(node: &mut NodeHarness) {
     }
 
     let mut responses = 0;
+    let deadline = Deadline::start();
     while responses < EXPECTED_RESPONSES {
+        deadline.check(|| format!("{responses} responses"));
         let got_response =
             timeout(TEST_TIMEOUT, results_rx.recv()).await.expect("timed out").expect("a sender is alive");
         responses += usize::from(got_response);
@@ -224,9 +227,7 @@ async fn assert_serves_requests(node: &mut NodeHarness) {
 
     let count_inbound =
         |node: &NodeHarness| node.events[first_event..].iter().filter(|event| is_rpc(event, Direction::In)).count();
-    while count_inbound(node) < EXPECTED_REQUESTS {
-        node.wait_for_event(|event| is_rpc(event, Direction::In)).await;
-    }
+    node.wait_until(|node| count_inbound(node) >= EXPECTED_REQUESTS).await;
 
     // Give surplus events and responses the chance to arrive.
     node.process_events_for(Duration::from_millis(200)).await;

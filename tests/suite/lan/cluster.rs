@@ -8,8 +8,9 @@ use super::{
 };
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::combined_output,
+    process::{RunToEnd as _, combined_output},
     temp_dir,
+    wait::Deadline,
 };
 
 const NODE_ARGS: [&str; 4] = ["run", "--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001"];
@@ -30,7 +31,9 @@ fn start_node(lan: &Lan, host: usize, args: &[&str]) -> LineProcess {
 /// Waits until a node has added `count` more peers to its routing table.
 fn wait_for_peers(node: &LineProcess, count: usize) {
     let mut peers = HashSet::new();
+    let deadline = Deadline::start();
     while peers.len() < count {
+        deadline.check(|| format!("{peers:?}"));
         let line = node.wait_for("\"event\"");
         assert_not_contains(&line, "--identity");
         let event: serde_json::Value = serde_json::from_str(&line).expect("the line should be JSON");
@@ -91,7 +94,7 @@ fn name_without_another_running_node_is_reported() {
     let Some(lan) = create_lan(2) else { return };
     for (members, expected) in [(&[1][..], "the target is this node itself"), (&[1, 2], "connection refused")] {
         set_members(&lan, 1, members);
-        let output = lan.kadscope_command(1).args(NODE_ARGS).args(["--peer", NAME, "-c", "peers"]).output();
+        let output = lan.kadscope_command(1).args(NODE_ARGS).args(["--peer", NAME, "-c", "peers"]).run_to_end();
         let output = combined_output(&output.expect("failed to run kadscope"));
         assert_contains(&output, &format!("bootstrap peer {NAME}: {expected}"));
     }

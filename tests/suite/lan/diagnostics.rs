@@ -4,6 +4,7 @@
 use libp2p::PeerId;
 
 use super::net::{Lan, LineProcess};
+use crate::common::{process::RunToEnd as _, wait::Deadline};
 
 /// Starts a node that listens on port 4001 and reads commands from stdin. Returns the process and its peer ID.
 fn start_node(lan: &Lan, host: usize, arguments: &[&str]) -> (LineProcess, String) {
@@ -54,7 +55,9 @@ fn server_on_loopback_gets_no_router_warning() {
     let mut node = LineProcess::start(command);
     node.send_line(&format!("dial /ip4/10.99.0.2/tcp/4001/p2p/{peer}"));
     let mut line = String::new();
+    let deadline = Deadline::start();
     while !line.contains(r#""event":"identified""#) {
+        deadline.check(|| &line);
         line = node.wait_for("event");
         assert!(!line.contains("seen_elsewhere"), "{line}");
     }
@@ -86,7 +89,9 @@ fn peer_of_private_network_is_not_discovered() {
     announcer.send_line(&format!("_p2p._udp.local. /ip4/0.0.0.0/tcp/4001/p2p/{peer}"));
     announcer.send_line("");
     let mut line = String::new();
+    let deadline = Deadline::start();
     while !line.contains(&format!(r#""event":"identified","peer":"{peer}""#)) {
+        deadline.check(|| &line);
         line = node.wait_for("event");
         assert!(!line.contains(&private_peer), "{line}");
     }
@@ -108,7 +113,7 @@ fn provide_without_reachable_address_fails() {
     ] {
         let mut command = lan.kadscope_command(1);
         command.args(["run", "--no-mdns"]).args(arguments).arg(format!("/ip4/10.99.0.2/tcp/4001/p2p/{peer}"));
-        let output = command.args(["-c", "provide hash:film"]).output().expect("failed to run kadscope");
+        let output = command.args(["-c", "provide hash:film"]).run_to_end().expect("failed to run kadscope");
         let stdout = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.success(), should_succeed, "{arguments:?}: {stdout}");
         assert!(stdout.contains("told 1 peer"), "{arguments:?}: {stdout}");

@@ -3,7 +3,7 @@
 mod slow;
 
 use super::{create_lan, laptop::Laptop, net::Lan};
-use crate::common::report_skipped;
+use crate::common::{process::RunToEnd as _, report_skipped};
 
 const FIREWALL_RULES: &str = "table inet fw { chain in { type filter hook input priority 0; policy drop; \
     iif lo accept; ct state established,related accept; ip protocol icmp accept; \
@@ -22,7 +22,7 @@ fn lan_with_firewalls(hosts: &[usize]) -> Option<Lan> {
 }
 
 fn run_nft(lan: &Lan, host: usize, rules: &str) -> Result<(), String> {
-    let output = lan.command(host, "nft").arg(rules).output().map_err(|error| error.to_string())?;
+    let output = lan.command(host, "nft").arg(rules).run_to_end().map_err(|error| error.to_string())?;
     if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()) }
 }
 

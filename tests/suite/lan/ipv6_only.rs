@@ -3,7 +3,7 @@
 use super::create_lan;
 use crate::common::{
     assertions::assert_contains,
-    process::{command_args, stdout_text},
+    process::{RunToEnd as _, command_args, stdout_text},
 };
 
 #[test]
@@ -19,7 +19,7 @@ fn hints_say_that_the_machine_has_only_ipv6() {
     let commands = ["get a", "mdns", "dial /ip4/10.99.0.2/tcp/4001", "ping /ip4/10.99.0.2/tcp/4001"];
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--ready", "0", "--listen", "/ip6/fd00::6/tcp/0"]).args(command_args(&commands));
-    let stdout = stdout_text(&command.output().expect("failed to run kadscope"));
+    let stdout = stdout_text(&command.run_to_end().expect("failed to run kadscope"));
 
     assert_eq!(stdout.lines().count(), commands.len(), "{stdout}");
     for line in stdout.lines() {

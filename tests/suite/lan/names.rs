@@ -3,7 +3,11 @@
 use serde_json::Value;
 
 use super::net::{Lan, LineProcess};
-use crate::common::{assertions::assert_contains, fixed_peer_id, process::combined_output};
+use crate::common::{
+    assertions::assert_contains,
+    fixed_peer_id,
+    process::{RunToEnd as _, combined_output},
+};
 
 const CHAIN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/fullchain.pem");
 const PRIVATE_KEY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/privkey.pem");
@@ -13,7 +17,7 @@ const SWARM_KEY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/swarm.k
 fn dial(lan: &Lan, address: &str) -> String {
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--no-mdns", "--certificate", CHAIN, "-c", &format!("dial {address}")]);
-    combined_output(&command.output().expect("failed to run kadscope"))
+    combined_output(&command.run_to_end().expect("failed to run kadscope"))
 }
 
 #[test]
@@ -93,7 +97,7 @@ fn dnsaddr_rejects_peer_that_its_record_does_not_name() {
     for peer in [replaced, stopped] {
         command.args(["-c", &format!("dial /dnsaddr/peers.example/p2p/{peer}")]);
     }
-    let output = combined_output(&command.output().expect("failed to run kadscope"));
+    let output = combined_output(&command.run_to_end().expect("failed to run kadscope"));
     assert_contains(&output, "unexpected peer ID");
     assert_contains(&output, "connection refused");
 }
@@ -113,7 +117,7 @@ fn quic_records_do_not_crowd_out_tcp_in_private_network() {
 
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--no-mdns", "--swarm-key", SWARM_KEY, "-c", "dial /dnsaddr/n0.example"]);
-    assert_contains(&combined_output(&command.output().expect("failed to run kadscope")), "ok: connected to");
+    assert_contains(&combined_output(&command.run_to_end().expect("failed to run kadscope")), "ok: connected to");
 }
 
 /// Starts a node on the second host. Returns it, and the part of its address that follows the host.

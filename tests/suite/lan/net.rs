@@ -13,9 +13,9 @@ use std::{
 };
 
 use crate::common::{
-    TEST_TIMEOUT,
-    process::{KADSCOPE_BIN, clean_command},
+    process::{KADSCOPE_BIN, RunToEnd as _, clean_command},
     report_skipped,
+    wait::{Deadline, time_out},
 };
 
 /// The environment variable that selects the helper program that `lan::helper_process` runs.
@@ -123,7 +123,7 @@ fn etc_dir(namespace: &str) -> PathBuf {
 }
 
 fn ip(arguments: &[&str]) -> Result<(), String> {
-    let output = Command::new("ip").args(arguments).output().map_err(|error| format!("ip: {error}"))?;
+    let output = Command::new("ip").args(arguments).run_to_end().map_err(|error| format!("ip: {error}"))?;
     if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()) }
 }
 
@@ -160,20 +160,28 @@ impl LineProcess {
     /// Waits until the output has contained each of these texts, in any order.
     pub(super) fn wait_for_all(&self, texts: &[&str]) {
         let mut missing = texts.to_vec();
-        while !missing.is_empty() {
-            let line = self.output.recv_timeout(TEST_TIMEOUT).unwrap_or_else(|_| panic!("waited for {missing:?}"));
+        self.read_until(&format!("{texts:?}"), |line| {
             missing.retain(|text| !line.contains(text));
-        }
+            missing.is_empty()
+        });
     }
 
     /// Waits for a line that contains `text`, and returns it.
     pub(super) fn wait_for(&self, text: &str) -> String {
-        let mut last_line = String::new();
-        while !last_line.contains(text) {
-            let line = self.output.recv_timeout(TEST_TIMEOUT);
-            last_line = line.unwrap_or_else(|_| panic!("waited for {text:?}; its last line was {last_line:?}"));
+        self.read_until(&format!("{text:?}"), |line| line.contains(text))
+    }
+
+    fn read_until(&self, description: &str, mut is_last: impl FnMut(&str) -> bool) -> String {
+        let deadline = Deadline::start();
+        let mut line = String::new();
+        loop {
+            let last_seen = || format!("waited for {description}; the last line was {line:?}");
+            deadline.check(last_seen);
+            line = self.output.recv_timeout(deadline.remaining()).unwrap_or_else(|_| time_out(last_seen()));
+            if is_last(&line) {
+                return line;
+            }
         }
-        last_line
     }
 }
 

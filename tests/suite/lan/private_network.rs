@@ -5,7 +5,7 @@ use std::fs;
 use super::net::{Lan, LineProcess};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::combined_output,
+    process::{RunToEnd as _, combined_output},
 };
 
 const KEY_FILE: &str = include_str!("../../keys/swarm.key");
@@ -19,7 +19,7 @@ fn join(lan: &Lan, settings: &str, options: &[&str]) -> String {
 
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--no-mdns", "--network", "lab", "-c", "peers", "--config"]).arg(&config).args(options);
-    combined_output(&command.output().expect("failed to run kadscope"))
+    combined_output(&command.run_to_end().expect("failed to run kadscope"))
 }
 
 #[test]

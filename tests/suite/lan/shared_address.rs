@@ -7,7 +7,7 @@ use super::{
 };
 use crate::common::{
     TEST_TIMEOUT,
-    process::{kadscope, stderr_text},
+    process::{RunToEnd as _, kadscope, stderr_text},
     temp_dir,
     wait::poll_for,
 };
@@ -80,7 +80,7 @@ fn peer_found_by_mdns_is_named_when_it_takes_part() {
 
     let mut command = lan.kadscope_command(1);
     command.args(["run", "-c", "put greeting hello", "-c", "get greeting", "-c", "get greeting"]);
-    let output = command.output().expect("failed to run kadscope");
+    let output = command.run_to_end().expect("failed to run kadscope");
     let stdout = String::from_utf8(output.stdout).expect("stdout is UTF-8");
     let stderr = String::from_utf8(output.stderr).expect("stderr is UTF-8");
     assert!(stdout.contains("hello (found here and at 1 peer)"), "{stdout}");
@@ -98,7 +98,7 @@ fn peer_found_by_mdns_is_named_when_it_takes_part() {
     let mut command = lan.kadscope_command(1);
     command.args(["serve", "--socket", &socket]);
     let _service = LineProcess::start(command);
-    let attach = || kadscope().args(["attach", &socket, "-c", "get greeting"]).output().expect("failed to attach");
+    let attach = || kadscope().args(["attach", &socket, "-c", "get greeting"]).run_to_end().expect("failed to attach");
     let output = poll_for(TEST_TIMEOUT, || Some(attach()).filter(|output| output.status.success()));
     assert_eq!(stderr_text(&output.expect("the service should find the value")), "");
 }

@@ -24,6 +24,7 @@ use libp2p::identity::Keypair;
 use crate::common::{
     NodeHarness, key, report_skipped,
     static_network::{NodeCondition, StaticNetwork},
+    wait::Deadline,
 };
 
 /// Parses a kadscope command line and returns the configuration of the node that it would start.
@@ -306,7 +307,9 @@ async fn every_bootstrap_peer_is_dialed() {
         _ => None,
     };
     let mut failures: Vec<Failure> = node.events.iter().filter_map(dial_failure).collect();
+    let deadline = Deadline::start();
     while failures.len() < PEER_COUNT {
+        deadline.check(|| node.last_events());
         let event = node.wait_for_event(|event| dial_failure(event).is_some()).await;
         failures.extend(dial_failure(&event));
     }
@@ -330,9 +333,7 @@ async fn one_port_serves_ipv4_and_ipv6() {
             let addresses =
                 hosts.map(|host| format!("{host}/{transport}/{port}{suffix}").parse().expect("valid multiaddr"));
             let mut node = NodeHarness::start_isolated(|config| config.listen = addresses.to_vec()).await;
-            while !(listens_on(&node, "/ip4/127.0.0.1") && listens_on(&node, "/ip6/::1")) {
-                node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Listening { .. }))).await;
-            }
+            node.wait_until(|node| listens_on(node, "/ip4/127.0.0.1") && listens_on(node, "/ip6/::1")).await;
         }
     }
 }

@@ -24,7 +24,8 @@ use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_not_contains},
     default_node_config, key,
-    process::{command_args, kadscope, stdout_text},
+    pipe::read_pipe,
+    process::{RunToEnd as _, command_args, kadscope, stdout_text, wait_for_exit},
     scripted::{CLOSER_PEERS_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_peer},
     static_network::{NodeCondition, StaticNetwork},
 };
@@ -70,7 +71,7 @@ fn demo_peers_with(network: &NodeHarness, life: LifecycleState) -> BTreeSet<Peer
 }
 
 fn run_kadscope(args: &[&str], commands: &[&str]) -> Output {
-    kadscope().arg("run").args(args).args(command_args(commands)).output().expect("failed to run kadscope")
+    kadscope().arg("run").args(args).args(command_args(commands)).run_to_end().expect("failed to run kadscope")
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -444,10 +445,7 @@ fn crawl_in_script_stops_at_timeout() {
 #[cfg(unix)]
 #[test]
 fn interrupted_crawl_keeps_partial_results() {
-    use std::{
-        io::{BufRead as _, BufReader},
-        process::Stdio,
-    };
+    use std::{io::BufRead as _, process::Stdio};
 
     let count_crawled = |lines: &[String]| lines.iter().filter(|line| line.contains(r#""event":"crawled""#)).count();
 
@@ -456,7 +454,7 @@ fn interrupted_crawl_keeps_partial_results() {
         .stdout(Stdio::piped())
         .spawn()
         .expect("failed to start kadscope");
-    let stdout = BufReader::new(child.stdout.take().expect("stdout is piped"));
+    let stdout = read_pipe(child.stdout.take());
     let mut stdout = stdout.lines().map(|line| line.expect("failed to read stdout"));
 
     // Interrupt the crawl after its third peer.
@@ -467,7 +465,7 @@ fn interrupted_crawl_keeps_partial_results() {
     crate::common::process::send_signal(child.id(), "INT");
 
     lines.extend(stdout);
-    assert_eq!(child.wait().expect("failed to wait for kadscope").code(), Some(130));
+    assert_eq!(wait_for_exit(&mut child).code(), Some(130));
 
     let crawled = count_crawled(&lines);
     assert!((3..99).contains(&crawled), "the signal should arrive during the crawl, but {crawled} peers were crawled");

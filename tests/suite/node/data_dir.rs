@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeSet, HashSet},
     fs,
-    io::{BufRead as _, BufReader, Write as _},
+    io::{BufRead as _, Write as _},
     path::Path,
     process::{Command, Output, Stdio},
     sync::Arc,
@@ -23,12 +23,13 @@ use parking_lot::Mutex;
 use serde_json::Value;
 
 #[cfg(target_os = "linux")]
-use crate::common::process::{KADSCOPE_BIN, clean_command};
+use crate::common::process::wait_for_exit;
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
     key,
-    process::{combined_output, command_args, kadscope, stdout_text},
+    pipe::read_pipe,
+    process::{KADSCOPE_BIN, RunToEnd as _, clean_command, combined_output, command_args, kadscope, stdout_text},
     wait::wait_until_async,
 };
 
@@ -47,7 +48,7 @@ fn kadscope_command(data_dir: &Path, args: &[&str]) -> Command {
 }
 
 fn run_kadscope(data_dir: &Path, args: &[&str], commands: &[&str]) -> Output {
-    kadscope_command(data_dir, args).args(command_args(commands)).output().expect("failed to run kadscope")
+    kadscope_command(data_dir, args).args(command_args(commands)).run_to_end().expect("failed to run kadscope")
 }
 
 /// Starts a node with the given arguments, and returns the peer ID that it reports.
@@ -147,14 +148,14 @@ fn store_until_killed(data_dir: &Path, peer_address: &str, round: usize, rng: &m
         let _ = writeln!(stdin, "{command}");
     }
 
-    let mut stdout = BufReader::new(child.stdout.take().expect("stdout is piped")).lines().map_while(Result::ok);
+    let mut stdout = read_pipe(child.stdout.take()).lines().map_while(Result::ok);
     let mut lines: Vec<String> = stdout.by_ref().take(rng.usize(..12)).collect();
 
     // Kill the process either during startup or between two lines of output.
     let max_delay_micros = if lines.is_empty() { 200_000 } else { 5_000 };
     thread::sleep(Duration::from_micros(rng.u64(..max_delay_micros)));
     child.kill().expect("failed to kill kadscope");
-    child.wait().expect("failed to wait for kadscope");
+    wait_for_exit(&mut child);
 
     lines.extend(stdout);
     let successes = lines.iter().filter_map(|line| line.strip_prefix("ok: ")?.split_once(':'));
@@ -416,7 +417,7 @@ fn locked_data_directory_error_shows_process_and_socket() {
         .spawn()
         .expect("failed to start the server");
 
-    let mut server_log = BufReader::new(server.stderr.take().expect("stderr is piped"));
+    let mut server_log = read_pipe(server.stderr.take());
     let mut line = String::new();
     while !line.contains("listening on") {
         line.clear();
@@ -432,7 +433,7 @@ fn locked_data_directory_error_shows_process_and_socket() {
     assert_contains(&output, &format!("`kadscope attach {}`", socket.display()));
 
     server.kill().expect("failed to kill the server");
-    server.wait().expect("failed to wait for the server");
+    wait_for_exit(&mut server);
     let _ = server_log.read_to_string(&mut line);
 }
 
@@ -456,7 +457,7 @@ fn file_systems_without_locks_or_links_can_be_used() {
             .args(["--ready", "0", "--data", &path("data"), "--record", &path("recording")])
             .args(command_args(&["put a b", "get a"]))
             .stdin(Stdio::null())
-            .output();
+            .run_to_end();
         let output = match result {
             Ok(output) => combined_output(&output),
             Err(error) => {
@@ -577,7 +578,7 @@ fn put_fails_if_disk_is_full() {
         run -c 'get small'
         cat data/records.jsonl"#;
 
-    let result = clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).output();
+    let result = clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).run_to_end();
     let output = match result {
         Ok(output) if output.status.success() => combined_output(&output),
         failure => {

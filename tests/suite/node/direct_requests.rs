@@ -20,11 +20,12 @@ use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with},
     default_node_config, key,
-    process::{command_args, kadscope, stdout_text},
+    process::{RunToEnd as _, command_args, kadscope, stdout_text},
     scripted::{
         CLOSER_PEERS_FIELD, FIND_NODE, GET_VALUE, RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field,
         encode_message, encode_peer, encode_record,
     },
+    wait::Deadline,
 };
 
 fn demo_config(node_count: usize, k: usize) -> demo::Config {
@@ -159,7 +160,7 @@ fn direct_responses_are_recorded_and_replayed() {
         .args(["run", "--demo", "60", "--seed", "7", "--record"])
         .arg(&path)
         .args(command_args(&["ping n5", "ask n5 a", "table n5"]))
-        .output()
+        .run_to_end()
         .expect("failed to run kadscope");
     assert!(output.status.success(), "{output:?}");
     assert_contains(&stdout_text(&output), "complete (mDUR8C is n5)\n");
@@ -230,7 +231,9 @@ async fn ask_reports_value_providers_and_closer_peers() {
     let closest = network.demo.borrow().closest(&key("film").position(), 1, None)[0];
 
     // Provider announcements are not acknowledged, so this one may still be in transit.
+    let deadline = Deadline::start();
     loop {
+        deadline.check(|| network.last_events());
         let result = network.run_ok(&format!("ask {closest} film")).await;
         assert_contains(&result, "value a value (expires in ");
         if result.contains("; 1 provider: ") {
@@ -271,7 +274,9 @@ async fn last_table_remains_available_after_peer_stops() {
 
     // Retry until the restarted node listens again.
     network.run("restart n7").await;
+    let deadline = Deadline::start();
     loop {
+        deadline.check(|| network.last_events());
         let (succeeded, _) = network.run("table n7").await;
         if succeeded {
             break;

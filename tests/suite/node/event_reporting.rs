@@ -26,7 +26,7 @@ use crate::common::{
         GET_VALUE, KEY_FIELD, PUT_VALUE, RECORD_FIELD, ScriptedClient, encode_field, encode_message, encode_record,
         with_publisher_and_ttl,
     },
-    wait::wait_until_async,
+    wait::{Deadline, wait_until_async},
 };
 
 /// An idle timeout that closes connections soon after their last use.
@@ -311,7 +311,9 @@ async fn replacement_value_expires_by_its_own_ttl() {
         let (_, record) = holder.state.records.iter().next().expect("the record should stay until it is requested");
         record.is_expired(holder.now())
     };
+    let deadline = Deadline::start();
     while !is_expired(&holder) {
+        deadline.check(|| holder.last_events());
         holder.process_events_for(Duration::from_millis(100)).await;
     }
     bob.request(encode_message(GET_VALUE, &[encode_field(KEY_FIELD, b"a".to_vec())])).await;
@@ -553,7 +555,9 @@ mod slow {
 
         let sent = requests(&client, Direction::Out).count();
         assert!(sent > 1_000, "the test needs more requests than the log holds, but sent {sent}");
+        let deadline = Deadline::start();
         while requests(&server, Direction::In).count() < sent {
+            deadline.check(|| server.last_events());
             server.wait_for_event(|event| as_request(event, Direction::In).is_some()).await;
         }
 

@@ -4,7 +4,7 @@ use std::{
     fs,
     io::{BufRead as _, BufReader, Lines, Write as _},
     net::TcpStream,
-    process::{ChildStdout, Stdio},
+    process::Stdio,
 };
 
 use kadscope_engine::{
@@ -19,7 +19,8 @@ use crate::{
         NodeHarness,
         assertions::{assert_contains, assert_not_contains},
         bind_refusing_port,
-        process::{combined_output, kadscope, node_js_command},
+        pipe::{Pipe, read_pipe},
+        process::{RunToEnd as _, combined_output, kadscope, node_js_command},
     },
     node::{
         reasons::{OFFLINE_PEER, drain, failing_dial, spawn_tcp_server},
@@ -184,7 +185,7 @@ fn key_in_place_of_file_name_is_not_printed() {
             .args(["run", "--no-mdns", "--listen", TCP, "--config", "config.toml", "-c", "peers"])
             .args(options)
             .current_dir(dir.path())
-            .output()
+            .run_to_end()
             .expect("failed to run kadscope");
         let printed = combined_output(&output);
         assert_eq!(output.status.code(), Some(2), "{printed}");
@@ -220,7 +221,7 @@ fn only_the_fingerprint_of_a_swarm_key_is_written() {
         .args(["--record", "first.jsonl", "-c", "export state.json", "-c", "record off", "-c", "record late.jsonl"])
         .env("KADSCOPE_LOG", "trace")
         .current_dir(dir.path())
-        .output()
+        .run_to_end()
         .expect("failed to run kadscope");
     let printed = combined_output(&output);
     assert!(output.status.success(), "{printed}");
@@ -265,7 +266,7 @@ async fn failed_incoming_handshakes_are_rate_limited() {
 /// A js-libp2p node that runs `tests/js/stack.mjs`.
 struct JsPeer {
     process: ChildGuard,
-    output: Lines<BufReader<ChildStdout>>,
+    output: Lines<BufReader<Pipe>>,
     address: String,
 }
 
@@ -278,7 +279,7 @@ impl JsPeer {
             .stdout(Stdio::piped())
             .spawn()
             .expect("failed to start the process");
-        let output = BufReader::new(child.stdout.take().expect("stdout is piped")).lines();
+        let output = read_pipe(child.stdout.take()).lines();
 
         let mut peer = Self { process: ChildGuard(child), output, address: String::new() };
         peer.address = peer.read_line();

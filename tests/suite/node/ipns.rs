@@ -17,6 +17,7 @@ use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     key,
     process::{command_args, kadscope, stderr_text, stdout_text},
+    wait::within_deadline,
 };
 
 /// The IPNS name whose key signed all records except the forged one.
@@ -187,12 +188,12 @@ async fn paused_put_does_not_block_script_and_is_not_overwritten_by_older_record
     let put_newer = put_command(SEQUENCE_8);
     let put_older = put_command(SEQUENCE_7);
 
-    let output = Command::from(kadscope())
+    let run = Command::from(kadscope())
         .args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", &holder_address])
         .args(command_args(&["pause", &put_newer, "resume", &put_older]))
-        .output()
-        .await
-        .expect("failed to run kadscope");
+        .kill_on_drop(true)
+        .output();
+    let output = within_deadline("kadscope to exit", run).await.expect("failed to run kadscope");
 
     let output = stdout_text(&output) + &stderr_text(&output);
     assert_contains(&output, "started, and paused");

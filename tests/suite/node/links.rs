@@ -90,14 +90,14 @@ async fn assert_recovery_after_partition(addresses: [Multiaddr; 2]) {
 
 #[tokio::test]
 async fn queries_recover_after_partition() {
-    assert_recovery_after_partition(memory_addresses()).await;
+    Box::pin(assert_recovery_after_partition(memory_addresses())).await;
 }
 
 #[tokio::test]
 async fn queries_over_tcp_recover_after_partition() {
     let (_first_reservation, first_port) = reserve_port();
     let (_second_reservation, second_port) = reserve_port();
-    assert_recovery_after_partition([tcp_address(first_port), tcp_address(second_port)]).await;
+    Box::pin(assert_recovery_after_partition([tcp_address(first_port), tcp_address(second_port)])).await;
 }
 
 #[tokio::test]

@@ -32,9 +32,7 @@ async fn assert_lookups_follow_deployments(deployment_count: usize) {
         }
 
         let peers: BTreeSet<PeerId> = cluster.iter().map(|member| member.state.session.peer).collect();
-        while node.routing_table() != peers {
-            node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
-        }
+        node.wait_until(|node| node.routing_table() == peers).await;
 
         let output = node.run_ok(&format!("closest deployment{deployment}")).await;
         let query = node.state.queries.iter().find(|query| query.is_from_command()).expect("the query has run");

@@ -23,6 +23,7 @@ use crate::common::{
     assertions::{assert_contains, assert_starts_with},
     bind_refusing_port, reserve_port,
     scripted::{by_localhost, length_prefixed},
+    swarm::wait_for_listen_address,
 };
 
 fn loopback(port: u16) -> Multiaddr {
@@ -46,11 +47,7 @@ fn new_identify(keypair: &Keypair) -> identify::Behaviour {
 
 async fn listen(swarm: &mut Swarm<impl NetworkBehaviour>) -> Multiaddr {
     swarm.listen_on(loopback(0)).expect("failed to listen");
-    loop {
-        if let SwarmEvent::NewListenAddr { address, .. } = swarm.select_next_some().await {
-            return address;
-        }
-    }
+    wait_for_listen_address(swarm).await
 }
 
 #[derive(NetworkBehaviour)]

@@ -31,11 +31,12 @@ use crate::common::{
     NodeHarness, TEST_TIMEOUT,
     assertions::assert_contains,
     bind_refusing_port, default_node_config,
-    process::kadscope,
+    process::{RunToEnd as _, kadscope},
     scripted::{
         ADD_PROVIDER, CLOSER_PEERS_FIELD, FIND_NODE, GET_PROVIDERS, KEY_FIELD, PROVIDER_PEERS_FIELD, ScriptedClient,
         ScriptedPeer, by_localhost, encode_field, encode_message, encode_peer, return_peers,
     },
+    swarm::wait_for_listen_address,
     wait::wait_until_async,
 };
 
@@ -71,11 +72,7 @@ impl Relay {
         let mut swarm = Swarm::new(transport, relay::Behaviour::new(id, relay::Config::default()), id, swarm_config());
 
         swarm.listen_on(loopback(0)).expect("failed to listen");
-        let address = loop {
-            if let SwarmEvent::NewListenAddr { address, .. } = swarm.select_next_some().await {
-                break address;
-            }
-        };
+        let address = wait_for_listen_address(&mut swarm).await;
         swarm.add_external_address(address.clone());
 
         let opened_connections = Arc::new(AtomicUsize::new(0));
@@ -141,7 +138,7 @@ impl HiddenPeer {
         let mut swarm = Swarm::new(transport, behaviour, id, swarm_config());
 
         swarm.listen_on(relay.circuit()).expect("failed to listen through the relay");
-        while !matches!(swarm.select_next_some().await, SwarmEvent::NewListenAddr { .. }) {}
+        wait_for_listen_address(&mut swarm).await;
         Self { id, task: tokio::spawn(swarm.for_each(|_| async {})) }
     }
 }
@@ -398,7 +395,7 @@ async fn line_break_in_an_address_does_not_start_a_line_of_output() {
     let mut command = kadscope();
     command.args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", &server.address().to_string()]);
     command.args(["-c", "providers film", "-c", "copies --providers film"]);
-    let output = tokio::task::spawn_blocking(move || command.output()).await.expect("the task failed");
+    let output = tokio::task::spawn_blocking(move || command.run_to_end()).await.expect("the task failed");
     let stdout = String::from_utf8(output.expect("failed to run kadscope").stdout).expect("the output should be UTF-8");
 
     assert_eq!(stdout.matches("forged").count(), 2, "{stdout}");

@@ -23,7 +23,7 @@ use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
     key,
-    process::{combined_output, kadscope},
+    process::{RunToEnd as _, combined_output, kadscope, wait_for_exit},
     reserve_port, temp_dir,
     wait::wait_until_async,
 };
@@ -261,7 +261,7 @@ async fn damaged_cache_is_reported_once_and_the_rest_is_restored() {
 fn run_with_data(dir: &Path, args: &[&str]) -> String {
     let mut command = kadscope();
     command.args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--data"]).arg(dir).args(args);
-    combined_output(&command.output().expect("failed to run kadscope"))
+    combined_output(&command.run_to_end().expect("failed to run kadscope"))
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -419,7 +419,7 @@ mod slow {
 
         wait_until_async(|| find_file(dir.path(), "held-").is_some(), || "nothing was saved".to_owned()).await;
         server.kill().expect("failed to kill kadscope");
-        server.wait().expect("failed to wait for kadscope");
+        wait_for_exit(&mut server);
         drop(client);
         assert_contains(&run_with_data(dir.path(), &["-c", "get greeting"]), "hello");
     }

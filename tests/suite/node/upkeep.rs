@@ -10,7 +10,7 @@ use kadscope_engine::{
 };
 
 use super::restarts::Machine;
-use crate::common::{NodeHarness, assertions::assert_contains, key};
+use crate::common::{NodeHarness, assertions::assert_contains, key, wait::Deadline};
 
 fn holds(state: &State, name: &str, value: &str) -> bool {
     state.records.find_value(&key(name)).is_some_and(|record| record.value.as_deref() == Some(value.as_bytes()))
@@ -145,7 +145,9 @@ async fn one_of_two_simultaneous_puts_wins_and_keeps_its_publisher() {
     first.submit("put room first").await;
     second.submit("put room second").await;
 
+    let deadline = Deadline::start();
     loop {
+        deadline.check(|| first.last_events());
         first.process_events_for(Duration::from_millis(50)).await;
         second.process_events_for(Duration::from_millis(50)).await;
         let is_winner = |node: &NodeHarness, value: &str| {
@@ -157,7 +159,6 @@ async fn one_of_two_simultaneous_puts_wins_and_keeps_its_publisher() {
         if is_winner(&first, "first") || is_winner(&second, "second") {
             break;
         }
-        assert!(first.now().since(Duration::ZERO.into()) < crate::common::TEST_TIMEOUT, "no value has won");
     }
 }
 

@@ -19,6 +19,7 @@ use crate::common::{
         encode_peer, encode_record,
     },
     static_network::{NodeCondition, StaticNetwork},
+    wait::within_deadline,
 };
 
 /// Starts nodes on loopback that all have each other in their routing tables.
@@ -120,9 +121,12 @@ async fn demo_nodes_hold_acknowledged_records() {
                 let demo = network.demo.borrow();
                 demo.holders(holding, &query.key).map(|node_index| demo.nodes[node_index].peer).collect()
             };
-            while !query.stored_at.is_subset(&holders(&network)) {
-                network.demo.changed().await.expect("the network should be running");
-            }
+            within_deadline("the holders", async {
+                while !query.stored_at.is_subset(&holders(&network)) {
+                    network.demo.changed().await.expect("the network should be running");
+                }
+            })
+            .await;
         }
 
         let output = network.run_ok(&format!("closest place{index}")).await;

@@ -13,10 +13,11 @@ use libp2p::multiaddr::Protocol;
 
 use crate::{
     common::{
-        NodeHarness,
+        NodeHarness, TEST_TIMEOUT,
         assertions::assert_contains,
         bind_refusing_port, key,
-        process::{combined_output, kadscope, node_js_command},
+        pipe::read_pipe,
+        process::{RunToEnd as _, combined_output, kadscope, node_js_command},
     },
     node::reasons::{OFFLINE_PEER, drain, failing_dial, spawn_tcp_server},
 };
@@ -41,7 +42,7 @@ fn kadscope_run(options: &[&str], commands: &[&str]) -> Command {
 
 /// Runs `kadscope run` to completion. Returns whether it succeeded, and its stdout followed by its stderr.
 fn run_to_completion(options: &[&str], commands: &[&str]) -> (bool, String) {
-    let output = kadscope_run(options, commands).output().expect("failed to start the process");
+    let output = kadscope_run(options, commands).run_to_end().expect("failed to start the process");
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     (output.status.success(), text)
 }
@@ -56,7 +57,7 @@ fn spawn_server(options: &[&str]) -> (ChildGuard, String) {
         .expect("failed to start the process");
     let mut server = ChildGuard(child);
 
-    let mut lines = BufReader::new(server.0.stdout.take().expect("stdout is piped")).lines().map_while(Result::ok);
+    let mut lines = read_pipe(server.0.stdout.take()).lines().map_while(Result::ok);
     let line = lines.find(|line| line.contains(r#""event":"listening""#)).expect("the server should be listening");
     // Keep draining stdout, so that the server never blocks on a full pipe.
     std::thread::spawn(move || lines.count());
@@ -192,7 +193,7 @@ fn certificate_option_replaces_that_of_the_shebang() {
     std::fs::write(dir.path().join("script"), script).expect("the directory is writable");
     let run = |options: &[&str]| {
         let mut command = kadscope_run(&["script", "--seed", "1"], &[]);
-        command.args(options).current_dir(dir.path()).output().expect("failed to run kadscope")
+        command.args(options).current_dir(dir.path()).run_to_end().expect("failed to run kadscope")
     };
 
     assert_contains(&combined_output(&run(&[])), "--certificate missing.pem");
@@ -204,7 +205,7 @@ fn certificate_option_replaces_that_of_the_shebang() {
         .args(["run", "--demo", "2", "--certificate", "missing.pem", "script"])
         .args(["--certificate", &key_path("localhost.pem")])
         .current_dir(dir.path())
-        .output()
+        .run_to_end()
         .expect("failed to run kadscope");
     assert!(output.status.success(), "{}", combined_output(&output));
 }
@@ -261,8 +262,7 @@ fn spawn_js_node() -> Option<(ChildGuard, String)> {
         .expect("failed to start the process");
 
     let mut address = String::new();
-    let stdout = child.stdout.take().expect("stdout is piped");
-    BufReader::new(stdout).read_line(&mut address).expect("failed to read the address");
+    read_pipe(child.stdout.take()).read_line(&mut address).expect("failed to read the address");
     Some((ChildGuard(child), address.trim().to_owned()))
 }
 
@@ -301,7 +301,10 @@ async fn http_path_is_requested() {
             let _ = sender.send(request_line.and_then(Result::ok));
         });
         node.run_err(&format!("dial /ip4/127.0.0.1/tcp/{port}/ws/http-path/{path}/p2p/{OFFLINE_PEER}")).await;
-        assert_eq!(requests.recv().expect("the server was dialed").as_deref(), Some("GET /dht/node1 HTTP/1.1"));
+        assert_eq!(
+            requests.recv_timeout(TEST_TIMEOUT).expect("the server was dialed").as_deref(),
+            Some("GET /dht/node1 HTTP/1.1")
+        );
     }
 }
 

@@ -33,7 +33,13 @@ use super::{
     },
     viewer::{OPEN_PEER_DETAILS, OPEN_QUERY_DETAILS, SocketClient, attach, spawn_swarm, swarm_with_identify},
 };
-use crate::common::{bind_refusing_port, process::node_js_command, temp_dir};
+use crate::common::{
+    bind_refusing_port,
+    process::{RunToEnd as _, node_js_command},
+    swarm::wait_for_connection,
+    temp_dir,
+    wait::{Deadline, within_deadline},
+};
 
 fn room_key() -> RecordKey {
     RecordKey::new(&"room")
@@ -83,15 +89,18 @@ async fn missing_identify_is_diagnosed_after_the_connection_has_closed() {
     let mut swarm = serving_swarm(&socket).await;
 
     swarm.dial(peer.dial_address()).expect("failed to dial");
-    loop {
-        match swarm.select_next_some().await {
-            SwarmEvent::ConnectionEstablished { connection_id, .. } => {
-                swarm.close_connection(connection_id);
+    within_deadline("a closed connection", async {
+        loop {
+            match swarm.select_next_some().await {
+                SwarmEvent::ConnectionEstablished { connection_id, .. } => {
+                    swarm.close_connection(connection_id);
+                }
+                SwarmEvent::ConnectionClosed { .. } => break,
+                _ => {}
             }
-            SwarmEvent::ConnectionClosed { .. } => break,
-            _ => {}
         }
-    }
+    })
+    .await;
     spawn_swarm(swarm);
 
     let viewer = attach(&socket);
@@ -233,7 +242,7 @@ async fn unresponsive_peer_is_blamed_only_if_the_whole_lookup_was_observed() {
     swarm.behaviour_mut().add_address(&responsive_peer.peer_id, responsive_peer.address.clone());
     swarm.behaviour_mut().get_providers(room_key());
     // The lookup starts only when the swarm is polled.
-    while !matches!(swarm.select_next_some().await, SwarmEvent::ConnectionEstablished { .. }) {}
+    wait_for_connection(&mut swarm).await;
     spawn_swarm(swarm);
     let late_viewer = attach(&socket);
 
@@ -388,7 +397,9 @@ async fn recording_is_rotated_private_and_includes_query_summaries() {
             kad.put_record(greeting_record(), Quorum::One).expect("the store rejected the record")
         })
         .await;
+    let deadline = Deadline::start();
     while !rotated_file.exists() {
+        deadline.check(|| "the file was not rotated");
         program.put_greeting().await;
     }
 
@@ -403,7 +414,9 @@ async fn recording_is_rotated_private_and_includes_query_summaries() {
     assert_eq!(put["key"]["text"], "greeting", "{put}");
 
     // The next rotation discards the oldest lines.
+    let deadline = Deadline::start();
     while read_rotated_file() == first_rotation {
+        deadline.check(|| "the file was not rotated again");
         program.put_greeting().await;
     }
     program.shut_down().await;
@@ -419,7 +432,7 @@ async fn recording_is_rotated_private_and_includes_query_summaries() {
 #[test]
 fn js_libp2p_adapter_reports_correct_counts() {
     let Some(mut node_js) = node_js_command() else { return };
-    let output = node_js.arg("five.mjs").output().expect("failed to run node");
+    let output = node_js.arg("five.mjs").run_to_end().expect("failed to run node");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 
     let dir = temp_dir();

@@ -8,7 +8,7 @@ use libp2p::kad::{self, store::MemoryStore};
 use super::support::{Program, default_config};
 use crate::common::{
     assertions::assert_contains,
-    process::{combined_output, kadscope},
+    process::{RunToEnd as _, combined_output, kadscope},
     temp_dir,
 };
 
@@ -35,7 +35,7 @@ async fn record_queries(file: &Path, config: kad::Config, declare: fn(Tap<Memory
 /// Runs `kadscope check`, asserts that the recorded queries pass, and returns the output.
 #[track_caller]
 fn assert_passes(file: &Path, args: &[&str]) -> String {
-    let output = kadscope().arg("check").args(args).arg(file).output().expect("failed to run kadscope");
+    let output = kadscope().arg("check").args(args).arg(file).run_to_end().expect("failed to run kadscope");
     let text = combined_output(&output);
     assert_eq!(output.status.code(), Some(0), "{text}");
     for query in ["closest default", "closest two", "put greeting"] {

@@ -26,7 +26,12 @@ use super::{
     },
     viewer::{OPEN_PEER_DETAILS, SocketClient, attach, spawn_swarm, swarm_with_identify},
 };
-use crate::common::{TEST_TIMEOUT, process::clean_command, temp_dir};
+use crate::common::{
+    TEST_TIMEOUT,
+    process::{RunToEnd as _, clean_command},
+    temp_dir,
+    wait::within_deadline,
+};
 
 /// A store for a program that only looks up records. It panics in the methods that kad never calls in such a program.
 struct PartialStore;
@@ -270,7 +275,7 @@ fn env_var_overrides_or_disables_the_socket() {
             .args(["--ignored", "--exact", &test_name])
             .env("KADSCOPE_SOCKET", value)
             .env("EXPECTED", expects_socket.to_string())
-            .output()
+            .run_to_end()
             .expect("failed to run the test binary");
 
         let stdout = String::from_utf8_lossy(&output.stdout);
@@ -380,19 +385,22 @@ async fn value_found_before_attaching_is_not_reported_as_missing() {
     .await;
 
     swarm.dial(slow_address.clone()).expect("failed to dial");
-    while !slow_peer.is_connected(swarm.local_peer_id()) || !swarm.is_connected(slow_peer.local_peer_id()) {
-        tokio::select! {
-            _ = slow_peer.select_next_some() => {}
-            _ = swarm.select_next_some() => {}
+    within_deadline("a connection", async {
+        while !slow_peer.is_connected(swarm.local_peer_id()) || !swarm.is_connected(slow_peer.local_peer_id()) {
+            tokio::select! {
+                _ = slow_peer.select_next_some() => {}
+                _ = swarm.select_next_some() => {}
+            }
         }
-    }
+    })
+    .await;
 
     // The query finds the value at the holder, but keeps running because the slow peer is no longer polled.
     let kad = swarm.behaviour_mut();
     kad.add_address(&holder.peer_id, holder.address.clone());
     kad.add_address(slow_peer.local_peer_id(), slow_address);
     kad.get_record(greeting_key());
-    while !is_record_found(&swarm.select_next_some().await) {}
+    within_deadline("the record", async { while !is_record_found(&swarm.select_next_some().await) {} }).await;
     spawn_swarm(swarm);
 
     let viewer = attach(&socket);

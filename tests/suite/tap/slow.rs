@@ -3,7 +3,7 @@
 use std::{env, path::Path, process::Command};
 
 use super::{assert_all_message_kinds_recorded, support::read_recording};
-use crate::common::temp_dir;
+use crate::common::{process::RunToEnd as _, temp_dir};
 
 /// Returns a cargo command for the test program that uses the given libp2p version.
 fn cargo(subcommand: &str, version: &str) -> Command {
@@ -21,7 +21,7 @@ fn program_with_an_older_libp2p_is_seen_completely() {
     let target_dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("versions");
 
     for version in ["libp2p-0.55", "libp2p-0.56"] {
-        let fetch_status = cargo("fetch", version).status().expect("failed to run cargo");
+        let fetch_status = cargo("fetch", version).run_to_end().expect("failed to run cargo").status;
         if !fetch_status.success() {
             crate::common::report_missing_tool(&format!("{version}, which cannot be downloaded,"));
             return;
@@ -34,7 +34,7 @@ fn program_with_an_older_libp2p_is_seen_completely() {
             .arg(&target_dir)
             .arg("--")
             .args([&requester_file, &responder_file])
-            .output()
+            .run_to_end()
             .expect("failed to run cargo");
         assert!(output.status.success(), "{version}: {}", String::from_utf8_lossy(&output.stderr));
 

@@ -23,7 +23,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::common::TEST_TIMEOUT;
+use crate::common::{TEST_TIMEOUT, swarm::wait_for_listen_address};
 
 pub(super) type Kad = kad::Behaviour<MemoryStore>;
 
@@ -187,12 +187,9 @@ pub(super) async fn listening_swarm_with_key<B: NetworkBehaviour>(
         .build();
 
     swarm.listen_on(multiaddr("/ip4/127.0.0.1/tcp/0")).expect("failed to listen");
-    loop {
-        if let SwarmEvent::NewListenAddr { address, .. } = swarm.select_next_some().await {
-            let address = address.with_p2p(*swarm.local_peer_id()).expect("the address already has a peer ID");
-            return (swarm, address);
-        }
-    }
+    let address = wait_for_listen_address(&mut swarm).await;
+    let address = address.with_p2p(*swarm.local_peer_id()).expect("the address already has a peer ID");
+    (swarm, address)
 }
 
 pub(super) fn multiaddr(text: &str) -> Multiaddr {

@@ -22,7 +22,7 @@ use crate::common::{
     TEST_TIMEOUT,
     process::kadscope,
     terminal::{Terminal, pty_size},
-    wait::wait_until,
+    wait::{Deadline, wait_until},
 };
 
 /// F2, Down and Enter, which open the details of a peer.
@@ -54,7 +54,9 @@ impl SocketClient {
     /// Reads events up to and including the first one that matches `predicate`.
     pub(super) fn read_until(&mut self, predicate: impl Fn(&NodeEvent) -> bool) -> Vec<NodeEvent> {
         let mut events = Vec::new();
+        let deadline = Deadline::start();
         loop {
+            deadline.check(|| format!("{events:#?}"));
             let mut line = String::new();
             let length = self.reader.read_line(&mut line).unwrap_or_else(|error| panic!("{error} after {events:#?}"));
             assert!(length > 0, "the program closed the connection after {events:#?}");

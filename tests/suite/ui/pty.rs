@@ -34,7 +34,7 @@ use tempfile::TempDir;
 
 use crate::common::{
     TEST_TIMEOUT,
-    process::{KADSCOPE_BIN, clean_command},
+    process::{KADSCOPE_BIN, RunToEnd as _, clean_command},
     terminal::Terminal,
     wait::wait_until,
 };
@@ -110,7 +110,7 @@ fn record_script(folder: &TempDir, script: &[&str]) -> String {
     for line in script {
         command.args(["-c", line]);
     }
-    let output = command.output().expect("failed to start");
+    let output = command.run_to_end().expect("failed to start");
     assert_eq!(String::from_utf8_lossy(&output.stderr), "");
     path
 }

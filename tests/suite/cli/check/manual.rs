@@ -3,6 +3,7 @@
 use kadscope::check::Outcome;
 
 use super::check_logs;
+use crate::common::process::RunToEnd as _;
 
 const PAGE: &str = include_str!("../../../../docs/guide/teaching.md");
 
@@ -70,7 +71,7 @@ fn grading_script_deducts_points_per_rule() {
     const THIRD_REQUEST: &str =
         r#"{"t":3,"event":"rpc","query":3,"direction":"out","kind":"FIND_NODE","phase":"asked","peer":"node2"}"#;
 
-    if Command::new("jq").arg("--version").output().is_err() {
+    if Command::new("jq").arg("--version").run_to_end().is_err() {
         report_missing_tool("jq");
         return;
     }
@@ -94,8 +95,11 @@ fn grading_script_deducts_points_per_rule() {
     }
 
     let script = code_blocks("sh").pop().expect("the page should have a script");
-    let output =
-        clean_command("sh").args(["-c", &script]).current_dir(dir.path()).output().expect("failed to run the script");
+    let output = clean_command("sh")
+        .args(["-c", &script])
+        .current_dir(dir.path())
+        .run_to_end()
+        .expect("failed to run the script");
 
     let expected = [
         "submissions/correct.jsonl\t10\t3\t",

@@ -8,7 +8,7 @@ use super::{
     default_config,
     simulation::{Detection, Scenario},
 };
-use crate::common::process::{command_args, kadscope};
+use crate::common::process::{RunToEnd as _, command_args, kadscope};
 
 const SEED_COUNT: u64 = 20;
 /// A mistake may happen to have no effect in one file.
@@ -62,7 +62,7 @@ fn record_and_check(args: &str, setup_command: Option<&str>, lookup_count: usize
         .arg("--record")
         .arg(&recording)
         .args(command_args(&commands))
-        .output()
+        .run_to_end()
         .expect("failed to run kadscope");
 
     let mut output = Vec::new();

@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use super::RunOutput;
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{command_args, kadscope, stderr_text, stdout_text},
+    process::{RunToEnd as _, command_args, kadscope, stderr_text, stdout_text},
 };
 
 /// Runs each combination once, and saves the plot to `path`, which may contain spaces.
@@ -15,7 +15,7 @@ fn run_with_plot(path: &Path, args: &str, commands: &[&str]) -> RunOutput {
         .arg(path)
         .args(args.split(' '))
         .args(command_args(commands))
-        .output()
+        .run_to_end()
         .expect("failed to run kadscope");
     RunOutput { exit_code: output.status.code(), stdout: stdout_text(&output), stderr: stderr_text(&output) }
 }
@@ -112,7 +112,7 @@ fn y_axis_shows_the_chosen_measurement() {
 
 #[test]
 fn plot_option_needs_a_file() {
-    let output = kadscope().args(["compare", "--plot", "hops", "-c", "closest a"]).output();
+    let output = kadscope().args(["compare", "--plot", "hops", "-c", "closest a"]).run_to_end();
     let output = output.expect("failed to run kadscope");
 
     assert_eq!(output.status.code(), Some(2));

@@ -5,7 +5,8 @@ use std::{fs, io::Read as _};
 use super::{TestDir, assert_exit_code, json_events, kadscope_command, loopback_args, result_lines, run};
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
-    process::{kadscope, stderr_text, stdout_text, wait_for_exit},
+    pipe::read_pipe,
+    process::{RunToEnd as _, kadscope, stderr_text, stdout_text, wait_for_exit},
     temp_dir,
     wait::wait_until,
 };
@@ -114,7 +115,7 @@ fn file_name_as_a_value_is_stored_as_text_with_a_hint() {
     dir.write("notes.txt", "contents");
     for value in ["@notes.txt", "< notes.txt", "--file notes.txt", "@missing.txt"] {
         let mut command = kadscope_command(&loopback_args(&[]), &[&format!("put a {value}"), "get a"]);
-        let output = command.current_dir(dir.path("")).output().expect("failed to run kadscope");
+        let output = command.current_dir(dir.path("")).run_to_end().expect("failed to run kadscope");
 
         assert_contains(&stdout_text(&output), &format!("ok: get a: {value} "));
         let has_hint = stderr_text(&output).contains("`put --file notes.txt KEY`");
@@ -131,7 +132,7 @@ fn read_network_late(args: &[&str]) -> String {
     wait_until(|| fs::exists(&export).unwrap_or(false), || "the script did not reach its end".to_owned());
 
     let mut stdout = String::new();
-    child.stdout.take().expect("stdout is piped").read_to_string(&mut stdout).expect("failed to read stdout");
+    read_pipe(child.stdout.take()).read_to_string(&mut stdout).expect("failed to read stdout");
     assert_eq!(wait_for_exit(&mut child).code(), Some(0));
     stdout
 }
@@ -253,6 +254,6 @@ fn lookup_of_a_stopped_peer_follows_the_rules() {
     let recording = dir.path().join("dial.jsonl").display().to_string();
     run(&["--demo=500", "--seed=7", "--k=4", "--record", &recording], &["kill n400", "dial n400"]);
 
-    let output = kadscope().args(["check", &recording]).output().expect("failed to run kadscope");
+    let output = kadscope().args(["check", &recording]).run_to_end().expect("failed to run kadscope");
     assert_contains(&stdout_text(&output), "the lookup follows the rules");
 }

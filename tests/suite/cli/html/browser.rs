@@ -4,13 +4,14 @@ use std::{
     env, fs,
     io::{BufRead as _, BufReader, Write as _},
     path::Path,
-    process::{Child, ChildStdout, Command, Stdio},
+    process::{Child, Command, Stdio},
 };
 
 use data_encoding::BASE64;
 use serde_json::{Value, json};
 
 use super::browser_command;
+use crate::common::pipe::{Pipe, read_pipe};
 
 /// If this variable names a directory, the tests save screenshots there.
 const SCREENSHOT_DIR_VAR: &str = "KADSCOPE_SCREENSHOTS";
@@ -28,7 +29,7 @@ pub(super) const PHONE: Device = Device { width: 390, height: 844, has_touch: tr
 
 pub(super) struct Browser {
     process: Child,
-    messages: BufReader<ChildStdout>,
+    messages: BufReader<Pipe>,
     last_id: u64,
     /// The session of the only tab.
     session: Option<Value>,
@@ -45,7 +46,7 @@ impl Browser {
         shell.arg(chromium.get_program()).args(chromium.get_args());
         let mut process = shell.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("failed to start sh");
 
-        let messages = BufReader::new(process.stdout.take().expect("stdout is piped"));
+        let messages = read_pipe(process.stdout.take());
         let mut browser = Self { process, messages, last_id: 0, session: None, device: LAPTOP };
         let tab = browser.call("Target.createTarget", &json!({"url": "about:blank"}));
         let attached = browser.call("Target.attachToTarget", &json!({"targetId": tab["targetId"], "flatten": true}));

@@ -1,6 +1,7 @@
 //! Tests of stepping and of silent peers that wait for kad's real timeouts.
 
 use super::*;
+use crate::common::{SESSION_TIMEOUT, wait::Deadline};
 
 /// Steps through a `put` or `provide`, waiting `delay` after each step, and asserts that the reported stores arrived.
 ///
@@ -15,7 +16,9 @@ async fn assert_survives_slow_stepping(
     network.node.run_ok("pause").await;
     let query = start_query(&mut network.node, command).await;
 
+    let deadline = Deadline::after(SESSION_TIMEOUT);
     while !is_finished(&network.node, query) {
+        deadline.check(|| network.node.last_events());
         let StepPeers { announced, queried } = step(&mut network.node, query).await;
         assert_eq!(announced, queried);
         assert!(queried.len() <= 20, "{} peers queried at once", queried.len());

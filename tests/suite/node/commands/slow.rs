@@ -33,9 +33,7 @@ async fn request_is_not_sent_if_dial_outlasts_lookup() {
     network.run("bootstrap").await;
 
     // This is slow because kad waits 10 s for each response.
-    while !peers_with_pending_requests(&network.events).is_empty() {
-        network.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Rpc(_)))).await;
-    }
+    network.wait_until(|network| peers_with_pending_requests(&network.events).is_empty()).await;
 
     let has_unsent_request = query_rpcs(&network.events).any(|rpc| rpc.phase == Phase::NotSent);
     assert!(has_unsent_request, "no dial outlasted its lookup, so nothing was tested");

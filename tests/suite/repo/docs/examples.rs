@@ -13,17 +13,17 @@ use std::{
     thread,
 };
 
+use expected::{ExpectedOutput, Numbers};
 use socket2::Socket;
 use tempfile::TempDir;
 
 use super::{CodeBlock, Page, load_pages};
 use crate::common::{
-    process::{clean_command, combined_output},
+    process::{RunToEnd as _, clean_command, combined_output},
     report_missing_tool, reserve_port, temp_dir,
     terminal::{Terminal, pty_size},
     wait::wait_until,
 };
-use expected::{ExpectedOutput, Numbers};
 
 /// The port that the examples use. Each page gets a free port in its place.
 const EXAMPLE_PORT: &str = "/tcp/4001";
@@ -127,7 +127,7 @@ impl Reader {
     }
 
     fn assert_succeeds(&self, script: &str) {
-        let output = self.shell(script).output().expect("failed to start the shell");
+        let output = self.shell(script).run_to_end().expect("failed to start the shell");
         assert!(output.status.success(), "`{script}` failed: {}", combined_output(&output));
     }
 
@@ -203,7 +203,7 @@ impl Reader {
     /// Runs a command, and returns what it would print to a terminal.
     fn run_in_shell(&mut self, command: &str) -> String {
         let script = format!("exec 2>&1; (exit {}); {command}", self.last_status);
-        let output = self.shell(&script).output().expect("failed to start the shell");
+        let output = self.shell(&script).run_to_end().expect("failed to start the shell");
         self.last_status = output.status.code().expect("the shell should exit by itself");
         combined_output(&output)
     }
@@ -226,7 +226,7 @@ fn stays_on_this_machine(command: &str) -> bool {
 }
 
 fn find_missing_tool(command: &str) -> Option<&'static str> {
-    let is_missing = |tool: &str| Command::new(tool).arg("--version").output().is_err();
+    let is_missing = |tool: &str| Command::new(tool).arg("--version").run_to_end().is_err();
     OPTIONAL_TOOLS.into_iter().find(|tool| command.starts_with(tool) && is_missing(tool))
 }
 

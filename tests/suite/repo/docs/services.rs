@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::load_pages;
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{KADSCOPE_BIN, combined_output},
+    process::{KADSCOPE_BIN, RunToEnd as _, combined_output},
     report_missing_tool,
 };
 
@@ -36,7 +36,7 @@ fn alert_expressions() -> Vec<String> {
 
 /// Runs a tool in `dir`, asserts that it succeeds, and returns its output. Returns `None` if it is not installed.
 fn run_tool(program: &str, args: &[&str], dir: &Path) -> Option<String> {
-    let Ok(output) = Command::new(program).args(args).current_dir(dir).output() else {
+    let Ok(output) = Command::new(program).args(args).current_dir(dir).run_to_end() else {
         report_missing_tool(program);
         return None;
     };

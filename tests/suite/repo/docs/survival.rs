@@ -5,7 +5,7 @@ use std::fs;
 use super::{load_page, split_shell_commands};
 use crate::common::{
     assertions::assert_contains,
-    process::{combined_output, kadscope},
+    process::{RunToEnd as _, combined_output, kadscope},
     temp_dir,
 };
 
@@ -27,7 +27,7 @@ fn assert_fails_only_without_copies(page_name: &str) {
         }
 
         let words = split_shell_commands(&command.text.replace("holders:half", holders)).remove(0);
-        let output = kadscope().args(&words[1..]).current_dir(&dir).output().expect("failed to start kadscope");
+        let output = kadscope().args(&words[1..]).current_dir(&dir).run_to_end().expect("failed to start kadscope");
 
         let text = combined_output(&output);
         assert_eq!(output.status.code(), Some(status), "{holders}: {text}");

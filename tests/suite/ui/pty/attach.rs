@@ -2,7 +2,7 @@
 
 use std::{
     fs::{self, File},
-    io::{BufRead as _, BufReader, Read, Write as _},
+    io::{BufRead as _, Read, Write as _},
     os::unix::{fs::PermissionsExt as _, process::CommandExt as _},
     process::{Child, Command, Stdio},
 };
@@ -10,7 +10,8 @@ use std::{
 use super::{LOOPBACK_ONLY, headless_command, path_in, read_file, server::Server, wait_for_file_text, write_file};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{KADSCOPE_BIN, send_signal, wait_for_exit},
+    pipe::read_pipe,
+    process::{KADSCOPE_BIN, RunToEnd as _, send_signal, wait_for_exit},
     report_skipped, temp_dir,
     terminal::{Terminal, key, unwrap_lines},
 };
@@ -31,15 +32,15 @@ fn spawn_with_input(command: &mut Command, input: &str) -> Child {
 }
 
 /// Reads one line from a pipe, and closes it.
-fn read_first_line(pipe: Option<impl Read>) -> String {
+fn read_first_line(pipe: Option<impl Read + Send + 'static>) -> String {
     let mut line = String::new();
-    BufReader::new(pipe.expect("the output should be piped")).read_line(&mut line).expect("failed to read a line");
+    read_pipe(pipe).read_line(&mut line).expect("failed to read a line");
     line
 }
 
 fn kill(mut child: Child) {
     child.kill().expect("failed to kill the program");
-    child.wait().expect("failed to wait for the program");
+    wait_for_exit(&mut child);
 }
 
 #[test]
@@ -145,7 +146,8 @@ fn recording_is_followed_while_it_grows() {
 
     for mut node in [first, second] {
         // Waiting closes the node's input, which ends it.
-        let status = node.wait().expect("failed to wait for the node");
+        drop(node.stdin.take());
+        let status = wait_for_exit(&mut node);
         assert!(status.code().is_some(), "{status}");
     }
 }
@@ -259,7 +261,7 @@ fn script_runs_commands_on_node() {
     let mut server = Server::start(&[]);
     let run = |arguments: &[&str], server: &Server| {
         let mut command = headless_command(KADSCOPE_BIN, &["attach", "socket"]);
-        command.args(arguments).current_dir(server.folder.path()).output().expect("failed to start")
+        command.args(arguments).current_dir(server.folder.path()).run_to_end().expect("failed to start")
     };
 
     let output = run(&["-c", "put greeting hello", "-c", "get greeting"], &server);
@@ -291,7 +293,7 @@ fn lines_do_not_consume_input_of_shell_loop() {
     let keys_path = write_file(&server.folder, "keys", KEYS);
     let script = r#"while read key; do "$0" attach --lines socket | head -1 > /dev/null; echo "$key"; done < keys"#;
     let mut shell = headless_command("sh", &["-c", script, KADSCOPE_BIN]);
-    let output = shell.current_dir(server.folder.path()).output().expect("failed to start the shell");
+    let output = shell.current_dir(server.folder.path()).run_to_end().expect("failed to start the shell");
     assert_eq!(String::from_utf8_lossy(&output.stdout), KEYS);
     assert_not_contains(&server.notices(), "remove");
 
@@ -331,7 +333,7 @@ fn socket_is_private_and_wrong_paths_are_explained() {
         (serve_at(&regular_file), "a file with this name already exists"),
         (vec!["attach", "--lines", &regular_file], "cannot connect"),
     ] {
-        let output = headless_command(KADSCOPE_BIN, &arguments).output().expect("failed to start");
+        let output = headless_command(KADSCOPE_BIN, &arguments).run_to_end().expect("failed to start");
         assert_contains(&String::from_utf8_lossy(&output.stderr), expected);
         assert_eq!(output.status.code(), Some(2), "{arguments:?}");
     }
@@ -348,7 +350,7 @@ fn events_of_a_command_are_printed_without_a_terminal() {
         headless_command(KADSCOPE_BIN, &["attach", "--lines", "--", KADSCOPE_BIN, "attach", "--lines", &socket]);
     let mut relay = spawn_with_input(command.stdout(Stdio::piped()), "");
     assert_contains(&read_first_line(relay.stdout.take()), r#""event":"session""#);
-    assert!(relay.wait().expect("failed to wait for the program").success(), "a closed output is not an error");
+    assert!(wait_for_exit(&mut relay).success(), "a closed output is not an error");
     server.stop();
 }
 
@@ -363,7 +365,7 @@ fn owner_of_socket_is_named() {
 
     let mut server = Server::start(&[]);
     fs::set_permissions(server.folder.path(), fs::Permissions::from_mode(0o755)).expect("failed to set permissions");
-    let result = attach_lines(&server).current_dir("/").uid(UNPRIVILEGED_ID).gid(UNPRIVILEGED_ID).output();
+    let result = attach_lines(&server).current_dir("/").uid(UNPRIVILEGED_ID).gid(UNPRIVILEGED_ID).run_to_end();
     server.stop();
     match result {
         Ok(output) => assert_contains(

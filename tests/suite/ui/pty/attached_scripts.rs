@@ -2,24 +2,24 @@
 
 use std::{fs, process::Output};
 
+use kadscope_engine::command::{COMMANDS, Command, NameMatch, parse};
 use serde_json::Value;
 use tempfile::TempDir;
 
 use super::{LOOPBACK_ONLY, path_in, server::Server, write_file};
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
-    process::{command_args, kadscope, stderr_text, stdout_text},
+    process::{RunToEnd as _, command_args, kadscope, stderr_text, stdout_text},
     temp_dir,
     terminal::Terminal,
     wait::wait_until,
 };
-use kadscope_engine::command::{COMMANDS, Command, NameMatch, parse};
 
 /// Runs `kadscope attach` with these options and commands. Its working directory is not the node's.
 fn attach_in(folder: &TempDir, server: &Server, options: &[&str], commands: &[&str]) -> Output {
     let mut command = kadscope();
     command.args(["attach", &server.socket()]).args(options).args(command_args(commands));
-    command.current_dir(folder.path()).output().expect("failed to start")
+    command.current_dir(folder.path()).run_to_end().expect("failed to start")
 }
 
 fn attach(server: &Server, commands: &[&str]) -> Output {
@@ -80,7 +80,7 @@ fn every_command_gets_the_same_kind_of_result_in_run_and_attach() {
     let run_folder = temp_dir();
     let mut run = kadscope();
     run.args(["run", "--json", "--peer", &run_peer.address()]).args(LOOPBACK_ONLY).current_dir(run_folder.path());
-    let ran = json_results(&run.args(command_args(&lines_for(&run_peer))).output().expect("failed to start"));
+    let ran = json_results(&run.args(command_args(&lines_for(&run_peer))).run_to_end().expect("failed to start"));
 
     assert_eq!((attached.len(), ran.len()), (commands.len(), commands.len()));
     for ((line, is_ok, text), (_, expected_ok, expected_text)) in attached.iter().zip(&ran) {

@@ -18,8 +18,9 @@ use super::{
 use crate::common::{
     TEST_TIMEOUT,
     assertions::{assert_contains, assert_starts_with},
-    process::{KADSCOPE_BIN, kadscope, stdout_text, wait_for_exit},
+    process::{KADSCOPE_BIN, RunToEnd as _, collect_output, kadscope, stdout_text, wait_for_exit},
     terminal::Terminal,
+    wait::Deadline,
 };
 
 #[test]
@@ -31,7 +32,7 @@ fn script_on_a_stalling_link_does_not_take_an_earlier_result_for_its_own() {
 
     let link = r#""$0" attach --lines "$1" | { read -r line; printf '%s\n' "$line"; sleep 3; cat; }"#;
     let arguments = ["attach", "-c", "put k v", "--", "sh", "-c", link, KADSCOPE_BIN, &server.socket()];
-    let output = kadscope().args(arguments).output().expect("failed to start");
+    let output = kadscope().args(arguments).run_to_end().expect("failed to start");
     assert_contains(&stdout_text(&output), "put k: kept here only");
     assert_eq!(output.status.code(), Some(1));
 }
@@ -48,7 +49,7 @@ fn step_ends_when_another_client_resumes() {
     server.wait_for_notice("step 20");
     server.send("resume");
     assert!(wait_for_exit(&mut stepper).success());
-    assert_eq!(stdout_text(&stepper.wait_with_output().expect("the output")), "resumed before all steps were taken\n");
+    assert_eq!(stdout_text(&collect_output(stepper)), "resumed before all steps were taken\n");
 }
 
 #[test]
@@ -103,7 +104,9 @@ fn assert_each_line_gets_its_result(server: &Server, lines: &[String]) {
     let mut own_lines = BTreeMap::new();
     let mut ended = BTreeMap::new();
     let mut events = BufReader::new(stream).lines();
+    let deadline = Deadline::start();
     while own_lines.len() < lines.len() || own_lines.keys().any(|id| !ended.contains_key(id)) {
+        deadline.check(|| format!("{own_lines:?}"));
         let line = events.next().expect("the node should keep running").expect("a result should arrive");
         let event: Value = serde_json::from_str(&line).expect("an event");
         let id = event["n"].as_u64();

@@ -4,7 +4,7 @@ use std::{fs, process::Command};
 
 use super::write_file;
 use crate::common::{
-    process::clean_command,
+    process::{RunToEnd as _, clean_command},
     report_missing_tool, temp_dir,
     terminal::{Terminal, key, pty_size},
 };
@@ -26,7 +26,7 @@ const COMPLETIONS: [(&str, &str); 11] = [
 
 /// Starts a shell without the user's settings, and loads the completions as `completions --help` describes.
 fn assert_completes(shell: &str, arguments: &[&str], load_command: &str) {
-    if Command::new(shell).args(["-c", ":"]).output().is_err() {
+    if Command::new(shell).args(["-c", ":"]).run_to_end().is_err() {
         report_missing_tool(shell);
         return;
     }
@@ -55,7 +55,7 @@ fn assert_completes(shell: &str, arguments: &[&str], load_command: &str) {
 #[test]
 fn tab_completes_values_in_bash() {
     // macOS comes with bash 3.2, which has no `compopt` and cannot `source` a pipe.
-    if !Command::new("bash").args(["-c", "type compopt"]).output().is_ok_and(|output| output.status.success()) {
+    if !Command::new("bash").args(["-c", "type compopt"]).run_to_end().is_ok_and(|output| output.status.success()) {
         report_missing_tool("bash 4 or later");
         return;
     }

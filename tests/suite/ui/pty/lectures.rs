@@ -1,17 +1,18 @@
 //! Lectures with `--present`, live and recorded, controlled with the keys of a presenter's remote.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tempfile::TempDir;
 
 use super::{
-    TEST_TIMEOUT, path_in,
+    path_in,
     playback::{ScriptState, wait_for_change, wait_until_stable},
     write_file,
 };
 use crate::common::{
-    temp_dir,
+    SESSION_TIMEOUT, temp_dir,
     terminal::{Terminal, key},
+    wait::Deadline,
 };
 
 /// A presenter's remote sends this key to go forward.
@@ -33,13 +34,13 @@ const LECTURE: &str = "\
 fn press_until(session: &mut Terminal, key: &str, text: &str) {
     // Digits are ignored, because clocks change without a key press.
     let read = |session: &Terminal| session.unwrapped_text().replace(|character: char| character.is_ascii_digit(), "");
-    let deadline = Instant::now() + TEST_TIMEOUT;
+    let deadline = Deadline::start();
     loop {
         let screen = wait_until_stable(PAUSE_BETWEEN_PRESSES, || read(session));
         if screen.contains(text) {
             return;
         }
-        assert!(Instant::now() < deadline, "{text:?} is missing from\n{}", session.contents());
+        deadline.check(|| format!("{text:?} is missing from\n{}", session.contents()));
         // On a busy machine, the screen can stand still in the middle of a step. A recording only moves with a key.
         let is_live = screen.contains("╭ Script ");
         if is_live && ScriptState::from_screen(&screen).is_query_busy() {
@@ -56,7 +57,9 @@ fn press_until(session: &mut Terminal, key: &str, text: &str) {
 #[track_caller]
 fn step_until(session: &mut Terminal, key: &str, text: &str) {
     let mut last_row = None;
+    let deadline = Deadline::after(SESSION_TIMEOUT);
     loop {
+        deadline.check(|| session.contents());
         last_row = session.wait_for_value(&format!("a step or {text:?}"), |screen| {
             if screen.contains(text) {
                 return Some(None);

@@ -7,9 +7,11 @@ use super::{
     playback::{Invitation, ScriptState, advance, wait_for_invitation},
 };
 use crate::common::{
+    SESSION_TIMEOUT,
     assertions::assert_contains,
-    process::KADSCOPE_BIN,
+    process::{KADSCOPE_BIN, RunToEnd as _},
     terminal::{Terminal, key, pty_size, unwrap_lines},
+    wait::Deadline,
 };
 
 const GUESS_PAGE_TITLE: &str = "Query #";
@@ -38,7 +40,7 @@ fn run_headless(lesson: &str, seed: &str) -> String {
     let (_, options) = shebang.split_once("kadscope run ").expect("the lesson should start with a shebang");
     let mut command = headless_command(KADSCOPE_BIN, &["run"]);
     command.args(options.split(' ')).args(["--seed", seed]).arg(&path);
-    let output = command.output().expect("failed to start");
+    let output = command.run_to_end().expect("failed to start");
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
     let failure = stdout.lines().find(|line| line.starts_with("not ok: expect"));
     assert_eq!(failure, None, "{lesson} with seed {seed}:\n{stdout}");
@@ -66,7 +68,9 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
     let mut session = Terminal::start(&["learn", lesson, "--seed", seed, "--latency", "0"]);
     let mut feedback = Vec::new();
     let mut last_paused_query = String::new();
+    let deadline = Deadline::after(SESSION_TIMEOUT);
     loop {
+        deadline.check(|| session.contents());
         let state = wait_for_invitation(&session);
         if let Some(row) = &state.paused_query {
             last_paused_query.clone_from(row);
@@ -112,7 +116,9 @@ fn start_lesson(lesson: &str, options: &[&str]) -> Terminal {
 
 /// Advances a lesson until it waits at a caption that contains `text`.
 fn play_until(session: &mut Terminal, text: &str) {
+    let deadline = Deadline::after(SESSION_TIMEOUT);
     loop {
+        deadline.check(|| session.contents());
         let state = wait_for_invitation(session);
         if state.caption().contains(text) {
             return;
@@ -280,7 +286,9 @@ fn distance_lesson_judges_answers() {
 #[test]
 fn lookup_lesson_names_the_bit_that_decided_a_wrong_guess() {
     let mut session = start_lesson("lookup", &[]);
+    let deadline = Deadline::after(SESSION_TIMEOUT);
     loop {
+        deadline.check(|| session.contents());
         let state = wait_for_invitation(&session);
         assert_ne!(state.invitation, Some(Invitation::StartNextLesson), "no caption mentions XOR");
         match state.invitation {

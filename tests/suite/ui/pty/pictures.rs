@@ -2,13 +2,9 @@
 
 mod animation;
 
-use std::{
-    fs,
-    path::Path,
-    thread,
-    time::{Duration, Instant},
-};
+use std::{fs, path::Path, thread, time::Duration};
 
+use animation::Animation;
 use kadscope::view::{Palette, render_svg};
 use ratatui::{
     buffer::Buffer,
@@ -17,12 +13,11 @@ use ratatui::{
 };
 
 use crate::common::{
-    TEST_TIMEOUT,
     lecture::Lecture,
     process::KADSCOPE_BIN,
     terminal::{Terminal, pty_size},
+    wait::Deadline,
 };
-use animation::Animation;
 
 const F3: &str = "\x1bOR";
 const F4: &str = "\x1bOS";
@@ -71,7 +66,9 @@ impl Demo {
     /// Returns the terminal's content as SVG. Unlike the `screen` command, this leaves no trace on the screen.
     fn screenshot(&self) -> String {
         let mut received = 0;
+        let deadline = Deadline::start();
         loop {
+            deadline.check(|| self.session.contents());
             thread::sleep(QUIET_TIME);
             let output = self.session.output.lock().expect("the reader thread should not panic");
             if output.bytes.len() == received {
@@ -103,10 +100,10 @@ impl Demo {
     /// Runs the typed query, and adds evenly spaced frames until its result appears.
     fn film_lookup(&mut self, animation: &mut Animation, result: &str) {
         self.press("\r", "in flight");
-        let deadline = Instant::now() + TEST_TIMEOUT;
+        let deadline = Deadline::start();
         let mut frames = vec![self.screenshot()];
         while !self.session.shows(result) {
-            assert!(Instant::now() < deadline, "no {result:?} in\n{}", self.session.contents());
+            deadline.check(|| format!("no {result:?} in\n{}", self.session.contents()));
             frames.push(self.screenshot());
         }
 

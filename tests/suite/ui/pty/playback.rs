@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::common::{
     terminal::{Terminal, key, unwrap_lines},
-    wait::poll_for,
+    wait::{Deadline, poll_for},
 };
 
 /// A key press without an effect for this long came too early, and may be repeated.
@@ -97,7 +97,9 @@ pub(super) fn advance(session: &mut Terminal, state: &ScriptState) {
 /// Polls `read` until its result has stayed the same for `period`, and returns that result.
 pub(super) fn wait_until_stable<T: PartialEq>(period: Duration, read: impl Fn() -> T) -> T {
     let mut previous = read();
+    let deadline = Deadline::start();
     while changes_within(period, &previous, &read) {
+        deadline.check(|| "the screen keeps changing");
         previous = read();
     }
     previous

@@ -9,10 +9,12 @@ use super::{
     tour, write_file,
 };
 use crate::common::{
+    SESSION_TIMEOUT,
     assertions::assert_contains,
-    process::KADSCOPE_BIN,
+    process::{KADSCOPE_BIN, RunToEnd as _},
     temp_dir,
     terminal::{Terminal, key},
+    wait::Deadline,
 };
 
 /// Each pair is a command that opens a page or a pane, and a text that appears only there.
@@ -52,7 +54,7 @@ fn scripts_of_manual_run_in_each_way_with_an_extra_option() {
         (lecture, &["--k", "6"], "acknowledged by 6 of 6 peers"),
     ] {
         let mut command = headless_command(program, arguments);
-        let output = command.output().expect("failed to start");
+        let output = command.run_to_end().expect("failed to start");
         assert!(output.status.success(), "{command:?}: {output:?}");
         assert_contains(&String::from_utf8_lossy(&output.stdout), expected);
     }
@@ -92,7 +94,9 @@ fn play_pages(seed: &str) {
     let path = write_file(&folder, "pages.kad", format!("# Now put.\nput greeting hello\n{commands}# The end.\n"));
     let mut session = Terminal::start(&["demo", "60", "--k", "4", "--seed", seed, "--latency", "0", "--script", &path]);
     session.wait_for("demo, 60 nodes");
+    let deadline = Deadline::after(SESSION_TIMEOUT);
     loop {
+        deadline.check(|| session.contents());
         let state = wait_for_invitation(&session);
         if state.caption() == "Now buckets." {
             break;

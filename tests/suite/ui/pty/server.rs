@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use super::{LOOPBACK_ONLY, headless_command, path_in, read_file, wait_for_file_text};
 use crate::common::{
-    process::{KADSCOPE_BIN, send_signal},
+    process::{KADSCOPE_BIN, send_signal, wait_for_exit},
     temp_dir,
     terminal::Terminal,
     wait::wait_until,
@@ -51,7 +51,7 @@ impl Server {
     /// Ends the node with SIGTERM, and checks that it succeeds.
     pub(super) fn stop(&mut self) {
         self.signal("TERM");
-        let status = self.process.wait().expect("failed to wait for the node");
+        let status = wait_for_exit(&mut self.process);
         assert!(status.success(), "{}", self.notices());
     }
 

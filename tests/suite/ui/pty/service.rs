@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use super::{LOOPBACK_ONLY, headless_command, read_file, server::Server, wait_for_file_text, write_file};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{KADSCOPE_BIN, send_signal},
+    process::{KADSCOPE_BIN, send_signal, wait_for_exit},
     report_missing_tool, temp_dir,
     terminal::{Terminal, key},
     wait::wait_until,
@@ -52,7 +52,7 @@ fn startup_notices(folder: &TempDir, name: &str, value: &str) -> String {
     let mut node = command.args(LOOPBACK_ONLY).env(name, value).stderr(stderr).spawn().expect("failed to start");
     wait_for_file_text(folder, "stderr", "listening on");
     send_signal(node.id(), "TERM");
-    assert!(node.wait().expect("failed to wait for the node").success());
+    assert!(wait_for_exit(&mut node).success());
     read_file(folder, "stderr")
 }
 

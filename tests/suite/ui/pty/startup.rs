@@ -3,7 +3,12 @@
 use std::{fs, net::TcpListener, os::unix::fs::PermissionsExt as _};
 
 use super::{LOOPBACK_ONLY, headless_command, path_in, read_file, run_to_error, write_file};
-use crate::common::{assertions::assert_contains, process::KADSCOPE_BIN, temp_dir, terminal::Terminal};
+use crate::common::{
+    assertions::assert_contains,
+    process::{KADSCOPE_BIN, RunToEnd as _},
+    temp_dir,
+    terminal::Terminal,
+};
 
 #[test]
 fn explorer_opens_real_node() {
@@ -22,7 +27,7 @@ fn dumb_terminal_is_refused() {
 
 #[test]
 fn missing_terminal_is_reported_in_one_line() {
-    let output = headless_command(KADSCOPE_BIN, &["demo", "12"]).output().expect("failed to start");
+    let output = headless_command(KADSCOPE_BIN, &["demo", "12"]).run_to_end().expect("failed to start");
     assert_eq!(output.status.code(), Some(2));
     assert_eq!(output.stdout, b"");
     let stderr = String::from_utf8_lossy(&output.stderr);
@@ -33,7 +38,7 @@ fn missing_terminal_is_reported_in_one_line() {
 #[test]
 fn invalid_arguments_exit_with_status_2() {
     for arguments in [&["--k", "21"][..], &["demo", "0"], &["--nonsense"]] {
-        let output = headless_command(KADSCOPE_BIN, arguments).output().expect("failed to start");
+        let output = headless_command(KADSCOPE_BIN, arguments).run_to_end().expect("failed to start");
         assert_eq!(output.status.code(), Some(2), "{arguments:?}");
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert!(stderr.starts_with("error: "), "{arguments:?}: {stderr}");

@@ -6,8 +6,10 @@ use super::{
     playback::{Invitation, ScriptState, advance, wait_for_invitation},
 };
 use crate::common::{
+    SESSION_TIMEOUT,
     process::KADSCOPE_BIN,
     terminal::{Terminal, key, pty_size},
+    wait::Deadline,
 };
 
 /// A part of each caption of the tour, in order.
@@ -49,7 +51,9 @@ fn start_tour(nodes: &str, seed: &str) -> Terminal {
 /// Presses Enter until the last caption appears. `on_caption` is called with the number of each new caption.
 fn play_tour(mut session: Terminal, on_caption: impl Fn(&mut Terminal, usize)) -> TourLog {
     let mut log = TourLog::default();
+    let deadline = Deadline::after(SESSION_TIMEOUT);
     loop {
+        deadline.check(|| session.contents());
         let state = wait_for_invitation(&session);
         assert!((1..=2).contains(&state.caption_lines.len()), "{}", session.contents());
         assert_shows_all_panes(&session);

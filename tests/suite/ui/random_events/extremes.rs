@@ -31,7 +31,7 @@ use super::read_query_event;
 use crate::common::{
     assertions::assert_not_contains,
     events::RandomEventGenerator,
-    process::{kadscope, stderr_text},
+    process::{RunToEnd as _, kadscope, stderr_text},
     temp_dir,
 };
 
@@ -185,7 +185,7 @@ fn check_recording(odds: Odds, seed: u64) {
     let dir = temp_dir();
     let text: Vec<String> = lines.iter().map(Value::to_string).collect();
     fs::write(dir.path().join("events.jsonl"), text.join("\n") + "\n").expect("failed to write the recording");
-    let run = |args: &[&str]| kadscope().args(args).current_dir(&dir).output().expect("failed to run kadscope");
+    let run = |args: &[&str]| kadscope().args(args).current_dir(&dir).run_to_end().expect("failed to run kadscope");
 
     for args in [&["check", "events.jsonl"][..], &["check", "events.jsonl", "--rules", "paper", "--json"]] {
         let output = run(args);

@@ -11,6 +11,7 @@ use super::{
     simulation::{NODE_COUNT, QUERY, Simulation, lookup, number_of},
     *,
 };
+use crate::common::process::RunToEnd as _;
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
     vec![

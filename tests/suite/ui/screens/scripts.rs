@@ -7,6 +7,7 @@ use super::{
     simulation::{NODE_COUNT, Simulation, lookup, number_of},
     *,
 };
+use crate::common::wait::Deadline;
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
     vec![
@@ -173,7 +174,9 @@ fn progress_bar_of_tour_moves_with_every_enter() {
 
     let mut progress = vec![filled_columns(&simulation.world)];
     let mut next_query = 2;
+    let deadline = Deadline::start();
     while !simulation.world.screen(80, 24).contains("That was the tour.") {
+        deadline.check(|| simulation.world.screen(80, 24));
         for action in [Action::AdvanceScript, Action::Tick, Action::Tick, Action::Tick, Action::Tick] {
             let line = command_after(&mut simulation.world, action).unwrap_or_default();
             let seconds = simulation.seconds;
