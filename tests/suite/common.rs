@@ -17,6 +17,7 @@ pub(crate) mod static_network;
 pub(crate) mod swarm;
 #[cfg(unix)]
 pub(crate) mod terminal;
+pub(crate) mod tools;
 pub(crate) mod wait;
 
 use std::{
@@ -72,15 +73,6 @@ pub(crate) fn temp_dir() -> TempDir {
 pub(crate) fn file_not_found_message() -> String {
     const ENOENT: i32 = 2;
     kadscope_engine::dht::plain_error_message(&io::Error::from_raw_os_error(ENOENT))
-}
-
-/// Reports that a test was skipped because a program is not installed.
-///
-/// CI installs all of them and sets `KADSCOPE_REQUIRE_TOOLS`, which makes this a failure.
-#[track_caller]
-pub(crate) fn report_missing_tool(tool: &str) {
-    assert!(std::env::var_os("KADSCOPE_REQUIRE_TOOLS").is_none(), "{tool} is not installed");
-    report_skipped(&format!("{tool} is not installed"));
 }
 
 /// Reports that a test was skipped because of the kernel or missing permissions. Writing to stderr directly bypasses

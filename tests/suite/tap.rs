@@ -28,7 +28,7 @@ use support::{Program, greeting_key, parse_event, read_recording};
 #[cfg(unix)]
 use viewer::attach;
 
-use crate::common::{process::RunToEnd as _, temp_dir};
+use crate::common::{process::RunToEnd as _, temp_dir, tools::has_tool};
 
 /// The tap reads messages that are not part of libp2p's public API. This fails if an upgrade changes their meaning.
 #[tokio::test(flavor = "multi_thread")]
@@ -198,10 +198,11 @@ fn replay(output: &[u8]) -> State {
 /// Runs the manual's example of writing events from another language.
 #[test]
 fn python_program_in_manual_shows_a_lookup() {
-    let Ok(output) = Command::new("python3").arg(docs_dir().join("lookup.py")).run_to_end() else {
-        crate::common::report_missing_tool("python3");
+    if !has_tool("python3") {
         return;
-    };
+    }
+    let output =
+        Command::new("python3").arg(docs_dir().join("lookup.py")).run_to_end().expect("failed to start the program");
 
     let state = replay(&output.stdout);
     let query = state.queries.iter().next().expect("no query was reported");
@@ -232,10 +233,13 @@ fn javascript_glue_in_manual_shows_a_lookup() {
         for await (const event of seen('get', bytes('greeting'), get())) if (event.name === 'VALUE') break",
         docs_dir().join("kadscope.mjs").display().to_string()
     );
-    let Ok(output) = Command::new("node").args(["--input-type=module", "--eval", &script]).run_to_end() else {
-        crate::common::report_missing_tool("Node.js");
+    if !has_tool("node") {
         return;
-    };
+    }
+    let output = Command::new("node")
+        .args(["--input-type=module", "--eval", &script])
+        .run_to_end()
+        .expect("failed to start the program");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 
     let state = replay(&output.stdout);

@@ -10,7 +10,11 @@ use std::{fmt::Write as _, path::Path, process::Command};
 
 use serde_json::{Value, json};
 
-use crate::common::{lecture::Lecture, process::RunToEnd as _, report_missing_tool};
+use crate::common::{
+    lecture::Lecture,
+    process::RunToEnd as _,
+    tools::{report_missing_tool, runs},
+};
 
 /// A script with HTML in its caption, its key and its value.
 const SCRIPT_WITH_HTML: &str = "# </p><script>alert(1)</script> {steps}\n\
@@ -413,8 +417,7 @@ onload = () => {
 
 /// Returns the command that starts a browser without a window or network access, with its profile in `dir`.
 fn browser_command(dir: &Path) -> Option<Command> {
-    let is_installed =
-        |name: &&str| Command::new(name).arg("--version").run_to_end().is_ok_and(|output| output.status.success());
+    let is_installed = |name: &&str| runs(name, &["--version"]);
     // Chrome comes first, because Ubuntu denies its sandbox to the Chromium snapshot on GitHub's runners.
     let Some(browser_name) = ["google-chrome", "chromium"].into_iter().find(is_installed) else {
         report_missing_tool("Chromium");

@@ -11,7 +11,7 @@ use std::{
 };
 
 use super::{
-    SESSION_TIMEOUT, TEST_TIMEOUT, report_missing_tool, temp_dir,
+    SESSION_TIMEOUT, TEST_TIMEOUT, temp_dir,
     wait::{poll_for, time_out, wait_until},
 };
 
@@ -51,19 +51,6 @@ pub(crate) fn clean_command(program: impl AsRef<OsStr>) -> Command {
 pub(super) fn set_home(command: &mut Command, home: &Path) {
     let names: &[&str] = if cfg!(windows) { &["USERPROFILE", "APPDATA", "LOCALAPPDATA"] } else { &["HOME"] };
     command.envs(names.iter().map(|name| (name, home)));
-}
-
-/// Returns a command that runs Node.js in `tests/js`, or `None` if Node.js or the npm packages are not installed.
-pub(crate) fn node_js_command() -> Option<Command> {
-    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/js");
-    if !dir.join("node_modules").exists() || Command::new("node").arg("--version").run_to_end().is_err() {
-        report_missing_tool("js-libp2p (Node.js, and `npm install` in tests/js)");
-        return None;
-    }
-
-    let mut command = Command::new("node");
-    command.current_dir(dir);
-    Some(command)
 }
 
 /// Waits until a process exits. Kills it and panics after [`TEST_TIMEOUT`].

@@ -442,8 +442,11 @@ fn locked_data_directory_error_shows_process_and_socket() {
 #[cfg(target_os = "linux")]
 #[test]
 fn file_systems_without_locks_or_links_can_be_used() {
-    use crate::common::{report_missing_tool, report_skipped};
+    use crate::common::{report_skipped, tools::has_tool};
 
+    if !has_tool("strace") {
+        return;
+    }
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let path = |name: &str| dir.path().join(name).display().to_string();
 
@@ -458,13 +461,7 @@ fn file_systems_without_locks_or_links_can_be_used() {
             .args(command_args(&["put a b", "get a"]))
             .stdin(Stdio::null())
             .run_to_end();
-        let output = match result {
-            Ok(output) => combined_output(&output),
-            Err(error) => {
-                report_missing_tool(&format!("strace ({error})"));
-                return;
-            }
-        };
+        let output = combined_output(&result.expect("failed to run strace"));
         if output.contains("ptrace") {
             report_skipped("strace is not allowed here");
             return;

@@ -20,7 +20,8 @@ use crate::{
         assertions::{assert_contains, assert_not_contains},
         bind_refusing_port,
         pipe::{Pipe, read_pipe},
-        process::{RunToEnd as _, combined_output, kadscope, node_js_command},
+        process::{RunToEnd as _, combined_output, kadscope},
+        tools::node_js_command,
     },
     node::{
         reasons::{OFFLINE_PEER, drain, failing_dial, spawn_tcp_server},

@@ -17,7 +17,8 @@ use crate::{
         assertions::assert_contains,
         bind_refusing_port, key,
         pipe::read_pipe,
-        process::{RunToEnd as _, combined_output, kadscope, node_js_command},
+        process::{RunToEnd as _, combined_output, kadscope},
+        tools::node_js_command,
     },
     node::reasons::{OFFLINE_PEER, drain, failing_dial, spawn_tcp_server},
 };

@@ -20,7 +20,7 @@ use kadscope_engine::{
 };
 use kadscope_tap::{Key, Position};
 
-use crate::common::{process::RunToEnd as _, report_missing_tool};
+use crate::common::{process::RunToEnd as _, tools::has_tool};
 
 /// A Markdown file of the documentation.
 struct Page {
@@ -215,10 +215,13 @@ fn python_example_computes_same_prefix_length_as_kadscope() {
     let program = example.expect("the page should have a Python example").text();
 
     for peer in [ED25519_PEER, SECP256K1_PEER, RSA_PEER] {
-        let Ok(output) = Command::new("python3").args(["-c", &program, "greeting", peer]).run_to_end() else {
-            report_missing_tool("python3");
+        if !has_tool("python3") {
             return;
-        };
+        }
+        let output = Command::new("python3")
+            .args(["-c", &program, "greeting", peer])
+            .run_to_end()
+            .expect("failed to start the program");
 
         let peer_id: PeerId = peer.parse().expect("valid peer ID");
         let cpl = Key::new("greeting").position().common_prefix(&Position::from_peer(&peer_id));

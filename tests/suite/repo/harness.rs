@@ -8,7 +8,9 @@ use std::{
 
 use futures::FutureExt as _;
 
-use crate::common::{NodeHarness, assertions::assert_contains, pipe::Pipe, wait::Deadline};
+use crate::common::{
+    NodeHarness, assertions::assert_contains, pipe::Pipe, process::KADSCOPE_BIN, tools::runs, wait::Deadline,
+};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn wait_fails_at_its_deadline_while_events_keep_arriving() {
@@ -43,4 +45,10 @@ fn endless_output_fails_at_the_deadline() {
 fn silent_output_fails_at_the_deadline() {
     let (reader, _writer) = io::pipe().expect("failed to create a pipe");
     let _ = Pipe::new(reader, Deadline::after(Duration::from_millis(50))).read(&mut [0]);
+}
+
+#[test]
+fn program_that_starts_and_then_fails_counts_as_missing() {
+    assert!(runs(KADSCOPE_BIN, &["--version"]));
+    assert!(!runs(KADSCOPE_BIN, &["--no-such-option"]));
 }

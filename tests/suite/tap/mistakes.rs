@@ -35,9 +35,10 @@ use super::{
 };
 use crate::common::{
     bind_refusing_port,
-    process::{RunToEnd as _, node_js_command},
+    process::RunToEnd as _,
     swarm::wait_for_connection,
     temp_dir,
+    tools::node_js_command,
     wait::{Deadline, within_deadline},
 };
 

@@ -3,7 +3,7 @@
 use std::{env, path::Path, process::Command};
 
 use super::{assert_all_message_kinds_recorded, support::read_recording};
-use crate::common::{process::RunToEnd as _, temp_dir};
+use crate::common::{process::RunToEnd as _, temp_dir, tools::report_missing_tool};
 
 /// Returns a cargo command for the test program that uses the given libp2p version.
 fn cargo(subcommand: &str, version: &str) -> Command {
@@ -23,7 +23,7 @@ fn program_with_an_older_libp2p_is_seen_completely() {
     for version in ["libp2p-0.55", "libp2p-0.56"] {
         let fetch_status = cargo("fetch", version).run_to_end().expect("failed to run cargo").status;
         if !fetch_status.success() {
-            crate::common::report_missing_tool(&format!("{version}, which cannot be downloaded,"));
+            report_missing_tool(&format!("{version}, which cannot be downloaded,"));
             return;
         }
 

@@ -33,7 +33,6 @@ use std::{
 use tempfile::TempDir;
 
 use crate::common::{
-    TEST_TIMEOUT,
     process::{KADSCOPE_BIN, RunToEnd as _, clean_command},
     terminal::Terminal,
     wait::wait_until,

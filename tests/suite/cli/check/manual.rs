@@ -3,7 +3,7 @@
 use kadscope::check::Outcome;
 
 use super::check_logs;
-use crate::common::process::RunToEnd as _;
+use crate::common::{process::RunToEnd as _, tools::has_tool};
 
 const PAGE: &str = include_str!("../../../../docs/guide/teaching.md");
 
@@ -60,19 +60,15 @@ fn example_has_the_documented_results() {
 #[cfg(unix)]
 #[test]
 fn grading_script_deducts_points_per_rule() {
-    use std::{fs, process::Command};
+    use std::fs;
 
-    use crate::common::{
-        process::{clean_command, stderr_text, stdout_text},
-        report_missing_tool,
-    };
+    use crate::common::process::{clean_command, stderr_text, stdout_text};
 
     const LAST_RESPONSES: &str = r#"{"t":3.02"#;
     const THIRD_REQUEST: &str =
         r#"{"t":3,"event":"rpc","query":3,"direction":"out","kind":"FIND_NODE","phase":"asked","peer":"node2"}"#;
 
-    if Command::new("jq").arg("--version").run_to_end().is_err() {
-        report_missing_tool("jq");
+    if !has_tool("jq") {
         return;
     }
 

@@ -20,8 +20,9 @@ use tempfile::TempDir;
 use super::{CodeBlock, Page, load_pages};
 use crate::common::{
     process::{RunToEnd as _, clean_command, combined_output},
-    report_missing_tool, reserve_port, temp_dir,
+    reserve_port, temp_dir,
     terminal::{Terminal, pty_size},
+    tools::{report_missing_tool, runs},
     wait::wait_until,
 };
 
@@ -226,8 +227,7 @@ fn stays_on_this_machine(command: &str) -> bool {
 }
 
 fn find_missing_tool(command: &str) -> Option<&'static str> {
-    let is_missing = |tool: &str| Command::new(tool).arg("--version").run_to_end().is_err();
-    OPTIONAL_TOOLS.into_iter().find(|tool| command.starts_with(tool) && is_missing(tool))
+    OPTIONAL_TOOLS.into_iter().find(|tool| command.starts_with(tool) && !runs(tool, &["--version"]))
 }
 
 /// The pages run at the same time, because their examples mostly wait for simulated latency.

@@ -9,7 +9,7 @@ use super::load_pages;
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     process::{KADSCOPE_BIN, RunToEnd as _, combined_output},
-    report_missing_tool,
+    tools::has_tool,
 };
 
 /// Returns the first code block in the manual that contains `text`.
@@ -36,10 +36,10 @@ fn alert_expressions() -> Vec<String> {
 
 /// Runs a tool in `dir`, asserts that it succeeds, and returns its output. Returns `None` if it is not installed.
 fn run_tool(program: &str, args: &[&str], dir: &Path) -> Option<String> {
-    let Ok(output) = Command::new(program).args(args).current_dir(dir).run_to_end() else {
-        report_missing_tool(program);
+    if !has_tool(program) {
         return None;
-    };
+    }
+    let output = Command::new(program).args(args).current_dir(dir).run_to_end().expect("failed to start the program");
     let text = combined_output(&output);
     assert!(output.status.success(), "{program} failed: {text}");
     Some(text)

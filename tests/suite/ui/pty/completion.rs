@@ -1,12 +1,13 @@
 //! Completion of arguments with Tab in real shells.
 
-use std::{fs, process::Command};
+use std::fs;
 
 use super::write_file;
 use crate::common::{
-    process::{RunToEnd as _, clean_command},
-    report_missing_tool, temp_dir,
+    process::clean_command,
+    temp_dir,
     terminal::{Terminal, key, pty_size},
+    tools::{has_tool, report_missing_tool, runs},
 };
 
 /// Each pair is what the user types, and what Tab completes it to.
@@ -26,8 +27,7 @@ const COMPLETIONS: [(&str, &str); 11] = [
 
 /// Starts a shell without the user's settings, and loads the completions as `completions --help` describes.
 fn assert_completes(shell: &str, arguments: &[&str], load_command: &str) {
-    if Command::new(shell).args(["-c", ":"]).run_to_end().is_err() {
-        report_missing_tool(shell);
+    if !has_tool(shell) {
         return;
     }
     let folder = temp_dir();
@@ -55,7 +55,7 @@ fn assert_completes(shell: &str, arguments: &[&str], load_command: &str) {
 #[test]
 fn tab_completes_values_in_bash() {
     // macOS comes with bash 3.2, which has no `compopt` and cannot `source` a pipe.
-    if !Command::new("bash").args(["-c", "type compopt"]).run_to_end().is_ok_and(|output| output.status.success()) {
+    if !runs("bash", &["-c", "type compopt"]) {
         report_missing_tool("bash 4 or later");
         return;
     }

@@ -15,8 +15,9 @@ use super::{LOOPBACK_ONLY, headless_command, read_file, server::Server, wait_for
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     process::{KADSCOPE_BIN, send_signal, wait_for_exit},
-    report_missing_tool, temp_dir,
+    temp_dir,
     terminal::{Terminal, key},
+    tools::report_missing_tool,
     wait::wait_until,
 };
 
