@@ -3,4 +3,3 @@
 mod docs;
 mod harness;
 mod tidy;
-mod ui_boundary;

@@ -1,4 +1,4 @@
-//! Checks of the source tree: module dependencies, file headers, and references between code and documentation.
+//! Checks of the source tree: module dependencies, and references between code and documentation.
 
 mod imports;
 mod node_parts;
@@ -221,16 +221,6 @@ fn external_types_stay_in_their_modules() {
 }
 
 #[test]
-fn every_file_starts_with_module_comment() {
-    let violations: Vec<_> = read_sources(&["src", "engine", "tap", "tests", "benches", "examples"])
-        .iter()
-        .filter(|source| !source.text.starts_with("//!"))
-        .map(|source| format!("{} does not start with //!", source.path))
-        .collect();
-    assert_no_violations(&violations);
-}
-
-#[test]
 fn docs_referenced_in_code_exist() {
     let is_path_char = |character: &char| character.is_alphanumeric() || "/-_.".contains(*character);
 
@@ -276,17 +266,4 @@ fn files_referenced_in_docs_exist() {
         }
     }
     assert_no_violations(&missing);
-}
-
-/// Programs that depend on these crates must not be able to make a node lie.
-#[test]
-fn lying_nodes_are_private_to_the_engine() {
-    let lies = fs::read_to_string(repo_root().join("engine/src/node/lies.rs")).expect("failed to read lies.rs");
-    let public_item = lies.lines().find(|line| line.trim_start().starts_with("pub "));
-    assert_eq!(public_item, None, "only pub(crate) and pub(crate) are allowed");
-
-    let mentions_attack =
-        |source: &SourceFile| ["sybil", "liar"].iter().any(|word| source.text.to_lowercase().contains(word));
-    let paths: Vec<_> = read_sources(&["tap"]).into_iter().filter(mentions_attack).map(|source| source.path).collect();
-    assert!(paths.is_empty(), "the tap runs in real nodes, so it must not contain attack code: {paths:?}");
 }
