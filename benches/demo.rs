@@ -21,9 +21,9 @@ use std::{
 use kadscope_engine::{
     command::NodeCommand,
     demo,
-    dht::{Key, NodeEvent, SessionInfo, Timestamp},
+    dht::{Key, NodeEvent},
     event::{CommandId, Event},
-    node::{self, Observer, SubmittedCommand},
+    node::{self, SubmittedCommand},
     state::DemoNetwork,
 };
 use libp2p::identity::Keypair;
@@ -105,20 +105,6 @@ struct Network {
     demo: watch::Receiver<DemoNetwork>,
 }
 
-/// Forwards the events of the observed node.
-struct EventForwarder(mpsc::UnboundedSender<Event>);
-
-impl demo::ObserverFactory for EventForwarder {
-    fn observer_of(&mut self, _: &SessionInfo) -> Box<dyn Observer> {
-        let sender = self.0.clone();
-        Box::new(move |event| _ = sender.send(event))
-    }
-
-    fn now(&self) -> Timestamp {
-        Timestamp::default()
-    }
-}
-
 async fn measure(node_count: usize, formation: Formation) {
     let start = Instant::now();
     let join = formation == Formation::Joined;
@@ -127,7 +113,7 @@ async fn measure(node_count: usize, formation: Formation) {
     let (commands_tx, commands_rx) = mpsc::channel(MAX_CONCURRENT_LOOKUPS);
     let (events_tx, events_rx) = mpsc::unbounded_channel();
     let (demo_tx, demo_rx) = watch::channel(DemoNetwork::new(node_count));
-    let task = tokio::spawn(demo::run(config, demo_tx, commands_rx, Box::new(EventForwarder(events_tx))));
+    let task = tokio::spawn(demo::run(config, demo_tx, commands_rx, Box::new(events_tx)));
     let mut network = Network { commands: commands_tx, events: events_rx, demo: demo_rx };
 
     network.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;

@@ -26,9 +26,6 @@ mod supervisor;
 mod tables;
 mod unreachable;
 
-pub use memory::max_parallel_networks;
-pub use tables::SettledTables;
-
 use std::{
     collections::{HashSet, VecDeque},
     io,
@@ -36,6 +33,16 @@ use std::{
     time::Duration,
 };
 
+use churn::Churn;
+use inspect::InspectedNode;
+use memory::Footprint;
+pub use memory::max_parallel_networks;
+use oracle::{LastTarget, ObservedNode};
+use plan::Plan;
+use sleeping::SleepState;
+use statistics::{ClockReading, RefreshTimer, StatisticsCollector};
+use supervisor::{NodeFailure, Supervisor};
+pub use tables::SettledTables;
 use tokio::{
     sync::{mpsc, watch},
     time::{Instant, sleep_until, timeout_at},
@@ -52,14 +59,6 @@ use crate::{
         demo::{LifecycleState, NodeRole},
     },
 };
-use churn::Churn;
-use inspect::InspectedNode;
-use memory::Footprint;
-use oracle::{LastTarget, ObservedNode};
-use plan::Plan;
-use sleeping::SleepState;
-use statistics::{ClockReading, RefreshTimer, StatisticsCollector};
-use supervisor::{NodeFailure, Supervisor};
 
 /// Limit on the size of a demo network. More nodes would take gigabytes even while they sleep.
 pub const MAX_NODES: usize = 1_000_000;
@@ -176,6 +175,18 @@ pub trait ObserverFactory: Send {
 
     /// Returns the time since the start of the session.
     fn now(&self) -> Timestamp;
+}
+
+/// Forwards the events of whichever node is selected, without a clock.
+impl ObserverFactory for mpsc::UnboundedSender<Event> {
+    fn observer_of(&mut self, _: &SessionInfo) -> Box<dyn Observer> {
+        let sender = self.clone();
+        Box::new(move |event| drop(sender.send(event)))
+    }
+
+    fn now(&self) -> Timestamp {
+        Timestamp::default()
+    }
 }
 
 /// Builds a demo network and runs it until `orders` is closed.

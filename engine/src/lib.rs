@@ -20,6 +20,7 @@
 //! |---|---|---|
 //! | `format` | | formats counts, durations and untrusted text |
 //! | [`dht`] | format | Kademlia data types; uses no swarm or clock |
+//! | [`testing`] | dht | helpers for tests, which may import it from any module |
 //! | [`event`] | format dht | the events that a node or a session reports, with their payloads |
 //! | [`glossary`] | | definitions of the terms used in the interface |
 //! | [`files`] | | resolves paths, and writes files without overwriting existing data |
@@ -54,4 +55,5 @@ pub mod remote;
 pub mod replay;
 pub mod session;
 pub mod state;
+pub mod testing;
 pub mod time_of_day;

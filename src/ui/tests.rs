@@ -7,6 +7,14 @@ mod script;
 
 use std::time::Duration;
 
+use kadscope_engine::{
+    command::{NameMatch, NodeCommand},
+    dht::{Bucket, Cause, Direction, Entry, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Via},
+    event::{Event, NodeIndex},
+    replay::PlaybackState,
+    state::{Query, demo::LifecycleState, resolve_peer_name},
+    testing::peer,
+};
 use proptest::{prelude::*, sample::select};
 use tui_input::InputRequest;
 
@@ -15,20 +23,6 @@ use super::{
     status_message::{REPLAY_ONLY_MESSAGE, StatusMessage},
     *,
 };
-use kadscope_engine::{
-    command::{NameMatch, NodeCommand},
-    dht::{Bucket, Cause, Direction, Entry, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Via},
-    event::{Event, NodeIndex},
-    replay::PlaybackState,
-    state::{Query, demo::LifecycleState, resolve_peer_name},
-};
-
-/// Returns a peer whose ID ends differently from all others.
-fn peer(seed: u8) -> PeerId {
-    let mut bytes = vec![0x12, 0x20];
-    bytes.resize(34, seed);
-    PeerId::from_bytes(&bytes).expect("the bytes should be a SHA-256 multihash")
-}
 
 fn empty_state() -> State {
     State::new(SessionInfo { mdns: true, ..SessionInfo::new(peer(0)) })

@@ -23,6 +23,7 @@ pub(crate) mod wait;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     convert::Infallible,
+    fmt::Display,
     io::{self, Write as _},
     mem,
     net::SocketAddr,
@@ -35,7 +36,7 @@ use kadscope_engine::{
     demo,
     dht::{Cause, Key, Multiaddr, NodeEvent, PeerId, QueryId, SessionInfo, Timestamp},
     event::{CommandId, Event},
-    node::{self, Observer, SubmittedCommand},
+    node::{self, SubmittedCommand},
     session::{self, CommandTarget, Session},
     state::{DemoNetwork, State, notices::Tone, resolve_peer_name},
 };
@@ -158,22 +159,6 @@ pub(crate) struct NodeHarness {
     task: Option<AbortHandle>,
 }
 
-/// Forwards the events of the selected demo node to a channel.
-struct EventForwarder(mpsc::UnboundedSender<Event>);
-
-impl demo::ObserverFactory for EventForwarder {
-    fn observer_of(&mut self, _: &SessionInfo) -> Box<dyn Observer> {
-        let event_tx = self.0.clone();
-        Box::new(move |event| {
-            let _ = event_tx.send(event);
-        })
-    }
-
-    fn now(&self) -> Timestamp {
-        Timestamp::default()
-    }
-}
-
 impl NodeHarness {
     /// Starts a demo network with n0 selected.
     pub(crate) async fn demo(node_count: usize, configure: impl FnOnce(&mut node::Config)) -> Self {
@@ -189,7 +174,7 @@ impl NodeHarness {
         let (event_tx, event_rx) = mpsc::unbounded_channel();
         let mut harness = Self::new(config.session_info(), CommandTarget::Demo(command_tx), event_rx, demo_rx);
 
-        let observers = Box::new(EventForwarder(event_tx));
+        let observers = Box::new(event_tx);
         tokio::spawn(async move {
             demo::run(config, demo_tx, command_rx, observers).await.expect("the demo network failed");
         });
@@ -362,6 +347,17 @@ impl NodeHarness {
     pub(crate) async fn send_command(&mut self, command: NodeCommand) {
         let line = format!("{command:?}");
         self.dispatch(line, Command::Node(command)).await;
+    }
+
+    /// Selects a demo node unless it is selected already, and waits for its snapshot.
+    pub(crate) async fn select_node(&mut self, selector: impl Display) {
+        let (has_switched, result) = self.run(&format!("be {selector}")).await;
+        if has_switched {
+            self.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
+            self.wait_for_event(|event| matches!(event, Event::Paused | Event::Resumed)).await;
+        } else {
+            assertions::assert_contains(&result, "already");
+        }
     }
 
     /// Starts inspecting another demo node, or stops if `peer` is `None`. Does not wait for the node's state.

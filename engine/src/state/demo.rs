@@ -6,9 +6,6 @@ pub mod guests;
 mod nodes;
 mod position_index;
 
-pub use nodes::DemoNodes;
-pub use position_index::{DistanceOrder, Halves, PositionIndex};
-
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     mem,
@@ -17,6 +14,10 @@ use std::{
     time::Duration,
 };
 
+use guests::Guests;
+pub use nodes::DemoNodes;
+pub use position_index::{DistanceOrder, Halves, PositionIndex};
+
 use super::{State, filter::matches_filter};
 use crate::{
     command::parse_node_index,
@@ -24,7 +25,6 @@ use crate::{
     event::{Caption, NetworkFaults, NodeIndex, NodeRoles, RecordKind},
     format::Message,
 };
-use guests::Guests;
 
 /// The limit on keys whose holders are retained from a recording.
 const MAX_REPORTED_KEYS: usize = 1_000;
@@ -685,13 +685,9 @@ impl DemoNetwork {
 
 #[cfg(test)]
 mod tests {
-    use libp2p::identity::Keypair;
 
     use super::*;
-
-    fn peer(seed: u8) -> PeerId {
-        Keypair::ed25519_from_bytes([seed; 32]).expect("any 32 bytes are a valid key").public().to_peer_id()
-    }
+    use crate::testing::peer;
 
     fn running_network(size: u8) -> DemoNetwork {
         let mut demo = DemoNetwork::new(size.into());

@@ -83,13 +83,10 @@ impl<T: Default, const SECONDS: u64, const LEN: usize> TimeSeries<T, SECONDS, LE
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn at(seconds: u64) -> Timestamp {
-        Timestamp::from(Duration::from_secs(seconds))
-    }
+    use crate::testing::at_secs;
 
     fn values(series: &TimeSeries<u64>, seconds: u64, len: usize) -> Vec<Option<u64>> {
-        series.recent(at(seconds), len).map(Option::<&u64>::copied).collect()
+        series.recent(at_secs(seconds), len).map(Option::<&u64>::copied).collect()
     }
 
     #[test]
@@ -98,23 +95,23 @@ mod tests {
         assert_eq!(values(&series, 3, 2), [None]);
 
         for (seconds, amount) in [(1, 10), (4, 30), (4, 20), (16, 5)] {
-            *series.current_mut(at(seconds)) += amount;
+            *series.current_mut(at_secs(seconds)) += amount;
         }
         assert_eq!(values(&series, 17, 4), [Some(60), None, None, Some(5)]);
         assert_eq!(values(&series, 21, 2), [Some(5), None]);
-        assert_eq!(series.last_before(at(21), 2), Some(&60));
-        assert_eq!(series.last_before(at(21), 1), Some(&5));
+        assert_eq!(series.last_before(at_secs(21), 2), Some(&60));
+        assert_eq!(series.last_before(at_secs(21), 1), Some(&5));
 
         // A late report fills a gap.
-        *series.sample_at_mut(at(7)).expect("the series is not full") += 3;
+        *series.sample_at_mut(at_secs(7)).expect("the series is not full") += 3;
         assert_eq!(values(&series, 17, 4), [Some(60), Some(3), None, Some(5)]);
 
         // If the clock runs backward, the newest sample is updated.
-        *series.current_mut(at(2)) += 1;
+        *series.current_mut(at_secs(2)) += 1;
         assert_eq!(values(&series, 17, 1), [Some(6)]);
 
         for seconds in 0..1_000 {
-            *series.current_mut(at(seconds)) += 1;
+            *series.current_mut(at_secs(seconds)) += 1;
         }
         assert_eq!(series.samples.len(), MAX_SAMPLES);
     }

@@ -23,7 +23,7 @@ struct RunOutput {
 }
 
 /// Runs kadscope with space-separated arguments, followed by the given commands.
-fn run_kadscope(args: &str, commands: &[impl AsRef<str>]) -> RunOutput {
+fn run_line(args: &str, commands: &[impl AsRef<str>]) -> RunOutput {
     let output =
         kadscope().args(args.split(' ')).args(command_args(commands)).run_to_end().expect("failed to run kadscope");
     RunOutput { exit_code: output.status.code(), stdout: stdout_text(&output), stderr: stderr_text(&output) }
@@ -46,7 +46,7 @@ fn number_field(object: &Value, field: &str) -> f64 {
 fn compare_reports_same_numbers_as_individual_runs() {
     // With k = 1, requests are sent one at a time, so the seed determines the whole run.
     let commands = ["put {word} x", "kill random:half", "be random:1", "get {word}"];
-    let output = run_kadscope("compare --demo 30,60 --k 1 --runs 3 --json", &commands);
+    let output = run_line("compare --demo 30,60 --k 1 --runs 3 --json", &commands);
     assert_eq!(output.exit_code, Some(0), "{output:?}");
     let rows = parse_json_lines(&output.stdout);
     assert_eq!(rows.len(), 2, "{output:?}");
@@ -58,7 +58,7 @@ fn compare_reports_same_numbers_as_individual_runs() {
         for (seed, run) in (1..).zip(runs) {
             let commands = commands.map(|command| command.replace("{word}", &format!("word{seed}")));
             let args = format!("run --json --demo {} --k 1 --seed {seed}", row["nodes"]);
-            let events = parse_json_lines(&run_kadscope(&args, &commands).stdout);
+            let events = parse_json_lines(&run_line(&args, &commands).stdout);
             let get = events
                 .iter()
                 .rfind(|event| event["event"] == "query_finished" && event["kind"] == "get")
@@ -75,11 +75,11 @@ fn compare_reports_same_numbers_as_individual_runs() {
 fn table_and_csv_have_one_row_per_combination() {
     let args = "compare --demo 5 --latency 0,1ms --runs 2 --disjoint-paths";
 
-    let table = run_kadscope(args, &["get {word}"]).stdout;
+    let table = run_line(args, &["get {word}"]).stdout;
     assert_starts_with(&table, "nodes   k  latency   found  95% CI  requests");
     assert_eq!(table.matches("0 of 2   0-66%").count(), 2, "{table}");
 
-    let csv = run_kadscope(&format!("{args} --csv"), &["get {word}"]).stdout;
+    let csv = run_line(&format!("{args} --csv"), &["get {word}"]).stdout;
     assert_starts_with(&csv, "nodes,k,alpha,latency_ms,runs,ok,");
     assert_contains(&csv, "\n5,20,3,1.0,2,0,0.0,0.658,");
 }
@@ -96,7 +96,7 @@ fn invalid_input_prints_error_instead_of_measurements() {
         ("--k 4 compare", &["get a"], 2, "options must come after `compare`"),
         ("compare --demo 5 --runs 2", &["kill random:9", "get a"], 1, "excluded 2 failed runs"),
     ] {
-        let output = run_kadscope(args, commands);
+        let output = run_line(args, commands);
 
         assert_eq!(output.exit_code, Some(exit_code), "{args}: {output:?}");
         assert_eq!(output.stdout, "", "{args}");
@@ -106,7 +106,7 @@ fn invalid_input_prints_error_instead_of_measurements() {
 
 #[test]
 fn impossible_combinations_are_skipped() {
-    let output = run_kadscope("compare --demo 3 --k 2,4 --alpha 1,3 --latency 0,1ms --runs 1 --json", &["closest a"]);
+    let output = run_line("compare --demo 3 --k 2,4 --alpha 1,3 --latency 0,1ms --runs 1 --json", &["closest a"]);
 
     assert_eq!(output.exit_code, Some(0), "{output:?}");
     assert_eq!(output.stderr, "kadscope: skipping --k 2 with --alpha 3: alpha must not exceed k\n");
@@ -117,7 +117,7 @@ fn impossible_combinations_are_skipped() {
 
 #[test]
 fn networks_too_large_for_an_option_are_skipped() {
-    let output = run_kadscope("compare --demo 2,301 --plain --runs 1 --json", &["closest a"]);
+    let output = run_line("compare --demo 2,301 --plain --runs 1 --json", &["closest a"]);
 
     assert_eq!(output.exit_code, Some(0), "{output:?}");
     assert_contains(&output.stderr, "skipping --demo 301 with --plain");
@@ -130,7 +130,7 @@ fn disjoint_paths_are_compared_off_and_on() {
     let recording = dir.path().join("runs.jsonl");
     let commands = [&format!("record '{}'", recording.display()), "closest a"];
 
-    let output = run_kadscope("compare --demo 3 --disjoint-paths off,on --runs 1 --jobs 1 --json", &commands);
+    let output = run_line("compare --demo 3 --disjoint-paths off,on --runs 1 --jobs 1 --json", &commands);
 
     assert_eq!(column(&parse_json_lines(&output.stdout), "disjoint_paths"), [false, true]);
     let mut sessions = parse_json_lines(&fs::read_to_string(&recording).expect("failed to read the recording"));
@@ -143,7 +143,7 @@ fn disjoint_paths_are_compared_off_and_on() {
 fn slow_after_takes_a_list_of_values() {
     let commands = ["closest a"];
 
-    let output = run_kadscope("compare --demo 3 --slow-after 50ms,1s500ms --runs 1 --json", &commands);
+    let output = run_line("compare --demo 3 --slow-after 50ms,1s500ms --runs 1 --json", &commands);
 
     let rows = parse_json_lines(&output.stdout);
     assert_eq!(column(&rows, "slow_after"), ["50ms", "1s 500ms"]);
@@ -152,7 +152,7 @@ fn slow_after_takes_a_list_of_values() {
 
 #[test]
 fn disjoint_paths_without_a_value_are_on() {
-    let output = run_kadscope("compare --demo 3 --runs 1 --json --disjoint-paths", &["closest a"]);
+    let output = run_line("compare --demo 3 --runs 1 --json --disjoint-paths", &["closest a"]);
 
     assert_eq!(column(&parse_json_lines(&output.stdout), "disjoint_paths"), [true]);
 }
@@ -162,18 +162,18 @@ fn get_that_finds_its_own_copy_is_reported() {
     let commands = ["put a x", "get a", "be {reader}:1", "get a"];
     let args = "compare --demo 10 --k 2 --runs 2 --vary reader=holders,far";
 
-    let output = run_kadscope(&format!("{args} --json"), &commands);
+    let output = run_line(&format!("{args} --json"), &commands);
 
     let rows = parse_json_lines(&output.stdout);
     assert_eq!(column(&rows, "own_copy"), [2, 0]);
     assert_eq!(rows[0]["each"][0]["own_copy"], true);
     assert_contains(&output.stderr, "in 2 of 4 runs, `get` found the value in the node's own store");
-    assert_contains(&run_kadscope(args, &commands).stdout, "own copy\n");
+    assert_contains(&run_line(args, &commands).stdout, "own copy\n");
 }
 
 #[test]
 fn crawl_reports_routing_table_health() {
-    let output = run_kadscope("run --demo 11 --seed 1", &["crawl --tables", "kill n1-n2", "crawl --tables"]);
+    let output = run_line("run --demo 11 --seed 1", &["crawl --tables", "kill n1-n2", "crawl --tables"]);
 
     assert_contains(&output.stdout, "100% of nodes know their 9 closest peers; 0% of table entries are unreachable");
     assert_contains(&output.stdout, "know their 7 closest peers; 20% of table entries are unreachable");
@@ -203,7 +203,7 @@ fn script_waits_for_region_put_to_finish() {
     let commands =
         ["put --region a b --region", "expect in the region", "put \"--region\" c", "get a", "expect b --region"];
 
-    let output = run_kadscope("run --demo 100 --k 4 --seed 1", &commands);
+    let output = run_line("run --demo 100 --k 4 --seed 1", &commands);
 
     assert_eq!(output.exit_code, Some(0), "{}", output.stdout);
 }
@@ -213,7 +213,7 @@ fn crawl_and_census_detect_sybils_around_a_key() {
     // The crawler and all nodes share one process. On a busy machine, too many handshakes at once would time out.
     let commands = ["sybils coffee 25", "get coffee", "crawl --parallel 8", "census coffee", "census tea"];
 
-    let stdout = run_kadscope("run --demo 200 --seed 8", &commands).stdout;
+    let stdout = run_line("run --demo 200 --seed 8", &commands).stdout;
 
     let line_containing = |text: &str| {
         stdout.lines().find(|line| line.contains(text)).unwrap_or_else(|| panic!("{text:?} is not in:\n{stdout}"))
@@ -227,7 +227,7 @@ fn crawl_and_census_detect_sybils_around_a_key() {
 #[test]
 fn region_put_sends_more_requests_than_plain_put() {
     let count_requests = |put_command| {
-        let output = run_kadscope("compare --demo 200 --runs 1 --json", &["sybils coffee", put_command]);
+        let output = run_line("compare --demo 200 --runs 1 --json", &["sybils coffee", put_command]);
         number_field(&parse_json_lines(&output.stdout)[0], "requests")
     };
 
@@ -244,7 +244,7 @@ fn parallel_lookups_of_region_put_count_once_toward_time_and_rounds() {
     let record_command = format!("record '{}'", recording.display());
 
     let args = "compare --demo 200 --k 4 --latency 20ms --runs 1 --json";
-    let rows = parse_json_lines(&run_kadscope(args, &[record_command.as_str(), "put --region a x"]).stdout);
+    let rows = parse_json_lines(&run_line(args, &[record_command.as_str(), "put --region a x"]).stdout);
     let run = &rows[0]["each"][0];
 
     let events = parse_json_lines(&fs::read_to_string(&recording).expect("failed to read the recording"));
@@ -279,7 +279,7 @@ fn terminal_shows_progress_and_prints_results_after_ctrl_c() {
 
 #[test]
 fn joining_node_does_not_report_false_sybil_attack() {
-    let output = run_kadscope("run --demo 1000 --seed 1 --latency 150ms", &["restart n7", "be n7", "closest a"]);
+    let output = run_line("run --demo 1000 --seed 1 --latency 150ms", &["restart n7", "be n7", "closest a"]);
 
     assert!(output.stdout.contains("closest a: "), "{output:?}");
     assert_not_contains(&output.stdout, "Sybil");
@@ -289,7 +289,7 @@ fn joining_node_does_not_report_false_sybil_attack() {
 fn bootstrapped_nodes_are_reachable_again_after_unreachable_off() {
     let commands = ["unreachable 100", "get a", "expect no_peers", "unreachable off", "put a x"];
 
-    let output = run_kadscope("run --demo 8 --k 4 --join --seed 1", &commands);
+    let output = run_line("run --demo 8 --k 4 --join --seed 1", &commands);
 
     assert!(output.stdout.contains("Stored on the 4 closest"), "{output:?}");
     assert_not_contains(&output.stdout, "identified");

@@ -11,7 +11,7 @@ use std::{
         process::CommandExt as _,
     },
     path::Path,
-    process::{Command, Output, Stdio},
+    process::Stdio,
     thread,
 };
 
@@ -22,8 +22,8 @@ use crate::common::{
     files::{create_named_pipe, create_null_device},
     pipe::read_pipe,
     process::{
-        KADSCOPE_BIN, RunToEnd as _, clean_command, collect_output, combined_output, command_args, kadscope,
-        wait_for_exit,
+        KADSCOPE_BIN, RunToEnd as _, clean_command, collect_output, combined_output, kadscope, kadscope_command,
+        run_kadscope, wait_for_exit,
     },
     report_skipped,
 };
@@ -46,16 +46,6 @@ fn read_file(path: &Path) -> String {
 
 fn set_mode(path: &Path, mode: u32) {
     fs::set_permissions(path, fs::Permissions::from_mode(mode)).expect("failed to set permissions");
-}
-
-fn kadscope_command(args: &[&str], commands: &[&str]) -> Command {
-    let mut command = kadscope();
-    command.arg("run").args(args).args(command_args(commands)).stdin(Stdio::null());
-    command
-}
-
-fn run_kadscope(args: &[&str], commands: &[&str]) -> Output {
-    kadscope_command(args, commands).run_to_end().expect("failed to run kadscope")
 }
 
 #[test]

@@ -23,7 +23,7 @@ use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
     bind_refusing_port,
     pipe::{Pipe, read_pipe},
-    process::{RunToEnd as _, collect_output, command_args, kadscope, stderr_text, stdout_text, wait_for_exit},
+    process::{RunToEnd as _, collect_output, kadscope_command, run_kadscope, stderr_text, stdout_text, wait_for_exit},
     reserve_port,
 };
 #[cfg(unix)]
@@ -38,18 +38,6 @@ const LOOPBACK_ARGS: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0
 /// Returns [`LOOPBACK_ARGS`] followed by `args`.
 fn loopback_args<'a>(args: &[&'a str]) -> Vec<&'a str> {
     [&LOOPBACK_ARGS, args].concat()
-}
-
-/// Builds `kadscope run ARGS -c COMMAND...`, with no input and with both outputs piped.
-fn kadscope_command(args: &[&str], commands: &[&str]) -> Command {
-    let mut command = kadscope();
-    command.arg("run").args(args).args(command_args(commands));
-    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    command
-}
-
-fn run(args: &[&str], commands: &[&str]) -> Output {
-    kadscope_command(args, commands).run_to_end().expect("failed to run kadscope")
 }
 
 fn parse_json(line: &str) -> Value {
@@ -156,7 +144,7 @@ impl InteractiveProcess {
 fn step_waits_for_responses_to_previous_step() {
     let args = ["--demo", "200", "--k", "4", "--seed", "7", "--latency", "20ms", "--json"];
 
-    let output = run(&args, &["pause", "closest lecture", "step", "step", "step"]);
+    let output = run_kadscope(&args, &["pause", "closest lecture", "step", "step", "step"]);
 
     let mut pending_peers = BTreeSet::new();
     let mut step_count = 0;
@@ -183,7 +171,7 @@ fn step_waits_for_responses_to_previous_step() {
 fn guess_is_compared_with_next_step() {
     let run_during_paused_lookup = |commands: &[&str]| {
         let setup = ["pause", "closest coffee"];
-        let output = run(&["--demo", "60", "--k", "4", "--seed", "7"], &[&setup, commands].concat());
+        let output = run_kadscope(&["--demo", "60", "--k", "4", "--seed", "7"], &[&setup, commands].concat());
         result_lines(&output).split_off(setup.len())
     };
 
@@ -207,7 +195,7 @@ fn guess_is_compared_with_next_step() {
 
 #[test]
 fn json_output_reports_put_and_get() {
-    let output = run(&["--demo", "--json"], &["put greeting hello", "get greeting"]);
+    let output = run_kadscope(&["--demo", "--json"], &["put greeting hello", "get greeting"]);
 
     assert_exit_code(&output, 0);
     assert_eq!(stderr_text(&output), "");
@@ -239,7 +227,7 @@ fn recording_is_identical_to_json_output() {
          kill n5\nspawn\nrestart n5\nwait 300ms\nexpect b\nclosest n5\nbe n0\nbootstrap\n",
     );
 
-    let output = run(&["--demo=16", "--seed=7", "--json", "--record", &recording, &script], &[]);
+    let output = run_kadscope(&["--demo=16", "--seed=7", "--json", "--record", &recording, &script], &[]);
 
     assert_eq!(stderr_text(&output), "");
     let printed = stdout_text(&output);
@@ -263,7 +251,7 @@ fn script_prints_one_result_per_command() {
          screen {screen}\nscreen /nowhere/x\nhelp put\nquorum 3\nquorum 30\nget a\nquit\nget never\n"
     );
 
-    let output = run(&["--demo=60", "--seed", "5", &dir.write("script.kad", script)], &[]);
+    let output = run_kadscope(&["--demo=60", "--seed", "5", &dir.write("script.kad", script)], &[]);
 
     assert_exit_code(&output, 1);
     let expected_prefixes = [
@@ -334,7 +322,7 @@ fn invalid_script_or_arguments_run_nothing() {
         (&["--demo=9", "-c", "get a", &script], "error: the argument "),
     ];
     for (args, error) in cases {
-        let output = run(args, &[]);
+        let output = run_kadscope(args, &[]);
 
         assert_eq!(output.status.code(), Some(2), "{args:?}");
         assert_starts_with(&stderr_text(&output), error);
@@ -344,7 +332,7 @@ fn invalid_script_or_arguments_run_nothing() {
 
 #[test]
 fn failed_node_start_exits_with_code_3() {
-    let output = run(&["--no-mdns", "--listen", "/ip4/203.0.113.7/tcp/5"], &["get a"]);
+    let output = run_kadscope(&["--no-mdns", "--listen", "/ip4/203.0.113.7/tcp/5"], &["get a"]);
 
     assert_exit_code(&output, 3);
     assert_starts_with(&stderr_text(&output), "kadscope: cannot listen on /ip4/203.0.113.7/tcp/5: ");
@@ -352,12 +340,12 @@ fn failed_node_start_exits_with_code_3() {
 
 #[test]
 fn node_without_peers_waits_only_if_ready_is_given() {
-    let output = run(&LOOPBACK_ARGS, &["put a b"]);
+    let output = run_kadscope(&LOOPBACK_ARGS, &["put a b"]);
     assert_exit_code(&output, 1);
     assert_starts_with(&stderr_text(&output), "kadscope: stopped before 1 value could be handed over");
     assert_starts_with(&stdout_text(&output), "not ok: put a: ");
 
-    let output = run(&loopback_args(&["--ready", "300ms"]), &["get a"]);
+    let output = run_kadscope(&loopback_args(&["--ready", "300ms"]), &["get a"]);
     assert_eq!(
         stderr_text(&output),
         "kadscope: no peer found within 300ms; continuing without peers. No peers to query. Connect to one with \
@@ -371,7 +359,7 @@ fn commands_wait_until_dialed_peer_is_identified() {
     let address = server.read_listen_address();
 
     // The first command waits for a peer given with `--peer`.
-    let output = run(&loopback_args(&["--json", "--peer", &address]), &["put a b", "get a"]);
+    let output = run_kadscope(&loopback_args(&["--json", "--peer", &address]), &["put a b", "get a"]);
     assert_exit_code(&output, 0);
     let stdout = stdout_text(&output);
     let identified_at = stdout.find(r#""event":"identified""#).expect("the peer should be identified");
@@ -379,7 +367,7 @@ fn commands_wait_until_dialed_peer_is_identified() {
     assert!(identified_at < first_command_at, "the first command ran too early:\n{stdout}");
 
     // The command after a `dial` waits too.
-    let output = run(&loopback_args(&["--ready", "0"]), &[&format!("dial {address}"), "put c d"]);
+    let output = run_kadscope(&loopback_args(&["--ready", "0"]), &[&format!("dial {address}"), "put c d"]);
     assert_exit_code(&output, 0);
 
     assert_eq!(server.finish(), Some(0));
@@ -390,7 +378,7 @@ fn peer_with_other_protocol_is_reported_before_commands() {
     let mut server = InteractiveProcess::start(&loopback_args(&["--json", "--protocol", "/other/kad/1.0.0"]));
     let address = server.read_listen_address();
 
-    let output = run(&loopback_args(&["--json", "--peer", &address]), &["get a", "bootstrap", "provide a"]);
+    let output = run_kadscope(&loopback_args(&["--json", "--peer", &address]), &["get a", "bootstrap", "provide a"]);
 
     // The first letter is omitted, because its case depends on the context.
     let reason = "o peers to query: the only known peer uses another DHT (/other/kad/1.0.0), not /ipfs/kad/1.0.0. To join \
@@ -412,7 +400,7 @@ fn refused_bootstrap_connection_is_reported_immediately() {
     let (_socket, port) = bind_refusing_port();
     let address = format!("/ip4/127.0.0.1/tcp/{port}");
 
-    let stderr = stderr_text(&run(&loopback_args(&["--peer", &address]), &["bootstrap"]));
+    let stderr = stderr_text(&run_kadscope(&loopback_args(&["--peer", &address]), &["bootstrap"]));
 
     assert_starts_with(&stderr, &format!("kadscope: cannot connect to bootstrap peer {address}: connection refused\n"));
     // If kadscope had waited its ten seconds, this line would mention the timeout first.
@@ -444,7 +432,7 @@ fn bootstrapping_from_own_address_is_reported() {
         format!("kadscope: cannot connect to bootstrap peer {own_address}: the target is this node itself\n");
 
     for listen_address in [&own_address, &format!("/ip4/0.0.0.0/tcp/{port}")] {
-        let output = run(&["--no-mdns", "--listen", listen_address, "--peer", &own_address], &["bootstrap"]);
+        let output = run_kadscope(&["--no-mdns", "--listen", listen_address, "--peer", &own_address], &["bootstrap"]);
 
         assert_starts_with(&stderr_text(&output), &expected);
     }
@@ -452,7 +440,7 @@ fn bootstrapping_from_own_address_is_reported() {
 
 #[test]
 fn listening_on_dns_name_is_rejected() {
-    let output = run(&["--no-mdns", "--listen", "/dns4/localhost/tcp/0"], &["bootstrap"]);
+    let output = run_kadscope(&["--no-mdns", "--listen", "/dns4/localhost/tcp/0"], &["bootstrap"]);
 
     assert_eq!(
         stderr_text(&output),
@@ -464,7 +452,7 @@ fn listening_on_dns_name_is_rejected() {
 
 #[test]
 fn mdns_command_reports_that_mdns_is_disabled() {
-    let output = run(&LOOPBACK_ARGS, &["mdns"]);
+    let output = run_kadscope(&LOOPBACK_ARGS, &["mdns"]);
 
     assert_starts_with(&stdout_text(&output), "ok: mDNS is off: ");
 }
@@ -598,7 +586,7 @@ fn expect_checks_texts_and_outcomes() {
         (FAILED_GET, "nobody_asked", false),
     ] {
         let expect_command = format!("expect {expectation}");
-        let stdout = stdout_text(&run(&["--demo", "3"], &[setup, &[&expect_command]].concat()));
+        let stdout = stdout_text(&run_kadscope(&["--demo", "3"], &[setup, &[&expect_command]].concat()));
 
         let result = stdout.lines().last().expect("stdout should not be empty");
         assert_eq!(result.starts_with("ok: expect: "), should_pass, "{expect_command}: {stdout}");
@@ -611,7 +599,7 @@ fn expect_checks_texts_and_outcomes() {
 
 #[test]
 fn json_output_contains_outcome_codes() {
-    let output = run(&loopback_args(&["--ready", "0s", "--json"]), &["get a", "dial /ip4/127.0.0.1/tcp/1"]);
+    let output = run_kadscope(&loopback_args(&["--ready", "0s", "--json"]), &["get a", "dial /ip4/127.0.0.1/tcp/1"]);
 
     assert_eq!(json_events(&output, "query_finished")[0]["outcome"], "nobody_asked");
     let results = json_events(&output, "command_finished");
@@ -624,7 +612,7 @@ fn json_output_contains_outcome_codes() {
 fn expect_recognizes_command_timeout() {
     let commands = ["latency 2s", "get a", "expect timed_out", "expect not finished within 1s"];
 
-    let output = run(&["--demo", "12", "--timeout", "1s"], &commands);
+    let output = run_kadscope(&["--demo", "12", "--timeout", "1s"], &commands);
 
     assert_eq!(
         result_lines(&output)[1..],
@@ -638,7 +626,8 @@ fn expect_recognizes_command_timeout() {
 
 #[test]
 fn failed_dial_in_demo_network_is_explained() {
-    let output = run(&["--demo", "2"], &["dial /memory/500", "dial /memory/99999999", "dial /ip4/127.0.0.1/tcp/1"]);
+    let output =
+        run_kadscope(&["--demo", "2"], &["dial /memory/500", "dial /memory/99999999", "dial /ip4/127.0.0.1/tcp/1"]);
 
     let no_listener = "not ok: could not connect: peer not running";
     let no_transport = "not ok: could not connect: no transport for the address (--swarm-key turns off QUIC; demo \
@@ -693,7 +682,7 @@ fn sighup_is_ignored_under_nohup() {
 
 #[test]
 fn empty_stdin_explains_how_to_keep_running() {
-    let output = run(&loopback_args(&["--ready", "0s", "-"]), &[]);
+    let output = run_kadscope(&loopback_args(&["--ready", "0s", "-"]), &[]);
 
     assert_exit_code(&output, 0);
     let stderr = stderr_text(&output);
@@ -721,7 +710,7 @@ fn script_runs_with_any_encoding_and_line_ending() {
     let dir = TestDir::new();
     for bytes in all_encodings(SCRIPT) {
         let script = dir.write("script.kad", &bytes);
-        let from_file = run(&["--demo", "2", &script], &[]);
+        let from_file = run_kadscope(&["--demo", "2", &script], &[]);
         let stdin = fs::File::open(&script).expect("failed to open the script");
         let from_stdin = kadscope_command(&["--demo", "2", "-"], &[]).stdin(stdin).run_to_end();
 
@@ -748,7 +737,7 @@ fn binary_or_overlong_script_is_rejected() {
     ] {
         let script = dir.write("script.kad", bytes);
 
-        let output = run(&["--demo", "12", &script], &[]);
+        let output = run_kadscope(&["--demo", "12", &script], &[]);
 
         assert_exit_code(&output, 2);
         assert_eq!(stderr_text(&output), format!("kadscope: {script}{error}\n"));
@@ -760,7 +749,7 @@ fn script_without_commands_is_reported() {
     let dir = TestDir::new();
     let script = dir.write("script.kad", "# nothing yet\n\n");
 
-    let output = run(&["--demo", "3", &script], &[]);
+    let output = run_kadscope(&["--demo", "3", &script], &[]);
 
     assert_exit_code(&output, 0);
     assert_eq!(stderr_text(&output), format!("kadscope: {script} contains no commands\n"));
@@ -772,14 +761,14 @@ fn empty_script_starts_no_node_unless_network_options_are_given() {
     let script = dir.write("script.kad", "");
 
     for args in [&[script.as_str()][..], &["--json", &script], &["--captions", &script]] {
-        let output = run(args, &[]);
+        let output = run_kadscope(args, &[]);
 
         assert_exit_code(&output, 0);
         assert_eq!(stderr_text(&output), format!("kadscope: {script} contains no commands, so no node was started\n"));
         assert_eq!(stdout_text(&output), "");
     }
 
-    let output = run(&loopback_args(&["--json", &script]), &[]);
+    let output = run_kadscope(&loopback_args(&["--json", &script]), &[]);
     assert_contains(&stdout_text(&output), "\"event\":\"listening\"");
 }
 
@@ -787,7 +776,7 @@ fn empty_script_starts_no_node_unless_network_options_are_given() {
 fn value_that_looks_like_comment_or_command_is_stored_with_a_warning() {
     let commands = ["put a b # stores it", "get a", "put a b; get a", "get a # fetch it", "$ get a"];
 
-    let output = run(&["--demo=12"], &commands);
+    let output = run_kadscope(&["--demo=12"], &commands);
 
     let results = result_lines(&output);
     assert_starts_with(&results[1], "ok: get a: b # stores it");
@@ -805,9 +794,9 @@ fn value_that_looks_like_comment_or_command_is_stored_with_a_warning() {
 fn recording_given_as_script_suggests_replay() {
     let dir = TestDir::new();
     let recording = dir.path("lecture.jsonl");
-    assert_exit_code(&run(&["--demo=3", "--record", &recording], &["put a b"]), 0);
+    assert_exit_code(&run_kadscope(&["--demo=3", "--record", &recording], &["put a b"]), 0);
 
-    let output = run(&["--demo=3", &recording], &[]);
+    let output = run_kadscope(&["--demo=3", &recording], &[]);
 
     assert_exit_code(&output, 2);
     assert_eq!(
@@ -848,7 +837,7 @@ fn captions_are_printed_and_quiz_waits_for_answer() {
     let offsets = expected_parts.map(|part| stdout.find(part));
     assert!(offsets.is_sorted(), "parts are missing or out of order at {offsets:?}:\n{stdout}");
 
-    let without_captions = stdout_text(&run(&[&script], &[]));
+    let without_captions = stdout_text(&run_kadscope(&[&script], &[]));
     assert_not_contains(&without_captions, "nodes are running");
     assert_contains(&without_captions, "ok: What is k? 4");
 }
@@ -856,7 +845,7 @@ fn captions_are_printed_and_quiz_waits_for_answer() {
 #[test]
 fn megabyte_long_word_is_rejected_quickly() {
     let dir = TestDir::new();
-    let run_script = |script: &str| run(&["--demo", "3", &dir.write("script.kad", script)], &[]);
+    let run_script = |script: &str| run_kadscope(&["--demo", "3", &dir.write("script.kad", script)], &[]);
     // Decoding this as base58 would take half a minute.
     let long_word = "1z".repeat(500_000);
 
@@ -896,7 +885,8 @@ fn stdin_session_prints_peer_id_and_rejects_invalid_lines() {
 
 #[test]
 fn closest_and_providers_list_full_peer_ids_and_addresses() {
-    let stdout = stdout_text(&run(&["--demo", "30", "--seed", "7"], &["closest a", "provide a", "providers a"]));
+    let stdout =
+        stdout_text(&run_kadscope(&["--demo", "30", "--seed", "7"], &["closest a", "provide a", "providers a"]));
 
     let lines: Vec<&str> = stdout.lines().collect();
     let provide_index = lines.iter().position(|line| line.starts_with("ok: provide")).expect("provide should succeed");
@@ -919,7 +909,7 @@ fn session_event_has_start_time() {
     // The reported time is truncated to milliseconds.
     let earliest = SystemTime::now() - Duration::from_millis(1);
 
-    let printed = stdout_text(&run(&["--demo", "3", "--json", "--record", &recording], &["get a"]));
+    let printed = stdout_text(&run_kadscope(&["--demo", "3", "--json", "--record", &recording], &["get a"]));
     let recorded = fs::read_to_string(&recording).expect("failed to read the recording");
 
     for events in [printed, recorded] {
@@ -939,7 +929,7 @@ fn record_and_request_lists_describe_selected_node() {
     let commands = ["put a b", "records", "be n3", "records", "requests", "changes", "be n0", "records", "records n3"];
 
     for _ in 0..3 {
-        let output = run(&["--demo", "4", "--seed", "7"], &commands);
+        let output = run_kadscope(&["--demo", "4", "--seed", "7"], &commands);
 
         let stdout = stdout_text(&output);
         let count_lines = |prefix: &str| stdout.lines().filter(|line| line.starts_with(prefix)).count();
@@ -960,7 +950,7 @@ fn long_list_is_printed_completely() {
     let mut commands: Vec<&str> = puts.iter().map(String::as_str).collect();
     commands.push("records");
 
-    let stdout = stdout_text(&run(&["--demo", "2", "--seed", "7"], &commands));
+    let stdout = stdout_text(&run_kadscope(&["--demo", "2", "--seed", "7"], &commands));
 
     assert_eq!(
         stdout.lines().filter(|line| line.ends_with("typed here, never expires, value value")).count(),
@@ -976,7 +966,7 @@ fn table_command_accepts_address_without_peer_id() {
     let full_address = line.trim_start_matches("listening ");
     let (address, peer_id) = full_address.split_once("/p2p/").expect("the address should end with the peer ID");
 
-    let output = run(&LOOPBACK_ARGS, &[&format!("table {address}")]);
+    let output = run_kadscope(&LOOPBACK_ARGS, &[&format!("table {address}")]);
     assert_eq!(network.finish(), Some(0));
 
     let stdout = stdout_text(&output);
@@ -992,7 +982,7 @@ fn table_command_accepts_address_without_peer_id() {
 
 #[test]
 fn commands_that_open_a_page_print_its_contents() {
-    let output = run(&["--demo=30"], &["put a b", "queries", "log", "network"]);
+    let output = run_kadscope(&["--demo=30"], &["put a b", "queries", "log", "network"]);
 
     assert_exit_code(&output, 0);
     let stdout = stdout_text(&output);
@@ -1015,7 +1005,7 @@ fn failed_query_points_out_lookalike_key() {
         "expect cafe\u{301}",
     ];
 
-    let results = result_lines(&run(&["--demo=30", "--seed=7"], &commands));
+    let results = result_lines(&run_kadscope(&["--demo=30", "--seed=7"], &commands));
 
     let hint = "This node knows a lookalike key with é (U+00E9) instead of e (U+0065): 0x636166c3a9";
     for result in &results[1..5] {
@@ -1039,18 +1029,18 @@ fn shebang_line_provides_default_network_options() {
         // Only demo networks have a seed, so the script's network is still used.
         (&[&script, "--no-mdns", "--seed", "3"], "acknowledged by 4 of 4 peers"),
     ] {
-        let stdout = stdout_text(&run(args, &[]));
+        let stdout = stdout_text(&run_kadscope(args, &[]));
         assert!(stdout.contains(expected), "expected {expected:?} for {args:?}: {stdout}");
     }
 
     // Options for a real node override the script's demo network.
-    let output = run(&loopback_args(&[&script]), &[]);
+    let output = run_kadscope(&loopback_args(&[&script]), &[]);
     assert_starts_with(&stdout_text(&output), "not ok: put a: ");
 }
 
 #[test]
 fn switching_to_a_new_node_waits_until_it_has_joined() {
-    let output = run(&["--demo=30", "--seed=7"], &["spawn 5", "be n34", "put a b", "records"]);
+    let output = run_kadscope(&["--demo=30", "--seed=7"], &["spawn 5", "be n34", "put a b", "records"]);
 
     assert_eq!(result_lines(&output)[1], "ok: switched to n34");
     assert_exit_code(&output, 0);
@@ -1058,7 +1048,7 @@ fn switching_to_a_new_node_waits_until_it_has_joined() {
 
 #[test]
 fn command_with_two_lines_causes_a_warning() {
-    let output = run(&["--demo=30"], &["put a b\nget a"]);
+    let output = run_kadscope(&["--demo=30"], &["put a b\nget a"]);
 
     assert_eq!(
         stderr_text(&output),

@@ -9,8 +9,9 @@ use kadscope_engine::{
         JumpTarget, KeySelector, ModeChoice, NameMatch, NodeCommand, NodeSelector, PlainKey, SPEED_EXPONENTS,
         ScreenFormat, ScriptCommand, ScriptVariable, SessionCommand, complete, parse,
     },
-    dht::{Key, Multiaddr, PeerId},
+    dht::{Key, Multiaddr},
     event::{NodeIndex, Quorum, verdict::OutcomeCode},
+    testing::peer,
 };
 use proptest::{
     collection::vec,
@@ -28,14 +29,8 @@ fn find_peer(word: &str) -> NameMatch {
     match word.len() {
         0..4 => NameMatch::None,
         4..6 => NameMatch::Many(2),
-        _ => NameMatch::One(peer_from_seed(word.as_bytes()[0])),
+        _ => NameMatch::One(peer(word.as_bytes()[0])),
     }
-}
-
-fn peer_from_seed(seed: u8) -> PeerId {
-    let mut bytes = vec![0x12, 0x20];
-    bytes.resize(34, seed);
-    PeerId::from_bytes(&bytes).expect("valid sha2-256 multihash")
 }
 
 /// Generates lines that mix fragments of real commands with arbitrary text.
@@ -100,7 +95,7 @@ fn addresses() -> impl Strategy<Value = Multiaddr> {
 }
 
 fn commands() -> impl Strategy<Value = Command> {
-    let peers = || any::<u8>().prop_map(peer_from_seed);
+    let peers = || any::<u8>().prop_map(peer);
     let quorums = prop_oneof![
         select(vec![Quorum::One, Quorum::Majority, Quorum::All]),
         any::<NonZeroUsize>().prop_map(Quorum::N)
@@ -164,7 +159,7 @@ fn node_selections() -> impl Strategy<Value = NodeSelector> {
         Just(NodeSelector::RandomHalf),
         (0..=100_u8).prop_map(NodeSelector::RandomPercent),
         (key_selectors(), option::of(keys())).prop_map(|(which, key)| NodeSelector::ByKey { selector: which, key }),
-        any::<u8>().prop_map(|seed| NodeSelector::Peer(peer_from_seed(seed))),
+        any::<u8>().prop_map(|seed| NodeSelector::Peer(peer(seed))),
     ]
 }
 
@@ -219,7 +214,7 @@ fn session_commands() -> impl Strategy<Value = SessionCommand> {
             SessionCommand::Screen { file: file.into(), format: ScreenFormat::Svg { is_light, diagram_only: is_alone } }
         }),
         any::<bool>().prop_map(|on| SessionCommand::Mouse { on }),
-        vec(any::<u8>().prop_map(peer_from_seed), 0..4).prop_map(|peers| SessionCommand::Guess { peers }),
+        vec(any::<u8>().prop_map(peer), 0..4).prop_map(|peers| SessionCommand::Guess { peers }),
         (select(ScriptVariable::ALL.to_vec()), "[a-z ]{0,9}[a-z]")
             .prop_map(|(figure, text)| SessionCommand::Quiz { variable: figure, text }),
         files().prop_map(|file| SessionCommand::Script(ScriptCommand::Play(file))),
@@ -235,7 +230,7 @@ fn session_commands() -> impl Strategy<Value = SessionCommand> {
         }),
         (prop_oneof![files().prop_map(Destination::File), Just(Destination::Stdout)], keys())
             .prop_map(|(destination, key)| SessionCommand::GetToFile { destination, key }),
-        (option::of(durations()), option::of(any::<u8>().prop_map(peer_from_seed)))
+        (option::of(durations()), option::of(any::<u8>().prop_map(peer)))
             .prop_map(|(period, peer)| SessionCommand::Changes(ChangeFilter { period, peer })),
         Just(SessionCommand::Id),
         Just(SessionCommand::Clear),

@@ -26,6 +26,19 @@ pub(crate) fn kadscope() -> Command {
     clean_command(KADSCOPE_BIN)
 }
 
+/// Builds `kadscope run ARGS -c COMMAND...`, with no input and with both outputs piped.
+pub(crate) fn kadscope_command(args: &[&str], commands: &[&str]) -> Command {
+    let mut command = kadscope();
+    command.arg("run").args(args).args(command_args(commands));
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+}
+
+/// Runs a [`kadscope_command`] to its end.
+pub(crate) fn run_kadscope(args: &[&str], commands: &[&str]) -> Output {
+    kadscope_command(args, commands).run_to_end().expect("failed to run kadscope")
+}
+
 /// Returns a command that runs a program without the developer's files and variables. Use it for any program that
 /// starts kadscope, such as `sh` or `setsid`.
 ///

@@ -39,19 +39,6 @@ fn demo_config_without_idle_timeout(node_count: usize) -> demo::Config {
     config
 }
 
-/// Selects a node, and waits for the last event of its snapshot.
-async fn select_node(network: &mut NodeHarness, node_index: NodeIndex) {
-    network.run_ok(&format!("be {node_index}")).await;
-    network.wait_for_event(|event| matches!(event, Event::Resumed)).await;
-}
-
-/// Selects the node that a selector such as `far:1` picks, and waits until its routing table is known.
-async fn select_node_by(network: &mut NodeHarness, selector: &str) {
-    let previous = network.state.session.peer;
-    network.run_ok(&format!("be {selector}")).await;
-    network.wait_for_state(|state| state.session.peer != previous && state.buckets.entry_count() > 0).await;
-}
-
 /// Returns the indexes of the nodes that hold a value, except for the selected node.
 fn other_holders(network: &NodeHarness, name: &str) -> BTreeSet<NodeIndex> {
     let demo = network.demo.borrow();
@@ -293,7 +280,7 @@ async fn uncontacted_nodes_count_as_running() {
     assert_starts_with(&network.run_ok("put a 1").await, "put a: acknowledged by 20 of 20 peers");
 
     let table_size = network.demo.borrow().nodes[NodeIndex(7)].table_size;
-    select_node(&mut network, NodeIndex(7)).await;
+    network.select_node(NodeIndex(7)).await;
     assert_eq!(network.state.buckets.entry_count(), table_size);
     assert_ends_with(&network.run_err("be n1000").await, "run `restart n1000` first");
 }
@@ -317,7 +304,7 @@ async fn idle_nodes_keep_request_counts_and_routing_tables() {
 
     let served: Vec<u64> = network.demo.borrow().nodes.iter().map(|node| node.requests_served).collect();
     let busiest = (0..served.len()).max_by_key(|index| served[*index]).expect("the network is not empty");
-    select_node(&mut network, NodeIndex(busiest)).await;
+    network.select_node(NodeIndex(busiest)).await;
     assert_eq!(network.state.requests.received_count(), served[busiest]);
     assert_eq!(network.state.buckets.entry_count(), table_sizes(&network)[busiest]);
 }
@@ -343,7 +330,7 @@ async fn paused_node_joins_only_on_command() {
     let mut network = NodeHarness::start_demo_with_config(demo_config(60)).await;
     assert_starts_with(&network.run_ok("spawn --paused").await, "starting n60 without bootstrapping");
     network.wait_for_demo(|demo| demo.nodes.len() == 61 && demo.nodes[NodeIndex(60)].table_size == 3).await;
-    select_node(&mut network, NodeIndex(60)).await;
+    network.select_node(NodeIndex(60)).await;
 
     // libp2p-kad would bootstrap after half a second.
     assert!(network.starts_no_query_for(Duration::from_secs(2)).await, "the node bootstrapped by itself");
@@ -470,7 +457,7 @@ async fn holders_selector_uses_key_of_last_query() {
     );
 
     // The selector never picks the selected node, even if that node is a holder.
-    select_node_by(&mut network, "holders:1").await;
+    network.select_node("holders:1").await;
     let selected = network.demo.borrow().index_of(&network.state.session.peer).expect("a demo node should be selected");
     let others = other_holders(&network, "greeting");
     assert!(survivors.contains(&selected), "{selected} is not in {survivors:?}");
@@ -507,7 +494,7 @@ async fn half_closest_and_far_selectors_pick_expected_nodes() {
         .filter(|(node_index, node)| node.peer != local_peer && !holders.contains(node_index))
         .max_by_key(|(_, node)| node.position.distance(&target))
         .expect("some nodes should lack the value");
-    select_node_by(&mut network, "far:1").await;
+    network.select_node("far:1").await;
     assert_eq!(network.state.session.peer, farthest.peer);
 
     let error = network.run_err("kill far:60").await;
@@ -718,7 +705,7 @@ async fn selecting_an_idle_node_does_not_change_it() {
     let stats_before = all_node_stats(&network);
     assert!(stats_before[7].connections > 0, "n0 should have queried n7");
 
-    select_node(&mut network, NodeIndex(7)).await;
+    network.select_node(NodeIndex(7)).await;
     assert_eq!(all_node_stats(&network), stats_before);
     let details = selected_node_details(&network, &keys);
     assert_eq!(details.connected_peers.len(), stats_before[7].connections);
@@ -727,10 +714,10 @@ async fn selecting_an_idle_node_does_not_change_it() {
     network.process_events_for(Duration::from_secs(1)).await;
     assert_eq!(selected_node_details(&network, &keys), details);
 
-    select_node(&mut network, NodeIndex::FIRST).await;
+    network.select_node(NodeIndex::FIRST).await;
     assert_eq!(all_node_stats(&network), stats_before);
 
-    select_node(&mut network, NodeIndex(7)).await;
+    network.select_node(NodeIndex(7)).await;
     assert_eq!(selected_node_details(&network, &keys), details);
 }
 
@@ -748,9 +735,9 @@ async fn selecting_a_node_does_not_change_later_network_state() {
         }
 
         if visit_other_node {
-            select_node(&mut network, NodeIndex(7)).await;
+            network.select_node(NodeIndex(7)).await;
             network.process_events_for(Duration::from_secs(1)).await;
-            select_node(&mut network, NodeIndex::FIRST).await;
+            network.select_node(NodeIndex::FIRST).await;
         }
 
         for line in ["get a", "put c 3", "providers talk", "put d 4"] {
@@ -761,7 +748,7 @@ async fn selecting_a_node_does_not_change_later_network_state() {
         let mut details = vec![selected_node_details(&network, &keys)];
         let stats = all_node_stats(&network);
         for node_index in NodeIndex::range(1..NODE_COUNT) {
-            select_node(&mut network, node_index).await;
+            network.select_node(node_index).await;
             details.push(selected_node_details(&network, &keys));
         }
         final_states.push((stats, details));

@@ -1,23 +1,19 @@
 //! Tests that results in a demo network explain when records were dropped, replaced or lost. Without knowledge of the
 //! whole network, these results would be misleading.
 
-use kadscope_engine::{event::RecordKind, state::demo::LifecycleState};
+use kadscope_engine::{
+    event::{NodeIndex, RecordKind},
+    state::demo::LifecycleState,
+};
 
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
     key,
 };
-use kadscope_engine::event::NodeIndex;
 
 async fn start_network() -> NodeHarness {
     NodeHarness::demo(60, |config| config.k = 4).await
-}
-
-/// Selects a node, and waits until it has reported its routing table.
-async fn select_node(network: &mut NodeHarness, node_index: NodeIndex) {
-    network.run_ok(&format!("be {node_index}")).await;
-    network.wait_for_routing_table().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -28,7 +24,7 @@ async fn provide_reports_when_all_peers_are_at_their_provider_limit() {
     let mut accepted = 0;
     for node_index in NodeIndex::range(0..12) {
         if node_index != NodeIndex::FIRST {
-            select_node(&mut network, node_index).await;
+            network.select_node(node_index).await;
         }
         let (succeeded, result) = network.run("provide film").await;
         if succeeded {
@@ -40,16 +36,16 @@ async fn provide_reports_when_all_peers_are_at_their_provider_limit() {
     assert_contains(&results[11], "but all of them discarded the record (limit of 4 providers per key reached)");
     assert!((4..8).contains(&accepted), "each of the closest peers should accept four providers: {results:#?}");
 
-    select_node(&mut network, NodeIndex(20)).await;
+    network.select_node(NodeIndex(20)).await;
     network.assert_succeeds("providers film", "There may be more").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn competing_publishers_of_a_key_are_reported() {
     let mut network = start_network().await;
-    select_node(&mut network, NodeIndex(14)).await;
+    network.select_node(NodeIndex(14)).await;
     network.run("put greeting old").await;
-    select_node(&mut network, NodeIndex(35)).await;
+    network.select_node(NodeIndex(35)).await;
 
     let conflict = "n14 and n35 publish this key";
     network.assert_succeeds("put greeting new", conflict).await;
@@ -57,7 +53,7 @@ async fn competing_publishers_of_a_key_are_reported() {
     assert_contains(&result, conflict);
     assert_contains(&result, "run `remove greeting` on n14");
 
-    select_node(&mut network, NodeIndex(14)).await;
+    network.select_node(NodeIndex(14)).await;
     let (_, result) = network.run("copies greeting").await;
     assert_contains(&result, "held by 4 of the 4 closest; this node holds a different value: old");
 
@@ -72,14 +68,14 @@ async fn restarted_provider_is_reported_as_the_only_provider() {
     let mut network = start_network().await;
     network.run_ok("provide film").await;
 
-    select_node(&mut network, NodeIndex(1)).await;
+    network.select_node(NodeIndex(1)).await;
     network.run_ok("restart n0").await;
     network
         .wait_for_demo(|demo| {
             demo.nodes[NodeIndex::FIRST].state == LifecycleState::Running && demo.nodes[NodeIndex::FIRST].table_size > 0
         })
         .await;
-    select_node(&mut network, NodeIndex::FIRST).await;
+    network.select_node(NodeIndex::FIRST).await;
 
     network.assert_succeeds("providers film", "is the only provider. 4 nodes hold the record").await;
 }
@@ -97,7 +93,7 @@ async fn get_mentions_republishing_when_only_the_publisher_holds_the_value() {
 async fn get_reports_that_all_holders_have_stopped() {
     let mut network = start_network().await;
     network.run_ok("put greeting hello").await;
-    select_node(&mut network, NodeIndex(9)).await;
+    network.select_node(NodeIndex(9)).await;
     network.run_ok("kill n0 holders:all:greeting").await;
     network.run_ok("spawn 2").await;
     network.wait_for_demo(|demo| demo.running_nodes().count() == 57).await;
@@ -119,9 +115,9 @@ async fn get_reports_publisher_whose_value_was_replaced() {
         .find(|node_index| *node_index != NodeIndex::FIRST);
     let holder = holder.expect("another node should hold the value");
 
-    select_node(&mut network, holder).await;
+    network.select_node(holder).await;
     network.run_ok("put greeting new").await;
-    select_node(&mut network, NodeIndex::FIRST).await;
+    network.select_node(NodeIndex::FIRST).await;
     network.run_ok("put greeting old").await;
 
     let result = network.run_ok("get greeting").await;
@@ -133,9 +129,9 @@ async fn get_reports_publisher_whose_value_was_replaced() {
 async fn stopped_providers_are_reported() {
     let mut network = start_network().await;
     network.run_ok("provide film").await;
-    select_node(&mut network, NodeIndex(1)).await;
+    network.select_node(NodeIndex(1)).await;
     network.run_ok("provide film").await;
-    select_node(&mut network, NodeIndex(2)).await;
+    network.select_node(NodeIndex(2)).await;
 
     network.run_ok("kill n0").await;
     network.assert_succeeds("providers film", "1 of these providers has stopped").await;

@@ -3,7 +3,6 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    process::Output,
     time::Duration,
 };
 
@@ -25,7 +24,7 @@ use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains},
     default_node_config, key,
     pipe::read_pipe,
-    process::{RunToEnd as _, command_args, kadscope, stdout_text, wait_for_exit},
+    process::{kadscope, run_kadscope, stdout_text, wait_for_exit},
     scripted::{CLOSER_PEERS_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_peer},
     static_network::{NodeCondition, StaticNetwork},
 };
@@ -68,10 +67,6 @@ async fn wait_for_crawled_peers(network: &mut NodeHarness, count: usize) {
 
 fn demo_peers_with(network: &NodeHarness, life: LifecycleState) -> BTreeSet<PeerId> {
     network.demo.borrow().nodes.iter().filter(|node| node.state == life).map(|node| node.peer).collect()
-}
-
-fn run_kadscope(args: &[&str], commands: &[&str]) -> Output {
-    kadscope().arg("run").args(args).args(command_args(commands)).run_to_end().expect("failed to run kadscope")
 }
 
 #[tokio::test(flavor = "multi_thread")]

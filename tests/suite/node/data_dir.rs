@@ -23,13 +23,15 @@ use parking_lot::Mutex;
 use serde_json::Value;
 
 #[cfg(target_os = "linux")]
-use crate::common::process::wait_for_exit;
+use crate::common::process::kadscope_command;
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
     key,
     pipe::read_pipe,
-    process::{KADSCOPE_BIN, RunToEnd as _, clean_command, combined_output, command_args, kadscope, stdout_text},
+    process::{
+        KADSCOPE_BIN, RunToEnd as _, clean_command, combined_output, command_args, kadscope, stdout_text, wait_for_exit,
+    },
     wait::wait_until_async,
 };
 
@@ -40,20 +42,19 @@ const RECORDS_FILE: &str = "records.jsonl";
 const RECORDS_HEADER: &str = r#"{"event":"data","version":1}"#;
 const ONE_HOUR: Duration = Duration::from_secs(3_600);
 
-fn kadscope_command(data_dir: &Path, args: &[&str]) -> Command {
-    let mut command = kadscope();
-    command.arg("run").args(LOOPBACK_ARGS).arg("--data").arg(data_dir).args(args);
-    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+fn command_with_data(data_dir: &Path, args: &[&str]) -> Command {
+    let mut command = kadscope_command(&LOOPBACK_ARGS, &[]);
+    command.arg("--data").arg(data_dir).args(args);
     command
 }
 
-fn run_kadscope(data_dir: &Path, args: &[&str], commands: &[&str]) -> Output {
-    kadscope_command(data_dir, args).args(command_args(commands)).run_to_end().expect("failed to run kadscope")
+fn run_with_data(data_dir: &Path, args: &[&str], commands: &[&str]) -> Output {
+    command_with_data(data_dir, args).args(command_args(commands)).run_to_end().expect("failed to run kadscope")
 }
 
 /// Starts a node with the given arguments, and returns the peer ID that it reports.
 fn reported_peer_id(data_dir: &Path, args: &[&str]) -> String {
-    let output = run_kadscope(data_dir, &[args, &["--json"]].concat(), &["quorum 1"]);
+    let output = run_with_data(data_dir, &[args, &["--json"]].concat(), &["quorum 1"]);
     let stdout = stdout_text(&output);
     let Some(line) = stdout.lines().find(|line| line.contains("\"event\":\"session\"")) else {
         panic!("no session event in:\n{}", combined_output(&output))
@@ -136,7 +137,7 @@ async fn start_publisher(
 /// Starts a process that stores one record after another, and kills it at a random moment. Returns the commands that it
 /// reported as successful, without their values.
 fn store_until_killed(data_dir: &Path, peer_address: &str, round: usize, rng: &mut fastrand::Rng) -> Vec<String> {
-    let mut child = kadscope_command(data_dir, &["--max-records", "100000", "--peer", peer_address, "-"])
+    let mut child = command_with_data(data_dir, &["--max-records", "100000", "--peer", peer_address, "-"])
         .stdin(Stdio::piped())
         .spawn()
         .expect("failed to start kadscope");
@@ -200,7 +201,7 @@ async fn assert_records_survive_kills(rounds: usize) {
     let stored_keys = reported.iter().filter_map(|command| command.strip_prefix("put "));
     let gets: Vec<String> = stored_keys.take(20).map(|key| format!("get {key}")).collect();
     let gets: Vec<&str> = gets.iter().map(String::as_str).collect();
-    let output = run_kadscope(&data_dir, &["--max-records", "100000", "--ready", "0"], &gets);
+    let output = run_with_data(&data_dir, &["--max-records", "100000", "--ready", "0"], &gets);
     assert!(output.status.success(), "{}", combined_output(&output));
 }
 
@@ -425,7 +426,7 @@ fn locked_data_directory_error_shows_process_and_socket() {
         assert!(len > 0, "the server exited before it was listening");
     }
 
-    let output = combined_output(&run_kadscope(dir.path(), &[], &["put a b"]));
+    let output = combined_output(&run_with_data(dir.path(), &[], &["put a b"]));
     assert_contains(
         &output,
         &format!("process {} (`kadscope serve`) is already using the data directory", server.id()),
@@ -484,7 +485,7 @@ fn world_readable_private_key_causes_a_warning() {
     const WARNING: &str = "can read the private key in";
 
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
-    let run_node = || combined_output(&run_kadscope(dir.path(), &["--ready", "0"], &["quorum 1"]));
+    let run_node = || combined_output(&run_with_data(dir.path(), &["--ready", "0"], &["quorum 1"]));
     assert_not_contains(&run_node(), WARNING);
 
     // Files on a USB stick typically have these permissions.
@@ -512,9 +513,9 @@ fn identity_persists_unless_overridden_by_option() {
 #[test]
 fn first_command_sees_the_saved_records() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
-    run_kadscope(dir.path(), &["--ready", "0"], &["put a b", "provide c"]);
+    run_with_data(dir.path(), &["--ready", "0"], &["put a b", "provide c"]);
 
-    let output = run_kadscope(dir.path(), &["--ready", "0"], &["records"]);
+    let output = run_with_data(dir.path(), &["--ready", "0"], &["records"]);
 
     assert_contains(&combined_output(&output), "1 value · 1 provider record");
 }
@@ -522,7 +523,7 @@ fn first_command_sees_the_saved_records() {
 #[test]
 fn unusable_data_directory_is_rejected() {
     let assert_rejected = |data_dir: &Path, args: &[&str], expected: &str| {
-        let output = run_kadscope(data_dir, args, &["put a b"]);
+        let output = run_with_data(data_dir, args, &["put a b"]);
         assert_eq!(output.status.code(), Some(2), "{}", combined_output(&output));
         assert_contains(&combined_output(&output), expected);
     };
@@ -539,7 +540,7 @@ fn unusable_data_directory_is_rejected() {
     assert_rejected(&file, &[], "cannot use the data directory");
 
     // The directory has too many records.
-    let output = run_kadscope(dir.path(), &["--ready", "0"], &["put a b", "put b b"]);
+    let output = run_with_data(dir.path(), &["--ready", "0"], &["put a b", "put b b"]);
     assert_contains(&combined_output(&output), "put a");
     assert_rejected(
         dir.path(),
@@ -553,7 +554,7 @@ fn damaged_records_file_is_renamed_and_reported() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     fs::write(dir.path().join(RECORDS_FILE), "dear diary\n").expect("failed to write the records file");
 
-    let output = run_kadscope(dir.path(), &["--ready", "0"], &["quorum 1"]);
+    let output = run_with_data(dir.path(), &["--ready", "0"], &["quorum 1"]);
 
     let renamed = dir.path().join("records.damaged-1.jsonl");
     assert!(output.status.success(), "{}", combined_output(&output));

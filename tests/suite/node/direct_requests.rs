@@ -36,18 +36,6 @@ fn tcp_demo_config(node_count: usize, k: usize) -> demo::Config {
     demo::Config { tcp_ip: Some([127, 0, 0, 1].into()), ..demo_config(node_count, k) }
 }
 
-/// Selects a node, unless it is already selected.
-async fn select_node(network: &mut NodeHarness, node_index: NodeIndex) {
-    let (switched, result) = network.run(&format!("be {node_index}")).await;
-    if switched {
-        // Until the switch is complete, a routing table may still come from the previous node.
-        network.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
-        network.wait_for_routing_table().await;
-    } else {
-        assert_contains(&result, "already");
-    }
-}
-
 /// Returns the round-trip times that the first `ping` measured.
 fn round_trip_times(network: &NodeHarness) -> Vec<Duration> {
     let times = network.events.iter().find_map(|event| match event {
@@ -98,13 +86,13 @@ async fn assert_all_tables_are_read_exactly(config: demo::Config) {
 
     let mut actual_tables = Vec::new();
     for node_index in 0..node_count {
-        select_node(&mut network, NodeIndex(node_index)).await;
+        network.select_node(NodeIndex(node_index)).await;
         actual_tables.push((network.state.session.peer, network.routing_table()));
     }
 
     for (node_index, (peer, actual_table)) in actual_tables.iter().enumerate() {
         if network.state.session.peer == *peer {
-            select_node(&mut network, NodeIndex((node_index + 1) % node_count)).await;
+            network.select_node(NodeIndex((node_index + 1) % node_count)).await;
         }
 
         let result = network.run_ok(&format!("table n{node_index}")).await;

@@ -176,7 +176,7 @@ fn import_violations(dir: &str) -> Vec<String> {
         };
         for import in imported_modules(&source.code()) {
             let is_module = rules.iter().any(|rule| rule.name == import);
-            if is_module && import != module && !rule.allowed_imports.contains(&import) {
+            if is_module && import != module && import != "testing" && !rule.allowed_imports.contains(&import) {
                 violations.push(format!("{}: `{module}` may not use `{import}`", source.path));
             }
         }

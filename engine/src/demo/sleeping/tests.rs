@@ -7,28 +7,13 @@ use super::*;
 use crate::{
     command::{Command, NameMatch, parse},
     demo::{Config, DemoOrder, ObserverFactory},
-    dht::{Failure, NodeEvent, SessionInfo, Timestamp},
+    dht::{Failure, NodeEvent},
     event::{CommandId, NodeIndex},
-    node::{Observer, SubmittedCommand},
+    node::SubmittedCommand,
     state::DemoNetwork,
 };
 
 const TEST_TIMEOUT: Duration = Duration::from_secs(180);
-
-struct EventForwarder(mpsc::UnboundedSender<Event>);
-
-impl ObserverFactory for EventForwarder {
-    fn observer_of(&mut self, _: &SessionInfo) -> Box<dyn Observer> {
-        let events = self.0.clone();
-        Box::new(move |event| {
-            let _ = events.send(event);
-        })
-    }
-
-    fn now(&self) -> Timestamp {
-        Timestamp::default()
-    }
-}
 
 struct Fixture {
     network: Network,
@@ -47,7 +32,7 @@ impl Fixture {
 
         let (events_tx, events) = mpsc::unbounded_channel();
         let (demo, _) = watch::channel(DemoNetwork::new(nodes));
-        let mut network = Network::new(&config, demo, Box::new(EventForwarder(events_tx)));
+        let mut network = Network::new(&config, demo, Box::new(events_tx));
         network.build().await.expect("the network starts");
         Self { network, events, seen: Vec::new() }
     }

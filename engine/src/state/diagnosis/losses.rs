@@ -91,17 +91,13 @@ impl State {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
 
     use super::*;
     use crate::{
         dht::{Bucket, Entry, NodeEvent, PROTOCOL, SessionInfo, Via},
         event::Event,
+        testing::at_secs,
     };
-
-    fn at(seconds: u64) -> Timestamp {
-        Timestamp::from(Duration::from_secs(seconds))
-    }
 
     /// Creates the state of a node that was once connected to each of `servers`. `demo_nodes` is the size of its demo
     /// network, or 0 for a node outside of one.
@@ -116,7 +112,7 @@ mod tests {
                 NodeEvent::Identified { peer, agent: String::new(), protocols, addresses: Vec::new() },
                 NodeEvent::Disconnected { peer, failure: Failure::ClosedThere },
             ] {
-                state.apply(&Event::Node(event), at(1));
+                state.apply(&Event::Node(event), at_secs(1));
             }
         }
         state
@@ -146,19 +142,19 @@ mod tests {
         let peer = PeerId::random();
         let mut state = state_with_servers(0, &[peer]);
 
-        state.apply(&dial_failed(peer, Failure::Refused), at(2));
-        state.apply(&dial_failed(peer, Failure::Refused), at(30));
-        assert!(state.reported_loss_at(&peer, at(2)));
+        state.apply(&dial_failed(peer, Failure::Refused), at_secs(2));
+        state.apply(&dial_failed(peer, Failure::Refused), at_secs(30));
+        assert!(state.reported_loss_at(&peer, at_secs(2)));
         let notices = notice_texts(&state);
         assert_eq!(notices.len(), 1, "{notices:?}");
         assert!(notices[0].contains("/ip4/10.0.0.5/tcp/4001"), "{notices:?}");
         assert!(notices[0].contains("refused"), "{notices:?}");
 
-        state.apply(&inbound_connection(peer), at(40));
+        state.apply(&inbound_connection(peer), at_secs(40));
         let notices = notice_texts(&state);
         assert!(notices[0].contains("is back"), "{notices:?}");
         let loss_count: u32 =
-            state.requests.activity.recent(at(40), 10).flatten().map(|sample| sample.peers_lost).sum();
+            state.requests.activity.recent(at_secs(40), 10).flatten().map(|sample| sample.peers_lost).sum();
         assert_eq!(loss_count, 1);
     }
 
@@ -169,12 +165,12 @@ mod tests {
         let entries = vec![Entry { peer, connected: false }];
         let buckets = vec![Bucket { cpl: 3, entries, pending: false }];
 
-        state.apply(&Event::Node(NodeEvent::RoutingTable { buckets }), at(1));
-        state.apply(&dial_failed(peer, Failure::Refused), at(2));
-        state.apply(&inbound_connection(peer), at(3));
+        state.apply(&Event::Node(NodeEvent::RoutingTable { buckets }), at_secs(1));
+        state.apply(&dial_failed(peer, Failure::Refused), at_secs(2));
+        state.apply(&inbound_connection(peer), at_secs(3));
 
         let changes: Vec<Change> =
-            state.routing_changes.newest_first(at(3), None).map(|(_, entry)| entry.change).collect();
+            state.routing_changes.newest_first(at_secs(3), None).map(|(_, entry)| entry.change).collect();
         assert_eq!(changes, [Change::Back, Change::Lost]);
     }
 
@@ -184,7 +180,7 @@ mod tests {
         let mut state = state_with_servers(0, &peers);
 
         for &peer in &peers {
-            state.apply(&dial_failed(peer, Failure::Unreachable), at(2));
+            state.apply(&dial_failed(peer, Failure::Unreachable), at_secs(2));
         }
 
         let notices = notice_texts(&state);
@@ -197,11 +193,11 @@ mod tests {
         let peer = PeerId::random();
         let mut state = state_with_servers(200, &[peer]);
 
-        state.apply(&dial_failed(peer, Failure::NoListener), at(2));
+        state.apply(&dial_failed(peer, Failure::NoListener), at_secs(2));
 
         assert_no_notices(&state);
-        assert!(!state.reported_loss_at(&peer, at(2)));
-        assert_eq!(state.requests.activity.current_mut(at(2)).peers_lost, 1);
+        assert!(!state.reported_loss_at(&peer, at_secs(2)));
+        assert_eq!(state.requests.activity.current_mut(at_secs(2)).peers_lost, 1);
     }
 
     #[test]
@@ -209,13 +205,13 @@ mod tests {
         let client = PeerId::random();
         let never_connected = PeerId::random();
         let mut state = state_with_servers(0, &[]);
-        state.apply(&inbound_connection(client), at(1));
-        state.apply(&Event::Node(NodeEvent::Disconnected { peer: client, failure: Failure::ClosedThere }), at(1));
+        state.apply(&inbound_connection(client), at_secs(1));
+        state.apply(&Event::Node(NodeEvent::Disconnected { peer: client, failure: Failure::ClosedThere }), at_secs(1));
         let discovered = NodeEvent::PeerDiscovered { peer: never_connected, via: Via::Kad, addresses: Vec::new() };
-        state.apply(&Event::Node(discovered), at(1));
+        state.apply(&Event::Node(discovered), at_secs(1));
 
         for peer in [client, never_connected] {
-            state.apply(&dial_failed(peer, Failure::Refused), at(2));
+            state.apply(&dial_failed(peer, Failure::Refused), at_secs(2));
         }
 
         assert_no_notices(&state);
@@ -227,7 +223,7 @@ mod tests {
         let mut state = state_with_servers(0, &[peer]);
 
         for failure in [Failure::NameServers, Failure::LinkLocal, Failure::NoTransport(Vec::new())] {
-            state.apply(&dial_failed(peer, failure), at(2));
+            state.apply(&dial_failed(peer, failure), at_secs(2));
         }
 
         assert_no_notices(&state);

@@ -1,17 +1,10 @@
 //! Tests of the record list, driven by explicit timestamps.
 
-use libp2p::identity::Keypair;
-
 use super::*;
-use crate::dht::{Kind, SessionInfo};
-
-fn peer(seed: u8) -> PeerId {
-    Keypair::ed25519_from_bytes([seed; 32]).expect("any 32 bytes are a valid key").public().to_peer_id()
-}
-
-fn at(seconds: u64) -> Timestamp {
-    Timestamp::from(Duration::from_secs(seconds))
-}
+use crate::{
+    dht::{Kind, SessionInfo},
+    testing::{at_secs, peer},
+};
 
 const TTL: Option<Duration> = Some(Duration::from_secs(20));
 
@@ -46,48 +39,48 @@ fn newest(records: &Records) -> &RecordEntry {
 #[test]
 fn record_is_renewed_expires_and_is_dropped() {
     let mut records = Records::default();
-    records.on_value_stored(&value("a", Some(1), Some(1), TTL), &PeerId::random(), at(10));
+    records.on_value_stored(&value("a", Some(1), Some(1), TTL), &PeerId::random(), at_secs(10));
     let (id, _) = records.iter().next().expect("the record is listed");
     let record = records.get(id).expect("the record has this ID");
     assert_eq!(record.origin(), RecordOrigin::Put);
-    assert_eq!(record.expires_at, Some(at(30)));
+    assert_eq!(record.expires_at, Some(at_secs(30)));
     assert_eq!(record.arrival_count, 1);
-    assert!(record.is_highlighted(at(11)));
-    assert!(!record.is_highlighted(at(12)));
-    assert!(!record.is_expired(at(29)));
+    assert!(record.is_highlighted(at_secs(11)));
+    assert!(!record.is_highlighted(at_secs(12)));
+    assert!(!record.is_expired(at_secs(29)));
 
-    records.on_value_stored(&value("a", Some(2), Some(1), TTL), &PeerId::random(), at(18));
+    records.on_value_stored(&value("a", Some(2), Some(1), TTL), &PeerId::random(), at_secs(18));
     let record = records.get(id).expect("a renewed record keeps its ID");
     assert_eq!(record.origin(), RecordOrigin::Replicated);
-    assert_eq!(record.expires_at, Some(at(38)));
+    assert_eq!(record.expires_at, Some(at_secs(38)));
     assert_eq!(record.arrival_count, 2);
-    assert_eq!(record.first_arrived_at, Some(at(10)));
-    assert!(record.is_highlighted(at(19)));
+    assert_eq!(record.first_arrived_at, Some(at_secs(10)));
+    assert!(record.is_highlighted(at_secs(19)));
     let arrival = |seconds, origin, sender| RecordArrival {
-        at: at(seconds),
+        at: at_secs(seconds),
         origin,
         sender: Some(peer(sender)),
         is_observed: true,
     };
     assert_eq!(record.arrivals, [arrival(10, RecordOrigin::Put, 1), arrival(18, RecordOrigin::Replicated, 2)]);
-    assert!(record.is_expired(at(38)), "a record expires by the local clock, even though kad drops it later");
+    assert!(record.is_expired(at_secs(38)), "a record expires by the local clock, even though kad drops it later");
 
-    records.on_removed(&Key::new("a"), None, Some(RemovalReason::Expired), at(45));
+    records.on_removed(&Key::new("a"), None, Some(RemovalReason::Expired), at_secs(45));
     assert!(records.is_empty());
     assert_eq!(records.get_removed(id).and_then(|removed| removed.reason), Some(RemovalReason::Expired));
-    assert_eq!(records.recently_removed(at(104)).count(), 1);
-    assert_eq!(records.recently_removed(at(105)).count(), 0);
+    assert_eq!(records.recently_removed(at_secs(104)).count(), 1);
+    assert_eq!(records.recently_removed(at_secs(105)).count(), 0);
 
-    records.on_removed(&Key::new("a"), None, None, at(50));
+    records.on_removed(&Key::new("a"), None, None, at_secs(50));
     assert_eq!(records.removed.len(), 1, "a removed record is listed once");
 }
 
 #[test]
 fn snapshot_lists_records_once_with_their_history() {
     let mut records = Records::default();
-    records.on_value_stored(&value("a", None, Some(0), None), &PeerId::random(), at(1));
-    records.on_provider_added(&provider("b", 3, RecordOrigin::Put), at(2));
-    records.on_provider_added(&provider("b", 4, RecordOrigin::Put), at(3));
+    records.on_value_stored(&value("a", None, Some(0), None), &PeerId::random(), at_secs(1));
+    records.on_provider_added(&provider("b", 3, RecordOrigin::Put), at_secs(2));
+    records.on_provider_added(&provider("b", 4, RecordOrigin::Put), at_secs(3));
     assert_eq!(keys(&records), ["b", "b", "a"]);
     assert_eq!(records.counts(), RecordCounts { values: 1, providers: 2 });
 
@@ -95,17 +88,17 @@ fn snapshot_lists_records_once_with_their_history() {
     records.stop_following();
     records.begin_snapshot();
     let held = StoredRecord { how: Some(RecordOrigin::Held), ..value("a", None, Some(0), None) };
-    records.on_value_stored(&held, &PeerId::random(), at(3_600));
-    records.on_provider_added(&provider("b", 4, RecordOrigin::Held), at(3_600));
-    records.on_provider_added(&provider("c", 4, RecordOrigin::Held), at(3_600));
+    records.on_value_stored(&held, &PeerId::random(), at_secs(3_600));
+    records.on_provider_added(&provider("b", 4, RecordOrigin::Held), at_secs(3_600));
+    records.on_provider_added(&provider("c", 4, RecordOrigin::Held), at_secs(3_600));
     assert_eq!(keys(&records), ["c", "b", "a"]);
     assert_eq!(records.counts(), RecordCounts { values: 1, providers: 2 });
-    records.finish_snapshot(at(3_600));
+    records.finish_snapshot(at_secs(3_600));
 
     let known = records.find_value(&Key::new("a")).expect("the value is listed");
     assert_eq!(known.origin(), RecordOrigin::Typed);
     assert_eq!(known.arrival_count, 1);
-    assert_eq!(known.first_arrived_at, Some(at(1)));
+    assert_eq!(known.first_arrived_at, Some(at_secs(1)));
 
     let new = records.find(&RecordIdentity::new(Key::new("c"), Some(peer(4)))).expect("the provider record is listed");
     assert_eq!(new.origin(), RecordOrigin::Put);
@@ -118,7 +111,7 @@ fn snapshot_lists_records_once_with_their_history() {
 fn record_history_is_bounded() {
     let mut records = Records::default();
     for second in 0..100 {
-        let now = at(second);
+        let now = at_secs(second);
         records.on_value_stored(&value("a", Some(1), None, TTL), &PeerId::random(), now);
         records.refused(&Key::new("x"), second % 2 == 0, peer(2), &Failure::StoreFull, now);
         records.on_value_stored(&value(&second.to_string(), Some(1), None, TTL), &PeerId::random(), now);
@@ -140,43 +133,43 @@ fn next_resend_is_predicted() {
         records.on_value_stored(&report, &PeerId::random(), now);
         newest(&records).clone()
     };
-    let own = store(value("a", None, Some(0), None), at(101));
-    let replica = store(value("b", Some(1), Some(1), TTL), at(103));
-    let short_lived = store(value("c", Some(1), Some(1), Some(Duration::from_secs(5))), at(104));
+    let own = store(value("a", None, Some(0), None), at_secs(101));
+    let replica = store(value("b", Some(1), Some(1), TTL), at_secs(103));
+    let short_lived = store(value("c", Some(1), Some(1), Some(Duration::from_secs(5))), at_secs(104));
 
     // Upkeep counts from the arrival of each record.
     let session = SessionInfo { republish: Duration::from_secs(8), ..SessionInfo::new(local_peer) };
-    let mut schedule = ResendSchedule::new(at(100));
-    assert_eq!(schedule.next_resend(&own, &session, at(105)), NextResend::At(at(109)));
-    assert_eq!(schedule.next_resend(&replica, &session, at(105)), NextResend::At(at(111)));
+    let mut schedule = ResendSchedule::new(at_secs(100));
+    assert_eq!(schedule.next_resend(&own, &session, at_secs(105)), NextResend::At(at_secs(109)));
+    assert_eq!(schedule.next_resend(&replica, &session, at_secs(105)), NextResend::At(at_secs(111)));
 
     // Demo nodes run kad's jobs.
     let session = SessionInfo { nodes: 1, ..session };
-    assert_eq!(schedule.next_resend(&own, &session, at(105)), NextResend::At(at(108)));
+    assert_eq!(schedule.next_resend(&own, &session, at_secs(105)), NextResend::At(at_secs(108)));
     assert_eq!(
-        schedule.next_resend(&own, &session, at(118)),
-        NextResend::At(at(124)),
+        schedule.next_resend(&own, &session, at_secs(118)),
+        NextResend::At(at_secs(124)),
         "runs are counted from the start"
     );
     assert_eq!(
-        schedule.next_resend(&replica, &session, at(105)),
-        NextResend::At(at(116)),
+        schedule.next_resend(&replica, &session, at_secs(105)),
+        NextResend::At(at_secs(116)),
         "a fresh replica is skipped once"
     );
-    assert_eq!(schedule.next_resend(&short_lived, &session, at(105)), NextResend::Never);
+    assert_eq!(schedule.next_resend(&short_lived, &session, at_secs(105)), NextResend::Never);
 
     // An observed run shifts the schedule, and the replica is no longer fresh.
-    schedule.on_query_started(Kind::Republish, at(109));
-    assert_eq!(schedule.next_resend(&own, &session, at(110)), NextResend::At(at(117)));
-    assert_eq!(schedule.next_resend(&replica, &session, at(110)), NextResend::At(at(117)));
+    schedule.on_query_started(Kind::Republish, at_secs(109));
+    assert_eq!(schedule.next_resend(&own, &session, at_secs(110)), NextResend::At(at_secs(117)));
+    assert_eq!(schedule.next_resend(&replica, &session, at_secs(110)), NextResend::At(at_secs(117)));
 
     let session = SessionInfo { republish: Duration::from_secs(22 * 3_600), ..session };
-    let schedule = ResendSchedule::new(at(100));
-    assert_eq!(schedule.next_resend(&own, &session, at(105)), NextResend::At(at(100 + 22 * 3_600)));
+    let schedule = ResendSchedule::new(at_secs(100));
+    assert_eq!(schedule.next_resend(&own, &session, at_secs(105)), NextResend::At(at_secs(100 + 22 * 3_600)));
 
     let mut providers = Records::default();
-    providers.on_provider_added(&provider("k", 1, RecordOrigin::Put), at(100));
-    assert_eq!(schedule.next_resend(newest(&providers), &session, at(105)), NextResend::Never);
+    providers.on_provider_added(&provider("k", 1, RecordOrigin::Put), at_secs(100));
+    assert_eq!(schedule.next_resend(newest(&providers), &session, at_secs(105)), NextResend::Never);
 }
 
 #[test]
@@ -197,9 +190,9 @@ fn followed_snapshots_reveal_renewed_and_removed_records() {
         let highlighted = records.iter().filter(|(_, record)| record.is_highlighted(now)).count();
         (highlighted, records.recently_removed(now).count())
     };
-    assert_eq!(snapshot(&[held(20)], at(10)), (0, 0), "the first snapshot marks no changes");
-    assert_eq!(snapshot(&[held(19)], at(11)), (0, 0));
-    assert_eq!(snapshot(&[held(20)], at(12)), (1, 0), "a later expiry means that the record was renewed");
-    assert_eq!(snapshot(&[held(18)], at(14)), (0, 0));
-    assert_eq!(snapshot(&[], at(15)), (0, 1), "the record was removed");
+    assert_eq!(snapshot(&[held(20)], at_secs(10)), (0, 0), "the first snapshot marks no changes");
+    assert_eq!(snapshot(&[held(19)], at_secs(11)), (0, 0));
+    assert_eq!(snapshot(&[held(20)], at_secs(12)), (1, 0), "a later expiry means that the record was renewed");
+    assert_eq!(snapshot(&[held(18)], at_secs(14)), (0, 0));
+    assert_eq!(snapshot(&[], at_secs(15)), (0, 1), "the record was removed");
 }

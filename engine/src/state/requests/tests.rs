@@ -3,11 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::dht::Failure;
-
-fn at(millis: u64) -> Timestamp {
-    Timestamp::from(Duration::from_millis(millis))
-}
+use crate::{dht::Failure, testing::at_millis};
 
 fn rpc(direction: Direction, kind: RpcKind, phase: Phase, peer: PeerId) -> Rpc {
     let query = (direction == Direction::Out).then_some(QueryId(1));
@@ -25,15 +21,15 @@ fn connecting_and_waiting_are_timed_separately() {
     let mut log = RequestLog::default();
     let peer = PeerId::random();
     let outbound = |phase| rpc(Direction::Out, RpcKind::GetValue, phase, peer);
-    log.record(&outbound(Phase::Dialing), at(100));
-    log.record(&outbound(Phase::Asked { after_dial: true }), at(140));
-    log.record(&outbound(answered()), at(150));
-    log.record(&outbound(REQUEST_SENT), at(200));
-    log.record(&outbound(answered()), at(203));
-    log.record(&outbound(REQUEST_SENT), at(300));
-    log.record(&outbound(Phase::Failed { failure: Failure::TimedOut }), at(400));
+    log.record(&outbound(Phase::Dialing), at_millis(100));
+    log.record(&outbound(Phase::Asked { after_dial: true }), at_millis(140));
+    log.record(&outbound(answered()), at_millis(150));
+    log.record(&outbound(REQUEST_SENT), at_millis(200));
+    log.record(&outbound(answered()), at_millis(203));
+    log.record(&outbound(REQUEST_SENT), at_millis(300));
+    log.record(&outbound(Phase::Failed { failure: Failure::TimedOut }), at_millis(400));
     // This response arrives after the timeout, so it is not timed.
-    log.record(&outbound(answered()), at(500));
+    log.record(&outbound(answered()), at_millis(500));
 
     let ms = Duration::from_millis;
     let expected =
@@ -59,7 +55,7 @@ fn failed_dials_count_as_attempts_but_not_as_requests() {
     let failed = || Phase::Failed { failure: Failure::Refused };
     for kind in [RpcKind::FindNode, RpcKind::AddProvider] {
         for phase in [Phase::Dialing, failed(), Phase::Dialing, REQUEST_SENT, failed(), REQUEST_SENT, failed()] {
-            log.record(&rpc(Direction::Out, kind, phase, peer), at(0));
+            log.record(&rpc(Direction::Out, kind, phase, peer), at_millis(0));
         }
         assert_eq!(log.total(Direction::Out, kind), 2);
         assert_eq!(log.sent_or_failed(kind), 3);
@@ -76,26 +72,26 @@ fn merged_snapshot_lists_each_request_once() {
 
     // While another node is selected, the log sees no requests.
     for (millis, peer) in (0..).zip(&peers[..40]) {
-        node.record(&request_from(*peer), at(millis));
+        node.record(&request_from(*peer), at_millis(millis));
     }
-    log.merge_snapshot(&node.map_time(|then| at(40).since(*then)), at(40));
+    log.merge_snapshot(&node.map_time(|then| at_millis(40).since(*then)), at_millis(40));
     assert_eq!(log.received_count(), 40);
     assert_eq!(log.newest_first().len(), 32);
 
     for (millis, peer) in (40..).zip(&peers[40..60]) {
-        node.record(&request_from(*peer), at(millis));
-        log.record(&request_from(*peer), at(millis));
+        node.record(&request_from(*peer), at_millis(millis));
+        log.record(&request_from(*peer), at_millis(millis));
     }
 
     // Another node is selected again, so the next snapshot overlaps with the log.
     for (millis, peer) in (60..).zip(&peers[60..70]) {
-        node.record(&request_from(*peer), at(millis));
+        node.record(&request_from(*peer), at_millis(millis));
     }
-    log.merge_snapshot(&node.map_time(|then| at(70).since(*then)), at(70));
+    log.merge_snapshot(&node.map_time(|then| at_millis(70).since(*then)), at_millis(70));
 
     let listed: Vec<PeerId> = log.newest_first().rev().map(|request| request.peer).collect();
     assert_eq!(listed, peers[8..70], "each request is listed exactly once");
-    assert_eq!(log.get(70).map(|request| (request.at, request.peer)), Some((at(69), peers[69])));
+    assert_eq!(log.get(70).map(|request| (request.at, request.peer)), Some((at_millis(69), peers[69])));
     assert_eq!(log.get(8), None);
     assert_eq!(log.get(71), None);
 }
@@ -106,16 +102,16 @@ fn request_log_is_bounded() {
     let peers: Vec<PeerId> = (0..50).map(|_| PeerId::random()).collect();
     let requests = RpcKind::ALL.into_iter().cycle().zip(peers.into_iter().cycle());
     for (millis, (kind, peer)) in (0..1_000_000).zip(requests) {
-        log.record(&rpc(Direction::In, kind, REQUEST_SENT, peer), at(millis));
+        log.record(&rpc(Direction::In, kind, REQUEST_SENT, peer), at_millis(millis));
         // The outbound requests never get a response.
-        log.record(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at(millis));
+        log.record(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at_millis(millis));
     }
 
     assert_eq!(log.received_count(), 1_000_000);
     assert_eq!(log.newest_first().len(), MAX_LISTED);
     assert!(log.pending.len() <= MAX_PENDING, "{} requests are pending", log.pending.len());
     assert_eq!(log.top_senders(3).iter().map(|(_, count)| *count).collect::<Vec<_>>(), [20, 20, 20]);
-    let activity = log.activity.recent(at(999_999), 1).flatten().next().expect("the last interval has requests");
+    let activity = log.activity.recent(at_millis(999_999), 1).flatten().next().expect("the last interval has requests");
     assert_eq!(activity.received.iter().sum::<u32>(), 5_000);
 }
 
@@ -140,9 +136,9 @@ proptest! {
         let peer = PeerId::random();
         let mut now = 0;
         for duration in &millis {
-            log.record(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at(now));
+            log.record(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at_millis(now));
             now += duration;
-            log.record(&rpc(Direction::Out, RpcKind::FindNode, answered(), peer), at(now));
+            log.record(&rpc(Direction::Out, RpcKind::FindNode, answered(), peer), at_millis(now));
         }
 
         let evicted = millis.len().saturating_sub(MAX_SAMPLES);

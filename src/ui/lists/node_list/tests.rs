@@ -1,18 +1,14 @@
 //! Sorting, filtering and paging of the node list.
 
-use libp2p::identity::Keypair;
-
-use super::*;
-use crate::ui::{ClickTarget, action::Action};
 use kadscope_engine::{
     dht::{Cause, NodeEvent, Outcome, PeerId, SessionInfo, Timestamp},
     event::{Event, NodeIndex},
     state::demo::LifecycleState,
+    testing::peer,
 };
 
-fn peer(number: u8) -> PeerId {
-    Keypair::ed25519_from_bytes([number; 32]).expect("any 32 bytes should be a valid key").public().to_peer_id()
-}
+use super::*;
+use crate::ui::{ClickTarget, action::Action};
 
 fn state() -> State {
     State::new(SessionInfo { nodes: 60, ..SessionInfo::new(peer(0)) })

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::{column, parse_json_lines, run_kadscope};
+use super::{column, parse_json_lines, run_line};
 use crate::common::assertions::{assert_contains, assert_ends_with, assert_starts_with};
 
 #[test]
@@ -10,7 +10,7 @@ fn every_combination_of_variables_is_a_row() {
     let commands = ["kill random:{share}%", "{query} {word}"];
     let args = "compare --demo 3 --runs 1 --vary share=0,100 --vary query=closest,get";
 
-    let output = run_kadscope(&format!("{args} --json"), &commands);
+    let output = run_line(&format!("{args} --json"), &commands);
     assert_eq!(output.exit_code, Some(0), "{output:?}");
     assert_eq!(output.stderr, "");
     let rows = parse_json_lines(&output.stdout);
@@ -18,7 +18,7 @@ fn every_combination_of_variables_is_a_row() {
     assert_eq!(column(&rows, "query"), ["closest", "get", "closest", "get"]);
     assert_eq!(column(&rows, "ok"), [1, 0, 0, 0]);
 
-    let table = run_kadscope(args, &commands).stdout;
+    let table = run_line(args, &commands).stdout;
     assert_starts_with(&table, "nodes   k  share    query      ok");
     assert_contains(&table, "\n    3  20    100      get  0 of 1");
 }
@@ -27,7 +27,7 @@ fn every_combination_of_variables_is_a_row() {
 fn csv_appends_variables_and_has_no_formulas() {
     let args = "compare --demo 2 --runs 1 --csv --vary key==1+1,a\"b --vary offset=-5";
 
-    let csv = run_kadscope(args, &["put a x{key}{offset}"]).stdout;
+    let csv = run_line(args, &["put a x{key}{offset}"]).stdout;
 
     let lines: Vec<&str> = csv.lines().collect();
     assert_eq!(lines.len(), 3, "{csv}");
@@ -42,7 +42,7 @@ fn values_keep_their_spelling() {
     let recording = dir.path().join("runs.jsonl");
     let commands = [&format!("record '{}'", recording.display()), "put {word} x{a} {b} {\"c\":1}"];
 
-    let output = run_kadscope("compare --demo 2 --runs 1 --jobs 1 --json --vary a={b} --vary b=7,007", &commands);
+    let output = run_line("compare --demo 2 --runs 1 --jobs 1 --json --vary a={b} --vary b=7,007", &commands);
 
     assert_eq!(
         output.stderr,
@@ -57,7 +57,7 @@ fn values_keep_their_spelling() {
 fn values_may_contain_the_word_placeholder() {
     let args = "compare --demo 3 --runs 1 --json --vary key={word},{wrod}";
 
-    let output = run_kadscope(args, &["put word1 x", "get {key}"]);
+    let output = run_line(args, &["put word1 x", "get {key}"]);
 
     assert_eq!(column(&parse_json_lines(&output.stdout), "ok"), [1, 0]);
     assert_contains(&output.stderr, "unknown placeholder {wrod} is left unchanged; did you mean {word}?");
@@ -65,7 +65,7 @@ fn values_may_contain_the_word_placeholder() {
 
 #[test]
 fn unknown_placeholders_and_unused_variables_cause_warnings() {
-    let output = run_kadscope("compare --demo 2 --runs 2 --vary share=1", &["put {wrod} {payload}", "closest {wrod}"]);
+    let output = run_line("compare --demo 2 --runs 2 --vary share=1", &["put {wrod} {payload}", "closest {wrod}"]);
 
     assert_eq!(output.exit_code, Some(0), "{output:?}");
     assert_eq!(
@@ -102,7 +102,7 @@ fn invalid_variables_are_refused_before_any_run() {
         ("a=50,150", "invalid command `kill random:150%`"),
         (too_many.as_str(), "too many combinations"),
     ] {
-        let output = run_kadscope(&format!("compare --demo 3 --vary {variables}"), &commands);
+        let output = run_line(&format!("compare --demo 3 --vary {variables}"), &commands);
 
         assert_eq!(output.exit_code, Some(2), "{variables}: {output:?}");
         assert_contains(&output.stderr, expected);
@@ -112,7 +112,7 @@ fn invalid_variables_are_refused_before_any_run() {
 
 #[test]
 fn excluded_run_is_reported_with_its_variables() {
-    let output = run_kadscope("compare --demo 3 --runs 1 --json --vary n=1,9", &["kill random:{n}", "closest a"]);
+    let output = run_line("compare --demo 3 --runs 1 --json --vary n=1,9", &["kill random:{n}", "closest a"]);
 
     assert_eq!(output.exit_code, Some(1), "{output:?}");
     assert_eq!(column(&parse_json_lines(&output.stdout), "n"), [1]);

@@ -1,6 +1,6 @@
 //! Tests of the longest durations that options accept.
 
-use super::{InteractiveProcess, assert_exit_code, loopback_args, run};
+use super::{InteractiveProcess, assert_exit_code, loopback_args, run_kadscope};
 use crate::common::{assertions::assert_contains, process::stderr_text, reserve_port};
 
 const OPTIONS: [&str; 5] = ["--timeout", "--ready", "--record-ttl", "--republish", "--slow-after"];
@@ -8,7 +8,7 @@ const OPTIONS: [&str; 5] = ["--timeout", "--ready", "--record-ttl", "--republish
 #[test]
 fn duration_that_would_overflow_the_clock_is_refused() {
     for option in OPTIONS.into_iter().chain(["--latency"]) {
-        let output = run(&["--demo", "3", option, "500000000000years"], &["put a b"]);
+        let output = run_kadscope(&["--demo", "3", option, "500000000000years"], &["put a b"]);
 
         assert_exit_code(&output, 2);
         assert_contains(&stderr_text(&output), "must be at most 10000 years");
@@ -23,7 +23,7 @@ fn longest_duration_works() {
     let server = InteractiveProcess::start(&["--no-mdns", "--listen", &address]);
 
     let args = [&loopback_args(&["--peer", &address])[..], &longest].concat();
-    let output = run(&args, &["put a b", "provide a", "get a", "copies a", "records"]);
+    let output = run_kadscope(&args, &["put a b", "provide a", "get a", "copies a", "records"]);
 
     assert_exit_code(&output, 0);
     assert_eq!(server.finish(), Some(0));

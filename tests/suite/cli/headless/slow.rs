@@ -2,7 +2,7 @@
 
 use std::net::TcpListener;
 
-use super::{LOOPBACK_ARGS, result_lines, run};
+use super::{LOOPBACK_ARGS, result_lines, run_kadscope};
 use crate::common::assertions::assert_contains;
 
 #[test]
@@ -11,7 +11,7 @@ fn dial_to_silent_listener_times_out() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
     let port = listener.local_addr().expect("the listener should have an address").port();
 
-    let output = run(&LOOPBACK_ARGS, &[&format!("dial /ip4/127.0.0.1/tcp/{port}")]);
+    let output = run_kadscope(&LOOPBACK_ARGS, &[&format!("dial /ip4/127.0.0.1/tcp/{port}")]);
 
     assert_eq!(result_lines(&output), ["not ok: could not connect: timed out"]);
 }
@@ -23,7 +23,7 @@ fn dial_to_silent_listener_times_out() {
 fn value_expires_once_its_publisher_is_gone() {
     let args = ["--demo", "12", "--k", "4", "--record-ttl", "4s", "--republish", "1s", "--latency", "0"];
 
-    let output = run(&args, &["put a b", "be far:1:a", "kill n0", "wait 8s", "get a"]);
+    let output = run_kadscope(&args, &["put a b", "be far:1:a", "kill n0", "wait 8s", "get a"]);
 
     let results = result_lines(&output);
     assert_contains(results.last().expect("the commands should print results"), "not found");

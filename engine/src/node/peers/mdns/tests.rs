@@ -1,6 +1,7 @@
 //! Tests the events that result from mDNS messages.
 
 use super::*;
+use crate::testing::peer;
 
 /// An [`Mdns`] with interfaces at 10.0.0.1 and 192.168.7.1, which receives its socket events from the test.
 struct Harness {
@@ -11,10 +12,6 @@ struct Harness {
 const LOCAL_PEER: u8 = 0;
 const NEIGHBOR_IP: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 9);
 const LOCAL_IP: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
-
-fn peer(number: u8) -> PeerId {
-    PeerId::from_bytes(&[0, 1, number]).expect("an identity multihash")
-}
 
 fn multiaddr(address: &str) -> Multiaddr {
     address.parse().expect("valid multiaddr")

@@ -2,21 +2,12 @@
 
 use std::ops::RangeInclusive;
 
-use libp2p::identity::Keypair;
-
 use super::*;
 use crate::{
     dht::{Cause, Direction, NodeEvent, Outcome, Phase, QueryId, Rpc, RpcKind, SessionInfo},
     event::{Event, PeerCopy, RecordKind},
+    testing::{at_secs, peer},
 };
-
-fn peer(seed: u8) -> PeerId {
-    Keypair::ed25519_from_bytes([seed; 32]).expect("any 32 bytes are a valid key").public().to_peer_id()
-}
-
-fn at(seconds: u64) -> Timestamp {
-    Timestamp::from(Duration::from_secs(seconds))
-}
 
 /// Creates a node whose copies expire after 20 seconds, and which republishes them every hour.
 fn new_node() -> State {
@@ -35,13 +26,13 @@ fn start_query(state: &mut State, id: u64, kind: Kind, seconds: u64) {
         cause: Cause::Command(id),
         known: vec![],
     };
-    state.apply(&Event::Node(event), at(seconds));
+    state.apply(&Event::Node(event), at_secs(seconds));
 }
 
 fn finish_query(state: &mut State, id: u64, seconds: u64) {
     let event =
         NodeEvent::QueryFinished { query: QueryId(id), asked: 4, answered: 4, failed: 0, outcome: Outcome::default() };
-    state.apply(&Event::Node(event), at(seconds));
+    state.apply(&Event::Node(event), at_secs(seconds));
 }
 
 /// Simulates a `put` that stores the value at the peers with the given seeds.
@@ -59,7 +50,7 @@ fn run_put(state: &mut State, id: u64, seconds: u64, seeds: RangeInclusive<u8>) 
                 late: false,
                 reply: None,
             };
-            state.apply(&Event::Node(NodeEvent::Rpc(rpc)), at(seconds));
+            state.apply(&Event::Node(NodeEvent::Rpc(rpc)), at_secs(seconds));
         }
     }
     finish_query(state, id, seconds);
@@ -84,12 +75,12 @@ fn run_copies(state: &mut State, id: u64, seconds: u64, holders: &[(u8, u64)]) -
     let closest = (1..=4).map(copy_at).collect();
     let copies = Box::new(CopyReport::new(RecordKind::Value, closest, false));
     let query = QueryId(id);
-    state.apply(&Event::Copies { query, key: Key::new("a"), copies }, at(seconds));
+    state.apply(&Event::Copies { query, key: Key::new("a"), copies }, at_secs(seconds));
     state.queries.get(query).and_then(Query::format_result).expect("the query has finished").into()
 }
 
 fn expiry_message(state: &State, seconds: u64) -> Option<String> {
-    state.known_copies(&Key::new("a")).describe_expired(at(seconds))
+    state.known_copies(&Key::new("a")).describe_expired(at_secs(seconds))
 }
 
 #[test]
@@ -124,7 +115,7 @@ fn copies_at_programs_that_ignore_ttl_do_not_count_as_expired() {
     let mut node = new_node();
     let identified =
         NodeEvent::Identified { peer: peer(1), agent: "kubo/0.34.1".to_owned(), protocols: vec![], addresses: vec![] };
-    node.apply(&Event::Node(identified), at(1));
+    node.apply(&Event::Node(identified), at_secs(1));
     run_put(&mut node, 1, 10, 1..=2);
     assert_eq!(expiry_message(&node, 32).as_deref(), Some("1 of 2 copies expired 2 s ago"));
 }
@@ -132,7 +123,7 @@ fn copies_at_programs_that_ignore_ttl_do_not_count_as_expired() {
 #[test]
 fn expiry_is_unknown_after_unobserved_republish() {
     let select = |node: &mut State, seconds| {
-        node.apply(&Event::Looking { name: "n0".to_owned(), peer: peer(0) }, at(seconds));
+        node.apply(&Event::Looking { name: "n0".to_owned(), peer: peer(0) }, at_secs(seconds));
     };
     let mut node = new_node();
     run_put(&mut node, 1, 10, 1..=4);
