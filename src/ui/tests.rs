@@ -380,12 +380,12 @@ fn peer_is_found_by_name_id_and_tail() {
 #[test]
 fn every_tail_on_screen_is_found() {
     let mut state = empty_state();
-    for _ in 0..100 {
-        state.apply(&peer_discovered(PeerId::random()), Timestamp::default());
+    for number in 1..=100 {
+        state.apply(&peer_discovered(peer(number)), Timestamp::default());
     }
-    for peer in peer_ids(&state) {
+    for peer in (1..=100).map(peer) {
         let found = resolve_peer_name(&state, &DemoNetwork::default(), &kadscope_engine::dht::short_id(&peer));
-        assert!(matches!(found, NameMatch::One(one) if one == peer) || matches!(found, NameMatch::Many(_)), "{peer}");
+        assert_eq!(found, NameMatch::One(peer));
     }
 }
 

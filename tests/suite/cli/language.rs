@@ -5,12 +5,13 @@ use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 use kadscope_engine::{
     command::{
-        COMMANDS, ChangeFilter, Command, CompletionSources, DemoCommand, Destination, DialTarget, Expectation,
-        JumpTarget, KeySelector, ModeChoice, NameMatch, NodeCommand, NodeSelector, PlainKey, SPEED_EXPONENTS,
-        ScreenFormat, ScriptCommand, ScriptVariable, SessionCommand, complete, parse,
+        COMMANDS, ChangeFilter, Command, CompletionSources, DemoCommand, Destination, DialTarget, DirectQuery,
+        Expectation, JumpTarget, KeySelector, ModeChoice, NameMatch, NodeCommand, NodeSelector, PlainKey,
+        SPEED_EXPONENTS, ScreenFormat, ScriptCommand, ScriptVariable, SessionCommand, command_for_line, complete,
+        parse,
     },
     dht::{Key, Multiaddr},
-    event::{NodeIndex, Quorum, verdict::OutcomeCode},
+    event::{CrawlPlan, NodeIndex, Quorum, RecordKind, verdict::OutcomeCode},
     testing::peer,
 };
 use proptest::{
@@ -18,6 +19,8 @@ use proptest::{
     option,
     prelude::*,
     sample::{Index, select},
+    strategy::ValueTree as _,
+    test_runner::TestRunner,
 };
 
 /// The CID of the text `hello`.
@@ -74,8 +77,22 @@ fn keys() -> impl Strategy<Value = Key> {
     let text = prop_oneof![
         "\\PC{1,12}",
         any::<String>(),
-        select(vec!["0x12", "hash:a", "\"", "'a", "a b", " ", "n7abcd", CID, "/ipfs/bafkqaaa", "bafybeix", IPNS_NAME])
-            .prop_map(str::to_owned)
+        select(vec![
+            "0x12",
+            "hash:a",
+            "\"",
+            "'a",
+            "a b",
+            " ",
+            "n7abcd",
+            "off",
+            "--every",
+            CID,
+            "/ipfs/bafkqaaa",
+            "bafybeix",
+            IPNS_NAME
+        ])
+        .prop_map(str::to_owned)
     ];
     prop_oneof![text.prop_map(|text| Key::new(text.into_bytes())), vec(any::<u8>(), 1..40).prop_map(Key::new)]
         .prop_filter("a key is not empty", |key| !key.bytes().is_empty())
@@ -101,6 +118,11 @@ fn commands() -> impl Strategy<Value = Command> {
         any::<NonZeroUsize>().prop_map(Quorum::N)
     ];
     let modes = select(vec![ModeChoice::Server, ModeChoice::Client, ModeChoice::Auto]);
+    let targets = || prop_oneof![addresses().prop_map(DialTarget::Address), peers().prop_map(DialTarget::Peer)];
+    let direct_queries =
+        prop_oneof![Just(DirectQuery::Ping), Just(DirectQuery::Table), keys().prop_map(DirectQuery::Key)];
+    let copy_kinds =
+        select(vec![(RecordKind::Value, false), (RecordKind::Provider, false), (RecordKind::Provider, true)]);
     let node_commands = prop_oneof![
         prop_oneof![keys(), Just(Key::new("--output"))].prop_map(|key| NodeCommand::Get { key }),
         (prop_oneof![keys(), Just(Key::new("--region")), Just(Key::new("--file"))], values(), any::<bool>())
@@ -112,8 +134,15 @@ fn commands() -> impl Strategy<Value = Command> {
         peers().prop_map(|peer| NodeCommand::Closest { key: Key::new(peer.to_bytes()) }),
         Just(NodeCommand::Bootstrap),
         Just(NodeCommand::Reachable),
-        addresses().prop_map(|address| NodeCommand::Dial(DialTarget::Address(address))),
-        peers().prop_map(|peer| NodeCommand::Dial(DialTarget::Peer(peer))),
+        targets().prop_map(NodeCommand::Dial),
+        (targets(), direct_queries).prop_map(|(target, query)| NodeCommand::Ask { target, query }),
+        (keys(), copy_kinds, option::of((1..3_600_u64).prop_map(Duration::from_secs))).prop_map(
+            |(key, (kind, needs_reachable), interval)| NodeCommand::Copies { key, kind, interval, needs_reachable }
+        ),
+        Just(NodeCommand::StopCopies),
+        (any::<bool>(), 1..=1_000_usize, 1..=500_000_usize)
+            .prop_map(|(read_tables, parallel, limit)| NodeCommand::Crawl(CrawlPlan { read_tables, parallel, limit })),
+        Just(NodeCommand::StopCrawl),
         (peers(), addresses()).prop_map(|(peer, address)| NodeCommand::Add { peer, address }),
         peers().prop_map(|peer| NodeCommand::Forget { peer }),
         keys().prop_map(|key| NodeCommand::Remove { key }),
@@ -166,9 +195,8 @@ fn node_selections() -> impl Strategy<Value = NodeSelector> {
 fn demo_commands() -> impl Strategy<Value = DemoCommand> {
     let selections = || vec(node_selections(), 1..4);
     prop_oneof![
-        node_selections()
-            .prop_filter("one node", NodeSelector::is_single)
-            .prop_map(|node| DemoCommand::Be { disjoint_paths: false, node }),
+        (node_selections().prop_filter("one node", NodeSelector::is_single), any::<bool>())
+            .prop_map(|(node, disjoint_paths)| DemoCommand::Be { node, disjoint_paths }),
         (1..10_000_usize, any::<bool>()).prop_map(|(count, paused)| DemoCommand::Spawn { count, paused }),
         (any::<bool>(), selections()).prop_map(|(silent, nodes)| DemoCommand::Kill { silent, nodes }),
         selections().prop_map(|nodes| DemoCommand::Restart { nodes }),
@@ -232,6 +260,11 @@ fn session_commands() -> impl Strategy<Value = SessionCommand> {
             .prop_map(|(destination, key)| SessionCommand::GetToFile { destination, key }),
         (option::of(durations()), option::of(any::<u8>().prop_map(peer)))
             .prop_map(|(period, peer)| SessionCommand::Changes(ChangeFilter { period, peer })),
+        option::of(any::<u8>().prop_map(peer)).prop_map(|node| SessionCommand::Records { node }),
+        option::of(keys()).prop_map(|key| SessionCommand::Census { key }),
+        option::of("[a-z]{1,8}").prop_map(|name| SessionCommand::Theme { name }),
+        Just(SessionCommand::Mdns),
+        Just(SessionCommand::Requests),
         Just(SessionCommand::Id),
         Just(SessionCommand::Clear),
         Just(SessionCommand::Peers),
@@ -258,6 +291,22 @@ fn every_command_example_round_trips() {
     }
 }
 
+#[test]
+fn formatted_command_round_trips() {
+    let commands = commands();
+    let mut runner = TestRunner::deterministic();
+    // A command without arguments has only one form, which is its example.
+    let mut missing: Vec<_> = COMMANDS.iter().filter(|spec| spec.usage() != spec.name).collect();
+    for _ in 0..3_000 {
+        let command = commands.new_tree(&mut runner).expect("a command can be generated").current();
+        let line = command.to_string();
+        assert!(!line.chars().any(char::is_control), "{line:?}");
+        assert_eq!(parse(&line, &find_peer), Ok(command), "{line}");
+        missing.retain(|spec| Some(*spec) != command_for_line(&line));
+    }
+    assert!(missing.is_empty(), "no generator produces {missing:?}");
+}
+
 proptest! {
     #[test]
     fn parse_error_has_valid_position_and_message(line in lines()) {
@@ -270,12 +319,6 @@ proptest! {
         }
     }
 
-    #[test]
-    fn formatted_command_round_trips(command in commands()) {
-        let line = command.to_string();
-        prop_assert!(!line.chars().any(char::is_control), "{line:?}");
-        prop_assert_eq!(parse(&line, &find_peer), Ok(command), "{}", line);
-    }
 
     #[test]
     fn completion_is_valid_in_any_line(

@@ -249,23 +249,24 @@ mod tests {
         }
     }
 
-    proptest! {
-        #[test]
-        fn private_address_from_public_peer_is_not_dialed(returned: Vec<(bool, std::net::IpAddr)>) {
-            let mut frontier = Frontier::new(PeerId::random(), 1_000);
+    #[test]
+    fn private_address_from_public_peer_is_not_dialed() {
+        let public = "/ip4/8.8.8.8/tcp/1";
+        for host in ["ip4/10.0.0.1", "ip4/192.168.1.1", "ip4/100.64.0.1", "ip6/fd00::1", "ip6/::ffff:172.16.0.1"] {
+            let private = format!("/{host}/tcp/1");
             let peer = PeerId::random();
-            for (is_public, ip) in returned {
-                let from = if is_public { AddressScope::Public } else { AddressScope::Private };
-                frontier.add_peers(from, &[(peer, vec![Multiaddr::from(ip).with(libp2p::multiaddr::Protocol::Tcp(1))])]);
-                if is_public {
-                    continue;
-                }
-                let Some(visit) = frontier.next_visit() else { continue };
-                let dialed = visit.addresses.unwrap_or_default();
-                prop_assert!(dialed.iter().all(|address| AddressScope::from_address(address) >= Some(AddressScope::Private)));
-            }
-            let dialed = frontier.next_visit().map(|visit| visit.addresses.unwrap_or_default()).unwrap_or_default();
-            prop_assert!(dialed.iter().all(|address| AddressScope::from_address(address) == Some(AddressScope::Public)));
+            let returned = [(peer, parse_addresses(&[&private, public]))];
+            let mut frontier = Frontier::new(PeerId::random(), 10);
+            let mut dial_after = |source_scope| {
+                frontier.add_peers(source_scope, &returned);
+                let visit = frontier.next_visit();
+                frontier.mark_failed(peer);
+                visit.map(|visit| visit.addresses)
+            };
+
+            assert_eq!(dial_after(AddressScope::Public), Some(Ok(parse_addresses(&[public]))), "{private}");
+            assert_eq!(dial_after(AddressScope::Public), None, "{private}");
+            assert_eq!(dial_after(AddressScope::Private), Some(Ok(parse_addresses(&[&private]))));
         }
     }
 }
