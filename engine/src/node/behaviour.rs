@@ -6,6 +6,11 @@ mod keep_alive;
 
 use std::{io, num::NonZeroUsize, time::Duration};
 
+use autonat::AutoNat;
+pub(super) use autonat::{DIAL_REQUEST_PROTOCOL, DialBack};
+use boxed_identify::BoxedIdentify;
+use keep_alive::KeepAlive;
+pub(super) use keep_alive::KeepReason;
 use libp2p::{
     Multiaddr, PeerId, StreamProtocol, connection_limits,
     core::Endpoint,
@@ -17,12 +22,6 @@ use libp2p::{
 
 use super::{Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store, wire};
 use crate::command::ModeChoice;
-use autonat::AutoNat;
-use boxed_identify::BoxedIdentify;
-use keep_alive::KeepAlive;
-
-pub(super) use autonat::{DIAL_REQUEST_PROTOCOL, DialBack};
-pub(super) use keep_alive::KeepReason;
 
 /// How often mDNS queries for peers once it has found one. With the default of five minutes, a program that starts
 /// later could go unnoticed for that long, because its own query does not announce it.
@@ -87,6 +86,11 @@ impl Behaviour {
 }
 
 pub(super) const AGENT: &str = concat!("kadscope/", env!("CARGO_PKG_VERSION"));
+
+/// Returns whether a peer is a regular kadscope node. Demo nodes, which stand for other programs, lack AutoNAT.
+pub(super) fn is_regular_kadscope(info: &identify::Info) -> bool {
+    info.agent_version.starts_with("kadscope/") && info.protocols.contains(&autonat::DIAL_BACK_PROTOCOL)
+}
 
 /// Returns the identify configuration for a node with the given identity.
 pub(super) fn identify_config(identity: &Keypair) -> identify::Config {

@@ -28,16 +28,21 @@ mod servers;
 #[cfg(test)]
 mod tests;
 
-pub(super) use job::{Action, Job, JobResult, LocalNode, Report};
-pub(super) use repair::FoundCopy;
-
 use std::{
     mem,
     ops::Range,
     time::{Duration, Instant},
 };
 
+use entry::{Entry, Unsent};
+use handover::Neighborhood;
+use job::Purpose;
+pub(super) use job::{Action, Job, JobResult, LocalNode, Report};
 use libp2p::kad::Record;
+pub(super) use repair::FoundCopy;
+use repair::{Authorship, Comparison, Repair};
+use schedule::Schedule;
+use servers::Servers;
 
 use super::{
     Config, RecordRules,
@@ -48,12 +53,6 @@ use crate::{
     dht::{Direction, Failure, Key, PeerId, Position},
     event::{DataWarning, RecordKind, RecordName, Warning},
 };
-use entry::{Entry, Unsent};
-use handover::Neighborhood;
-use job::Purpose;
-use repair::{Authorship, Comparison, Repair};
-use schedule::Schedule;
-use servers::Servers;
 
 /// The limit on concurrent jobs. kad drops requests beyond 32 per connection.
 const MAX_RUNNING_JOBS: usize = 8;
@@ -260,6 +259,10 @@ impl Upkeep {
         self.on_peer_responded(&peer, now);
     }
 
+    pub(super) fn on_identified(&mut self, peer: PeerId, is_kadscope: bool) {
+        self.servers.on_identified(peer, is_kadscope);
+    }
+
     /// Makes the records due that have reached no peer, unless `server` has refused them already.
     fn retry_stalled_records(&mut self, server: &PeerId, now: Instant) {
         let stalled = self.schedule.select(|_, entry| entry.unsent.is_some() || entry.failures > 0);
@@ -374,7 +377,9 @@ impl Upkeep {
         // These replace whatever the newcomer holds, so they must not be sent without looking.
         if value.publisher.is_none_or(|publisher| publisher == self.settings.local_peer) {
             self.schedule.advance(&record, now);
-        } else if let Some(job) = self.start_job(&record, Purpose::Handover(peer)) {
+        } else if self.servers.is_kadscope(&peer)
+            && let Some(job) = self.start_job(&record, Purpose::Handover(peer))
+        {
             self.actions.push(Action::Send { job, record: value, peers: vec![peer] });
         }
     }
@@ -441,8 +446,11 @@ impl Upkeep {
 
     /// Sends a value to those of the `closest` peers that lack it.
     fn spread(&mut self, mut job: Job, record: Record, mut closest: Vec<PeerId>, found: &[FoundCopy], now: Instant) {
+        let is_own = |record: &Record| record.publisher == Some(self.settings.local_peer);
+        // Another program gets only this node's own value, and never in place of somebody else's.
         closest.retain(|peer| match found.iter().find(|copy| copy.holder == *peer) {
-            Some(copy) => copy.record.value != record.value,
+            _ if !self.servers.is_kadscope(peer) && !is_own(&record) => false,
+            Some(copy) => copy.record.value != record.value && (self.servers.is_kadscope(peer) || is_own(&copy.record)),
             None => !self.servers.is_refusing(peer, now),
         });
         let copies = || found.iter().filter(|copy| copy.record.value == record.value);

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use kadscope_engine::{
-    dht::{Kind, NodeEvent},
+    dht::{Kind, NodeEvent, RpcKind},
     event::Event,
-    node::Config,
+    node::{Config, Policy},
     state::{PeerStatus, State, records::Transfer},
 };
 
@@ -235,4 +235,28 @@ async fn upkeep_leaves_the_queries_of_commands_in_the_list() {
     assert_eq!(finished().filter(|query| query.kind == Kind::Put).count(), 30);
     assert!(finished().filter(|query| query.is_upkeep).count() <= 6);
     assert!(publisher.state.queries.iter().all(|query| query.violations.is_empty()));
+}
+
+/// Starts a node that stores values as libp2p-kad does.
+async fn start_other_program() -> NodeHarness {
+    NodeHarness::start_isolated(|config| config.policy = Policy::PLAIN_DEMO).await
+}
+
+#[tokio::test]
+async fn joining_watching_and_leaving_send_another_program_no_replica() {
+    let mut node = NodeHarness::start_isolated(|config| config.republish_interval = Duration::from_secs(1)).await;
+    publish_and_leave(&mut node, "put updated old", |_| {}).await;
+    publish_and_leave(&mut node, "put removed old", |_| {}).await;
+    let mut other = start_other_program().await;
+    publish_and_leave(&mut other, "put updated new", |config| config.record_ttl /= 2).await;
+
+    connect(&mut node, &mut other).await;
+    let sender = node.state.session.peer;
+    let count = |other: &NodeHarness, kind: RpcKind| {
+        other.state.requests.newest_first().filter(|request| request.peer == sender && request.kind == kind).count()
+    };
+    other.wait_until(|other| count(other, RpcKind::GetValue) >= 10).await;
+    node.stop().await;
+    other.wait_for_state(|state| state.peers.connected_count() == 0).await;
+    assert_eq!(count(&other, RpcKind::PutValue), 0);
 }

@@ -19,7 +19,7 @@ use tokio::sync::oneshot;
 
 /// The protocol that AutoNAT servers offer.
 pub(in crate::node) const DIAL_REQUEST_PROTOCOL: StreamProtocol = StreamProtocol::new("/libp2p/autonat/2/dial-request");
-const DIAL_BACK_PROTOCOL: StreamProtocol = StreamProtocol::new("/libp2p/autonat/2/dial-back");
+pub(super) const DIAL_BACK_PROTOCOL: StreamProtocol = StreamProtocol::new("/libp2p/autonat/2/dial-back");
 
 /// Receives a stream. It is dropped if the stream cannot be opened.
 type StreamSender = oneshot::Sender<Stream>;

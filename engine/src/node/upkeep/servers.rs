@@ -45,6 +45,7 @@ struct Server {
     id: ServerId,
     position: Position,
     status: Status,
+    is_kadscope: bool,
     /// When its handover ended. Until then, it is a newcomer.
     settled_at: Option<Instant>,
     /// The number of values in a row that it has refused.
@@ -88,6 +89,14 @@ impl Servers {
 
     pub(super) fn connected(&self) -> impl Iterator<Item = &PeerId> {
         self.by_peer.iter().filter(|(_, server)| server.status == Status::Connected).map(|(peer, _)| peer)
+    }
+
+    pub(super) fn on_identified(&mut self, peer: PeerId, is_kadscope: bool) {
+        self.get_or_insert(peer).is_kadscope = is_kadscope;
+    }
+
+    pub(super) fn is_kadscope(&self, peer: &PeerId) -> bool {
+        self.by_peer.get(peer).is_some_and(|server| server.is_kadscope)
     }
 
     pub(super) fn id(&self, peer: &PeerId) -> Option<ServerId> {
@@ -213,6 +222,7 @@ impl Servers {
             id,
             position: Position::from_peer(&peer),
             status: Status::Lost,
+            is_kadscope: false,
             settled_at: None,
             refusals: 0,
             backoff: None,

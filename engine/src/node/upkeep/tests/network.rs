@@ -320,6 +320,7 @@ impl Network {
                     machine.routing_table.push(peer);
                 }
                 upkeep.on_server(peer, direction, machine.now);
+                upkeep.on_identified(peer, true);
             }
         }
     }
