@@ -26,6 +26,9 @@ mod supervisor;
 mod tables;
 mod unreachable;
 
+pub use memory::max_parallel_networks;
+pub use tables::SettledTables;
+
 use std::{
     collections::{HashSet, VecDeque},
     io,
@@ -33,16 +36,6 @@ use std::{
     time::Duration,
 };
 
-use churn::Churn;
-use inspect::InspectedNode;
-use memory::Footprint;
-pub use memory::max_parallel_networks;
-use oracle::{LastTarget, ObservedNode};
-use plan::Plan;
-use sleeping::SleepState;
-use statistics::{ClockReading, RefreshTimer, StatisticsCollector};
-use supervisor::{NodeFailure, Supervisor};
-pub use tables::SettledTables;
 use tokio::{
     sync::{mpsc, watch},
     time::{Instant, sleep_until, timeout_at},
@@ -59,6 +52,14 @@ use crate::{
         demo::{LifecycleState, NodeRole},
     },
 };
+use churn::Churn;
+use inspect::InspectedNode;
+use memory::Footprint;
+use oracle::{LastTarget, ObservedNode};
+use plan::Plan;
+use sleeping::SleepState;
+use statistics::{ClockReading, RefreshTimer, StatisticsCollector};
+use supervisor::{NodeFailure, Supervisor};
 
 /// Limit on the size of a demo network. More nodes would take gigabytes even while they sleep.
 pub const MAX_NODES: usize = 1_000_000;

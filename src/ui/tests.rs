@@ -7,14 +7,6 @@ mod script;
 
 use std::time::Duration;
 
-use kadscope_engine::{
-    command::{NameMatch, NodeCommand},
-    dht::{Bucket, Cause, Direction, Entry, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Via},
-    event::{Event, NodeIndex},
-    replay::PlaybackState,
-    state::{Query, demo::LifecycleState, resolve_peer_name},
-    testing::peer,
-};
 use proptest::{prelude::*, sample::select};
 use tui_input::InputRequest;
 
@@ -22,6 +14,14 @@ use super::{
     ClickTarget, Row,
     status_message::{REPLAY_ONLY_MESSAGE, StatusMessage},
     *,
+};
+use kadscope_engine::{
+    command::{NameMatch, NodeCommand},
+    dht::{Bucket, Cause, Direction, Entry, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Via},
+    event::{Event, NodeIndex},
+    replay::PlaybackState,
+    state::{Query, demo::LifecycleState, resolve_peer_name},
+    testing::peer,
 };
 
 fn empty_state() -> State {

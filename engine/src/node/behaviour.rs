@@ -6,11 +6,6 @@ mod keep_alive;
 
 use std::{io, num::NonZeroUsize, time::Duration};
 
-use autonat::AutoNat;
-pub(super) use autonat::{DIAL_REQUEST_PROTOCOL, DialBack};
-use boxed_identify::BoxedIdentify;
-use keep_alive::KeepAlive;
-pub(super) use keep_alive::KeepReason;
 use libp2p::{
     Multiaddr, PeerId, StreamProtocol, connection_limits,
     core::Endpoint,
@@ -22,6 +17,12 @@ use libp2p::{
 
 use super::{Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store, wire};
 use crate::command::ModeChoice;
+use autonat::AutoNat;
+use boxed_identify::BoxedIdentify;
+use keep_alive::KeepAlive;
+
+pub(super) use autonat::{DIAL_REQUEST_PROTOCOL, DialBack};
+pub(super) use keep_alive::KeepReason;
 
 /// How often mDNS queries for peers once it has found one. With the default of five minutes, a program that starts
 /// later could go unnoticed for that long, because its own query does not announce it.

@@ -28,21 +28,16 @@ mod servers;
 #[cfg(test)]
 mod tests;
 
+pub(super) use job::{Action, Job, JobResult, LocalNode, Report};
+pub(super) use repair::FoundCopy;
+
 use std::{
     mem,
     ops::Range,
     time::{Duration, Instant},
 };
 
-use entry::{Entry, Unsent};
-use handover::Neighborhood;
-use job::Purpose;
-pub(super) use job::{Action, Job, JobResult, LocalNode, Report};
 use libp2p::kad::Record;
-pub(super) use repair::FoundCopy;
-use repair::{Authorship, Comparison, Repair};
-use schedule::Schedule;
-use servers::Servers;
 
 use super::{
     Config, RecordRules,
@@ -53,6 +48,12 @@ use crate::{
     dht::{Direction, Failure, Key, PeerId, Position},
     event::{DataWarning, RecordKind, RecordName, Warning},
 };
+use entry::{Entry, Unsent};
+use handover::Neighborhood;
+use job::Purpose;
+use repair::{Authorship, Comparison, Repair};
+use schedule::Schedule;
+use servers::Servers;
 
 /// The limit on concurrent jobs. kad drops requests beyond 32 per connection.
 const MAX_RUNNING_JOBS: usize = 8;

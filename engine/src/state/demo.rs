@@ -6,6 +6,9 @@ pub mod guests;
 mod nodes;
 mod position_index;
 
+pub use nodes::DemoNodes;
+pub use position_index::{DistanceOrder, Halves, PositionIndex};
+
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     mem,
@@ -14,10 +17,6 @@ use std::{
     time::Duration,
 };
 
-use guests::Guests;
-pub use nodes::DemoNodes;
-pub use position_index::{DistanceOrder, Halves, PositionIndex};
-
 use super::{State, filter::matches_filter};
 use crate::{
     command::parse_node_index,
@@ -25,6 +24,7 @@ use crate::{
     event::{Caption, NetworkFaults, NodeIndex, NodeRoles, RecordKind},
     format::Message,
 };
+use guests::Guests;
 
 /// The limit on keys whose holders are retained from a recording.
 const MAX_REPORTED_KEYS: usize = 1_000;

@@ -1,15 +1,14 @@
 //! Tests that results in a demo network explain when records were dropped, replaced or lost. Without knowledge of the
 //! whole network, these results would be misleading.
 
-use kadscope_engine::{
-    event::{NodeIndex, RecordKind},
-    state::demo::LifecycleState,
-};
-
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
     key,
+};
+use kadscope_engine::{
+    event::{NodeIndex, RecordKind},
+    state::demo::LifecycleState,
 };
 
 async fn start_network() -> NodeHarness {

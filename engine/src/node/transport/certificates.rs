@@ -8,7 +8,10 @@ use std::{
 use futures_rustls::{
     TlsConnector,
     pki_types::{CertificateDer, PrivateKeyDer},
-    rustls::{ClientConfig, RootCertStore, crypto::{aws_lc_rs, ring}},
+    rustls::{
+        ClientConfig, RootCertStore,
+        crypto::{aws_lc_rs, ring},
+    },
 };
 use libp2p::websocket::tls;
 use parking_lot::RwLock;

@@ -1,14 +1,13 @@
 //! Sorting, filtering and paging of the node list.
 
+use super::*;
+use crate::ui::{ClickTarget, action::Action};
 use kadscope_engine::{
     dht::{Cause, NodeEvent, Outcome, PeerId, SessionInfo, Timestamp},
     event::{Event, NodeIndex},
     state::demo::LifecycleState,
     testing::peer,
 };
-
-use super::*;
-use crate::ui::{ClickTarget, action::Action};
 
 fn state() -> State {
     State::new(SessionInfo { nodes: 60, ..SessionInfo::new(peer(0)) })

@@ -13,7 +13,6 @@ use std::{
     thread,
 };
 
-use expected::{ExpectedOutput, Numbers};
 use socket2::Socket;
 use tempfile::TempDir;
 
@@ -25,6 +24,7 @@ use crate::common::{
     tools::{report_missing_tool, runs},
     wait::wait_until,
 };
+use expected::{ExpectedOutput, Numbers};
 
 /// The port that the examples use. Each page gets a free port in its place.
 const EXAMPLE_PORT: &str = "/tcp/4001";

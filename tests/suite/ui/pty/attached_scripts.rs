@@ -2,7 +2,6 @@
 
 use std::{fs, process::Output};
 
-use kadscope_engine::command::{COMMANDS, Command, NameMatch, parse};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -14,6 +13,7 @@ use crate::common::{
     terminal::Terminal,
     wait::wait_until,
 };
+use kadscope_engine::command::{COMMANDS, Command, NameMatch, parse};
 
 /// Runs `kadscope attach` with these options and commands. Its working directory is not the node's.
 fn attach_in(folder: &TempDir, server: &Server, options: &[&str], commands: &[&str]) -> Output {

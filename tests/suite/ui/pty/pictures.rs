@@ -4,7 +4,6 @@ mod animation;
 
 use std::{fs, path::Path, thread, time::Duration};
 
-use animation::Animation;
 use kadscope::view::{Palette, render_svg};
 use ratatui::{
     buffer::Buffer,
@@ -18,6 +17,7 @@ use crate::common::{
     terminal::{Terminal, pty_size},
     wait::Deadline,
 };
+use animation::Animation;
 
 const F3: &str = "\x1bOR";
 const F4: &str = "\x1bOS";
