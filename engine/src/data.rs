@@ -7,7 +7,7 @@
 //!   obsolete. If another program moves or modifies it, it is rewritten from memory.
 //! - `lock` keeps other processes out.
 //! - `identity` holds the private key of the node, and is read by a different module.
-//! - `held-*.jsonl` and `peers-*.jsonl` are described in [`cache`].
+//! - `held-*.jsonl`, `dropped-*.jsonl` and `peers-*.jsonl` are described in [`cache`].
 
 pub mod cache;
 mod lock;
@@ -27,17 +27,17 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    dht::{Key, PeerId, field},
+    dht::{Digest, Key, PeerId, Version, field},
     encoding::{MAX_LINE_BYTES, NormalizingReader, UTF8_BOM},
     event::{DataWarning, RecordKind, Warning},
     files::{self, PRIVATE_FILE_MODE, WRITE_TIMEOUT},
     format::describe_io_error,
     time_of_day,
 };
-use cache::{CacheFile, HeldRecord, Network, SavedPeer, remove_if_present};
+use cache::{CacheFile, HeldRecord, Network, SavedPeer, SavedTombstone, remove_if_present};
 pub use lock::LockOwner;
 use lock::{DirLock, LockError, LockFn};
-pub use replaced::{ReplacedValues, ValueDigest};
+pub use replaced::ReplacedValues;
 
 /// The version of the journal format. Future versions must start with the same header line, with a higher number.
 const FORMAT_VERSION: u32 = 1;
@@ -47,6 +47,7 @@ const JOURNAL_FILE: &str = "records.jsonl";
 /// The name under which a new journal is written before it replaces the old one.
 const NEXT_JOURNAL_FILE: &str = "records.next";
 const HELD_RECORDS_PREFIX: &str = "held";
+const TOMBSTONES_PREFIX: &str = "dropped";
 const PEERS_PREFIX: &str = "peers";
 /// The journal may always accumulate this many bytes of obsolete lines before it is compacted.
 const COMPACTION_SLACK_BYTES: u64 = 1024 * 1024;
@@ -80,6 +81,9 @@ enum JournalEntry {
         key: Key,
         #[serde(with = "field")]
         value: Vec<u8>,
+        /// Older journals do not have this field.
+        #[serde(default)]
+        version: Version,
         /// The earlier values whose entries were dropped when the journal was compacted.
         #[serde(default, skip_serializing_if = "ReplacedValues::is_empty")]
         replaces: ReplacedValues,
@@ -140,6 +144,7 @@ struct Publication {
 struct SavedRecord {
     /// The value, which is empty for a provider record.
     value: Vec<u8>,
+    version: Version,
     publication: Option<Publication>,
     replaced: ReplacedValues,
 }
@@ -162,13 +167,18 @@ impl SavedRecords {
     fn apply(&mut self, entry: JournalEntry) {
         match entry {
             JournalEntry::Header { .. } => {}
-            JournalEntry::Put { key, value, replaces } => {
+            JournalEntry::Put { key, value, version, replaces } => {
                 let name = (RecordKind::Value, key);
-                let replaced = match self.by_key.remove(&name) {
-                    Some(old) => old.replaced.with(&old.value, old.publication.and_then(|old| old.expires)),
-                    None => replaces,
-                };
-                self.by_key.insert(name, SavedRecord { value, publication: None, replaced });
+                let mut record = SavedRecord { value, version, publication: None, replaced: replaces };
+                if let Some(old) = self.by_key.remove(&name) {
+                    record.replaced = old.replaced;
+                    if old.value == record.value {
+                        record.publication = old.publication;
+                    } else {
+                        record.replaced.insert(Digest::new(&old.value));
+                    }
+                }
+                self.by_key.insert(name, record);
             }
             JournalEntry::Provide { key } => {
                 self.by_key.insert((RecordKind::Provider, key), SavedRecord::default());
@@ -189,9 +199,16 @@ impl SavedRecords {
     fn set_publication(&mut self, kind: RecordKind, key: Key, publication: Publication) {
         if let Some(record) = self.by_key.get_mut(&(kind, key)) {
             record.publication = Some(publication);
-            if let Some(expires) = publication.expires {
-                record.replaced.on_published(expires);
-            }
+        }
+    }
+
+    /// Dates the values of an older journal by their publication, or else by the last change to the file.
+    fn add_missing_versions(&mut self, modified: SystemTime) {
+        let latest = Version::from_time(modified);
+        for record in self.by_key.values_mut().filter(|record| !record.version.is_known()) {
+            // The time of a publication was rounded down.
+            let published = record.publication.map(|at| at.unix_seconds.saturating_add(1).saturating_mul(1_000));
+            record.version = published.map_or(latest, |millis| latest.min(Version(millis)));
         }
     }
 
@@ -202,6 +219,7 @@ impl SavedRecords {
                 RecordKind::Value => JournalEntry::Put {
                     key: key.clone(),
                     value: record.value.clone(),
+                    version: record.version,
                     replaces: record.replaced.clone(),
                 },
                 RecordKind::Provider => JournalEntry::Provide { key: key.clone() },
@@ -302,8 +320,11 @@ impl DataDir {
     pub fn uses_file(dir: &Path, path: &Path) -> bool {
         let target = files::canonical_path(path);
         let name = target.as_deref().and_then(Path::file_name).and_then(|name| name.to_str());
-        let cache_name = name
-            .filter(|name| [HELD_RECORDS_PREFIX, PEERS_PREFIX].iter().any(|prefix| cache::is_file_name(prefix, name)));
+        let cache_name = name.filter(|name| {
+            [HELD_RECORDS_PREFIX, TOMBSTONES_PREFIX, PEERS_PREFIX]
+                .iter()
+                .any(|prefix| cache::is_file_name(prefix, name))
+        });
         let mut names = [IDENTITY_FILE, LOCK_FILE, JOURNAL_FILE, NEXT_JOURNAL_FILE].into_iter().chain(cache_name);
         names.any(|name| files::is_same_regular_file(path, &dir.join(name)))
     }
@@ -330,6 +351,10 @@ impl DataDir {
     /// Returns the file with the records that the node holds for other peers of `network`.
     pub fn held_records_file(&self, network: &Network<'_>) -> CacheFile<HeldRecord> {
         CacheFile::new(&self.dir, HELD_RECORDS_PREFIX, network)
+    }
+
+    pub fn tombstones_file(&self, network: &Network<'_>) -> CacheFile<SavedTombstone> {
+        CacheFile::new(&self.dir, TOMBSTONES_PREFIX, network)
     }
 
     /// Returns the file with the peers that the node knows in `network`.
@@ -406,16 +431,23 @@ impl DataDir {
         self.records.get(RecordKind::Value, key).map(|record| record.value.as_slice())
     }
 
+    pub fn version(&self, key: &Key) -> Version {
+        self.records.get(RecordKind::Value, key).map_or(Version::UNKNOWN, |record| record.version)
+    }
+
     /// Persists a value that this node has put.
     ///
     /// # Errors
     /// Returns an error if the journal cannot be written.
-    pub fn put(&mut self, key: &Key, value: &[u8]) -> io::Result<()> {
-        if self.value(key) == Some(value) {
+    pub fn put(&mut self, key: &Key, value: &[u8], version: Version) -> io::Result<()> {
+        let is_same_value = self.value(key) == Some(value);
+        if is_same_value && self.version(key) == version {
             return Ok(());
         }
+        // Peers can raise a version, and must not be able to make this node wait for the disk.
+        let durability = if is_same_value { Durability::Buffered } else { Durability::Synced };
         let replaces = ReplacedValues::default();
-        self.append(JournalEntry::Put { key: key.clone(), value: value.to_owned(), replaces }, Durability::Synced)
+        self.append(JournalEntry::Put { key: key.clone(), value: value.to_owned(), version, replaces }, durability)
     }
 
     /// Persists that this node provides `key`.
@@ -623,6 +655,7 @@ impl JournalContents {
 
 /// Reads a journal, skipping damaged lines. Returns `None` if it was written in a newer version of the format.
 fn read_journal(file: File) -> io::Result<Option<JournalContents>> {
+    let modified = file.metadata()?.modified().unwrap_or_else(|_| time_of_day::now());
     // An editor may have saved the file in a different encoding.
     let mut reader = BufReader::new(NormalizingReader::new(BufReader::new(file)));
     let mut contents = JournalContents::default();
@@ -660,6 +693,7 @@ fn read_journal(file: File) -> io::Result<Option<JournalContents>> {
         }
     }
 
+    contents.records.add_missing_versions(modified);
     contents.length = has_newline.then_some(length);
     Ok(Some(contents))
 }

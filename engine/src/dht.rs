@@ -11,6 +11,7 @@ pub mod newest;
 mod quirks;
 mod region;
 mod signed;
+mod version;
 
 pub use address::{
     AddressScope, Circuit, is_reachable_from_outside, is_safe_to_dial, peer_id_from_address, strip_peer_id,
@@ -30,5 +31,6 @@ pub use quirks::AgentQuirks;
 pub(crate) use quirks::PROBE_AGENT_SUFFIX;
 pub use region::{RegionPutSummary, RegionSearch, estimate_network_size, region_bits};
 pub use signed::{Flaw, SignedValue, describe_record_value, format_if_shortened};
+pub use version::{Digest, Stamp, Version};
 
 pub(crate) use kadscope_tap::{field, sanitize_message};

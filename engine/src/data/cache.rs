@@ -1,5 +1,5 @@
 //! The files in which a node saves what it has learned from the network: the records that it holds for other peers,
-//! and the peers of its routing table.
+//! the versions of the values that it has dropped, and the peers of its routing table.
 //!
 //! Unlike the journal, these files are expendable. Each one is a snapshot that is replaced as a whole, and consists of
 //! a header line and one JSON line per entry. Their names contain a hash of the network, so that a node that is started
@@ -18,7 +18,7 @@ use serde::{Deserialize, Deserializer, Serialize, de::DeserializeOwned};
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    dht::{Multiaddr, PeerId, field, parse_address},
+    dht::{Digest, Multiaddr, PeerId, Stamp, Version, field, parse_address},
     encoding::MAX_LINE_BYTES,
     event::DataWarning,
     files::{self, PRIVATE_FILE_MODE, WRITE_TIMEOUT},
@@ -70,8 +70,21 @@ pub enum HeldContents {
         /// The peer that last sent the value.
         #[serde(with = "field")]
         sender: Option<PeerId>,
+        /// Older files do not have this field.
+        version: Option<Version>,
     },
     Provider(SavedPeer),
+}
+
+/// A value that has been removed or has expired.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct SavedTombstone {
+    pub key_digest: Digest,
+    #[serde(flatten)]
+    pub stamp: Stamp,
+    pub was_removed: bool,
+    #[serde(with = "field::seconds")]
+    pub expires_in: Duration,
 }
 
 /// A peer and its addresses.

@@ -30,9 +30,9 @@ fn changes_survive_kill_at_any_point() {
     let text_key = Key::new("a");
     let binary_key = Key::new([0xff, 0]);
     let mut data = open(&dir.path().join("new/folder"));
-    data.put(&text_key, b"first").expect("the journal is writable");
-    data.put(&text_key, &[0xff, 1]).expect("the journal is writable");
-    data.put(&binary_key, b"second").expect("the journal is writable");
+    data.put(&text_key, b"first", Version::OLDEST).expect("the journal is writable");
+    data.put(&text_key, &[0xff, 1], Version::OLDEST).expect("the journal is writable");
+    data.put(&binary_key, b"second", Version::OLDEST).expect("the journal is writable");
     data.provide(&text_key).expect("the journal is writable");
     data.provide(&binary_key).expect("the journal is writable");
     data.remove(RecordKind::Value, &binary_key).expect("the journal is writable");
@@ -182,7 +182,7 @@ fn moved_or_modified_journal_is_rewritten() {
         for is_idle in [true, false] {
             let dir = tempfile::tempdir().expect("a temporary directory");
             let mut data = open(dir.path());
-            data.put(&Key::new("a"), b"value").expect("the journal is writable");
+            data.put(&Key::new("a"), b"value", Version::OLDEST).expect("the journal is writable");
             change(&data.journal_path()).expect("changes it");
             if is_idle {
                 data.check_journal();
@@ -214,9 +214,9 @@ fn failure_to_rewrite_is_reported_once() {
     }
     let warnings = data.take_warnings();
     assert!(matches!(&*warnings, [Warning::Data(DataWarning::NotWritten { .. })]), "{warnings:?}");
-    data.put(&Key::new("b"), b"value").expect_err("the folder is gone");
+    data.put(&Key::new("b"), b"value", Version::OLDEST).expect_err("the folder is gone");
     fs::rename(dir.path().join("unplugged"), &path).expect("can be renamed");
-    data.put(&Key::new("b"), b"value").expect("the journal is writable");
+    data.put(&Key::new("b"), b"value", Version::OLDEST).expect("the journal is writable");
 
     drop(data);
     assert_eq!(all_records(&open(&path)).len(), 2);
@@ -241,17 +241,17 @@ fn nodes_sharing_directory_without_locks_lose_nothing() {
     let [a, b, c, d] = ["a", "b", "c", "d"].map(Key::new);
     let mut first = open_without_locks(dir.path());
     assert_eq!(first.take_warnings(), [Warning::NoLocks { file: dir.path().display().to_string() }]);
-    first.put(&a, b"first").expect("the journal is writable");
+    first.put(&a, b"first", Version::OLDEST).expect("the journal is writable");
 
     let journal_id = || files::file_id(&fs::metadata(dir.path().join(JOURNAL_FILE)).expect("the file exists"));
     let before = journal_id();
     let mut second = open_without_locks(dir.path());
     assert!(before == journal_id(), "opening must not replace the journal");
 
-    first.put(&b, b"first").expect("the journal is writable");
-    second.put(&c, b"second").expect("the journal is writable");
+    first.put(&b, b"first", Version::OLDEST).expect("the journal is writable");
+    second.put(&c, b"second", Version::OLDEST).expect("the journal is writable");
     second.remove(RecordKind::Value, &a).expect("the journal is writable");
-    first.put(&d, b"first").expect("the journal is writable");
+    first.put(&d, b"first", Version::OLDEST).expect("the journal is writable");
     for _ in 0..3 {
         first.check_journal();
         second.check_journal();
@@ -274,7 +274,7 @@ fn nodes_sharing_directory_without_locks_lose_nothing() {
 fn damaged_file_is_repaired_without_locks() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut data = open_without_locks(dir.path());
-    data.put(&Key::new("a"), b"b").expect("the journal is writable");
+    data.put(&Key::new("a"), b"b", Version::OLDEST).expect("the journal is writable");
     let mut text = fs::read(data.journal_path()).expect("the file exists");
 
     drop(data);
@@ -315,5 +315,11 @@ fn version_1_is_read() {
 
     let golden = fs::read_to_string(golden).expect("the file exists");
     let written = fs::read_to_string(data.journal_path()).expect("the file exists");
-    assert!(written.lines().all(|line| golden.lines().any(|old| old == line)), "{written}");
+    // Only the version of each value has been added, which older releases skip.
+    let without_version = |line: &str| match line.split_once(r#"},"version":"#) {
+        Some((fields, _)) => format!("{fields}}}}}"),
+        None => line.to_owned(),
+    };
+    assert!(written.lines().map(without_version).all(|line| golden.lines().any(|old| old == line)), "{written}");
+    assert_eq!(data.version(&greeting), Version(1_767_225_601_000));
 }

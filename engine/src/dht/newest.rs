@@ -1,17 +1,13 @@
 //! Chooses the newest of several values for a key.
 //!
-//! A record has no version. Its publisher gives it a TTL, which every holder passes on, so the value that expires last
-//! was published last. All copies are compared at once, because comparing two at a time is not transitive.
+//! Versions decide where they are known. All copies are compared at once, because comparing two at a time is not
+//! transitive.
 
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
-use super::{Key, PeerId, SignedValue, Timestamp};
+use serde::{Deserialize, Serialize};
 
-/// Expiry times that differ by at most this much count as equal. Each holder rounds the TTL down to whole seconds.
-pub const EXPIRY_TOLERANCE: Duration = Duration::from_secs(3);
-/// A peer can claim any TTL, so longer ones are cut to this. The node's own `--record-ttl` would be too tight a bound,
-/// because it would make all values with a longer TTL look equally new.
-pub const MAX_COMPARED_TTL: Duration = Duration::from_secs(365 * 24 * 60 * 60);
+use super::{Key, PeerId, SignedValue, Stamp, Version, field};
 
 /// The value that one node holds.
 #[derive(Clone, Copy, Debug)]
@@ -19,24 +15,34 @@ pub struct ValueCopy<'a> {
     pub holder: Option<PeerId>,
     pub value: &'a [u8],
     pub publisher: Option<PeerId>,
-    /// This is `None` if the age of the copy is unknown. Go and JavaScript peers send no TTL.
-    pub expires: Option<Timestamp>,
+    pub version: Version,
+    /// Whether the holder has been offline since it last confirmed the value.
+    pub was_away: bool,
+}
+
+impl<'a> ValueCopy<'a> {
+    /// Describes a copy of which only the value is known.
+    pub fn new(value: &'a [u8]) -> Self {
+        Self { holder: None, value, publisher: None, version: Version::UNKNOWN, was_away: false }
+    }
 }
 
 /// What decided between different values.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Criterion {
     /// The value is the best signed record.
     Signature,
     /// No other value has enough copies.
     Quorum,
-    /// The other values were published earlier.
-    Age,
+    /// The other values have older versions.
+    Version,
     /// The publishers of the other values no longer hold them.
     Publisher,
     /// The value has the most copies.
     Majority,
-    /// Nothing tells the values apart.
+    /// Nothing is known that tells the values apart.
+    #[serde(other)]
     Tie,
 }
 
@@ -47,11 +53,22 @@ pub struct Choice<'a> {
     pub criterion: Option<Criterion>,
 }
 
+/// The value that a node has preferred to others, after asking their holders for versions.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ChosenValue {
+    #[serde(with = "field")]
+    pub value: Vec<u8>,
+    #[serde(rename = "by")]
+    pub criterion: Criterion,
+}
+
 /// All copies of one value.
 struct Candidate<'a> {
     value: &'a [u8],
     copy_count: usize,
-    latest_expiry: Option<Timestamp>,
+    stamp: Stamp,
+    /// Whether all of its holders have been offline.
+    was_away: bool,
     is_contradicted: bool,
 }
 
@@ -65,22 +82,15 @@ pub fn choose<'a>(key: &Key, copies: &[ValueCopy<'a>], quorum: usize, now: Optio
     });
     field.keep_best(Criterion::Quorum, |candidate| candidate.copy_count >= quorum);
 
-    let latest_expiry = field.candidates.iter().filter_map(|candidate| candidate.latest_expiry).max();
-    field.keep_best(Criterion::Age, |candidate| !is_older(candidate.latest_expiry, latest_expiry));
+    let newest = field.candidates.iter().map(|candidate| candidate.stamp).max()?;
+    field.keep_best(Criterion::Version, |candidate| !newest.is_newer_than(candidate.stamp));
     field.keep_best(Criterion::Publisher, |candidate| !candidate.is_contradicted);
     field.keep_best(Criterion::Majority, |candidate| candidate.copy_count);
 
-    // Nodes that repair a value must all make the same choice. Without any date, the first value found stays in front.
-    if latest_expiry.is_some() {
-        field.keep_best(Criterion::Tie, |candidate| candidate.value);
-    }
+    // A holder with versions takes every update that reaches it, which some other implementations do not.
+    field.keep_best(Criterion::Tie, |candidate| (!candidate.was_away, candidate.stamp.version.is_known()));
     let criterion = if field.candidates.len() > 1 { Some(Criterion::Tie) } else { field.criterion };
     Some(Choice { value: field.candidates.first()?.value, criterion })
-}
-
-/// Returns whether a copy that expires at `expiry` is known to be older than one that expires at `other`.
-pub fn is_older(expiry: Option<Timestamp>, other: Option<Timestamp>) -> bool {
-    expiry.zip(other).is_some_and(|(expiry, other)| other.since(expiry) > EXPIRY_TOLERANCE)
 }
 
 /// The values that can still win.
@@ -112,12 +122,13 @@ fn group_by_value<'a>(copies: &[ValueCopy<'a>]) -> Vec<Candidate<'a>> {
             continue;
         }
         let same = || copies.iter().filter(|copy| copy.value == value);
-        let publisher = same().filter(|copy| copy.publisher.is_some()).max_by_key(|copy| copy.expires);
+        let publisher = same().filter(|copy| copy.publisher.is_some()).max_by_key(|copy| copy.version);
         let publishers_copy = publisher.and_then(|named| copies.iter().find(|copy| copy.holder == named.publisher));
         candidates.push(Candidate {
             value,
             copy_count: same().count(),
-            latest_expiry: same().filter_map(|copy| copy.expires).max(),
+            stamp: Stamp::new(same().map(|copy| copy.version).max().unwrap_or_default(), value),
+            was_away: same().all(|copy| copy.was_away),
             is_contradicted: publishers_copy.is_some_and(|copy| copy.value != value),
         });
     }
@@ -128,7 +139,7 @@ fn group_by_value<'a>(copies: &[ValueCopy<'a>]) -> Vec<Candidate<'a>> {
 mod tests {
     use super::*;
 
-    /// The holder, the value, the publisher and the expiry in seconds. Node 0 and second 0 stand for unknown.
+    /// The holder, the value, the publisher and the version. Node 0 and version 0 stand for unknown.
     type Row = (u8, &'static str, u8, u64);
 
     fn node(number: u8) -> Option<PeerId> {
@@ -136,11 +147,12 @@ mod tests {
     }
 
     fn choose_among(rows: &[Row], quorum: usize) -> (&'static str, Option<Criterion>) {
-        let to_copy = |&(holder, value, publisher, seconds): &Row| ValueCopy {
+        let to_copy = |&(holder, value, publisher, version): &Row| ValueCopy {
             holder: node(holder),
             value: value.as_bytes(),
             publisher: node(publisher),
-            expires: (seconds > 0).then(|| Duration::from_secs(seconds).into()),
+            version: Version(version),
+            was_away: false,
         };
         let copies: Vec<ValueCopy> = rows.iter().map(to_copy).collect();
         let choice = choose(&Key::new("k"), &copies, quorum, None).expect("there is a copy");
@@ -148,32 +160,35 @@ mod tests {
     }
 
     #[test]
-    fn later_expiry_beats_the_majority_unless_it_misses_the_quorum() {
+    fn higher_version_beats_the_majority_unless_it_misses_the_quorum() {
         let rows = [(1, "old", 9, 100), (2, "old", 9, 100), (3, "new", 9, 104)];
-        assert_eq!(choose_among(&rows, 1), ("new", Some(Criterion::Age)));
+        assert_eq!(choose_among(&rows, 1), ("new", Some(Criterion::Version)));
         assert_eq!(choose_among(&rows, 2), ("old", Some(Criterion::Quorum)));
-        assert_eq!(choose_among(&rows, 3), ("new", Some(Criterion::Age)));
+        assert_eq!(choose_among(&rows, 3), ("new", Some(Criterion::Version)));
     }
 
     #[test]
-    fn publisher_decides_between_values_of_about_the_same_age() {
-        let rows = [(1, "old", 9, 103), (2, "old", 9, 103), (9, "new", 9, 100)];
+    fn publisher_decides_if_a_version_is_unknown() {
+        let rows = [(1, "old", 9, 0), (2, "old", 9, 0), (9, "new", 9, 100)];
         assert_eq!(choose_among(&rows, 1), ("new", Some(Criterion::Publisher)));
         assert_eq!(choose_among(&[(1, "old", 9, 100), (9, "new", 9, 0)], 1), ("new", Some(Criterion::Publisher)));
     }
 
     #[test]
-    fn choice_does_not_depend_on_the_order_of_dated_copies() {
-        // Each value is about as old as the next one, but the first is clearly older than the last.
-        let mut rows = [(1, "c", 7, 100), (2, "b", 8, 102), (3, "a", 9, 104)];
-        for _ in 0..rows.len() {
-            rows.rotate_left(1);
-            assert_eq!(choose_among(&rows, 1), ("b", Some(Criterion::Tie)));
-        }
+    fn older_version_is_dropped_before_the_majority_decides() {
+        let rows = [
+            (1, "old", 0, 1),
+            (2, "old", 0, 0),
+            (3, "old", 0, 0),
+            (4, "new", 0, 2),
+            (5, "new", 0, 0),
+            (6, "other", 0, 0),
+        ];
+        assert_eq!(choose_among(&rows, 1), ("new", Some(Criterion::Majority)));
     }
 
     #[test]
-    fn majority_decides_if_ages_are_unknown() {
+    fn majority_decides_if_versions_are_unknown() {
         let rows = [(1, "a", 9, 100), (2, "b", 0, 0), (3, "b", 0, 0)];
         assert_eq!(choose_among(&rows, 1), ("b", Some(Criterion::Majority)));
         assert_eq!(choose_among(&[(1, "a", 0, 0), (2, "b", 0, 0)], 1), ("a", Some(Criterion::Tie)));

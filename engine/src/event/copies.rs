@@ -13,8 +13,9 @@ use super::{
 };
 use crate::{
     dht::{
-        Failure, Key, PeerId, SignedValue,
+        Failure, Key, PeerId,
         field::{self, deserialize_if_known, deserialize_optional_failure, is_default, seconds},
+        newest::{self, ChosenValue, ValueCopy},
     },
     format::inflect,
 };
@@ -34,6 +35,8 @@ pub struct CopyReport {
     pub checks: Vec<ProviderCheck>,
     /// Whether the command fails unless a provider was reached.
     pub needs_reachable: bool,
+    /// What `get` would choose among different values. Demo nodes and older recordings do not report it.
+    pub chosen: Option<ChosenValue>,
 }
 
 /// The record that one of the closest peers holds for a key.
@@ -46,6 +49,8 @@ pub struct PeerCopy {
     pub has_record: bool,
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
     pub value: Option<Vec<u8>>,
+    #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
+    pub publisher: Option<PeerId>,
     /// The time until the value expires at the peer, if the peer reported it.
     #[serde(default, with = "seconds", skip_serializing_if = "Option::is_none")]
     pub expires_in: Option<Duration>,
@@ -67,6 +72,7 @@ impl PeerCopy {
             peer,
             has_record: false,
             value: None,
+            publisher: None,
             expires_in: None,
             providers: Vec::new(),
             more_providers: 0,
@@ -126,7 +132,15 @@ impl CopyStatus {
 impl CopyReport {
     /// Creates a report in which no provider was dialed.
     pub fn new(kind: RecordKind, closest: Vec<PeerCopy>, is_stored_locally: bool) -> Self {
-        Self { kind, closest, is_stored_locally, providers: Vec::new(), checks: Vec::new(), needs_reachable: false }
+        Self {
+            kind,
+            closest,
+            is_stored_locally,
+            providers: Vec::new(),
+            checks: Vec::new(),
+            needs_reachable: false,
+            chosen: None,
+        }
     }
 
     #[must_use]
@@ -183,17 +197,13 @@ impl CopyReport {
 
     /// Returns the value against which the others are compared, or `None` if no peer holds a value.
     ///
-    /// Among IPNS records, the best one is valid at `now` and has the highest sequence number. Otherwise, the most
-    /// common value wins, and ties go to the closest peer.
+    /// Unless the node has chosen one, ties go to the closest peer.
     pub fn best_value(&self, key: &Key, now: Option<SystemTime>) -> Option<&[u8]> {
-        let values: Vec<&[u8]> = self.closest.iter().filter_map(|copy| copy.value.as_deref()).collect();
-
-        // `max_by_key` returns the last of several equal elements, so the closest peer has to come last.
-        values.iter().copied().rev().max_by_key(|&value| {
-            let rank = SignedValue::decode(key, value).map(|signed| signed.rank(now));
-            let occurrences = values.iter().filter(|&&other| other == value).count();
-            (rank, occurrences)
-        })
+        if let Some(chosen) = &self.chosen {
+            return Some(&chosen.value);
+        }
+        let copies: Vec<_> = self.closest.iter().filter_map(|copy| copy.value.as_deref().map(ValueCopy::new)).collect();
+        newest::choose(key, &copies, 1, now).map(|choice| choice.value)
     }
 }
 
@@ -214,6 +224,8 @@ struct SerializedCopies {
     checks: Vec<ProviderCheck>,
     #[serde(default, skip_serializing_if = "is_default")]
     needs_reachable: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    chosen: Option<ChosenValue>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -254,6 +266,7 @@ impl Serialize for CopyReport {
             unreached,
             checks: self.checks.clone(),
             needs_reachable: self.needs_reachable,
+            chosen: self.chosen.clone(),
         }
         .serialize(serializer)
     }
@@ -273,6 +286,7 @@ impl<'de> Deserialize<'de> for CopyReport {
             providers: serialized.providers.into_iter().map(|peer| (peer, find_failure(peer))).collect(),
             checks: serialized.checks,
             needs_reachable: serialized.needs_reachable,
+            chosen: serialized.chosen,
         })
     }
 }

@@ -1,12 +1,14 @@
 //! Warnings from a node, the demo network or a recording, with their codes and messages.
 
+use std::time::Duration;
+
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::{
     dht::{AddressScope, Failure, Key, name::display_key, peer_id_from_address, short_id, strip_peer_id},
     event::{DataWarning, reachability_advice},
-    format::{list_names, pluralize},
+    format::{format_long_duration, list_names, pluralize},
 };
 
 /// A problem that is not the result of a command. A warning's code is its variant name in snake case, unless a `strum`
@@ -127,6 +129,19 @@ pub enum Warning {
         }
     )]
     NotHandedOver { count: usize, is_saved: bool },
+    #[error(
+        "the queued put of {} is not sent, because a later put has overtaken it. Run `put` again to replace that value",
+        display_key(.key)
+    )]
+    PutOvertaken { key: Key },
+    #[error(
+        "the clock of {} is {} {} this machine's. Correct the one that is wrong, because clocks decide between puts \
+         that are made offline or during a partition",
+        short_id(.peer),
+        format_long_duration(.difference.as_secs().saturating_add(1)),
+        if *.is_ahead { "ahead of" } else { "behind" }
+    )]
+    ClocksDiffer { peer: PeerId, difference: Duration, is_ahead: bool },
     /// The history of a demo node was discarded.
     #[error("discarded the history of {name}: history is kept only for the last {kept} selected nodes")]
     NodeForgotten {
@@ -295,7 +310,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 44] {
+    pub fn samples() -> [Self; 46] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -362,6 +377,12 @@ impl Warning {
                 should_be_client: true,
             },
             Self::NotHandedOver { count: 7, is_saved: false },
+            Self::PutOvertaken { key: Key::new("greeting") },
+            Self::ClocksDiffer {
+                peer: crate::testing::peer(1),
+                difference: Duration::from_secs(3_600),
+                is_ahead: true,
+            },
         ]
     }
 }

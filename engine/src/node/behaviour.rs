@@ -1,7 +1,7 @@
 //! The network behaviour of a node: Kademlia (wrapped by the tap), identify, ping, AutoNAT, mDNS and connection limits.
 
 mod autonat;
-mod boxed_identify;
+mod boxed;
 mod keep_alive;
 
 use std::{io, num::NonZeroUsize, time::Duration};
@@ -15,10 +15,13 @@ use libp2p::{
     swarm::{ConnectionId, NetworkBehaviour, behaviour::toggle::Toggle},
 };
 
-use super::{Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store, wire};
+use super::{
+    Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store, upkeep::PeerKind,
+    version_protocol, wire,
+};
 use crate::command::ModeChoice;
 use autonat::AutoNat;
-use boxed_identify::BoxedIdentify;
+use boxed::Boxed;
 use keep_alive::KeepAlive;
 
 pub(super) use autonat::{DIAL_REQUEST_PROTOCOL, DialBack};
@@ -44,12 +47,14 @@ const KAD_QUERY_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
 pub(super) struct Behaviour {
     limits: Toggle<connection_limits::Behaviour>,
     pub(super) kad: Kademlia,
-    identify: BoxedIdentify,
+    identify: Boxed<identify::Behaviour>,
     ping: ping::Behaviour,
     pub(super) keep_alive: Toggle<KeepAlive>,
     /// Sends requests for clients that borrow one of this node's connections. It is disabled on demo nodes, which
     /// never refuse a new connection.
     pub(super) lent: Toggle<request_response::Behaviour<wire::Codec>>,
+    /// This is disabled on nodes without upkeep.
+    pub(super) versions: Toggle<Boxed<version_protocol::Behaviour>>,
     /// This is disabled on demo nodes.
     pub(super) autonat: Toggle<AutoNat>,
     /// Only used to send mDNS queries and responses. The `peers::mdns` module reads incoming packets itself.
@@ -61,10 +66,12 @@ impl Behaviour {
         let me = config.identity.public().to_peer_id();
         let mdns_config = mdns::Config { query_interval: MDNS_QUERY_INTERVAL, ..mdns::Config::default() };
         let mdns = config.mdns.then(|| mdns::tokio::Behaviour::new(mdns_config, me)).transpose()?;
+        // The cache is disabled because it would store loopback addresses of remote peers, which would then be dialed.
+        let identify = identify_config(&config.identity).with_push_listen_addr_updates(true).with_cache_size(0);
         Ok(Self {
             limits: build_connection_limits(config).into(),
             kad: Kademlia::new(me, build_kad(config)?, config),
-            identify: BoxedIdentify::new(&config.identity),
+            identify: Boxed(identify::Behaviour::new(identify)),
             ping: ping::Behaviour::new(ping::Config::new()),
             keep_alive: build_keep_alive(config).into(),
             lent: config
@@ -73,6 +80,7 @@ impl Behaviour {
                 .then(|| wire::outbound_behaviour(&config.protocol))
                 .transpose()?
                 .into(),
+            versions: config.policy.runs_upkeep.then(|| Boxed(version_protocol::behaviour(&config.protocol))).into(),
             autonat: (!config.policy.is_simulated).then(AutoNat::default).into(),
             mdns: mdns.into(),
         })
@@ -88,9 +96,17 @@ impl Behaviour {
 
 pub(super) const AGENT: &str = concat!("kadscope/", env!("CARGO_PKG_VERSION"));
 
-/// Returns whether a peer is a regular kadscope node. Demo nodes, which stand for other programs, lack AutoNAT.
-pub(super) fn is_regular_kadscope(info: &identify::Info) -> bool {
-    info.agent_version.starts_with("kadscope/") && info.protocols.contains(&autonat::DIAL_BACK_PROTOCOL)
+pub(super) fn classify_peer(info: &identify::Info, config: &Config) -> PeerKind {
+    // Demo nodes stand for other programs. Unlike regular nodes, they lack AutoNAT.
+    let is_regular_kadscope =
+        info.agent_version.starts_with("kadscope/") && info.protocols.contains(&autonat::DIAL_BACK_PROTOCOL);
+    if info.protocols.contains(&version_protocol::name(&config.protocol)) {
+        PeerKind::Versioned
+    } else if is_regular_kadscope {
+        PeerKind::OlderKadscope
+    } else {
+        PeerKind::OtherProgram
+    }
 }
 
 /// Returns the identify configuration for a node with the given identity.

@@ -20,7 +20,7 @@ use super::{Config, context::Context, peers::Peers};
 use crate::{
     data::{
         SharedDataDir,
-        cache::{CacheFile, HeldRecord, SavedPeer},
+        cache::{CacheFile, HeldRecord, SavedPeer, SavedTombstone},
     },
     event::{DataWarning, RecordKind, Warning},
     time_of_day,
@@ -37,6 +37,7 @@ const MAX_QUEUED_BATCHES: usize = 4;
 pub(super) struct Cache {
     data: SharedDataDir,
     records_file: CacheFile<HeldRecord>,
+    tombstones_file: CacheFile<SavedTombstone>,
     peers_file: CacheFile<SavedPeer>,
     /// The peers that were last written.
     saved_peers: Vec<SavedPeer>,
@@ -76,10 +77,12 @@ impl Cache {
     pub(super) fn new(config: &Config) -> Option<Self> {
         let data = config.data.clone()?;
         let records_file = data.lock().held_records_file(&config.network());
+        let tombstones_file = data.lock().tombstones_file(&config.network());
         let peers_file = data.lock().peers_file(&config.network());
         Some(Self {
             data,
             records_file,
+            tombstones_file,
             peers_file,
             saved_peers: Vec::new(),
             is_stale: false,
@@ -91,14 +94,11 @@ impl Cache {
 
     /// Adds the saved records to the store, which must already have this node's own, and returns the saved peers.
     pub(super) fn restore(&mut self, ctx: &mut Context) -> Vec<SavedPeer> {
-        let ttl = ctx.config.record_ttl;
         let store = ctx.kad().store_mut();
         let mut excess = 0;
+        let tombstones_result = self.tombstones_file.read(|tombstone, age| store.restore_tombstone(&tombstone, age));
         let records_result = self.records_file.read(|record, age| {
-            let remaining = record.expires_in.saturating_sub(age).min(ttl);
-            if !remaining.is_zero()
-                && let Err(store::Error::MaxRecords | store::Error::MaxProvidedKeys) = store.restore(record, remaining)
-            {
+            if let Err(store::Error::MaxRecords | store::Error::MaxProvidedKeys) = store.restore(record, age) {
                 excess += 1;
             }
         });
@@ -107,7 +107,7 @@ impl Cache {
         }
 
         let peers_result = self.peers_file.read(|peer, _| self.saved_peers.push(peer));
-        for warning in [records_result, peers_result].into_iter().filter_map(Result::err) {
+        for warning in [records_result, tombstones_result, peers_result].into_iter().filter_map(Result::err) {
             self.is_stale = true;
             ctx.warn(Warning::Data(warning));
         }
@@ -169,6 +169,8 @@ impl Cache {
 
         let (sender, receiver) = mpsc::channel(MAX_QUEUED_BATCHES);
         let records_file = self.records_file.clone();
+        let tombstones_file = self.tombstones_file.clone();
+        let tombstones = ctx.kad().store_mut().saved_tombstones();
         let peers_file = self.peers_file.clone();
         let data = self.data.clone();
         let saved_at = time_of_day::now();
@@ -179,6 +181,7 @@ impl Cache {
                 if writes_peers { peers_file.write(saved_at, known_peers.into_iter().map(Ok)) } else { Ok(()) };
             if writes_records {
                 records_file.write(saved_at, receive_records(receiver))?;
+                tombstones_file.write(saved_at, tombstones.into_iter().map(Ok))?;
             }
             peers_result
         });

@@ -121,7 +121,7 @@ impl Node {
     fn remove(&mut self, command_id: CommandId, key: &Key) {
         let store = self.ctx.kad().store_mut();
         let kad_key = record_key(key);
-        if store.get(&kad_key).is_none() {
+        if store.value_bytes(key).is_none() {
             self.ctx.finish_command(
                 command_id,
                 CommandReply::unknown_key(key, format!("remove {}: not in this node's store", display_key(key))),

@@ -4,7 +4,7 @@ use std::{collections::HashSet, time::Duration};
 
 use futures::StreamExt as _;
 use libp2p::{identify, kad, multiaddr::Protocol, swarm::SwarmEvent};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::{Node, behaviour::BehaviourEvent};
 use crate::dht::{Mode, Multiaddr, PeerId};
@@ -34,12 +34,13 @@ impl Node {
     async fn hand_over_values(&mut self) {
         self.queries.stop_upkeep(&mut self.ctx);
         let deadline = Instant::now() + HANDOVER_TIMEOUT;
-        while self.queries.has_upkeep_work(&mut self.ctx)
-            && let Some(event) = self.next_event_before(deadline).await
-        {
-            self.on_swarm_event(event);
-            self.queries.run_upkeep(&mut self.ctx);
-            self.emit_store_events();
+        while self.queries.upkeep().is_some_and(|upkeep| upkeep.is_handing_over()) && Instant::now() < deadline {
+            tokio::select! {
+                event = self.ctx.swarm.select_next_some() => self.on_swarm_event(event),
+                () = self.queries.wait_for_upkeep() => {}
+                () = sleep_until(deadline) => {}
+            }
+            self.follow_up();
         }
         self.queries.report_remaining_values(&mut self.ctx);
     }
@@ -49,6 +50,7 @@ impl Node {
         let Some(announced_at) = self.last_announced_at else { return };
         while let Some(event) = self.next_event_before(announced_at + ANNOUNCEMENT_LINGER).await {
             self.on_swarm_event(event);
+            self.follow_up();
         }
     }
 

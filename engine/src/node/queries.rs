@@ -14,6 +14,7 @@ mod store_check;
 #[cfg(test)]
 mod tests;
 mod upkeep_runner;
+mod version_checks;
 
 pub(super) use commands::{key_too_long_answer, write_error_answer};
 pub(super) use copies::CopyTarget;
@@ -34,7 +35,7 @@ use super::{
     peers::Peers,
     probes::{FollowUpResult, Probes},
     routing::{Routing, bootstrap},
-    store::{Store, limit_expiry, record_key},
+    store::{Store, record_key},
     timing::await_if_some,
     transport,
 };
@@ -53,6 +54,7 @@ use running_commands::RunningCommands;
 use slow_peers::TrialStore;
 use tokio::time::Instant;
 use upkeep_runner::UpkeepRunner;
+use version_checks::VersionChecks;
 
 /// Values larger than this many bytes are read back after a `put`. A response that lists 20 closer peers with about
 /// six addresses each has room for a value of roughly 9 KB.
@@ -77,6 +79,7 @@ pub(super) struct Queries {
     /// The queries whose stored values are being checked.
     store_checks: HashSet<QueryId>,
     copy_checks: CopyChecks,
+    version_checks: VersionChecks,
     /// This is `None` for a node that leaves its records to kad's periodic jobs.
     upkeep: Option<Box<UpkeepRunner>>,
 }
@@ -170,6 +173,7 @@ impl Queries {
             size_estimator,
             store_checks: HashSet::new(),
             copy_checks: CopyChecks::default(),
+            version_checks: VersionChecks::default(),
             upkeep: config.policy.runs_upkeep.then(|| Box::new(UpkeepRunner::new(config))),
         }
     }
@@ -198,7 +202,12 @@ impl Queries {
     pub(super) fn on_probe_result(&mut self, ctx: &mut Context, FollowUpResult { query, event }: FollowUpResult) {
         self.store_checks.remove(&query);
         self.copy_checks.finish_round(query);
-        self.commands.emit_result(ctx, query, event);
+        match event {
+            Event::Copies { key, copies, .. } if ctx.kad().store_mut().is_versioned(key.bytes()) => {
+                self.check_copies(ctx, query, &key, copies)
+            }
+            event => self.commands.emit_result(ctx, query, event),
+        }
     }
 
     /// Reports the follow-ups that were waiting for probes as canceled, after those probes have been aborted.
@@ -358,9 +367,7 @@ impl Queries {
     }
 
     fn on_record_found(&mut self, ctx: &mut Context, id: kad::QueryId, found: &PeerRecord) {
-        if let Some(upkeep) = &mut self.upkeep {
-            upkeep.on_record_found(id, found);
-        }
+        self.version_checks.on_record_found(ctx, id, found);
         if let Some(FollowUp::IpnsCheck(check)) = self.follow_ups.get_mut(&id) {
             check.found.push(found.record.value.clone());
         }
@@ -370,7 +377,7 @@ impl Queries {
         let is_compared = ctx.config.policy.extends_kad && !is_ipns(record.key.as_ref());
         if let Some(query) = self.ids.get(id).filter(|query| is_compared && self.commands.is_waiting_for(*query)) {
             let now = std::time::Instant::now();
-            let expires_in = record.expires.map(|expiry| limit_expiry(expiry).saturating_duration_since(now));
+            let expires_in = record.expires.map(|expiry| expiry.saturating_duration_since(now));
             ctx.emit(Event::RecordDated { query, peer: *peer, publisher: record.publisher, expires_in });
         }
     }

@@ -4,9 +4,13 @@
 //! If the node has a data directory, changes to its own records are written there before the command continues.
 
 mod expiry;
-pub(super) mod guard;
 mod held;
 mod suspend;
+mod tombstones;
+mod versions;
+
+pub(super) use tombstones::Tombstone;
+pub(super) use versions::{HeldValue, Role};
 
 use std::{
     borrow::Cow,
@@ -15,7 +19,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use kadscope_tap::{FromHandler, stored};
+use kadscope_tap::stored;
 use libp2p::{
     PeerId,
     kad::{
@@ -28,58 +32,51 @@ use super::{Config, RecordRules};
 use crate::{
     data::{DataDir, SharedDataDir},
     dht::{
-        Failure, Key, MAX_REPORTED_VALUE, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, name,
-        newest::MAX_COMPARED_TTL, plain_error_message,
+        Digest, Failure, Key, MAX_REPORTED_VALUE, NodeEvent, RecordOrigin, RemovalReason, Stamp, StoredProvider,
+        StoredRecord, Version, name, plain_error_message,
     },
     event::{RecordKind, RecordName},
     time_of_day,
 };
-use guard::Admission;
 use suspend::SuspendDetector;
+use tombstones::Tombstones;
 
 /// The shortest TTL with which a value is worth sending. kad rounds it down to whole seconds.
 pub(super) const MIN_SENT_TTL: Duration = Duration::from_secs(2);
 
 /// Something that upkeep has to know, and has not caused itself.
 pub(super) enum StoreChange {
-    /// A peer's value was stored.
-    Received {
-        key: Key,
-        sender: PeerId,
-    },
-    /// A peer sent a different value, which was not stored because it is not newer.
-    Ignored {
-        key: Key,
-        sender: PeerId,
-    },
+    /// A peer has sent a value, which is not stored yet.
+    Received { record: Record, sender: PeerId },
+    /// A record has left the store, or a peer has replaced this node's IPNS record.
     Removed(RecordName),
     /// The machine was suspended for this long.
     Suspended(Duration),
 }
 
 /// What is known about a value in addition to its record.
+#[derive(Clone, Copy)]
 struct ValueInfo {
-    /// The peer that sent the value, unless it is this node's own.
-    sender: Option<PeerId>,
-    /// The expiry with which the value was received or last published, which tells its age. The record itself expires
-    /// sooner if this node's TTL is shorter, and never if it is this node's own.
+    stamp: Stamp,
+    role: Role,
+    /// The expiry with which this node last published its own value.
     published_expiry: Option<Instant>,
-    /// Whether peers hold a newer value from this node, so that this one is not served to them.
-    is_outdated: bool,
 }
 
-/// The request that kad is processing.
-#[derive(Clone, Copy)]
-struct Request {
-    sender: PeerId,
-    /// The expiry of the value in the request, before kad limits it.
-    claimed_expiry: Option<Instant>,
+impl ValueInfo {
+    fn sender(&self) -> Option<PeerId> {
+        match self.role {
+            Role::Replica { sender } => Some(sender),
+            Role::Own | Role::Outdated => None,
+        }
+    }
 }
 
 /// The state that only a node with upkeep needs.
 struct UpkeepState {
     changes: Vec<StoreChange>,
     suspend_detector: SuspendDetector,
+    tombstones: Tombstones,
 }
 
 impl RecordRules {
@@ -101,6 +98,7 @@ pub(super) struct Store {
     me: PeerId,
     /// The limit on providers per key, not counting this node.
     max_remote_providers: usize,
+    max_records: usize,
     rules: RecordRules,
     record_ttl: Duration,
     memory: MemoryStore,
@@ -111,10 +109,10 @@ pub(super) struct Store {
     next_expiry: Option<Instant>,
     /// The events that have not been taken yet.
     events: Vec<NodeEvent>,
-    /// This is `None` for a local operation.
-    request: Option<Request>,
+    /// The peer whose request kad is processing, or `None` for a local operation.
+    requester: Option<PeerId>,
     /// This is `None` if the store behaves exactly like kad's.
-    upkeep: Option<UpkeepState>,
+    upkeep: Option<Box<UpkeepState>>,
     data: Option<SharedDataDir>,
     /// The error from the last write to the data directory, if that write failed.
     write_error: Option<io::Error>,
@@ -133,13 +131,17 @@ impl Store {
             max_providers_per_key: config.k + 1,
             ..MemoryStoreConfig::default()
         };
-        let upkeep = config
-            .policy
-            .runs_upkeep
-            .then(|| UpkeepState { changes: Vec::new(), suspend_detector: SuspendDetector::new() });
+        let upkeep = config.policy.runs_upkeep.then(|| {
+            Box::new(UpkeepState {
+                changes: Vec::new(),
+                suspend_detector: SuspendDetector::new(),
+                tombstones: Tombstones::new(config.max_records),
+            })
+        });
         let mut store = Self {
             me,
             max_remote_providers: config.k,
+            max_records: config.max_records,
             rules: config.record_rules,
             record_ttl: config.record_ttl,
             memory: MemoryStore::with_config(me, memory_config),
@@ -147,7 +149,7 @@ impl Store {
             provider_keys: HashSet::new(),
             next_expiry: None,
             events: Vec::new(),
-            request: None,
+            requester: None,
             upkeep,
             data: None,
             write_error: None,
@@ -168,9 +170,10 @@ impl Store {
                 RecordKind::Value => {
                     let expiry = data.published_expiry(key, &self.me, self.record_ttl);
                     let remaining = expiry.map(|expiry| expiry.duration_since(wall_clock).unwrap_or_default());
-                    let expires = remaining.map(|remaining| Instant::now() + remaining.min(MAX_COMPARED_TTL));
+                    let published_expiry = remaining.and_then(|remaining| Instant::now().checked_add(remaining));
+                    let stamp = Stamp::new(data.version(key), value);
                     let record = Record { publisher: Some(self.me), ..Record::new(record_key(key), value.to_owned()) };
-                    self.insert(record, None, expires)?;
+                    self.insert(record, ValueInfo { stamp, role: Role::Own, published_expiry })?;
                 }
                 RecordKind::Provider => self.add_provider(ProviderRecord::new(record_key(key), self.me, Vec::new()))?,
             }
@@ -179,66 +182,13 @@ impl Store {
     }
 
     /// Marks what kad does until [`Self::end_request`] as being on behalf of a peer.
-    pub(super) fn begin_request(&mut self, sender: PeerId, message: &FromHandler) {
+    pub(super) fn begin_request(&mut self, sender: PeerId) {
         self.count_suspended_time();
-        let mut request = Request { sender, claimed_expiry: None };
-        if let FromHandler::PutRecord { record, .. } = message {
-            request.claimed_expiry = record.expires.map(limit_expiry);
-            // kad drops a value that names this node as its publisher, without passing it to the store.
-            if record.publisher == Some(self.me) {
-                self.admit(record, sender);
-            }
-        }
-        self.request = Some(request);
+        self.requester = Some(sender);
     }
 
     pub(super) fn end_request(&mut self) {
-        self.request = None;
-    }
-
-    /// Returns whether the values of a key are compared by their age. IPNS records have a sequence number instead.
-    pub(super) fn compares_ages(&self, key: &RecordKey) -> bool {
-        self.upkeep.is_some() && !self.rules.requires_ipns_check(key.as_ref())
-    }
-
-    /// Returns whether a peer's value should be stored, and logs a different one that is not.
-    fn admit(&mut self, incoming: &Record, sender: PeerId) -> bool {
-        let key = &incoming.key;
-        let held = self.memory.get(key).filter(|held| self.compares_ages(key) && !held.is_expired(Instant::now()));
-        let Some(held) = held else { return true };
-
-        let held = Record { expires: self.published_expiry(key), ..held.into_owned() };
-        let admission = guard::admit(&held, incoming, sender, self.me);
-        if admission == Admission::Ignored {
-            self.log_change(StoreChange::Ignored { key: to_key(key), sender });
-        }
-        admission == Admission::Stored
-    }
-
-    /// Stores a value that a lookup has found at `holder`, in place of an older one.
-    pub(super) fn adopt(&mut self, record: Record, holder: PeerId) -> Result<()> {
-        let published_expiry = record.expires;
-        let expires = published_expiry.map(|expiry| expiry.min(Instant::now() + self.record_ttl));
-        self.insert(Record { expires, ..record }, Some(holder), published_expiry)
-    }
-
-    /// Stores a value of this node that is about to be published with the expiry of `record`.
-    pub(super) fn renew(&mut self, record: Record) -> Result<()> {
-        if self.own_value(&record.key).is_some_and(|value| value == record.value)
-            && let Some(info) = self.value_infos.get_mut(&record.key)
-        {
-            info.published_expiry = record.expires;
-            return Ok(());
-        }
-        self.insert(Record { expires: None, ..record }, None, record.expires)
-    }
-
-    /// Records that peers hold a newer value from this node. The local value stays visible to this node alone until
-    /// the next `put` or `remove`.
-    pub(super) fn mark_outdated(&mut self, key: &RecordKey) {
-        if let Some(info) = self.value_infos.get_mut(key) {
-            info.is_outdated = true;
-        }
+        self.requester = None;
     }
 
     /// Saves that one of this node's records has just reached a peer.
@@ -266,11 +216,7 @@ impl Store {
     }
 
     fn sender_of(&self, key: &RecordKey) -> Option<PeerId> {
-        self.value_infos.get(key)?.sender
-    }
-
-    fn requester(&self) -> Option<PeerId> {
-        self.request.map(|request| request.sender)
+        self.value_infos.get(key)?.sender()
     }
 
     fn provider_records(&self) -> impl Iterator<Item = ProviderRecord> {
@@ -278,14 +224,14 @@ impl Store {
     }
 
     /// Stores a value regardless of what it replaces.
-    fn insert(&mut self, record: Record, sender: Option<PeerId>, published_expiry: Option<Instant>) -> Result<()> {
+    fn insert(&mut self, record: Record, info: ValueInfo) -> Result<()> {
         let key = record.key.clone();
         let previous = self.memory.get(&key);
         let replaces =
             previous.as_ref().is_some_and(|old| old.value != record.value || old.publisher != record.publisher);
         // Only a failed write to the data directory requires a rollback.
         let rollback = if self.data.is_some() { previous.map(Cow::into_owned) } else { None };
-        let report = describe_record(&record, sender);
+        let report = describe_record(&record, info.sender());
         self.track_expiry(record.expires);
 
         if let Err(error) = self.memory.put(record) {
@@ -293,7 +239,7 @@ impl Store {
             self.record_rejection(RecordKind::Value, &key, failure);
             return Err(error);
         }
-        if !self.persist_value(&key) {
+        if !self.persist_value(&key, &info) {
             self.memory.remove(&key);
             if let Some(previous) = rollback {
                 self.memory.put(previous)?;
@@ -306,7 +252,10 @@ impl Store {
             self.events.push(NodeEvent::RecordExpired { key: to_key(&key), why: Some(RemovalReason::Replaced) });
         }
         self.events.push(NodeEvent::RecordStored(Box::new(report)));
-        self.value_infos.insert(key, ValueInfo { sender, published_expiry, is_outdated: false });
+        if let Some(upkeep) = &mut self.upkeep {
+            upkeep.tombstones.remove(Digest::new(key.as_ref()));
+        }
+        self.value_infos.insert(key, info);
         Ok(())
     }
 
@@ -314,12 +263,6 @@ impl Store {
     pub(super) fn take_write_error(&mut self) -> Option<WriteError> {
         let file = self.data.as_ref()?.lock().journal_path().display().to_string();
         self.write_error.take().map(|cause| WriteError { file, cause })
-    }
-
-    /// Returns the value for `key` if this node is its publisher.
-    pub(super) fn own_value(&self, key: &RecordKey) -> Option<Vec<u8>> {
-        let record = self.memory.get(key).filter(|record| record.publisher == Some(self.me))?;
-        Some(record.into_owned().value)
     }
 
     /// Returns whether this node provides a key.
@@ -335,15 +278,14 @@ impl Store {
 
     /// Updates the data directory for a newly stored value. Returns `false` if this node's own value could not be
     /// written.
-    fn persist_value(&mut self, key: &RecordKey) -> bool {
+    fn persist_value(&mut self, key: &RecordKey, info: &ValueInfo) -> bool {
         let Some(record) = self.memory.get(key).filter(|_| self.data.is_some()).map(Cow::into_owned) else {
             return true;
         };
         let key = to_key(key);
-        let is_own = record.publisher == Some(self.me);
         self.persist(|data| {
-            if is_own {
-                return data.put(&key, &record.value);
+            if info.sender().is_none() {
+                return data.put(&key, &record.value, info.stamp.version);
             }
             // A different value from another peer replaces this node's own. An equal one is just a copy of it.
             if data.value(&key).is_some_and(|own| own != record.value) {
@@ -391,7 +333,7 @@ impl Store {
 
     fn record_rejection(&mut self, kind: RecordKind, key: &RecordKey, failure: Failure) {
         // A rejected local record is reported by the command that tried to store it.
-        let Some(from) = self.requester() else { return };
+        let Some(from) = self.requester else { return };
         self.events.push(match kind {
             RecordKind::Value => NodeEvent::RecordRefused { key: to_key(key), from, failure },
             RecordKind::Provider => NodeEvent::ProviderRefused { key: to_key(key), from, failure },
@@ -421,11 +363,6 @@ pub(super) fn to_key(key: &RecordKey) -> Key {
     Key::new(key.to_vec())
 }
 
-/// Limits an expiry that a peer has claimed.
-pub(super) fn limit_expiry(claimed: Instant) -> Instant {
-    claimed.min(Instant::now() + MAX_COMPARED_TTL)
-}
-
 /// Describes a value for an event. Unlike the tap, this includes values of up to [`MAX_REPORTED_VALUE`] bytes.
 fn describe_record(record: &Record, sender: Option<PeerId>) -> StoredRecord {
     let mut report = stored::from_record(record, sender);
@@ -443,44 +380,38 @@ impl RecordStore for Store {
     type RecordsIter<'a> = <MemoryStore as RecordStore>::RecordsIter<'a>;
     type ProvidedIter<'a> = <MemoryStore as RecordStore>::ProvidedIter<'a>;
 
-    /// Returns a value with the expiry of its last publication, so that its age can be compared. Peers are told when a
-    /// replica really expires, which is sooner if this node has a shorter TTL.
+    /// Returns this node's own value with the expiry of its last publication, so that no copy of it outlives the others.
     fn get(&self, key: &RecordKey) -> Option<Cow<'_, Record>> {
         let record = self.memory.get(key)?;
         let info = self.value_infos.get(key)?;
-        let is_requested = self.request.is_some();
-        if info.is_outdated && is_requested {
-            return None;
-        }
-        if !self.compares_ages(key) {
-            return Some(record);
-        }
-
-        if record.publisher != Some(self.me) {
-            if is_requested || record.is_expired(Instant::now()) {
-                return Some(record);
+        let is_versioned = self.is_versioned(key.as_ref());
+        match info.role {
+            Role::Outdated if is_versioned || self.requester.is_some() => None,
+            Role::Own if is_versioned => {
+                // kad would delete a record that has expired.
+                let expires = info.published_expiry.map(|time| time.max(Instant::now() + MIN_SENT_TTL));
+                Some(Cow::Owned(Record { expires, ..record.into_owned() }))
             }
-            return Some(Cow::Owned(Record { expires: info.published_expiry, ..record.into_owned() }));
+            _ => Some(record),
         }
-        let earliest = Instant::now() + MIN_SENT_TTL;
-        // kad would delete a record that has expired.
-        let expires =
-            if info.is_outdated { Some(earliest) } else { info.published_expiry.map(|time| time.max(earliest)) };
-        Some(Cow::Owned(Record { expires, ..record.into_owned() }))
     }
 
     fn put(&mut self, record: Record) -> Result<()> {
-        let Some(Request { sender, claimed_expiry }) = self.request else {
-            return self.insert(record, None, Some(Instant::now() + self.record_ttl));
+        let Some(sender) = self.requester else {
+            let held = self.value_infos.get(&record.key).map(|info| info.stamp);
+            let previous = held.or_else(|| Some(self.tombstone(record.key.as_ref())?.stamp));
+            let stamp = Stamp::new(Version::for_put(previous, time_of_day::now()), &record.value);
+            let published_expiry = Some(Instant::now() + self.record_ttl);
+            return self.insert(record, ValueInfo { stamp, role: Role::Own, published_expiry });
         };
-
-        let stored_expiry = record.expires;
-        let claimed = Record { expires: claimed_expiry, ..record };
-        if self.admit(&claimed, sender) {
-            let key = to_key(&claimed.key);
-            self.insert(Record { expires: stored_expiry, ..claimed }, Some(sender), claimed_expiry.or(stored_expiry))?;
-            self.log_change(StoreChange::Received { key, sender });
+        if self.is_versioned(record.key.as_ref()) {
+            return self.receive(record, sender);
         }
+
+        let name = RecordName::value(to_key(&record.key));
+        let stamp = Stamp::new(Version::UNKNOWN, &record.value);
+        self.insert(record, ValueInfo { stamp, role: Role::Replica { sender }, published_expiry: None })?;
+        self.log_change(StoreChange::Removed(name));
         Ok(())
     }
 
@@ -494,7 +425,9 @@ impl RecordStore for Store {
 
         self.has_changed = true;
         self.memory.remove(key);
-        self.value_infos.remove(key);
+        if let Some(info) = self.value_infos.remove(key) {
+            self.add_tombstone(key, info.stamp, reason, Duration::ZERO);
+        }
         self.log_change(StoreChange::Removed(RecordName::value(to_key(key))));
         self.events.push(NodeEvent::RecordExpired { key: to_key(key), why: Some(reason) });
     }
@@ -530,7 +463,7 @@ impl RecordStore for Store {
         self.has_changed = true;
         self.provider_keys.insert(key);
         self.track_expiry(record.expires);
-        self.events.push(NodeEvent::ProviderAdded(Box::new(stored::from_provider_record(&record, self.requester()))));
+        self.events.push(NodeEvent::ProviderAdded(Box::new(stored::from_provider_record(&record, self.requester))));
         Ok(())
     }
 

@@ -36,6 +36,7 @@ pub(super) struct Response {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct ReturnedValue {
     pub(super) bytes: Vec<u8>,
+    pub(super) publisher: Option<PeerId>,
     /// The remaining TTL, if the peer reports one.
     pub(super) expires_in: Option<Duration>,
 }
@@ -63,6 +64,8 @@ struct Record {
     key: Vec<u8>,
     #[prost(bytes = "vec", tag = "2")]
     value: Vec<u8>,
+    #[prost(bytes = "vec", tag = "666")]
+    publisher: Vec<u8>,
     #[prost(uint32, tag = "777")]
     ttl: u32,
 }
@@ -101,11 +104,12 @@ fn decode_response(bytes: &[u8]) -> io::Result<Response> {
         ..Response::default()
     };
 
-    if let Some(Record { key, value, ttl }) = message.record {
+    if let Some(Record { key, value, publisher, ttl }) = message.record {
         // A TTL of 0 means that the record never expires, or that the peer does not report TTLs.
         let expires_in = (ttl > 0).then(|| Duration::from_secs(ttl.into()));
         response.key = key;
-        response.value = Some(ReturnedValue { bytes: value, expires_in });
+        response.value =
+            Some(ReturnedValue { bytes: value, publisher: PeerId::from_bytes(&publisher).ok(), expires_in });
     }
     Ok(response)
 }
@@ -266,14 +270,14 @@ mod tests {
             Peer { id: peer.to_bytes(), addresses: vec![address.to_vec(), vec![0xff; 9]] },
             Peer { id: vec![7; 9], addresses: Vec::new() },
         ];
-        let record = Record { key: b"a".to_vec(), value: b"b".to_vec(), ttl: 90 };
+        let record = Record { key: b"a".to_vec(), value: b"b".to_vec(), publisher: Vec::new(), ttl: 90 };
         let message = Message { kind: 1, record: Some(record), closer, ..Message::default() };
 
         let response = read_response(&message.encode_length_delimited_to_vec()).expect("valid response");
         assert_eq!(response.closer, [(peer, vec![address])]);
         assert_eq!(
             response.value,
-            Some(ReturnedValue { bytes: b"b".to_vec(), expires_in: Some(Duration::from_secs(90)) })
+            Some(ReturnedValue { bytes: b"b".to_vec(), publisher: None, expires_in: Some(Duration::from_secs(90)) })
         );
     }
 

@@ -227,7 +227,7 @@ impl RecordEntry {
 
     /// Returns whether the local node published the record.
     pub fn is_own(&self, local_peer: &PeerId) -> bool {
-        self.author() == Some(*local_peer)
+        self.author() == Some(*local_peer) && self.sender().is_none_or(|sender| sender == *local_peer)
     }
 
     /// Returns the provider of a provider record, or the publisher of a value.

@@ -318,12 +318,18 @@ async fn journal_contains_only_the_nodes_own_records() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn outdated_value_from_restored_backup_is_not_republished() {
+    for peer_has_versions in [false, true] {
+        Box::pin(restore_backup(peer_has_versions)).await;
+    }
+}
+
+async fn restore_backup(peer_has_versions: bool) {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let backup_dir = tempfile::tempdir().expect("failed to create a temp dir");
     let records_file = dir.path().join(RECORDS_FILE);
     let backup_file = backup_dir.path().join(RECORDS_FILE);
     let identity = Keypair::generate_ed25519();
-    let mut peer = NodeHarness::start_isolated(|config| config.policy.runs_upkeep = false).await;
+    let mut peer = NodeHarness::start_isolated(|config| config.policy.runs_upkeep = peer_has_versions).await;
 
     // Take a backup, and then update `price`. If this run republished, the old value could arrive after the new one.
     let data = open_shared_data(dir.path());
@@ -356,11 +362,11 @@ async fn outdated_value_from_restored_backup_is_not_republished() {
         "the data directory has 10, but 1 peer has a newer value from this node (12)",
     );
 
-    // The other two records are still republished every second.
+    // The other publisher's update stands, and the third record is still republished every second.
     let republish_count = |state: &State, name: &str| {
         state.queries.iter().filter(|query| is_finished_republish(query) && query.key == key(name)).count()
     };
-    wait_for_value(&mut peer, "rival", "1").await;
+    wait_for_value(&mut node, "rival", "2").await;
     node.wait_for_state(|state| republish_count(state, "same") > 1).await;
     assert_eq!(republish_count(&node.state, "price"), 0);
 
@@ -373,6 +379,24 @@ async fn outdated_value_from_restored_backup_is_not_republished() {
     wait_for_value(&mut peer, "price", "13").await;
 }
 
+#[tokio::test]
+async fn put_that_was_queued_by_an_older_release_is_dated_by_its_file() {
+    for (age, winner) in [(Duration::ZERO, "queued"), (ONE_HOUR, "online")] {
+        let mut peer = NodeHarness::start_isolated(|_| {}).await;
+        peer.run_err("put room online").await;
+
+        let dir = tempfile::tempdir().expect("failed to create a temp dir");
+        write_records_file(dir.path(), &[put_line("room", "queued")]);
+        let file = fs::File::options().write(true).open(dir.path().join(RECORDS_FILE)).expect("the file exists");
+        file.set_modified(SystemTime::now() + Duration::from_secs(2) - age).expect("failed to date the file");
+        drop(file);
+
+        let mut node = start_publisher(&Keypair::generate_ed25519(), open_shared_data(dir.path()), &peer, |_| {}).await;
+        wait_for_value(&mut node, "room", winner).await;
+        wait_for_value(&mut peer, "room", winner).await;
+    }
+}
+
 /// This simulates a peer that was offline when the newer value was stored.
 #[tokio::test(flavor = "multi_thread")]
 async fn older_value_at_a_peer_does_not_prevent_republishing() {
@@ -380,7 +404,6 @@ async fn older_value_at_a_peer_does_not_prevent_republishing() {
     let identity = Keypair::generate_ed25519();
     let mut peer = NodeHarness::start_isolated(|_| {}).await;
 
-    // With half the later TTL, this value expires as if it had been stored an hour ago.
     let data = open_shared_data(dir.path());
     let mut node = start_publisher(&identity, data.clone(), &peer, |config| config.record_ttl = ONE_HOUR).await;
     node.run_ok("put price 10").await;
@@ -589,5 +612,6 @@ fn put_fails_if_disk_is_full() {
     assert_contains(&output, "not ok: get large");
     assert_contains(&output, "cannot use the data directory data: ");
     // The failed put left nothing between the header and the next record.
-    assert_contains(&output, &format!("\"version\":1}}\n{}\n", put_line("small", "1")));
+    let next_record = r#"{"event":"put","key":{"text":"small"},"value":{"text":"1"},"version":"#;
+    assert_contains(&output, &format!("{RECORDS_HEADER}\n{next_record}"));
 }

@@ -10,7 +10,7 @@ use std::{
 use kadscope_engine::{
     command::ModeChoice,
     data::{DataDir, LockOwner, SharedDataDir},
-    dht::{Failure, Kind, Multiaddr, NodeEvent},
+    dht::{Failure, Kind, Multiaddr, NodeEvent, Version},
     event::Event,
     node::Config,
     state::{State, notices::NoticeKind},
@@ -182,7 +182,7 @@ async fn own_records_come_first_and_the_limit_applies() {
     let mut machine = Machine::new();
     machine.fill().await;
     let mut data = DataDir::open(machine.dir.path(), &LockOwner::current_process("a test", None)).expect("it is free");
-    data.put(&key("a"), b"mine").expect("the directory is writable");
+    data.put(&key("a"), b"mine", Version::OLDEST).expect("the directory is writable");
     drop(data);
 
     let mut node = machine.start(|config| config.max_records = 1).await;
@@ -351,7 +351,12 @@ async fn publisher_sends_again_what_is_missing_and_overwrites_nothing() {
     // Only one of the two new peers lacks `contested`, and both lack `missing`.
     let mut first = NodeHarness::start_isolated(|config| config.policy.runs_upkeep = false).await;
     first.run("put contested 2").await;
-    let mut second = start_peer_of(&first).await;
+    let mut second = NodeHarness::start_isolated(|config| {
+        config.policy.runs_upkeep = false;
+        config.peers = vec![first.address()];
+    })
+    .await;
+    second.wait_for_table_size(1).await;
     second.run_ok("put intact 1").await;
 
     let mut node = machine.start(|config| config.peers = vec![first.address(), second.address()]).await;

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use kadscope_engine::{
     data::{DataDir, LockOwner},
-    dht::{NodeEvent, hex},
+    dht::{NodeEvent, Version, hex},
     event::Event,
     node::Policy,
     state::{State, records::RecordCounts},
@@ -178,7 +178,7 @@ async fn unsent_record_of_an_earlier_run_is_marked_and_sent() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let mut data =
         DataDir::open(folder.path(), &LockOwner::current_process("a test", None)).expect("the folder is unused");
-    data.put(&key("foo"), b"bar").expect("the folder is writable");
+    data.put(&key("foo"), b"bar", Version::OLDEST).expect("the folder is writable");
     let mut node = NodeHarness::start_isolated(|config| config.data = Some(Arc::new(Mutex::new(data)))).await;
     node.wait_for_state(|state| count_unsent_records(state) == 1).await;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kadscope_engine::{
-    dht::{Kind, NodeEvent, RpcKind},
+    dht::{Direction, Kind, NodeEvent, RpcKind},
     event::Event,
     node::{Config, Policy},
     state::{PeerStatus, State, records::Transfer},
@@ -41,16 +41,20 @@ async fn publish_and_leave(server: &mut NodeHarness, line: &str, configure: impl
         .await;
 }
 
-/// Makes a node's values look an hour older than those of a node with the default TTL.
-fn publish_earlier(config: &mut Config) {
-    config.record_ttl -= Duration::from_secs(3_600);
+/// Makes a node's values expire before those that were put earlier with the default TTL.
+fn shorten_ttl(config: &mut Config) {
+    config.record_ttl /= 2;
+}
+
+async fn wait_for_notice(node: &mut NodeHarness, text: &str) {
+    node.wait_for_state(|state| state.notices.newest_first().any(|notice| notice.kind.text().contains(text))).await;
 }
 
 #[tokio::test]
 async fn holder_that_missed_an_update_gets_it_and_does_not_undo_it() {
     let (mut stale, mut current) = (start_node().await, start_node().await);
-    publish_and_leave(&mut stale, "put room old", publish_earlier).await;
-    publish_and_leave(&mut current, "put room new", |_| {}).await;
+    publish_and_leave(&mut stale, "put room old", |_| {}).await;
+    publish_and_leave(&mut current, "put room new", shorten_ttl).await;
 
     connect(&mut stale, &mut current).await;
     stale.wait_for_state(|state| holds(state, "room", "new")).await;
@@ -61,15 +65,17 @@ async fn holder_that_missed_an_update_gets_it_and_does_not_undo_it() {
     };
     current.wait_for_state(has_handed_over).await;
     assert!(holds(&current.state, "room", "new"));
+    let exchange = Event::ValuesExchanged { peer: stale.state.session.peer, direction: Direction::Out, count: 1 };
+    current.wait_until(|node| node.events.contains(&exchange)).await;
 }
 
 #[tokio::test]
 async fn get_leads_with_the_newest_value_that_meets_the_quorum() {
     let mut servers = Vec::new();
-    for (value, age) in [("old", 3_600), ("old", 3_600), ("new", 0)] {
+    for value in ["old", "old", "new"] {
         let mut server = NodeHarness::start_isolated(|config| config.policy.hands_over = false).await;
         let line = format!("put room {value}");
-        publish_and_leave(&mut server, &line, |config| config.record_ttl -= Duration::from_secs(age)).await;
+        publish_and_leave(&mut server, &line, |_| {}).await;
         servers.push(server);
     }
     let mut reader = start_node().await;
@@ -79,7 +85,12 @@ async fn get_leads_with_the_newest_value_that_meets_the_quorum() {
 
     let result = reader.run_ok("get room").await;
     assert!(result.starts_with("get room: new "), "{result}");
-    assert_contains(&result, "The first value was published last");
+    assert_contains(&result, "The first value has the newest version");
+    reader.assert_succeeds("copies room", "have an older version").await;
+    for (server, value) in servers.iter_mut().zip(["old", "old", "new"]) {
+        server.run_ok("quorum 1").await;
+        assert!(holds(&server.state, "room", value), "reading has changed a copy");
+    }
 
     reader.run_ok("quorum 2").await;
     let result = reader.run_ok("get room").await;
@@ -125,8 +136,8 @@ async fn holder_with_a_short_ttl_keeps_the_newer_value() {
         config.policy.hands_over = false;
     })
     .await;
-    publish_and_leave(&mut stale, "put room old", publish_earlier).await;
-    publish_and_leave(&mut current, "put room new", |_| {}).await;
+    publish_and_leave(&mut stale, "put room old", |_| {}).await;
+    publish_and_leave(&mut current, "put room new", shorten_ttl).await;
 
     connect(&mut stale, &mut current).await;
     let ignored = Transfer::IgnoredFrom(stale.state.session.peer);
@@ -177,7 +188,7 @@ async fn restored_copy_is_handed_to_a_new_node() {
 
 #[tokio::test]
 async fn restarted_publisher_keeps_a_value_that_looks_older_than_the_one_it_replaced() {
-    for configure in [|_: &mut Config| {}, publish_earlier] {
+    for configure in [|_: &mut Config| {}, shorten_ttl] {
         let (mut publisher_machine, mut holder_machine) = (Machine::new(), Machine::new());
         let mut publisher = publisher_machine.start(|_| {}).await;
         let mut holder = holder_machine.start(|_| {}).await;
@@ -225,7 +236,8 @@ async fn upkeep_leaves_the_queries_of_commands_in_the_list() {
     for index in 0..30 {
         publisher.run_ok(&format!("put key{index} value")).await;
     }
-    let mut newcomer = start_node().await;
+    // Only a peer without versions needs a query for each value.
+    let mut newcomer = start_other_program().await;
     connect(&mut newcomer, &mut publisher).await;
     publisher.wait_for_state(|state| state.records.iter().any(|(_, record)| !record.transfers.is_empty())).await;
     newcomer.wait_for_state(|state| state.records.len() == 30).await;
@@ -248,7 +260,7 @@ async fn joining_watching_and_leaving_send_another_program_no_replica() {
     publish_and_leave(&mut node, "put updated old", |_| {}).await;
     publish_and_leave(&mut node, "put removed old", |_| {}).await;
     let mut other = start_other_program().await;
-    publish_and_leave(&mut other, "put updated new", |config| config.record_ttl /= 2).await;
+    publish_and_leave(&mut other, "put updated new", shorten_ttl).await;
 
     connect(&mut node, &mut other).await;
     let sender = node.state.session.peer;
@@ -259,4 +271,67 @@ async fn joining_watching_and_leaving_send_another_program_no_replica() {
     node.stop().await;
     other.wait_for_state(|state| state.peers.connected_count() == 0).await;
     assert_eq!(count(&other, RpcKind::PutValue), 0);
+}
+
+#[tokio::test]
+async fn majority_chooses_among_the_values_of_other_programs() {
+    let mut servers = Vec::new();
+    for value in ["common", "common", "rare"] {
+        let mut server = start_other_program().await;
+        publish_and_leave(&mut server, &format!("put room {value}"), |_| {}).await;
+        servers.push(server);
+    }
+    let mut reader = start_node().await;
+    for server in &mut servers {
+        connect(&mut reader, server).await;
+    }
+
+    let result = reader.run_ok("get room").await;
+    assert!(result.starts_with("get room: common "), "{result}");
+    assert_contains(&result, "the majority chose");
+    reader.assert_succeeds("copies room", "disagrees with the majority").await;
+}
+
+#[tokio::test]
+async fn queued_put_that_has_been_overtaken_says_so() {
+    let mut offline = start_node().await;
+    offline.run_err("put room old").await;
+    let mut server = start_node().await;
+    publish_and_leave(&mut server, "put room new", |_| {}).await;
+
+    connect(&mut offline, &mut server).await;
+    wait_for_notice(&mut offline, "a later put has overtaken it").await;
+    offline.assert_succeeds("get room", "get room: new (found here and at 1 peer)").await;
+    assert!(offline.state.unsent_records.is_empty());
+}
+
+#[tokio::test]
+async fn removed_value_stays_away_after_a_restart_until_it_is_put_again() {
+    let mut machine = Machine::new();
+    let mut node = machine.start(|_| {}).await;
+    let mut holder = start_node().await;
+    connect(&mut node, &mut holder).await;
+    node.run_ok("put removed 1").await;
+    node.run_ok("remove removed").await;
+    machine.stop(node).await;
+    publish_and_leave(&mut holder, "put wanted 1", |_| {}).await;
+
+    // Both keys are offered in one request.
+    let mut node = machine.start(|_| {}).await;
+    connect(&mut node, &mut holder).await;
+    node.wait_for_state(|state| holds(state, "wanted", "1")).await;
+    assert!(!holds(&node.state, "removed", "1"));
+
+    holder.run_ok("put removed 1").await;
+    node.wait_for_state(|state| holds(state, "removed", "1")).await;
+}
+
+#[tokio::test]
+async fn provider_announces_to_a_new_server() {
+    let (mut provider, mut first) = (start_node().await, start_node().await);
+    connect(&mut provider, &mut first).await;
+    provider.run_ok("provide film").await;
+    let mut newcomer = start_node().await;
+    connect(&mut newcomer, &mut provider).await;
+    newcomer.wait_for_state(|state| state.records.counts().providers == 1).await;
 }

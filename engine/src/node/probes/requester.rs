@@ -349,7 +349,7 @@ fn report_answer(
 /// Merges a response into `report`, ignoring a value that belongs to a different key.
 fn merge_response(report: &mut KeyReport, response: wire::Response) {
     if response.key == report.key.bytes()
-        && let Some(wire::ReturnedValue { bytes, expires_in }) = response.value
+        && let Some(wire::ReturnedValue { bytes, expires_in, .. }) = response.value
     {
         report.value = Some(bytes);
         report.expires_in = expires_in;

@@ -49,7 +49,10 @@ impl Queries {
     }
 
     pub(in crate::node) fn get(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) {
-        self.start_command_query(ctx, command_id, |kad| Ok(kad.get_record(record_key(key))));
+        let started = self.start_command_query(ctx, command_id, |kad| Ok(kad.get_record(record_key(key))));
+        if let Some(id) = started.filter(|_| ctx.kad().store_mut().is_versioned(key.bytes())) {
+            self.version_checks.collect_copies(id, key);
+        }
     }
 
     pub(in crate::node) fn put(
@@ -103,7 +106,7 @@ impl Queries {
         let Some(id) = started else { return };
 
         if let Some(upkeep) = &mut self.upkeep {
-            upkeep.on_command(id, &RecordName::value(key.clone()), &value);
+            upkeep.on_command(id, &RecordName::value(key.clone()));
         }
         if scope == RecordScope::Region {
             self.start_region_job(id, key, RegionRecord::Value(value.clone()));
@@ -126,7 +129,7 @@ impl Queries {
         let Some(id) = started else { return };
 
         if let Some(upkeep) = &mut self.upkeep {
-            upkeep.on_command(id, &RecordName::provider(key.clone()), &[]);
+            upkeep.on_command(id, &RecordName::provider(key.clone()));
         }
         if scope == RecordScope::Region {
             self.start_region_job(id, key, RegionRecord::Provider);

@@ -307,8 +307,8 @@ fn parse_response(peer: PeerId, key: &Key, kind: RecordKind, response: wire::Res
     let no_copy = PeerCopy::empty(peer);
     match kind {
         RecordKind::Value => match response.value {
-            Some(wire::ReturnedValue { bytes, expires_in }) if response.key == key.bytes() => {
-                PeerCopy { has_record: true, value: Some(bytes), expires_in, ..no_copy }
+            Some(wire::ReturnedValue { bytes, publisher, expires_in }) if response.key == key.bytes() => {
+                PeerCopy { has_record: true, value: Some(bytes), publisher, expires_in, ..no_copy }
             }
             _ => PeerCopy { has_record: false, value: None, expires_in: None, ..no_copy },
         },

@@ -1,26 +1,30 @@
 //! Runs the queries that [`Upkeep`] asks for, and gives it their results.
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, HashSet},
     time::{Duration, Instant, SystemTime},
 };
 
-use libp2p::kad::{self, PeerRecord, Quorum, Record, store::RecordStore as _};
+use libp2p::{
+    kad::{self, Quorum, Record, store::RecordStore as _},
+    request_response::{Message, OutboundFailure, OutboundRequestId},
+};
 use tokio::time::Interval;
 use tracing::{debug, info};
 
 use super::{FollowUp, Queries, StoredValue, ipns};
 use crate::{
-    dht::{Failure, Key, Kind, PeerId, Phase, QueryId, Rpc, RpcKind, name::display_key},
+    dht::{Failure, Key, Kind, Mode, PeerId, Phase, QueryId, Rpc, RpcKind, Version, name::display_key},
     event::{Event, RecordKind, RecordName, Warning},
     node::{
         Config,
         context::Context,
         log_target,
         routing::table,
-        store::{StoreChange, limit_expiry, record_key, to_key},
+        store::{HeldValue, Tombstone, record_key, to_key},
         timing::{delaying_interval, sleep_until_some},
-        upkeep::{Action, EarlierPublication, FoundCopy, Job, JobResult, LocalNode, Report, Upkeep},
+        upkeep::{Action, EarlierPublication, FoundCopy, Job, JobResult, LocalNode, PeerKind, Report, Upkeep},
+        version_protocol::{self, Request},
     },
     time_of_day,
 };
@@ -29,7 +33,9 @@ use crate::{
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct UpkeepRunner {
-    upkeep: Upkeep,
+    pub(super) upkeep: Upkeep,
+    /// The requests that carry offers, as opposed to questions.
+    offers: HashSet<OutboundRequestId>,
     running: HashMap<kad::QueryId, RunningJob>,
     check_timer: Interval,
     /// When the next job is due. This is `None` while no job can start.
@@ -47,7 +53,8 @@ struct RunningJob {
 impl UpkeepRunner {
     pub(super) fn new(config: &Config) -> Self {
         Self {
-            upkeep: Upkeep::new(config.into(), fastrand::Rng::new()),
+            upkeep: Upkeep::new(config.into()),
+            offers: HashSet::new(),
             running: HashMap::new(),
             check_timer: delaying_interval(CHECK_INTERVAL),
             wake_at: None,
@@ -78,13 +85,16 @@ impl UpkeepRunner {
     }
 
     /// Takes over the record of a `put` or `provide`, which query `id` is sending.
-    pub(super) fn on_command(&mut self, id: kad::QueryId, record: &RecordName, value: &[u8]) {
-        if let Some(job) = self.upkeep.on_command(record, value, Instant::now()) {
+    pub(super) fn on_command(&mut self, id: kad::QueryId, record: &RecordName) {
+        if let Some(job) = self.upkeep.on_command(record, Instant::now()) {
             self.running.insert(id, RunningJob::new(job));
         }
     }
 
     pub(super) fn on_rpc(&mut self, id: kad::QueryId, rpc: &Rpc) {
+        if let Rpc { kind: RpcKind::PutValue, phase: Phase::Asked { .. }, key: Some(key), .. } = rpc {
+            self.upkeep.on_put_value_sent(rpc.peer, key);
+        }
         let Some(RunningJob { result, .. }) = self.running.get_mut(&id).filter(|_| !rpc.late) else { return };
         let peers = match (rpc.kind, &rpc.phase) {
             // `ADD_PROVIDER` has no response, so sending it is all that can be observed.
@@ -103,14 +113,20 @@ impl UpkeepRunner {
         }
     }
 
-    pub(super) fn on_record_found(&mut self, id: kad::QueryId, found: &PeerRecord) {
-        if let Some(running) = self.running.get_mut(&id)
-            && let Some(holder) = found.peer
-            && found.record.key.as_ref() == running.job.record.key.bytes()
-        {
-            let record = Record { expires: found.record.expires.map(limit_expiry), ..found.record.clone() };
-            running.result.copies.push(FoundCopy { holder, record });
+    pub(super) fn has_job(&self, id: kad::QueryId) -> bool {
+        self.running.contains_key(&id)
+    }
+
+    pub(super) fn set_copies(&mut self, id: kad::QueryId, copies: Vec<FoundCopy>) {
+        if let Some(running) = self.running.get_mut(&id) {
+            running.result.copies = copies;
         }
+    }
+
+    /// Calls [`Upkeep::settle`] if the query has a job.
+    pub(super) fn settle(&mut self, ctx: &mut Context, id: kad::QueryId) -> Option<Vec<PeerId>> {
+        let Some(RunningJob { job, result, .. }) = self.running.get(&id) else { return Some(Vec::new()) };
+        self.upkeep.settle(job, result, ctx)
     }
 
     /// Passes a job to upkeep after its query has ended, or could not be started.
@@ -119,7 +135,7 @@ impl UpkeepRunner {
         if !is_lookup {
             self.upkeep.on_sent(&job, &result, Instant::now());
         } else if let Some(why) = ipns_objection(ctx, &job.record.key, &result) {
-            self.upkeep.on_outdated(&job, Warning::NotRepublished { key: job.record.key.clone(), why });
+            self.upkeep.on_outdated(&job, Warning::NotRepublished { key: job.record.key.clone(), why }, ctx);
         } else {
             self.upkeep.on_looked_up(job, &result, ctx, Instant::now());
         }
@@ -127,21 +143,15 @@ impl UpkeepRunner {
 
     fn apply_store_changes(&mut self, ctx: &mut Context) {
         for change in ctx.kad().store_mut().take_changes() {
-            if let StoreChange::Ignored { key, sender } = &change {
-                ctx.emit(Event::RecordIgnored { key: key.clone(), from: *sender });
-            }
-            self.upkeep.on_store_change(change, Instant::now());
+            self.upkeep.on_store_change(change, ctx, Instant::now());
         }
     }
 
     /// Starts the jobs that are due, and sets the time for the next.
     fn poll(&mut self, ctx: &mut Context) {
         let now = Instant::now();
-        if self.upkeep.next_due(now).is_some_and(|due| due <= now) && can_run(ctx) {
-            self.upkeep.poll(ctx, now);
-        }
-        // What is still due waits for `resume` or for a peer, and both are events.
-        self.wake_at = self.upkeep.next_due(now).filter(|due| *due > now);
+        self.upkeep.poll(ctx, now);
+        self.wake_at = self.upkeep.next_due(now);
     }
 }
 
@@ -152,9 +162,51 @@ impl RunningJob {
 }
 
 impl LocalNode for Context {
-    fn value(&mut self, key: &Key) -> Option<Record> {
-        let record = self.kad().store_mut().get(&record_key(key))?;
-        Some(record.into_owned()).filter(|record| !record.is_expired(Instant::now()))
+    fn held(&mut self, key: &Key) -> Option<HeldValue> {
+        self.kad().store_mut().held_value(key)
+    }
+
+    fn bytes(&mut self, key: &Key) -> Option<Vec<u8>> {
+        self.kad().store_mut().value_bytes(key)
+    }
+
+    fn tombstone(&mut self, key: &Key) -> Option<Tombstone> {
+        self.kad().store_mut().tombstone(key.bytes())
+    }
+
+    fn value_count(&mut self) -> usize {
+        self.kad().store_mut().value_count()
+    }
+
+    fn store(&mut self, key: &Key, value: Vec<u8>, held: HeldValue) -> bool {
+        self.kad().store_mut().store_replica(key, value, held).is_ok()
+    }
+
+    fn set_version(&mut self, key: &Key, version: Version) {
+        self.kad().store_mut().set_version(key, version);
+    }
+
+    fn renew(&mut self, key: &Key, expires: Instant) {
+        log_publication(self, &RecordName::value(key.clone()));
+        self.kad().store_mut().renew(key, expires);
+    }
+
+    fn retire(&mut self, key: &Key) {
+        let node = self.local_peer_id;
+        info!(target: log_target::REPUBLISH, %node, key = display_key(key), "not republishing an outdated value");
+        self.kad().store_mut().retire(key);
+    }
+
+    fn has_routes(&mut self) -> bool {
+        self.kad().kbuckets().next().is_some()
+    }
+
+    fn is_paused(&self) -> bool {
+        self.kademlia().is_paused()
+    }
+
+    fn is_server(&self) -> bool {
+        self.mode() == Mode::Server
     }
 
     fn routing_table(&mut self) -> Vec<PeerId> {
@@ -179,12 +231,12 @@ impl Queries {
         let now = Instant::now();
 
         let data = data.lock();
-        for (kind, key, value) in data.records() {
+        for (kind, key, _) in data.records() {
             let publication = data.was_sent(kind, key, &local_peer).then(|| EarlierPublication {
                 age: data.last_sent(kind, key, &local_peer).and_then(|at| time_of_day::now().duration_since(at).ok()),
                 replaced: data.replaced_values(key),
             });
-            upkeep.restore_own(RecordName { kind, key: key.clone() }, value, publication, now);
+            upkeep.restore_own(RecordName { kind, key: key.clone() }, publication, now);
         }
         drop(data);
 
@@ -202,6 +254,38 @@ impl Queries {
         self.take_upkeep_actions(ctx, None);
     }
 
+    pub(in crate::node) fn on_version_event(&mut self, ctx: &mut Context, event: version_protocol::Event) {
+        let Some(runner) = &mut self.upkeep else { return };
+        ctx.kad().store_mut().count_suspended_time();
+        runner.apply_store_changes(ctx);
+        let now = Instant::now();
+        let (peer, request_id, response) = match event {
+            version_protocol::Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
+                if let Some(response) = runner.upkeep.on_request(peer, request, ctx, now) {
+                    // If the peer has gone, it asks again when it returns.
+                    let _ = versions(ctx).send_response(channel, response);
+                }
+                return;
+            }
+            version_protocol::Event::Message { peer, message: Message::Response { request_id, response }, .. } => {
+                (peer, request_id, Some(response))
+            }
+            version_protocol::Event::OutboundFailure { peer, request_id, error, .. } => {
+                if matches!(error, OutboundFailure::UnsupportedProtocols) && runner.upkeep.may_have_versions(&peer) {
+                    runner.upkeep.on_identified(peer, PeerKind::OtherProgram);
+                }
+                (peer, request_id, None)
+            }
+            version_protocol::Event::InboundFailure { .. } | version_protocol::Event::ResponseSent { .. } => return,
+        };
+
+        match (runner.offers.remove(&request_id), response) {
+            (true, Some(response)) => runner.upkeep.on_response(peer, response, ctx, now),
+            (true, None) => runner.upkeep.on_request_failed(peer, ctx, now),
+            (false, response) => self.version_checks.on_response(peer, request_id, response),
+        }
+    }
+
     /// Ends the job of a query, if it has one. The query's result mentions whether its record is queued, so this must
     /// run before the end of the query is reported.
     pub(super) fn finish_upkeep_job(&mut self, ctx: &mut Context, id: kad::QueryId) {
@@ -216,23 +300,21 @@ impl Queries {
     pub(in crate::node) fn stop_upkeep(&mut self, ctx: &mut Context) {
         let Some(upkeep) = self.upkeep() else { return };
         upkeep.stop(ctx, Instant::now());
-        // The reports about canceled records would only say that the node is stopping.
-        upkeep.take_actions();
-        if upkeep.record_count() > 0 && ctx.kademlia().is_paused() {
+        if upkeep.unconfirmed_count() > 0 && ctx.kademlia().is_paused() {
             ctx.kademlia_mut().resume();
             ctx.emit(Event::Resumed);
         }
         self.run_upkeep(ctx);
     }
 
-    /// Returns whether a job is running, or is due and can start.
-    pub(in crate::node) fn has_upkeep_work(&mut self, ctx: &mut Context) -> bool {
-        self.upkeep().is_some_and(|upkeep| upkeep.has_work(Instant::now())) && can_run(ctx)
+    /// Waits until upkeep has something to do. This method is cancel safe.
+    pub(in crate::node) async fn wait_for_upkeep(&self) {
+        sleep_until_some(self.upkeep.as_ref().and_then(|runner| runner.wake_at).map(Into::into)).await;
     }
 
     /// Warns about the values that [`Self::stop_upkeep`] has not handed over.
     pub(in crate::node) fn report_remaining_values(&mut self, ctx: &mut Context) {
-        let count = self.upkeep().map_or(0, |upkeep| upkeep.record_count());
+        let count = self.upkeep().map_or(0, |upkeep| upkeep.unconfirmed_count());
         let is_saved = ctx.config.data.is_some();
         // The last node of a network loses nothing if it saves its values.
         if count > 0 && (!is_saved || ctx.swarm.connected_peers().next().is_some()) {
@@ -253,6 +335,9 @@ impl Queries {
         match action {
             Action::LookUp(job) => {
                 let id = ctx.try_start_query(|kad| Some(kad.get_record(record_key(&job.record.key))));
+                if let Some(id) = id {
+                    self.version_checks.collect_copies(id, &job.record.key);
+                }
                 self.track_job(ctx, id, RunningJob { is_lookup: true, ..RunningJob::new(job) });
             }
             Action::Announce(job) => {
@@ -261,18 +346,12 @@ impl Queries {
                 self.track_job(ctx, id, RunningJob::new(job));
             }
             Action::Send { job, record, peers } => self.send_value(ctx, job, record, peers),
-            // If the store cannot be written, the value is still sent, and the next round tries again.
-            Action::Adopt { record, holder } => drop(ctx.kad().store_mut().adopt(record, holder)),
-            Action::Renew(record) => {
-                log_publication(ctx, &RecordName::value(to_key(&record.key)));
-                let _ = ctx.kad().store_mut().renew(record);
+            Action::Offer { peer, request } => {
+                if let Some(runner) = &mut self.upkeep {
+                    runner.offers.insert(send_version_request(ctx, peer, request));
+                }
             }
             Action::MarkSent(record) => ctx.kad().store_mut().mark_sent(&record),
-            Action::MarkOutdated(key) => {
-                let node = ctx.local_peer_id;
-                info!(target: log_target::REPUBLISH, %node, key = display_key(&key), "not republishing an outdated value");
-                ctx.kad().store_mut().mark_outdated(&record_key(&key));
-            }
             Action::Report(report) => ctx.emit(report_event(report, query)),
         }
     }
@@ -318,8 +397,14 @@ pub(super) fn check_store(ctx: &mut Context) {
     }
 }
 
-fn can_run(ctx: &mut Context) -> bool {
-    !ctx.kademlia().is_paused() && ctx.kad().kbuckets().next().is_some()
+fn versions(ctx: &mut Context) -> &mut version_protocol::Behaviour {
+    &mut ctx.swarm.behaviour_mut().versions.as_mut().expect("a node with upkeep has versions").0
+}
+
+pub(super) fn send_version_request(ctx: &mut Context, peer: PeerId, request: Request) -> OutboundRequestId {
+    let keys = request.items.len();
+    debug!(target: log_target::REPUBLISH, node = %ctx.local_peer_id, %peer, keys, "comparing versions");
+    versions(ctx).send_request(&peer, request)
 }
 
 /// Returns why this node must not republish its value, if that is an IPNS record.
@@ -327,8 +412,8 @@ fn ipns_objection(ctx: &mut Context, key: &Key, result: &JobResult) -> Option<St
     if !ctx.config.record_rules.requires_ipns_check(key.bytes()) {
         return None;
     }
-    let ours = ctx.kad().store_mut().own_value(&record_key(key))?;
-    ipns::objection(ctx, key, &ours, result.copies.iter().map(|copy| copy.record.value.as_slice()))
+    let ours = ctx.bytes(key)?;
+    ipns::objection(ctx, key, &ours, result.copies.iter().map(|copy| copy.value.as_slice()))
 }
 
 fn log_publication(ctx: &Context, record: &RecordName) {
@@ -343,6 +428,8 @@ fn report_event(report: Report, query: Option<QueryId>) -> Event {
         Report::Sent(RecordName { kind, key }) => Event::RecordSent { key, kind, query },
         Report::SendCanceled(RecordName { kind, key }) => Event::SendCanceled { key, kind },
         Report::HandedOver { key, peer } => Event::RecordHandedOver { key, peer },
+        Report::Ignored { key, from } => Event::RecordIgnored { key, from },
+        Report::Exchanged { peer, direction, count } => Event::ValuesExchanged { peer, direction, count },
         Report::Warning(warning) => Event::Notice { warning },
     }
 }

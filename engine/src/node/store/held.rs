@@ -11,11 +11,12 @@ use libp2p::kad::{
     store::{RecordStore as _, Result},
 };
 
-use super::{Store, ValueInfo, describe_record};
+use super::{Role, Store, Tombstone, ValueInfo, describe_record};
 use crate::{
-    data::cache::{HeldContents, HeldRecord, SavedPeer},
-    dht::{NodeEvent, RecordOrigin, StoredProvider, StoredRecord},
+    data::cache::{HeldContents, HeldRecord, SavedPeer, SavedTombstone},
+    dht::{NodeEvent, RecordOrigin, RemovalReason, Stamp, StoredProvider, StoredRecord, Version},
     event::RecordKind,
+    time_of_day,
 };
 
 impl Store {
@@ -40,10 +41,11 @@ impl Store {
 
         match kind {
             RecordKind::Value => {
-                let record = self.memory.get(key).filter(|record| record.publisher != Some(self.me));
-                let held = record.and_then(|record| {
+                // This node's own values are left out, because they never expire.
+                let held = self.memory.get(key).zip(self.value_infos.get(key)).and_then(|(record, info)| {
                     let Record { value, publisher, expires, .. } = record.into_owned();
-                    to_held(expires, HeldContents::Value { value, publisher, sender: self.sender_of(key) })
+                    let version = Some(info.stamp.version);
+                    to_held(expires, HeldContents::Value { value, publisher, sender: info.sender(), version })
                 });
                 held.into_iter().collect()
             }
@@ -57,29 +59,65 @@ impl Store {
         }
     }
 
-    /// Adds a saved record that has `remaining` time left. It never replaces or becomes one of this node's own records.
+    pub(in crate::node) fn saved_tombstones(&self) -> Vec<SavedTombstone> {
+        let now = Instant::now();
+        let tombstones = self.upkeep.iter().flat_map(|upkeep| upkeep.tombstones.iter());
+        tombstones
+            .filter_map(|(&key_digest, &Tombstone { stamp, was_removed, expires })| {
+                Some(SavedTombstone {
+                    key_digest,
+                    stamp,
+                    was_removed,
+                    expires_in: expires.checked_duration_since(now)?,
+                })
+            })
+            .collect()
+    }
+
+    pub(in crate::node) fn restore_tombstone(&mut self, saved: &SavedTombstone, age: Duration) {
+        let &SavedTombstone { key_digest, stamp, was_removed, expires_in } = saved;
+        let expires = Instant::now() + expires_in.saturating_sub(age).min(self.tombstone_ttl());
+        if let Some(upkeep) = &mut self.upkeep {
+            upkeep.tombstones.insert(key_digest, Tombstone { stamp, was_removed, expires });
+        }
+    }
+
+    /// Dates a value from an older file by how much of its TTL had passed when it was saved.
+    fn estimate_version(&self, expires_in: Duration, age: Duration) -> Version {
+        let published_ago = age + self.record_ttl.saturating_sub(expires_in);
+        time_of_day::now().checked_sub(published_ago).map_or(Version::OLDEST, Version::from_time)
+    }
+
+    /// Adds a record that was saved `age` ago. It never replaces or becomes one of this node's own records.
     ///
     /// # Errors
     /// Returns an error if the store is full.
-    pub(in crate::node) fn restore(&mut self, held: HeldRecord, remaining: Duration) -> Result<()> {
+    pub(in crate::node) fn restore(&mut self, held: HeldRecord, age: Duration) -> Result<()> {
+        let remaining = held.expires_in.saturating_sub(age).min(self.record_ttl);
         let key = RecordKey::from(held.key);
         let expires = Some(Instant::now() + remaining);
         let how = Some(RecordOrigin::Held);
         self.track_expiry(expires);
 
         match held.contents {
-            HeldContents::Value { value, publisher, sender } => {
-                if publisher == Some(self.me) || self.memory.get(&key).is_some() {
+            HeldContents::Value { value, publisher, sender, version } => {
+                if self.memory.get(&key).is_some() {
                     return Ok(());
                 }
+                let stamp = Stamp::new(version.unwrap_or_else(|| self.estimate_version(held.expires_in, age)), &value);
+                if remaining.is_zero() {
+                    self.add_tombstone(&key, stamp, RemovalReason::Expired, age.saturating_sub(held.expires_in));
+                    return Ok(());
+                }
+                let role = Role::Replica { sender: sender.or(publisher).unwrap_or(self.me) };
                 let record = Record { key: key.clone(), value, publisher, expires };
                 let stored = StoredRecord { how, ..describe_record(&record, sender) };
                 self.memory.put(record)?;
-                self.value_infos.insert(key, ValueInfo { sender, published_expiry: expires, is_outdated: false });
+                self.value_infos.insert(key, ValueInfo { stamp, role, published_expiry: None });
                 self.events.push(NodeEvent::RecordStored(Box::new(stored)));
             }
             HeldContents::Provider(SavedPeer { peer, addresses }) => {
-                if peer == self.me || !self.has_room_for_provider(&key, &peer) {
+                if remaining.is_zero() || peer == self.me || !self.has_room_for_provider(&key, &peer) {
                     return Ok(());
                 }
                 let record = ProviderRecord { key: key.clone(), provider: peer, expires, addresses };

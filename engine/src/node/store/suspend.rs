@@ -1,7 +1,7 @@
 //! Measures how long the machine was suspended.
 //!
-//! `Instant` stands still during a suspend on Linux and macOS. The values of a node that has slept would seem to expire
-//! later than everyone else's, and so be taken for the newest.
+//! `Instant` stands still during a suspend on Linux and macOS. The values of a node that has slept would outlive their
+//! TTL, and its own would be renewed too late.
 
 use std::time::{Duration, Instant, SystemTime};
 
@@ -23,7 +23,7 @@ impl SuspendDetector {
 
     /// Returns the time that the monotonic clock has missed since the last call, if any.
     ///
-    /// Setting the wall clock forward looks the same. That makes values look older, which is the harmless direction.
+    /// Setting the wall clock forward looks the same.
     pub(super) fn check(&mut self) -> Option<Duration> {
         let earlier = std::mem::replace(self, Self::new());
         let elapsed = self.wall_clock.duration_since(earlier.wall_clock).ok()?;

@@ -1,30 +1,37 @@
-//! The state of one record under upkeep, and when it is due.
+//! The state of one record under upkeep.
 
 use std::time::{Duration, Instant};
 
-use super::{repair::Authorship, servers::ServerId};
-use crate::dht::{Key, PeerId, Position};
+use super::peers::Peers;
+use crate::{
+    data::ReplacedValues,
+    dht::{Key, PeerId, Position, Stamp},
+};
 
 /// The delay after the first failure. It doubles with each further one.
 const MIN_BACKOFF: Duration = Duration::from_secs(2);
 const MAX_BACKOFF: Duration = Duration::from_secs(5 * 60);
+/// This is enough for the k closest peers. Any peer can send a value again, so the number needs a limit.
+const MAX_WITNESSES: usize = 24;
 
 pub(super) struct Entry {
     pub(super) position: Position,
-    pub(super) authorship: Authorship,
     /// When the record must be published with a new TTL. This is `None` unless this node is its publisher.
     pub(super) renew_at: Option<Instant>,
     pub(super) unsent: Option<Unsent>,
+    pub(super) publication: Option<Box<Publication>>,
+    /// Set if this node's value is from its data directory, which may be a backup.
+    pub(super) restored: Option<ReplacedValues>,
+    /// Whether this node may have missed an update since the last round.
+    pub(super) was_away: bool,
     /// The number of rounds in a row that have reached no peer.
     pub(super) failures: u32,
     /// How many of those rounds should have renewed the record.
     pub(super) failed_renewals: u32,
-    /// The servers that need not be handed the value, because they hold it or have refused it.
-    pub(super) informed: Vec<ServerId>,
-    /// Those among them that have refused it.
-    pub(super) refusers: Vec<ServerId>,
-    /// Whether a peer that missed the record has responded again.
-    pub(super) has_waiting_peer: bool,
+    /// The peers that missed the record's command, and have responded since.
+    pub(super) waiting_peers: Vec<PeerId>,
+    pub(super) newcomer_round_at: Option<Instant>,
+    pub(super) witnesses: Vec<Witness>,
 }
 
 /// The state of a record that has never reached a peer.
@@ -36,46 +43,69 @@ pub(super) struct Unsent {
     pub(super) refused_by: Vec<PeerId>,
 }
 
+/// The versions that accompany the `PUT_VALUE` requests of a running `put` or renewal.
+#[derive(Default)]
+pub(super) struct Publication {
+    /// Whether this is the first attempt of a `put`, which then tries again above the newest version that it has seen.
+    pub(super) may_raise: bool,
+    pub(super) newest_seen: Option<Stamp>,
+    /// The peers that have yet to respond.
+    pub(super) awaited: Vec<PeerId>,
+    /// The peers that have not confirmed this version or a newer one.
+    pub(super) unconfirmed: Vec<PeerId>,
+}
+
+/// A peer that cannot be asked for a version, but has been seen to hold the record.
+pub(super) struct Witness {
+    /// The end of the peer's ID. A whole ID would quadruple the memory that witnesses take.
+    tail: [u8; 8],
+    seen_at: Instant,
+}
+
 impl Entry {
-    pub(super) fn new(key: &Key, authorship: Authorship, renew_at: Option<Instant>) -> Self {
+    pub(super) fn new(key: &Key, renew_at: Option<Instant>) -> Self {
         Self {
             position: key.position(),
-            authorship,
             renew_at,
             unsent: None,
+            publication: None,
+            restored: None,
+            was_away: false,
             failures: 0,
             failed_renewals: 0,
-            informed: Vec::new(),
-            refusers: Vec::new(),
-            has_waiting_peer: false,
+            waiting_peers: Vec::new(),
+            newcomer_round_at: None,
+            witnesses: Vec::new(),
         }
+    }
+
+    pub(super) fn is_own(&self) -> bool {
+        self.renew_at.is_some()
     }
 
     pub(super) fn is_renewal_due(&self, now: Instant) -> bool {
         self.renew_at.is_some_and(|time| time <= now)
     }
 
-    pub(super) fn inform(&mut self, servers: impl IntoIterator<Item = ServerId>) {
-        for server in servers {
-            if !self.informed.contains(&server) {
-                self.informed.push(server);
-            }
+    pub(super) fn add_witness(&mut self, peer: &PeerId, now: Instant) {
+        self.remove_witness(peer);
+        if self.witnesses.len() == MAX_WITNESSES {
+            self.witnesses.remove(0);
         }
+        self.witnesses.push(Witness { tail: tail(peer), seen_at: now });
     }
 
-    /// Replaces what is known about the servers with the holders that a lookup has found.
-    pub(super) fn set_holders(&mut self, holders: Vec<ServerId>) {
-        self.informed = holders;
-        self.refusers.clear();
+    pub(super) fn remove_witness(&mut self, peer: &PeerId) {
+        self.witnesses.retain(|witness| witness.tail != tail(peer));
     }
 
-    pub(super) fn is_held_by(&self, server: ServerId) -> bool {
-        self.informed.contains(&server) && !self.refusers.contains(&server)
+    pub(super) fn witnessed_at(&self, peer: &PeerId) -> Option<Instant> {
+        self.witnesses.iter().find(|witness| witness.tail == tail(peer)).map(|witness| witness.seen_at)
     }
 
-    /// Returns whether the next round may publish the value with a new TTL, which would make it look newest.
-    pub(super) fn may_be_renewed(&self, now: Instant) -> bool {
-        self.is_renewal_due(now) || matches!(self.authorship, Authorship::Restored(..) | Authorship::Displaced(_))
+    /// Returns whether a peer has shown the record on its current connection.
+    pub(super) fn is_witnessed_by(&self, peer: &PeerId, peers: &Peers) -> bool {
+        self.witnessed_at(peer).is_some_and(|seen_at| peers.connected_at(peer).is_some_and(|since| seen_at >= since))
     }
 
     /// Counts a round that has reached no peer, and returns how long to wait before the next.
@@ -84,4 +114,8 @@ impl Entry {
         self.failures = self.failures.saturating_add(1);
         backoff.min(MAX_BACKOFF)
     }
+}
+
+fn tail(peer: &PeerId) -> [u8; 8] {
+    peer.as_ref().digest().last_chunk().copied().unwrap_or_default()
 }

@@ -1,20 +1,36 @@
 //! The work that upkeep asks its node to do, and the results that it expects back.
 
-use std::time::SystemTime;
+use std::time::{Instant, SystemTime};
 
 use libp2p::kad::Record;
 
-use super::{FoundCopy, schedule::Generation};
+use super::schedule::Generation;
 use crate::{
-    dht::{Key, Kind, PeerId},
+    dht::{Direction, Key, Kind, PeerId, Stamp, Version, newest::ValueCopy},
     event::{RecordKind, RecordName, Warning},
+    node::{
+        store::{HeldValue, Tombstone},
+        version_protocol::{Reply, Request},
+    },
 };
 
-/// What upkeep may read from its node.
+/// The node's store and state, as upkeep sees them.
 pub(in crate::node) trait LocalNode {
-    /// Returns the record that the node would serve for a key.
-    fn value(&mut self, key: &Key) -> Option<Record>;
+    fn held(&mut self, key: &Key) -> Option<HeldValue>;
+    fn bytes(&mut self, key: &Key) -> Option<Vec<u8>>;
+    fn tombstone(&mut self, key: &Key) -> Option<Tombstone>;
+    fn value_count(&mut self) -> usize;
+    /// Stores a peer's value, and returns whether it fits.
+    fn store(&mut self, key: &Key, value: Vec<u8>, held: HeldValue) -> bool;
+    fn set_version(&mut self, key: &Key, version: Version);
+    /// Notes that this node's value is about to be published with this expiry.
+    fn renew(&mut self, key: &Key, expires: Instant);
+    /// Stops serving a value for which a newer one exists.
+    fn retire(&mut self, key: &Key);
     fn routing_table(&mut self) -> Vec<PeerId>;
+    fn has_routes(&mut self) -> bool;
+    fn is_paused(&self) -> bool;
+    fn is_server(&self) -> bool;
     fn wall_clock(&self) -> SystemTime;
 }
 
@@ -25,23 +41,20 @@ pub(in crate::node) enum Action {
     LookUp(Job),
     /// Announce this node as a provider of the key, and then call `on_sent`.
     Announce(Job),
-    /// Send a value to some peers without a lookup, and then call `on_sent`.
+    /// Send a value to some peers without a lookup. Call `on_put_value_sent` for each, `settle` until it returns a
+    /// result, and then `on_sent`.
     Send {
         job: Job,
         record: Record,
         peers: Vec<PeerId>,
     },
-    /// Store a newer value that was found at `holder`.
-    Adopt {
-        record: Record,
-        holder: PeerId,
+    /// Send a request of the version protocol, and then call `on_response` or `on_request_failed`.
+    Offer {
+        peer: PeerId,
+        request: Request,
     },
-    /// Store this node's own value, which is about to be published with the expiry of this record.
-    Renew(Record),
     /// Save that one of this node's records has reached a peer.
     MarkSent(RecordName),
-    /// Stop serving this node's value, because peers hold a newer one.
-    MarkOutdated(Key),
     Report(Report),
 }
 
@@ -58,6 +71,15 @@ pub(in crate::node) enum Report {
         key: Key,
         peer: PeerId,
     },
+    Ignored {
+        key: Key,
+        from: PeerId,
+    },
+    Exchanged {
+        peer: PeerId,
+        direction: Direction,
+        count: usize,
+    },
     Warning(Warning),
 }
 
@@ -69,8 +91,8 @@ pub(in crate::node) struct Job {
     pub(super) purpose: Purpose,
     /// Whether the lookup must wait for slow peers.
     pub(in crate::node) is_patient: bool,
-    /// Whether the lookup has found a peer with the value that is being sent.
-    pub(super) has_found_holder: bool,
+    /// The peers that missed the command of the record.
+    pub(super) waiting_peers: Vec<PeerId>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -85,8 +107,6 @@ pub(super) enum Purpose {
     OwnRepair,
     /// Another node's value is sent to the peers that lack it.
     Repair,
-    /// Another node's value is sent to this newcomer, without a lookup.
-    Handover(PeerId),
 }
 
 impl Job {
@@ -96,7 +116,7 @@ impl Job {
             (Purpose::Command | Purpose::Retry, RecordKind::Value) => Kind::Put,
             (Purpose::Command | Purpose::Retry, RecordKind::Provider) => Kind::Provide,
             (Purpose::Renewal | Purpose::OwnRepair, RecordKind::Value) => Kind::Republish,
-            (Purpose::Repair | Purpose::Handover(_), RecordKind::Value) => Kind::Replicate,
+            (Purpose::Repair, RecordKind::Value) => Kind::Replicate,
             (_, RecordKind::Provider) => Kind::Reprovide,
         }
     }
@@ -113,4 +133,45 @@ pub(in crate::node) struct JobResult {
     /// The peers that have acknowledged the value, or were sent the announcement.
     pub(in crate::node) accepted: Vec<PeerId>,
     pub(in crate::node) refused: Vec<PeerId>,
+}
+
+/// The value that a node has returned.
+#[derive(Clone, Debug)]
+pub(in crate::node) struct FoundCopy {
+    pub(in crate::node) holder: PeerId,
+    pub(in crate::node) value: Vec<u8>,
+    pub(super) publisher: Option<PeerId>,
+    pub(super) expires: Option<Instant>,
+    pub(super) stamp: Stamp,
+    /// Whether the holder has versions but none for this value, which means that it has only followed other holders.
+    pub(super) is_secondhand: bool,
+    was_away: bool,
+}
+
+impl FoundCopy {
+    pub(in crate::node) fn new(holder: PeerId, Record { value, publisher, expires, .. }: Record) -> Self {
+        Self {
+            holder,
+            stamp: Stamp::new(Version::UNKNOWN, &value),
+            value,
+            publisher,
+            expires,
+            is_secondhand: false,
+            was_away: false,
+        }
+    }
+
+    /// Adds what the holder has said about the key.
+    pub(in crate::node) fn add_version(&mut self, reply: Reply) {
+        let Reply::Holds { stamp, was_away } = reply else { return };
+        // The holder may have replaced the value since it returned it.
+        self.stamp.version = if stamp.digest == self.stamp.digest { stamp.version } else { Version::OLDEST };
+        self.is_secondhand = !stamp.version.is_known();
+        self.was_away = was_away;
+    }
+
+    pub(in crate::node) fn as_value_copy(&self) -> ValueCopy<'_> {
+        let &Self { holder, publisher, stamp, was_away, .. } = self;
+        ValueCopy { holder: Some(holder), value: &self.value, publisher, version: stamp.version, was_away }
+    }
 }

@@ -1,145 +1,94 @@
-//! Decides what to do about a value, given the copies that a lookup has found.
+//! Decides whether this node's copy of a value yields to one that a lookup has found.
 
-use std::time::{Instant, SystemTime};
-
-use libp2p::kad::Record;
-
+use super::{FoundCopy, entry::Entry};
 use crate::{
-    data::{ReplacedValues, ValueDigest},
-    dht::{
-        PeerId, Timestamp,
-        newest::{self, ValueCopy, is_older},
-    },
-    node::store::to_key,
+    dht::{Digest, Version},
+    node::store::HeldValue,
 };
-
-/// The record that a peer has returned.
-#[derive(Clone, Debug)]
-pub(in crate::node) struct FoundCopy {
-    pub(in crate::node) holder: PeerId,
-    pub(in crate::node) record: Record,
-}
-
-/// What this node knows about the values that it has put under a key.
-#[derive(Clone, Debug)]
-pub(super) enum Authorship {
-    /// It has put none.
-    None,
-    /// It has put the value that it holds, or confirmed it, since it started.
-    Current(ValueDigest),
-    /// The value that it holds is from its data directory, which may be a backup.
-    Restored(ValueDigest, ReplacedValues),
-    /// A peer's value has just replaced this one, but may not be newer.
-    Displaced(ValueDigest),
-}
 
 #[derive(Debug)]
 pub(super) enum Repair<'a> {
-    Nothing,
-    /// Publish this value with a full TTL, at all of the closest peers.
-    Renew(&'a [u8]),
-    /// Send the value that this node holds to the closest peers that lack it.
-    Spread,
-    /// Store this copy, and then spread it.
-    Adopt(&'a FoundCopy),
+    Keep,
+    /// Store this copy with this version.
+    Adopt(&'a FoundCopy, Version),
     /// Stop publishing, because this copy is a newer value from this node.
     Outdated(&'a FoundCopy),
 }
 
 /// The copies of a value on this node and on others.
-pub(super) struct Comparison<'a> {
-    pub(super) local_peer: PeerId,
-    pub(super) held: &'a Record,
+pub(super) struct Comparison<'a, 'b> {
+    pub(super) held: HeldValue,
+    pub(super) entry: &'b Entry,
     pub(super) found: &'a [FoundCopy],
-    pub(super) now: Instant,
-    pub(super) wall_clock: SystemTime,
 }
 
-impl<'a> Comparison<'a> {
-    /// `is_due` says whether the TTL of this node's own value must be renewed.
-    pub(super) fn decide(&self, authorship: &Authorship, is_due: bool) -> Repair<'a> {
-        match authorship {
-            Authorship::None => self.decide_as_holder(None),
-            Authorship::Displaced(own) => self.decide_as_holder(Some(own)),
-            Authorship::Current(_) => self.decide_as_publisher(None, is_due),
-            Authorship::Restored(_, replaced) => self.decide_as_publisher(Some(replaced), is_due),
+impl<'a> Comparison<'a, '_> {
+    pub(super) fn decide(&self) -> Repair<'a> {
+        let newer = self.found.iter().filter(|copy| copy.stamp.is_newer_than(self.held.stamp));
+        match newer.max_by_key(|copy| copy.stamp) {
+            Some(copy) if self.is_from_later_run(copy) => Repair::Outdated(copy),
+            Some(copy) => Repair::Adopt(copy, copy.stamp.version),
+            None if self.entry.unsent.is_some() => Repair::Keep,
+            None if self.entry.is_own() => self.decide_as_publisher(),
+            None => self.decide_as_holder(),
         }
     }
 
-    fn decide_as_holder(&self, displaced: Option<&ValueDigest>) -> Repair<'a> {
-        let winner = self.newest_value(self.found.iter());
-        if displaced.is_some_and(|own| *own == ValueDigest::new(winner)) {
-            return Repair::Renew(winner);
+    fn decide_as_holder(&self) -> Repair<'a> {
+        let version = self.held.stamp.version;
+        if let Some(copy) = self.rivals().find(|copy| Some(copy.holder) == self.held.publisher) {
+            return Repair::Adopt(copy, if version.is_known() { version.next() } else { copy.stamp.version });
         }
-
-        let is_held = winner == self.held.value;
-        match self.latest_copy_of(winner) {
-            Some(copy) if !is_held || is_older(self.expiry(self.held), self.expiry(&copy.record)) => {
-                Repair::Adopt(copy)
-            }
-            _ if is_held => Repair::Spread,
-            _ => Repair::Nothing,
-        }
+        let is_shared = self.count(self.held.stamp.digest) > 0;
+        self.yield_to_majority(self.rivals().filter(|_| !is_shared), 2)
     }
 
-    fn decide_as_publisher(&self, replaced: Option<&ReplacedValues>, is_due: bool) -> Repair<'a> {
-        let (own_copies, other_copies): (Vec<&FoundCopy>, Vec<&FoundCopy>) =
-            self.found.iter().partition(|copy| self.names_this_node(copy) && copy.record.value != self.held.value);
-        let winner = self.newest_value(other_copies.into_iter());
-        let rival = self.latest_copy_of(winner).filter(|_| winner != self.held.value);
-
-        // These are other values of this node that a reader could take for the newest.
-        let newest_expiry = self.expiry(rival.map_or(self.held, |copy| &copy.record));
-        let mut contenders = own_copies.into_iter().filter(|copy| !is_older(self.expiry(&copy.record), newest_expiry));
-        if let Some(replaced) = replaced
-            && let Some(unknown) = contenders
-                .clone()
-                .filter(|copy| !replaced.contains(&copy.record.value, self.wall_clock_expiry(&copy.record)))
-                .max_by_key(|copy| copy.record.expires)
-        {
-            return Repair::Outdated(unknown);
-        }
-
-        match rival {
-            Some(rival) => Repair::Adopt(rival),
-            None if is_due || contenders.next().is_some() => Repair::Renew(&self.held.value),
-            None if winner == self.held.value => Repair::Spread,
-            None => Repair::Nothing,
-        }
-    }
-
-    /// Returns the newest among the held value and `found`.
-    fn newest_value(&self, found: impl Iterator<Item = &'a FoundCopy>) -> &'a [u8] {
-        let records = found.map(|copy| (copy.holder, &copy.record));
-        let to_copy = |(holder, record): (PeerId, &'a Record)| ValueCopy {
-            holder: Some(holder),
-            value: &record.value,
-            publisher: record.publisher,
-            expires: self.expiry(record),
+    /// A renewal would undo the update of a writer without versions. However, a peer that has never held this node's
+    /// value may just be stale.
+    fn decide_as_publisher(&self) -> Repair<'a> {
+        let is_replaced = |copy: &FoundCopy| {
+            let is_own = copy.publisher.is_none() || copy.publisher == self.held.publisher;
+            is_own && self.entry.restored.as_ref().is_some_and(|replaced| replaced.contains(copy.stamp.digest))
         };
-        let copies: Vec<_> = [(self.local_peer, self.held)].into_iter().chain(records).map(to_copy).collect();
-        let choice = newest::choose(&to_key(&self.held.key), &copies, 1, Some(self.wall_clock));
-        choice.map_or(&self.held.value, |choice| choice.value)
+        // After a restart, it is not known who held the value.
+        let is_update = |copy: &&FoundCopy| {
+            self.entry.witnessed_at(&copy.holder).is_some() || (self.entry.was_away && !is_replaced(copy))
+        };
+        let updates = || self.rivals().filter(is_update);
+        if let Some(copy) = updates().find(|copy| self.entry.was_away && self.is_from_later_run(copy)) {
+            return Repair::Outdated(copy);
+        }
+        let from_others = updates().filter(|copy| copy.publisher != self.held.publisher);
+        self.yield_to_majority(from_others, self.count(self.held.stamp.digest) + 1)
     }
 
-    /// Returns the copy of `value` that expires last, among those that this node may store.
-    ///
-    /// A copy of unknown age would get a new TTL, and anyone can name this node as the publisher of anything.
-    fn latest_copy_of(&self, value: &[u8]) -> Option<&'a FoundCopy> {
-        let is_usable = |copy: &&FoundCopy| copy.record.expires.is_some() && !self.names_this_node(copy);
-        let copies = self.found.iter().filter(|copy| copy.record.value == value).filter(is_usable);
-        copies.max_by_key(|copy| copy.record.expires)
+    /// A majority can be wrong, so this never raises a version.
+    fn yield_to_majority(&self, rivals: impl Iterator<Item = &'a FoundCopy>, min_count: usize) -> Repair<'a> {
+        match rivals.max_by_key(|copy| (self.count(copy.stamp.digest), copy.stamp)) {
+            Some(copy) if self.count(copy.stamp.digest) >= min_count => Repair::Adopt(copy, copy.stamp.version),
+            _ => Repair::Keep,
+        }
     }
 
-    fn names_this_node(&self, copy: &FoundCopy) -> bool {
-        copy.record.publisher == Some(self.local_peer)
+    /// Returns the copies of other values that are not known to be older.
+    fn rivals(&self) -> impl Iterator<Item = &'a FoundCopy> {
+        let own = self.held.stamp;
+        let is_older =
+            move |digest| self.found.iter().any(|copy| copy.stamp.digest == digest && own.is_newer_than(copy.stamp));
+        self.firsthand().filter(move |copy| copy.stamp.digest != own.digest && !is_older(copy.stamp.digest))
     }
 
-    fn expiry(&self, record: &Record) -> Option<Timestamp> {
-        record.expires.map(|expiry| expiry.saturating_duration_since(self.now).into())
+    fn firsthand(&self) -> impl Iterator<Item = &'a FoundCopy> {
+        self.found.iter().filter(|copy| !copy.is_secondhand)
     }
 
-    fn wall_clock_expiry(&self, record: &Record) -> Option<SystemTime> {
-        record.expires.map(|expiry| self.wall_clock + expiry.saturating_duration_since(self.now))
+    fn is_from_later_run(&self, copy: &FoundCopy) -> bool {
+        self.entry.restored.is_some()
+            && copy.publisher == self.held.publisher
+            && copy.stamp.digest != self.held.stamp.digest
+    }
+
+    pub(super) fn count(&self, digest: Digest) -> usize {
+        self.firsthand().filter(|copy| copy.stamp.digest == digest).count()
     }
 }

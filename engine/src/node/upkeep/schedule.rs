@@ -71,17 +71,12 @@ impl<T> Schedule<T> {
         self.slots.iter().filter(|(name, slot)| predicate(name, &slot.entry)).map(|(name, _)| name.clone()).collect()
     }
 
-    pub(super) fn len(&self) -> usize {
-        self.slots.len()
-    }
-
-    pub(super) fn is_running(&self, name: &RecordName) -> bool {
-        self.slots.get(name).is_some_and(|slot| slot.is_running)
-    }
-
-    /// Returns whether any record is being worked on, or is due by `now`.
-    pub(super) fn has_work(&self, now: Instant) -> bool {
-        self.queue.len() < self.slots.len() || self.first().is_some_and(|(due, _)| *due <= now)
+    /// Makes no record due any more.
+    pub(super) fn clear_queue(&mut self) {
+        self.queue.clear();
+        for slot in self.slots.values_mut() {
+            slot.due = None;
+        }
     }
 
     /// Returns the waiting record that is due first.
@@ -114,10 +109,11 @@ impl<T> Schedule<T> {
     }
 
     /// Ends the work on a record, which is due again at `next` unless it has been advanced in the meantime.
-    pub(super) fn finish(&mut self, name: &RecordName, next: Instant) {
-        if let Some(slot) = self.slots.get_mut(name) {
-            slot.is_running = false;
+    pub(super) fn finish(&mut self, name: &RecordName, next: Option<Instant>) {
+        let Some(slot) = self.slots.get_mut(name) else { return };
+        slot.is_running = false;
+        if let Some(next) = next.or(slot.due) {
+            self.advance(name, next);
         }
-        self.advance(name, next);
     }
 }

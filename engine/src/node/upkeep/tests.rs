@@ -1,24 +1,28 @@
-//! Runs upkeep in a simulated network, through random histories and through chosen ones.
+//! Runs upkeep in a simulated network, through chosen histories and through random ones.
 
+mod histories;
+mod machine;
 mod network;
 
-use std::collections::BTreeMap;
-
-use super::*;
+use super::{
+    PeerKind::{OlderKadscope, OtherProgram, Versioned},
+    *,
+};
+use crate::{
+    dht::{Direction, Version},
+    node::version_protocol::{Item, MAX_ITEMS, Request},
+};
 use network::Network;
 
 const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(60 * 60);
 /// The time between two changes to the network.
 const PAUSE: Duration = Duration::from_secs(8);
-/// A `put` this close to the republication of an older value may lose to it, which is a documented limit.
-const RACE_WINDOW: Duration = Duration::from_secs(4);
-const HISTORY_COUNT: u64 = 1_000;
 
 fn settings(k: usize, republish_interval: Duration) -> Settings {
     Settings {
-        local_peer: PeerId::random(),
         k,
+        max_records: 1_024,
         record_rules: RecordRules::Any,
         record_ttl: republish_interval * 3,
         republish_interval,
@@ -28,192 +32,321 @@ fn settings(k: usize, republish_interval: Duration) -> Settings {
     }
 }
 
-fn start_network(settings: Settings, seed: u64, node_count: usize) -> Network {
-    let mut network = Network::new(settings, seed);
-    for _ in 0..node_count {
-        network.join();
+fn start_with(settings: Settings, kinds: &[PeerKind]) -> Network {
+    let mut network = Network::new(settings, 1);
+    for kind in kinds {
+        network.join(*kind);
     }
     network.run_for(PAUSE);
     network
+}
+
+fn start(kinds: &[PeerKind]) -> Network {
+    start_with(settings(20, 22 * HOUR), kinds)
+}
+
+fn key() -> Key {
+    Key::new("key0")
 }
 
 fn numbered_keys(count: usize) -> Vec<Key> {
     (0..count).map(|index| Key::new(format!("key{index}"))).collect()
 }
 
-/// A random sequence of puts by nodes 0 and 1, and of changes to the network.
-struct History {
-    network: Network,
-    keys: Vec<Key>,
-    /// For each key, when it was last put, and the values of the puts at that time.
-    last_puts: BTreeMap<Key, (Instant, Vec<Vec<u8>>)>,
-    has_crashed: bool,
-}
-
-impl History {
-    fn put(&mut self, writers: &[usize]) {
-        let key = self.keys[self.network.rng.usize(..self.keys.len())].clone();
-        let values: Vec<Vec<u8>> = writers.iter().map(|_| self.network.rng.u32(..).to_string().into()).collect();
-        for (writer, value) in writers.iter().zip(&values) {
-            self.network.put(*writer, &key, value);
-        }
-        self.last_puts.insert(key, (self.network.now, values));
+impl Network {
+    fn update(&mut self, writer: usize, value: &str) {
+        self.put(writer, &key(), value);
+        self.run_for(PAUSE);
     }
 
-    fn step(&mut self) {
-        let running = self.network.running();
-        let writer = self.network.rng.usize(..2);
-        let oldest_holder = running[2];
-        match self.network.rng.u8(..8) {
-            0 | 1 => self.put(&[writer]),
-            2 => self.put(&[0, 1]),
-            action @ (3 | 4) => {
-                let sleeper = running[self.network.rng.usize(..running.len())];
-                self.network.suspend(sleeper);
-                self.network.run_for(PAUSE);
-                self.put(&[usize::from(sleeper == 0)]);
-                self.network.run_for(PAUSE);
-                if action == 3 {
-                    self.network.wake(sleeper);
-                } else {
-                    self.network.reconnect(sleeper);
-                }
-            }
-            action => {
-                self.network.join();
-                self.network.run_for(PAUSE);
-                // Copies that crash are only replaced at the next interval, so a second crash could take the last.
-                if action == 5 && !mem::replace(&mut self.has_crashed, true) {
-                    self.network.crash(oldest_holder);
-                } else {
-                    self.network.quit(oldest_holder);
-                }
-            }
+    fn fill(&mut self, count: usize) {
+        for key in numbered_keys(count) {
+            self.put(0, &key, "value");
         }
-        self.network.run_for(PAUSE);
+        self.run_for(PAUSE);
     }
 
-    /// Returns whether every node gets the same value for each key, and that value is the last one put.
-    fn is_consistent(&mut self) -> bool {
-        self.last_puts.iter().all(|(key, (put_at, values))| {
-            let is_race = |at: &Instant| *at + RACE_WINDOW > *put_at && *at < *put_at + RACE_WINDOW;
-            let races =
-                self.network.renewals.iter().filter(|(at, record)| is_race(at) && record.key.as_ref() == key.bytes());
-            let allowed: Vec<Vec<u8>> = races.map(|(_, record)| &record.value).chain(values).cloned().collect();
-
-            let found: Vec<_> = self.network.running().into_iter().map(|node| self.network.get(node, key)).collect();
-            found.iter().all(|value| *value == found[0])
-                && found[0].as_ref().is_some_and(|value| allowed.contains(value))
-        })
+    fn bring_back(&mut self, index: usize) {
+        self.restart(index);
+        self.run_for(PAUSE);
     }
-}
 
-/// Returns the seeds whose histories end with an old value or none.
-fn failing_seeds(has_guard: bool, hands_over: bool) -> impl Iterator<Item = u64> {
-    (0..HISTORY_COUNT).filter(move |seed| {
-        let republishes = seed % 2 == 1;
-        let k = if seed % 3 == 0 { 20 } else { 3 };
-        let settings = Settings { hands_over, ..settings(k, if republishes { MINUTE } else { 22 * HOUR }) };
-        let mut network = start_network(settings, *seed, 6);
-        network.has_guard = has_guard;
+    /// Returns what each running node holds, with `-` for nothing.
+    fn copies(&mut self) -> Vec<String> {
+        self.running().into_iter().map(|node| self.held(node, &key()).unwrap_or_else(|| "-".to_owned())).collect()
+    }
 
-        let mut history = History { network, keys: numbered_keys(2), last_puts: BTreeMap::new(), has_crashed: false };
-        for _ in 0..9 {
-            history.step();
-        }
-        if !history.is_consistent() {
-            return true;
-        }
-        // A value outlives its TTL only if it still has a publisher.
-        if republishes {
-            history.network.run_for(settings.record_ttl + PAUSE);
-        }
-        !history.is_consistent()
-    })
+    fn warnings(&self) -> Vec<&str> {
+        let codes = self.reports.iter().filter_map(|report| match report {
+            Report::Warning(warning) => Some(warning.code()),
+            _ => None,
+        });
+        codes.collect()
+    }
 }
 
 #[test]
-fn last_value_put_survives_random_histories() {
-    assert_eq!(failing_seeds(true, true).collect::<Vec<_>>(), [0; 0]);
+fn late_put_does_not_undo_a_later_one() {
+    let mut network = start(&[Versioned; 3]);
+    network.late_link = Some((0, 2));
+    network.update(0, "old");
+    network.update(1, "new");
+    assert_eq!(network.copies(), ["new"; 3]);
 }
 
 #[test]
-fn histories_fail_without_the_guard_or_the_handover() {
-    assert!(failing_seeds(false, true).next().is_some(), "no history needs the guard");
-    assert!(failing_seeds(true, false).next().is_some(), "no history needs the handover");
+fn put_goes_above_the_version_of_a_fast_clock_and_each_node_warns_once() {
+    let mut network = start(&[Versioned; 2]);
+    network.nodes[0].machine.clock += HOUR;
+    network.update(0, "old");
+    let writer = network.join(Versioned);
+    network.update(writer, "new");
+    assert_eq!(network.copies(), ["new"; 3]);
+    assert_eq!(network.warnings(), ["clocks_differ"; 3]);
+}
+
+#[test]
+fn publisher_that_yields_to_a_stale_majority_overwrites_no_replica() {
+    let mut network = start(&[Versioned, Versioned, OtherProgram]);
+    network.update(2, "old");
+    network.switch_off(2);
+    network.update(0, "new");
+    network.switch_off(0);
+    network.switch_off(1);
+    for node in [2, 0, 1] {
+        network.bring_back(node);
+    }
+    network.run_for(2 * HOUR);
+    assert_eq!(network.copies()[1], "new");
+}
+
+#[test]
+fn publisher_yields_only_to_a_peer_that_held_its_value() {
+    let mut network = start(&[Versioned, Versioned, OtherProgram]);
+    network.update(2, "stale");
+    network.switch_off(2);
+    network.update(0, "ours");
+    network.switch_off(1);
+    network.bring_back(2);
+    assert_eq!(network.copies(), ["ours", "stale"]);
+    network.run_for(23 * HOUR);
+    assert_eq!(network.copies(), ["ours"; 2]);
+
+    network.move_to(0, Some(1));
+    network.update(2, "update");
+    network.move_to(0, Some(0));
+    network.run_for(23 * HOUR);
+    assert_eq!(network.copies(), ["update"; 2]);
+}
+
+#[test]
+fn holder_with_a_fast_clock_does_not_undo_another_programs_update() {
+    let mut network = start(&[OtherProgram, Versioned, Versioned]);
+    network.nodes[1].machine.clock += HOUR;
+    network.update(0, "old");
+    network.switch_off(1);
+    network.update(0, "new");
+    network.switch_off(0);
+    network.bring_back(1);
+    assert_eq!(network.copies(), ["new"; 2]);
+}
+
+#[test]
+fn another_program_can_put_an_earlier_value_again() {
+    let mut network = start(&[OtherProgram, Versioned, Versioned]);
+    network.update(0, "on");
+    network.switch_off(1);
+    network.update(0, "off");
+    network.switch_off(2);
+    network.restart(1);
+    network.update(0, "on");
+    network.switch_off(0);
+    network.bring_back(2);
+    assert_eq!(network.copies(), ["on"; 2]);
+}
+
+#[test]
+fn replica_follows_its_publisher_or_two_other_programs() {
+    for absent in [&[0][..], &[1, 2]] {
+        let mut network = start(&[OtherProgram, OtherProgram, OtherProgram, Versioned]);
+        network.update(0, "old");
+        network.move_to(3, Some(1));
+        network.update(0, "new");
+        for node in absent {
+            network.switch_off(*node);
+        }
+        network.move_to(3, Some(0));
+        network.run_for(PAUSE);
+        assert_eq!(network.held(3, &key()).as_deref(), Some("new"), "without {absent:?}");
+    }
+}
+
+#[test]
+fn only_a_replica_that_was_away_loses_a_tie() {
+    for absent in [1, 2] {
+        let mut network = start(&[OtherProgram, OtherProgram, Versioned]);
+        network.update(0, "old");
+        network.switch_off(absent);
+        network.update(0, "new");
+        network.restart(absent);
+        network.switch_off(0);
+        network.run_for(PAUSE);
+        assert_eq!(network.get(2, &key()).as_deref(), Some("new"), "node {absent} was away");
+    }
+}
+
+#[test]
+fn handover_leaves_room_for_puts_and_evicts_nothing() {
+    let mut network = start(&[Versioned; 2]);
+    network.fill(100);
+    network.settings.max_records = 80;
+    let newcomer = network.join(Versioned);
+    network.run_for(MINUTE);
+    assert_eq!(network.nodes[newcomer].machine.value_count(), 64);
+    network.put(0, &Key::new("another"), "value");
+    network.run_for(PAUSE);
+    assert_eq!(network.nodes[newcomer].machine.value_count(), 65);
+}
+
+#[test]
+fn old_value_does_not_return_after_a_short_lived_update() {
+    let mut network = start(&[Versioned; 3]);
+    network.update(0, "old");
+    network.switch_off(2);
+    network.nodes[0].upkeep.settings.record_ttl = MINUTE;
+    network.update(0, "new");
+    network.switch_off(0);
+    network.run_for(MINUTE);
+    network.bring_back(2);
+    assert_eq!(network.copies(), ["-"; 2]);
+}
+
+#[test]
+fn last_replica_goes_to_an_older_kadscope_but_not_to_another_program() {
+    for (kind, copy, unconfirmed) in [(OlderKadscope, "value", 0), (OtherProgram, "-", 1)] {
+        let mut network = start(&[Versioned; 2]);
+        network.fill(1);
+        assert_eq!(network.quit(0), 0);
+        network.join(kind);
+        assert_eq!(network.quit(1), unconfirmed, "{kind:?}");
+        assert_eq!(network.copies(), [copy]);
+    }
+}
+
+#[test]
+fn nodes_that_leave_together_do_not_confirm_each_other() {
+    let mut network = start(&[Versioned; 2]);
+    network.fill(3);
+    let node = &mut network.nodes[0];
+    let now = node.machine.now;
+    node.upkeep.stop(&mut node.machine, now);
+    assert_eq!(network.quit(1), 3);
+}
+
+#[test]
+fn exit_replaces_a_silent_peer_by_the_next_closest() {
+    let mut network = start_with(settings(1, 22 * HOUR), &[Versioned; 3]);
+    network.fill(20);
+    network.late_link = Some((0, 1));
+    assert_eq!(network.quit(0), 0);
+    assert_eq!(network.nodes[2].machine.value_count(), 20);
 }
 
 #[test]
 fn values_survive_when_six_of_eight_nodes_quit() {
-    let mut network = start_network(settings(3, 22 * HOUR), 1, 8);
-    let keys = numbered_keys(30);
-    for key in &keys {
-        network.put(0, key, b"value");
-    }
-    network.run_for(PAUSE);
+    let mut network = start_with(settings(3, 22 * HOUR), &[Versioned; 8]);
+    network.fill(30);
     for node in 0..6 {
-        network.quit(node);
+        assert_eq!(network.quit(node), 0);
     }
-    assert!(keys.iter().all(|key| network.get(7, key).is_some()));
+    assert!(numbered_keys(30).iter().all(|key| network.get(7, key).is_some()));
 }
 
 #[test]
-fn superseded_publisher_adopts_the_newer_value_when_it_wakes() {
-    let mut network = start_network(settings(3, MINUTE), 1, 8);
-    let key = Key::new("price");
-    network.put(0, &key, b"old");
-    network.run_for(PAUSE);
-    network.suspend(0);
-    network.put(1, &key, b"new");
+fn superseded_publisher_adopts_the_newer_value_instead_of_renewing() {
+    let mut network = start_with(settings(3, MINUTE), &[Versioned; 8]);
+    network.update(0, "old");
+    network.switch_off(0);
+    network.update(1, "new");
     network.run_for(MINUTE * 2);
-    network.wake(0);
-    network.run_for(MINUTE * 2);
-
-    assert!(network.renewals.iter().all(|(_, record)| record.value == b"new"));
-    assert_eq!(network.get(0, &key), Some(b"new".to_vec()));
+    network.bring_back(0);
+    assert_eq!(network.nodes[0].machine.renewals.len(), 0);
+    assert_eq!(network.held(0, &key()).as_deref(), Some("new"));
 }
 
 #[test]
-fn join_costs_at_most_two_senders_per_value() {
-    let mut network = start_network(settings(20, 22 * HOUR), 1, 5);
-    for key in numbered_keys(200) {
-        network.put(0, &key, b"value");
-    }
-    network.run_for(PAUSE);
+fn join_takes_few_requests_and_moves_each_value_once() {
+    let mut network = start(&[Versioned; 5]);
+    network.fill(1_000);
     network.request_count = 0;
-    network.join();
+    network.join(Versioned);
     network.run_for(MINUTE);
-    // The publisher is a sender of some values, and queries five peers before it sends each of them.
-    assert!((200..=900).contains(&network.request_count), "{} requests", network.request_count);
+    assert!(network.request_count < 100, "{} requests", network.request_count);
+    let sent = network.reports.iter().map(|report| match report {
+        Report::Exchanged { direction: Direction::Out, count, .. } => *count,
+        _ => 0,
+    });
+    assert_eq!(sent.sum::<usize>(), 1_000);
+}
+
+#[test]
+fn paused_node_hands_over_after_it_resumes() {
+    let mut network = start(&[Versioned; 2]);
+    network.fill(1);
+    network.switch_off(1);
+    network.join(Versioned);
+    for (is_paused, copy) in [(true, "-"), (false, "value")] {
+        network.nodes[0].machine.is_paused = is_paused;
+        network.run_for(PAUSE);
+        assert_eq!(network.copies(), ["value", copy]);
+    }
+}
+
+#[test]
+fn peer_that_exceeds_its_rate_gets_no_response_for_a_while() {
+    let mut network = start(&[Versioned; 2]);
+    let peer = network.nodes[1].peer;
+    let node = &mut network.nodes[0];
+    let now = node.machine.now;
+    let request = Request { clock: Version::OLDEST, items: vec![Item { key: key(), offer: None }; MAX_ITEMS] };
+    let mut is_served = |time| node.upkeep.on_request(peer, request.clone(), &mut node.machine, time).is_some();
+    assert!(!(0..1_000).all(|_| is_served(now)));
+    assert!(is_served(now + PAUSE));
+}
+
+#[test]
+fn provider_announces_to_newcomers_at_a_bounded_rate_unless_the_network_is_public() {
+    for (hands_over, announcements) in [(true, 5), (false, 1)] {
+        let mut network = start_with(Settings { hands_over, ..settings(50, 22 * HOUR) }, &[Versioned; 2]);
+        network.provide(0, &key());
+        for _ in 0..30 {
+            network.run_for(Duration::from_secs(1));
+            network.join(OtherProgram);
+        }
+        network.run_for(MINUTE);
+        assert_eq!(network.nodes[0].machine.renewals.len(), announcements);
+    }
 }
 
 #[test]
 fn records_that_fall_due_together_are_paced() {
-    let mut network = start_network(settings(20, MINUTE * 10), 1, 3);
-    for key in numbered_keys(500) {
-        network.put(0, &key, b"value");
-    }
-    network.run_for(PAUSE);
+    let mut network = start_with(settings(20, MINUTE * 10), &[Versioned; 3]);
+    network.fill(500);
     network.max_running_jobs = 0;
     network.run_for(MINUTE * 11);
-    assert_eq!(network.renewals.len(), 500);
+    assert_eq!(network.nodes[0].machine.renewals.len(), 500);
     assert_eq!(network.max_running_jobs, MAX_RUNNING_JOBS);
 }
 
 #[test]
 fn lasting_failure_is_reported_once_and_retried() {
     // The hourly rounds have failed several times before the values are due to be republished.
-    let mut network = start_network(settings(20, 2 * HOUR), 1, 2);
-    for key in numbered_keys(20) {
-        network.put(0, &key, b"value");
-    }
-    network.run_for(PAUSE);
-    network.suspend(1);
+    let mut network = start_with(settings(20, 2 * HOUR), &[Versioned; 2]);
+    network.fill(20);
+    network.switch_off(1);
     network.run_for(HOUR * 3);
-    let is_warning = |report: &&Report| matches!(report, Report::Warning(Warning::NotRepublished { .. }));
-    assert_eq!(network.reports.iter().filter(is_warning).count(), 1);
+    assert_eq!(network.warnings(), ["not_republished"]);
 
-    network.wake(1);
-    network.run_for(PAUSE);
-    assert_eq!(network.renewals.len(), 20);
+    network.bring_back(1);
+    assert_eq!(network.nodes[0].machine.renewals.len(), 20);
 }

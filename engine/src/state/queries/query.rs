@@ -11,7 +11,7 @@ use crate::{
     dht::{
         Cause, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionPutSummary, Rpc,
         RpcKind, SizeEstimate, Timestamp, format_if_shortened, name,
-        newest::{self, Choice, ValueCopy},
+        newest::{self, Choice, ChosenValue, ValueCopy},
     },
     event::{CopyReport, GroundTruth, StoreCheck, Verdict},
     format::Message,
@@ -51,12 +51,11 @@ pub struct FoundValue {
     pub holders: Vec<Option<PeerId>>,
 }
 
-/// What tells the age of the value that one node has returned.
+/// Where the value that one node has returned comes from.
 #[derive(Clone, Copy, Debug)]
-pub struct CopyDate {
+pub struct CopyOrigin {
     pub holder: PeerId,
     pub publisher: Option<PeerId>,
-    pub expires: Option<Timestamp>,
 }
 
 /// A running or finished Kademlia query.
@@ -104,8 +103,10 @@ pub struct Query {
     pub store_checks: Option<HashMap<PeerId, StoreCheck>>,
     /// The distinct values found, each with its holders. A holder of `None` is the local store.
     pub values: Vec<FoundValue>,
-    /// The ages of the values, by holder. Demo nodes, other programs and old recordings do not report them.
-    pub dates: HashMap<Option<PeerId>, CopyDate>,
+    /// The publishers of the values, by holder. Demo nodes, other programs and old recordings do not report them.
+    pub origins: HashMap<Option<PeerId>, CopyOrigin>,
+    /// The value that the node has chosen, if it has found several.
+    pub chosen: Option<ChosenValue>,
     /// The providers found. A long list is truncated when the query finishes.
     pub providers: BTreeSet<PeerId>,
     /// The number of providers that were found but not kept.
@@ -169,7 +170,8 @@ impl Query {
             deferral: None,
             store_checks: None,
             values: Vec::new(),
-            dates: HashMap::new(),
+            origins: HashMap::new(),
+            chosen: None,
             providers: BTreeSet::new(),
             dropped_providers: 0,
             providers_without_address: 0,
@@ -367,13 +369,18 @@ impl Query {
 
     /// Returns the best of the values found, and the reason for choosing it.
     pub fn choose_value(&self) -> Option<Choice<'_>> {
+        if let Some(ChosenValue { value, criterion }) = &self.chosen
+            && self.values.iter().any(|found| found.value == *value)
+        {
+            return Some(Choice { value, criterion: Some(*criterion) });
+        }
         let mut copies = Vec::new();
         for FoundValue { value, holders } in &self.values {
-            copies.extend(holders.iter().map(|holder| match self.dates.get(holder) {
-                Some(&CopyDate { holder, publisher, expires }) => {
-                    ValueCopy { holder: Some(holder), value, publisher, expires }
+            copies.extend(holders.iter().map(|holder| match self.origins.get(holder) {
+                Some(&CopyOrigin { holder, publisher }) => {
+                    ValueCopy { holder: Some(holder), publisher, ..ValueCopy::new(value) }
                 }
-                None => ValueCopy { holder: *holder, value, publisher: None, expires: None },
+                None => ValueCopy::new(value),
             }));
         }
         newest::choose(&self.key, &copies, self.quorum_size, self.wall_clock_start)
@@ -450,11 +457,6 @@ impl Query {
         true
     }
 
-    /// Records the age of the value that `holder` is about to return, where `None` is the local store.
-    pub(in crate::state) fn add_date(&mut self, holder: Option<PeerId>, date: CopyDate) {
-        self.dates.insert(holder, date);
-    }
-
     /// Records a provider. Returns whether it was added.
     pub(in crate::state) fn add_provider(&mut self, provider: PeerId) -> bool {
         self.providers.len() < MAX_PROVIDERS_WHILE_RUNNING && self.providers.insert(provider)
@@ -480,7 +482,7 @@ impl Query {
 
         self.finish_lookup(&outcome, local_id, now);
         self.truncate_providers(local_id);
-        if !self.dates.is_empty()
+        if !self.origins.is_empty()
             && let Some(best) = self.best_found().map(|found| found.value.clone())
         {
             self.values.sort_by_key(|found| found.value != best);

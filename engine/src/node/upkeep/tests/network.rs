@@ -1,87 +1,67 @@
-//! A simulated network of nodes that run [`Upkeep`] and the store's guard. Time passes only when a test says so.
+//! A simulated network of nodes that run [`Upkeep`], and of others that store whatever they are sent. Time passes only
+//! when a test says so.
 
 use std::{
     collections::BTreeMap,
+    mem,
     time::{Duration, Instant, SystemTime},
 };
 
 use libp2p::kad::Record;
 
+use super::machine::Machine;
 use crate::{
-    dht::{
-        Direction, Failure, Key, PeerId, Position,
-        newest::{self, ValueCopy},
-    },
+    data::ReplacedValues,
+    dht::{Failure, Key, PeerId, Position, Stamp, Version, newest},
     event::RecordName,
     node::{
-        store::{
-            StoreChange,
-            guard::{self, Admission},
-            record_key, to_key,
+        HANDOVER_TIMEOUT,
+        store::{HeldValue, Role, StoreChange, record_key, to_key},
+        upkeep::{
+            Action, EarlierPublication, FoundCopy, Job, JobResult, LocalNode as _, PeerKind, Report, Settings, Upkeep,
         },
-        upkeep::{Action, FoundCopy, Job, JobResult, LocalNode, Report, Settings, Upkeep},
+        version_protocol::{Request, Response},
     },
 };
 
 const MAX_LATENCY: Duration = Duration::from_millis(100);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Power {
-    Running,
-    SuspendedAt(Instant),
-    Off,
-}
-
-/// What a node's upkeep can see.
-struct Machine {
-    peer: PeerId,
-    values: BTreeMap<Key, Record>,
-    routing_table: Vec<PeerId>,
-    /// The node's monotonic clock, which stands still while it is suspended.
-    now: Instant,
-}
-
-impl LocalNode for Machine {
-    fn value(&mut self, key: &Key) -> Option<Record> {
-        let record = self.values.get(key)?;
-        (record.publisher == Some(self.peer) || !record.is_expired(self.now)).then(|| record.clone())
-    }
-
-    fn routing_table(&mut self) -> Vec<PeerId> {
-        self.routing_table.clone()
-    }
-
-    fn wall_clock(&self) -> SystemTime {
-        SystemTime::UNIX_EPOCH
-    }
-}
-
-struct Node {
-    machine: Machine,
+pub(super) struct Node {
+    pub(super) peer: PeerId,
     position: Position,
-    upkeep: Upkeep,
-    power: Power,
+    pub(super) kind: PeerKind,
+    pub(super) machine: Machine,
+    /// This stays idle unless the node has versions.
+    pub(super) upkeep: Upkeep,
+    /// The node's side of a partition, or `None` if it is switched off.
+    side: Option<u8>,
+    /// The jobs that wait for [`Upkeep::settle`].
+    settling: Vec<(Job, JobResult)>,
+    own_values: Vec<Vec<u8>>,
 }
 
 /// Something that is on its way to a node.
 enum Message {
-    Value { record: Record, sender: PeerId },
+    PutValue { from: usize, record: Record },
+    Request { from: usize, request: Request, is_late: bool },
+    Response { from: usize, response: Option<Response> },
     LookedUp(Job, JobResult),
     Sent(Job, JobResult),
 }
 
 pub(super) struct Network {
-    settings: Settings,
-    /// Without the guard, a node stores whatever it receives, as libp2p-kad does.
-    pub(super) has_guard: bool,
+    /// The settings of the nodes that join next.
+    pub(super) settings: Settings,
     pub(super) rng: fastrand::Rng,
-    pub(super) now: Instant,
-    nodes: Vec<Node>,
-    in_flight: Vec<(Instant, usize, Message)>,
+    now: Instant,
+    clock: SystemTime,
+    pub(super) nodes: Vec<Node>,
+    in_flight: BTreeMap<(Instant, u64), (usize, Message)>,
+    /// The requests from the first node to the second arrive only after they have timed out.
+    pub(super) late_link: Option<(usize, usize)>,
     pub(super) request_count: usize,
     pub(super) max_running_jobs: usize,
-    /// Each publication with a full TTL that upkeep has started.
-    pub(super) renewals: Vec<(Instant, Record)>,
     pub(super) reports: Vec<Report>,
 }
 
@@ -89,250 +69,315 @@ impl Network {
     pub(super) fn new(settings: Settings, seed: u64) -> Self {
         Self {
             settings,
-            has_guard: true,
             rng: fastrand::Rng::with_seed(seed),
             now: Instant::now(),
+            clock: SystemTime::UNIX_EPOCH + Duration::from_secs(1_750_000_000),
             nodes: Vec::new(),
-            in_flight: Vec::new(),
+            in_flight: BTreeMap::new(),
+            late_link: None,
             request_count: 0,
             max_running_jobs: 0,
-            renewals: Vec::new(),
             reports: Vec::new(),
         }
     }
 
     pub(super) fn running(&self) -> Vec<usize> {
-        (0..self.nodes.len()).filter(|index| self.nodes[*index].power == Power::Running).collect()
+        (0..self.nodes.len()).filter(|index| self.nodes[*index].side.is_some()).collect()
     }
 
     /// Starts a node, and returns its index.
-    pub(super) fn join(&mut self) -> usize {
+    pub(super) fn join(&mut self, kind: PeerKind) -> usize {
         let multihash = [&[0, 8][..], &self.rng.u64(..).to_be_bytes()].concat();
         let peer = PeerId::from_bytes(&multihash).expect("an identity multihash");
         self.nodes.push(Node {
-            machine: Machine { peer, values: BTreeMap::new(), routing_table: Vec::new(), now: self.now },
+            peer,
             position: Position::from_peer(&peer),
-            upkeep: Upkeep::new(Settings { local_peer: peer, ..self.settings }, self.rng.fork()),
-            power: Power::Running,
+            kind,
+            machine: Machine::new(self.now, self.clock),
+            upkeep: Upkeep::new(self.settings),
+            side: None,
+            settling: Vec::new(),
+            own_values: Vec::new(),
         });
-        self.connect(self.nodes.len() - 1);
-        self.nodes.len() - 1
+        let index = self.nodes.len() - 1;
+        self.move_to(index, Some(0));
+        index
     }
 
-    /// Stops a node after it has handed its values over.
-    pub(super) fn quit(&mut self, index: usize) {
+    /// Stops a node after it has handed its values over. Returns the number of values that it warns about.
+    pub(super) fn quit(&mut self, index: usize) -> usize {
         let Node { machine, upkeep, .. } = &mut self.nodes[index];
-        upkeep.stop(machine, machine.now);
-        self.run_for(Duration::from_secs(2));
-        self.disconnect(index, Power::Off, &Failure::ClosedThere);
+        upkeep.stop(machine, self.now);
+        self.run_for(HANDOVER_TIMEOUT);
+        self.switch_off(index);
+        self.nodes[index].upkeep.unconfirmed_count()
     }
 
-    pub(super) fn crash(&mut self, index: usize) {
-        self.disconnect(index, Power::Off, &Failure::TimedOut);
+    pub(super) fn switch_off(&mut self, index: usize) {
+        self.move_to(index, None);
+        self.in_flight.retain(|_, (to, message)| *to != index || matches!(message, Message::Request { .. }));
     }
 
-    pub(super) fn suspend(&mut self, index: usize) {
-        self.disconnect(index, Power::SuspendedAt(self.now), &Failure::TimedOut);
-    }
-
-    /// Wakes a node. Like the real store, it corrects the expiry of its values by the time that its clock has missed.
-    pub(super) fn wake(&mut self, index: usize) {
-        let Node { machine, upkeep, power, .. } = &mut self.nodes[index];
-        let Power::SuspendedAt(time) = std::mem::replace(power, Power::Running) else { return };
-        let missed = self.now - time;
-        for record in machine.values.values_mut() {
-            record.expires = record.expires.and_then(|expiry| expiry.checked_sub(missed));
-        }
-        upkeep.on_store_change(StoreChange::Suspended(missed), machine.now);
-        self.connect(index);
-    }
-
-    /// Reconnects a node as if it had only been offline, so that its clock has kept running and it notices nothing.
-    pub(super) fn reconnect(&mut self, index: usize) {
-        let Node { machine, power, .. } = &mut self.nodes[index];
-        let Power::SuspendedAt(time) = std::mem::replace(power, Power::Running) else { return };
-        machine.now += self.now - time;
-        self.connect(index);
-    }
-
-    pub(super) fn put(&mut self, index: usize, key: &Key, value: &[u8]) {
-        let Node { machine, upkeep, .. } = &mut self.nodes[index];
-        let expires = Some(machine.now + self.settings.record_ttl);
-        let record = Record { key: record_key(key), value: value.to_vec(), publisher: Some(machine.peer), expires };
-        machine.values.insert(key.clone(), record.clone());
-        let job = upkeep.on_command(&RecordName::value(key.clone()), value, machine.now).expect("a job");
-        let peers = self.look_up(index, key).responders;
-        self.send(index, job, &record, &peers);
-    }
-
-    /// Returns the value that a `get` would lead with.
-    pub(super) fn get(&mut self, index: usize, key: &Key) -> Option<Vec<u8>> {
-        let mut found = self.look_up(index, key).copies;
-        let machine = &mut self.nodes[index].machine;
-        found.extend(machine.value(key).map(|record| FoundCopy { holder: machine.peer, record }));
-        let copies = found.iter().map(|FoundCopy { holder, record }| ValueCopy {
-            holder: Some(*holder),
-            value: &record.value,
-            publisher: record.publisher,
-            expires: record.expires.map(|expiry| expiry.saturating_duration_since(machine.now).into()),
-        });
-        newest::choose(key, &copies.collect::<Vec<_>>(), 1, None).map(|choice| choice.value.to_vec())
-    }
-
-    pub(super) fn run_for(&mut self, duration: Duration) {
-        let end = self.now + duration;
-        loop {
-            let running = self.running();
-            for &index in &running {
-                self.run_node(index);
-            }
-
-            let nodes = running.iter().map(|index| &self.nodes[*index]);
-            let jobs = nodes.filter_map(|Node { machine, upkeep, .. }| {
-                Some(self.now + upkeep.next_due(machine.now)?.saturating_duration_since(machine.now))
-            });
-            let messages = self.in_flight.iter().filter(|(_, index, _)| running.contains(index)).map(|(at, ..)| *at);
-            let next = jobs.chain(messages).min().unwrap_or(end).clamp(self.now, end);
-            if self.now == end {
-                return;
-            }
-            for index in running {
-                self.nodes[index].machine.now += next - self.now;
-            }
-            self.now = next;
-        }
-    }
-
-    fn run_node(&mut self, index: usize) {
-        let now = self.now;
-        let arrived: Vec<_> = self.in_flight.extract_if(.., |(at, to, _)| *to == index && *at <= now).collect();
-        for (.., message) in arrived {
-            let Node { machine, upkeep, .. } = &mut self.nodes[index];
-            match message {
-                Message::Value { record, sender } => self.receive(index, record, sender),
-                Message::LookedUp(job, result) => upkeep.on_looked_up(job, &result, machine, machine.now),
-                Message::Sent(job, result) => upkeep.on_sent(&job, &result, machine.now),
-            }
-            self.take_actions(index);
-        }
-
-        let Node { machine, upkeep, .. } = &mut self.nodes[index];
-        upkeep.poll(machine, machine.now);
-        self.max_running_jobs = self.max_running_jobs.max(upkeep.running_jobs);
-        self.take_actions(index);
-    }
-
-    fn take_actions(&mut self, index: usize) {
-        for action in self.nodes[index].upkeep.take_actions() {
-            match action {
-                Action::LookUp(job) => {
-                    let result = self.look_up(index, &job.record.key);
-                    self.deliver_later(index, Message::LookedUp(job, result));
-                }
-                Action::Announce(job) => {
-                    let accepted = self.look_up(index, &job.record.key).responders;
-                    self.deliver_later(index, Message::Sent(job, JobResult { accepted, ..JobResult::default() }));
-                }
-                Action::Send { job, record, peers } => self.send(index, job, &record, &peers),
-                Action::Adopt { record, .. } => self.store(index, record),
-                Action::Renew(record) => {
-                    self.renewals.push((self.now, record.clone()));
-                    self.store(index, record);
-                }
-                Action::Report(report) => self.reports.push(report),
-                Action::MarkSent(_) | Action::MarkOutdated(_) => {}
+    /// Starts a node again with the values that it had.
+    pub(super) fn restart(&mut self, index: usize) {
+        let Node { machine, upkeep, settling, kind, .. } = &mut self.nodes[index];
+        *upkeep = Upkeep::new(upkeep.settings);
+        settling.clear();
+        for (key, (_, held)) in machine.values.iter().filter(|_| *kind == PeerKind::Versioned) {
+            if held.role == Role::Own {
+                let age = upkeep.settings.record_ttl.checked_sub(held.expires - self.now);
+                let publication = EarlierPublication { age, replaced: ReplacedValues::default() };
+                upkeep.restore_own(RecordName::value(key.clone()), Some(publication), self.now);
+            } else {
+                upkeep.restore_held(key.clone(), self.now);
             }
         }
+        self.move_to(index, Some(0));
     }
 
-    /// Returns what the k closest running nodes hold.
-    fn look_up(&mut self, index: usize, key: &Key) -> JobResult {
-        let mut closest = self.running();
-        closest.retain(|other| *other != index);
-        closest.sort_by_cached_key(|other| self.nodes[*other].position.distance(&key.position()));
-        closest.truncate(self.settings.k);
-        self.request_count += closest.len();
-
-        let mut result = JobResult::default();
-        for other in closest {
-            let holder = self.nodes[other].machine.peer;
-            result.responders.push(holder);
-            let record = self.nodes[other].machine.value(key).map(|record| self.transmit(&record, other, index));
-            result.copies.extend(record.map(|record| FoundCopy { holder, record }));
-        }
-        result
-    }
-
-    fn send(&mut self, index: usize, job: Job, record: &Record, peers: &[PeerId]) {
-        self.request_count += peers.len();
-        let sender = self.nodes[index].machine.peer;
-        let mut result = JobResult::default();
-        for other in self.running() {
-            let peer = self.nodes[other].machine.peer;
-            if peers.contains(&peer) {
-                result.accepted.push(peer);
-                self.deliver_later(other, Message::Value { record: self.transmit(record, index, other), sender });
+    /// Moves a node to a side of a partition. All nodes start on side 0.
+    pub(super) fn move_to(&mut self, index: usize, side: Option<u8>) {
+        for other in self.reachable_from(index) {
+            for (from, to) in [(index, other), (other, index)] {
+                let peer = self.nodes[to].peer;
+                self.nodes[from].upkeep.on_disconnected(&peer, &Failure::TimedOut);
             }
         }
-        self.in_flight.push((self.now + MAX_LATENCY, index, Message::Sent(job, result)));
-    }
-
-    fn receive(&mut self, index: usize, record: Record, sender: PeerId) {
-        let Node { machine, upkeep, .. } = &mut self.nodes[index];
-        let key = to_key(&record.key);
-        let admission = match machine.value(&key) {
-            Some(held) if self.has_guard => guard::admit(&held, &record, sender, machine.peer),
-            _ => Admission::Stored,
-        };
-        match admission {
-            Admission::Ignored => upkeep.on_store_change(StoreChange::Ignored { key, sender }, machine.now),
-            // kad drops a value that names the receiver as its publisher.
-            Admission::Stored if record.publisher != Some(machine.peer) => {
-                machine.values.insert(key.clone(), record);
-                upkeep.on_store_change(StoreChange::Received { key, sender }, machine.now);
-            }
-            Admission::Stored | Admission::Redundant => {}
-        }
-    }
-
-    fn store(&mut self, index: usize, record: Record) {
-        self.nodes[index].machine.values.insert(to_key(&record.key), record);
-    }
-
-    /// Converts a record's expiry from one node's clock to another's, through a TTL in whole seconds.
-    fn transmit(&self, record: &Record, from: usize, to: usize) -> Record {
-        let ttl = record.expires.map(|expiry| expiry.saturating_duration_since(self.nodes[from].machine.now));
-        let expires = ttl.map(|ttl| self.nodes[to].machine.now + Duration::from_secs(ttl.as_secs()));
-        Record { expires, ..record.clone() }
-    }
-
-    fn deliver_later(&mut self, index: usize, message: Message) {
-        let latency = MAX_LATENCY.mul_f64(self.rng.f64());
-        self.in_flight.push((self.now + latency, index, message));
-    }
-
-    fn connect(&mut self, index: usize) {
-        for other in self.running().into_iter().filter(|other| *other != index) {
-            for (from, to, direction) in [(index, other, Direction::Out), (other, index, Direction::In)] {
-                let peer = self.nodes[to].machine.peer;
+        self.nodes[index].side = side;
+        for other in self.reachable_from(index) {
+            for (from, to) in [(index, other), (other, index)] {
+                let Node { peer, kind, .. } = self.nodes[to];
                 let Node { machine, upkeep, .. } = &mut self.nodes[from];
                 if !machine.routing_table.contains(&peer) {
                     machine.routing_table.push(peer);
                 }
-                upkeep.on_server(peer, direction, machine.now);
-                upkeep.on_identified(peer, true);
+                upkeep.on_connected(peer, self.now);
+                upkeep.on_identified(peer, kind);
+                upkeep.on_server(peer, self.now);
             }
         }
     }
 
-    fn disconnect(&mut self, index: usize, power: Power, failure: &Failure) {
-        self.nodes[index].power = power;
-        for other in self.running() {
-            for (from, to) in [(index, other), (other, index)] {
-                let peer = self.nodes[to].machine.peer;
-                let Node { machine, upkeep, .. } = &mut self.nodes[from];
-                upkeep.on_disconnected(&peer, failure, machine.now);
+    pub(super) fn put(&mut self, index: usize, key: &Key, value: &str) {
+        let Node { peer, machine, upkeep, kind, own_values, .. } = &mut self.nodes[index];
+        let previous = machine.held(key).map(|held| held.stamp).or(machine.tombstone(key).map(|dropped| dropped.stamp));
+        let stamp = Stamp::new(Version::for_put(previous, machine.clock), value.as_bytes());
+        let expires = self.now + upkeep.settings.record_ttl;
+        machine.store(key, value.into(), HeldValue { stamp, publisher: Some(*peer), expires, role: Role::Own });
+        own_values.push(value.into());
+        let name = RecordName::value(key.clone());
+        let job = if *kind == PeerKind::Versioned { upkeep.on_command(&name, self.now) } else { None };
+
+        let record = self.record(index, key).expect("the value was just stored");
+        let peers = self.look_up(index, key).responders;
+        self.send(index, job, &record, &peers);
+        self.run_node(index);
+    }
+
+    pub(super) fn provide(&mut self, index: usize, key: &Key) {
+        let job = self.nodes[index].upkeep.on_command(&RecordName::provider(key.clone()), self.now);
+        self.take_action(index, Action::Announce(job.expect("the record was just added")));
+    }
+
+    /// Returns the value that a `get` would lead with.
+    pub(super) fn get(&mut self, index: usize, key: &Key) -> Option<String> {
+        let mut found = self.look_up(index, key).copies;
+        found.extend(self.copy(index, key));
+        let copies: Vec<_> = found.iter().map(FoundCopy::as_value_copy).collect();
+        newest::choose(key, &copies, 1, None).map(|choice| String::from_utf8_lossy(choice.value).into_owned())
+    }
+
+    /// Returns the value in a node's own store.
+    pub(super) fn held(&mut self, index: usize, key: &Key) -> Option<String> {
+        self.record(index, key).map(|record| String::from_utf8_lossy(&record.value).into_owned())
+    }
+
+    pub(super) fn closest(&self, index: usize, key: &Key) -> Vec<usize> {
+        let key = key.position();
+        let mut closest = self.reachable_from(index);
+        closest.sort_by_cached_key(|other| self.nodes[*other].position.distance(&key));
+        closest.truncate(self.settings.k);
+        closest
+    }
+
+    pub(super) fn run_for(&mut self, duration: Duration) {
+        let end = self.now + duration;
+        let running = self.running();
+        let mut due: Vec<Option<Instant>> = self.nodes.iter().map(|node| node.side.and(Some(self.now))).collect();
+        while self.now < end {
+            while let Some(first) = self.in_flight.first_entry().filter(|first| first.key().0 <= self.now) {
+                let (index, message) = first.remove();
+                self.receive(index, message);
+                due[index] = self.nodes[index].side.and(Some(self.now));
+            }
+            for &index in &running {
+                if due[index].is_some_and(|time| time <= self.now) {
+                    self.run_node(index);
+                    due[index] = self.nodes[index].upkeep.next_due(self.now);
+                }
+            }
+
+            let arrival = self.in_flight.first_key_value().map(|((time, _), _)| *time);
+            let elapsed = due.iter().flatten().copied().chain(arrival).fold(end, Instant::min) - self.now;
+            self.now += elapsed;
+            self.clock += elapsed;
+            for node in &mut self.nodes {
+                node.machine.now += elapsed;
+                node.machine.clock += elapsed;
             }
         }
+    }
+
+    fn run_node(&mut self, index: usize) {
+        loop {
+            let Node { machine, upkeep, settling, .. } = &mut self.nodes[index];
+            for (job, result) in mem::take(settling) {
+                match upkeep.settle(&job, &result, machine) {
+                    Some(_) => upkeep.on_sent(&job, &result, self.now),
+                    None => settling.push((job, result)),
+                }
+            }
+            upkeep.poll(machine, self.now);
+            self.max_running_jobs = self.max_running_jobs.max(upkeep.running_jobs);
+
+            let actions = upkeep.take_actions();
+            if actions.is_empty() {
+                return;
+            }
+            for action in actions {
+                self.take_action(index, action);
+            }
+        }
+    }
+
+    fn take_action(&mut self, from: usize, action: Action) {
+        match action {
+            Action::LookUp(job) => {
+                let result = self.look_up(from, &job.record.key);
+                self.deliver(from, Duration::ZERO, Message::LookedUp(job, result));
+            }
+            Action::Announce(job) => {
+                let accepted = self.look_up(from, &job.record.key).responders;
+                self.nodes[from].machine.renewals.push(Vec::new());
+                self.deliver(from, Duration::ZERO, Message::Sent(job, JobResult { accepted, ..JobResult::default() }));
+            }
+            Action::Send { job, record, peers } => self.send(from, Some(job), &record, &peers),
+            Action::Offer { peer, request } => {
+                let to = self.index_of(&peer);
+                assert_eq!(self.nodes[to].kind, PeerKind::Versioned, "a peer without versions was asked for them");
+                self.request_count += 1;
+                let is_late = self.late_link == Some((from, to));
+                if is_late {
+                    self.deliver(from, TIMEOUT, Message::Response { from: to, response: None });
+                }
+                self.deliver(to, self.delay(from, to), Message::Request { from, request, is_late });
+            }
+            Action::Report(report) => self.reports.push(report),
+            Action::MarkSent(_) => {}
+        }
+    }
+
+    fn receive(&mut self, index: usize, message: Message) {
+        let sender = match message {
+            Message::PutValue { from, .. } | Message::Request { from, .. } | Message::Response { from, .. } => from,
+            Message::LookedUp(..) | Message::Sent(..) => index,
+        };
+        let is_reachable = self.is_reachable(sender, index);
+        let peer = self.nodes[sender].peer;
+        let Node { machine, upkeep, settling, kind, peer: own_id, .. } = &mut self.nodes[index];
+        match message {
+            // kad drops a value that names the receiver as its publisher.
+            Message::PutValue { record, .. } if !is_reachable || record.publisher == Some(*own_id) => {}
+            Message::PutValue { record, .. } if *kind == PeerKind::Versioned => {
+                let expires = record.expires.min(Some(self.now + upkeep.settings.record_ttl));
+                let change = StoreChange::Received { record: Record { expires, ..record }, sender: peer };
+                upkeep.on_store_change(change, machine, self.now);
+            }
+            Message::PutValue { record: Record { key, value, publisher, expires }, .. } => {
+                let stamp = Stamp::new(Version::UNKNOWN, &value);
+                let expires = expires.expect("every value is sent with a TTL");
+                machine.store(
+                    &to_key(&key),
+                    value,
+                    HeldValue { stamp, publisher, expires, role: Role::Replica { sender: peer } },
+                );
+            }
+            Message::Request { request, is_late, .. } => {
+                let response = if is_reachable { upkeep.on_request(peer, request, machine, self.now) } else { None };
+                if !is_late {
+                    self.deliver(sender, Duration::ZERO, Message::Response { from: index, response });
+                }
+            }
+            Message::Response { response: Some(response), .. } => upkeep.on_response(peer, response, machine, self.now),
+            Message::Response { response: None, .. } => upkeep.on_request_failed(peer, machine, self.now),
+            Message::LookedUp(job, result) => upkeep.on_looked_up(job, &result, machine, self.now),
+            Message::Sent(job, result) => settling.push((job, result)),
+        }
+    }
+
+    fn look_up(&mut self, index: usize, key: &Key) -> JobResult {
+        let mut result = JobResult::default();
+        for other in self.closest(index, key) {
+            self.request_count += 1;
+            result.responders.push(self.nodes[other].peer);
+            result.copies.extend(self.copy(other, key));
+        }
+        result
+    }
+
+    fn send(&mut self, from: usize, job: Option<Job>, record: &Record, peers: &[PeerId]) {
+        let mut result = JobResult { queried: peers.to_vec(), ..JobResult::default() };
+        for &peer in peers {
+            let to = self.index_of(&peer);
+            let is_own = self.nodes[from].own_values.contains(&record.value);
+            assert!(is_own || self.nodes[to].kind != PeerKind::OtherProgram, "another program was sent a replica");
+
+            self.request_count += 1;
+            self.nodes[from].upkeep.on_put_value_sent(peer, &to_key(&record.key));
+            self.deliver(to, self.delay(from, to), Message::PutValue { from, record: record.clone() });
+            if self.is_reachable(from, to) && self.delay(from, to).is_zero() {
+                result.accepted.push(peer);
+            }
+        }
+        if let Some(job) = job {
+            self.deliver(from, MAX_LATENCY, Message::Sent(job, result));
+        }
+    }
+
+    fn record(&mut self, index: usize, key: &Key) -> Option<Record> {
+        let machine = &mut self.nodes[index].machine;
+        let HeldValue { publisher, expires, .. } = machine.held(key).filter(|held| held.role != Role::Outdated)?;
+        Some(Record { key: record_key(key), value: machine.bytes(key)?, publisher, expires: Some(expires) })
+    }
+
+    fn copy(&mut self, index: usize, key: &Key) -> Option<FoundCopy> {
+        let record = self.record(index, key)?;
+        let Node { peer, machine, upkeep, kind, .. } = &mut self.nodes[index];
+        let mut copy = FoundCopy::new(*peer, record);
+        if *kind == PeerKind::Versioned {
+            copy.add_version(upkeep.describe(key, machine));
+        }
+        Some(copy)
+    }
+
+    fn deliver(&mut self, to: usize, delay: Duration, message: Message) {
+        let arrival = self.now + delay + MAX_LATENCY.mul_f64(self.rng.f64());
+        self.in_flight.insert((arrival, self.rng.u64(..)), (to, message));
+    }
+
+    fn delay(&self, from: usize, to: usize) -> Duration {
+        if self.late_link == Some((from, to)) { TIMEOUT + MAX_LATENCY } else { Duration::ZERO }
+    }
+
+    fn index_of(&self, peer: &PeerId) -> usize {
+        self.nodes.iter().position(|node| node.peer == *peer).expect("every peer is a node")
+    }
+
+    fn is_reachable(&self, from: usize, to: usize) -> bool {
+        self.nodes[from].side.is_some() && self.nodes[from].side == self.nodes[to].side
+    }
+
+    fn reachable_from(&self, index: usize) -> Vec<usize> {
+        (0..self.nodes.len()).filter(|other| *other != index && self.is_reachable(index, *other)).collect()
     }
 }

@@ -14,6 +14,7 @@ use crate::{
         Multiaddr, NodeEvent, Obstacle, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RecordOrigin,
         RegionPutSummary, RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind, SessionInfo,
         SizeEstimate, StoredProvider, StoredRecord, Via, Way,
+        newest::{ChosenValue, Criterion},
     },
     event::{
         AddressCheck, AddressReport, Announcement, Caption, CaptionSpan, CommandId, CommandReply, CopyReport,
@@ -40,6 +41,7 @@ const FIFTH_WARNING_GROUP: usize = 33;
 const SIXTH_WARNING_GROUP: usize = 37;
 const SEVENTH_WARNING_GROUP: usize = 41;
 const EIGHTH_WARNING_GROUP: usize = 42;
+const NINTH_WARNING_GROUP: usize = 44;
 
 /// The outcome codes whose samples are at the end of the golden file.
 const REACHABILITY_CODES: [OutcomeCode; 2] = [OutcomeCode::NotReachable, OutcomeCode::NotChecked];
@@ -102,10 +104,29 @@ pub(super) fn sample_events() -> Vec<(Event, Derived)> {
     all.extend(without_derived(appended_events()));
     all.push((NodeEvent::Session(SessionInfo::new(peer(1))).into(), Derived::Acknowledges));
     all.push((Event::CommandAccepted { command_id: CommandId(1) }, Derived::Nothing));
+    all.extend(without_derived(last_events()));
     all
 }
 
 /// Returns the samples at the end of the golden file. Add new samples here.
+fn last_events() -> Vec<Event> {
+    let chosen = ChosenValue { value: b"new".to_vec(), criterion: Criterion::Version };
+    let copy = PeerCopy {
+        has_record: true,
+        value: Some(b"old".to_vec()),
+        publisher: Some(peer(3)),
+        ..PeerCopy::empty(peer(2))
+    };
+    let copies = CopyReport { chosen: Some(chosen.clone()), ..CopyReport::new(RecordKind::Value, vec![copy], true) };
+    let mut events = vec![
+        Event::ValueChosen { query: QUERY_ID, chosen },
+        Event::Copies { query: QUERY_ID, key: key(), copies: copies.into() },
+        Event::ValuesExchanged { peer: peer(2), direction: Direction::In, count: 7 },
+    ];
+    events.extend(notices().skip(NINTH_WARNING_GROUP));
+    events
+}
+
 fn appended_events() -> Vec<Event> {
     let mut events = events_with_rare_fields();
     events.push(NodeEvent::CopyExpired { key: key(), ago: LONG_DURATION }.into());
@@ -153,7 +174,7 @@ fn appended_events() -> Vec<Event> {
         Event::RecordHandedOver { key: key(), peer: peer(2) },
         Event::RecordIgnored { key: key(), from: peer(2) },
     ]);
-    events.extend(notices().skip(EIGHTH_WARNING_GROUP));
+    events.extend(notices().take(NINTH_WARNING_GROUP).skip(EIGHTH_WARNING_GROUP));
     events
 }
 
@@ -685,6 +706,7 @@ fn query_events() -> Vec<(Event, Derived)> {
 
     let copies = CopyReport::new(RecordKind::Value, Vec::new(), false);
     let provider_copies = CopyReport {
+        chosen: None,
         kind: RecordKind::Provider,
         closest: vec![
             PeerCopy {

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt::Write as _};
 
 use super::{failures::explain_no_response, is_invalid_record, opening, providers::hint_at_more_providers, success};
 use crate::{
-    dht::{PeerId, SignedValue, describe_record_value},
+    dht::{PeerId, SignedValue, describe_record_value, newest::Criterion},
     event::{CopyReport, ProviderCheck, ProviderStatus, RecordKind, Verdict, verdict::OutcomeCode},
     format::{Message, inflect, pluralize},
     state::{Query, State},
@@ -151,7 +151,12 @@ fn append_differing_values(text: &mut Message, query: &Query, copies: &CopyRepor
     for (record, holders) in &signed_holders {
         append_group(text, holders, &format!("has {record}"), &format!("have {record}"));
     }
-    append_group(text, &unsigned_holders, "disagrees with the majority", "disagree with the majority");
+    let (singular, plural) = match copies.chosen.as_ref().map(|chosen| chosen.criterion) {
+        Some(Criterion::Version) => ("has an older version", "have an older version"),
+        None | Some(Criterion::Majority) => ("disagrees with the majority", "disagree with the majority"),
+        Some(_) => ("has a different value", "have a different value"),
+    };
+    append_group(text, &unsigned_holders, singular, plural);
 }
 
 /// Appends the peers that hold nothing, and those that did not respond.

@@ -72,18 +72,16 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
 
 /// Says why the first value of a result was preferred to the others.
 fn explain_choice(query: &Query, criterion: Criterion) -> Option<&'static str> {
-    let is_dated = query.dates.values().any(|date| date.expires.is_some());
     match criterion {
         // The descriptions of signed records show their sequence numbers and flaws.
         Criterion::Signature => None,
         // Demo nodes and other programs choose no value.
-        _ if query.dates.is_empty() => None,
+        _ if query.origins.is_empty() => None,
         Criterion::Quorum => Some("Only the first value meets the quorum"),
-        Criterion::Age => Some("The first value was published last"),
+        Criterion::Version => Some("The first value has the newest version"),
         Criterion::Publisher => Some("The first value wins, because the others' publishers no longer hold theirs"),
-        Criterion::Majority if is_dated => Some("None is clearly newer, so the value with the most copies comes first"),
-        Criterion::Majority => Some("Their ages are unknown, so the value with the most copies comes first"),
-        Criterion::Tie => Some("None is clearly newer or has more copies, so the choice is arbitrary"),
+        Criterion::Majority => Some("Versions cannot tell which is newer, so the majority chose the first"),
+        Criterion::Tie => Some("Neither versions nor a majority can tell which is newer"),
     }
 }
 

@@ -1,4 +1,4 @@
-//! A wrapper around the identify behaviour that boxes its connection handlers to save memory.
+//! A wrapper around a behaviour that boxes its connection handlers to save memory.
 //!
 //! The swarm's task for each connection is as large as several copies of the handler. Identify's handler stores
 //! everything that a peer may report, so unboxed it accounts for a fifth of a connection's memory, and a demo network
@@ -10,36 +10,22 @@ use std::task::{Context, Poll};
 use libp2p::{
     Multiaddr, PeerId,
     core::{Endpoint, transport::PortUse},
-    identify,
-    identity::Keypair,
     swarm::{
         ConnectionDenied, ConnectionHandler, ConnectionHandlerEvent, ConnectionId, FromSwarm, NetworkBehaviour,
         SubstreamProtocol, THandler, THandlerInEvent, THandlerOutEvent, ToSwarm, handler::ConnectionEvent,
     },
 };
 
-use super::identify_config;
-
-type IdentifyHandler = THandler<identify::Behaviour>;
-
-/// Delegates to [`identify::Behaviour`] and boxes its handlers.
+/// Delegates to a behaviour and boxes its handlers.
 ///
-/// The hooks for pending connections are not forwarded, because identify only needs them for its address cache.
-pub(in crate::node) struct BoxedIdentify(identify::Behaviour);
+/// The hooks for pending connections are not forwarded, because only kad supplies addresses.
+pub(in crate::node) struct Boxed<B>(pub(in crate::node) B);
 
-pub(in crate::node) struct BoxedHandler(Box<IdentifyHandler>);
+pub(in crate::node) struct BoxedHandler<H>(Box<H>);
 
-impl BoxedIdentify {
-    pub(in crate::node) fn new(identity: &Keypair) -> Self {
-        // The cache is disabled because it would store loopback addresses of remote peers, which would then be dialed.
-        let config = identify_config(identity).with_push_listen_addr_updates(true).with_cache_size(0);
-        Self(identify::Behaviour::new(config))
-    }
-}
-
-impl NetworkBehaviour for BoxedIdentify {
-    type ConnectionHandler = BoxedHandler;
-    type ToSwarm = identify::Event;
+impl<B: NetworkBehaviour> NetworkBehaviour for Boxed<B> {
+    type ConnectionHandler = BoxedHandler<THandler<B>>;
+    type ToSwarm = B::ToSwarm;
 
     fn handle_established_inbound_connection(
         &mut self,
@@ -77,15 +63,15 @@ impl NetworkBehaviour for BoxedIdentify {
     }
 }
 
-impl ConnectionHandler for BoxedHandler {
-    type FromBehaviour = <IdentifyHandler as ConnectionHandler>::FromBehaviour;
-    type ToBehaviour = <IdentifyHandler as ConnectionHandler>::ToBehaviour;
-    type InboundProtocol = <IdentifyHandler as ConnectionHandler>::InboundProtocol;
-    type OutboundProtocol = <IdentifyHandler as ConnectionHandler>::OutboundProtocol;
-    type InboundOpenInfo = ();
-    type OutboundOpenInfo = ();
+impl<H: ConnectionHandler> ConnectionHandler for BoxedHandler<H> {
+    type FromBehaviour = H::FromBehaviour;
+    type ToBehaviour = H::ToBehaviour;
+    type InboundProtocol = H::InboundProtocol;
+    type OutboundProtocol = H::OutboundProtocol;
+    type InboundOpenInfo = H::InboundOpenInfo;
+    type OutboundOpenInfo = H::OutboundOpenInfo;
 
-    fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, ()> {
+    fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, Self::InboundOpenInfo> {
         self.0.listen_protocol()
     }
 
@@ -96,7 +82,7 @@ impl ConnectionHandler for BoxedHandler {
     fn poll(
         &mut self,
         cx: &mut Context<'_>,
-    ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, (), Self::ToBehaviour>> {
+    ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, Self::OutboundOpenInfo, Self::ToBehaviour>> {
         self.0.poll(cx)
     }
 
@@ -108,7 +94,16 @@ impl ConnectionHandler for BoxedHandler {
         self.0.on_behaviour_event(event);
     }
 
-    fn on_connection_event(&mut self, event: ConnectionEvent<'_, Self::InboundProtocol, Self::OutboundProtocol>) {
+    fn on_connection_event(
+        &mut self,
+        event: ConnectionEvent<
+            '_,
+            Self::InboundProtocol,
+            Self::OutboundProtocol,
+            Self::InboundOpenInfo,
+            Self::OutboundOpenInfo,
+        >,
+    ) {
         self.0.on_connection_event(event);
     }
 }

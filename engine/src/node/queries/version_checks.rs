@@ -1,0 +1,182 @@
+//! Holds back the result of a query until versions have been compared.
+//!
+//! A query that has found different values asks their holders for versions, and a `put` waits until its own version has
+//! arrived. A query whose values agree sends no further request.
+
+use std::collections::HashMap;
+
+use libp2p::{
+    kad::{self, PeerRecord, Record, store::RecordStore as _},
+    request_response::OutboundRequestId,
+};
+
+use super::{FollowUp, Queries, upkeep_runner::send_version_request};
+use crate::{
+    dht::{
+        Key, PeerId, QueryId, Version,
+        newest::{self, ChosenValue},
+    },
+    event::{CopyReport, Event},
+    node::{
+        context::Context,
+        kademlia::{FinishedQuery, Step},
+        store::record_key,
+        upkeep::FoundCopy,
+        version_protocol::{Item, Request, Response},
+    },
+    time_of_day,
+};
+
+#[derive(Default)]
+pub(super) struct VersionChecks {
+    /// The copies that running lookups have found.
+    collecting: HashMap<kad::QueryId, Check>,
+    held: Vec<(HeldResult, Option<Check>)>,
+}
+
+enum HeldResult {
+    Query(Box<FinishedQuery>),
+    Copies(QueryId, Box<CopyReport>),
+    /// The last step of paused queries, which ends its command and must therefore follow their results.
+    Step(Step),
+}
+
+struct Check {
+    key: Key,
+    copies: Vec<FoundCopy>,
+    open_requests: Vec<OutboundRequestId>,
+}
+
+impl Check {
+    fn new(key: &Key) -> Self {
+        Self { key: key.clone(), copies: Vec::new(), open_requests: Vec::new() }
+    }
+
+    fn is_disputed(&self) -> bool {
+        self.copies.windows(2).any(|pair| pair[0].value != pair[1].value)
+    }
+}
+
+impl VersionChecks {
+    pub(super) fn collect_copies(&mut self, id: kad::QueryId, key: &Key) {
+        self.collecting.insert(id, Check::new(key));
+    }
+
+    pub(super) fn on_record_found(&mut self, ctx: &Context, id: kad::QueryId, found: &PeerRecord) {
+        if let Some(check) = self.collecting.get_mut(&id).filter(|check| found.record.key.as_ref() == check.key.bytes())
+        {
+            check.copies.push(FoundCopy::new(found.peer.unwrap_or(ctx.local_peer_id), found.record.clone()));
+        }
+    }
+
+    /// `response` is `None` if the request has failed.
+    pub(super) fn on_response(&mut self, peer: PeerId, request: OutboundRequestId, response: Option<Response>) {
+        let mut checks = self.held.iter_mut().filter_map(|(_, check)| check.as_mut());
+        let Some(check) = checks.find(|check| check.open_requests.contains(&request)) else { return };
+        check.open_requests.retain(|open| *open != request);
+        if let Some(reply) = response.and_then(|mut response| response.items.pop())
+            && let Some(copy) = check.copies.iter_mut().find(|copy| copy.holder == peer)
+        {
+            copy.add_version(reply);
+        }
+    }
+}
+
+impl Queries {
+    /// Takes a query that kad has finished. [`Self::next_checked_query`] returns it when its result is known.
+    pub(in crate::node) fn check_query(&mut self, ctx: &mut Context, finished: FinishedQuery) {
+        let check = self.version_checks.collecting.remove(&finished.end.id).map(|check| self.ask_holders(ctx, check));
+        self.version_checks.held.push((HeldResult::Query(Box::new(finished)), check));
+    }
+
+    pub(super) fn check_copies(&mut self, ctx: &mut Context, query: QueryId, key: &Key, report: Box<CopyReport>) {
+        let mut check = Check::new(key);
+        let local_peer = ctx.local_peer_id;
+        let local = ctx.kad().store_mut().get(&record_key(key));
+        check.copies.extend(local.map(|record| FoundCopy::new(local_peer, record.into_owned())));
+        for copy in &report.closest {
+            let record = copy
+                .value
+                .clone()
+                .map(|value| Record { publisher: copy.publisher, ..Record::new(record_key(key), value) });
+            check.copies.extend(record.map(|record| FoundCopy::new(copy.peer, record)));
+        }
+        let check = self.ask_holders(ctx, check);
+        self.version_checks.held.push((HeldResult::Copies(query, report), Some(check)));
+    }
+
+    pub(in crate::node) fn report_step_in_order(&mut self, ctx: &mut Context, step: Step) {
+        if step.has_finished_all_queries && !self.version_checks.held.is_empty() {
+            self.version_checks.held.push((HeldResult::Step(step), None));
+        } else {
+            self.on_stepped(ctx, step);
+        }
+    }
+
+    fn ask_holders(&mut self, ctx: &mut Context, mut check: Check) -> Check {
+        let needs_versions = check.is_disputed() && ctx.kad().store_mut().is_versioned(check.key.bytes());
+        let Some(upkeep) = self.upkeep().filter(|_| needs_versions) else { return check };
+        for copy in &mut check.copies {
+            if copy.holder == ctx.local_peer_id {
+                copy.add_version(upkeep.describe(&check.key, ctx));
+            } else if upkeep.may_have_versions(&copy.holder) {
+                let items = vec![Item { key: check.key.clone(), offer: None }];
+                let request = Request { clock: Version::from_time(time_of_day::now()), items };
+                check.open_requests.push(send_version_request(ctx, copy.holder, request));
+            }
+        }
+        check
+    }
+
+    /// Emits the results that need not wait any longer, until one of them is a query, whose end the caller must handle.
+    pub(in crate::node) fn next_checked_query(&mut self, ctx: &mut Context) -> Option<FinishedQuery> {
+        loop {
+            let index = (0..self.version_checks.held.len()).find(|index| self.is_checked(ctx, *index))?;
+            match self.version_checks.held.remove(index) {
+                (HeldResult::Query(finished), check) => {
+                    if let Some(check) = check {
+                        self.report_copies(ctx, finished.end.id, check);
+                    }
+                    return Some(*finished);
+                }
+                (HeldResult::Copies(query, mut copies), check) => {
+                    let check = check?;
+                    copies.chosen = self.choose(ctx, &check);
+                    self.commands.emit_result(ctx, query, Event::Copies { query, key: check.key, copies });
+                }
+                (HeldResult::Step(step), _) => self.on_stepped(ctx, step),
+            }
+        }
+    }
+
+    fn is_checked(&mut self, ctx: &mut Context, index: usize) -> bool {
+        let (id, runner) = match (&self.version_checks.held[index], &mut self.upkeep) {
+            ((_, Some(check)), _) => return check.open_requests.is_empty(),
+            ((HeldResult::Query(finished), _), Some(runner)) => (finished.end.id, runner),
+            _ => return index == 0,
+        };
+        let Some(unconfirmed) = runner.settle(ctx, id) else { return false };
+        if let Some(FollowUp::Store(stored)) = self.follow_ups.get_mut(&id) {
+            stored.unconfirmed.extend(unconfirmed);
+        }
+        true
+    }
+
+    fn report_copies(&mut self, ctx: &mut Context, id: kad::QueryId, mut check: Check) {
+        if let Some(runner) = self.upkeep.as_mut().filter(|runner| runner.has_job(id)) {
+            check.copies.retain(|copy| copy.holder != ctx.local_peer_id);
+            runner.set_copies(id, check.copies);
+        } else if let Some((query, chosen)) = self.ids.get(id).zip(self.choose(ctx, &check)) {
+            ctx.emit(Event::ValueChosen { query, chosen });
+        }
+    }
+
+    fn choose(&self, ctx: &Context, check: &Check) -> Option<ChosenValue> {
+        let mut copies: Vec<_> = check.copies.iter().map(FoundCopy::as_value_copy).collect();
+        // A tie goes to the first value, and must not depend on which peer responded first.
+        copies.sort_by_key(|copy| copy.value);
+        let quorum = self.quorum.required_count(ctx.k()).get();
+        let choice = newest::choose(&check.key, &copies, quorum, Some(time_of_day::now()))?;
+        Some(ChosenValue { value: choice.value.to_vec(), criterion: choice.criterion? })
+    }
+}

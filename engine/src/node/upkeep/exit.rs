@@ -1,0 +1,118 @@
+//! Makes sure that each value has another holder before this node exits, and counts those that may not.
+
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
+
+use super::{LocalNode, PeerKind, Upkeep, can_be_sent, peers::Neighborhood, queue::Detail};
+use crate::{
+    dht::{Key, PeerId},
+    event::RecordName,
+};
+
+/// After this time without a response, the next closest peer takes a peer's place. A late response still counts.
+const SILENCE_LIMIT: Duration = Duration::from_millis(700);
+
+pub(super) struct Exit {
+    /// The peers that have been neither silent nor unwilling.
+    neighborhood: Neighborhood,
+    /// The values that no peer is known to hold.
+    unconfirmed: BTreeSet<Key>,
+    has_started_lookups: bool,
+}
+
+impl Upkeep {
+    /// Ends all periodic work, and offers each value to its closest peers.
+    pub(in crate::node) fn stop(&mut self, node: &mut impl LocalNode, now: Instant) {
+        let neighborhood = self.neighborhood(node);
+        self.exit = Some(Exit { neighborhood, unconfirmed: BTreeSet::new(), has_started_lookups: false });
+        self.schedule.clear_queue();
+        for record in self.schedule.select(|_, _| true) {
+            if self.settings.hands_over && self.settings.is_versioned(&record) {
+                self.hand_over_if_leaving(&record.key, node, now);
+            } else {
+                self.schedule.remove(&record);
+            }
+        }
+    }
+
+    pub(super) fn hand_over_if_leaving(&mut self, key: &Key, node: &mut impl LocalNode, now: Instant) {
+        let Some(exit) = self.exit.as_mut().filter(|_| self.settings.hands_over) else { return };
+        let Some((entry, held)) = self.schedule.get_mut(&RecordName::value(key.clone())).zip(node.held(key)) else {
+            return;
+        };
+        let closest = exit.neighborhood.closest(&entry.position);
+        let is_witnessed = closest.iter().any(|peer| entry.is_witnessed_by(peer, &self.peers));
+        let is_expiring = !can_be_sent(&held, now) && entry.unsent.is_none() && !entry.is_renewal_due(now);
+        if !is_witnessed && !is_expiring {
+            exit.unconfirmed.insert(key.clone());
+        }
+        for peer in closest {
+            if self.peers.kind(&peer) == PeerKind::Versioned {
+                self.queue(peer).push(key.clone(), Detail::Summary);
+            }
+        }
+    }
+
+    pub(super) fn confirm(&mut self, key: &Key) {
+        if let Some(exit) = &mut self.exit {
+            exit.unconfirmed.remove(key);
+        }
+    }
+
+    /// Offers the unconfirmed values for which a peer was responsible to the next closest one.
+    pub(super) fn pass_over(&mut self, peer: &PeerId) {
+        let Some(Exit { neighborhood, unconfirmed, .. }) = &mut self.exit else { return };
+        if !neighborhood.contains(peer) {
+            return;
+        }
+        neighborhood.remove(peer);
+        let was_close = neighborhood.responsibility_of(peer);
+        for key in unconfirmed.iter().filter(|key| was_close(&key.position())) {
+            if let Some(next) = neighborhood.closest(&key.position()).get(self.settings.k - 1)
+                && self.peers.kind(next) == PeerKind::Versioned
+            {
+                self.queues.entry(*next).or_default().push(key.clone(), Detail::Summary);
+            }
+        }
+    }
+
+    /// Returns the peers that the exit waits for, each with the time at which it will count as silent.
+    fn awaited_peers(&self) -> impl Iterator<Item = (Instant, PeerId)> {
+        self.queues.iter().filter_map(|(peer, queue)| {
+            self.exit.as_ref().filter(|exit| exit.neighborhood.contains(peer))?;
+            Some((queue.in_flight.as_ref()?.sent_at + SILENCE_LIMIT, *peer))
+        })
+    }
+
+    pub(super) fn next_silent_peer(&self) -> Option<Instant> {
+        self.awaited_peers().map(|(time, _)| time).min()
+    }
+
+    /// Replaces silent peers, and finally looks up the values that no offer has placed.
+    pub(super) fn poll_exit(&mut self, node: &mut impl LocalNode, now: Instant) {
+        while let Some((_, peer)) = self.awaited_peers().min().filter(|(time, _)| *time <= now) {
+            self.pass_over(&peer);
+            self.send_offers(node, now);
+        }
+        if self.next_silent_peer().is_none()
+            && let Some(exit) = self.exit.as_mut().filter(|exit| !exit.has_started_lookups)
+        {
+            exit.has_started_lookups = true;
+            for key in &exit.unconfirmed {
+                self.schedule.advance(&RecordName::value(key.clone()), now);
+            }
+        }
+    }
+
+    /// Returns whether it is worth waiting before the exit.
+    pub(in crate::node) fn is_handing_over(&self) -> bool {
+        let is_busy = self.running_jobs > 0 || !self.queues.is_empty();
+        self.next_silent_peer().is_some() || (is_busy && self.unconfirmed_count() > 0)
+    }
+
+    pub(in crate::node) fn unconfirmed_count(&self) -> usize {
+        self.exit.as_ref().map_or(0, |exit| exit.unconfirmed.len())
+    }
+}

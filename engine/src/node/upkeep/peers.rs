@@ -1,0 +1,253 @@
+//! The peers that a node has met: which of them have versions, which are new, which are gone, and which refuse values.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    mem,
+    time::{Duration, Instant},
+};
+
+use crate::{
+    dht::{PeerId, Position},
+    event::RecordName,
+};
+
+/// How long a server must stay connected before it gets values. A script that runs one command is gone by then.
+const GREETING_DELAY: Duration = Duration::from_secs(3);
+/// Peers can connect as often as they like, and a greeting looks at every record. The burst suffices for a classroom.
+const GREETINGS: Rate = Rate { interval: Duration::from_secs(1), burst: 32 };
+/// The items that one peer may send. The burst suffices for the exit of a node with 100,000 values.
+const ITEMS: Rate = Rate { interval: Duration::from_micros(20), burst: 200_000 };
+/// The number of values in a row that a server must refuse before it is left alone. Kubo refuses nearly all.
+const MAX_REFUSALS: u32 = 5;
+/// The longest time for which a refusing server is left alone, in replication intervals.
+const MAX_BACKOFF_INTERVALS: u32 = 16;
+/// Beyond this number, the peers that are not connected are forgotten.
+const MAX_PEERS: usize = 4_096;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(in crate::node) enum PeerKind {
+    /// The peer's identify message is late.
+    #[default]
+    Unknown,
+    Versioned,
+    OlderKadscope,
+    OtherProgram,
+}
+
+struct Rate {
+    interval: Duration,
+    burst: u32,
+}
+
+/// When everything so far would have been allowed without the burst.
+#[derive(Default)]
+struct Budget(Option<Instant>);
+
+impl Budget {
+    fn available_at(&self, rate: &Rate) -> Option<Instant> {
+        self.0?.checked_sub(rate.interval * rate.burst)
+    }
+
+    fn spend(&mut self, rate: &Rate, count: u32, now: Instant) {
+        self.0 = Some(self.0.map_or(now, |time| time.max(now)) + rate.interval * count);
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+enum Status {
+    /// The peer is not connected, or has not shown itself to be a server on its latest connection.
+    #[default]
+    Idle,
+    Serving,
+    /// The peer has timed out, cannot be dialed, or is no server.
+    Lost,
+}
+
+#[derive(Default)]
+struct Peer {
+    kind: PeerKind,
+    status: Status,
+    connected_at: Option<Instant>,
+    /// Whether it has been greeted, and not been lost since.
+    is_greeted: bool,
+    items: Budget,
+    /// The number of values in a row that it has refused.
+    refusals: u32,
+    /// How long it was last left alone, and until when.
+    backoff: Option<(Duration, Instant)>,
+    /// The records of commands that went ahead without it.
+    missed: BTreeSet<RecordName>,
+}
+
+#[derive(Default)]
+pub(super) struct Peers {
+    by_peer: BTreeMap<PeerId, Peer>,
+    /// The servers that have yet to be greeted, and since when.
+    newcomers: VecDeque<(PeerId, Instant)>,
+    greetings: Budget,
+}
+
+impl Peers {
+    pub(super) fn kind(&self, peer: &PeerId) -> PeerKind {
+        self.by_peer.get(peer).map(|peer| peer.kind).unwrap_or_default()
+    }
+
+    pub(super) fn set_kind(&mut self, peer: PeerId, kind: PeerKind) {
+        self.get_or_insert(peer).kind = kind;
+    }
+
+    pub(super) fn connected_at(&self, peer: &PeerId) -> Option<Instant> {
+        self.by_peer.get(peer)?.connected_at
+    }
+
+    pub(super) fn is_serving(&self, peer: &PeerId) -> bool {
+        self.by_peer.get(peer).is_some_and(|peer| peer.status == Status::Serving)
+    }
+
+    pub(super) fn serving(&self) -> impl Iterator<Item = &PeerId> {
+        self.by_peer.iter().filter(|(_, peer)| peer.status == Status::Serving).map(|(id, _)| id)
+    }
+
+    pub(super) fn on_connected(&mut self, id: PeerId, now: Instant) {
+        let peer = self.get_or_insert(id);
+        // It may have been restarted with another release.
+        if peer.connected_at.replace(now).is_none() {
+            peer.kind = PeerKind::Unknown;
+        }
+        peer.status = Status::Idle;
+    }
+
+    pub(super) fn on_server(&mut self, peer: PeerId, now: Instant) {
+        self.get_or_insert(peer).status = Status::Serving;
+        if self.newcomers.iter().all(|(newcomer, _)| *newcomer != peer) {
+            self.newcomers.push_back((peer, now));
+        }
+    }
+
+    pub(super) fn on_disconnected(&mut self, id: &PeerId) {
+        let Some(peer) = self.by_peer.get_mut(id) else { return };
+        peer.connected_at = None;
+        if peer.status == Status::Serving {
+            peer.status = Status::Idle;
+        }
+        self.newcomers.retain(|(newcomer, _)| newcomer != id);
+    }
+
+    pub(super) fn on_lost(&mut self, id: &PeerId) {
+        let peer = self.get_or_insert(*id);
+        peer.status = Status::Lost;
+        peer.is_greeted = false;
+        peer.refusals = 0;
+        peer.backoff = None;
+        self.newcomers.retain(|(newcomer, _)| newcomer != id);
+    }
+
+    /// Treats all servers as newcomers.
+    pub(super) fn greet_all(&mut self, now: Instant) {
+        for peer in self.by_peer.values_mut() {
+            peer.is_greeted = false;
+            peer.connected_at = peer.connected_at.and(Some(now));
+        }
+        self.newcomers = self.serving().map(|peer| (*peer, now)).collect();
+    }
+
+    pub(super) fn next_greeting(&self) -> Option<Instant> {
+        let (_, joined_at) = self.newcomers.front()?;
+        Some(*joined_at + GREETING_DELAY).max(self.greetings.available_at(&GREETINGS))
+    }
+
+    /// Returns the next newcomer, and whether it is really new, as opposed to back after an idle connection closed.
+    pub(super) fn start_greeting(&mut self, now: Instant) -> Option<(PeerId, bool)> {
+        let (peer, _) = self.newcomers.pop_front()?;
+        self.greetings.spend(&GREETINGS, 1, now);
+        Some((peer, !mem::replace(&mut self.get_or_insert(peer).is_greeted, true)))
+    }
+
+    /// Counts the items of a request, and returns whether the peer is within its rate.
+    pub(super) fn admit_items(&mut self, peer: PeerId, count: u32, now: Instant) -> bool {
+        let budget = &mut self.get_or_insert(peer).items;
+        let is_admitted = budget.available_at(&ITEMS).is_none_or(|time| time <= now);
+        if is_admitted {
+            budget.spend(&ITEMS, count, now);
+        }
+        is_admitted
+    }
+
+    /// Returns the connected servers, and the entries of the routing table that are not known to be gone.
+    pub(super) fn neighborhood(&self, mut routing_table: Vec<PeerId>, k: usize) -> Neighborhood {
+        routing_table.retain(|peer| self.by_peer.get(peer).is_none_or(|peer| peer.status == Status::Idle));
+        let peers = self.serving().chain(&routing_table).map(|peer| (*peer, Position::from_peer(peer))).collect();
+        Neighborhood { peers, k }
+    }
+
+    pub(super) fn on_accepted(&mut self, peer: &PeerId) {
+        if let Some(server) = self.by_peer.get_mut(peer) {
+            server.refusals = 0;
+            server.backoff = None;
+        }
+    }
+
+    /// Counts a refused value. A server that keeps refusing is left alone for twice as many `interval`s each time.
+    pub(super) fn on_refused(&mut self, peer: &PeerId, interval: Duration, now: Instant) {
+        let is_refusing = self.is_refusing(peer, now);
+        let Some(server) = self.by_peer.get_mut(peer) else { return };
+        server.refusals = server.refusals.saturating_add(1);
+        if server.refusals >= MAX_REFUSALS && !is_refusing {
+            let previous = server.backoff.map_or(interval, |(length, _)| length);
+            let length = (previous * 2).min(interval * MAX_BACKOFF_INTERVALS);
+            server.backoff = Some((length, now + length));
+        }
+    }
+
+    pub(super) fn is_refusing(&self, peer: &PeerId, now: Instant) -> bool {
+        self.by_peer.get(peer).and_then(|server| server.backoff).is_some_and(|(_, until)| now < until)
+    }
+
+    /// Remembers that a peer should have received a record, but did not respond.
+    pub(super) fn on_missed(&mut self, peer: PeerId, record: RecordName) {
+        self.get_or_insert(peer).missed.insert(record);
+    }
+
+    pub(super) fn take_missed(&mut self, peer: &PeerId) -> BTreeSet<RecordName> {
+        self.by_peer.get_mut(peer).map(|server| mem::take(&mut server.missed)).unwrap_or_default()
+    }
+
+    fn get_or_insert(&mut self, peer: PeerId) -> &mut Peer {
+        if self.by_peer.len() >= MAX_PEERS {
+            self.by_peer.retain(|_, peer| peer.connected_at.is_some());
+        }
+        self.by_peer.entry(peer).or_default()
+    }
+}
+
+/// The peers that may be responsible for keys.
+pub(super) struct Neighborhood {
+    peers: Vec<(PeerId, Position)>,
+    k: usize,
+}
+
+impl Neighborhood {
+    /// Returns the k peers that are closest to a key, closest first.
+    pub(super) fn closest(&self, key: &Position) -> Vec<PeerId> {
+        let mut peers: Vec<_> = self.peers.iter().collect();
+        peers.sort_by_cached_key(|(_, position)| position.distance(key));
+        peers.into_iter().take(self.k).map(|(peer, _)| *peer).collect()
+    }
+
+    /// Returns a test of whether `peer` is among the k closest to a key.
+    pub(super) fn responsibility_of(&self, peer: &PeerId) -> impl Fn(&Position) -> bool + use<'_> {
+        let own = Position::from_peer(peer);
+        move |key| {
+            let limit = own.distance(key);
+            self.peers.iter().filter(|(_, position)| position.distance(key) < limit).nth(self.k - 1).is_none()
+        }
+    }
+
+    pub(super) fn contains(&self, peer: &PeerId) -> bool {
+        self.peers.iter().any(|(neighbor, _)| neighbor == peer)
+    }
+
+    pub(super) fn remove(&mut self, peer: &PeerId) {
+        self.peers.retain(|(neighbor, _)| neighbor != peer);
+    }
+}
