@@ -16,7 +16,8 @@ use libfuzzer_sys::fuzz_target;
 
 const NETWORK: Network<'_> = Network { name: None, protocol: PROTOCOL, swarm_key_fingerprint: None };
 /// The names of the cache files contain the hash of [`NETWORK`].
-const FILES: [&str; 3] = ["records.jsonl", "held-0132857e2d09.jsonl", "peers-0132857e2d09.jsonl"];
+const FILES: [&str; 4] =
+    ["records.jsonl", "dropped-0132857e2d09.jsonl", "held-0132857e2d09.jsonl", "peers-0132857e2d09.jsonl"];
 
 fn open(dir: &Path) -> Result<DataDir, String> {
     DataDir::open(dir, &LockOwner::current_process("serve", None)).map_err(|error| error.to_string())
@@ -38,6 +39,7 @@ fuzz_target!(|bytes: &[u8]| {
     let held_records = data.held_records_file(&NETWORK);
     assert!(held_records.exists(), "the names of the cache files have changed");
     let _ = held_records.read(|_, _| {});
+    let _ = data.tombstones_file(&NETWORK).read(|_, _| {});
     let _ = data.peers_file(&NETWORK).read(|_, _| {});
     let records = list_records(&data);
     for (kind, key, _) in &records {
