@@ -88,7 +88,7 @@ pub enum NoticeKind {
     ValueReplaced {
         /// The key, as it appears in messages.
         key_name: String,
-        sender: PeerId,
+        publisher: PeerId,
         /// Whether this notice reaches the rate limit.
         is_last: bool,
     },
@@ -130,10 +130,10 @@ impl NoticeKind {
             Self::NodeSelected(name) => format!("switched to {name}").into(),
             Self::PeersLost { peers, failure } => format_lost_peers(peers, failure),
             Self::PeersReconnected { peers } => format_reconnected_peers(peers),
-            Self::ValueReplaced { key_name, sender, is_last } => {
+            Self::ValueReplaced { key_name, publisher, is_last } => {
                 let limit = if *is_last { ". More replacements within a minute are not reported" } else { "" };
                 let replaced = format!(" replaced the value that this node published under {key_name}");
-                Message::from(*sender) + replaced + ", so this node no longer republishes it" + limit
+                Message::from(*publisher) + replaced + ", so this node no longer republishes it" + limit
             }
             Self::GuestJoined(peer) => Message::from("a guest joined: ") + *peer,
             Self::Listening(address) => format!("listening on {address}").into(),
@@ -299,7 +299,7 @@ impl Notices {
     }
 
     /// Reports that a peer has replaced one of this node's values, unless that has happened too often lately.
-    pub(super) fn on_value_replaced(&mut self, key: &Key, sender: PeerId, at: Timestamp) {
+    pub(super) fn on_value_replaced(&mut self, key: &Key, publisher: PeerId, at: Timestamp) {
         self.replacement_times.retain(|time| at.since(*time) < REPLACEMENT_WINDOW);
         if self.replacement_times.len() == MAX_REPLACEMENT_NOTICES {
             return;
@@ -308,7 +308,7 @@ impl Notices {
 
         let key_name = truncate_chars(&display_key(key), MAX_COMMAND_CHARS);
         let is_last = self.replacement_times.len() == MAX_REPLACEMENT_NOTICES;
-        self.add(NoticeKind::ValueReplaced { key_name, sender, is_last }, at);
+        self.add(NoticeKind::ValueReplaced { key_name, publisher, is_last }, at);
     }
 
     /// Adds a notice. Always returns `true`, because the screen needs to be redrawn.

@@ -103,8 +103,8 @@ pub struct RecordEntry {
 /// The loss of a value that this node published.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Replacement {
-    /// The peer that sent a different value.
-    pub sender: PeerId,
+    /// The publisher of the new value, or its sender if it names no other node.
+    pub publisher: PeerId,
     /// When that happened, if it was observed.
     pub at: Option<Timestamp>,
     /// The value that this node had published, if it is short enough to display.
@@ -378,7 +378,7 @@ impl Records {
         push_bounded(&mut self.removed, RemovedRecord { id, record, removed_at: now, reason }, MAX_HISTORY_LEN);
     }
 
-    /// Adds or updates a value. Returns its sender if it replaces a different value that this node published.
+    /// Adds or updates a value. Returns its publisher if it replaces a different value that this node published.
     pub(super) fn on_value_stored(
         &mut self,
         report: &StoredRecord,
@@ -394,11 +394,12 @@ impl Records {
         if is_different && record.arrival_count > 0 {
             record.changed_at = Some(now);
         }
-        let replaced_by = report.from.filter(|_| record.was_published_here && is_different);
-        if let Some(sender) = replaced_by {
+        let publisher = report.from.map(|sender| report.publisher.filter(|peer| peer != local_peer).unwrap_or(sender));
+        let replaced_by = publisher.filter(|_| record.was_published_here && is_different);
+        if let Some(publisher) = replaced_by {
             let at = (report.how != Some(RecordOrigin::Held)).then_some(now);
             let own_value = record.value.take().filter(|value| value.len() <= MAX_SHOWN);
-            record.replacement = Some(Box::new(Replacement { sender, at, own_value }));
+            record.replacement = Some(Box::new(Replacement { publisher, at, own_value }));
             record.was_published_here = false;
         } else if report.from.is_none() && report.publisher == Some(*local_peer) {
             record.replacement = None;

@@ -189,7 +189,7 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
         })
         .text("origin", [18, 22], 3, |record, width| {
             let origin = if let Some(replacement) = &record.replacement {
-                Span::styled(format!("replaced by {}", short_name(replacement.sender)), scene.theme.bad)
+                Span::styled(format!("replaced by {}", short_name(replacement.publisher)), scene.theme.bad)
             } else {
                 let origin = format_record_origin(record.origin(), record.sender().map(short_name).as_deref());
                 Span::styled(origin, record_style(scene, record))

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kadscope_engine::{
-    dht::{Direction, Kind, NodeEvent, RpcKind},
+    dht::{Direction, Kind, NodeEvent, RpcKind, short_id},
     event::Event,
     node::{Config, Policy},
     state::{PeerStatus, State, records::Transfer},
@@ -334,4 +334,15 @@ async fn provider_announces_to_a_new_server() {
     let mut newcomer = start_node().await;
     connect(&mut newcomer, &mut provider).await;
     newcomer.wait_for_state(|state| state.records.counts().providers == 1).await;
+}
+
+#[tokio::test]
+async fn notice_about_a_replaced_value_names_its_publisher() {
+    let (mut node, mut holder) = (start_node().await, start_node().await);
+    node.run_err("put room old").await;
+    publish_and_leave(&mut holder, "put room new", |_| {}).await;
+    let publisher = holder.state.records.find_value(&key("room")).and_then(|record| record.publisher);
+
+    connect(&mut node, &mut holder).await;
+    wait_for_notice(&mut node, &format!("{} replaced the value", short_id(&publisher.expect("a publisher")))).await;
 }

@@ -82,7 +82,7 @@ pub(super) fn detail(scene: &Scene, record: &RecordEntry, width: u16) -> Detail 
 
 pub(crate) fn answer(scene: &Scene, record: &RecordEntry) -> Answer {
     let Scene { state, now, .. } = *scene;
-    if let Some(Replacement { sender, at, .. }) = record.replacement.as_deref() {
+    if let Some(Replacement { publisher, at, .. }) = record.replacement.as_deref() {
         let when = at.map(|at| format!(" {}", text::format_ago(at, now))).unwrap_or_default();
         let rule = if runs_upkeep(&state.session) {
             "The value that was put last wins."
@@ -90,7 +90,7 @@ pub(crate) fn answer(scene: &Scene, record: &RecordEntry) -> Answer {
             "A node keeps the last value that it receives for a key, unless it validates such keys."
         };
         return Answer::new(
-            format!("{} replaced your value{when}.", names::short(scene, sender)),
+            format!("{} replaced your value{when}.", names::short(scene, publisher)),
             format!("This node no longer republishes it. {rule}"),
         );
     }
@@ -208,8 +208,9 @@ fn write_history(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
 fn arrivals(scene: &Scene, record: &RecordEntry) -> Vec<HistoryEntry> {
     let replacement = record.replacement.as_deref();
     let to_entry = |arrival: &RecordArrival| {
-        let sender = arrival.sender.map(|peer| names::short(scene, &peer));
         let replaced = replacement.filter(|replacement| replacement.at == Some(arrival.at));
+        let sender =
+            replaced.map(|replaced| replaced.publisher).or(arrival.sender).map(|peer| names::short(scene, &peer));
         let description = match (sender, arrival.origin, replaced) {
             (Some(sender), _, Some(Replacement { own_value: Some(value), .. })) => {
                 format!("{sender} replaced your “{}”", preview_value_with_limit(value, MAX_PREVIEW_CHARS))
