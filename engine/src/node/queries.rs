@@ -204,7 +204,7 @@ impl Queries {
         self.copy_checks.finish_round(query);
         match event {
             Event::Copies { key, copies, .. } if ctx.kad().store_mut().is_versioned(key.bytes()) => {
-                self.check_copies(ctx, query, &key, copies)
+                self.check_copies(ctx, query, &key, copies);
             }
             event => self.commands.emit_result(ctx, query, event),
         }
