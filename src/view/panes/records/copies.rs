@@ -8,7 +8,7 @@ use crate::view::{
 };
 use kadscope_engine::{
     command::format_key,
-    dht::{Kind, PeerId, TAIL},
+    dht::{Kind, PeerId, TAIL, newest::Criterion},
     event::PeerCopy,
     format::preview_value_with_limit,
     state::{PeerStatus, Query, queries::lookup::PeerStage, records::RecordEntry},
@@ -72,6 +72,9 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
 
     let when = text::format_ago(query.finished.unwrap_or(now), now);
     page.note(&format!("Last seen {when}, by {} {}", query.kind.word(), query.id));
+    if let Some(choice) = describe_choice(query, record) {
+        page.note(&choice);
+    }
     mark_lost_copies(scene, query, record, &mut copies);
     let position = key.position();
     copies.sort_by_cached_key(|copy| state.peers.position(&copy.peer).distance(&position));
@@ -96,6 +99,23 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
         legend.push_span(status.glyph(scene), status.meaning());
     }
     legend
+}
+
+/// Says which value a `get` or `copies` chose among different ones.
+fn describe_choice(query: &Query, record: &RecordEntry) -> Option<String> {
+    let chosen = query.chosen.as_ref().or_else(|| query.copies.as_ref()?.chosen.as_ref())?;
+    let label = match chosen.criterion {
+        Criterion::Version => "Newest version",
+        Criterion::Majority => "The majority chose",
+        _ => "The query chose",
+    };
+    let value = preview_value_with_limit(&chosen.value, MAX_VALUE_CHARS);
+    let place = if is_same_value(&chosen.value, record) { "held here" } else { "not the value held here" };
+    Some(format!("{label}: {} ({place})", text::escape(&value)))
+}
+
+fn is_same_value(value: &[u8], record: &RecordEntry) -> bool {
+    record.value.as_deref().map_or(value.len() == record.size, |own| own == value)
 }
 
 /// Updates the copies that have been lost since a query saw them, or that an attacker only pretended to store.
@@ -195,7 +215,6 @@ fn checked_copy(copy: &PeerCopy, record: &RecordEntry) -> SeenCopy {
 }
 
 fn returned_copy(peer: PeerId, value: &[u8], record: &RecordEntry) -> SeenCopy {
-    let is_same = record.value.as_deref().map_or(value.len() == record.size, |own| own == value);
-    let status = if is_same { Status::Same } else { Status::Different };
+    let status = if is_same_value(value, record) { Status::Same } else { Status::Different };
     SeenCopy { peer, status, note: format!("returned {}", preview_value_with_limit(value, MAX_VALUE_CHARS)) }
 }

@@ -4,7 +4,10 @@ use crossterm::event::KeyCode;
 use kadscope::{keymap, ui::action::Effect};
 use kadscope_engine::{
     command::ChangeFilter,
-    dht::{ChangeCause, RecordOrigin, StoredRecord},
+    dht::{
+        ChangeCause, RecordOrigin, StoredRecord,
+        newest::{ChosenValue, Criterion},
+    },
 };
 
 use super::{panes::demo_network_with_k, *};
@@ -394,4 +397,21 @@ fn wheel_over_a_lookup_opens_the_page_with_all_of_its_rows() {
     assert_eq!(world.ui.top_page(), None);
     world.perform(Action::Scroll(ClickTarget::Lookup(query, None), 3));
     assert_eq!(world.ui.top_page(), Some(&Page::Query(query)));
+}
+
+#[test]
+fn record_says_which_value_a_get_chose() {
+    for (criterion, label) in [(Criterion::Version, "Newest version"), (Criterion::Majority, "The majority chose")] {
+        let mut world = World::real(false);
+        store(&mut world, 1.0, "color", "red", Some(id(2)));
+        world.start_query(2.0, 1, Kind::Get, "color");
+        world.send(2.0, 1, RpcKind::GetValue, id(1), ASKED);
+        world.send(2.1, 1, RpcKind::GetValue, id(1), answered(Vec::new()));
+        world.apply(2.1, NodeEvent::RecordFound { query: QueryId(1), peer: Some(id(1)), value: b"blue".to_vec() });
+        let chosen = ChosenValue { value: b"blue".to_vec(), criterion };
+        world.apply(2.2, Event::ValueChosen { query: QueryId(1), chosen });
+        world.finish_query(2.2, 1, 1, 0);
+
+        assert_shows(&screen(&world.after(Action::ShowView(6))), &format!("{label}: blue (not the value held here)"));
+    }
 }
