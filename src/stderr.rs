@@ -118,8 +118,9 @@ fn can_redraw() -> bool {
 /// background, the terminal belongs to the shell and its prompt.
 #[cfg(unix)]
 fn is_foreground_terminal() -> bool {
-    let own_group = rustix::process::getpgrp();
-    io::stderr().is_terminal() && rustix::termios::tcgetpgrp(io::stderr()).is_ok_and(|group| group == own_group)
+    // `getpgrp` panics if the group is outside this PID namespace. `tcgetpgrp` returns an error then, so it goes first.
+    io::stderr().is_terminal()
+        && rustix::termios::tcgetpgrp(io::stderr()).is_ok_and(|group| group == rustix::process::getpgrp())
 }
 
 #[cfg(not(unix))]

@@ -11,6 +11,8 @@ use std::{
 use crate::common::{
     pipe::read_pipe,
     process::{KADSCOPE_BIN, RunToEnd as _, clean_command, wait_for_exit},
+    report_skipped,
+    tools::runs,
 };
 
 /// `ulimit` options that do not affect these tests: they only disable core dumps.
@@ -156,4 +158,18 @@ mod slow {
     fn crawl_of_tables_reaches_every_peer_under_low_soft_limit() {
         super::assert_crawl_reaches_every_peer("400", "-Sn 256", "crawl --tables");
     }
+}
+
+#[test]
+fn runs_with_its_process_group_outside_the_pid_namespace() {
+    let unshare = ["--map-root-user", "--pid", "--fork"];
+    if !runs("unshare", &[&unshare[..], &["true"]].concat()) {
+        return report_skipped("PID namespaces are not available");
+    }
+    let output = clean_command("unshare")
+        .args(unshare)
+        .args([KADSCOPE_BIN, "run", "--demo", "5", "-c", "put a b"])
+        .run_to_end()
+        .expect("failed to start the process");
+    assert!(output.status.success(), "{output:?}");
 }
