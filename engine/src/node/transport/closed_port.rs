@@ -10,7 +10,7 @@ use std::{
 };
 
 use libp2p::{Multiaddr, multiaddr::Protocol};
-use tokio::{io::Interest, net::UdpSocket, select};
+use tokio::{net::UdpSocket, select};
 
 use super::ip_address;
 use crate::dht::AddressScope;
@@ -21,6 +21,10 @@ pub(super) async fn fail_if_closed<T>(address: Multiaddr, dial: impl Future<Outp
     let refusal = async {
         match probe(target).await {
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Err(error),
+            // This is how Windows reports a closed port.
+            Err(error) if error.kind() == io::ErrorKind::ConnectionReset => {
+                Err(io::ErrorKind::ConnectionRefused.into())
+            }
             _ => pending().await,
         }
     };
@@ -49,8 +53,9 @@ async fn probe(target: SocketAddr) -> io::Result<()> {
     let socket = UdpSocket::bind((any, 0)).await?;
     socket.connect(target).await?;
     socket.send(&[0]).await?;
-    socket.ready(Interest::ERROR).await?;
-    socket.take_error()?.map_or(Ok(()), Err)
+    // Only Linux signals an error event. Other systems make the socket readable.
+    socket.recv(&mut [0]).await?;
+    Ok(())
 }
 
 #[cfg(test)]
