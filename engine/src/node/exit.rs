@@ -14,8 +14,8 @@ pub const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long after an announcement a node keeps running. `ADD_PROVIDER` has no response, so its query ends before the
 /// stream is even open. This allows for a round trip across the world.
 const ANNOUNCEMENT_LINGER: Duration = Duration::from_millis(400);
-/// How long a node waits for its goodbye to be sent to all peers.
-const GOODBYE_TIMEOUT: Duration = Duration::from_millis(100);
+/// How long a node waits for its goodbye to be sent to all peers. Opening its stream takes a round trip.
+const GOODBYE_TIMEOUT: Duration = Duration::from_millis(400);
 /// How long the tasks of the connections get to send what has been written to them, or to close.
 pub(super) const FLUSH_TIME: Duration = Duration::from_millis(20);
 
