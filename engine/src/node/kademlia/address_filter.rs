@@ -1,5 +1,6 @@
-//! Removes data from responses that would mislead kad: unspecified addresses, loopback addresses from a peer on another
-//! machine (which would point to this machine instead), and more peers than an honest implementation returns.
+//! Removes data from messages that would mislead kad: unspecified and link-local addresses, loopback addresses from a
+//! peer on another machine (which would point to this machine instead), and more peers than an honest implementation
+//! returns.
 
 use std::{collections::HashSet, net::IpAddr};
 
@@ -47,7 +48,7 @@ impl AddressFilter {
         }
     }
 
-    /// Removes misleading addresses and excess peers from a response.
+    /// Removes misleading addresses and excess peers from a message.
     pub(super) fn sanitize(&self, sender: &PeerId, event: &mut FromHandler) {
         match event {
             FromHandler::FindNodeRes { closer_peers, .. } | FromHandler::GetRecordRes { closer_peers, .. } => {
@@ -56,6 +57,9 @@ impl AddressFilter {
             FromHandler::GetProvidersRes { closer_peers, provider_peers, .. } => {
                 self.sanitize_peers(sender, closer_peers, MAX_CLOSER_PEERS);
                 self.sanitize_peers(sender, provider_peers, MAX_PROVIDERS);
+            }
+            FromHandler::AddProvider { provider, .. } => {
+                provider.multiaddrs.retain(|address| !transport::is_link_local(address));
             }
             _ => {}
         }
@@ -68,6 +72,7 @@ impl AddressFilter {
         peers.truncate(limit);
         for peer in peers {
             peer.multiaddrs.retain(|address| !transport::ip_address(address).is_some_and(is_misleading));
+            peer.multiaddrs.retain(|address| !transport::is_link_local(address));
         }
     }
 }
@@ -84,14 +89,14 @@ mod tests {
         let query_id = kad::Behaviour::new(me, MemoryStore::new(me)).get_closest_peers(node_id);
         let parse = |text: &str| text.parse::<Multiaddr>().expect("valid multiaddr");
         let multiaddrs = [parse("/ip4/127.0.0.1/tcp/4001"), parse("/ip4/10.0.0.8/tcp/4001")];
-        let unspecified = parse("/ip4/0.0.0.0/tcp/4001");
+        let undialable = [parse("/ip4/0.0.0.0/tcp/4001"), parse("/ip6/fe80::1/udp/4001/quic-v1")];
 
         let mut filter = AddressFilter::default();
         filter.on_connected(remote_peer, &parse("/ip4/10.0.0.9/tcp/4001"));
         filter.on_connected(local_peer, &parse("/ip4/127.0.0.1/tcp/4001"));
 
         for (sender, expected) in [(remote_peer, &multiaddrs[1..]), (local_peer, &multiaddrs[..])] {
-            let multiaddrs = [&multiaddrs[..], std::slice::from_ref(&unspecified)].concat();
+            let multiaddrs = [&multiaddrs[..], &undialable].concat();
             let peer = KadPeer { node_id, multiaddrs, connection_ty: ConnectionType::Connected };
             let mut event = FromHandler::FindNodeRes { closer_peers: vec![peer], query_id };
             filter.sanitize(&sender, &mut event);
