@@ -2,6 +2,7 @@
 
 pub mod keys;
 pub mod lookup;
+pub mod providers;
 pub(super) mod query;
 pub mod score;
 pub(super) mod typed_keys;

@@ -96,3 +96,22 @@ async fn dial_to_a_closed_quic_port_is_refused() {
     let mut node = NodeHarness::start_isolated(|_| {}).await;
     node.assert_fails(&format!("dial /ip4/127.0.0.1/udp/{port}/quic-v1/p2p/{peer}"), "refused").await;
 }
+
+#[tokio::test]
+async fn link_local_address_is_not_dialed() {
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    node.assert_fails("dial /ip6/fe80::1/udp/4001/quic-v1", "link-local").await;
+}
+
+#[tokio::test]
+async fn provider_that_has_left_is_marked() {
+    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let mut provider = join(&mut observer, |_| {}).await;
+    let peer = provider.state.session.peer;
+    provider.wait_for_state(|state| state.buckets.entry_count() == 1).await;
+    provider.run_ok("provide film").await;
+    provider.stop().await;
+    observer.wait_for_state(|state| state.peers.get(&peer).is_some_and(Peer::has_left)).await;
+
+    observer.assert_succeeds("providers film", " [left])").await;
+}

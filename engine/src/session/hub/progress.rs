@@ -238,7 +238,7 @@ fn found_peers(query: &Query, state: &State) -> Vec<(PeerId, Vec<Multiaddr>)> {
 
     match query.kind {
         Kind::Closest => query.outcome.closest.iter().map(with_addresses).collect(),
-        Kind::Providers => query.providers.iter().map(with_addresses).collect(),
+        Kind::Providers => query.ranked_providers(state).iter().map(|(_, peer)| with_addresses(peer)).collect(),
         _ => Vec::new(),
     }
 }

@@ -124,7 +124,9 @@ fn holders(scene: &Scene, query: &Query) -> Option<(&'static str, Vec<PeerId>)> 
         }
         Kind::Put | Kind::Republish | Kind::Replicate => ("stored on", query.stored_at.iter().copied().collect()),
         Kind::Provide | Kind::Reprovide => ("sent to", query.stored_at.iter().copied().collect()),
-        Kind::Providers => ("providers", query.providers.iter().copied().collect()),
+        Kind::Providers => {
+            ("providers", query.ranked_providers(scene.state).into_iter().map(|(_, peer)| peer).collect())
+        }
         Kind::Copies | Kind::ProviderCopies => {
             let holders = query.copies.as_ref()?.closest.iter().filter(|copy| copy.has_record);
             ("held by", holders.map(|copy| copy.peer).collect())

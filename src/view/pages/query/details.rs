@@ -160,11 +160,12 @@ fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
         let name = |holder: &Option<PeerId>| holder.map_or("this node".to_owned(), |peer| names::full(scene, &peer));
         page.field("held by", &holders.iter().map(name).collect::<Vec<_>>().join(", "));
     }
-    if !query.providers.is_empty() {
-        page.field("providers", &format_peers(scene, query.providers.iter(), query.dropped_providers));
+    let providers: Vec<PeerId> = query.ranked_providers(scene.state).into_iter().map(|(_, peer)| peer).collect();
+    if !providers.is_empty() {
+        page.field("providers", &format_peers(scene, providers.iter(), query.dropped_providers));
     }
     let has_addresses = |peer: &&PeerId| !scene.state.address_log.get(peer).is_empty();
-    for peer in query.providers.iter().chain(&query.target_peer).filter(has_addresses).take(MAX_PEERS_WITH_ADDRESSES) {
+    for peer in providers.iter().chain(&query.target_peer).filter(has_addresses).take(MAX_PEERS_WITH_ADDRESSES) {
         page.list(&format!("addresses of {}", names::short(scene, peer)), &scene.state.format_addresses(peer));
     }
     if query.providers_without_address > 0 {

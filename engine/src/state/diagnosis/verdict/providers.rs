@@ -10,7 +10,7 @@ use super::{
     values::{explain_not_found, explain_nothing_sent, unsent_suffix},
 };
 use crate::{
-    dht::{AgentQuirks, Kind, PeerId},
+    dht::{AgentQuirks, Kind},
     event::{Verdict, verdict::OutcomeCode},
     format::{Message, format_peer_count, inflect, pluralize},
     state::{Query, State, queries::lookup::StoreStatus},
@@ -158,10 +158,14 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
     }
 
     let is_local_provider = query.providers.contains(&local_id);
-    let remote_providers: Vec<PeerId> = query.providers.iter().copied().filter(|peer| *peer != local_id).collect();
+    let mut remote_providers = query.ranked_providers(state);
+    remote_providers.retain(|(_, peer)| *peer != local_id);
     let remote_count = remote_providers.len() + query.dropped_providers;
     // Scripts have always found the first provider under its ID, so the opening clause extends to it.
-    let items = remote_providers.iter().map(|peer| opening(*peer));
+    let items = remote_providers.iter().map(|(presence, peer)| match presence.mark() {
+        Some(mark) => opening(*peer) + format!(" [{mark}]"),
+        None => opening(*peer),
+    });
     let list = Message::join(items, MAX_LISTED_PROVIDERS, query.dropped_providers);
     let mut text = match (is_local_provider, remote_count) {
         (true, 0) => opening(this_peer()),
@@ -172,6 +176,10 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
         return explain_no_response(query, state).into_verdict(text);
     }
 
+    let gone_count = remote_providers.iter().filter(|(presence, _)| presence.mark().is_some()).count();
+    if gone_count > 0 && remote_count > MAX_LISTED_PROVIDERS {
+        let _ = write!(text, ". {gone_count} of them left or did not respond");
+    }
     text.push_str(&hint_at_more_providers(remote_count + usize::from(is_local_provider), state));
     success(text)
 }

@@ -67,6 +67,20 @@ fn providers_are_counted_and_listed() {
 }
 
 #[test]
+fn providers_that_are_gone_come_last_and_are_marked() {
+    Scenario::new()
+        .start(Kind::Providers, "k", 1..=8)
+        .respond(RpcKind::GetProviders, [3])
+        .fail_dial(RpcKind::GetProviders, [1, 2, 4, 5, 6, 7, 8], Failure::Refused)
+        .apply_each(1..=8, |number| Event::Node(NodeEvent::ProviderFound { query: QUERY_ID, peer: peer_id(number) }))
+        .finish()
+        .assert_success(
+            "providers k: 8 peers (bg4WzE, c6LSK4 [unreachable], ZoC3xp [unreachable], WyXkF7 [unreachable], emRaJE \
+             [unreachable] and 3 more). 7 of them left or did not respond",
+        );
+}
+
+#[test]
 fn closest_and_bootstrap_count_responses() {
     let closest = || Scenario::new().start(Kind::Closest, peer_id(9).to_bytes(), 1..=20);
     closest()
