@@ -17,7 +17,8 @@ pub use address::{
     AddressScope, Circuit, is_reachable_from_outside, is_safe_to_dial, peer_id_from_address, strip_peer_id,
 };
 pub use defaults::{
-    LAN_PROTOCOL, LISTEN_TIMEOUT, MAX_REPORTED_VALUE, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, STEP_TIMEOUT,
+    LAN_PROTOCOL, LISTEN_TIMEOUT, MAX_REPORTED_VALUE, PEER_TIMEOUT, REPLICATION_INTERVAL, REPROVIDE_INTERVAL,
+    STEP_TIMEOUT,
 };
 pub use kadscope_tap::{
     ALPHA, Bucket, Cause, Change, ChangeCause, Direction, Distance, EarlierChange, Entry, Failure, KEY_BITS, Key, Kind,

@@ -223,6 +223,9 @@ impl<W: Write> Printer<W> {
             _ => String::new(),
         };
         writeln!(self.out, "{title}   {failure}{}", lookup.describe_judgment())?;
+        if lookup.judgment.is_judged() && query.lookup().is_some_and(|lookup| lookup.is_widened) {
+            writeln!(self.out, "  not judged: the order and number of requests after the lookup was widened")?;
+        }
 
         for Violation { rule, line_number } in &lookup.violations {
             writeln!(self.out, "  line {line_number}   {}", lookup.describe_rule(rule))?;

@@ -10,11 +10,11 @@ use kadscope::ui::Script;
 use kadscope_engine::{
     command::{NameMatch, parse},
     demo,
-    dht::{Kind, NodeEvent, PeerId, Phase, Position, Rpc, RpcKind, strip_peer_id},
+    dht::{Kind, NodeEvent, PEER_TIMEOUT, PeerId, Phase, Position, Rpc, RpcKind, strip_peer_id},
     event::{Event, GroundTruth, NodeIndex, RecordKind},
     node::Policy,
     session::{self, Session},
-    state::{DemoNetwork, PeerStatus, Query, State, demo::LifecycleState, queries::lookup::PEER_TIMEOUT},
+    state::{DemoNetwork, PeerStatus, Query, State, demo::LifecycleState},
 };
 
 use crate::common::{

@@ -13,10 +13,10 @@ use ratatui::text::Span;
 use super::status::{Mark, describe_problem};
 use crate::view::{Scene, widgets::text};
 use kadscope_engine::{
-    dht::Timestamp,
+    dht::{PEER_TIMEOUT, Timestamp},
     state::{
         Lookup, Query,
-        queries::lookup::{LookupPeer, PEER_TIMEOUT, PeerStage, StoreStatus},
+        queries::lookup::{LookupPeer, PeerStage, StoreStatus},
     },
 };
 

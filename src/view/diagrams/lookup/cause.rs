@@ -8,11 +8,11 @@ use crate::view::{
     widgets::{names, text},
 };
 use kadscope_engine::{
-    dht::{Kind, PeerId},
+    dht::{Kind, PEER_TIMEOUT, PeerId},
     format::{inflect, pluralize},
     state::{
         Lookup, Query,
-        queries::lookup::{LookupEnd, LookupPeer, PEER_TIMEOUT, PeerStage},
+        queries::lookup::{LookupEnd, LookupPeer, PeerStage},
     },
 };
 

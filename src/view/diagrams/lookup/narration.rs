@@ -23,12 +23,23 @@ use kadscope_engine::{
     format::{Message, escape, format_peer_count, inflect, pluralize},
     state::{
         Lookup, Query,
-        queries::lookup::{LookupEnd, PeerStage, StepReason},
+        queries::{
+            lookup::{LookupEnd, PeerStage, StepReason},
+            providers::Presence,
+        },
     },
 };
 
 /// Returns the sentences about a lookup, most important first.
 pub(crate) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<'static>> {
+    let mut sentences = result_and_reason(scene, query, lookup);
+    if lookup.is_widened {
+        sentences.push(Span::raw("Requests were overdue, so the lookup was widened to more peers at once."));
+    }
+    sentences
+}
+
+fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<'static>> {
     let Scene { ui, theme, .. } = *scene;
     if let Some(guess) = ui.guess().filter(|guess| guess.query == query.id) {
         let ending = if !guess.is_incomplete() {
@@ -123,11 +134,7 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         _ if is_finished && (query.finished_before_attach() || query.is_partly_observed()) => Some(outcome()),
         Kind::Get => found_value(scene, query),
         Kind::Providers if query.providers.is_empty() => is_finished.then(outcome),
-        Kind::Providers => {
-            let providers: Vec<PeerId> = query.providers.iter().copied().collect();
-            let stopped = stopped_since(&providers, |peer| scene.is_stopped(peer));
-            Some(format!("Provided by {}.{stopped}", list_with_self(scene, &providers)))
-        }
+        Kind::Providers => Some(found_providers(scene, query)),
         _ if !is_finished => None,
         Kind::Put | Kind::Republish | Kind::Replicate => Some(stored_value(scene, query, lookup)),
         Kind::Provide | Kind::Reprovide => {
@@ -136,6 +143,29 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         Kind::Closest if breaks_rule(scene, query) => None,
         Kind::Closest => Some(found_closest(scene, query, lookup)),
         Kind::Copies | Kind::ProviderCopies | Kind::Bootstrap => Some(outcome()),
+    }
+}
+
+fn found_providers(scene: &Scene, query: &Query) -> String {
+    let ranked = query.ranked_providers(scene.state);
+    let providers: Vec<PeerId> = ranked.iter().map(|(_, peer)| *peer).collect();
+    let (live, gone) = providers.split_at(ranked.partition_point(|(presence, _)| presence.mark().is_none()));
+    let stopped = stopped_since(live, |peer| scene.is_stopped(peer));
+    if gone.is_empty() {
+        return format!("Provided by {}.{stopped}", list_with_self(scene, live));
+    }
+
+    let left_count = ranked.iter().filter(|(presence, _)| *presence == Presence::Left).count();
+    let fate = match left_count {
+        0 => "did not respond",
+        count if count == gone.len() => "left",
+        _ => "left or did not respond",
+    };
+    let gone = names::in_sentence(scene, gone);
+    if live.is_empty() {
+        format!("Announced only by {gone}, which {fate}.")
+    } else {
+        format!("Provided by {}.{stopped} Also announced by {gone}, which {fate}.", list_with_self(scene, live))
     }
 }
 
@@ -375,6 +405,9 @@ fn format_result_count(scene: &Scene, lookup: &Lookup) -> String {
 /// Explains how many requests a running lookup sends at once, and when it will end.
 fn explain_running(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let Lookup { num_results, alpha, .. } = *lookup;
+    if lookup.is_widened {
+        return format!("Querying the {num_results} closest peers that are not slow.");
+    }
     if lookup.is_stalled() && num_results > alpha {
         let candidates = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed).take(num_results);
         let responded = candidates.filter(|hop| hop.stage == PeerStage::Responded).count();

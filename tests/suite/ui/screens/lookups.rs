@@ -522,3 +522,25 @@ fn peer_that_was_left_behind_is_shown_as_slow() {
     let timeline = world.with_lookup_view(LookupView::Timeline).screen(160, 48);
     assert_shows(line_with(&timeline, "◐ n1"), "too slow");
 }
+
+#[test]
+fn diagram_names_silent_providers_and_says_that_it_widened() {
+    let mut world = World::real(false);
+    let query = QueryId(1);
+    world.start_query(1.0, 1, Kind::Providers, "film");
+    world.apply(1.0, Event::LookupWidened { query });
+    for peer in (1..=3).map(id) {
+        world.send(1.0, 1, RpcKind::GetProviders, peer, ASKED);
+        world.apply(1.0, NodeEvent::ProviderFound { query, peer });
+    }
+    for peer in [id(1), id(2)] {
+        world.send(1.1, 1, RpcKind::GetProviders, peer, answered(Vec::new()));
+    }
+    world.apply(2.0, Event::RequestSlow { query, peer: id(3) });
+    world.apply(2.0, Event::PeersLeftBehind { query, peers: vec![id(3)] });
+    world.finish_query(2.0, 1, 2, 0);
+
+    let screen = world.screen(200, 55);
+    assert_shows(&screen, &format!("Also announced by {}, which did not respond.", world.name(&id(3))));
+    assert_shows(&screen, "widened");
+}

@@ -124,6 +124,7 @@ fn last_events() -> Vec<Event> {
         Event::ValuesExchanged { peer: peer(2), direction: Direction::In, count: 7 },
     ];
     events.extend(notices().skip(NINTH_WARNING_GROUP));
+    events.push(Event::LookupWidened { query: QUERY_ID });
     events
 }
 

@@ -1,11 +1,6 @@
 //! The state of one peer in a lookup: how it was discovered, and what became of the request to it.
 
-use std::time::Duration;
-
-use crate::dht::{Failure, MAX_K, PeerId, Rpc, RpcKind, Timestamp};
-
-/// How long kad waits for a peer before it continues without it (`ClosestPeersIterConfig::peer_timeout`).
-pub const PEER_TIMEOUT: Duration = Duration::from_secs(10);
+use crate::dht::{Failure, MAX_K, PEER_TIMEOUT, PeerId, Rpc, RpcKind, Timestamp};
 
 /// Something unusual about a response that does not harm the lookup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

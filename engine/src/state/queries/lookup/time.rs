@@ -2,8 +2,8 @@
 
 use std::{cmp::Reverse, time::Duration};
 
-use super::{Lookup, LookupEnd, PeerStage, peer::PEER_TIMEOUT};
-use crate::dht::{PeerId, Timestamp};
+use super::{Lookup, LookupEnd, PeerStage};
+use crate::dht::{PEER_TIMEOUT, PeerId, Timestamp};
 
 /// Limit on the unresponsive peers examined. This is more than a lookup can wait for in its 60 seconds.
 const MAX_UNRESPONSIVE_PEERS: usize = 200;
