@@ -363,8 +363,9 @@ impl Runner {
     /// After `dial`, waits until the new peer has reported its protocols. No query would contact it before that.
     async fn wait_for_identify(&mut self, since: Timestamp) {
         let is_new = |peer: &Peer| peer.status == PeerStatus::Connected && peer.connected_at >= Some(since);
-        let all_identified =
-            |state: &Arc<State>| state.peers.iter().all(|peer| !is_new(peer) || peer.identified_at.is_some());
+        // A peer without identify enters the routing table instead.
+        let is_settled = |peer: &Peer| peer.identified_at.is_some() || peer.is_in_table;
+        let all_identified = |state: &Arc<State>| state.peers.iter().all(|peer| !is_new(peer) || is_settled(peer));
         let status = |_: &Arc<State>| "waiting for the peer to identify itself".to_owned();
 
         let mut state = self.observed.current();

@@ -25,6 +25,7 @@ mod router;
 mod shared_address;
 mod vpn;
 
+use laptop::Laptop;
 use std::{env, path::Path};
 
 use libp2p::PeerId;
@@ -116,6 +117,27 @@ fn programs_found_by_mdns_exchange_values() {
     first.wait_for("from-elsewhere");
     second.type_line("get third");
     second.wait_for("from-elsewhere");
+}
+
+#[test]
+fn peer_without_identify_works_from_the_address_that_it_prints() {
+    let Some(lan) = create_lan(2) else { return };
+    let example = LineProcess::start_helper(&lan, 2, "foreign");
+    let line = example.wait_for("Listening in /ip4/10.99.0.2/");
+    let address = line.rsplit(' ').next().expect("the line ends with the address");
+
+    let mut writer = Laptop::start(&lan, 1, &["--no-mdns", "--peer", address]);
+    writer.wait_for("routing_changed");
+    writer.expect("put color red", "acknowledged by 1 of 1 peer");
+    writer.expect("provide film", "told 1 peer");
+    writer.expect("copies color", "held by 1 of the 1 closest");
+    writer.expect("crawl", "1 reach");
+
+    let mut reader = Laptop::start(&lan, 1, &["--no-mdns"]);
+    reader.expect(&format!("dial {address}"), "connected to");
+    reader.wait_for("routing_changed");
+    reader.expect("get color", "red");
+    reader.expect("providers film", "1 peer (");
 }
 
 /// This test needs the `kv-store` example, which `cargo test` builds but `cargo test --test suite` does not.

@@ -76,6 +76,7 @@ fn run_command(swarm: &mut Swarm<Behaviour>, line: &str) {
 
 fn on_event(swarm: &mut Swarm<Behaviour>, discovered: &mut HashSet<PeerId>, event: SwarmEvent<BehaviourEvent>) {
     match event {
+        SwarmEvent::NewListenAddr { address, .. } => print_line(&format!("Listening in {address}")),
         SwarmEvent::Behaviour(BehaviourEvent::Mdns(mdns::Event::Discovered(peers))) => {
             for (peer, address) in peers {
                 swarm.behaviour_mut().kad.add_address(&peer, address);

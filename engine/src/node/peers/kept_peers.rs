@@ -43,15 +43,19 @@ impl Peers {
         release_peer(ctx, peer);
     }
 
-    fn keep_reason(&self, ctx: &Context, peer: PeerId) -> Option<KeepReason> {
+    /// Returns whether the user has named a peer with `--peer` or `dial`.
+    pub(super) fn is_named(&self, ctx: &Context, peer: PeerId) -> bool {
         let is_configured = ctx
             .config
             .peers
             .iter()
             .filter(|address| !ctx.config.network_peers.contains(address))
             .any(|address| self.redials.was_met_at(peer, address));
+        is_configured || self.dialed.0.contains(&peer)
+    }
 
-        if is_configured || self.dialed.0.contains(&peer) {
+    fn keep_reason(&self, ctx: &Context, peer: PeerId) -> Option<KeepReason> {
+        if self.is_named(ctx, peer) {
             Some(KeepReason::Named)
         } else if self.is_announced(&peer) {
             Some(KeepReason::Announced)

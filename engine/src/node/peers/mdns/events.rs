@@ -36,23 +36,6 @@ impl Peers {
         }
     }
 
-    /// Handles a connected peer that does not support identify, such as libp2p's classic examples, by using the
-    /// addresses that it announced by mDNS instead.
-    pub(in crate::node::peers) fn on_identify_unsupported(
-        &mut self,
-        ctx: &mut Context,
-        routing: &mut Routing,
-        peer: PeerId,
-    ) {
-        let Some(connected) = self.connected.get_mut(&peer) else { return };
-        connected.has_no_identify = true;
-
-        let addresses = self.announced_addresses(&peer);
-        if !addresses.is_empty() {
-            routing.add_peer(ctx, &peer, &addresses, ChangeCause::Announced);
-        }
-    }
-
     /// Returns the usable addresses that `peer` announced by mDNS.
     pub(in crate::node::peers) fn announced_addresses(&self, peer: &PeerId) -> Vec<Multiaddr> {
         let announced = self.mdns.as_ref().and_then(|mdns| mdns.peers.get(peer));
