@@ -393,7 +393,9 @@ impl Query {
         }
         self.forward_to_lookup(rpc, peers, node_step, now);
 
-        if !rpc.late {
+        // kad ends a put at its quorum, but the remaining peers store the value all the same.
+        let is_beyond_quorum = rpc.kind == RpcKind::PutValue && self.stored_at.len() >= self.quorum_size;
+        if !rpc.late || (is_beyond_quorum && self.pending_stores() > 0) {
             self.count_rpc(rpc);
         } else if matches!(rpc.phase, Phase::Answered { .. }) {
             self.late_responses += 1;

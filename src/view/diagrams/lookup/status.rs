@@ -124,8 +124,13 @@ impl Status {
 
     fn for_failure(scene: &Scene, peer: &LookupPeer) -> Self {
         if peer.is_client() {
-            let serves_other_dht = scene.state.peers.get(&peer.id).is_some_and(|peer| peer.is_foreign_server);
-            return Self::new(Mark::Unused, if serves_other_dht { "other DHT" } else { "client" });
+            let words = match scene.state.peers.get(&peer.id) {
+                Some(known) if known.is_foreign_server => "other DHT",
+                Some(known) if known.is_server == Some(false) || scene.demo.exists() => "client",
+                // Only identify tells the two apart.
+                _ => "client or other DHT",
+            };
+            return Self::new(Mark::Unused, words);
         }
         let words = match peer.failure {
             Some(Failure::TimedOut) => "timed out",

@@ -164,12 +164,14 @@ pub(super) fn explain_no_response(query: &Query, state: &State) -> Explanation {
 }
 
 fn no_response_advice(query: &Query, state: &State, failures: &FailureSummary) -> Option<String> {
-    // An external program does not accept commands from kadscope.
-    if state.session.program.is_some() {
-        return None;
-    }
+    let is_program = state.session.program.is_some();
     if failures.client_count == query.requests {
-        return Some("Peers must be in server mode and use the same --protocol".to_owned());
+        let protocol = if is_program { "protocol name" } else { "--protocol" };
+        return Some(format!("Peers must be in server mode and use the same {protocol}"));
+    }
+    // An external program does not accept commands from kadscope.
+    if is_program {
+        return None;
     }
 
     if failures.main_failure == Some(Failure::Unreachable)

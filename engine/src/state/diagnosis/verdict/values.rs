@@ -10,7 +10,7 @@ use super::{
     opening,
 };
 use crate::{
-    dht::{Failure, PeerId, SignedValue, describe_record_value, newest::Criterion},
+    dht::{Failure, MAX_REPORTED_VALUE, PeerId, SignedValue, describe_record_value, newest::Criterion},
     event::{StoreCheck, Verdict, verdict::OutcomeCode},
     format::{Message, format_peer_count, format_value, inflect, pluralize, preview_value_with_limit},
     state::{
@@ -25,6 +25,8 @@ const MAX_LISTED_HOLDERS: usize = 3;
 const MAX_OTHER_VALUES: usize = 2;
 /// Limit on the characters shown of each of those other values.
 const MAX_OTHER_VALUE_CHARS: usize = 24;
+/// About how many bytes of a `PUT_VALUE` request its publisher, TTL and framing take.
+const PUT_VALUE_OVERHEAD: usize = 60;
 
 /// The peers that returned a value. `None` stands for the local store.
 type Holders = [Option<PeerId>];
@@ -209,7 +211,12 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
     let mut text = results.format_summary();
     if holder_count == 0 {
         let _ = write!(text, "; {local_result}");
-        if !query.outcome.timed_out {
+        if exceeds_default_message_size(query, state) {
+            text.push_str(
+                ". libp2p-kad limits a message to 16 KiB; store a smaller value, or call \
+                 `kad::Config::set_max_packet_size` on all nodes",
+            );
+        } else if !query.outcome.timed_out {
             text.push_str(results.refusal_hint());
         }
     }
@@ -229,6 +236,13 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
         text += Message::from(", but ") + missed.into_cause() + format!("{cause}. {advice}");
     }
     Verdict::new(code, text)
+}
+
+fn exceeds_default_message_size(query: &Query, state: &State) -> bool {
+    let Some(record) = state.records.find_value(&query.key) else { return false };
+    // The message contains the key twice.
+    let size = record.size.saturating_add(2 * query.key.bytes().len() + PUT_VALUE_OVERHEAD);
+    state.is_tapped() && size > MAX_REPORTED_VALUE
 }
 
 /// Returns the verdict on an automatic republication or replication.

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::*;
-use crate::dht::{Multiaddr, QueryCall, QueryReturn};
+use crate::dht::{Multiaddr, QueryCall, QueryReturn, StoredRecord};
 
 /// Creates the state of an external program that has an external address.
 fn program() -> Scenario {
@@ -108,4 +108,38 @@ fn blocked_program_is_distinguished_from_one_without_table() {
 
     let blocked = program().apply(Event::Node(NodeEvent::NotPolled { silence }));
     assert_eq!(explain(blocked), "This program has not responded yet");
+}
+
+fn put_to_three_peers(program: Scenario) -> Scenario {
+    program.with_table(1..=3).start(Kind::Put, "k", 1..=3).respond(RpcKind::FindNode, 1..=3)
+}
+
+#[test]
+fn acknowledgments_beyond_the_quorum_are_counted() {
+    let put = put_to_three_peers(program())
+        .request(RpcKind::PutValue, [2, 3])
+        .respond(RpcKind::PutValue, [1])
+        .finish()
+        .late_rpcs(RpcKind::PutValue, [2, 3], &Phase::Answered { closer: Vec::new(), unroutable: 0 });
+
+    put.assert_success("put k: acknowledged by 3 of 3 peers");
+    assert_eq!(put.state.notices.last().map(|notice| notice.kind.text()), Some(put.result_text()));
+    assert_eq!(put.query().counts(Timestamp(put.now)).responses, 3);
+}
+
+#[test]
+fn oversized_value_is_blamed_on_the_message_limit() {
+    for (size, cause) in [(20_000, "set_max_packet_size"), (2_000, "store is full")] {
+        let stored = NodeEvent::RecordStored(Box::new(StoredRecord::new(Key::new("k"), size)));
+        let put = put_to_three_peers(program().apply(stored.into()));
+        let text = put.fail(RpcKind::PutValue, 1..=3, STREAM_CLOSED).finish().result_text();
+        assert!(text.contains(cause), "{text}");
+    }
+}
+
+#[test]
+fn refused_protocol_has_two_possible_causes() {
+    let get = program().with_table([1]).start(Kind::Get, "k", [1]);
+    let text = get.fail(RpcKind::GetValue, [1], Failure::NoProtocol).finish().result_text();
+    assert!(text.ends_with("Peers must be in server mode and use the same protocol name"), "{text}");
 }
