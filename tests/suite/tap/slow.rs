@@ -1,9 +1,9 @@
 //! Builds and runs a program against each older version of libp2p that the tap supports.
 
-use std::{env, path::Path, process::Command};
+use std::{env, fs, path::Path, process::Command};
 
 use super::{assert_all_message_kinds_recorded, support::read_recording};
-use crate::common::{process::RunToEnd as _, temp_dir, tools::report_missing_tool};
+use crate::common::{process::RunToEnd as _, report_skipped, temp_dir, tools::report_missing_tool};
 
 /// Returns a cargo command for the test program that uses the given libp2p version.
 fn cargo(subcommand: &str, version: &str) -> Command {
@@ -39,5 +39,37 @@ fn program_with_an_older_libp2p_is_seen_completely() {
         assert!(output.status.success(), "{version}: {}", String::from_utf8_lossy(&output.stderr));
 
         assert_all_message_kinds_recorded(&read_recording(&requester_file), &read_recording(&responder_file));
+    }
+}
+
+#[test]
+#[ignore = "reads the index of crates: cargo test -- --ignored slow::"]
+fn dependency_lines_of_the_guide_select_the_matching_tap() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    if !root.join(".git").exists() {
+        return report_skipped("this is not a git clone");
+    }
+    let guide = fs::read_to_string(root.join("docs/guide/your-program.md")).expect("the guide should be readable");
+    let lines: Vec<&str> = guide.lines().filter(|line| line.starts_with("kadscope-tap = ")).collect();
+    assert_eq!(lines.len(), 3);
+
+    for line in lines {
+        let (_, version) = line.rsplit_once("# libp2p ").expect("the line should name its libp2p");
+        let tap = line.replace("path/to/kadscope", root.to_string_lossy().replace('\\', "/").trim_start_matches('/'));
+        let manifest = format!(
+            "[package]\nname = 'app'\n[lib]\npath = 'lib.rs'\n\
+             [dependencies]\nlibp2p = {{ version = '{version}', features = ['kad'] }}\n{tap}\n"
+        );
+        let dir = temp_dir();
+        fs::write(dir.path().join("Cargo.toml"), manifest).expect("failed to write the manifest");
+
+        let output = Command::new(env!("CARGO"))
+            .arg("generate-lockfile")
+            .current_dir(&dir)
+            .run_to_end()
+            .expect("failed to run cargo");
+        assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+        let lock = fs::read_to_string(dir.path().join("Cargo.lock")).expect("cargo should write a lock file");
+        assert_eq!(lock.matches("name = \"libp2p-kad\"").count(), 1, "{line}");
     }
 }
