@@ -60,7 +60,7 @@ struct Greeting {
 /// A child process that is killed when this is dropped.
 struct ChildProcess {
     child: Child,
-    /// The last non-blank line that the process wrote to standard error.
+    /// The last line that the process wrote to standard error, not counting an [epilogue](is_epilogue).
     last_error_line: Arc<Mutex<String>>,
     stderr_reader: JoinHandle<()>,
 }
@@ -258,8 +258,9 @@ fn spawn_child(command_line: &[String]) -> Result<Connection, OpenError> {
         let last_error_line = Arc::clone(&last_error_line);
         move || {
             for line in BufReader::new(stderr).lines().map_while(Result::ok) {
-                if !line.trim().is_empty() {
-                    *last_error_line.lock() = line;
+                let mut last_error_line = last_error_line.lock();
+                if !is_epilogue(&line) || last_error_line.trim().is_empty() {
+                    *last_error_line = line;
                 }
             }
         }
@@ -267,4 +268,29 @@ fn spawn_child(command_line: &[String]) -> Result<Connection, OpenError> {
 
     let process = ChildProcess { child, last_error_line, stderr_reader };
     Ok(Connection::new(stdout, stdin, Some(process)))
+}
+
+/// Returns whether a line is of the kind that runtimes print after an error: a stack trace, or a closing remark.
+fn is_epilogue(line: &str) -> bool {
+    const PREFIXES: [&str; 7] = [" ", "\t", "}", "Node.js v", "(Use `node ", "note: ", "stack backtrace:"];
+    line.is_empty() || PREFIXES.iter().any(|prefix| line.starts_with(prefix))
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn program_that_crashes_is_reported_with_its_error() {
+        for output in [
+            "app.mjs:1\nthrow error\n^\n\nError: boom\n    at app.mjs:1:7 {\n  code: 7\n}\n\nNode.js v20.19.0",
+            "Traceback (most recent call last):\n  File app.py\nError: boom",
+            "thread 'main' panicked at main.rs:1:1:\nError: boom\nnote: run with `RUST_BACKTRACE=1`",
+            "\n  Error: boom\n",
+        ] {
+            let command = ["sh", "-c", "echo \"$0\" >&2", output].map(str::to_owned);
+            let error = Connection::open(&AttachTarget::Command(command.into()), None).err();
+            assert!(matches!(&error, Some(OpenError::ClosedBeforeFirstLine(why)) if why == "Error: boom"), "{error:?}");
+        }
+    }
 }
