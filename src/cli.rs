@@ -7,6 +7,7 @@ mod config;
 mod conflicts;
 mod course;
 mod files_in_use;
+mod habits;
 mod help;
 mod man;
 mod networks;
@@ -205,7 +206,7 @@ struct Learn {
 
 #[derive(Debug, Args)]
 struct Inspect {
-    /// Addresses of one or more nodes in the network, e.g. /ip4/10.0.0.5/tcp/4001, or a file that lists them. Passing
+    /// Addresses of one or more nodes in the network, e.g. 10.0.0.5:4001, or a file of multiaddrs. Passing
     /// several is more reliable. Optional with --network
     #[arg(value_name = "ADDR|@FILE", value_parser = parse_peers)]
     address: Vec<PeerList>,
@@ -350,7 +351,7 @@ where
 /// Parses the command line, and adds the options from the script's shebang line and from the configuration file.
 fn parse_with_config(args: &[OsString], default_config: Option<&ConfigLocation>) -> Result<Arguments, clap::Error> {
     let cli_args = config::remove_disabled_flags(args);
-    let mut arguments = parse_args(&cli_args)?;
+    let mut arguments = parse_args(&cli_args).map_err(|error| habits::suggest_command_line(error, &cli_args))?;
     let shebang = arguments.read_shebang()?;
     arguments.apply_shebang(&shebang);
 

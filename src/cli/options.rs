@@ -67,7 +67,7 @@ pub(super) struct Options {
     #[arg(long, value_name = "MULTIADDR", value_parser = parse_multiaddr)]
     #[arg(help_heading = help::NETWORK)]
     pub(super) listen: Vec<Multiaddr>,
-    /// Peer to connect to at startup, or a file with one address per line (repeatable)
+    /// Peer to connect to at startup, also as HOST:PORT, or a file with one multiaddr per line (repeatable)
     #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = parse_peers)]
     #[arg(help_heading = help::NETWORK)]
     pub(super) peer: Vec<PeerList>,

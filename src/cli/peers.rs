@@ -31,12 +31,16 @@ pub(super) struct PeerList {
     pub(super) warning: Option<String>,
 }
 
-/// Parses a single address, or reads the addresses in `@FILE`.
+/// Parses a multiaddr or `HOST:PORT`, or reads the multiaddrs in `@FILE`.
 pub(super) fn parse_peers(value: &str) -> Result<PeerList, String> {
-    match value.strip_prefix(FILE_PREFIX) {
-        Some(path) => PeerFile::read(&expand_tilde(path))?.into_peer_list(),
-        None => Ok(PeerList { addresses: vec![parse_multiaddr(value)?], path: None, warning: None }),
+    if let Some(path) = value.strip_prefix(FILE_PREFIX) {
+        return PeerFile::read(&expand_tilde(path))?.into_peer_list();
     }
+    let address = match name::parse_host_and_port(value) {
+        Some(address) => address,
+        None => parse_multiaddr(value)?,
+    };
+    Ok(PeerList { addresses: vec![address], path: None, warning: None })
 }
 
 /// The addresses and other words that were found in a file.

@@ -26,7 +26,7 @@ pub(super) fn rerun_command(args: &[String], session: &session::Config, uses_tou
 }
 
 /// Quotes an argument for a POSIX shell, unless it is safe without quotes.
-fn shell_quote(arg: &str) -> String {
+pub(super) fn shell_quote(arg: &str) -> String {
     let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_./:,=@%+".contains(c);
     if !arg.is_empty() && arg.chars().all(is_safe) {
         return arg.to_owned();

@@ -428,7 +428,7 @@ fn invalid_arguments_are_explained() {
         ("kadscope --bootstrap /ip4/10.0.0.1/tcp/4001", "add --network"),
         ("kadscope demos", "demo"),
         ("kadscope inspect", "ADDR"),
-        ("kadscope inspect 10.0.0.1:4001", "expected a multiaddr"),
+        ("kadscope inspect 10.0.0.1", "expected a multiaddr"),
         ("kadscope --identity key inspect /ip4/10.0.0.1/tcp/1", "a new peer ID each time"),
         ("kadscope --data folder inspect /ip4/10.0.0.1/tcp/1", "--data cannot be used with inspect"),
         ("kadscope inspect /ip4/10.0.0.1/tcp/1 --mode server", "always runs in client mode"),
@@ -588,5 +588,28 @@ fn tcp_and_websocket_cannot_share_a_port() {
         ("/ip4/127.0.0.1/tcp/4001", "/ip4/127.0.0.2/tcp/4001/ws"),
     ] {
         assert_eq!(node_config(&format!("kadscope --listen {first} --listen {second}")).listen.len(), 2);
+    }
+}
+
+#[test]
+fn peer_can_be_a_host_and_a_port() {
+    for line in ["kadscope --peer laptop:4001", "kadscope inspect laptop:4001"] {
+        assert_eq!(node_config(line).peers, parse_static_addresses(&["/dns/laptop/tcp/4001"]));
+    }
+}
+
+#[test]
+fn habit_from_another_program_gets_the_line_that_works() {
+    for (typed, corrected) in [
+        ("--port 4001", "--listen /ip4/0.0.0.0/tcp/4001"),
+        ("serve --listen=4001 --no-mdns", "serve --listen /ip4/0.0.0.0/tcp/4001 --no-mdns"),
+        ("--listen 127.0.0.1:4001", "--listen /ip4/127.0.0.1/tcp/4001"),
+        ("/ip4/10.0.0.5/tcp/4001", "--peer /ip4/10.0.0.5/tcp/4001"),
+        ("--port 1 laptop:4001", "--listen /ip4/0.0.0.0/tcp/1 --peer laptop:4001"),
+        ("get color --peer laptop:4001", "run -c 'get color' --peer laptop:4001"),
+    ] {
+        let error = parse(format!("kadscope {typed}").split(' '), None).expect_err(typed);
+        assert!(error.to_string().contains(&format!("run `kadscope {corrected}`")), "{error}");
+        assert_eq!(error.exit_code(), 2);
     }
 }

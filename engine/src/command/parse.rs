@@ -171,13 +171,12 @@ pub fn typed_key(line: &str) -> Option<(Key, TypedKey)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dht::PeerId;
     use crate::{
         command::{
             ChangeFilter, DemoCommand, Destination, DialTarget, Expectation, KeySelector, ModeChoice, NodeCommand,
             NodeSelector, PlainKey, SessionCommand, parse_node_index,
         },
-        dht::Key,
+        dht::{Key, PeerId},
         event::{NodeIndex, Quorum, verdict::OutcomeCode},
     };
 
@@ -282,12 +281,15 @@ mod tests {
     }
 
     #[test]
-    fn host_and_port_are_shown_as_a_multiaddr() {
-        for (line, address) in
-            [("dial 10.0.0.1:4001", "/ip4/10.0.0.1/tcp/4001"), ("ping [fd00::6]:4001", "/ip6/fd00::6/tcp/4001")]
-        {
-            let message = parse(line, &find_peer).expect_err(line).message;
-            assert!(message.ends_with(&format!("use {address}")), "{message}");
+    fn host_and_port_are_a_tcp_address() {
+        assert_equivalent("dial 10.0.0.1:4001", "dial /ip4/10.0.0.1/tcp/4001");
+        assert_equivalent("ping [fd00::6]:4001", "ping /ip6/fd00::6/tcp/4001");
+        assert_equivalent("table dht.example.org:4001", "table /dns/dht.example.org/tcp/4001");
+        assert_equivalent("ask laptop:4001 user:7", "ask /dns/laptop/tcp/4001 'user:7'");
+        assert_equivalent("closest laptop:4001", "closest 'laptop:4001'");
+
+        for word in ["far:1", "holders:2", "hash:7", "10.0.0:4001", "laptop:70000", ":4001", "fd00::6:4001", "a/b:1"] {
+            assert!(parse(&format!("dial {word}"), &find_peer).is_err(), "{word}");
         }
     }
 

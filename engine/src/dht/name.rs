@@ -268,10 +268,24 @@ pub fn parse_typed_address(word: &str) -> Option<Multiaddr> {
     if parsed.is_empty() { None } else { Some(parsed) }
 }
 
-/// Returns the multiaddr for an IP address and a port, such as `10.0.0.1:4001` or `[fd00::6]:4001`.
-pub fn suggest_multiaddr(word: &str) -> Option<Multiaddr> {
-    let address: SocketAddr = word.parse().ok()?;
-    Some(Multiaddr::from(address.ip()).with(Protocol::Tcp(address.port())))
+/// Parses `HOST:PORT` or `[IPV6]:PORT` as a TCP address.
+pub fn parse_host_and_port(word: &str) -> Option<Multiaddr> {
+    /// The prefixes of node selectors and hashed keys, as in `far:1`.
+    const KEYWORDS: [&str; 5] = ["random", "holders", "closest", "far", "hash"];
+    const MAX_HOST_LEN: usize = 254;
+
+    if let Ok(address) = word.parse::<SocketAddr>() {
+        return Some(Multiaddr::from(address.ip()).with(Protocol::Tcp(address.port())));
+    }
+    let (host, port) = word.split_once(':')?;
+    let port: u16 = port.parse().ok()?;
+    // A host without a letter is a mistyped IP address.
+    let is_name = host.len() <= MAX_HOST_LEN
+        && host.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && host.contains(|c: char| c.is_ascii_alphabetic())
+        && host.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_'));
+    let is_keyword = KEYWORDS.iter().any(|keyword| keyword.eq_ignore_ascii_case(host));
+    (is_name && !is_keyword).then(|| Multiaddr::from(Protocol::Dns(host.into())).with(Protocol::Tcp(port)))
 }
 
 /// Returns the corrected form of an address that has a DNS name after `/ip4/` or `/ip6/`.

@@ -508,7 +508,7 @@ fn matches_flag(word: &Word<'_>, flag: &str) -> bool {
 
 /// Explains why `text` is not an address. `negation` is inserted between the text and "a valid multiaddr".
 fn invalid_address_message(text: &str, negation: &str) -> String {
-    if let Some(address) = name::suggest_multiaddr(text) {
+    if let Some(address) = name::parse_host_and_port(text) {
         return format!("{} {negation} a valid multiaddr; use {address}", sanitize_input(text));
     }
     match name::suggest_dns_address(text) {

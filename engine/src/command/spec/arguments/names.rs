@@ -101,7 +101,7 @@ impl ArgumentReader<'_> {
         let text = word.unquoted();
 
         // An address that starts with `/p2p/` has no transport, so it only names a peer.
-        if let Some(address) = name::parse_typed_address(text)
+        if let Some(address) = name::parse_typed_address(text).or_else(|| name::parse_host_and_port(text))
             && !matches!(address.iter().next(), Some(Protocol::P2p(_)))
         {
             return Ok(DialTarget::Address(address));

@@ -1,0 +1,80 @@
+//! Suggests the command line that works for one that follows the habits of other programs.
+
+use std::{ffi::OsString, net::SocketAddr};
+
+use clap::{
+    CommandFactory as _,
+    error::{ContextKind, ContextValue},
+};
+
+use super::{Arguments, rerun::shell_quote};
+use kadscope_engine::{command::command_for_line, dht::name, format::escape_unsafe_chars};
+
+/// Replaces clap's suggestions with a whole command line, if the intent is clear.
+pub(super) fn suggest_command_line(mut error: clap::Error, args: &[OsString]) -> clap::Error {
+    let typed: Vec<String> = args.iter().map(|arg| arg.to_string_lossy().into_owned()).collect();
+    let mut corrected = correct_ports(&typed);
+    if let Err(remaining) = Arguments::command().try_get_matches_from(&corrected)
+        && let Some(ContextValue::String(word)) = remaining.get(ContextKind::InvalidSubcommand)
+    {
+        correct_subcommand(&mut corrected, word);
+    }
+    if corrected == typed || Arguments::command().try_get_matches_from(&corrected).is_err() {
+        return error;
+    }
+
+    let words: Vec<String> = corrected.iter().skip(1).map(|arg| shell_quote(arg)).collect();
+    let tip = format!("run `kadscope {}`", escape_unsafe_chars(&words.join(" ")));
+    error.remove(ContextKind::SuggestedArg);
+    error.remove(ContextKind::SuggestedSubcommand);
+    error.remove(ContextKind::Usage);
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    error
+}
+
+/// Turns `--port 4001` and `--listen 4001` into `--listen MULTIADDR`.
+fn correct_ports(args: &[String]) -> Vec<String> {
+    let takes_port = |option: &str| matches!(option, "--port" | "-p" | "--listen");
+    let mut corrected: Vec<String> = Vec::new();
+    for arg in args {
+        let value = match arg.split_once('=') {
+            Some((option, value)) if takes_port(option) => {
+                corrected.push(option.to_owned());
+                value
+            }
+            _ => arg,
+        };
+        if let Some(address) = listen_address(value)
+            && corrected.pop_if(|option| takes_port(option)).is_some()
+        {
+            corrected.extend(["--listen".to_owned(), address]);
+        } else {
+            corrected.push(value.to_owned());
+        }
+    }
+    corrected
+}
+
+fn listen_address(value: &str) -> Option<String> {
+    if value.parse::<SocketAddr>().is_ok() {
+        return name::parse_host_and_port(value).map(|address| address.to_string());
+    }
+    let port: u16 = value.trim_start_matches(':').parse().ok()?;
+    Some(format!("/ip4/0.0.0.0/tcp/{port}"))
+}
+
+/// Corrects an address or a command of the prompt that stands in the place of a subcommand.
+fn correct_subcommand(args: &mut Vec<String>, word: &str) {
+    let Some(start) = args.iter().position(|arg| arg == word) else { return };
+    if name::parse_typed_address(word).or_else(|| name::parse_host_and_port(word)).is_some() {
+        args.insert(start, "--peer".to_owned());
+    } else if let Some(spec) = command_for_line(word) {
+        let is_argument = |arg: &&String| !arg.starts_with("--") || spec.options().any(|option| option == *arg);
+        let words: Vec<String> = args[start..].iter().take_while(is_argument).map(|arg| quote_spaces(arg)).collect();
+        args.splice(start..start + words.len(), ["run".to_owned(), "-c".to_owned(), words.join(" ")]);
+    }
+}
+
+fn quote_spaces(word: &str) -> String {
+    if word.contains(' ') { format!("{word:?}") } else { word.to_owned() }
+}
