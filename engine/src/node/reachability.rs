@@ -17,7 +17,7 @@ use super::{
     context::Context,
     peers::Peers,
     timing::{lenient_timeout, sleep_until_some},
-    transport::{is_dns_name, look_up_name},
+    transport::{is_dns_name, look_up_own_name},
 };
 use crate::{
     dht::{AddressScope, Mode, Multiaddr, strip_peer_id},
@@ -348,7 +348,7 @@ pub(super) fn not_checked_reply(reason: &str) -> CommandReply {
 async fn resolve_names(names: Vec<Multiaddr>) -> ResolvedNames {
     let mut resolved = ResolvedNames::new();
     for name in names {
-        if let Ok(mut addresses) = look_up_name(&name).await {
+        if let Ok(mut addresses) = look_up_own_name(&name).await {
             // Name servers rotate their answers, which must not look like a change.
             addresses.sort();
             resolved.insert(name, addresses);

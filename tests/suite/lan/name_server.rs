@@ -5,6 +5,8 @@ use std::{
     collections::HashMap,
     io::{self, BufRead as _, Write as _},
     net::{IpAddr, UdpSocket},
+    thread,
+    time::Duration,
 };
 
 use hickory_proto::{
@@ -13,6 +15,7 @@ use hickory_proto::{
 };
 
 const RECORD_TTL_SECS: u32 = 60;
+const LATENCY: Duration = Duration::from_millis(30);
 
 /// The records of one name.
 #[derive(Default)]
@@ -39,6 +42,10 @@ pub(super) fn run() {
     loop {
         let (len, sender) = socket.recv_from(&mut buffer).expect("failed to receive a DNS query");
         if let Ok(request) = Message::from_vec(&buffer[..len]) {
+            // A server that knows nothing is the first to respond, as a home router is beside the server of a VPN.
+            if !zones.is_empty() {
+                thread::sleep(LATENCY);
+            }
             let response = build_response(&request, &zones).to_vec().expect("failed to encode the DNS message");
             socket.send_to(&response, sender).expect("failed to send the packet");
         }

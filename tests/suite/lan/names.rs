@@ -2,7 +2,10 @@
 
 use serde_json::Value;
 
-use super::net::{Lan, LineProcess};
+use super::{
+    laptop::Laptop,
+    net::{Lan, LineProcess},
+};
 use crate::common::{
     assertions::assert_contains,
     fixed_peer_id,
@@ -185,4 +188,28 @@ fn unusable_dns_configuration_is_reported() {
     for address in ["/dns4/host.example/tcp/4001", "/dnsaddr/host.example"] {
         assert_contains(&dial(&lan, address), "cannot read this machine's DNS configuration: no nameservers found");
     }
+}
+
+#[test]
+fn name_resolves_although_a_faster_server_denies_it() {
+    let Some(lan) = super::create_lan(3) else { return };
+    let _server = start_remote_server(&lan, "/ip4/10.99.0.2");
+    let _name_server = start_name_server(&lan, &["dht.corp.example 10.99.0.2".to_owned()]);
+    let mut router = LineProcess::start_helper(&lan, 3, "names");
+    router.send_line("");
+    router.wait_for("serves");
+    lan.write_etc_file(1, "resolv.conf", "nameserver 10.99.0.2\nnameserver 10.99.0.3\n");
+
+    assert_contains(&dial(&lan, "dht.corp.example:4001"), "ok: connected to");
+    assert_contains(&dial(&lan, "other.corp.example:4001"), "does not exist");
+}
+
+#[test]
+fn own_name_is_checked_at_its_public_address() {
+    let Some(lan) = super::create_lan(2) else { return };
+    let _name_server = start_name_server(&lan, &["dht.example 5.6.7.8".to_owned()]);
+    lan.write_etc_file(1, "hosts", "127.0.1.1 dht.example\n");
+
+    let mut node = Laptop::start(&lan, 1, &["--no-mdns", "--external", "/dns4/dht.example/tcp/4001"]);
+    node.expect("reachable", "not checked: no connected peer offers AutoNAT");
 }

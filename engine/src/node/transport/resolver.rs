@@ -13,13 +13,14 @@ use futures::{
 };
 use hickory_resolver::{
     TokioResolver,
-    config::ResolverConfig,
+    config::{ResolveHosts, ResolverConfig},
     net::{NetError, runtime::TokioRuntimeProvider},
     proto::rr::{RData, RecordType},
 };
 use libp2p::{Multiaddr, multiaddr::Protocol};
 use tokio::time::{Instant, sleep_until};
 
+use super::{is_loopback, system_resolver};
 use crate::dht::Failure;
 
 /// The limit on DNS queries per address, which ends cycles of names. It is the same as libp2p's.
@@ -42,8 +43,21 @@ pub(in crate::node) fn is_dns_name(address: &Multiaddr) -> bool {
 
 /// Returns all addresses that the name at the start of `address` stands for, which is at least one.
 pub(in crate::node) async fn look_up_name(address: &Multiaddr) -> Result<Vec<Multiaddr>, Failure> {
+    look_up_with(Resolver::new(), address).await
+}
+
+/// Resolves a name of this machine as others would. The hosts file often maps it to a loopback address.
+pub(in crate::node) async fn look_up_own_name(address: &Multiaddr) -> Result<Vec<Multiaddr>, Failure> {
+    let addresses = look_up_name(address).await?;
+    if !addresses.iter().any(is_loopback) {
+        return Ok(addresses);
+    }
+    Ok(look_up_with(Resolver::with_hosts_file(ResolveHosts::Never), address).await.unwrap_or(addresses))
+}
+
+async fn look_up_with(resolver: Resolver, address: &Multiaddr) -> Result<Vec<Multiaddr>, Failure> {
     let deadline = Instant::now() + LOOKUP_TIMEOUT;
-    let answers: Vec<Answer> = Resolver::new().resolve(address).take_until(sleep_until(deadline)).collect().await;
+    let answers: Vec<Answer> = resolver.resolve(address).take_until(sleep_until(deadline)).collect().await;
     let addresses: Vec<Multiaddr> = answers.iter().flatten().flatten().map(remove_plain_host).collect();
     if !addresses.is_empty() {
         Ok(addresses)
@@ -80,10 +94,15 @@ impl FileVersion {
 
 impl Resolver {
     pub(super) fn new() -> Self {
+        Self::with_hosts_file(ResolveHosts::Auto)
+    }
+
+    fn with_hosts_file(setting: ResolveHosts) -> Self {
         let config_versions = CONFIG_FILES.map(FileVersion::read);
-        let builder = TokioResolver::builder_tokio().unwrap_or_else(|_| {
+        let mut builder = TokioResolver::builder_tokio().unwrap_or_else(|_| {
             TokioResolver::builder_with_config(ResolverConfig::default(), TokioRuntimeProvider::default())
         });
+        builder.options_mut().use_hosts_file = setting;
         Self { client: builder.build().ok(), config_versions }
     }
 
@@ -95,14 +114,24 @@ impl Resolver {
     /// Follows a name and the names that it refers to. The queries run concurrently, and each yields its addresses as
     /// soon as it has them, so that a slow one holds up no other.
     pub(super) fn resolve(&self, address: &Multiaddr) -> impl Stream<Item = Answer> + Send + use<> {
-        let mut resolution = Resolution { resolver: self.clone(), queries: FuturesUnordered::new(), query_count: 0 };
+        let mut resolution = Resolution {
+            resolver: self.clone(),
+            queries: FuturesUnordered::new(),
+            query_count: 0,
+            fallbacks: Vec::new(),
+            has_address: false,
+        };
         resolution.follow(address);
         stream::unfold(resolution, |mut resolution| async move {
+            if resolution.queries.is_empty() && !resolution.has_address {
+                resolution.queries.extend(resolution.fallbacks.drain(..));
+            }
             let mut answer = resolution.queries.next().await?;
             if let Ok(addresses) = &mut answer {
                 for name in addresses.extract_if(.., |address| is_dns_name(address)) {
                     resolution.follow(&name);
                 }
+                resolution.has_address |= !addresses.is_empty();
             }
             Some((answer, resolution))
         })
@@ -111,8 +140,7 @@ impl Resolver {
     /// Looks up the records of one type for `name`, which is the name at the start of `address`.
     async fn query(self, name: String, kind: RecordType, address: Multiaddr) -> Answer {
         if let Ok(ip) = name.parse::<IpAddr>() {
-            let ip_kind = if ip.is_ipv4() { RecordType::A } else { RecordType::AAAA };
-            return if kind == ip_kind { Ok(vec![replace_name(&address, &name, ip)]) } else { Ok(Vec::new()) };
+            return if kind == record_type(ip) { Ok(vec![replace_name(&address, &name, ip)]) } else { Ok(Vec::new()) };
         }
 
         let client = self.client.ok_or(Failure::NameServers)?;
@@ -127,6 +155,9 @@ struct Resolution {
     resolver: Resolver,
     queries: FuturesUnordered<BoxFuture<'static, Answer>>,
     query_count: usize,
+    /// The queries to the system's resolver, which start only if all others end without an address.
+    fallbacks: Vec<BoxFuture<'static, Answer>>,
+    has_address: bool,
 }
 
 impl Resolution {
@@ -138,11 +169,24 @@ impl Resolution {
             Some(Protocol::Dnsaddr(name)) => (format!("_dnsaddr.{name}"), &[RecordType::TXT]),
             _ => return,
         };
+        if kinds != [RecordType::TXT] && self.query_count < MAX_LOOKUPS {
+            self.fallbacks.push(query_system(name.clone(), kinds, address.clone()).boxed());
+        }
         for kind in kinds.iter().take(MAX_LOOKUPS - self.query_count) {
             self.query_count += 1;
             self.queries.push(self.resolver.clone().query(name.clone(), *kind, address.clone()).boxed());
         }
     }
+}
+
+async fn query_system(name: String, kinds: &[RecordType], address: Multiaddr) -> Answer {
+    let mut ips = system_resolver::look_up(name.clone()).await;
+    ips.retain(|ip| kinds.contains(&record_type(*ip)));
+    Ok(ips.into_iter().map(|ip| replace_name(&address, &name, ip)).collect())
+}
+
+fn record_type(ip: IpAddr) -> RecordType {
+    if ip.is_ipv4() { RecordType::A } else { RecordType::AAAA }
 }
 
 fn classify(error: &NetError) -> Failure {
