@@ -198,7 +198,7 @@ fn node_is_called_reachable_only_on_its_own_network_or_after_a_check() {
     let checked = |result| Event::Reachability {
         addresses: vec![AddressCheck { address: multiaddr("/ip4/5.12.0.2/tcp/4001"), result, why: None }],
     };
-    assert_shows(&connected_to("/ip4/192.168.12.3/tcp/4001").screen(120, 40), "Others can reach you at");
+    assert_shows(&connected_to("/ip4/192.168.12.3/tcp/4001").screen(120, 40), "Listening on");
 
     let mut world = connected_to("/ip4/5.1.0.2/tcp/4001");
     assert_shows(&world.screen(120, 40), "Listening on");
