@@ -60,6 +60,9 @@ pub struct PeerCopy {
     /// The number of providers that the peer returned beyond those in `providers`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub more_providers: usize,
+    /// Whether the peer accepted no new connection, and responded on the node's own. Its response then omits this node.
+    #[serde(rename = "open_connection", default, skip_serializing_if = "is_default")]
+    pub used_open_connection: bool,
     /// The reason why the peer did not respond.
     #[serde(flatten, deserialize_with = "deserialize_optional_failure")]
     pub failure: Option<Failure>,
@@ -76,6 +79,7 @@ impl PeerCopy {
             expires_in: None,
             providers: Vec::new(),
             more_providers: 0,
+            used_open_connection: false,
             failure: None,
         }
     }

@@ -17,7 +17,7 @@ mod target;
 pub(super) use client::{ClientConfig, PingSupport};
 pub(super) use dialer::{DialOutcome, Dialer};
 pub(super) use node_link::{LookupEnd, LookupRequest, LookupUpdate, NodeLink};
-pub(super) use requester::Requester;
+pub(super) use requester::{Exchange, Requester};
 pub(super) use search::PeerSearch;
 
 use std::{

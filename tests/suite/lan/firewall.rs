@@ -3,15 +3,15 @@
 mod slow;
 
 use super::{create_lan, laptop::Laptop, net::Lan};
-use crate::common::{process::RunToEnd as _, report_skipped};
+use crate::common::{assertions::assert_contains, process::RunToEnd as _, report_skipped};
 
 const FIREWALL_RULES: &str = "table inet fw { chain in { type filter hook input priority 0; policy drop; \
     iif lo accept; ct state established,related accept; ip protocol icmp accept; \
     ip daddr 224.0.0.251 udp dport 5353 accept; }; }";
 
-/// Returns a network of two hosts with a firewall on the given ones. Returns `None` if the test must be skipped.
+/// Returns a network of three hosts with a firewall on the given ones. Returns `None` if the test must be skipped.
 fn lan_with_firewalls(hosts: &[usize]) -> Option<Lan> {
-    let lan = create_lan(2)?;
+    let lan = create_lan(3)?;
     for &host in hosts {
         if let Err(reason) = run_nft(&lan, host, FIREWALL_RULES) {
             report_skipped(&format!("nftables cannot be used: {reason}"));
@@ -56,4 +56,25 @@ fn peer_behind_a_firewall_is_usable_and_reported_when_it_stops() {
     open.expect("log", " lost ");
     let result = open.run("get other");
     assert!(!result.contains("firewall"), "a peer that has stopped no longer announces itself: {result}");
+}
+
+#[test]
+fn direct_requests_use_the_connection_of_a_peer_that_cannot_be_dialed() {
+    let Some(lan) = lan_with_firewalls(&[1, 2]) else { return };
+    let mut open = Laptop::start(&lan, 3, &["--no-mdns", "--listen", "/ip4/10.99.0.3/tcp/4001"]);
+    open.wait_for("listening");
+    let firewalled = [1, 2].map(|host| Laptop::start(&lan, host, &["--no-mdns", "--peer", "10.99.0.3:4001"]));
+    let session = firewalled[0].wait_for("session");
+    let peer = session["peer"].as_str().expect("the session has a peer ID");
+    for _ in &firewalled {
+        open.wait_for("identified");
+    }
+    open.expect("put foo bar", "acknowledged by 2 of 2 peers");
+
+    let copies = open.run("copies foo");
+    assert_contains(&copies, "held by 2 of the 2 closest");
+    assert_contains(&copies, "responded only on the open connection");
+    open.expect(&format!("ask {peer} foo"), "value bar");
+    open.expect(&format!("table {peer}"), "the open one was used");
+    open.expect(&format!("ping {peer}"), "could not connect");
 }

@@ -149,9 +149,13 @@ impl Client {
         }
 
         let peer = target.peer.ok_or(Failure::ClosedThere)?;
-        let ConnectionInfo { address, identified } =
-            config.lender.connection_info(peer).await.ok_or(Failure::ClosedThere)?;
-        Ok(Self {
+        Self::borrow(config, peer).await.ok_or(Failure::ClosedThere)
+    }
+
+    /// Returns `None` unless the main node is connected to `peer`.
+    pub(super) async fn borrow(config: &ClientConfig, peer: PeerId) -> Option<Self> {
+        let ConnectionInfo { address, identified, .. } = config.lender.connection_info(peer).await?;
+        Some(Self {
             connection: ClientConnection::Borrowed(config.lender.clone()),
             peer,
             address,
@@ -160,6 +164,10 @@ impl Client {
             identify_info: identified,
             is_identify_pending: false,
         })
+    }
+
+    pub(super) fn is_borrowed(&self) -> bool {
+        matches!(self.connection, ClientConnection::Borrowed(_))
     }
 
     /// Connects to `peer` at `address`, which leads through `relay`.

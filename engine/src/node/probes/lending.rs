@@ -1,5 +1,5 @@
-//! Lets a client borrow the node's connection to a peer that refuses a second one. Kubo accepts 8 connections per IPv4
-//! address, which a class behind a single router quickly uses up.
+//! Lets a client borrow the node's connection to a peer that accepts no second one. The peer may be behind a firewall,
+//! or be Kubo, whose 8 connections per IPv4 address a class behind a single router quickly uses up.
 
 use std::collections::HashMap;
 
@@ -7,7 +7,7 @@ use libp2p::request_response::{self, OutboundRequestId};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::{
-    dht::{Failure, Multiaddr, PeerId, strip_peer_id},
+    dht::{Direction, Failure, Multiaddr, PeerId, strip_peer_id},
     node::{
         context::Context,
         peers::{IdentifyInfo, Peers},
@@ -18,6 +18,7 @@ use crate::{
 /// What the node knows about a peer that it is connected to.
 pub(super) struct ConnectionInfo {
     pub(super) address: Multiaddr,
+    pub(super) direction: Direction,
     pub(super) identified: Option<IdentifyInfo>,
 }
 
@@ -66,7 +67,11 @@ impl Loans {
         match kind {
             LoanKind::Connection(reply_tx) => {
                 let address = strip_peer_id(connected.address.clone());
-                let _ = reply_tx.send(ConnectionInfo { address, identified: connected.identified.clone() });
+                let _ = reply_tx.send(ConnectionInfo {
+                    address,
+                    direction: connected.direction,
+                    identified: connected.identified.clone(),
+                });
             }
             LoanKind::Send(request, reply_tx) => {
                 let request_id = behaviour.send_request(&peer, request);

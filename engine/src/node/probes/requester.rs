@@ -4,7 +4,7 @@ use std::{fmt::Write as _, sync::Arc, time::Duration};
 
 use tokio::{
     sync::mpsc,
-    time::{Instant, timeout_at},
+    time::{Instant, sleep, timeout_at},
 };
 
 use super::{
@@ -41,6 +41,12 @@ const AGENT_TIMEOUT: Duration = Duration::from_secs(1);
 const TABLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for checking a peer that did not confirm a stored value. It is short because the user is waiting.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a dial is preferred to the connection that the peer has opened, perhaps from behind a firewall.
+const FIRST_DIAL_HEAD_START: Duration = Duration::from_secs(1);
+/// The same for a peer that has accepted a connection before, and is more likely to be far away.
+const REDIAL_HEAD_START: Duration = Duration::from_secs(5);
+/// How long a peer gets to show that it responds on the node's connection.
+const BORROW_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Sends requests to one peer, and emits an event for each message and result.
 pub(in crate::node) struct Requester {
@@ -66,6 +72,11 @@ impl Route {
     }
 }
 
+pub(in crate::node) struct Exchange {
+    pub(in crate::node) response: wire::Response,
+    pub(in crate::node) used_open_connection: bool,
+}
+
 /// The peers in a response, and the scope of its sender.
 pub(in crate::node) struct ReturnedPeers {
     pub(super) peers: Vec<wire::ReturnedPeer>,
@@ -76,8 +87,9 @@ impl Requester {
     /// Connects and runs `query`. If the peer is unreachable, emits a report that contains only the failure.
     pub(super) async fn run(&self, query: DirectQuery) -> CommandReply {
         let started_at = Instant::now();
-        let ping_support = if query == DirectQuery::Ping { PingSupport::Enabled } else { PingSupport::Disabled };
-        let DialOutcome { client, relay_failure, addresses, search_report } = self.dial(ping_support).await;
+        let is_ping = query == DirectQuery::Ping;
+        let DialOutcome { client, relay_failure, addresses, search_report } =
+            if is_ping { self.dial(PingSupport::Enabled).await } else { self.dial_or_borrow().await };
         let has_relay = addresses.iter().any(|report| Circuit::from_address(&report.address).is_some());
         let peer = self.route.peer();
         if let Some(peer) = peer
@@ -96,6 +108,7 @@ impl Requester {
         };
 
         let circuit = Circuit::from_address(&client.address);
+        let is_borrowed = client.is_borrowed();
         let mut answer = match query {
             DirectQuery::Ping => self.ping(client).await,
             DirectQuery::Key(key) => self.query_key(client, key).await,
@@ -104,18 +117,19 @@ impl Requester {
         if let Some(circuit) = circuit {
             answer.text += Message::from(". Reached through relay ") + circuit.relay;
         }
+        if is_borrowed && !is_ping {
+            answer.text +=
+                ". The peer accepted no new connection, so the open one was used, and its responses omit this node";
+        }
         answer.text.push_str(search_report.describe(None));
         answer
     }
 
     /// Connects and sends a single request.
-    pub(in crate::node) async fn connect_and_request(
-        &self,
-        kind: RpcKind,
-        key: &Key,
-    ) -> Result<wire::Response, Failure> {
+    pub(in crate::node) async fn connect_and_request(&self, kind: RpcKind, key: &Key) -> Result<Exchange, Failure> {
         let mut client = self.connect().await?;
-        self.request(&mut client, kind, key.clone()).await
+        let response = self.request(&mut client, kind, key.clone()).await?;
+        Ok(Exchange { response, used_open_connection: client.is_borrowed() })
     }
 
     /// Returns the widest scope of the peer's addresses.
@@ -127,7 +141,8 @@ impl Requester {
 
     /// Checks whether the peer holds `expected` under `key`.
     pub(in crate::node) async fn check_value(&self, key: &Key, expected: &[u8]) -> StoreCheck {
-        let Some(Ok(response)) = lenient_timeout(CHECK_TIMEOUT, self.connect_and_request(RpcKind::GetValue, key)).await
+        let Some(Ok(Exchange { response, .. })) =
+            lenient_timeout(CHECK_TIMEOUT, self.connect_and_request(RpcKind::GetValue, key)).await
         else {
             return StoreCheck::Unknown;
         };
@@ -142,7 +157,42 @@ impl Requester {
     }
 
     async fn connect(&self) -> Result<Client, Failure> {
-        self.dial(PingSupport::Disabled).await.client
+        self.dial_or_borrow().await.client
+    }
+
+    /// Dials the peer, but settles for the node's own connection if the dial fails or stalls.
+    async fn dial_or_borrow(&self) -> DialOutcome {
+        let client = tokio::select! {
+            outcome = self.dial(PingSupport::Disabled) => match outcome.client {
+                Ok(_) => return outcome,
+                Err(failure) => return DialOutcome { client: self.borrow().await.ok_or(failure), ..outcome },
+            },
+            Some(client) = self.borrow_after_head_start() => client,
+        };
+        DialOutcome {
+            client: Ok(client),
+            relay_failure: None,
+            addresses: Vec::new(),
+            search_report: SearchReport::default(),
+        }
+    }
+
+    async fn borrow_after_head_start(&self) -> Option<Client> {
+        let connection = self.config.lender.connection_info(self.route.peer()?).await?;
+        let head_start = match connection.direction {
+            Direction::In => FIRST_DIAL_HEAD_START,
+            Direction::Out => REDIAL_HEAD_START,
+        };
+        sleep(head_start).await;
+        self.borrow().await
+    }
+
+    /// Borrows the node's connection if the peer responds on it. It also stays open while a peer is asleep.
+    async fn borrow(&self) -> Option<Client> {
+        let mut client = Client::borrow(&self.config, self.route.peer()?).await?;
+        let request = client.send_request(RpcKind::FindNode, Key::new(client.peer.to_bytes()));
+        lenient_timeout(BORROW_TIMEOUT, request).await?.ok()?;
+        Some(client)
     }
 
     /// Connects again, without repeating a search.

@@ -24,7 +24,7 @@ use crate::{
         context::Context,
         log_target,
         peers::Peers,
-        probes::{Probes, Requester},
+        probes::{Exchange, Probes, Requester},
         store::record_key,
         timing::lenient_timeout,
         wire,
@@ -292,9 +292,9 @@ async fn request_from_all(
     let mut copies = Vec::new();
     for ((peer, requester), response) in requesters.iter().zip(responses) {
         match response.unwrap_or(Err(Failure::TimedOut)) {
-            Ok(response) => {
+            Ok(Exchange { response, used_open_connection }) => {
                 providers.add(&response.providers, requester.address_scope());
-                copies.push(parse_response(*peer, key, kind, response));
+                copies.push(PeerCopy { used_open_connection, ..parse_response(*peer, key, kind, response) });
             }
             Err(failure) => copies.push(PeerCopy::failed(*peer, failure)),
         }

@@ -125,6 +125,10 @@ fn last_events() -> Vec<Event> {
     ];
     events.extend(notices().skip(NINTH_WARNING_GROUP));
     events.push(Event::LookupWidened { query: QUERY_ID });
+
+    let copy = PeerCopy { used_open_connection: true, ..PeerCopy::empty(peer(2)) };
+    let copies = CopyReport::new(RecordKind::Value, vec![copy], false);
+    events.push(Event::Copies { query: QUERY_ID, key: key(), copies: copies.into() });
     events
 }
 

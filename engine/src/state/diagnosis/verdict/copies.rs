@@ -47,6 +47,7 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
     append_local_copy(&mut text, query, copies, best_value, state);
     append_differing_values(&mut text, query, copies, best_value);
     append_peers_without_copy(&mut text, query, copies);
+    append_undialable_peers(&mut text, copies);
     if let Some(expired) = describe_expired_copies(query, state) {
         let _ = write!(text, "; {expired}");
     }
@@ -166,6 +167,7 @@ fn append_peers_without_copy(text: &mut Message, query: &Query, copies: &CopyRep
         .closest
         .iter()
         .filter(|copy| !copy.has_record && copy.failure.is_none())
+        .filter(|copy| copies.kind == RecordKind::Value || !copy.used_open_connection)
         .map(|copy| copy.peer)
         .partition(started_later);
 
@@ -182,6 +184,16 @@ fn append_peers_without_copy(text: &mut Message, query: &Query, copies: &CopyRep
             copies.closest.iter().filter(|copy| copy.failure.is_some()).map(|copy| copy.peer).collect();
         append_group(text, &unresponsive, "did not respond", "did not respond");
     }
+}
+
+fn append_undialable_peers(text: &mut Message, copies: &CopyReport) {
+    let peers: Vec<PeerId> =
+        copies.closest.iter().filter(|copy| copy.used_open_connection).map(|copy| copy.peer).collect();
+    let predicate = match copies.kind {
+        RecordKind::Value => "responded only on the open connection",
+        RecordKind::Provider => "responded only on the open connection, where responses omit this node",
+    };
+    append_group(text, &peers, predicate, predicate);
 }
 
 /// Appends a list of peers and the predicate that describes them, unless the list is empty.
