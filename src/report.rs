@@ -8,7 +8,7 @@ pub mod mdns;
 use std::time::Duration;
 
 use kadscope_engine::{
-    command::{ChangeFilter, SessionCommand},
+    command::{ChangeFilter, Listing},
     dht::{Direction, PeerId, RpcKind, Timestamp, name::display_key},
     format::{
         Message, describe_routing_change, format_ago, format_long_duration, format_session_time, pluralize,
@@ -50,32 +50,32 @@ impl SessionView<'_> {
     }
 }
 
-/// Returns the result of a command that lists something, or `None` for any other command.
-pub fn list(command: &SessionCommand, view: SessionView) -> Option<Result<String, String>> {
-    let text = match command {
-        SessionCommand::Id => format_id(view.state),
-        SessionCommand::Peers => format_peers(view),
-        SessionCommand::Buckets => format_buckets(view),
-        SessionCommand::Requests => format_requests(view),
-        SessionCommand::Network => format_network(view),
-        SessionCommand::Mdns => mdns::format(view),
-        SessionCommand::Records { node } => return Some(format_records(view, *node)),
-        SessionCommand::Queries => view.with_history_start(format_queries(view)),
-        SessionCommand::Log => {
-            view.starting_at(view.state.history_start().notices).with_history_start(format_log(view))
-        }
-        SessionCommand::Changes(filter) => {
+/// Formats a listing as plain text.
+///
+/// # Errors
+/// Returns the reason if the node does not have the data.
+pub fn list(listing: &Listing, view: SessionView) -> Result<String, String> {
+    let text = match listing {
+        Listing::Id => format_id(view.state),
+        Listing::Peers => format_peers(view),
+        Listing::Buckets => format_buckets(view),
+        Listing::Requests => format_requests(view),
+        Listing::Network => format_network(view),
+        Listing::Mdns => mdns::format(view),
+        Listing::Records { node } => return format_records(view, *node),
+        Listing::Queries => view.with_history_start(format_queries(view)),
+        Listing::Log => view.starting_at(view.state.history_start().notices).with_history_start(format_log(view)),
+        Listing::Changes(filter) => {
             view.starting_at(view.state.history_start().changes).with_history_start(format_changes(view, *filter))
         }
-        SessionCommand::Census { key: None } => view.with_history_start(census::format(view)),
-        SessionCommand::Census { key: Some(key) } => {
+        Listing::Census { key: None } => view.with_history_start(census::format(view)),
+        Listing::Census { key: Some(key) } => {
             let lines = view.state.format_key_census(key);
             let reason = |reason| census::explain_omitted_crawl(view.state, view.now).unwrap_or(reason);
-            return Some(lines.map(|lines| view.with_history_start(lines.join("\n"))).map_err(reason));
+            return lines.map(|lines| view.with_history_start(lines.join("\n"))).map_err(reason);
         }
-        _ => return None,
     };
-    Some(Ok(text))
+    Ok(text)
 }
 
 /// Returns the name of a demo node, or else the full peer ID.

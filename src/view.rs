@@ -33,10 +33,12 @@ mod theme;
 mod widgets;
 
 pub use chrome::card::{caption, recorded_caption};
-pub use export::capture::capture;
 pub(crate) use export::svg::escape as escape_xml;
-pub use export::svg::{Palette, render_svg};
-pub use pages::help::{COMMAND_GROUPS, KEY_GROUPS, MOUSE_ACTIONS};
+pub use export::{
+    capture::capture,
+    svg::{Palette, render_svg},
+};
+pub use pages::help::{KEY_GROUPS, MOUSE_ACTIONS};
 pub use scene::Scene;
 pub use theme::{Charset, Colors, Theme, Themes};
 pub use widgets::canvas::FrameInfo;

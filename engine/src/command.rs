@@ -23,8 +23,10 @@ pub use format::format_key;
 pub use interpretation::{Interpretation, NameMatch};
 pub use parse::{TypedKey, free_text_warning, interpret, is_pacing_line, parse, typed_key};
 pub use pasted::{has_command, strip_decorations};
-pub use spec::CommandSpec;
-pub use spec::arguments::{MAX_CHURN_RATE, MIN_PEER_SUFFIX_LEN, SPEED_EXPONENTS, parse_node_index};
+pub use spec::{
+    CommandSpec, Group, Needs, OptionSpec,
+    arguments::{MAX_CHURN_RATE, MIN_PEER_SUFFIX_LEN, SPEED_EXPONENTS, parse_node_index},
+};
 pub(crate) use table::NO_LISTING;
 pub use table::{COMMANDS, command_for_line, commands_mentioning};
 pub use variable::ScriptVariable;
@@ -259,28 +261,8 @@ pub enum SessionCommand {
         /// The speed factor, as an exponent of two.
         exponent: i32,
     },
-    /// Show the received mDNS messages.
-    Mdns,
-    /// Show a node's store, by default that of the selected node.
-    Records { node: Option<PeerId> },
-    /// Show the peers that this node knows.
-    Peers,
-    /// Show this node's routing table.
-    Buckets,
-    /// Show the queries, and the followed lookup.
-    Queries,
-    /// Show all notices.
-    Log,
-    /// Show the demo network, or the last crawl.
-    Network,
-    /// Show the requests that the node has sent and received.
-    Requests,
-    /// Show the changes to the routing table.
-    Changes(ChangeFilter),
-    /// Show this node's peer ID and addresses.
-    Id,
-    /// Show the results of a crawl for the network as a whole, or how crowded the region of a key is.
-    Census { key: Option<Key> },
+    /// Show something that the node knows.
+    Show(Listing),
     /// Capture the mouse, or leave it to the terminal.
     Mouse { on: bool },
     /// Switch to a theme, or list the themes if no name is given.
@@ -291,6 +273,33 @@ pub enum SessionCommand {
     Help { topic: Option<String> },
     /// Exit the program.
     Quit,
+}
+
+/// What a read-only command shows.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Listing {
+    /// The received mDNS messages.
+    Mdns,
+    /// A node's store, by default that of the selected node.
+    Records { node: Option<PeerId> },
+    /// The peers that this node knows.
+    Peers,
+    /// This node's routing table.
+    Buckets,
+    /// The queries, and the followed lookup.
+    Queries,
+    /// All notices.
+    Log,
+    /// The demo network, or the last crawl.
+    Network,
+    /// The requests that the node has sent and received.
+    Requests,
+    /// The changes to the routing table.
+    Changes(ChangeFilter),
+    /// This node's peer ID and addresses.
+    Id,
+    /// The results of a crawl for the network as a whole, or how crowded the region of a key is.
+    Census { key: Option<Key> },
 }
 
 /// Where `get --output` writes a value.

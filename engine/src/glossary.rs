@@ -83,9 +83,10 @@ pub fn has_term(term: &str) -> bool {
     exact_matches(term).next().is_some()
 }
 
-/// Returns `true` if `text` contains `word` as a whole word, ignoring case.
-pub fn contains_word(text: &str, word: &str) -> bool {
-    text.split(|c: char| !c.is_alphanumeric()).any(|candidate| candidate.eq_ignore_ascii_case(word))
+/// Returns `true` if `text` contains the whole words of `phrase` in a row, ignoring case and punctuation.
+pub fn contains_word(text: &str, phrase: &str) -> bool {
+    let normalize = |text: &str| format!(" {text} ").to_lowercase().replace(|c: char| !c.is_alphanumeric(), " ");
+    phrase.contains(char::is_alphanumeric) && normalize(text).contains(&normalize(phrase))
 }
 
 #[cfg(test)]

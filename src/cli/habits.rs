@@ -69,7 +69,8 @@ fn correct_subcommand(args: &mut Vec<String>, word: &str) {
     if name::parse_typed_address(word).or_else(|| name::parse_host_and_port(word)).is_some() {
         args.insert(start, "--peer".to_owned());
     } else if let Some(spec) = command_for_line(word) {
-        let is_argument = |arg: &&String| !arg.starts_with("--") || spec.options().any(|option| option == *arg);
+        let is_argument =
+            |arg: &&String| !arg.starts_with("--") || spec.options.iter().any(|option| option.name == *arg);
         let words: Vec<String> = args[start..].iter().take_while(is_argument).map(|arg| quote_spaces(arg)).collect();
         args.splice(start..start + words.len(), ["run".to_owned(), "-c".to_owned(), words.join(" ")]);
     }

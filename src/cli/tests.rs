@@ -613,3 +613,10 @@ fn habit_from_another_program_gets_the_line_that_works() {
         assert_eq!(error.exit_code(), 2);
     }
 }
+
+#[test]
+fn zero_latency_may_have_any_unit() {
+    for zero in ["0", "0s", "0m", "0us"] {
+        assert_eq!(demo_config(&format!("kadscope demo --latency {zero}")).latency, Duration::ZERO);
+    }
+}

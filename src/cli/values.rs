@@ -194,8 +194,8 @@ pub(super) fn parse_protocol(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn parse_duration_or_zero(text: &str) -> Result<Duration, String> {
-    match text {
-        "0" | "0s" | "0ms" => Ok(Duration::ZERO),
+    match humantime::parse_duration(text) {
+        Ok(Duration::ZERO) => Ok(Duration::ZERO),
         _ => parse_duration(text),
     }
 }

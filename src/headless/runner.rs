@@ -303,10 +303,8 @@ impl Runner {
                 Err("this command works only in the explorer; use `kadscope run FILE` instead".to_owned())
             }
             SessionCommand::Help { topic } => Ok(format_help(topic.as_deref())),
-            other => match self.with_view(|view| report::list(&other, view)) {
-                Some(result) => result,
-                None => return self.delegate_to_session(other, line),
-            },
+            SessionCommand::Show(listing) => self.with_view(|view| report::list(&listing, view)),
+            other => return self.delegate_to_session(other, line),
         };
         self.commands.run_local(line, || result.into()).command_id
     }

@@ -2,7 +2,7 @@
 
 use super::{Pane, Row};
 use kadscope_engine::{
-    command::{ChangeFilter, SessionCommand},
+    command::{ChangeFilter, Listing, SessionCommand},
     dht::{Key, PeerId, QueryId},
     event::RecordKind,
     state::records::RecordId,
@@ -33,7 +33,7 @@ pub enum Page {
     Census,
     /// The output of a command that has no pane or page of its own.
     Report {
-        command: SessionCommand,
+        listing: Listing,
         text: String,
     },
     /// Changes to the routing table.

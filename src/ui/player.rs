@@ -18,7 +18,7 @@ use super::{
 use crate::script::variables;
 use guess::{Guess, GuessError};
 use kadscope_engine::{
-    command::{Command, NodeCommand, ScriptCommand, SessionCommand, parse},
+    command::{Command, Listing, NodeCommand, ScriptCommand, SessionCommand, parse},
     dht::Kind,
     event::CommandId,
     replay::{PlayerCommand, SeekDirection, UNAVAILABLE_IN_REPLAY_MESSAGE},
@@ -96,8 +96,9 @@ impl Ui {
         state: &State,
         demo: &DemoNetwork,
     ) -> Option<Effect> {
-        let shows_pane = matches!(command, Command::Session(SessionCommand::Peers | SessionCommand::Buckets));
-        let opens_text_page = matches!(command, Command::Session(SessionCommand::Help { .. } | SessionCommand::Log));
+        let shows_pane = matches!(command, Command::Session(SessionCommand::Show(Listing::Peers | Listing::Buckets)));
+        let opens_text_page =
+            matches!(command, Command::Session(SessionCommand::Help { .. } | SessionCommand::Show(Listing::Log)));
 
         let effect = self.execute(line, command, state, demo);
         if !opens_text_page && !self.is_guessing() {
@@ -265,17 +266,11 @@ impl Ui {
         command: ScriptCommand,
         line: String,
         state: &State,
-        demo: &DemoNetwork,
     ) -> Option<Effect> {
-        if self.is_replay() {
-            return self.show_error(UNAVAILABLE_IN_REPLAY_MESSAGE);
-        }
-
         match (command, self.script.clone()) {
             (command @ ScriptCommand::Play(_), _) => {
                 return Some(Effect::Run { line, command: Command::Session(SessionCommand::Script(command)) });
             }
-            (ScriptCommand::Tour, _) if !demo.exists() => return self.show_error(NEEDS_DEMO_MESSAGE),
             (ScriptCommand::Tour, _) => self.play_script(Script::tour(&state.position, state.session.k)),
             (ScriptCommand::Restart, Some(script)) => self.play_script(script.restarted()),
             (ScriptCommand::Restart | ScriptCommand::Stop, None) => {

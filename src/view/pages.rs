@@ -30,7 +30,10 @@ use super::{
     },
 };
 use crate::ui::{ClickTarget, Page, lists::orders::ChangeColumn};
-use kadscope_engine::{command::SessionCommand, event::RecordKind};
+use kadscope_engine::{
+    command::{Listing, SessionCommand},
+    event::RecordKind,
+};
 
 /// A key in a title is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 60;
@@ -84,8 +87,8 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
             let subject = if *kind == RecordKind::Value { "Copies of" } else { "Provider records for" };
             format!("{subject} {}", text::escape_truncated(&scene.state.key_label(key), MAX_KEY_WIDTH))
         }
-        Page::Census | Page::Report { command: SessionCommand::Census { .. }, .. } => "Census".to_owned(),
-        Page::Report { command, .. } => text::escape(&command.to_string()).into_owned(),
+        Page::Census | Page::Report { listing: Listing::Census { .. }, .. } => "Census".to_owned(),
+        Page::Report { listing, .. } => text::escape(&listing.to_string()).into_owned(),
         Page::RoutingChanges(filter) => {
             let peer = filter.peer.map(|peer| format!(" of {}", names::short(scene, &peer)));
             let period = filter.period.map(|period| format!(", {}", changes::format_period(scene, period)));

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::{
-    CommandSpec,
+    CommandSpec, OptionSpec,
     format::format_lookup_target,
     format_key, parse_node_index,
     pasted::{command_span, command_words},
@@ -47,7 +47,8 @@ pub enum CandidateKind {
     Peer,
     /// A demo node.
     Node,
-    /// A keyword or an option of the command language.
+    Option(&'static OptionSpec),
+    /// A keyword of the command language.
     Keyword(&'static str),
 }
 
@@ -74,8 +75,11 @@ pub fn complete(line: &str, cursor: usize, mut sources: CompletionSources<'_>) -
     let mut collector = CandidateCollector::new(&word.fragment);
     if word.index == 0 {
         collector.add_commands();
-    }
-    for syntax in word.expected_arguments(line) {
+    } else if word.fragment.starts_with('-') {
+        for option in table::command_for_line(line).into_iter().flat_map(|spec| spec.options) {
+            collector.add_if_prefix(option.name, CandidateKind::Option(option));
+        }
+    } else if let Some(syntax) = word.expected_argument(line) {
         collector.add_for_argument(syntax, &mut sources);
     }
     Completion { span: word.span, candidates: collector.finish() }
@@ -133,24 +137,13 @@ impl WordAtCursor {
         Self { index, span: word.span.start..end, fragment }
     }
 
-    /// Returns the syntax of the arguments that are valid here, as written in the command table.
-    ///
-    /// These are all options if the word starts with a dash, and otherwise at most one positional argument.
-    fn expected_arguments(&self, line: &str) -> Vec<&'static str> {
+    /// Returns the syntax of the positional argument that is valid here, as written in the command table.
+    fn expected_argument(&self, line: &str) -> Option<&'static str> {
         let mut words = command_words(line);
-        let Some(spec) = words.next().and_then(|name| table::find(name.raw)) else { return Vec::new() };
-        let Some(preceding_arguments) = self.index.checked_sub(1) else { return Vec::new() };
-
-        let syntax = spec.arguments.split_whitespace();
-        let is_option = |argument: &&str| argument.starts_with("[--");
-        if self.fragment.starts_with('-') {
-            return syntax.filter(is_option).collect();
-        }
-
-        let position = words.take(preceding_arguments).filter(|word| !word.raw.starts_with("--")).count();
+        let syntax = table::find(words.next()?.raw)?.arguments.split_whitespace();
+        let position = words.take(self.index - 1).filter(|word| !word.raw.starts_with("--")).count();
         let variadic = syntax.clone().next_back().filter(|last| last.ends_with('…'));
-        let positional = syntax.filter(|argument| !is_option(argument)).nth(position);
-        positional.or(variadic).into_iter().collect()
+        syntax.filter(|argument| !argument.starts_with("[--")).nth(position).or(variadic)
     }
 }
 
@@ -242,6 +235,7 @@ impl CandidateKind {
     pub fn description(self) -> &'static str {
         match self {
             Self::Command(spec) => spec.about,
+            Self::Option(option) => option.about,
             Self::Key => "a key from this session",
             Self::Peer => "a peer",
             Self::Node => "a demo node",
@@ -267,21 +261,7 @@ impl CandidateKind {
                 "hops" => "hops that the next query will take",
                 "on" => "turn it on",
                 "off" => "turn it off",
-                "--paused" => "do not join until you switch to the node and run `bootstrap`",
-                "--silent" => "keep their connections open, but stop responding",
-                "light" | "--light" => "dark text on a light background, as in light themes",
-                "--picture" => "only the lookup diagram",
-                "--providers" => "check which of them know a provider, and dial the providers",
-                "--reachable" => "like --providers, but fail unless a provider is reached",
-                "--every" => "repeat the check at this interval, until `copies off`",
-                "--region" => "also send to nearby peers to resist sybils (must precede KEY)",
-                "--file" => "store the bytes of a file: put --file PATH KEY",
-                "--output" => "write the value to a file, or to - in scripts: get --output PATH KEY",
-                "--disjoint-paths" => "restart the node with disjoint lookup paths",
-                "--tables" => "also read each peer's routing table",
-                "--parallel" => "peers to query at a time [default: 128]",
-                "--limit" => "max peers to visit [default: 50,000]",
-                "--last" => "also include events from the last DUR",
+                "light" => "dark text on a light background, as in light themes",
                 "random:10" => "ten random nodes",
                 "random:1" => "a random node",
                 "random:25%" => "25% of the nodes, at random",

@@ -3,8 +3,8 @@
 use std::{fmt, path::Path, time::Duration};
 
 use super::{
-    ChangeFilter, Command, Destination, DialTarget, DirectQuery, Expectation, JumpTarget, NodeCommand, ScreenFormat,
-    ScriptCommand, SessionCommand, words::starts_with_quote,
+    ChangeFilter, Command, Destination, DialTarget, DirectQuery, Expectation, JumpTarget, Listing, NodeCommand,
+    ScreenFormat, ScriptCommand, SessionCommand, table::spec, words::starts_with_quote,
 };
 use crate::{
     dht::{
@@ -142,24 +142,33 @@ impl fmt::Display for SessionCommand {
             Self::Theme { name: None } => f.write_str("theme"),
             Self::Theme { name: Some(name) } => write!(f, "theme {}", quote_if_needed(name)),
             Self::Mouse { on } => f.write_str(if *on { "mouse on" } else { "mouse off" }),
-            Self::Mdns => f.write_str("mdns"),
-            Self::Records { node: None } => f.write_str("records"),
-            Self::Records { node: Some(peer) } => write!(f, "records {peer}"),
-            Self::Peers => f.write_str("peers"),
-            Self::Buckets => f.write_str("buckets"),
-            Self::Queries => f.write_str("queries"),
-            Self::Log => f.write_str("log"),
-            Self::Network => f.write_str("network"),
-            Self::Requests => f.write_str("requests"),
-            Self::Changes(filter) => write!(f, "changes{filter}"),
-            Self::Id => f.write_str("id"),
-            Self::Census { key: None } => f.write_str("census"),
-            Self::Census { key: Some(key) } => write!(f, "census {}", format_lookup_target(key)),
+            Self::Show(listing) => listing.fmt(f),
             Self::Clear => f.write_str("clear"),
             Self::Help { topic: None } => f.write_str("help"),
             Self::Help { topic: Some(topic) } => write!(f, "help {topic}"),
             Self::Quit => f.write_str("quit"),
         }
+    }
+}
+
+impl fmt::Display for Listing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (spec, arguments) = match self {
+            Self::Id => (const { spec("id") }, None),
+            Self::Peers => (const { spec("peers") }, None),
+            Self::Buckets => (const { spec("buckets") }, None),
+            Self::Queries => (const { spec("queries") }, None),
+            Self::Log => (const { spec("log") }, None),
+            Self::Network => (const { spec("network") }, None),
+            Self::Requests => (const { spec("requests") }, None),
+            Self::Mdns => (const { spec("mdns") }, None),
+            Self::Records { node } => (const { spec("records") }, node.map(|peer| format!(" {peer}"))),
+            Self::Changes(filter) => (const { spec("changes") }, Some(filter.to_string())),
+            Self::Census { key } => {
+                (const { spec("census") }, key.as_ref().map(|key| format!(" {}", format_lookup_target(key))))
+            }
+        };
+        write!(f, "{}{}", spec.name, arguments.unwrap_or_default())
     }
 }
 

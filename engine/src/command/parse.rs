@@ -134,13 +134,6 @@ pub fn free_text_warning(line: &str) -> Option<String> {
     Some(format!("{}: `{suspect}` is treated as part of the text; put {description} on its own line", spec.name))
 }
 
-impl CommandSpec {
-    /// Returns `true` if the command is run by the session rather than by a node or the demo network.
-    pub fn is_session_command(&self) -> bool {
-        matches!(parse(self.example, &|_| NameMatch::None), Ok(Command::Session(_)))
-    }
-}
-
 /// Returns whether a line is one of those with which a lesson paces a query: `pause`, a single `step`, or `resume`.
 pub fn is_pacing_line(line: &str) -> bool {
     let command = parse(line, &|_| NameMatch::None);
@@ -173,8 +166,8 @@ mod tests {
     use super::*;
     use crate::{
         command::{
-            ChangeFilter, DemoCommand, Destination, DialTarget, Expectation, KeySelector, ModeChoice, NodeCommand,
-            NodeSelector, PlainKey, SessionCommand, parse_node_index,
+            ChangeFilter, DemoCommand, Destination, DialTarget, Expectation, KeySelector, Listing, ModeChoice,
+            NodeCommand, NodeSelector, PlainKey, SessionCommand, parse_node_index,
         },
         dht::{Key, PeerId},
         event::{NodeIndex, Quorum, verdict::OutcomeCode},
@@ -274,7 +267,7 @@ mod tests {
             ("changes nXTN", None, Some(peer())),
             ("changes 10m nXTN", minutes, Some(peer())),
         ] {
-            let expected = Command::Session(SessionCommand::Changes(ChangeFilter { period, peer }));
+            let expected = Command::Session(SessionCommand::Show(Listing::Changes(ChangeFilter { period, peer })));
             assert_eq!(parse(line, &any_word_is_a_peer), Ok(expected.clone()), "{line}");
             assert_eq!(parse(&expected.to_string(), &find_peer), Ok(expected), "{line}");
         }
@@ -499,7 +492,9 @@ mod tests {
 
     #[test]
     fn help_accepts_words_from_descriptions() {
-        for topic in ["xor", "IPFS", "bucket", "recording"] {
+        for topic in
+            ["xor", "IPFS", "bucket", "recording", "routing table", "shared prefix", "k-bucket", "leading bits"]
+        {
             let help = SessionCommand::Help { topic: Some(topic.to_owned()) };
             assert_eq!(parse(&format!("help {topic}"), &find_peer), Ok(Command::Session(help)), "{topic}");
         }

@@ -9,6 +9,40 @@ use arguments::ArgumentReader;
 
 type ArgumentParser = fn(&mut ArgumentReader<'_>) -> Result<Command, ParseError>;
 
+kadscope_tap::enum_with_words! {
+    /// The task under which the help lists a command.
+    pub enum Group(title) {
+        Data = "Store and find data",
+        Inspect = "Inspect the network",
+        Step = "Step through a lookup",
+        Demo = "Change the demo network",
+        Manage = "Manage this node",
+        View = "Open a view",
+        Script = "Record and script",
+        Terminal = "Terminal",
+    }
+}
+
+/// What a session must have for a command to work in it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Needs {
+    Nothing,
+    /// A running node, even one in a program that takes no commands.
+    Events,
+    /// A node that takes commands.
+    Node,
+    Demo,
+    /// A recording, or a viewer, which can rewind.
+    Playback,
+    Script,
+}
+
+#[derive(PartialEq, Eq, Debug)]
+pub struct OptionSpec {
+    pub name: &'static str,
+    pub about: &'static str,
+}
+
 /// The name, syntax and help text of a command.
 pub struct CommandSpec {
     pub name: &'static str,
@@ -21,31 +55,40 @@ pub struct CommandSpec {
     pub example: &'static str,
     /// A summary of what the command does, about half a line long.
     pub about: &'static str,
+    pub group: Group,
+    pub needs: Needs,
+    /// All options, including the rare ones that `arguments` leaves out.
+    pub options: &'static [OptionSpec],
     pub(super) parse: ArgumentParser,
 }
 
+/// Describes a command that has no arguments, aliases or options.
+pub(super) const fn command(
+    name: &'static str,
+    group: Group,
+    needs: Needs,
+    about: &'static str,
+    parse: ArgumentParser,
+) -> CommandSpec {
+    CommandSpec { name, aliases: &[], arguments: "", example: name, about, group, needs, options: &[], parse }
+}
+
 impl CommandSpec {
-    /// Describes a command that has no arguments and no aliases.
-    pub(super) const fn simple(name: &'static str, about: &'static str, parse: ArgumentParser) -> Self {
-        Self { name, aliases: &[], arguments: "", example: name, about, parse }
+    pub(super) const fn aliases(self, aliases: &'static [&'static str]) -> Self {
+        Self { aliases, ..self }
+    }
+
+    pub(super) const fn arguments(self, arguments: &'static str, example: &'static str) -> Self {
+        Self { arguments, example, ..self }
+    }
+
+    pub(super) const fn options(self, options: &'static [OptionSpec]) -> Self {
+        Self { options, ..self }
     }
 
     /// Returns the name of the command, followed by its argument syntax.
     pub fn usage(&self) -> String {
         format!("{} {}", self.name, self.arguments).trim_end().to_owned()
-    }
-
-    /// Returns the options of the command, including their leading `--`.
-    pub fn options(&self) -> impl Iterator<Item = &'static str> {
-        // These are left out of the syntax, which every newcomer reads.
-        let hidden_options: &[&str] = match self.name {
-            "put" => &["--file", "--region"],
-            "provide" => &["--region"],
-            "get" => &["--output"],
-            _ => &[],
-        };
-        let words = self.arguments.split(['[', ']', ' ', '|', '(', ')']);
-        words.filter(|word| word.starts_with("--")).chain(hidden_options.iter().copied())
     }
 
     /// Returns the name of the command and all of its aliases.

@@ -6,450 +6,394 @@ use std::ops::Range;
 
 use super::{
     Command::{self, Demo, Node, Session},
-    CommandSpec, DemoCommand, DirectQuery, NodeCommand, ParseError, ScreenFormat, ScriptCommand, SessionCommand,
+    CommandSpec, DemoCommand, DirectQuery, Group, Listing, Needs, NodeCommand, OptionSpec, ParseError, ScreenFormat,
+    ScriptCommand, SessionCommand,
     pasted::command_words,
-    spec::arguments::ArgumentReader,
+    spec::{arguments::ArgumentReader, command},
 };
 use crate::{
     format::{find_similar, sanitize_input},
     glossary,
 };
 
-/// All commands, in the order in which the help lists them.
+const REGION: OptionSpec =
+    OptionSpec { name: "--region", about: "also send to nearby peers to resist sybils (must precede KEY)" };
+const LAST: OptionSpec = OptionSpec { name: "--last", about: "also include events from the last DUR" };
+
+/// All commands, in the order in which completion offers them, and in which the help lists each group.
 pub const COMMANDS: &[CommandSpec] = &[
-    CommandSpec {
-        name: "get",
-        aliases: &["get_value"],
-        arguments: "KEY",
-        example: "get greeting",
-        about: "fetch the value of a key",
-        parse: parse_get,
-    },
-    CommandSpec {
-        name: "put",
-        aliases: &["put_value", "store"],
-        arguments: "KEY VALUE",
-        example: "put greeting hello world",
-        about: "store a value on the closest peers",
-        parse: parse_put,
-    },
-    CommandSpec {
-        name: "provide",
-        aliases: &["put_provider", "start_providing"],
-        arguments: "KEY",
-        example: "provide hash:greeting",
-        about: "announce this node as a provider (at most k per key)",
-        parse: |args| {
-            let has_leading_option = args.eat_exact_flag("--region");
-            let key = args.content_key()?;
-            let in_region = has_leading_option || args.eat_exact_flag("--region");
-            Ok(Node(NodeCommand::Provide { key, in_region }))
-        },
-    },
-    CommandSpec {
-        name: "providers",
-        aliases: &["get_providers", "find_providers"],
-        arguments: "KEY",
-        example: "providers hash:greeting",
-        about: "find the providers of a key",
-        parse: |args| Ok(Node(NodeCommand::Providers { key: args.content_key()? })),
-    },
-    CommandSpec {
-        name: "closest",
-        aliases: &["get_closest_peers", "find_node", "lookup"],
-        arguments: "KEY|PEER",
-        example: "closest \"greeting\"",
-        about: "find the peers closest to a key or a peer",
-        parse: |args| Ok(Node(NodeCommand::Closest { key: args.key_or_peer()? })),
-    },
-    CommandSpec::simple("bootstrap", "look up this node's own ID and refresh its routing table", |_| {
-        Ok(Node(NodeCommand::Bootstrap))
+    command("put", Group::Data, Needs::Node, "store a value on the closest peers", parse_put)
+        .arguments("KEY VALUE", "put greeting hello world")
+        .aliases(&["put_value", "store"])
+        .options(&[OptionSpec { name: "--file", about: "store the bytes of a file: put --file PATH KEY" }, REGION]),
+    command("get", Group::Data, Needs::Node, "fetch the value of a key", parse_get)
+        .arguments("KEY", "get greeting")
+        .aliases(&["get_value"])
+        .options(&[OptionSpec {
+            name: "--output",
+            about: "write the value to a file, or to - in scripts: get --output PATH KEY",
+        }]),
+    command("provide", Group::Data, Needs::Node, "announce this node as a provider (at most k per key)", |args| {
+        let has_leading_option = args.eat_exact_flag("--region");
+        let key = args.content_key()?;
+        let in_region = has_leading_option || args.eat_exact_flag("--region");
+        Ok(Node(NodeCommand::Provide { key, in_region }))
+    })
+    .arguments("KEY", "provide hash:greeting")
+    .aliases(&["put_provider", "start_providing"])
+    .options(&[REGION]),
+    command("providers", Group::Data, Needs::Node, "find the providers of a key", |args| {
+        Ok(Node(NodeCommand::Providers { key: args.content_key()? }))
+    })
+    .arguments("KEY", "providers hash:greeting")
+    .aliases(&["get_providers", "find_providers"]),
+    command("copies", Group::Inspect, Needs::Node, "check which of the closest peers hold a key", |args| {
+        Ok(Node(args.copies()?))
+    })
+    .arguments("[--providers] [--reachable] KEY|off [--every DUR]", "copies greeting --every 30s")
+    .aliases(&["holders"])
+    .options(&[
+        OptionSpec { name: "--providers", about: "check which of them know a provider, and dial the providers" },
+        OptionSpec { name: "--reachable", about: "like --providers, but fail unless a provider is reached" },
+        OptionSpec { name: "--every", about: "repeat the check at this interval, until `copies off`" },
+    ]),
+    command("id", Group::Manage, Needs::Nothing, "show this node's peer ID and addresses", |_| {
+        Ok(Session(SessionCommand::Show(Listing::Id)))
     }),
-    CommandSpec {
-        name: "dial",
-        aliases: &["connect"],
-        arguments: "MULTIADDR|PEER",
-        example: "dial /ip4/127.0.0.1/tcp/4001",
-        about: "connect to an address or a peer",
-        parse: |args| Ok(Node(NodeCommand::Dial(args.dial_target()?))),
-    },
-    CommandSpec {
-        name: "add",
-        aliases: &["add_address"],
-        arguments: "PEER MULTIADDR",
-        example: "add 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN /ip4/127.0.0.1/tcp/4001",
-        about: "add a peer and its address to the routing table",
-        parse: |args| {
-            let peer = args.peer()?;
-            Ok(Node(NodeCommand::Add { peer, address: args.address_for(&peer)? }))
-        },
-    },
-    CommandSpec {
-        name: "forget",
-        aliases: &["remove_peer"],
-        arguments: "PEER",
-        example: "forget 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN",
-        about: "remove a peer from the routing table",
-        parse: |args| Ok(Node(NodeCommand::Forget { peer: args.peer()? })),
-    },
-    CommandSpec {
-        name: "remove",
-        aliases: &["rm", "delete", "remove_record"],
-        arguments: "KEY",
-        example: "remove greeting",
-        about: "remove a record from this node's store",
-        parse: |args| Ok(Node(NodeCommand::Remove { key: args.record_key()? })),
-    },
-    CommandSpec {
-        name: "unprovide",
-        aliases: &["stop_providing"],
-        arguments: "KEY",
-        example: "unprovide hash:greeting",
-        about: "stop providing a key",
-        parse: |args| Ok(Node(NodeCommand::Unprovide { key: args.content_key()? })),
-    },
-    CommandSpec {
-        name: "mode",
-        aliases: &[],
-        arguments: "server|client|auto",
-        example: "mode client",
-        about: "choose whether this node responds to other peers",
-        parse: |args| Ok(Node(NodeCommand::Mode(args.mode()?))),
-    },
-    CommandSpec {
-        name: "quorum",
-        aliases: &[],
-        arguments: "one|majority|all|N",
-        example: "quorum majority",
-        about: "set how many peers must return or store a value, at most k",
-        parse: |args| Ok(Node(NodeCommand::Quorum(args.quorum()?))),
-    },
-    CommandSpec::simple("pause", "pause this node's queries; it still responds to other peers", |_| {
+    command("dial", Group::Manage, Needs::Node, "connect to an address or a peer", |args| {
+        Ok(Node(NodeCommand::Dial(args.dial_target()?)))
+    })
+    .arguments("MULTIADDR|PEER", "dial /ip4/127.0.0.1/tcp/4001")
+    .aliases(&["connect"]),
+    command(
+        "bootstrap",
+        Group::Manage,
+        Needs::Node,
+        "look up this node's own ID and refresh its routing table",
+        |_| Ok(Node(NodeCommand::Bootstrap)),
+    ),
+    command("add", Group::Manage, Needs::Node, "add a peer and its address to the routing table", |args| {
+        let peer = args.peer()?;
+        Ok(Node(NodeCommand::Add { peer, address: args.address_for(&peer)? }))
+    })
+    .arguments("PEER MULTIADDR", "add 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN /ip4/127.0.0.1/tcp/4001")
+    .aliases(&["add_address"]),
+    command("forget", Group::Manage, Needs::Node, "remove a peer from the routing table", |args| {
+        Ok(Node(NodeCommand::Forget { peer: args.peer()? }))
+    })
+    .arguments("PEER", "forget 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN")
+    .aliases(&["remove_peer"]),
+    command("remove", Group::Manage, Needs::Node, "remove a record from this node's store", |args| {
+        Ok(Node(NodeCommand::Remove { key: args.record_key()? }))
+    })
+    .arguments("KEY", "remove greeting")
+    .aliases(&["rm", "delete", "remove_record"]),
+    command("unprovide", Group::Manage, Needs::Node, "stop providing a key", |args| {
+        Ok(Node(NodeCommand::Unprovide { key: args.content_key()? }))
+    })
+    .arguments("KEY", "unprovide hash:greeting")
+    .aliases(&["stop_providing"]),
+    command("mode", Group::Manage, Needs::Node, "choose whether this node responds to other peers", |args| {
+        Ok(Node(NodeCommand::Mode(args.mode()?)))
+    })
+    .arguments("server|client|auto", "mode client"),
+    command("pause", Group::Step, Needs::Node, "pause this node's queries; it still responds to other peers", |_| {
         Ok(Node(NodeCommand::Pause))
     }),
-    CommandSpec {
-        name: "step",
-        aliases: &[],
-        arguments: "[N]",
-        example: "step 3",
-        about: "advance paused queries by one step, or by N",
-        parse: step,
-    },
-    CommandSpec {
-        aliases: &["continue"],
-        ..CommandSpec::simple("resume", "resume paused queries", |_| Ok(Node(NodeCommand::Resume)))
-    },
-    CommandSpec {
-        name: "guess",
-        aliases: &[],
-        arguments: "[PEER]…",
-        example: "guess",
-        about: "predict which peers will be queried next, then step",
-        parse: |args| Ok(Session(SessionCommand::Guess { peers: args.peers()? })),
-    },
-    CommandSpec {
-        name: "ping",
-        aliases: &[],
-        arguments: "MULTIADDR|PEER",
-        example: "ping /ip4/127.0.0.1/tcp/4001",
-        about: "measure 5 round trips to a peer over a separate connection",
-        parse: |args| Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Ping })),
-    },
-    CommandSpec {
-        name: "ask",
-        aliases: &[],
-        arguments: "MULTIADDR|PEER KEY",
-        example: "ask /ip4/127.0.0.1/tcp/4001 greeting",
-        about: "query one peer for a key's value, providers and closer peers",
-        parse: |args| {
-            Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Key(args.content_key()?) }))
-        },
-    },
-    CommandSpec {
-        name: "table",
-        aliases: &["routing_table"],
-        arguments: "[MULTIADDR|PEER]",
-        example: "table /ip4/127.0.0.1/tcp/4001",
-        about: "show this node's routing table, or fetch a peer's",
-        parse: |args| {
-            if args.is_at_end() {
-                return Ok(Session(SessionCommand::Buckets));
-            }
-            Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Table }))
-        },
-    },
-    CommandSpec {
-        name: "copies",
-        aliases: &["holders"],
-        arguments: "[--providers] [--reachable] KEY|off [--every DUR]",
-        example: "copies greeting --every 30s",
-        about: "check which of the closest peers hold a key",
-        parse: |args| Ok(Node(args.copies()?)),
-    },
-    CommandSpec {
-        name: "reachable",
-        aliases: &[],
-        arguments: "",
-        example: "reachable",
-        about: "ask peers to dial this node's public addresses",
-        parse: |_| Ok(Node(NodeCommand::Reachable)),
-    },
-    CommandSpec {
-        name: "crawl",
-        aliases: &[],
-        arguments: "[off] [--tables] [--parallel N] [--limit N]",
-        example: "crawl --tables",
-        about: "visit every reachable peer and show the whole network",
-        parse: |args| Ok(Node(args.crawl()?)),
-    },
-    CommandSpec {
-        name: "be",
-        aliases: &["as", "attach"],
-        arguments: "NODE [--disjoint-paths]",
-        example: "be n7",
-        about: "switch to another demo node and run commands on it",
-        parse: |args| {
-            Ok(Demo(DemoCommand::Be { node: args.node()?, disjoint_paths: args.eat_flag("--disjoint-paths") }))
-        },
-    },
-    CommandSpec {
-        name: "spawn",
-        aliases: &[],
-        arguments: "[--paused] [N]",
-        example: "spawn 10",
-        about: "start and bootstrap N new demo nodes (default: 1)",
-        parse: |args| {
-            let paused = args.eat_flag("--paused");
-            Ok(Demo(DemoCommand::Spawn { count: args.optional_count("nodes")?.unwrap_or(1), paused }))
-        },
-    },
-    CommandSpec {
-        name: "kill",
-        aliases: &[],
-        arguments: "[--silent] NODE…",
-        example: "kill n3-n9 holders:10",
-        about: "stop demo nodes",
-        parse: |args| Ok(Demo(DemoCommand::Kill { silent: args.eat_flag("--silent"), nodes: args.nodes()? })),
-    },
-    CommandSpec {
-        name: "restart",
-        aliases: &[],
-        arguments: "NODE…",
-        example: "restart n3-n9",
-        about: "restart demo nodes with the same peer ID and an empty store",
-        parse: |args| Ok(Demo(DemoCommand::Restart { nodes: args.nodes()? })),
-    },
-    CommandSpec {
-        name: "churn",
-        aliases: &[],
-        arguments: "RATE|off",
-        example: "churn 60",
-        about: "replace RATE random nodes with new ones every minute",
-        parse: |args| Ok(Demo(DemoCommand::Churn { per_minute: args.churn_rate()? })),
-    },
-    CommandSpec {
-        name: "latency",
-        aliases: &[],
-        arguments: "DUR",
-        example: "latency 150ms",
-        about: "set the one-way latency between demo nodes",
-        parse: |args| Ok(Demo(DemoCommand::Latency { one_way: args.duration()? })),
-    },
-    CommandSpec {
-        name: "loss",
-        aliases: &[],
-        arguments: "PERCENT",
-        example: "loss 5",
-        about: "drop and retransmit PERCENT of writes between demo nodes",
-        parse: |args| Ok(Demo(DemoCommand::Loss { percent: args.percent()? })),
-    },
-    CommandSpec {
-        name: "partition",
-        aliases: &["cut"],
-        arguments: "NODE…",
-        example: "partition n0-n99",
-        about: "split demo nodes off into a separate network partition",
-        parse: |args| Ok(Demo(DemoCommand::Partition { nodes: args.nodes()? })),
-    },
-    CommandSpec::simple("heal", "end the partition and deliver the delayed messages", |_| Ok(Demo(DemoCommand::Heal))),
-    CommandSpec {
-        name: "sybils",
-        aliases: &[],
-        arguments: "KEY [N]|off",
-        example: "sybils greeting",
-        about: "start N malicious demo nodes near a key to hide it (default: k)",
-        parse: |args| Ok(Demo(args.sybils()?)),
-    },
-    CommandSpec {
-        name: "liars",
-        aliases: &[],
-        arguments: "PERCENT|off",
-        example: "liars 30",
-        about: "make PERCENT of demo nodes lie about every key",
-        parse: |args| Ok(Demo(DemoCommand::Liars { percent: args.percent_or_off()? })),
-    },
-    CommandSpec {
-        name: "unreachable",
-        aliases: &[],
-        arguments: "PERCENT|off",
-        example: "unreachable 90",
-        about: "turn PERCENT of demo nodes into clients that cannot be dialed",
-        parse: |args| Ok(Demo(DemoCommand::Unreachable { percent: args.percent_or_off()? })),
-    },
-    CommandSpec {
-        name: "wait",
-        aliases: &["sleep"],
-        arguments: "DUR",
-        example: "wait 2s",
-        about: "in scripts: wait for DUR",
-        parse: |args| Ok(Session(SessionCommand::Wait { duration: args.duration()? })),
-    },
-    CommandSpec {
-        name: "expect",
-        aliases: &[],
-        arguments: "TEXT|[not] OUTCOME",
-        example: "expect hello world",
-        about: "in scripts: fail unless the last result has this text or outcome",
-        parse: |args| Ok(Session(SessionCommand::Expect(args.expectation()?))),
-    },
-    CommandSpec {
-        name: "quiz",
-        aliases: &[],
-        arguments: "nodes|k|holders|peers|far|far-peers|asked|hops TEXT",
-        example: "quiz holders How many nodes hold the value now?",
-        about: "in scripts: ask for a number, then reveal the answer",
-        parse: |args| Ok(Session(SessionCommand::Quiz { variable: args.variable()?, text: args.text()? })),
-    },
-    CommandSpec {
-        name: "record",
-        aliases: &[],
-        arguments: "FILE|off [--last DUR]",
-        example: "record lecture.jsonl",
-        about: "record events to FILE for `kadscope replay`",
-        parse: |args| {
-            let file = args.file_or_off()?;
-            let last = if file.is_some() { args.last_option()? } else { None };
-            Ok(Session(SessionCommand::Record { file, last }))
-        },
-    },
-    CommandSpec {
-        name: "export",
-        aliases: &[],
-        arguments: "FILE [--last DUR]",
-        example: "export now.json",
-        about: "save the current state as .json, or the last crawl as .csv or .dot",
-        parse: |args| Ok(Session(SessionCommand::Export { file: args.file()?, last: args.last_option()? })),
-    },
-    CommandSpec {
-        name: "screen",
-        aliases: &["screenshot"],
-        arguments: "FILE [--light] [--picture]",
-        example: "screen lookup.svg",
-        about: "save a screenshot as SVG (FILE.svg) or as plain text",
-        parse: parse_screen,
-    },
-    CommandSpec {
-        name: "script",
-        aliases: &[],
-        arguments: "FILE|again|off",
-        example: "script lecture.txt",
-        about: "play a script on screen; press Enter to advance",
-        parse: |args| Ok(Session(SessionCommand::Script(args.script()?))),
-    },
-    CommandSpec::simple("tour", "start the guided tour of the demo network", |_| {
+    command("step", Group::Step, Needs::Node, "advance paused queries by one step, or by N", step)
+        .arguments("[N]", "step 3"),
+    command("guess", Group::Step, Needs::Node, "predict which peers will be queried next, then step", |args| {
+        Ok(Session(SessionCommand::Guess { peers: args.peers()? }))
+    })
+    .arguments("[PEER]…", "guess"),
+    command("resume", Group::Step, Needs::Node, "resume paused queries", |_| Ok(Node(NodeCommand::Resume)))
+        .aliases(&["continue"]),
+    command("closest", Group::Inspect, Needs::Node, "find the peers closest to a key or a peer", |args| {
+        Ok(Node(NodeCommand::Closest { key: args.key_or_peer()? }))
+    })
+    .arguments("KEY|PEER", "closest \"greeting\"")
+    .aliases(&["get_closest_peers", "find_node", "lookup"]),
+    command(
+        "ping",
+        Group::Inspect,
+        Needs::Node,
+        "measure 5 round trips to a peer over a separate connection",
+        |args| Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Ping })),
+    )
+    .arguments("MULTIADDR|PEER", "ping /ip4/127.0.0.1/tcp/4001"),
+    command(
+        "ask",
+        Group::Inspect,
+        Needs::Node,
+        "query one peer for a key's value, providers and closer peers",
+        |args| Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Key(args.content_key()?) })),
+    )
+    .arguments("MULTIADDR|PEER KEY", "ask /ip4/127.0.0.1/tcp/4001 greeting"),
+    command("table", Group::Inspect, Needs::Node, "show this node's routing table, or fetch a peer's", |args| {
+        if args.is_at_end() {
+            return Ok(Session(SessionCommand::Show(Listing::Buckets)));
+        }
+        Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Table }))
+    })
+    .arguments("[MULTIADDR|PEER]", "table /ip4/127.0.0.1/tcp/4001")
+    .aliases(&["routing_table"]),
+    command(
+        "quorum",
+        Group::Manage,
+        Needs::Node,
+        "set how many peers must return or store a value, at most k",
+        |args| Ok(Node(NodeCommand::Quorum(args.quorum()?))),
+    )
+    .arguments("one|majority|all|N", "quorum majority"),
+    command("crawl", Group::Inspect, Needs::Node, "visit every reachable peer and show the whole network", |args| {
+        Ok(Node(args.crawl()?))
+    })
+    .arguments("[off] [--tables] [--parallel N] [--limit N]", "crawl --tables")
+    .options(&[
+        OptionSpec { name: "--tables", about: "also read each peer's routing table" },
+        OptionSpec { name: "--parallel", about: "peers to query at a time [default: 128]" },
+        OptionSpec { name: "--limit", about: "max peers to visit [default: 50,000]" },
+    ]),
+    command("be", Group::Demo, Needs::Demo, "switch to another demo node and run commands on it", |args| {
+        let (node, disjoint_paths) = args.with_flag("--disjoint-paths", ArgumentReader::node)?;
+        Ok(Demo(DemoCommand::Be { node, disjoint_paths }))
+    })
+    .arguments("NODE [--disjoint-paths]", "be n7")
+    .aliases(&["as", "attach"])
+    .options(&[OptionSpec { name: "--disjoint-paths", about: "restart the node with disjoint lookup paths" }]),
+    command("spawn", Group::Demo, Needs::Demo, "start and bootstrap N new demo nodes (default: 1)", |args| {
+        let (count, paused) = args.with_flag("--paused", |args| args.optional_count("nodes"))?;
+        Ok(Demo(DemoCommand::Spawn { count: count.unwrap_or(1), paused }))
+    })
+    .arguments("[--paused] [N]", "spawn 10")
+    .options(&[OptionSpec { name: "--paused", about: "do not join until you switch to the node and run `bootstrap`" }]),
+    command("kill", Group::Demo, Needs::Demo, "stop demo nodes", |args| {
+        let (nodes, silent) = args.with_flag("--silent", ArgumentReader::nodes)?;
+        Ok(Demo(DemoCommand::Kill { silent, nodes }))
+    })
+    .arguments("[--silent] NODE…", "kill n3-n9 holders:10")
+    .options(&[OptionSpec { name: "--silent", about: "keep their connections open, but stop responding" }]),
+    command(
+        "restart",
+        Group::Demo,
+        Needs::Demo,
+        "restart demo nodes with the same peer ID and an empty store",
+        |args| Ok(Demo(DemoCommand::Restart { nodes: args.nodes()? })),
+    )
+    .arguments("NODE…", "restart n3-n9"),
+    command("churn", Group::Demo, Needs::Demo, "replace RATE random nodes with new ones every minute", |args| {
+        Ok(Demo(DemoCommand::Churn { per_minute: args.churn_rate()? }))
+    })
+    .arguments("RATE|off", "churn 60"),
+    command("latency", Group::Demo, Needs::Demo, "set the one-way latency between demo nodes", |args| {
+        Ok(Demo(DemoCommand::Latency { one_way: args.duration()? }))
+    })
+    .arguments("DUR", "latency 150ms"),
+    command("loss", Group::Demo, Needs::Demo, "drop and retransmit PERCENT of writes between demo nodes", |args| {
+        Ok(Demo(DemoCommand::Loss { percent: args.percent()? }))
+    })
+    .arguments("PERCENT", "loss 5"),
+    command("partition", Group::Demo, Needs::Demo, "split demo nodes off into a separate network partition", |args| {
+        Ok(Demo(DemoCommand::Partition { nodes: args.nodes()? }))
+    })
+    .arguments("NODE…", "partition n0-n99")
+    .aliases(&["cut"]),
+    command("heal", Group::Demo, Needs::Demo, "end the partition and deliver the delayed messages", |_| {
+        Ok(Demo(DemoCommand::Heal))
+    }),
+    command(
+        "sybils",
+        Group::Demo,
+        Needs::Demo,
+        "start N malicious demo nodes near a key to hide it (default: k)",
+        |args| Ok(Demo(args.sybils()?)),
+    )
+    .arguments("KEY [N]|off", "sybils greeting"),
+    command("liars", Group::Demo, Needs::Demo, "make PERCENT of demo nodes lie about every key", |args| {
+        Ok(Demo(DemoCommand::Liars { percent: args.percent_or_off()? }))
+    })
+    .arguments("PERCENT|off", "liars 30"),
+    command(
+        "unreachable",
+        Group::Demo,
+        Needs::Demo,
+        "turn PERCENT of demo nodes into clients that cannot be dialed",
+        |args| Ok(Demo(DemoCommand::Unreachable { percent: args.percent_or_off()? })),
+    )
+    .arguments("PERCENT|off", "unreachable 90"),
+    command("record", Group::Script, Needs::Events, "record events to FILE for `kadscope replay`", |args| {
+        let file = args.file_or_off()?;
+        let last = if file.is_some() { args.last_option()? } else { None };
+        Ok(Session(SessionCommand::Record { file, last }))
+    })
+    .arguments("FILE|off [--last DUR]", "record lecture.jsonl")
+    .options(&[LAST]),
+    command(
+        "export",
+        Group::Script,
+        Needs::Nothing,
+        "save the current state as .json, or the last crawl as .csv or .dot",
+        |args| Ok(Session(SessionCommand::Export { file: args.file()?, last: args.last_option()? })),
+    )
+    .arguments("FILE [--last DUR]", "export now.json")
+    .options(&[LAST]),
+    command(
+        "screen",
+        Group::Script,
+        Needs::Nothing,
+        "save a screenshot as SVG (FILE.svg) or as plain text",
+        parse_screen,
+    )
+    .arguments("FILE [--light] [--picture]", "screen lookup.svg")
+    .aliases(&["screenshot"])
+    .options(&[
+        OptionSpec { name: "--light", about: "dark text on a light background, as in light themes" },
+        OptionSpec { name: "--picture", about: "only the lookup diagram" },
+    ]),
+    command("jump", Group::Script, Needs::Playback, "go to a time or a percentage position in a recording", |args| {
+        Ok(Session(SessionCommand::Jump { target: args.jump_target()? }))
+    })
+    .arguments("DUR|-DUR|PERCENT|now|at TIME", "jump 1m30s")
+    .aliases(&["goto"]),
+    command(
+        "speed",
+        Group::Script,
+        Needs::Playback,
+        "in a recording: set the playback speed, from 1/8 to 64",
+        |args| Ok(Session(SessionCommand::Speed { exponent: args.speed()? })),
+    )
+    .arguments("FACTOR", "speed 2"),
+    command("tour", Group::Script, Needs::Demo, "start the guided tour of the demo network", |_| {
         Ok(Session(SessionCommand::Script(ScriptCommand::Tour)))
     }),
-    CommandSpec {
-        name: "jump",
-        aliases: &["goto"],
-        arguments: "DUR|-DUR|PERCENT|now|at TIME",
-        example: "jump 1m30s",
-        about: "go to a time or a percentage position in a recording",
-        parse: |args| Ok(Session(SessionCommand::Jump { target: args.jump_target()? })),
-    },
-    CommandSpec {
-        name: "speed",
-        aliases: &[],
-        arguments: "FACTOR",
-        example: "speed 2",
-        about: "in a recording: set the playback speed, from 1/8 to 64",
-        parse: |args| Ok(Session(SessionCommand::Speed { exponent: args.speed()? })),
-    },
-    CommandSpec {
-        name: "records",
-        aliases: &[],
-        arguments: "[NODE]",
-        example: "records",
-        about: "show the records stored on this node, or on NODE",
-        parse: |args| Ok(Session(SessionCommand::Records { node: args.optional_peer()? })),
-    },
-    CommandSpec::simple("id", "show this node's peer ID and addresses", |_| Ok(Session(SessionCommand::Id))),
-    CommandSpec::simple("peers", "show the peers that this node knows", |_| Ok(Session(SessionCommand::Peers))),
-    CommandSpec::simple("buckets", "show this node's routing table, bucket by bucket", |_| {
-        Ok(Session(SessionCommand::Buckets))
+    command("script", Group::Script, Needs::Events, "play a script on screen; press Enter to advance", |args| {
+        Ok(Session(SessionCommand::Script(args.script()?)))
+    })
+    .arguments("FILE|again|off", "script lecture.txt"),
+    command("wait", Group::Script, Needs::Script, "in scripts: wait for DUR", |args| {
+        Ok(Session(SessionCommand::Wait { duration: args.duration()? }))
+    })
+    .arguments("DUR", "wait 2s")
+    .aliases(&["sleep"]),
+    command(
+        "expect",
+        Group::Script,
+        Needs::Script,
+        "in scripts: fail unless the last result has this text or outcome",
+        |args| Ok(Session(SessionCommand::Expect(args.expectation()?))),
+    )
+    .arguments("TEXT|[not] OUTCOME", "expect hello world"),
+    command("quiz", Group::Script, Needs::Script, "in scripts: ask for a number, then reveal the answer", |args| {
+        Ok(Session(SessionCommand::Quiz { variable: args.variable()?, text: args.text()? }))
+    })
+    .arguments(
+        "nodes|k|holders|peers|far|far-peers|asked|hops TEXT",
+        "quiz holders How many nodes hold the value now?",
+    ),
+    command("peers", Group::View, Needs::Nothing, "show the peers that this node knows", |_| {
+        Ok(Session(SessionCommand::Show(Listing::Peers)))
     }),
-    CommandSpec::simple("queries", "show all queries and the selected query's lookup", |_| {
-        Ok(Session(SessionCommand::Queries))
+    command("reachable", Group::Manage, Needs::Node, "ask peers to dial this node's public addresses", |_| {
+        Ok(Node(NodeCommand::Reachable))
     }),
-    CommandSpec::simple("log", "show all notices, newest first", |_| Ok(Session(SessionCommand::Log))),
-    CommandSpec::simple("network", "show the nodes of the demo network, or the last crawl", |_| {
-        Ok(Session(SessionCommand::Network))
+    command("buckets", Group::View, Needs::Nothing, "show this node's routing table, bucket by bucket", |_| {
+        Ok(Session(SessionCommand::Show(Listing::Buckets)))
     }),
-    CommandSpec::simple("requests", "show the requests that this node sends and receives", |_| {
-        Ok(Session(SessionCommand::Requests))
+    command("queries", Group::View, Needs::Nothing, "show all queries and the selected query's lookup", |_| {
+        Ok(Session(SessionCommand::Show(Listing::Queries)))
     }),
-    CommandSpec {
-        name: "changes",
-        aliases: &[],
-        arguments: "[DUR] [PEER]",
-        example: "changes 5m",
-        about: "show routing table changes and their causes",
-        parse: |args| Ok(Session(SessionCommand::Changes(args.change_filter()?))),
-    },
-    CommandSpec {
-        name: "census",
-        aliases: &[],
-        arguments: "[KEY]",
-        example: "census",
-        about: "summarize the last crawl, or the peer density around a key",
-        parse: |args| Ok(Session(SessionCommand::Census { key: args.optional_key()? })),
-    },
-    CommandSpec::simple("mdns", "show incoming mDNS messages, including those that were ignored", |_| {
-        Ok(Session(SessionCommand::Mdns))
+    command("log", Group::View, Needs::Nothing, "show all notices, newest first", |_| {
+        Ok(Session(SessionCommand::Show(Listing::Log)))
     }),
-    CommandSpec {
-        name: "theme",
-        aliases: &["colors"],
-        arguments: "[terminal|dark|light|high-contrast|high-contrast-light|color-blind|NAME]",
-        example: "theme light",
-        about: "switch to a built-in theme, or one from the configuration file",
-        parse: |args| Ok(Session(SessionCommand::Theme { name: args.optional_name() })),
-    },
-    CommandSpec {
-        name: "mouse",
-        aliases: &[],
-        arguments: "on|off",
-        example: "mouse off",
-        about: "turn mouse capture on or off",
-        parse: |args| Ok(Session(SessionCommand::Mouse { on: args.on_or_off()? })),
-    },
-    CommandSpec {
-        aliases: &["cls"],
-        ..CommandSpec::simple("clear", "clear the notices on the screen", |_| Ok(Session(SessionCommand::Clear)))
-    },
-    CommandSpec {
-        name: "help",
-        aliases: &["?", "h", "man"],
-        arguments: "[COMMAND|TERM]",
-        example: "help put",
-        about: "list all keys and commands, or explain a command or term (e.g. bucket)",
-        parse: |args| Ok(Session(SessionCommand::Help { topic: help_topic(args)? })),
-    },
-    CommandSpec {
-        aliases: &["q", "exit", "bye"],
-        ..CommandSpec::simple("quit", "quit immediately", |_| Ok(Session(SessionCommand::Quit)))
-    },
+    command("network", Group::View, Needs::Nothing, "show the nodes of the demo network, or the last crawl", |_| {
+        Ok(Session(SessionCommand::Show(Listing::Network)))
+    }),
+    command("records", Group::View, Needs::Nothing, "show the records stored on this node, or on NODE", |args| {
+        Ok(Session(SessionCommand::Show(Listing::Records { node: args.optional_peer()? })))
+    })
+    .arguments("[NODE]", "records"),
+    command("requests", Group::View, Needs::Nothing, "show the requests that this node sends and receives", |_| {
+        Ok(Session(SessionCommand::Show(Listing::Requests)))
+    }),
+    command("changes", Group::View, Needs::Nothing, "show routing table changes and their causes", |args| {
+        Ok(Session(SessionCommand::Show(Listing::Changes(args.change_filter()?))))
+    })
+    .arguments("[DUR] [PEER]", "changes 5m"),
+    command(
+        "census",
+        Group::Inspect,
+        Needs::Nothing,
+        "summarize the last crawl, or the peer density around a key",
+        |args| Ok(Session(SessionCommand::Show(Listing::Census { key: args.optional_key()? }))),
+    )
+    .arguments("[KEY]", "census"),
+    command(
+        "mdns",
+        Group::View,
+        Needs::Nothing,
+        "show incoming mDNS messages, including those that were ignored",
+        |_| Ok(Session(SessionCommand::Show(Listing::Mdns))),
+    ),
+    command(
+        "help",
+        Group::Terminal,
+        Needs::Nothing,
+        "list all keys and commands, or explain a command or term (e.g. bucket)",
+        |args| Ok(Session(SessionCommand::Help { topic: help_topic(args)? })),
+    )
+    .arguments("[COMMAND|TERM]", "help put")
+    .aliases(&["?", "h", "man"]),
+    command(
+        "theme",
+        Group::Terminal,
+        Needs::Nothing,
+        "switch to a built-in theme, or one from the configuration file",
+        |args| Ok(Session(SessionCommand::Theme { name: args.optional_name() })),
+    )
+    .arguments("[terminal|dark|light|high-contrast|high-contrast-light|color-blind|NAME]", "theme light")
+    .aliases(&["colors"]),
+    command("mouse", Group::Terminal, Needs::Nothing, "turn mouse capture on or off", |args| {
+        Ok(Session(SessionCommand::Mouse { on: args.on_or_off()? }))
+    })
+    .arguments("on|off", "mouse off"),
+    command("clear", Group::Terminal, Needs::Nothing, "clear the notices on the screen", |_| {
+        Ok(Session(SessionCommand::Clear))
+    })
+    .aliases(&["cls"]),
+    command("quit", Group::Terminal, Needs::Nothing, "quit immediately", |_| Ok(Session(SessionCommand::Quit)))
+        .aliases(&["q", "exit", "bye"]),
 ];
+
+impl Group {
+    pub fn commands(self) -> impl Iterator<Item = &'static CommandSpec> {
+        COMMANDS.iter().filter(move |spec| spec.group == self)
+    }
+}
+
+impl Command {
+    pub fn needs(&self) -> Needs {
+        command_for_line(&self.to_string()).map_or(Needs::Nothing, |spec| spec.needs)
+    }
+}
+
+/// Looks up a command in a `const` block, which fails to compile if the table lacks it.
+pub(super) const fn spec(name: &str) -> &'static CommandSpec {
+    let mut remaining = COMMANDS;
+    while let [spec, rest @ ..] = remaining {
+        if is_equal(spec.name.as_bytes(), name.as_bytes()) {
+            return spec;
+        }
+        remaining = rest;
+    }
+    panic!("add this command to `COMMANDS`");
+}
+
+const fn is_equal(left: &[u8], right: &[u8]) -> bool {
+    match (left, right) {
+        ([a, left @ ..], [b, right @ ..]) => *a == *b && is_equal(left, right),
+        _ => left.is_empty() && right.is_empty(),
+    }
+}
 
 fn parse_get(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
     let leading = args.output_option()?;

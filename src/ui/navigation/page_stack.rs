@@ -13,7 +13,7 @@ use crate::ui::{
     page::{Page, Topic},
 };
 use kadscope_engine::{
-    command::SessionCommand,
+    command::{Listing, SessionCommand},
     dht::{PeerId, QueryId},
     state::{DemoNetwork, Notice, State, demo::LifecycleState, filter::matches_filter, notices::NoticeKind},
 };
@@ -92,7 +92,7 @@ impl Ui {
             Some(Page::Query(_)) => Some(Topic::Lookup),
             Some(Page::RoutingTable(_)) => Some(Topic::Table),
             Some(Page::Copies { .. }) => Some(Topic::Copies),
-            Some(Page::Census | Page::Report { command: SessionCommand::Census { .. }, .. }) => Some(Topic::Crawl),
+            Some(Page::Census | Page::Report { listing: Listing::Census { .. }, .. }) => Some(Topic::Crawl),
             Some(Page::Peer(_) | Page::Mdns) => Some(Topic::Pane(Pane::Peers)),
             Some(Page::Record(_) | Page::Records(_)) => Some(Topic::Pane(Pane::Records)),
             Some(Page::RoutingChanges(_)) => Some(Topic::Pane(Pane::Buckets)),

@@ -16,8 +16,8 @@ use crate::{
 };
 use kadscope_engine::{
     command::{
-        Command, CompletionSources, DemoCommand, Destination, DirectQuery, JumpTarget, NodeCommand, SessionCommand,
-        command_for_line, free_text_warning, has_command, parse, strip_decorations,
+        Command, CompletionSources, DemoCommand, Destination, DirectQuery, JumpTarget, Listing, Needs, NodeCommand,
+        SessionCommand, command_for_line, free_text_warning, has_command, parse, strip_decorations,
     },
     dht::{Timestamp, short_id},
     event::{CommandReply, ReplyDetail},
@@ -189,7 +189,7 @@ impl Ui {
         state: &State,
         demo: &DemoNetwork,
     ) -> Option<Effect> {
-        if let Some(reason) = self.unavailable_reason(&command, demo) {
+        if let Some(reason) = self.refusal(command.needs(), state, demo).or_else(|| self.option_refusal(&command)) {
             return self.show_error(reason);
         }
         let Command::Session(command) = command else { return Some(self.dispatch(line, command, state, demo)) };
@@ -209,7 +209,7 @@ impl Ui {
                 return Some(self.dispatch(line, Command::Session(command), state, demo));
             }
             SessionCommand::Guess { peers } => return self.start_guess(&peers, state, demo),
-            SessionCommand::Script(command) => return self.execute_script_command(command, line, state, demo),
+            SessionCommand::Script(command) => return self.execute_script_command(command, line, state),
             SessionCommand::Mouse { on } => {
                 let message = if on {
                     "mouse on: hold Shift (Option on macOS) and drag to select text"
@@ -220,24 +220,32 @@ impl Ui {
                 return Some(if on { Effect::CaptureMouse } else { Effect::ReleaseMouse });
             }
             SessionCommand::Theme { name } => return Some(Effect::SetTheme(name)),
-            SessionCommand::Mdns => self.open_page(Page::Mdns, state, demo),
-            SessionCommand::Records { node: Some(node) } if node != state.session.peer => {
-                self.open_page(Page::Records(node), state, demo);
-            }
-            SessionCommand::Records { .. } => self.navigation.focus_pane(Pane::Records),
-            SessionCommand::Peers => self.navigation.focus_pane(Pane::Peers),
-            SessionCommand::Buckets => self.navigation.focus_pane(Pane::Buckets),
-            SessionCommand::Queries => self.navigation.focus_pane(Pane::Queries),
-            SessionCommand::Network => self.navigation.focus_pane(Pane::Nodes),
-            SessionCommand::Requests => self.navigation.focus_pane(Pane::Requests),
-            SessionCommand::Log => self.open_page(Page::Notices, state, demo),
-            SessionCommand::Changes(filter) => self.open_page(Page::RoutingChanges(filter), state, demo),
-            SessionCommand::Census { key: None } => self.open_page(Page::Census, state, demo),
+            SessionCommand::Show(listing) => return self.show_listing(listing, state, demo),
             SessionCommand::Clear => self.status.cleared_at = state.notices.last().map(|notice| notice.at),
             SessionCommand::Quit => return Some(Effect::Quit),
             SessionCommand::Help { topic } => self.open_page(Page::Help { topic }, state, demo),
-            command => match report::list(&command, SessionView { state, demo, now: self.now, history_start: None })? {
-                Ok(text) => self.open_page(Page::Report { command, text }, state, demo),
+        }
+        None
+    }
+
+    /// Opens the pane or page of a listing. One that has neither is shown as plain text.
+    fn show_listing(&mut self, listing: Listing, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        match listing {
+            Listing::Mdns => self.open_page(Page::Mdns, state, demo),
+            Listing::Records { node: Some(node) } if node != state.session.peer => {
+                self.open_page(Page::Records(node), state, demo);
+            }
+            Listing::Records { .. } => self.navigation.focus_pane(Pane::Records),
+            Listing::Peers => self.navigation.focus_pane(Pane::Peers),
+            Listing::Buckets => self.navigation.focus_pane(Pane::Buckets),
+            Listing::Queries => self.navigation.focus_pane(Pane::Queries),
+            Listing::Network => self.navigation.focus_pane(Pane::Nodes),
+            Listing::Requests => self.navigation.focus_pane(Pane::Requests),
+            Listing::Log => self.open_page(Page::Notices, state, demo),
+            Listing::Changes(filter) => self.open_page(Page::RoutingChanges(filter), state, demo),
+            Listing::Census { key: None } => self.open_page(Page::Census, state, demo),
+            listing => match report::list(&listing, SessionView { state, demo, now: self.now, history_start: None }) {
+                Ok(text) => self.open_page(Page::Report { listing, text }, state, demo),
                 Err(reason) => return self.show_error(reason),
             },
         }
@@ -313,36 +321,37 @@ impl Ui {
         Ok(command)
     }
 
-    /// Returns the reason why a command is unavailable in this session, if it is.
-    fn unavailable_reason(&self, command: &Command, demo: &DemoNetwork) -> Option<&'static str> {
+    /// Returns why this session cannot run the commands with these needs, if it cannot.
+    pub fn refusal(&self, needs: Needs, state: &State, demo: &DemoNetwork) -> Option<String> {
+        let reason = match needs {
+            Needs::Script => "this command works only in scripts; see `kadscope run`",
+            Needs::Playback if self.is_live() => REPLAY_ONLY_MESSAGE,
+            Needs::Events | Needs::Node | Needs::Demo if self.is_replay() => UNAVAILABLE_IN_REPLAY_MESSAGE,
+            Needs::Demo if !demo.exists() => NEEDS_DEMO_MESSAGE,
+            Needs::Node => {
+                let program = state.session.program.as_ref()?;
+                return Some(format!("{program} takes no commands from this viewer; run them in the program itself"));
+            }
+            Needs::Nothing | Needs::Events | Needs::Demo | Needs::Playback => return None,
+        };
+        Some(reason.to_owned())
+    }
+
+    fn option_refusal(&self, command: &Command) -> Option<String> {
+        let Command::Session(command) = command else { return None };
         let reason = match command {
-            Command::Session(SessionCommand::Jump { .. } | SessionCommand::Speed { .. }) if self.is_live() => {
-                REPLAY_ONLY_MESSAGE
-            }
-            Command::Session(SessionCommand::Wait { .. } | SessionCommand::Expect(_) | SessionCommand::Quiz { .. }) => {
-                "this command works only in scripts; see `kadscope run`"
-            }
-            Command::Session(SessionCommand::GetToFile { destination: Destination::Stdout, .. }) => {
+            SessionCommand::GetToFile { destination: Destination::Stdout, .. } => {
                 "`--output -` works only in `kadscope run` and `kadscope attach -c`; name a file instead"
             }
-            Command::Node(_)
-            | Command::Demo(_)
-            | Command::Session(
-                SessionCommand::Record { .. }
-                | SessionCommand::PutFile { .. }
-                | SessionCommand::GetToFile { .. }
-                | SessionCommand::Export { last: Some(_), .. }
-                | SessionCommand::Guess { .. },
-            ) if self.is_replay() => UNAVAILABLE_IN_REPLAY_MESSAGE,
-            Command::Session(
-                SessionCommand::Export { last: Some(_), .. } | SessionCommand::Record { last: Some(_), .. },
-            ) if !self.is_live() => {
+            SessionCommand::Export { last: Some(_), .. } if self.is_replay() => UNAVAILABLE_IN_REPLAY_MESSAGE,
+            SessionCommand::Export { last: Some(_), .. } | SessionCommand::Record { last: Some(_), .. }
+                if !self.is_live() =>
+            {
                 "`--last` does not work in a viewer; use `record FILE` to save everything received so far"
             }
-            Command::Demo(_) if !demo.exists() => NEEDS_DEMO_MESSAGE,
             _ => return None,
         };
-        Some(reason)
+        Some(reason.to_owned())
     }
 
     /// Opens the page for a routing table that was requested by address. The peer's ID is only known once the table has

@@ -2,8 +2,6 @@
 
 mod overview;
 
-pub use overview::COMMAND_GROUPS;
-
 use ratatui::text::Line;
 
 use crate::{
@@ -61,8 +59,8 @@ fn write_command(page: &mut PageWriter, scene: &Scene, spec: &CommandSpec) {
         page.field(entry.term, &expand_page_references(entry.definition));
     }
     page.field("example", spec.example);
-    for option in spec.options() {
-        page.field(option, CandidateKind::Keyword(option).description());
+    for option in spec.options {
+        page.field(option.name, option.about);
     }
     if !spec.aliases.is_empty() {
         page.field("aliases", &spec.aliases.join(", "));
@@ -112,8 +110,8 @@ fn write_commands(page: &mut PageWriter, scene: &Scene) {
     let search = scene.ui.active_filter();
     let entry = |spec: &CommandSpec| (spec.usage(), describe_command(spec));
     if search.is_empty() {
-        for (title, specs) in overview::available_groups(scene) {
-            write_section(page, scene, title, specs.into_iter().map(entry));
+        for (group, specs) in overview::available_groups(scene) {
+            write_section(page, scene, group.title(), specs.into_iter().map(entry));
         }
         return;
     }

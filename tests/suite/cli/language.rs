@@ -6,7 +6,7 @@ use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 use kadscope_engine::{
     command::{
         COMMANDS, ChangeFilter, Command, CompletionSources, DemoCommand, Destination, DialTarget, DirectQuery,
-        Expectation, JumpTarget, KeySelector, ModeChoice, NameMatch, NodeCommand, NodeSelector, PlainKey,
+        Expectation, JumpTarget, KeySelector, Listing, ModeChoice, NameMatch, NodeCommand, NodeSelector, PlainKey,
         SPEED_EXPONENTS, ScreenFormat, ScriptCommand, ScriptVariable, SessionCommand, command_for_line, complete,
         parse,
     },
@@ -259,21 +259,11 @@ fn session_commands() -> impl Strategy<Value = SessionCommand> {
         (prop_oneof![files().prop_map(Destination::File), Just(Destination::Stdout)], keys())
             .prop_map(|(destination, key)| SessionCommand::GetToFile { destination, key }),
         (option::of(durations()), option::of(any::<u8>().prop_map(peer)))
-            .prop_map(|(period, peer)| SessionCommand::Changes(ChangeFilter { period, peer })),
-        option::of(any::<u8>().prop_map(peer)).prop_map(|node| SessionCommand::Records { node }),
-        option::of(keys()).prop_map(|key| SessionCommand::Census { key }),
+            .prop_map(|(period, peer)| SessionCommand::Show(Listing::Changes(ChangeFilter { period, peer }))),
+        option::of(any::<u8>().prop_map(peer)).prop_map(|node| SessionCommand::Show(Listing::Records { node })),
+        option::of(keys()).prop_map(|key| SessionCommand::Show(Listing::Census { key })),
         option::of("[a-z]{1,8}").prop_map(|name| SessionCommand::Theme { name }),
-        Just(SessionCommand::Mdns),
-        Just(SessionCommand::Requests),
-        Just(SessionCommand::Id),
-        Just(SessionCommand::Clear),
-        Just(SessionCommand::Peers),
-        Just(SessionCommand::Buckets),
-        Just(SessionCommand::Queries),
-        Just(SessionCommand::Log),
-        Just(SessionCommand::Network),
         SPEED_EXPONENTS.prop_map(|power| SessionCommand::Speed { exponent: power }),
-        Just(SessionCommand::Quit),
     ]
 }
 

@@ -248,6 +248,17 @@ impl<'a> ArgumentReader<'a> {
         is_match
     }
 
+    /// Parses an argument, and returns whether `flag` stands before or after it.
+    pub(in crate::command) fn with_flag<T>(
+        &mut self,
+        flag: &str,
+        parse: fn(&mut Self) -> Result<T, ParseError>,
+    ) -> Result<(T, bool), ParseError> {
+        let is_leading = self.eat_flag(flag);
+        let argument = parse(self)?;
+        Ok((argument, is_leading || self.eat_flag(flag)))
+    }
+
     /// Like [`Self::eat_flag`], but requires the exact spelling, so that all other spellings remain usable as keys.
     pub(in crate::command) fn eat_exact_flag(&mut self, flag: &str) -> bool {
         self.words.peek().is_some_and(|word| word.raw == flag) && self.eat_flag(flag)
@@ -274,13 +285,13 @@ impl<'a> ArgumentReader<'a> {
         Ok(selector)
     }
 
-    /// Parses one or more demo node selectors, up to the end of the line.
+    /// Parses one or more demo node selectors, up to an option or the end of the line.
     pub(in crate::command) fn nodes(&mut self) -> Result<Vec<NodeSelector>, ParseError> {
         let mut selectors = Vec::new();
         loop {
             let word = self.next_word("node")?;
             selectors.push(self.parse_selector(&word)?);
-            if self.is_at_end() {
+            if self.words.peek().is_none_or(|word| option_name(word.raw).is_some()) {
                 return Ok(selectors);
             }
         }

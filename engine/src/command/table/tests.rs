@@ -1,9 +1,9 @@
 //! Tests for the command table and for looking up commands by name.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, iter};
 
 use super::*;
-use crate::command::{NameMatch, parse};
+use crate::command::{CompletionSources, NameMatch, complete, parse};
 
 #[test]
 fn command_names_are_unique() {
@@ -51,5 +51,30 @@ fn suggests_command_for_mistyped_name() {
         ("grün", None),
     ] {
         assert_eq!(suggest(word).map(|spec| spec.name), name, "{word}");
+    }
+}
+
+#[test]
+fn flag_may_stand_on_either_side() {
+    for (name, flag, arguments) in
+        [("kill", "--silent", "n3 n4"), ("spawn", "--paused", "3"), ("be", "--disjoint-paths", "n3")]
+    {
+        let leading = parse(&format!("{name} {flag} {arguments}"), &|_| NameMatch::None).expect(name);
+        assert!(leading.to_string().contains(flag), "{leading}");
+        assert_eq!(parse(&format!("{name} {arguments} {flag}"), &|_| NameMatch::None), Ok(leading));
+    }
+}
+
+#[test]
+fn every_option_is_completed() {
+    for spec in COMMANDS {
+        let line = format!("{} --", spec.name);
+        let sources = CompletionSources { keys: &mut iter::empty(), peers: &mut iter::empty() };
+        let candidates = complete(&line, line.len(), sources).candidates;
+
+        let in_usage = spec.arguments.split(['[', ']', ' ']).filter(|word| word.starts_with("--"));
+        for option in in_usage.chain(spec.options.iter().map(|option| option.name)) {
+            assert!(candidates.iter().any(|candidate| candidate.word == option), "{line}: {option}");
+        }
     }
 }

@@ -6,41 +6,7 @@ use crate::view::{
     Scene,
     widgets::{line, page_writer::PageWriter, text},
 };
-use kadscope_engine::command::{COMMANDS, CommandSpec};
-
-const KEY_VALUE_TITLE: &str = "Store and find data";
-const DEMO_TITLE: &str = "Change the demo network";
-
-/// The commands by task. A test checks that every command is in exactly one group.
-pub const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
-    (KEY_VALUE_TITLE, &["put", "get", "provide", "providers"]),
-    ("Inspect the network", &["copies", "closest", "ping", "ask", "table", "crawl", "census"]),
-    ("Step through a lookup", &["pause", "step", "guess", "resume"]),
-    (
-        DEMO_TITLE,
-        &[
-            "be",
-            "spawn",
-            "kill",
-            "restart",
-            "churn",
-            "latency",
-            "loss",
-            "partition",
-            "heal",
-            "sybils",
-            "liars",
-            "unreachable",
-        ],
-    ),
-    (
-        "Manage this node",
-        &["id", "dial", "bootstrap", "add", "forget", "remove", "unprovide", "mode", "quorum", "reachable"],
-    ),
-    ("Open a view", &["peers", "buckets", "queries", "log", "network", "records", "requests", "changes", "mdns"]),
-    ("Record and script", &["record", "export", "screen", "jump", "speed", "tour", "script", "wait", "expect", "quiz"]),
-    ("Terminal", &["help", "theme", "mouse", "clear", "quit"]),
-];
+use kadscope_engine::command::{COMMANDS, CommandSpec, Group, Needs};
 
 /// An example of each key-value command, and what it does.
 const EXAMPLES: [(&str, &str); 4] = [
@@ -84,31 +50,20 @@ const KEY_WIDTH: usize = 8;
 const KEY_CELL_WIDTH: usize = 38;
 
 /// Returns the groups of commands that work in this session.
-pub(super) fn available_groups(scene: &Scene) -> impl Iterator<Item = (&'static str, Vec<&'static CommandSpec>)> {
-    let groups = COMMAND_GROUPS.into_iter().filter(|(title, _)| *title != DEMO_TITLE || scene.demo.exists());
-    let groups = groups.map(|(title, names)| {
-        let specs = names.iter().filter_map(|name| COMMANDS.iter().find(|spec| spec.name == *name));
-        (title, specs.filter(|spec| is_available(spec, scene)).collect::<Vec<_>>())
-    });
+pub(super) fn available_groups(scene: &Scene) -> impl Iterator<Item = (Group, Vec<&'static CommandSpec>)> {
+    let is_listed = |spec: &&CommandSpec| {
+        spec.needs == Needs::Script || scene.ui.refusal(spec.needs, scene.state, scene.demo).is_none()
+    };
+    let groups =
+        Group::ALL.into_iter().map(move |group| (group, group.commands().filter(is_listed).collect::<Vec<_>>()));
     groups.filter(|(_, specs)| !specs.is_empty())
-}
-
-fn is_available(spec: &CommandSpec, scene: &Scene) -> bool {
-    match spec.name {
-        // The tour needs a demo network in this process.
-        "tour" => scene.ui.is_live(),
-        "jump" | "speed" => !scene.ui.is_live(),
-        // Neither a recording nor a tapped program takes commands, which leaves those of the viewer itself.
-        _ => spec.is_session_command() || scene.state.session.program.is_none() && !scene.ui.is_replay(),
-    }
 }
 
 pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
     let theme = scene.theme;
-    let (key_value, others): (Vec<_>, Vec<_>) =
-        available_groups(scene).partition(|(title, _)| *title == KEY_VALUE_TITLE);
+    let (key_value, others): (Vec<_>, Vec<_>) = available_groups(scene).partition(|(group, _)| *group == Group::Data);
     if !key_value.is_empty() {
-        page.heading(KEY_VALUE_TITLE);
+        page.heading(Group::Data.title());
         for (example, meaning) in EXAMPLES {
             let lines = text::wrap_escaped(meaning, page.width.saturating_sub(LABEL_WIDTH));
             page.lines.extend(line::hanging_indent(
@@ -121,7 +76,8 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
     }
 
     page.heading("More commands: type `help NAME`, or scroll down for their syntax");
-    for (title, specs) in others {
+    for (group, specs) in others {
+        let title = group.title();
         let names: Vec<&str> = specs.iter().map(|spec| spec.name).collect();
         let lines = text::wrap(&names.join(" "), page.width.saturating_sub(LABEL_WIDTH));
         let lines = lines.into_iter().map(|names| Line::from(Span::styled(names, theme.accent))).collect();
@@ -145,15 +101,6 @@ mod tests {
 
     use super::*;
     use crate::keymap::BINDINGS;
-
-    #[test]
-    fn every_command_is_in_exactly_one_group() {
-        let mut grouped: Vec<&str> = COMMAND_GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
-        let mut commands: Vec<&str> = COMMANDS.iter().map(|spec| spec.name).collect();
-        grouped.sort_unstable();
-        commands.sort_unstable();
-        assert_eq!(grouped, commands);
-    }
 
     #[test]
     fn examples_parse_and_keys_are_bound() {

@@ -7,10 +7,10 @@ use std::{env, fs};
 use kadscope::{
     keymap::BINDINGS,
     ui::prompt::key_names::{describe_command, expand_page_references},
-    view::{COMMAND_GROUPS, KEY_GROUPS, MOUSE_ACTIONS},
+    view::{KEY_GROUPS, MOUSE_ACTIONS},
 };
 use kadscope_engine::{
-    command::{COMMANDS, CandidateKind, CommandSpec},
+    command::{COMMANDS, CandidateKind, CommandSpec, Group},
     dht::Failure,
     event::{Warning, verdict::OutcomeCode},
     glossary::{self, GlossaryEntry},
@@ -92,16 +92,16 @@ fn replace_table(text: &str, marker: &str, table: &str) -> Option<String> {
 /// Formats the commands in the groups of the help page, followed by their options.
 fn format_commands() -> String {
     let mut sections = Vec::new();
-    for (title, names) in COMMAND_GROUPS {
-        let specs = names.iter().filter_map(|name| COMMANDS.iter().find(|spec| spec.name == *name));
-        sections.push(format!("### {title}\n\n{}", format_table(["Command", "Effect"], specs.map(command_row))));
+    for group in Group::ALL {
+        let title = group.title();
+        sections
+            .push(format!("### {title}\n\n{}", format_table(["Command", "Effect"], group.commands().map(command_row))));
     }
 
     let mut options: Vec<Row> = Vec::new();
     for spec in COMMANDS {
-        for option in spec.options() {
-            let description = CandidateKind::Keyword(option).description();
-            options.push([format!("`{} {option}`", spec.name), description.to_owned()]);
+        for option in spec.options {
+            options.push([format!("`{} {}`", spec.name, option.name), option.about.to_owned()]);
         }
     }
     sections.push(format!("### Options\n\n{}", format_table(["Option", "Effect"], options)));

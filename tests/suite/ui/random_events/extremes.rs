@@ -13,7 +13,7 @@ use kadscope::{
     view::{Theme, draw, scene::Scene},
 };
 use kadscope_engine::{
-    command::{ChangeFilter, SessionCommand},
+    command::{ChangeFilter, Listing, SessionCommand},
     dht::{Key, Timestamp},
     event::{Event, RecordKind},
     export,
@@ -152,20 +152,20 @@ fn present(state: &State, demo: &DemoNetwork, now: Timestamp, rng: &mut Rng) {
     }
 
     for command in [
-        SessionCommand::Id,
-        SessionCommand::Peers,
-        SessionCommand::Buckets,
-        SessionCommand::Queries,
-        SessionCommand::Log,
-        SessionCommand::Network,
-        SessionCommand::Records { node: None },
-        SessionCommand::Requests,
-        SessionCommand::Mdns,
-        SessionCommand::Changes(ChangeFilter::default()),
-        SessionCommand::Census { key: None },
+        Listing::Id,
+        Listing::Peers,
+        Listing::Buckets,
+        Listing::Queries,
+        Listing::Log,
+        Listing::Network,
+        Listing::Records { node: None },
+        Listing::Requests,
+        Listing::Mdns,
+        Listing::Changes(ChangeFilter::default()),
+        Listing::Census { key: None },
     ] {
         let list = report::list(&command, SessionView { state, demo, now, history_start: None });
-        assert!(list.is_some(), "`{command}` is not a list");
+        assert!(list.is_ok(), "`{command}` failed: {list:?}");
     }
     export::render_document(Path::new("state.json"), state, demo, now, None).expect("any state can be exported");
 }

@@ -148,3 +148,9 @@ fn lost_peer_is_unreachable_even_if_the_routing_table_says_connected() {
     assert_shows(line_with(&screen, "1/20"), "×··");
     assert_eq!(screen.matches(&format!("× {}", world.name(&id(1)))).count(), 2, "in the list and the map\n{screen}");
 }
+
+#[test]
+fn help_offers_the_tour_only_in_a_demo_network() {
+    assert_shows(&demo_network(30).after(Action::Help).screen(120, 36), "tour script");
+    assert_hides(&World::real(true).after(Action::Help).screen(120, 36), "tour");
+}
