@@ -213,8 +213,8 @@ impl Controller {
     /// Queues a command, and returns whether it was accepted. Its result is an event, which all viewers receive.
     fn enqueue(&mut self, line: String, command: Command) -> bool {
         match self.commands.submit_in_key_order(line.clone(), command) {
-            Ok(submission) => {
-                if let Some(message) = submission.waiting_notice {
+            Ok(command_id) => {
+                if let Some((_, message)) = self.commands.hub.waiting_notice().filter(|(id, _)| *id == command_id) {
                     self.emit_warning(Warning::Recorded(message));
                 }
                 true

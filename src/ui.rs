@@ -22,11 +22,12 @@ pub mod status_message;
 
 pub use crate::script::{Cue, Spotlight};
 pub use action::ClickTarget;
-pub use lists::MAX_FILTERED_RECORDS;
-pub use lists::rows::{Row, RowAnchor, Rows};
-pub use lists::sort::Sort;
-pub use navigation::Focus;
-pub use navigation::page_stack::MAX_CENSUS_PEERS;
+pub use lists::{
+    MAX_FILTERED_RECORDS,
+    rows::{Row, RowAnchor, Rows},
+    sort::Sort,
+};
+pub use navigation::{Focus, page_stack::MAX_CENSUS_PEERS};
 pub use page::{OpenPage, Page, Topic};
 pub use panes::{FUNCTION_KEY_VIEWS, LookupView, Pane};
 pub use prompt::Prompt;
@@ -192,6 +193,7 @@ impl Ui {
             AppAction::SetRecording { is_recording } => self.status.is_recording = is_recording,
             AppAction::SetWaitingNotice(notice) => self.status.waiting_notice = notice,
             AppAction::ReportQueryCommand(command_id) => self.on_query_submitted(command_id),
+            AppAction::ReportTableCommand(command_id) => self.navigation.pending_table = Some(command_id),
             AppAction::PlayScript(script) => self.play_script(*script),
             AppAction::OpenPage(page) => self.navigation.push_page(page.into()),
             AppAction::ClampScroll { max_scroll } => self.navigation.clamp_scroll(max_scroll),
@@ -217,7 +219,7 @@ impl Ui {
     }
 
     fn on_input(&mut self, action: Action, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        self.navigation.pending_table_since = None;
+        self.navigation.pending_table = None;
         self.status.message = None;
         self.navigation.nodes.target = self.sort_target(state);
         let confirmed = self.status.pending_confirmation.take();
@@ -332,7 +334,7 @@ impl Ui {
 
     /// Returns whether the UI has pending work that is driven by ticks rather than by input.
     pub fn needs_ticks(&self) -> bool {
-        self.navigation.pending_table_since.is_some()
+        self.navigation.pending_table.is_some()
             || self.navigation.nodes.cached_order.is_some()
             || self.stepping.resumes_at.is_some()
             || self.script.as_ref().is_some_and(Script::needs_ticks)

@@ -23,8 +23,7 @@ mod snapshot;
 pub mod value_files;
 
 pub(crate) use commands::unavailable_message;
-pub use commands::{CommandReceipt, RemoteCommand, Submission};
-pub use commands::{CommandSender, CommandTarget, NEEDS_DEMO_MESSAGE};
+pub use commands::{CommandReceipt, CommandSender, CommandTarget, NEEDS_DEMO_MESSAGE, RemoteCommand};
 pub use file_commands::run_file_command;
 pub use hub::{CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport, StopWork, ViewerHandle};
 pub(crate) use mirror::Mirror;

@@ -50,7 +50,7 @@ impl Backend {
     /// Returns a notice about the last command that has yet to start. Only a live session queues commands.
     pub(super) fn waiting_notice(&self) -> Option<String> {
         match self {
-            Self::Live(commands) => commands.waiting_notice(),
+            Self::Live(commands) => commands.hub.waiting_notice().map(|(_, notice)| notice),
             Self::Replay(_) => None,
         }
     }
@@ -58,9 +58,7 @@ impl Backend {
     /// Sends a command to the node. Returns the reason if it was refused.
     pub(super) fn submit(&mut self, line: String, command: Command) -> Result<CommandTicket, String> {
         match self {
-            Self::Live(commands) => {
-                Ok(CommandTicket::Assigned(commands.submit_in_key_order(line, command)?.command_id))
-            }
+            Self::Live(commands) => Ok(CommandTicket::Assigned(commands.submit_in_key_order(line, command)?)),
             Self::Replay(controls) => controls.submit(line, &command),
         }
     }

@@ -90,7 +90,7 @@ pub async fn run(
         history,
         themes,
         downloads: Downloads::default(),
-        unreported_query: None,
+        unreported: Vec::new(),
         recorded_caption: Caption::default(),
         desktop_copy: None,
         needs_redraw: true,
@@ -154,8 +154,8 @@ struct App<'a, S> {
     history: History,
     themes: Themes,
     downloads: Downloads,
-    /// The query command whose ID the UI has yet to learn.
-    unreported_query: Option<CommandTicket>,
+    /// The commands whose IDs the UI has yet to learn.
+    unreported: Vec<(Command, CommandTicket)>,
     /// The last caption that was emitted as an event.
     recorded_caption: Caption,
     /// The task that passes the text that was copied last to a clipboard program.
@@ -198,14 +198,19 @@ impl<S: Screen> App<'_, S> {
         Ok(())
     }
 
-    /// Tells the UI the ID of a query command as soon as that is known.
-    fn report_query_command(&mut self) {
-        let Some(mut ticket) = self.unreported_query.take() else { return };
-        ticket.refresh();
-        match ticket {
-            CommandTicket::Assigned(command_id) => self.apply(AppAction::ReportQueryCommand(command_id)),
-            CommandTicket::Awaited(_) => self.unreported_query = Some(ticket),
-            CommandTicket::Lost => {}
+    /// Tells the UI the IDs of commands as soon as they are known.
+    fn report_commands(&mut self) {
+        for (command, mut ticket) in mem::take(&mut self.unreported) {
+            ticket.refresh();
+            match ticket {
+                CommandTicket::Assigned(id) => {
+                    if let Some(action) = AppAction::report_command(&command, id) {
+                        self.apply(action);
+                    }
+                }
+                CommandTicket::Awaited(_) => self.unreported.push((command, ticket)),
+                CommandTicket::Lost => {}
+            }
         }
     }
 
@@ -283,7 +288,7 @@ impl<S: Screen> App<'_, S> {
     }
 
     fn on_state_changed(&mut self) {
-        self.report_query_command();
+        self.report_commands();
         self.save_downloads();
         if !self.display.is_frozen() {
             self.needs_redraw = true;
@@ -344,10 +349,8 @@ impl<S: Screen> App<'_, S> {
         let resolved = transfers::resolve(command)?;
 
         let ticket = self.backend.submit(line, resolved.command.clone())?;
-        if resolved.command.starts_query() {
-            self.unreported_query.get_or_insert(ticket.clone());
-            self.report_query_command();
-        }
+        self.unreported.push((resolved.command.clone(), ticket.clone()));
+        self.report_commands();
         self.downloads.on_submitted(resolved, ticket, &self.display);
 
         if let Some(hint) = file_hint {

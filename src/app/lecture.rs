@@ -370,8 +370,8 @@ impl Presenter {
             Ok(resolved) => {
                 let Ok(command_id) = self.commands.submit(line, resolved.command.clone()) else { return };
                 self.pending.insert(command_id, CommandStage::Submitted);
-                if resolved.command.starts_query() {
-                    self.display.apply(&mut self.ui, AppAction::ReportQueryCommand(command_id));
+                if let Some(action) = AppAction::report_command(&resolved.command, command_id) {
+                    self.display.apply(&mut self.ui, action);
                 }
                 self.downloads.on_submitted(resolved, CommandTicket::Assigned(command_id), &self.display);
             }

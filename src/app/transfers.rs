@@ -8,10 +8,10 @@ use kadscope_engine::{
     command::{Command, Destination, SessionCommand},
     dht::PeerId,
     session::{
-        CommandTicket,
+        CommandOutcome, CommandTicket,
         value_files::{self, ResolvedCommand},
     },
-    state::State,
+    state::{State, notices::NoticeKind},
 };
 
 /// The `get --output` commands that are waiting for their value.
@@ -44,13 +44,13 @@ impl Download {
         if self.session_start.is_some() && self.session_start != state.session.started {
             return not_saved("the node was restarted");
         }
-        match state.queries.for_command(command_id) {
-            None if state.notices.has_answer_to(command_id) => not_saved("the lookup did not start"),
-            Some(query) if query.finished.is_some() => match value_files::found_value(query) {
-                Some(value) => Some(value_files::save(query, value, &self.path)),
-                None => not_saved("the lookup failed"),
-            },
-            _ => None,
+        let NoticeKind::QueryFinished { query, .. } = CommandOutcome::find(state, command_id)?.notice else {
+            return not_saved("the lookup did not start or finish");
+        };
+        let query = state.queries.get(query)?;
+        match value_files::found_value(query) {
+            Some(value) => Some(value_files::save(query, value, &self.path)),
+            None => not_saved("the lookup failed"),
         }
     }
 }

@@ -5,7 +5,7 @@ use tui_input::InputRequest;
 
 use super::{Page, Pane, Row, Script, ScrollOffsets, Source, status_message::StatusMessage};
 use kadscope_engine::{
-    command::Command,
+    command::{Command, DirectQuery, NodeCommand},
     dht::{PeerId, QueryId, Timestamp},
     event::CommandId,
     replay::PlayerCommand,
@@ -106,6 +106,8 @@ pub enum AppAction {
     SetWaitingNotice(Option<String>),
     /// Report the ID of the query command that has just been submitted.
     ReportQueryCommand(CommandId),
+    /// The same for a `table` command whose address does not name its peer.
+    ReportTableCommand(CommandId),
     /// Play a script from its start.
     PlayScript(Box<Script>),
     /// Open and focus a page, without selecting any of its rows.
@@ -118,6 +120,18 @@ pub enum AppAction {
     ConfirmCopy,
     /// Discard the command line.
     ClearPrompt,
+}
+
+impl AppAction {
+    /// Returns the action that reports the ID of a command, if the UI waits for its outcome.
+    pub fn report_command(command: &Command, id: CommandId) -> Option<Self> {
+        match command {
+            Command::Node(NodeCommand::Ask { target, query: DirectQuery::Table }) if target.peer().is_none() => {
+                Some(Self::ReportTableCommand(id))
+            }
+            _ => command.starts_query().then_some(Self::ReportQueryCommand(id)),
+        }
+    }
 }
 
 impl From<AppAction> for Action {

@@ -6,6 +6,7 @@ pub(super) mod page_stack;
 
 pub(super) mod selection;
 
+use kadscope_engine::event::CommandId;
 use std::collections::HashMap;
 
 use super::{
@@ -63,9 +64,8 @@ pub(super) struct Navigation {
     pub(super) pages: Vec<OpenPage>,
     /// The focus to restore when the last page is closed.
     focus_before_page: Focus,
-    /// The sequence number of the newest notice when the user requested a routing table by address. The table's page
-    /// opens once a later notice reports the result.
-    pub(super) pending_table_since: Option<u64>,
+    /// The `table` command whose page opens once it has ended.
+    pub(super) pending_table: Option<CommandId>,
     /// The view and sort order of the Nodes pane.
     pub(super) nodes: NodeListState,
     pub(super) lookup_view: LookupView,

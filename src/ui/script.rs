@@ -12,6 +12,7 @@ use kadscope_engine::{
     dht::{Key, PeerId, Position, Timestamp},
     event::{CommandId, CuePosition},
     format::list_names,
+    session::CommandOutcome,
     state::{Query, State},
 };
 
@@ -551,10 +552,8 @@ impl ScriptQuery {
             return true;
         }
 
-        match self.query(state) {
-            Some(query) => query.finished.is_some(),
-            None => now.since(started_at) > QUERY_START_TIMEOUT,
-        }
+        let has_outcome = self.command_id.is_some_and(|id| CommandOutcome::find(state, id).is_some());
+        has_outcome || (self.query(state).is_none() && now.since(started_at) > QUERY_START_TIMEOUT)
     }
 }
 

@@ -4,3 +4,4 @@ mod attacks;
 pub(super) mod network;
 mod record_loss;
 mod stepping;
+mod switching;

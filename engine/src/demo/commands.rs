@@ -157,15 +157,16 @@ impl Network {
         self.wake(node_index);
         self.sleep.keep_awake(node_index);
 
+        // The commands that are left behind end before `be` does.
+        self.supervisor.remove_observer(self.observed.node_index).await;
+        self.observed.flush_delayed_results().await;
+
         let suffix = if self.plan.disjoint_path_nodes.contains(&node_index) { ", with disjoint paths" } else { "" };
         let message = format!("switched to {node_index}{suffix}");
         self.finish_command(
             command_id,
             CommandReply { detail: Some(ReplyDetail::NodeSelected(node_index)), ..CommandReply::ok(message) },
         );
-
-        self.supervisor.remove_observer(self.observed.node_index).await;
-        self.observed.flush_delayed_results().await;
 
         // Any task that still holds the previous observer keeps reporting to the previous node's state.
         let observer = self.observers.observer_of(&self.plan.node_config(node_index).session_info());

@@ -42,7 +42,7 @@ kadscope_tap::enum_with_words! {
         Refused = "refused" => "every peer refused the record, or would refuse it",
         QuorumMissed = "quorum_missed" => "too few peers stored or returned the value to reach the quorum",
         Invalid = "invalid" => "the IPNS record or public key has expired or does not match its name",
-        Unseen = "unseen" => "the query finished while another node was selected",
+        Unseen = "unseen" => "another node was selected before the command finished",
         OpenFiles = "open_files" => "the open file limit is too low for the connections needed",
         NotReachable = "not_reachable" => "no provider was reached (`copies --reachable`), or no address of this node (`reachable`)",
         NotChecked = "not_checked" => "no address of this node could be checked (`reachable`)",

@@ -216,11 +216,10 @@ impl Queries {
         self.cancel_store_checks(ctx);
     }
 
-    /// Ends all `step` commands because the observer is leaving. Returns the IDs of the commands whose queries have not
-    /// been reported yet, and now never will be.
+    /// Ends all `step` commands because the observer is leaving. Returns the commands that wait for a query.
     pub(super) fn abandon_commands(&mut self, ctx: &mut Context) -> Vec<CommandId> {
         self.commands.cancel_steps(ctx);
-        self.commands.take_unstarted()
+        self.commands.take_all()
     }
 
     /// Reports the queries that have finished while no observer was attached, and the running ones that started then.

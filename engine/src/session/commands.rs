@@ -105,24 +105,18 @@ impl CommandSender {
     /// # Errors
     /// Returns a message that explains why the command was refused.
     pub fn submit(&mut self, line: String, command: Command) -> Result<CommandId, String> {
-        self.send(line, command, Scheduling::Immediate).map(|submission| submission.command_id)
+        self.send(line, command, Scheduling::Immediate)
     }
 
     /// Sends a typed command once all earlier commands on the same key have finished.
     ///
     /// # Errors
     /// Returns a message that explains why the command was refused.
-    pub fn submit_in_key_order(&mut self, line: String, command: Command) -> Result<Submission, String> {
+    pub fn submit_in_key_order(&mut self, line: String, command: Command) -> Result<CommandId, String> {
         self.send(line, command, Scheduling::InKeyOrder)
     }
 
-    /// Returns a notice about the last command that still waits for an earlier one on the same key.
-    pub fn waiting_notice(&self) -> Option<String> {
-        let (line, earlier_line) = self.hub.last_waiting_command()?;
-        Some(format_waiting_notice(&line, &earlier_line))
-    }
-
-    fn send(&mut self, line: String, command: Command, scheduling: Scheduling) -> Result<Submission, String> {
+    fn send(&mut self, line: String, command: Command, scheduling: Scheduling) -> Result<CommandId, String> {
         let command_id = self.last_command_id.next();
         let typed_line = line.clone();
         let typed_command = command.clone();
@@ -142,18 +136,12 @@ impl CommandSender {
             (CommandTarget::Remote(inbox), command) => defer_send(inbox, RemoteCommand { command_id, line, command }),
         };
 
-        let blocked_by = self
-            .hub
+        self.hub
             .submit(command_id, &typed_line, &typed_command, scheduling, dispatch)
             .map_err(|InboxFull| busy_message(&typed_line))?;
         self.last_command_id = command_id;
-        let waiting_notice = blocked_by.map(|earlier_line| format_waiting_notice(&typed_line, &earlier_line));
-        Ok(Submission { command_id, waiting_notice })
+        Ok(command_id)
     }
-}
-
-fn format_waiting_notice(line: &str, earlier_line: &str) -> String {
-    format!("`{line}` will run after `{earlier_line}` finishes")
 }
 
 /// Returns a closure that sends `order` to `inbox`.
@@ -169,13 +157,6 @@ fn defer_send<T: Send + 'static>(inbox: &mpsc::Sender<T>, order: T) -> Dispatch 
             Ok(()) | Err(TrySendError::Closed(_)) => Ok(()),
         }
     })
-}
-
-/// A command that has been accepted.
-pub struct Submission {
-    pub command_id: CommandId,
-    /// A notice for the user, if the command has to wait.
-    pub waiting_notice: Option<String>,
 }
 
 /// The ID and result of a command that involves no node.

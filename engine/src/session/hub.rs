@@ -333,8 +333,6 @@ impl Hub {
     }
 
     /// Dispatches or queues a command.
-    ///
-    /// If the command is queued, returns the line of the command that it waits for.
     pub(super) fn submit(
         &self,
         command_id: CommandId,
@@ -342,16 +340,16 @@ impl Hub {
         command: &Command,
         scheduling: Scheduling,
         dispatch: Dispatch,
-    ) -> Result<Option<String>, InboxFull> {
+    ) -> Result<(), InboxFull> {
         // The lock holds back the command's events until the command is in the queue.
         self.subscribers().tracker.queue.submit(command_id, line, command, scheduling, dispatch)
     }
 
-    /// Returns the line of the last queued command, and the line of the command that it waits for.
-    pub(super) fn last_waiting_command(&self) -> Option<(String, String)> {
+    /// Returns the last command that waits for an earlier one, and a notice that says so.
+    pub fn waiting_notice(&self) -> Option<(CommandId, String)> {
         let subscribers = self.subscribers();
-        let (line, earlier_line) = subscribers.tracker.queue.last_waiting()?;
-        Some((line.to_owned(), earlier_line.to_owned()))
+        let (command_id, line, earlier_line) = subscribers.tracker.queue.last_waiting()?;
+        Some((command_id, format!("`{line}` will run after `{earlier_line}` finishes")))
     }
 
     /// Returns the highest ID among the commands whose start has been reported.

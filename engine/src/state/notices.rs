@@ -233,7 +233,7 @@ pub struct Notices {
     /// The latest results of such commands, oldest first. They concern every node.
     network_changes: VecDeque<(Timestamp, CommandReply)>,
     /// The latest commands that have ended without a query.
-    answered_commands: VecDeque<CommandId>,
+    answered_commands: VecDeque<(CommandId, CommandReply)>,
     /// When the latest notices about replaced values were added, oldest first.
     replacement_times: VecDeque<Timestamp>,
 }
@@ -257,7 +257,8 @@ impl Notices {
         mut answer: CommandReply,
         at: Timestamp,
     ) -> bool {
-        push_bounded(&mut self.answered_commands, command_id, MAX_NOTICES);
+        answer.text = answer.text.truncated(MAX_MESSAGE_CHARS);
+        push_bounded(&mut self.answered_commands, (command_id, answer.clone()), MAX_NOTICES);
         if let Some(index) = self.presenter_commands.iter().position(|id| *id == command_id) {
             self.presenter_commands.remove(index);
             if answer.is_ok() {
@@ -293,9 +294,9 @@ impl Notices {
         self.answered_commands.clear();
     }
 
-    /// Returns whether a recent command has ended without a query.
-    pub fn has_answer_to(&self, command_id: CommandId) -> bool {
-        self.answered_commands.contains(&command_id)
+    /// Returns the result of a recent command that has ended without a query.
+    pub fn answer_to(&self, command_id: CommandId) -> Option<&CommandReply> {
+        self.answered_commands.iter().find(|(id, _)| *id == command_id).map(|(_, answer)| answer)
     }
 
     /// Reports that a peer has replaced one of this node's values, unless that has happened too often lately.

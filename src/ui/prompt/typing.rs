@@ -22,7 +22,7 @@ use kadscope_engine::{
     dht::{Timestamp, short_id},
     event::{CommandReply, ReplyDetail},
     replay::{PlayerCommand, UNAVAILABLE_IN_REPLAY_MESSAGE},
-    session::NEEDS_DEMO_MESSAGE,
+    session::{CommandOutcome, NEEDS_DEMO_MESSAGE},
     state::{DemoNetwork, State, notices::NoticeKind, resolve_peer_name},
     time_of_day,
 };
@@ -262,9 +262,6 @@ impl Ui {
             Command::Node(NodeCommand::Ask { target, query: DirectQuery::Table }) => {
                 if let Some(peer) = target.peer() {
                     self.open_page(Page::RoutingTable(peer), state, demo);
-                } else {
-                    // The page can only open once the response reveals the peer's ID.
-                    self.navigation.pending_table_since = Some(state.notices.last().map_or(0, |notice| notice.number));
                 }
             }
             Command::Node(NodeCommand::Copies { key, kind, .. }) => {
@@ -357,19 +354,12 @@ impl Ui {
     /// Opens the page for a routing table that was requested by address. The peer's ID is only known once the table has
     /// been read.
     pub(in crate::ui) fn open_pending_table(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let last_seen = self.navigation.pending_table_since?;
-        let new_notices = state.notices.newest_first().take_while(|notice| notice.number > last_seen);
-        // An outcome is the peer whose table was read, or `None` if the address was unreachable.
-        let outcomes = new_notices.filter_map(|notice| match &notice.kind {
-            NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::TableRead(peer)), .. }) => {
-                Some(Some(*peer))
-            }
-            NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::Unreachable(_)), .. }) => Some(None),
-            _ => None,
-        });
-        let oldest_outcome = outcomes.last()?;
-        self.navigation.pending_table_since = None;
-        let peer = oldest_outcome?;
+        let outcome = CommandOutcome::find(state, self.navigation.pending_table?)?;
+        self.navigation.pending_table = None;
+        let NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::TableRead(peer)), .. }) = outcome.notice
+        else {
+            return None;
+        };
 
         let previous_focus = self.navigation.focus;
         self.open_page(Page::RoutingTable(peer), state, demo);

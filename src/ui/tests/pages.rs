@@ -203,6 +203,7 @@ fn table_of_unreachable_address_is_not_awaited() {
     let mut state = sample_state();
     let now = Timestamp::from(Duration::from_secs(3));
     submit(&mut ui, &state, "table /ip4/10.0.0.1/tcp/4001");
+    perform(&mut ui, &state, [AppAction::ReportTableCommand(CommandId(8)).into()]);
     state.apply(&Event::Command { command_id: CommandId(8), line: "table /ip4/10.0.0.1/tcp/4001".to_owned() }, now);
     let answer =
         CommandReply { detail: Some(ReplyDetail::Unreachable(None)), ..CommandReply::failed("could not connect") };
@@ -219,15 +220,16 @@ fn table_of_address_is_shown_once_read() {
     let now = Timestamp::from(Duration::from_secs(3));
     let answer =
         CommandReply { detail: Some(ReplyDetail::TableRead(peer(5))), ..CommandReply::ok("2 entries returned") };
-    let read = Event::CommandFinished { command_id: CommandId(7), answer };
+    let read = |id| Event::CommandFinished { command_id: CommandId(id), answer: answer.clone() };
     // The result of an earlier command must not open the page.
-    state.apply(&read, now);
+    state.apply(&read(7), now);
     assert!(submit(&mut ui, &state, "table /ip4/10.0.0.1/tcp/4001").is_some());
+    perform(&mut ui, &state, [AppAction::ReportTableCommand(CommandId(8)).into()]);
     assert!(ui.needs_ticks());
     assert!(perform(&mut ui, &state, [Action::Tick]).is_none());
     assert!(ui.top_page().is_none());
     state.apply(&Event::Command { command_id: CommandId(8), line: "table /ip4/10.0.0.1/tcp/4001".to_owned() }, now);
-    state.apply(&read, now);
+    state.apply(&read(8), now);
     assert_eq!(perform(&mut ui, &state, [Action::Tick]), Some(Effect::Redraw));
     assert_eq!(ui.top_page().cloned(), Some(Page::RoutingTable(peer(5))));
     assert!(!ui.needs_ticks());

@@ -54,9 +54,12 @@ impl RunningCommands {
         self.started.contains_key(&query)
     }
 
-    /// Removes the commands whose queries have not been reported yet, and returns their IDs.
-    pub(super) fn take_unstarted(&mut self) -> Vec<CommandId> {
-        self.unstarted.drain().map(|(_, command_id)| command_id).collect()
+    /// Removes the commands that wait for a query, and returns their IDs in order.
+    pub(super) fn take_all(&mut self) -> Vec<CommandId> {
+        let mut ids: Vec<CommandId> = self.unstarted.drain().map(|(_, command_id)| command_id).collect();
+        ids.extend(self.started.drain().map(|(_, command)| command.command_id));
+        ids.sort_unstable();
+        ids
     }
 
     /// Makes the command of a query wait for the result of a follow-up. This must precede the end of the query.

@@ -155,20 +155,6 @@ async fn region_put_ends_after_its_last_lookup() {
 }
 
 #[tokio::test]
-async fn put_that_finished_unobserved_ends_for_the_next_observer() {
-    let mut fixture = Fixture::new();
-    let id = fixture.start_put(LARGE_VALUE_THRESHOLD + 1, RecordScope::Region);
-    let end = fixture.end_signal(id);
-    fixture.ctx.set_observer(None);
-    fixture.finish_query(id);
-
-    let (signal_tx, signal_rx) = mpsc::channel();
-    fixture.ctx.set_observer(Some(Box::new(SignalForwarder(signal_tx))));
-    fixture.queries.emit_unreported(&mut fixture.ctx);
-    assert_eq!(signal_rx.try_iter().collect::<Vec<_>>(), [end]);
-}
-
-#[tokio::test]
 async fn step_commands_end_in_order_or_when_no_query_is_left() {
     let mut fixture = Fixture::new();
     for command_id in [1, 2, 3].map(CommandId) {

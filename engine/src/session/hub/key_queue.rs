@@ -1,9 +1,10 @@
 //! Keeps commands on the same key in order when they are typed or pasted in quick succession.
 //!
-//! Without this, `get a` could overtake `put a b`, and `kill holders:2:a` could find no holders. All other commands run
-//! concurrently.
+//! Without this, `get a` could overtake `put a b`, and `kill holders:2:a` could find no holders. A `be` neither
+//! overtakes a waiting command nor is overtaken, so that each command runs on the node that it was typed for. All other
+//! commands run concurrently.
 
-use std::collections::VecDeque;
+use std::collections::{HashSet, VecDeque};
 
 use crate::{
     command::{Command, DemoCommand, DirectQuery, NodeCommand, NodeSelector},
@@ -31,27 +32,29 @@ pub(in crate::session) enum Scheduling {
     InKeyOrder,
 }
 
-/// An unfinished command on a key.
+/// A command that waits, or that others may have to wait for.
 struct QueuedCommand {
     id: CommandId,
     line: String,
-    key: Key,
+    key: Option<Key>,
+    switches_node: bool,
+    /// Whether queries are paused after this command, if it is `pause` or `resume`.
+    pauses: Option<bool>,
     /// `None` once the command has been dispatched.
     dispatch: Option<Dispatch>,
 }
 
-/// The observed node's unfinished commands on keys, in the order in which they were submitted.
+/// The unfinished commands, in the order in which they were submitted.
 #[derive(Default)]
 pub(super) struct KeyQueue {
     commands: Vec<QueuedCommand>,
-    /// While queries are paused, no command waits, because they would only finish after a later `step` or `resume`.
+    /// No command waits for a paused query, which would only finish after a later `step` or `resume`.
     is_paused: bool,
     /// The commands that had to wait, and then found the inbox full.
     refused: VecDeque<(CommandId, String)>,
 }
 
 impl KeyQueue {
-    /// Dispatches a command, or queues it and returns the line of the command that it waits for.
     pub(super) fn submit(
         &mut self,
         id: CommandId,
@@ -59,48 +62,45 @@ impl KeyQueue {
         command: &Command,
         scheduling: Scheduling,
         dispatch: Dispatch,
-    ) -> Result<Option<String>, InboxFull> {
-        let key = match scheduling {
-            Scheduling::Immediate => None,
-            Scheduling::InKeyOrder => self.command_key(command),
+    ) -> Result<(), InboxFull> {
+        if scheduling == Scheduling::Immediate {
+            return dispatch();
+        }
+        let pauses = match command {
+            Command::Node(NodeCommand::Pause) => Some(true),
+            Command::Node(NodeCommand::Resume) => Some(false),
+            _ => None,
         };
-        let blocked_by = key.as_ref().and_then(|key| self.blocking_command(key)).map(|queued| queued.line.clone());
-
-        let dispatch = if blocked_by.is_some() {
-            Some(dispatch)
+        let mut queued = QueuedCommand {
+            id,
+            line: line.to_owned(),
+            key: self.command_key(command),
+            switches_node: matches!(command, Command::Demo(DemoCommand::Be { .. })),
+            pauses,
+            dispatch: None,
+        };
+        if self.blocker(&queued, &self.commands).is_some() {
+            queued.dispatch = Some(dispatch);
         } else {
             dispatch()?;
-            None
-        };
-        if let Some(key) = key {
-            self.commands.push(QueuedCommand { id, line: line.to_owned(), key, dispatch });
+            if let Some(is_paused) = pauses {
+                self.set_paused(is_paused);
+            }
         }
-
-        match command {
-            Command::Node(NodeCommand::Pause) => self.on_paused(),
-            Command::Node(NodeCommand::Resume) => self.on_resumed(),
-            _ => {}
-        }
-        Ok(blocked_by)
+        self.commands.push(queued);
+        Ok(())
     }
 
-    /// Returns the line of the last command that is waiting, and the line of the command that it waits for.
-    pub(super) fn last_waiting(&self) -> Option<(&str, &str)> {
+    /// Returns the ID and line of the last command that is waiting, and the line of the command that it waits for.
+    pub(super) fn last_waiting(&self) -> Option<(CommandId, &str, &str)> {
         let index = self.commands.iter().rposition(|queued| queued.dispatch.is_some())?;
         let waiting = &self.commands[index];
-        let earlier = self.commands[..index].iter().rfind(|queued| queued.key == waiting.key)?;
-        Some((&waiting.line, &earlier.line))
+        Some((waiting.id, &waiting.line, &self.blocker(waiting, &self.commands[..index])?.line))
     }
 
-    /// Removes a finished command, and dispatches the next one on its key.
     pub(super) fn on_finished(&mut self, command_id: CommandId) {
-        let Some(index) = self.commands.iter().position(|queued| queued.id == command_id) else { return };
-        let finished = self.commands.remove(index);
-
-        let Some(next) = self.commands.iter_mut().find(|queued| queued.key == finished.key) else { return };
-        if next.dispatch.take().is_some_and(|dispatch| dispatch().is_err()) {
-            self.refused.push_back((next.id, next.line.clone()));
-        }
+        self.commands.retain(|queued| queued.id != command_id);
+        self.dispatch_unblocked();
     }
 
     /// Returns a command that was refused when its turn came. The caller must end it.
@@ -108,37 +108,45 @@ impl KeyQueue {
         self.refused.pop_front()
     }
 
-    pub(super) fn on_paused(&mut self) {
-        self.is_paused = true;
-        self.dispatch_all();
+    pub(super) fn set_paused(&mut self, is_paused: bool) {
+        self.is_paused = is_paused;
+        self.dispatch_unblocked();
     }
 
-    pub(super) fn on_resumed(&mut self) {
-        self.is_paused = false;
+    /// Stops waiting for the commands that the observed node was running, since their results will never come.
+    pub(super) fn on_node_stopped(&mut self) {
+        self.commands.retain(|queued| queued.dispatch.is_some() || queued.switches_node);
+        self.dispatch_unblocked();
     }
 
-    /// Dispatches all waiting commands and empties the queue.
-    ///
-    /// This is needed when results will no longer be reported, because the node has stopped or another one is observed.
-    pub(super) fn flush(&mut self) {
-        self.dispatch_all();
-        self.commands.clear();
-    }
-
-    fn dispatch_all(&mut self) {
-        for queued in &mut self.commands {
-            if queued.dispatch.take().is_some_and(|dispatch| dispatch().is_err()) {
-                self.refused.push_back((queued.id, queued.line.clone()));
+    /// Applies the rule of [`Self::blocker`] to all commands in one pass.
+    fn dispatch_unblocked(&mut self) {
+        let mut busy_keys = HashSet::new();
+        let mut is_any_waiting = false;
+        for QueuedCommand { id, line, key, switches_node, pauses, dispatch } in &mut self.commands {
+            let is_key_busy = key.as_ref().is_some_and(|key| !busy_keys.insert(key));
+            let is_blocked = (is_key_busy && !self.is_paused) || (*switches_node && is_any_waiting);
+            if let Some(dispatch) = dispatch.take_if(|_| !is_blocked) {
+                match dispatch() {
+                    Ok(()) => self.is_paused = pauses.unwrap_or(self.is_paused),
+                    Err(InboxFull) => self.refused.push_back((*id, line.clone())),
+                }
             }
+            if *switches_node {
+                return;
+            }
+            is_any_waiting |= dispatch.is_some();
         }
     }
 
-    /// Returns the command that a new command on `key` has to wait for.
-    fn blocking_command(&self, key: &Key) -> Option<&QueuedCommand> {
-        if self.is_paused {
-            return None;
-        }
-        self.commands.iter().rfind(|queued| queued.key == *key)
+    /// Returns the latest of the `earlier` commands that `command` has to wait for.
+    fn blocker<'a>(&self, command: &QueuedCommand, earlier: &'a [QueuedCommand]) -> Option<&'a QueuedCommand> {
+        earlier.iter().rfind(|other| {
+            let has_same_key = command.key.is_some() && other.key == command.key;
+            other.switches_node
+                || (command.switches_node && other.dispatch.is_some())
+                || (has_same_key && !self.is_paused)
+        })
     }
 
     /// Returns the key that a command operates on, or by which it selects nodes.
@@ -170,7 +178,7 @@ impl KeyQueue {
             NodeSelector::ByKey { key, .. } => Some(key),
             _ => None,
         })?;
-        key.clone().or_else(|| self.commands.last().map(|queued| queued.key.clone()))
+        key.clone().or_else(|| self.commands.iter().rev().find_map(|queued| queued.key.clone()))
     }
 }
 
@@ -196,7 +204,6 @@ mod tests {
             let mut blocked_by = Vec::new();
             for (command_id, &line) in (1..).map(CommandId).zip(lines) {
                 let command = parse(line, &|_| NameMatch::None).expect(line);
-                let scheduling = if line == "resume" { Scheduling::Immediate } else { Scheduling::InKeyOrder };
 
                 let dispatched = Arc::clone(&self.dispatched);
                 let owned_line = line.to_owned();
@@ -204,11 +211,24 @@ mod tests {
                     dispatched.lock().push(owned_line);
                     Ok(())
                 });
-
-                let result = self.queue.submit(command_id, line, &command, scheduling, dispatch);
-                blocked_by.push(result.expect("the inbox has room"));
+                self.queue.submit(command_id, line, &command, Scheduling::InKeyOrder, dispatch).expect(line);
+                let waiting = self.queue.last_waiting().filter(|(id, ..)| *id == command_id);
+                blocked_by.push(waiting.map(|(.., blocker)| blocker.to_owned()));
             }
             blocked_by
+        }
+    }
+
+    #[test]
+    fn be_keeps_its_place_among_waiting_commands() {
+        let lines = ["put a 1", "put a 2", "be n5", "get b", "be far:1"];
+        let mut fixture = Fixture::default();
+        fixture.submit_all(&lines);
+        assert_eq!(*fixture.dispatched.lock(), lines[..1]);
+
+        for (finished_id, dispatched_count) in [(1, 3), (2, 3), (3, 4), (4, 5)] {
+            fixture.queue.on_finished(CommandId(finished_id));
+            assert_eq!(*fixture.dispatched.lock(), lines[..dispatched_count]);
         }
     }
 
@@ -217,17 +237,16 @@ mod tests {
         let put = "put a b";
         let kill = "kill holders:2:a";
         let get = "get a";
-        let be = "be far:1";
         let provide = "provide c";
         let mut fixture = Fixture::default();
 
-        let blocked_by = fixture.submit_all(&[put, kill, "get b", "kill n3", get, be, provide, "kill holders:1"]);
+        let blocked_by = fixture.submit_all(&[put, kill, "get b", "kill n3", get, provide, "kill holders:1"]);
 
-        let expected = [None, Some(put), None, None, Some(kill), Some(get), None, Some(provide)];
+        let expected = [None, Some(put), None, None, Some(kill), None, Some(provide)];
         assert_eq!(blocked_by, expected.map(|line| line.map(str::to_owned)));
         assert_eq!(*fixture.dispatched.lock(), [put, "get b", "kill n3", provide]);
 
-        for (finished_id, released_line) in [(1, kill), (2, get), (5, be), (7, "kill holders:1")] {
+        for (finished_id, released_line) in [(1, kill), (2, get), (6, "kill holders:1")] {
             fixture.queue.on_finished(CommandId(finished_id));
             assert_eq!(fixture.dispatched.lock().last().map(String::as_str), Some(released_line));
         }
@@ -243,8 +262,7 @@ mod tests {
         assert_eq!(blocked_by, expected.map(|line| line.map(str::to_owned)));
         assert_eq!(*fixture.dispatched.lock(), ["put a b", "pause", "get a", "get a", "resume"]);
 
-        // The queue is flushed when another node is selected.
-        fixture.queue.flush();
+        fixture.queue.on_node_stopped();
         assert_eq!(fixture.dispatched.lock().len(), 6);
     }
 }

@@ -30,6 +30,15 @@ pub struct CommandOutcome {
 }
 
 impl CommandOutcome {
+    /// Returns the outcome of a recent command of the node, or `None` if it has not ended.
+    pub fn find(state: &State, command_id: CommandId) -> Option<Self> {
+        if let Some(answer) = state.notices.answer_to(command_id) {
+            return Some(Self::from_answer(command_id, answer));
+        }
+        let query = state.queries.for_command(command_id).filter(|query| query.finished.is_some())?;
+        Self::from_query(command_id, query, state)
+    }
+
     fn from_answer(command_id: CommandId, answer: &CommandReply) -> Self {
         let notice = NoticeKind::CommandResult(answer.clone());
         Self::new(command_id, answer.code, notice)
@@ -141,10 +150,9 @@ impl CommandTracker {
                     self.end_command(CommandOutcome::from_step(command_id, *step, &recipients));
                 }
             }
-            Event::Paused => self.queue.on_paused(),
-            Event::Resumed => self.queue.on_resumed(),
-            Event::Looking { .. } => self.queue.flush(),
-            Event::NodeStopped { peer, .. } if *peer == state.session.peer => self.queue.flush(),
+            Event::Paused => self.queue.set_paused(true),
+            Event::Resumed => self.queue.set_paused(false),
+            Event::NodeStopped { peer, .. } if *peer == state.session.peer => self.queue.on_node_stopped(),
             _ => {}
         }
         Derived::Nothing
@@ -161,8 +169,11 @@ impl CommandTracker {
 
     fn on_command_finished(&mut self, command_id: CommandId, answer: &CommandReply, state: &State) {
         let mut outcome = CommandOutcome::from_answer(command_id, answer);
-        if let Some(ReplyDetail::TableRead(peer)) = &answer.detail {
-            outcome.peers = remote_table_entries(peer, state);
+        match &answer.detail {
+            Some(ReplyDetail::TableRead(peer)) => outcome.peers = remote_table_entries(peer, state),
+            // If the next node is paused, its snapshot says so.
+            Some(ReplyDetail::NodeSelected(_)) => self.queue.set_paused(false),
+            _ => {}
         }
         self.emit_outcome(outcome);
     }
