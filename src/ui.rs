@@ -25,7 +25,7 @@ pub use action::ClickTarget;
 pub use lists::{
     MAX_FILTERED_RECORDS,
     rows::{Row, RowAnchor, Rows},
-    sort::Sort,
+    sort::{Sort, SortColumn},
 };
 pub use navigation::{Focus, page_stack::MAX_CENSUS_PEERS};
 pub use page::{OpenPage, Page, Topic};

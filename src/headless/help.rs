@@ -2,7 +2,7 @@
 
 use crate::ui::prompt::key_names::{command_for_key, describe_command, expand_page_references};
 use kadscope_engine::{
-    command::{COMMANDS, CandidateKind, commands_mentioning},
+    command::{COMMANDS, commands_mentioning},
     glossary,
 };
 

@@ -2,7 +2,7 @@
 
 use super::{Pane, Row};
 use kadscope_engine::{
-    command::{ChangeFilter, Listing, SessionCommand},
+    command::{ChangeFilter, Listing},
     dht::{Key, PeerId, QueryId},
     event::RecordKind,
     state::records::RecordId,

@@ -21,8 +21,7 @@ use kadscope_engine::{
     command::{Command, Listing, NodeCommand, ScriptCommand, SessionCommand, parse},
     dht::Kind,
     event::CommandId,
-    replay::{PlayerCommand, SeekDirection, UNAVAILABLE_IN_REPLAY_MESSAGE},
-    session::NEEDS_DEMO_MESSAGE,
+    replay::{PlayerCommand, SeekDirection},
     state::{DemoNetwork, State, resolve_peer_name},
 };
 

@@ -20,7 +20,7 @@ use super::{
     panes::records,
     widgets::{
         canvas::{Canvas, padded, split_left},
-        columns::title,
+        columns::sorted_title,
         frame::{self, Legend},
         line::{Part, part},
         names,
@@ -30,10 +30,7 @@ use super::{
     },
 };
 use crate::ui::{ClickTarget, Page, lists::orders::ChangeColumn};
-use kadscope_engine::{
-    command::{Listing, SessionCommand},
-    event::RecordKind,
-};
+use kadscope_engine::{command::Listing, event::RecordKind};
 
 /// A key in a title is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 60;
@@ -110,10 +107,10 @@ fn list_settings(scene: &Scene, page: &Page) -> Vec<Part> {
     if matches!(page, Page::RoutingChanges(_)) {
         let sort = ui.orders().changes;
         let order = match sort.column {
-            ChangeColumn::Time if sort.is_reversed => "oldest first",
-            ChangeColumn::Time => "newest first",
-            ChangeColumn::Bucket => title!(sort, ChangeColumn::Bucket, "by bucket"),
-            ChangeColumn::Peer => title!(sort, ChangeColumn::Peer, "by peer"),
+            ChangeColumn::Time if sort.is_reversed => "oldest first".to_owned(),
+            ChangeColumn::Time => "newest first".to_owned(),
+            ChangeColumn::Bucket => sorted_title(sort, ChangeColumn::Bucket, "by bucket"),
+            ChangeColumn::Peer => sorted_title(sort, ChangeColumn::Peer, "by peer"),
         };
         parts.push(part(2, order, theme.quiet));
     }

@@ -8,7 +8,7 @@ use super::{
     interpretation::{Interpretation, NameMatch},
     kubo::explain_kubo_command,
     pasted,
-    spec::{CommandSpec, arguments::ArgumentReader},
+    spec::arguments::ArgumentReader,
     table,
     words::Words,
 };

@@ -13,7 +13,7 @@ use crate::ui::{
     page::{Page, Topic},
 };
 use kadscope_engine::{
-    command::{Listing, SessionCommand},
+    command::Listing,
     dht::{PeerId, QueryId},
     state::{DemoNetwork, Notice, State, demo::LifecycleState, filter::matches_filter, notices::NoticeKind},
 };

@@ -7,7 +7,13 @@ use crate::{
     view::{
         Scene,
         panes::records,
-        widgets::{canvas::to_u16, columns::Columns, names, page_writer::PageWriter, pulse, text},
+        widgets::{
+            canvas::to_u16,
+            columns::{Column, Columns},
+            names,
+            page_writer::PageWriter,
+            pulse, text,
+        },
     },
 };
 use kadscope_engine::{
@@ -70,7 +76,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
     let columns = peer_columns(scene, rounds, best_value, page.width);
     let table_width = to_u16(page.width).saturating_sub(1);
     let indented = |line: Line<'static>| std::iter::once(Span::raw(" ")).chain(line.spans).collect::<Line>();
-    page.line(indented(columns.titles(table_width, scene.theme.quiet, |_, _| None)));
+    page.line(indented(columns.titles(table_width, scene.theme.quiet)));
     for (copy, rank) in last.copies.closest.iter().zip(1..) {
         page.row(Row::Peer(copy.peer), vec![indented(columns.line(table_width, &(copy, rank)))]);
     }
@@ -146,23 +152,25 @@ fn peer_columns<'a>(
     let mark = move |copy: &PeerCopy| CopyStatus::classify(copy, best_value);
 
     Columns::<(&PeerCopy, usize)>::new()
-        .text("rank", [4, 4], 0, |(_, rank), _| format!("#{rank}"))
-        .text("peer", [17, 17], 1, |(copy, _), _| names::full(scene, &copy.peer))
-        .text(result_title, [13, 13], 2, move |(copy, _), _| {
+        .with(Column::text("rank"), |(_, rank), _| format!("#{rank}"))
+        .with(Column::text("peer").width(17), |(copy, _), _| names::full(scene, &copy.peer))
+        .with(Column::text("result").title(result_title).width(13), move |(copy, _), _| {
             Line::styled(mark(copy).label(rounds.kind), mark_span(scene, mark(copy)).style)
         })
-        .text(expiry_title, [8, 8], 3, |(copy, _), _| match (&copy.value, copy.expires_in) {
-            (None, _) => Line::default(),
-            (Some(_), None) => Line::raw("unknown"),
-            (Some(_), Some(remaining)) => Line::raw(records::format_remaining(remaining)),
+        .with(Column::text("expiry").title(expiry_title).width(8), |(copy, _), _| {
+            match (&copy.value, copy.expires_in) {
+                (None, _) => Line::default(),
+                (Some(_), None) => Line::raw("unknown"),
+                (Some(_), Some(remaining)) => Line::raw(records::format_remaining(remaining)),
+            }
         })
-        .text("rounds", [rounds_width; 2], 4, |(copy, _), width| {
+        .with(Column::text("rounds").width(rounds_width), |(copy, _), width| {
             let shown = rounds.summaries.iter().skip(rounds.summaries.len().saturating_sub(width));
             let mark =
                 |round: &RoundSummary| round.get(&copy.peer).map_or(Span::raw(" "), |mark| mark_span(scene, mark));
             shown.map(mark).collect::<Line>()
         })
-        .text("details", [1, usize::MAX], 5, move |(copy, _), _| {
+        .with(Column::text("details").width(1).fill(), move |(copy, _), _| {
             let has_other_value = mark(copy) == CopyStatus::HasOther;
             let details = text::escape(&format_details(scene, rounds, copy, has_other_value)).into_owned();
             Line::styled(details, if has_other_value { theme.bad } else { theme.quiet })

@@ -13,7 +13,7 @@ use crate::{
     view::{Scene, widgets::page_writer::PageWriter},
 };
 use kadscope_engine::{
-    command::{COMMANDS, CandidateKind, CommandSpec, commands_mentioning},
+    command::{COMMANDS, CommandSpec, commands_mentioning},
     glossary::{self, Section},
     state::filter::matches_filter,
 };

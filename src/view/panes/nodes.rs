@@ -15,7 +15,7 @@ use crate::{
         diagrams::map,
         widgets::{
             canvas::{Canvas, split_left},
-            columns::{Columns, title},
+            columns::{Column, Columns},
             frame::{self, Legend, Searched},
             line::{Part, part},
             list::Overflow,
@@ -192,7 +192,6 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
     // Without a key, distances are measured from this node, which would always be the closest itself.
     let closest = demo.closest(origin, state.session.k, target.is_none().then_some(&state.session.peer));
 
-    let width_if = |is_shown: bool, width: usize| if is_shown { [width, width] } else { [0, 0] };
     let name_width = names::demo_name_width(scene).max(5);
     let shows_holders =
         target.as_ref().is_some_and(|target| are_holders_known(scene, target)) && !scene.hides_holders();
@@ -210,32 +209,35 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
     };
 
     Columns::<NodeIndex>::styled(row_style)
-        .text(title!(sort, NodeColumn::Node, "node"), [name_width; 2], 0, |index, _| index.to_string())
-        .text("", [3, 3], 3, |index, _| if is_this_node(index) { "you" } else { "" })
-        .text("ID", [TAIL; 2], 8, |index, _| Line::styled(short_id(&node(index).peer), theme.quiet))
-        .text(title!(sort, NodeColumn::Status, "state"), [9, 9], 2, |index, _| status(scene, node(index)))
-        .number("side", width_if(demo.conditions.partition_count > 0, 4), 5, |index, _| {
+        .with(Column::text("node").sorts(*sort, NodeColumn::Node).width(name_width), |index, _| index.to_string())
+        .with(Column::text("marks").title("").width(3), |index, _| if is_this_node(index) { "you" } else { "" })
+        .with(Column::text("ID").width(TAIL), |index, _| Line::styled(short_id(&node(index).peer), theme.quiet))
+        .with(Column::text("state").sorts(*sort, NodeColumn::Status).width(9), |index, _| status(scene, node(index)))
+        .with(Column::number("side").only_if(demo.conditions.partition_count > 0), |index, _| {
             Line::styled((node(index).partition + 1).to_string(), theme.active)
         })
-        .number(title!(sort, NodeColumn::Distance, "shared"), [7, 7], 6, |index, _| {
+        .with(Column::number("shared").sorts(*sort, NodeColumn::Distance).width(7), |index, _| {
             node(index).position.common_prefix(origin).to_string()
         })
-        .number("rank", [4, 4], 5, |index, _| rank(&closest, index))
-        .text(title!(sort, NodeColumn::Holder, "key"), width_if(shows_holders, 7), 4, |index, _| {
+        .with(Column::number("rank"), |index, _| rank(&closest, index))
+        .with(Column::text("key").sorts(*sort, NodeColumn::Holder).width(7).only_if(shows_holders), |index, _| {
             Line::styled(if node_list.is_holder(*index) { "■ holds" } else { "" }, theme.mark)
         })
-        .number(title!(sort, NodeColumn::TableSize, "table"), width_if(shows_stats, 6), 9, |index, _| {
+        .with(Column::number("table").sorts(*sort, NodeColumn::TableSize).width(6).only_if(shows_stats), |index, _| {
             if_running(index, node(index).table_size)
         })
-        .number(title!(sort, NodeColumn::Connections, "conns"), width_if(shows_stats, 6), 11, |index, _| {
-            if_running(index, node(index).connection_count)
-        })
-        .number(title!(sort, NodeColumn::Keys, "keys"), width_if(shows_stats, 5), 10, |index, _| {
+        .with(
+            Column::number("conns").sorts(*sort, NodeColumn::Connections).width(6).only_if(shows_stats),
+            |index, _| if_running(index, node(index).connection_count),
+        )
+        .with(Column::number("keys").sorts(*sort, NodeColumn::Keys).width(5).only_if(shows_stats), |index, _| {
             if_running(index, node(index).record_count)
         })
-        .number(title!(sort, NodeColumn::RequestsServed, "served"), width_if(shows_stats, 7), 12, |index, _| {
-            node(index).requests_served.to_string()
-        })
+        .with(
+            Column::number("served").sorts(*sort, NodeColumn::RequestsServed).width(7).only_if(shows_stats),
+            |index, _| node(index).requests_served.to_string(),
+        )
+        .hide_first(&["served", "conns", "keys", "table", "ID", "shared", "rank", "side", "key", "marks", "state"])
         .draw(canvas, area, scene, Pane::Nodes, rows);
 }
 

@@ -13,7 +13,7 @@ use crate::{
         widgets::{
             bits,
             canvas::{Canvas, padded, split_top, to_u16},
-            columns::{Columns, title},
+            columns::{Column, Columns},
             frame::{self, Legend, Searched},
             line::{Part, part},
             names::demo_name_width,
@@ -41,6 +41,11 @@ const MIN_DETAILED_WIDTH: u16 = 70;
 
 /// The priority of the count of connected peers in the title.
 const CONNECTED_PRIORITY: u8 = 3;
+const HIDDEN_FIRST: &[&str] =
+    &["since", "chart", "TTL", "mDNS", "agent", "seen", "bucket", "found by", "ping", "address"];
+/// Demo nodes all have the same agent, and were found in the same way.
+const HIDDEN_FIRST_IN_DEMO: &[&str] =
+    &["since", "agent", "chart", "TTL", "mDNS", "found by", "ID", "seen", "bucket", "ping", "address", "hash"];
 
 /// Returns how many rows the pane could fill.
 pub(crate) fn preferred_rows(scene: &Scene) -> u16 {
@@ -206,7 +211,6 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let Scene { state, demo, ui, theme, now } = *scene;
     let is_demo = demo.exists();
     let is_detailed = area.width >= MIN_DETAILED_WIDTH;
-    let width_if = |is_shown: bool, widths: [usize; 2]| if is_shown { widths } else { [0, 0] };
 
     let name_width = if is_demo && demo.guests.iter().len() == 0 { demo_name_width(scene) } else { TAIL };
     let status_width = if is_detailed { "× unreachable".chars().count() } else { 1 };
@@ -214,12 +218,18 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let has_announcements = is_detailed && !state.mdns.announcements.is_empty();
     let active_peers = incoming::recent_senders(scene);
 
-    let widest = |format: fn(&Scene, &Peer) -> String, min_width: usize| {
+    let widest = |format: fn(&Scene, &Peer) -> String| {
         let peers = rows.iter().filter_map(|(_, row)| row.peer);
-        [min_width, peers.map(|peer| text::width(&format(scene, peer))).fold(min_width, usize::max)]
+        peers.map(|peer| text::width(&format(scene, peer))).fold(1, usize::max)
     };
-    let address_widths = if is_detailed { widest(full_address, if is_demo { 11 } else { 24 }) } else { [13, 40] };
-    let agent_widths = width_if(is_detailed && !ui.is_presenting(), widest(agent, 12));
+    let (address_width, max_address_width) = match (is_detailed, is_demo) {
+        (true, true) => (11, widest(full_address)),
+        (true, false) => (24, widest(full_address)),
+        (false, _) => (13, 40),
+    };
+    let max_hash_width = if area.width >= 50 { 20 } else { 15 };
+    let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { 7 };
+    let chart_width = PING_CHART_WIDTH + " max 999 ms".len();
     let has_chart = |peer: &Peer| peer.rtt_history.recent(now, PING_CHART_WIDTH).flatten().next().is_some();
     let has_charts = is_detailed && rows.iter().filter_map(|(_, row)| row.peer).any(has_chart);
 
@@ -235,51 +245,64 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     };
 
     Columns::<PeerRow>::new()
-        .text(status_title, [status_width; 2], 0, |row, _| {
+        .with(Column::text("status").title(status_title).width(status_width), |row, _| {
             let label = StatusLabel::for_peer(scene, &row.id);
             if is_detailed { label.to_line() } else { Line::styled(label.glyph, label.style) }
         })
-        .text(title!(sort, PeerColumn::Name, "peer"), [name_width, name_width + 1], 0, |row, _| {
+        .with(Column::text("peer").sorts(sort, PeerColumn::Name).width(name_width).up_to(name_width + 1), |row, _| {
             let is_active = active_peers.contains(&row.id) || has_request_in_flight(scene, &row.id);
             let style = if is_active { theme.active.patch(theme.strong) } else { Style::new() };
             Line::styled(crate::view::widgets::names::short(scene, &row.id), style)
         })
-        .text("ID", width_if(is_demo && is_detailed, [TAIL, TAIL + 1]), 6, |row, _| quiet(short_id(&row.id)))
-        .text("hash", width_if(is_demo, [9, if area.width >= 50 { 20 } else { 15 }]), 1, |row, width| {
+        .with(Column::text("ID").width(TAIL).up_to(TAIL + 1).only_if(is_demo && is_detailed), |row, _| {
+            quiet(short_id(&row.id))
+        })
+        .with(Column::text("hash").width(9).up_to(max_hash_width).only_if(is_demo), |row, width| {
             let bit_count = to_u16((width + 1) / 5 * 4);
             Line::from(bits::with_shared_prefix(theme, &state.peers.position(&row.id), row.cpl, bit_count))
         })
-        .text("found by", width_if(!is_demo || is_detailed, [9, 10]), if is_demo { 7 } else { 3 }, |row, _| {
+        .with(Column::text("found by").width(9).up_to(10).only_if(!is_demo || is_detailed), |row, _| {
             row.peer.map(|peer| found_by(scene, peer))
         })
-        .text("address", width_if(has_addresses, address_widths), 1, |row, _| {
+        .with(Column::text("address").width(address_width).up_to(max_address_width).only_if(has_addresses), |row, _| {
             row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { short_address(scene, peer) })
         })
-        .number(
-            title!(sort, PeerColumn::Bucket, "bucket"),
-            [7, if is_demo && !is_detailed { usize::MAX } else { 7 }],
-            if sort.column == PeerColumn::Bucket { 0 } else { 4 },
+        .with(
+            Column::number("bucket")
+                .sorts(sort, PeerColumn::Bucket)
+                .width(7)
+                .up_to(max_bucket_width)
+                .pinned_if(sort.column == PeerColumn::Bucket),
             |row, _| bucket(scene, row),
         )
-        .number(
-            title!(sort, PeerColumn::Ping, "ping"),
-            [6, 7],
-            if sort.column == PeerColumn::Ping { 0 } else { 2 },
+        .with(
+            Column::number("ping")
+                .sorts(sort, PeerColumn::Ping)
+                .width(6)
+                .up_to(7)
+                .pinned_if(sort.column == PeerColumn::Ping),
             |row, _| row.peer.and_then(Peer::current_rtt).map(|rtt| quiet(text::format_short_duration(rtt))),
         )
-        .number("seen", width_if(is_detailed, [6, 6]), 5, |row, _| row.peer.and_then(|peer| peer.last_seen).map(age))
-        .number("mDNS", width_if(has_announcements, [6, 6]), 9, |row, _| {
+        .with(Column::number("seen").width(6).only_if(is_detailed), |row, _| {
+            row.peer.and_then(|peer| peer.last_seen).map(age)
+        })
+        .with(Column::number("mDNS").width(6).only_if(has_announcements), |row, _| {
             announcement(row).map(|received| age(received.received_at))
         })
-        .number("TTL", width_if(has_announcements, [6, 6]), 10, |row, _| {
+        .with(Column::number("TTL").width(6).only_if(has_announcements), |row, _| {
             announcement(row).map(|received| peer_status::format_time_left(scene, received))
         })
-        .text("ping, last minute", width_if(has_charts, [PING_CHART_WIDTH + " max 999 ms".len(); 2]), 11, |row, _| {
+        .with(Column::text("chart").title("ping, last minute").width(chart_width).only_if(has_charts), |row, _| {
             pulse::ping_chart(scene, row.peer?, PING_CHART_WIDTH)
         })
-        // Demo nodes all report the same agent.
-        .text("agent", agent_widths, if is_demo { 12 } else { 8 }, |row, _| row.peer.map(|peer| agent(scene, peer)))
-        .number("since", width_if(is_detailed, [6, 6]), 13, |row, _| row.peer.map(|peer| age(peer.discovered_at)))
+        .with(
+            Column::text("agent").width(12).up_to(widest(agent)).only_if(is_detailed && !ui.is_presenting()),
+            |row, _| row.peer.map(|peer| agent(scene, peer)),
+        )
+        .with(Column::number("since").width(6).only_if(is_detailed), |row, _| {
+            row.peer.map(|peer| age(peer.discovered_at))
+        })
+        .hide_first(if is_demo { HIDDEN_FIRST_IN_DEMO } else { HIDDEN_FIRST })
         .draw(canvas, area, scene, pane, rows);
 }
 

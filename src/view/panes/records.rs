@@ -21,7 +21,7 @@ use crate::{
         Scene,
         widgets::{
             canvas::{Canvas, padded, split_top, to_u16},
-            columns::{Columns, KeyText, title},
+            columns::{Column, Columns, KeyText},
             frame::{self, Legend, Searched},
             line::{self, Part, part},
             names, text,
@@ -161,33 +161,34 @@ fn draw_history(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
 fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &RecordEntry)>, has_detail: bool) {
     let has_expired_record = rows.iter().any(|(_, record)| record.is_expired(scene.now));
     let has_expired_copies = rows.iter().any(|(_, record)| expired_copies(scene, record).is_some());
-    let expiry_widths = match (has_expired_copies, has_expired_record) {
-        (true, _) if area.width >= MIN_WIDTH_FOR_EXPIRED_COPIES => [EXPIRED_COPIES_WIDTH, EXPIRED_COPIES_WIDTH],
-        (_, true) => [
-            if area.width >= MIN_WIDTH_FOR_EXPIRED_LABEL { EXPIRED_LABEL_WIDTH } else { TIME_WIDTH },
-            EXPIRED_LABEL_WIDTH,
-        ],
-        (_, false) => [TIME_WIDTH, TIME_WIDTH],
+    let (expiry_width, max_expiry_width) = match (has_expired_copies, has_expired_record) {
+        (true, _) if area.width >= MIN_WIDTH_FOR_EXPIRED_COPIES => (EXPIRED_COPIES_WIDTH, EXPIRED_COPIES_WIDTH),
+        (_, true) if area.width >= MIN_WIDTH_FOR_EXPIRED_LABEL => (EXPIRED_LABEL_WIDTH, EXPIRED_LABEL_WIDTH),
+        (_, true) => (TIME_WIDTH, EXPIRED_LABEL_WIDTH),
+        (_, false) => (TIME_WIDTH, TIME_WIDTH),
     };
+    let max_key_width = usize::from(area.width / 6).max(12);
 
     let Scene { state, now, .. } = *scene;
     let neighbors = Neighbors::new(state);
     let short_name = |peer: PeerId| names::short(scene, &peer);
     let sort = if scene.ui.top_page().is_none() { scene.ui.orders().records } else { Sort::default() };
-    let unless_detail = |widths: [usize; 2]| if has_detail { [0, 0] } else { widths };
-    let unless_sorted = |column: RecordColumn, priority: u8| if sort.column == column { 0 } else { priority };
     Columns::<&RecordEntry>::styled(|record| record_style(scene, record))
-        .text(title!(sort, RecordColumn::Key, "key"), [10, usize::from(area.width / 6).max(12)], 0, |record, _| {
+        .with(Column::text("key").sorts(sort, RecordColumn::Key).width(10).up_to(max_key_width), |record, _| {
             KeyText(scene.state.key_label(&record.identity.key))
         })
-        .text("value or provider", [17, usize::MAX], 2, |record, _| match record.identity.provider() {
+        .with(Column::text("value or provider").fill(), |record, _| match record.identity.provider() {
             Some(provider) => format!("provided by {}", names::short_or_you(scene, &provider)),
             None => format_value(record),
         })
-        .number(title!(sort, RecordColumn::Size, "size"), [7, 7], unless_sorted(RecordColumn::Size, 6), |record, _| {
-            record.identity.provider().is_none().then(|| format!("{} B", record.size))
-        })
-        .text("origin", [18, 22], 3, |record, width| {
+        .with(
+            Column::number("size")
+                .sorts(sort, RecordColumn::Size)
+                .width(7)
+                .pinned_if(sort.column == RecordColumn::Size),
+            |record, _| record.identity.provider().is_none().then(|| format!("{} B", record.size)),
+        )
+        .with(Column::text("origin").width(18).up_to(22), |record, width| {
             let origin = if let Some(replacement) = &record.replacement {
                 Span::styled(format!("replaced by {}", short_name(replacement.publisher)), scene.theme.bad)
             } else {
@@ -196,18 +197,24 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
             };
             line::truncate(origin.into(), width)
         })
-        .text("publisher", unless_detail([10, 12]), 8, |record, _| record.publisher.map(short_name))
-        .text("rank", unless_detail([10, 11]), 7, |record, _| neighbors.format_rank(&record.identity.key))
-        .text("TTL left", [8, 12], 5, |record, width| ttl_bar(scene, record, width))
-        .number(title!(sort, RecordColumn::Expiry, "expires"), expiry_widths, 1, |record, width| {
-            format_expiry(scene, record, width)
+        .with(Column::text("publisher").width(10).up_to(12).only_if(!has_detail), |record, _| {
+            record.publisher.map(short_name)
         })
-        .number("resend", [8, 8], 9, |record, _| {
+        .with(Column::text("rank").width(10).up_to(11).only_if(!has_detail), |record, _| {
+            neighbors.format_rank(&record.identity.key)
+        })
+        .with(Column::text("TTL left").up_to(12), |record, width| ttl_bar(scene, record, width))
+        .with(
+            Column::number("expires").sorts(sort, RecordColumn::Expiry).width(expiry_width).up_to(max_expiry_width),
+            |record, width| format_expiry(scene, record, width),
+        )
+        .with(Column::number("resend").width(8), |record, _| {
             match state.records.schedule.next_resend(record, &state.session, now) {
                 NextResend::At(at) => format!("~{}", format_remaining(at.since(now))),
                 NextResend::Never => "–".to_owned(),
             }
         })
+        .hide_first(&["resend", "publisher", "rank", "size", "TTL left", "origin", "value or provider", "expires"])
         .draw(canvas, area, scene, Pane::Records, rows);
 }
 

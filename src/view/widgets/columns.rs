@@ -1,5 +1,7 @@
 //! Lays out and draws tables, hiding the least important columns when space runs out.
 
+use std::borrow::Cow;
+
 use ratatui::{
     layout::{Alignment, Constraint, Layout, Rect},
     style::Style,
@@ -12,30 +14,92 @@ use super::{
     frame, line, text,
 };
 use crate::{
-    ui::{ClickTarget, Pane, Row},
+    ui::{ClickTarget, Pane, Row, Sort, SortColumn},
     view::Scene,
 };
 
 /// Marks the selected row.
 const POINTER: &str = "›";
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Column {
-    pub(crate) title: &'static str,
+    /// The name in [`Columns::hide_first`], which is also the default title.
+    name: &'static str,
+    title: Cow<'static, str>,
     /// The column is hidden if less than this width is available.
-    pub(crate) min_width: u16,
-    /// With `u16::MAX`, the column takes all remaining space.
-    pub(crate) max_width: u16,
+    min_width: u16,
+    max_width: u16,
+    is_shown: bool,
+    is_pinned: bool,
     /// The column with the highest number is hidden first.
-    pub(crate) priority: u8,
-    pub(crate) alignment: Alignment,
+    priority: usize,
+    alignment: Alignment,
+}
+
+impl Column {
+    pub(crate) fn text(name: &'static str) -> Self {
+        let width = to_u16(name.len());
+        Self {
+            name,
+            title: name.into(),
+            min_width: width,
+            max_width: width,
+            is_shown: true,
+            is_pinned: false,
+            priority: 0,
+            alignment: Alignment::Left,
+        }
+    }
+
+    pub(crate) fn number(name: &'static str) -> Self {
+        Self { alignment: Alignment::Right, ..Self::text(name) }
+    }
+
+    pub(crate) fn title(self, title: &'static str) -> Self {
+        Self { title: title.into(), ..self }
+    }
+
+    /// Adds an arrow to the title while the list is sorted by `column`.
+    pub(crate) fn sorts<C: SortColumn>(self, sort: Sort<C>, column: C) -> Self {
+        Self { title: sorted_title(sort, column, &self.title).into(), ..self }
+    }
+
+    /// Sets the width, which is otherwise that of the name.
+    pub(crate) fn width(self, width: usize) -> Self {
+        Self { min_width: to_u16(width), max_width: to_u16(width), ..self }
+    }
+
+    /// Lets the column grow if there is space left.
+    pub(crate) fn up_to(self, width: usize) -> Self {
+        Self { max_width: to_u16(width), ..self }
+    }
+
+    pub(crate) fn fill(self) -> Self {
+        self.up_to(usize::MAX)
+    }
+
+    pub(crate) fn only_if(self, is_shown: bool) -> Self {
+        Self { is_shown, ..self }
+    }
+
+    /// Exempts the column from [`Columns::hide_first`].
+    pub(crate) fn pinned_if(self, is_pinned: bool) -> Self {
+        Self { is_pinned, ..self }
+    }
+}
+
+/// Returns the title of a column that the list can be sorted by, with an arrow if it is.
+pub(crate) fn sorted_title<C: SortColumn>(sort: Sort<C>, column: C, title: &str) -> String {
+    let arrow = sort.is_ascending(column).map(|is_ascending| if is_ascending { "▲" } else { "▼" });
+    format!("{title}{}", arrow.unwrap_or_default())
 }
 
 /// Returns the width of each column, or 0 for a column that is hidden.
 ///
 /// Columns first get their minimum widths in order of priority, and then share the remaining space in the same order.
-pub(crate) fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
-    let mut by_priority: Vec<usize> = (0..columns.len()).filter(|&index| columns[index].max_width > 0).collect();
+fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
+    let mut by_priority: Vec<usize> =
+        (0..columns.len()).filter(|&index| columns[index].is_shown && columns[index].max_width > 0).collect();
     by_priority.sort_by_key(|&index| columns[index].priority);
 
     let mut widths = vec![0; columns.len()];
@@ -72,7 +136,7 @@ struct Placement {
 
 /// Like [`fit`], but also keeps two blanks between neighboring titles.
 fn place(columns: &[Column], total_width: u16) -> Vec<Placement> {
-    let fills = |column: &Column, width: u16| text::width(column.title) >= usize::from(width);
+    let fills = |column: &Column, width: u16| text::width(&column.title) >= usize::from(width);
     let mut reserved = 0;
     loop {
         let mut placements = Vec::with_capacity(columns.len());
@@ -160,54 +224,34 @@ impl<'a, T> Columns<'a, T> {
         Self { style: Box::new(style), specs: Vec::new(), cells: Vec::new() }
     }
 
-    /// Adds a column with its minimum and maximum width. A width of 0 hides the column.
-    ///
-    /// `cell` is called with a row and the actual width of the column.
-    pub(crate) fn text<C: Cell>(
-        mut self,
-        title: &'static str,
-        widths: [usize; 2],
-        priority: u8,
-        cell: impl Fn(&T, usize) -> C + 'a,
-    ) -> Self {
-        let [min_width, max_width] = widths.map(to_u16);
-        self.specs.push(Column { title, min_width, max_width, priority, alignment: Alignment::Left });
+    /// Adds a column. `cell` is called with a row and the actual width of the column.
+    pub(crate) fn with<C: Cell>(mut self, column: Column, cell: impl Fn(&T, usize) -> C + 'a) -> Self {
+        self.specs.push(column);
         self.cells.push(Box::new(move |row, width, style| cell(row, width).into_text(style, width)));
         self
     }
 
-    /// Adds a right-aligned column. See [`Self::text`] for the parameters.
-    pub(crate) fn number<C: Cell>(
-        self,
-        title: &'static str,
-        widths: [usize; 2],
-        priority: u8,
-        cell: impl Fn(&T, usize) -> C + 'a,
-    ) -> Self {
-        let mut columns = self.text(title, widths, priority, cell);
-        columns.specs.last_mut().expect("just added").alignment = Alignment::Right;
-        columns
+    /// Names the columns in the order in which a narrow table hides them. The others follow from right to left.
+    pub(crate) fn hide_first(mut self, names: &[&str]) -> Self {
+        for (name, priority) in names.iter().rev().zip(1..) {
+            let column = self.specs.iter_mut().find(|column| column.name == *name).expect("the table has this column");
+            if !column.is_pinned {
+                column.priority = priority;
+            }
+        }
+        self
     }
 
     /// Returns the width of a column in an area, 0 if it is left out.
-    pub(crate) fn width(&self, title: &str, area: Rect) -> usize {
+    pub(crate) fn width(&self, name: &str, area: Rect) -> usize {
         let mut placements = place(&self.specs, area.width.saturating_sub(2)).into_iter();
         placements
-            .find(|placement| self.specs[placement.index].title == title)
+            .find(|placement| self.specs[placement.index].name == name)
             .map_or(0, |placement| placement.width.into())
     }
 
-    /// Returns the titles as a line. `replace` gets each title and its width, and may return another text for it.
-    pub(crate) fn titles(
-        &self,
-        total_width: u16,
-        style: Style,
-        replace: impl Fn(&str, usize) -> Option<String>,
-    ) -> Line<'static> {
-        self.join_cells(total_width, |index, width| {
-            let title = self.specs[index].title;
-            replace(title, width).unwrap_or_else(|| title.to_owned()).into_text(style, width)
-        })
+    pub(crate) fn titles(&self, total_width: u16, style: Style) -> Line<'static> {
+        self.join_cells(total_width, |index, width| self.specs[index].title.to_string().into_text(style, width))
     }
 
     /// Returns a row as a line.
@@ -249,7 +293,10 @@ impl<'a, T> Columns<'a, T> {
             cell.alignment(alignment)
         };
         let title = |placement: &Placement| {
-            aligned(text::truncate(self.specs[placement.index].title, placement.width.into()).into(), placement)
+            aligned(
+                text::truncate(&self.specs[placement.index].title, placement.width.into()).into_owned().into(),
+                placement,
+            )
         };
         let header = widgets::Row::new(placements.iter().map(title)).style(theme.quiet);
 
@@ -297,41 +344,32 @@ fn without_colors(mut cell: Text<'static>) -> Text<'static> {
     cell
 }
 
-/// Returns the title of a column that the list can be sorted by, with an arrow if it is.
-macro_rules! title {
-    ($sort:expr, $column:expr, $word:literal) => {
-        match $sort.is_ascending($column) {
-            None => $word,
-            Some(true) => concat!($word, "▲"),
-            Some(false) => concat!($word, "▼"),
-        }
-    };
-}
-pub(crate) use title;
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const COLUMNS: [Column; 3] = [
-        Column { title: "status", min_width: 9, max_width: 9, priority: 1, alignment: Alignment::Left },
-        Column { title: "peer", min_width: 6, max_width: 10, priority: 0, alignment: Alignment::Left },
-        Column { title: "agent", min_width: 8, max_width: u16::MAX, priority: 2, alignment: Alignment::Left },
-    ];
+    fn columns() -> Vec<Column> {
+        Columns::<()>::new()
+            .with(Column::text("status").width(9), |(), _| "")
+            .with(Column::text("peer").width(6).up_to(10), |(), _| "")
+            .with(Column::text("agent").width(8).fill(), |(), _| "")
+            .hide_first(&["agent", "status"])
+            .specs
+    }
 
     #[test]
     fn least_important_column_is_left_out_first() {
-        assert_eq!(fit(&COLUMNS, 30), [9, 10, 9]);
-        assert_eq!(fit(&COLUMNS, 24), [9, 10, 0], "6 + 1 + 9 + 1 + 8 would be 25");
-        assert_eq!(fit(&COLUMNS, 15), [0, 10, 0]);
-        assert_eq!(fit(&COLUMNS, 3), [0, 3, 0], "the first column is always shown");
-        assert_eq!(fit(&COLUMNS, 0), [0, 0, 0]);
+        assert_eq!(fit(&columns(), 30), [9, 10, 9]);
+        assert_eq!(fit(&columns(), 24), [9, 10, 0], "6 + 1 + 9 + 1 + 8 would be 25");
+        assert_eq!(fit(&columns(), 15), [0, 10, 0]);
+        assert_eq!(fit(&columns(), 3), [0, 3, 0], "the first column is always shown");
+        assert_eq!(fit(&columns(), 0), [0, 0, 0]);
     }
 
     #[test]
     fn columns_with_blanks_never_exceed_width() {
         for total_width in 0..100 {
-            let widths = fit(&COLUMNS, total_width);
+            let widths = fit(&columns(), total_width);
             let visible_columns = widths.iter().filter(|width| **width > 0).count();
             let used =
                 widths.iter().sum::<u16>() + u16::try_from(visible_columns.saturating_sub(1)).expect("three at most");

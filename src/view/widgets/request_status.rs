@@ -5,7 +5,7 @@ use std::time::Duration;
 use ratatui::text::{Line, Span};
 
 use super::{
-    columns::{Columns, KeyText},
+    columns::{Column, Columns, KeyText},
     names, text,
 };
 use crate::{ui::lists::requests::ListedRequest, view::Scene};
@@ -28,27 +28,29 @@ pub(crate) enum PeerNames {
 /// Returns the columns of a list of requests.
 pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Columns<'a, ListedRequest<'a>> {
     let theme = scene.theme;
-    let name_widths = if peer_names == PeerNames::Shown { [TAIL, TAIL + 1] } else { [0, 0] };
     Columns::<ListedRequest>::new()
-        .text("when", [11, 11], 4, move |request, _| {
+        .with(Column::text("when").width(11), move |request, _| {
             Line::styled(text::format_ago(request.at(), scene.now), theme.quiet)
         })
-        .text("", [1, 1], 0, move |request, _| match request {
+        .with(Column::text("direction").title("").width(1), move |request, _| match request {
             ListedRequest::In(_) => Line::styled("←", theme.accent),
             ListedRequest::Out(_) => Line::styled("→", theme.good),
         })
-        .text("peer", name_widths, 0, |request, _| names::short(scene, request.peer()))
-        .text("type", [13, 14], 1, |request, _| request.kind().word())
-        .text("key", [9, 24], 3, |request, _| format_request_key(scene, *request).map(KeyText))
-        .text("result", [13, usize::MAX], 2, |request, width| {
+        .with(Column::text("peer").width(TAIL).up_to(TAIL + 1).only_if(peer_names == PeerNames::Shown), |request, _| {
+            names::short(scene, request.peer())
+        })
+        .with(Column::text("type").width(13).up_to(14), |request, _| request.kind().word())
+        .with(Column::text("key").width(9).up_to(24), |request, _| format_request_key(scene, *request).map(KeyText))
+        .with(Column::text("result").width(13).fill(), |request, width| {
             super::line::truncate(result(scene, *request).into(), width)
         })
-        .number("response", [8, 8], 5, move |request, _| match request {
+        .with(Column::number("response"), move |request, _| match request {
             ListedRequest::Out(SentRequest { status: SentStatus::Responded { response_time, .. }, .. }) => {
                 Some(Line::styled(text::format_short_duration(*response_time), theme.quiet))
             }
             _ => None,
         })
+        .hide_first(&["response", "when", "key", "result", "type"])
 }
 
 /// Returns the name of a requested key: a peer's, if the key is certainly a peer ID, or that of a known peer.

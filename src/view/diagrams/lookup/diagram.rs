@@ -37,7 +37,7 @@ use crate::{
         Scene,
         widgets::{
             canvas::{Canvas, split_top, to_u16},
-            columns::title,
+            columns::sorted_title,
             frame::Legend,
             names, text,
         },
@@ -208,8 +208,8 @@ impl<'a> Diagram<'a> {
         pen.right(&layout.took, "took", style);
         let order = match sort.column {
             LookupColumn::Distance => "result",
-            LookupColumn::Start => title!(sort, LookupColumn::Start, "by start"),
-            LookupColumn::Duration => title!(sort, LookupColumn::Duration, "by time"),
+            LookupColumn::Start => &sorted_title(sort, LookupColumn::Start, "by start"),
+            LookupColumn::Duration => &sorted_title(sort, LookupColumn::Duration, "by time"),
         };
         pen.left(&layout.result, order, style);
     }

@@ -6,7 +6,7 @@ use crate::view::{
     Scene,
     widgets::{line, page_writer::PageWriter, text},
 };
-use kadscope_engine::command::{COMMANDS, CommandSpec, Group, Needs};
+use kadscope_engine::command::{CommandSpec, Group, Needs};
 
 /// An example of each key-value command, and what it does.
 const EXAMPLES: [(&str, &str); 4] = [

@@ -13,7 +13,7 @@ use crate::{
         diagrams::map,
         widgets::{
             canvas::{Canvas, padded, split_top},
-            columns::{Columns, title},
+            columns::{Column, Columns},
             frame::{self, Searched},
             line::{Part, part},
             list::Overflow,
@@ -75,7 +75,6 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl, craw
 
     let sort = ui.crawl_sort();
     let name_width = TAIL + if demo.exists() { 9 } else { 0 };
-    let width_if_tables_read = |width| if crawl.plan.read_tables { [width, width] } else { [0, 0] };
     let table_size = |crawled: &CrawledPeer| {
         let is_this_node = crawled.peer == state.session.peer;
         crawled.table.as_ref().map(|table| table.len()).or(is_this_node.then(|| state.buckets.entry_count()))
@@ -85,21 +84,26 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl, craw
         |crawled: &&CrawledPeer| if crawled.reachability.is_reached() { Style::new() } else { scene.theme.quiet };
 
     Columns::<&CrawledPeer>::styled(row_style)
-        .text("peer", [name_width; 2], 0, |crawled, _| names::full_unmarked(scene, &crawled.peer))
-        .text(title!(sort, CrawlColumn::Reachability, "reached"), [13, 13], 1, |crawled, _| {
+        .with(Column::text("peer").width(name_width), |crawled, _| names::full_unmarked(scene, &crawled.peer))
+        .with(Column::text("reached").sorts(sort, CrawlColumn::Reachability).width(13), |crawled, _| {
             reach_label(scene, crawl, crawled)
         })
-        .number(title!(sort, CrawlColumn::Distance, "shared"), [7, 7], 3, |crawled, _| {
+        .with(Column::number("shared").sorts(sort, CrawlColumn::Distance).width(7), |crawled, _| {
             crawled.position.common_prefix(&crawl_list.origin).to_string()
         })
-        .number("rank", [4, 4], 6, |crawled, _| rank(&closest, &crawled.peer))
-        .number(title!(sort, CrawlColumn::TableSize, "table"), width_if_tables_read(7), 4, |crawled, _| {
-            table_size(crawled).map_or_else(|| "–".to_owned(), |size| size.to_string())
+        .with(Column::number("rank"), |crawled, _| rank(&closest, &crawled.peer))
+        .with(
+            Column::number("table").sorts(sort, CrawlColumn::TableSize).width(7).only_if(crawl.plan.read_tables),
+            |crawled, _| table_size(crawled).map_or_else(|| "–".to_owned(), |size| size.to_string()),
+        )
+        .with(
+            Column::number("known by").sorts(sort, CrawlColumn::InDegree).only_if(crawl.plan.read_tables),
+            |crawled, _| crawled.in_degree.to_string(),
+        )
+        .with(Column::text("agent").sorts(sort, CrawlColumn::Agent).width(10).fill(), |crawled, _| {
+            agent(scene, crawl, crawled)
         })
-        .number(title!(sort, CrawlColumn::InDegree, "known by"), width_if_tables_read(8), 5, |crawled, _| {
-            crawled.in_degree.to_string()
-        })
-        .text(title!(sort, CrawlColumn::Agent, "agent"), [10, usize::MAX], 2, |crawled, _| agent(scene, crawl, crawled))
+        .hide_first(&["rank", "known by", "table", "shared", "agent", "reached"])
         .draw(canvas, area, scene, Pane::Nodes, window.rows);
     overflow
 }

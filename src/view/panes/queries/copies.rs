@@ -15,7 +15,7 @@ use crate::view::{
     Scene,
     panes::records::format_remaining,
     widgets::{
-        columns::Columns,
+        columns::{Column, Columns},
         detail::Detail,
         frame::Legend,
         names,
@@ -50,7 +50,7 @@ pub(super) fn detail(scene: &Scene, key: &Key, width: u16) -> Detail {
     let mut page = PageWriter::compact(scene, width);
     page.answer(&answer(scene, key, &rows));
     page.blank_line();
-    page.line(columns.titles(width, scene.theme.quiet, |_, _| None));
+    page.line(columns.titles(width, scene.theme.quiet));
     page.lines.extend(rows.iter().map(|row| columns.line(width, row)));
 
     let legend = Legend::default().with("#1", scene.theme.strong, "closest to the key, publisher aside");
@@ -100,13 +100,12 @@ fn answer(scene: &Scene, key: &Key, rows: &[NodeRow]) -> Answer {
 fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
     let Scene { state, demo, theme, .. } = *scene;
     let is_publisher = move |row: &NodeRow| demo.publishers(key).contains(&row.index);
-    let expiry_widths =
-        if state.session.record_ttl <= MAX_SHOWN_TTL { [TIME_WIDTH + 6, TIME_WIDTH + MAX_GAUGE_WIDTH] } else { [0, 0] };
+    let has_expiry = state.session.record_ttl <= MAX_SHOWN_TTL;
 
     Columns::<NodeRow>::new()
-        .text("node", [names::demo_name_width(scene) + 1; 2], 0, |row, _| row.index.to_string())
-        .text("rank", [5, 5], 3, |row, _| row.rank.map(|rank| format!("#{rank}")))
-        .text("copy", [10, 10], 1, move |row, _| {
+        .with(Column::text("node").width(names::demo_name_width(scene) + 1), |row, _| row.index.to_string())
+        .with(Column::text("rank").width(5), |row, _| row.rank.map(|rank| format!("#{rank}")))
+        .with(Column::text("copy").width(10), move |row, _| {
             if row.has_copy {
                 Line::styled("■ has it", theme.mark)
             } else if scene.is_stopped(&demo.nodes[row.index].peer) {
@@ -115,12 +114,15 @@ fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
                 Line::styled("□ no copy", theme.quiet)
             }
         })
-        .text("expires in", expiry_widths, 2, move |row, width| match demo.value_expiry(row.index, key) {
-            Some(expires_at) => countdown(scene, expires_at.since(scene.now), width),
-            None if is_publisher(row) => Line::raw("never"),
-            None => Line::default(),
-        })
-        .text("", [9, 9], 4, move |row, _| {
+        .with(
+            Column::text("expires in").width(TIME_WIDTH + 6).up_to(TIME_WIDTH + MAX_GAUGE_WIDTH).only_if(has_expiry),
+            move |row, width| match demo.value_expiry(row.index, key) {
+                Some(expires_at) => countdown(scene, expires_at.since(scene.now), width),
+                None if is_publisher(row) => Line::raw("never"),
+                None => Line::default(),
+            },
+        )
+        .with(Column::text("role").title("").width(9), move |row, _| {
             if is_publisher(row) {
                 "publisher"
             } else if demo.started_after_record(row.index, RecordKind::Value, key) {
@@ -129,6 +131,7 @@ fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
                 ""
             }
         })
+        .hide_first(&["role", "rank", "expires in", "copy"])
 }
 
 /// Returns a remaining time, and a gauge of the share of a copy's lifetime that it is.

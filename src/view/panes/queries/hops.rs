@@ -15,7 +15,7 @@ use crate::view::{
     widgets::{
         bits,
         canvas::to_u16,
-        columns::Columns,
+        columns::{Column, Columns},
         detail::Detail,
         frame::Legend,
         names,
@@ -56,7 +56,7 @@ pub(super) fn detail(scene: &Scene, query: &Query, width: u16) -> Option<Detail>
     let rows = rows(scene, lookup);
     let columns = columns(scene);
     let mut page = PageWriter::compact(scene, width);
-    let titles = columns.titles(width, scene.theme.quiet, |_, _| None);
+    let titles = columns.titles(width, scene.theme.quiet);
     // The key's row has nothing but its hash, for which a narrow figure has no room.
     let has_hashes = titles.spans.iter().any(|span| span.content == HASH_TITLE);
     page.line(titles);
@@ -114,23 +114,24 @@ fn columns<'a>(scene: &'a Scene<'a>) -> Columns<'a, HopRow> {
     let bit_count = (to_u16(text::bar_columns(total_bits)) + EXTRA_BITS).next_multiple_of(4);
 
     Columns::<HopRow>::new()
-        .text("", [6, 6], 0, move |row, _| {
+        .with(Column::text("hop").title("").width(6), move |row, _| {
             Line::styled(row.label.clone(), if row.progress.is_some() { theme.quiet } else { theme.mark })
         })
-        .text("node", [names::demo_name_width(scene); 2], 3, move |row, _| {
+        .with(Column::text("node").width(names::demo_name_width(scene)), move |row, _| {
             row.progress.map(|progress| names::short_or_you(scene, &progress.node))
         })
-        .text(HASH_TITLE, [bits::width(bit_count); 2], 5, move |row, _| {
+        .with(Column::text("hash").title(HASH_TITLE).width(bits::width(bit_count)), move |row, _| {
             let shared_bits = row.progress.map_or(KEY_BITS, |progress| progress.shared_bits);
             Line::from(bits::with_shared_prefix(theme, &row.position, shared_bits, bit_count))
         })
-        .number("shared", [6, 6], 2, |row, _| row.progress.map(|progress| progress.shared_bits.to_string()))
-        .number("candidates", [12, 12], 1, move |row, _| {
+        .with(Column::number("shared"), |row, _| row.progress.map(|progress| progress.shared_bits.to_string()))
+        .with(Column::number("candidates").width(12), move |row, _| {
             row.progress.map(|progress| Line::styled(progress.candidates.to_string(), theme.strong))
         })
-        .text("", [8, MAX_BAR_WIDTH], 4, move |row, width| {
+        .with(Column::text("bar").title("").width(8).up_to(MAX_BAR_WIDTH), move |row, width| {
             let fraction = count_to_f64(row.progress?.candidates).log2() / total_bits;
             let length = text::bar_columns(fraction * count_to_f64(width)).clamp(1, width);
             Some(Line::from(Span::styled("━".repeat(length), theme.accent)))
         })
+        .hide_first(&["hash", "bar", "node", "shared", "candidates"])
 }

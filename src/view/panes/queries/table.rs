@@ -12,7 +12,7 @@ use crate::{
         Scene,
         widgets::{
             canvas::Canvas,
-            columns::{Columns, KeyText},
+            columns::{Column, Columns, KeyText},
             frame::{self, Searched},
             list::Overflow,
             names,
@@ -36,19 +36,19 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let max_key_width = usize::from(area.width / 6).clamp(10, 40);
     let key_width =
         widest(&|query| text::width(&text::escape(&names::target(scene, query)))).unwrap_or(0).clamp(6, max_key_width);
+    let min_result_width = if area.width >= 60 { 24 } else { 14 };
 
     let columns = Columns::<QueryRow>::new()
-        .text("", [1, 1], 0, |row, _| Line::from(glyph(scene, row.query)))
-        .number("#", [number_width; 2], 4, |row, _| row.query.id.to_string())
-        .text("kind", [kind_width; 2], 2, |row, _| row.query.kind.word())
-        .text("key", [key_width; 2], 3, |row, _| KeyText(names::target(scene, row.query)))
-        .number("attempted", [9, 9], 6, |row, _| row.query.counts(now).requests.to_string())
-        .number("responded", [9, 9], 7, |row, _| row.query.counts(now).responses.to_string())
-        .number("failed", [6, 6], 8, |row, _| row.query.counts(now).failures.to_string())
-        .number("time", [6, 6], 5, |row, _| text::format_short_duration(row.query.elapsed(now)))
-        .text("result", [if area.width >= 60 { 24 } else { 14 }, usize::MAX], 1, |row, _| {
-            Text::raw(row.result.join("\n"))
-        });
+        .with(Column::text("status").title("").width(1), |row, _| Line::from(glyph(scene, row.query)))
+        .with(Column::number("#").width(number_width), |row, _| row.query.id.to_string())
+        .with(Column::text("kind").width(kind_width), |row, _| row.query.kind.word())
+        .with(Column::text("key").width(key_width), |row, _| KeyText(names::target(scene, row.query)))
+        .with(Column::number("attempted"), |row, _| row.query.counts(now).requests.to_string())
+        .with(Column::number("responded"), |row, _| row.query.counts(now).responses.to_string())
+        .with(Column::number("failed"), |row, _| row.query.counts(now).failures.to_string())
+        .with(Column::number("time").width(6), |row, _| text::format_short_duration(row.query.elapsed(now)))
+        .with(Column::text("result").width(min_result_width).fill(), |row, _| Text::raw(row.result.join("\n")))
+        .hide_first(&["failed", "responded", "attempted", "time", "#", "key", "kind", "result"]);
 
     let result_width = columns.width("result", area);
     let followed = ui.followed_query(state).map(|query| query.id);

@@ -12,7 +12,7 @@ use crate::view::{
     Scene,
     widgets::{
         canvas::{Canvas, padded},
-        columns::Columns,
+        columns::{Column, Columns},
         frame::{self, Emphasis, Legend},
         line::{self, part},
         list::Overflow,
@@ -232,18 +232,19 @@ pub(super) fn draw_types(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         Some(time) => Line::raw(text::format_short_duration(time)),
         None => Line::styled("–", theme.quiet),
     };
-    let widths = [6, usize::from(inside.width.saturating_sub(16) / 7).saturating_sub(1).clamp(6, 12)];
+    let max_width = usize::from(inside.width.saturating_sub(16) / 7).saturating_sub(1).clamp(6, 12);
     let columns = Columns::<TypeRow>::styled(|row| if row.counts.is_some() { Style::new() } else { theme.quiet })
-        .text("type", [13, 13], 0, |row, _| row.name)
-        .number("in", widths, 1, |row, _| count(row, 0, theme.accent))
-        .number("attempted", widths.map(|width| width.max(9)), 2, |row, _| count(row, 1, Style::new()))
-        .number("sent", widths, 1, |row, _| count(row, 2, theme.good))
-        .number("failed", widths, 2, |row, _| count(row, 3, theme.bad))
-        .number("50%", widths, 3, |row, _| time(row, |times| times.p50))
-        .number("90%", widths, 4, |row, _| time(row, |times| times.p90))
-        .number("99%", widths, 5, |row, _| time(row, |times| times.p99));
+        .with(Column::text("type").width(13), |row, _| row.name)
+        .with(Column::number("in").width(6).up_to(max_width), |row, _| count(row, 0, theme.accent))
+        .with(Column::number("attempted").up_to(max_width), |row, _| count(row, 1, Style::new()))
+        .with(Column::number("sent").width(6).up_to(max_width), |row, _| count(row, 2, theme.good))
+        .with(Column::number("failed").width(6).up_to(max_width), |row, _| count(row, 3, theme.bad))
+        .with(Column::number("50%").width(6).up_to(max_width), |row, _| time(row, |times| times.p50))
+        .with(Column::number("90%").width(6).up_to(max_width), |row, _| time(row, |times| times.p90))
+        .with(Column::number("99%").width(6).up_to(max_width), |row, _| time(row, |times| times.p99))
+        .hide_first(&["99%", "90%", "50%", "failed", "attempted", "sent", "in"]);
 
-    let mut lines = vec![columns.titles(inside.width, theme.quiet, |_, _| None)];
+    let mut lines = vec![columns.titles(inside.width, theme.quiet)];
     lines.extend(RpcKind::ALL.into_iter().map(request_row).map(|row| columns.line(inside.width, &row)));
     let has_setup_rows = usize::from(inside.height) >= lines.len() + setup_rows.len();
     if has_setup_rows {

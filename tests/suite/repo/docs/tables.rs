@@ -10,7 +10,7 @@ use kadscope::{
     view::{KEY_GROUPS, MOUSE_ACTIONS},
 };
 use kadscope_engine::{
-    command::{COMMANDS, CandidateKind, CommandSpec, Group},
+    command::{COMMANDS, CommandSpec, Group},
     dht::Failure,
     event::{Warning, verdict::OutcomeCode},
     glossary::{self, GlossaryEntry},

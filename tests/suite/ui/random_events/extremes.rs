@@ -13,7 +13,7 @@ use kadscope::{
     view::{Theme, draw, scene::Scene},
 };
 use kadscope_engine::{
-    command::{ChangeFilter, Listing, SessionCommand},
+    command::{ChangeFilter, Listing},
     dht::{Key, Timestamp},
     event::{Event, RecordKind},
     export,
