@@ -282,17 +282,17 @@ fn lookup_json(lookup: &Lookup) -> Value {
         "key": &lookup.key,
         "rounds": lookup.rounds(),
         "stalls": lookup.stalls.iter().map(|at| to_seconds(*at)).collect::<Vec<_>>(),
-        "hops": lookup.peers.values().map(hop_json).collect::<Vec<_>>(),
+        "hops": lookup.peers.values().map(lookup_peer_json).collect::<Vec<_>>(),
     })
 }
 
-fn hop_json(hop: &LookupPeer) -> Value {
+fn lookup_peer_json(peer: &LookupPeer) -> Value {
     json!({
-        "peer": peer_id_string(&hop.id),
-        "hop": hop.depth,
-        "from": hop.referrer.as_ref().map(peer_id_string),
-        "stage": hop.stage.word(),
-        "asked": hop.requested_at.map(to_seconds),
+        "peer": peer_id_string(&peer.id),
+        "hop": peer.depth,
+        "from": peer.referrer.as_ref().map(peer_id_string),
+        "stage": peer.stage.word(),
+        "asked": peer.requested_at.map(to_seconds),
     })
 }
 

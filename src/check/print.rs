@@ -177,7 +177,7 @@ impl<W: Write> Printer<W> {
 
     fn print_lookup_json(&mut self, file: &str, lookup: &CheckedLookup, at: Timestamp) -> io::Result<()> {
         let query = lookup.query;
-        let count_hops = |stage| query.lookup_peers().filter(|hop| hop.stage == stage).count();
+        let count_peers = |stage| query.lookup_peers().filter(|peer| peer.stage == stage).count();
         let is_judged = lookup.judgment.is_judged();
 
         let fields = LookupJson {
@@ -188,8 +188,8 @@ impl<W: Write> Printer<W> {
             key: &query.key,
             outcome: lookup.outcome(),
             asked: lookup.request_count(),
-            answered: count_hops(PeerStage::Responded),
-            failed: count_hops(PeerStage::Failed),
+            answered: count_peers(PeerStage::Responded),
+            failed: count_peers(PeerStage::Failed),
             stored: query.stored_at.len(),
             broken: is_judged.then_some(lookup.violations.len()),
             rules: if is_judged { lookup.rules } else { None },
@@ -268,7 +268,7 @@ impl CheckedLookup<'_> {
     }
 
     fn request_count(&self) -> usize {
-        self.query.lookup_peers().filter(|hop| hop.requested_at.is_some()).count()
+        self.query.lookup_peers().filter(|peer| peer.requested_at.is_some()).count()
     }
 
     fn describe_judgment(&self) -> String {

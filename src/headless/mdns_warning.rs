@@ -14,9 +14,9 @@ pub(super) fn warning_for_query(state: &State, query: QueryId) -> Option<String>
         return None;
     }
 
-    let responses = state.queries.get(query)?.lookup_peers().filter(|hop| hop.stage == PeerStage::Responded);
+    let responses = state.queries.get(query)?.lookup_peers().filter(|peer| peer.stage == PeerStage::Responded);
     let peer = responses
-        .filter_map(|hop| state.peers.get(&hop.id))
+        .filter_map(|peer| state.peers.get(&peer.id))
         .find(|peer| peer.sources.contains(&Via::Mdns) && !peer.sources.contains(&Via::Dial))?;
 
     let location = peer.addresses.first().map(|address| format!(" at {address}")).unwrap_or_default();

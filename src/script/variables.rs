@@ -145,7 +145,7 @@ fn explain_value(
         ScriptVariable::Peers => format_sum(state.buckets.iter().map(|bucket| bucket.entries.len())),
         ScriptVariable::Asked => {
             let lookup = last_user_query(state)?.lookup()?;
-            let requests_in_step = |step| lookup.peers.values().filter(|hop| hop.step == step).count();
+            let requests_in_step = |step| lookup.peers.values().filter(|peer| peer.step == step).count();
             let sum = format_sum((1..=lookup.steps.last).map(requests_in_step))?;
             Some(format!("{sum}, step by step"))
         }

@@ -55,5 +55,5 @@ pub enum LookupView {
     /// The same rows, with bars in place of the hops.
     Timeline,
     /// The lookup is hidden, which leaves more space for the list of queries.
-    Hidden,
+    QueryTable,
 }

@@ -353,7 +353,7 @@ impl NodeHarness {
     pub(crate) async fn select_node(&mut self, selector: impl Display) {
         let (has_switched, result) = self.run(&format!("be {selector}")).await;
         if has_switched {
-            self.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
+            self.wait_for_event(|event| matches!(event, Event::NodeSelected { .. })).await;
             self.wait_for_event(|event| matches!(event, Event::Paused | Event::Resumed)).await;
         } else {
             assertions::assert_contains(&result, "already");

@@ -171,7 +171,7 @@ impl Network {
         // Any task that still holds the previous observer keeps reporting to the previous node's state.
         let observer = self.observers.observer_of(&self.plan.node_config(node_index).session_info());
         self.observed = ObservedNode::new(node_index, observer);
-        self.emit(Event::Looking { name: node_index.to_string(), peer: self.plan.peer(node_index) });
+        self.emit(Event::NodeSelected { name: node_index.to_string(), peer: self.plan.peer(node_index) });
         self.attach_observer().await;
         Ok(())
     }

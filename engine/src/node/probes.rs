@@ -47,7 +47,7 @@ use lending::{LoanRequest, Loans};
 use node_link::SearchRequest;
 use requester::{ReturnedPeers, Route, failure_report};
 use search::SearchError;
-use target::QueryTarget;
+use target::DialRoutes;
 
 /// The maximum number of concurrent direct queries.
 const MAX_DIRECT_QUERIES: usize = 32;
@@ -208,10 +208,10 @@ impl Probes {
         let route = match (target, peer) {
             (DialTarget::Peer(peer), _) => Route::Search(self.new_search(ctx, peers, peer)),
             (DialTarget::Address(address), _) if Way::from_address(&address) != Way::Relay => {
-                Route::Fixed(QueryTarget::direct(peer, vec![address]))
+                Route::Fixed(DialRoutes::direct(peer, vec![address]))
             }
             (DialTarget::Address(address), Some(peer)) if Circuit::from_address(&address).is_some() => {
-                Route::Fixed(QueryTarget::new(peer, &[SourcedAddress::trusted(address)], quic))
+                Route::Fixed(DialRoutes::new(peer, &[SourcedAddress::trusted(address)], quic))
             }
             (DialTarget::Address(_), _) => {
                 let text = "a relay address must have the form ADDRESS/p2p/RELAY/p2p-circuit/p2p/PEER";
@@ -279,7 +279,7 @@ impl Probes {
         if addresses.is_empty() {
             addresses.extend_from_slice(fallback_addresses);
         }
-        self.new_requester(ctx, Route::Fixed(QueryTarget::direct(Some(peer), addresses)))
+        self.new_requester(ctx, Route::Fixed(DialRoutes::direct(Some(peer), addresses)))
     }
 
     /// Returns client settings with a newly generated identity.
@@ -334,7 +334,7 @@ impl Probes {
 
 /// Connects the node itself to the peer of a search.
 async fn search_and_dial(search: &PeerSearch) -> CommandReply {
-    let attempt = |target: QueryTarget| async move {
+    let attempt = |target: DialRoutes| async move {
         let answer = search.node.dial(search.peer, target.addresses).await;
         if answer.failure.is_none() { Ok(answer) } else { Err(answer) }
     };

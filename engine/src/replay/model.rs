@@ -277,7 +277,7 @@ impl Replayable for ReplayModel {
     fn apply(&mut self, event: Event, at: Timestamp) -> Milestone {
         match &event {
             Event::Node(NodeEvent::Session(session)) => self.on_session(session),
-            Event::Looking { peer, .. } => self.select_node(*peer),
+            Event::NodeSelected { peer, .. } => self.select_node(*peer),
             Event::Truth { query, truth } => self.record_holders(*query, &truth.holders),
             Event::Caption(caption) => {
                 self.has_command_since_caption = false;
@@ -467,7 +467,7 @@ mod tests {
         let events = [
             Event::Node(NodeEvent::Session(SessionInfo::new(PeerId::random()))),
             Event::Caption(Caption::plain("1 of 2").into()),
-            Event::Looking { name: "n5".to_owned(), peer: PeerId::random() },
+            Event::NodeSelected { name: "n5".to_owned(), peer: PeerId::random() },
         ];
         for event in events {
             past.apply(event, Timestamp(1));

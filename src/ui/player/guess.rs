@@ -230,7 +230,7 @@ fn pick_choices(lookup: &Lookup, solution: &[PeerId], required: usize, rule: Ste
     let eligible_stage =
         if matches!(rule, StepReason::Finished(_)) { PeerStage::Responded } else { PeerStage::Discovered };
     let (correct, mut decoys): (Vec<&LookupPeer>, Vec<&LookupPeer>) =
-        lookup.peers.values().filter(|hop| hop.stage == eligible_stage).partition(|hop| solution.contains(&hop.id));
+        lookup.peers.values().filter(|peer| peer.stage == eligible_stage).partition(|peer| solution.contains(&peer.id));
 
     // Spread the decoys over the prefix lengths: the closest peer with each comes before the second with any.
     let mut decoys_per_cpl: BTreeMap<u16, usize> = BTreeMap::new();
@@ -242,7 +242,7 @@ fn pick_choices(lookup: &Lookup, solution: &[PeerId], required: usize, rule: Ste
 
     let mut choices: Vec<&LookupPeer> = correct.into_iter().take(required).chain(decoys).take(MAX_CHOICES).collect();
     choices.sort_by_key(|peer| peer.id);
-    choices.into_iter().map(|hop| hop.id).collect()
+    choices.into_iter().map(|peer| peer.id).collect()
 }
 
 impl Ui {

@@ -80,7 +80,7 @@ fn enter_on_lookup_row_opens_its_peer() {
         .peers
         .values()
         .rev()
-        .map(|hop| hop.id)
+        .map(|peer| peer.id)
         .collect();
     perform(&mut ui, &state, [Action::SelectFirst, Action::Open, Action::Open]);
     assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(7))), "the first Enter selects the closest peer");

@@ -119,7 +119,7 @@ pub(crate) fn referral_path<'a>(lookup: &'a Lookup, end: &'a LookupPeer) -> Vec<
     let mut current = end;
     // A referrer always has a lower hop number, so the check also guards against cycles in a damaged recording.
     while let Some(referrer) =
-        current.referrer.and_then(|peer| lookup.peer(&peer)).filter(|hop| hop.depth < current.depth)
+        current.referrer.and_then(|peer| lookup.peer(&peer)).filter(|peer| peer.depth < current.depth)
     {
         path.push(referrer);
         current = referrer;
@@ -129,7 +129,7 @@ pub(crate) fn referral_path<'a>(lookup: &'a Lookup, end: &'a LookupPeer) -> Vec<
 }
 
 pub(crate) fn closest_responder(lookup: &Lookup) -> Option<&LookupPeer> {
-    lookup.peers.values().find(|hop| hop.stage == PeerStage::Responded)
+    lookup.peers.values().find(|peer| peer.stage == PeerStage::Responded)
 }
 
 pub(crate) fn format_oddities(oddities: &[ResponseAnomaly]) -> String {

@@ -164,7 +164,7 @@ fn section_for_main_view(scene: &Scene) -> &'static Section {
         _ if ui.followed_query(state).is_none() => glossary::section(MAP_SECTION),
         LookupView::Diagram => section_for(Topic::Lookup),
         LookupView::Timeline => glossary::section(TIMELINE_SECTION),
-        LookupView::Hidden => section_for(Topic::Pane(Pane::Queries)),
+        LookupView::QueryTable => section_for(Topic::Pane(Pane::Queries)),
     }
 }
 

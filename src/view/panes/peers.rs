@@ -314,9 +314,9 @@ fn has_request_in_flight(scene: &Scene, peer: &PeerId) -> bool {
     let queries = &scene.state.queries;
     let running = queries.iter().take(queries.running_count().min(MAX_QUERIES));
     let position = scene.state.peers.position(peer);
-    running
-        .filter_map(Query::lookup)
-        .any(|lookup| lookup.peers.get(&position.distance(&lookup.target)).is_some_and(|hop| hop.is_pending(scene.now)))
+    running.filter_map(Query::lookup).any(|lookup| {
+        lookup.peers.get(&position.distance(&lookup.target)).is_some_and(|peer| peer.is_pending(scene.now))
+    })
 }
 
 /// Returns the number of the bucket that holds a peer, or a dash if the peer is not in the routing table.

@@ -174,7 +174,7 @@ fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&
 
 /// Returns whether the user has chosen a table of the queries instead of a lookup.
 fn shows_table(scene: &Scene) -> bool {
-    scene.ui.lookup_view() == LookupView::Hidden && !scene.state.queries.is_empty()
+    scene.ui.lookup_view() == LookupView::QueryTable && !scene.state.queries.is_empty()
 }
 
 /// Returns whether a script or a presenter is explaining the lookup, which then gets nearly all the room.

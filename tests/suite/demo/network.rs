@@ -234,7 +234,7 @@ async fn deselected_node_does_not_report_finished_queries() {
     network.wait_for_event(is_announcement).await;
 
     network.submit("be n5").await;
-    network.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
+    network.wait_for_event(|event| matches!(event, Event::NodeSelected { .. })).await;
     network.events.clear();
     network.process_events_for(Duration::from_secs(1)).await;
 

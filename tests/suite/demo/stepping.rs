@@ -108,7 +108,7 @@ fn has_requests_in_flight(node: &NodeHarness, query: QueryId) -> bool {
     let Some(query) = node.state.queries.get(query) else { return false };
     let lookup = query.lookup().expect("a query has a lookup");
     query.finished.is_none()
-        && lookup.peers.values().any(|hop| is_in_flight(hop.stage) || hop.store_status == Some(StoreStatus::Pending))
+        && lookup.peers.values().any(|peer| is_in_flight(peer.stage) || peer.store_status == Some(StoreStatus::Pending))
 }
 
 fn is_finished(node: &NodeHarness, query: QueryId) -> bool {
@@ -325,7 +325,7 @@ async fn peers_lost_between_lookup_and_store_are_reported() {
     step_until_store_phase(&mut node, query).await;
 
     let lookup = current_lookup(&node, query).expect("a query has a lookup");
-    let victims: Vec<String> = lookup.closest_responders().take(3).map(|hop| hop.id.to_base58()).collect();
+    let victims: Vec<String> = lookup.closest_responders().take(3).map(|peer| peer.id.to_base58()).collect();
     node.run_ok(&format!("kill {}", victims.join(" "))).await;
     step(&mut node, query).await;
     node.wait_for_event(is_query_finished).await;

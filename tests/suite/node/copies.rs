@@ -276,7 +276,7 @@ async fn repeated_copies_pauses_while_another_node_is_selected() {
     let abandoned = next_round(&mut network).await;
     assert!(abandoned.closest.iter().all(|copy| copy.failure == Some(Failure::GivenUp)), "{abandoned:?}");
 
-    network.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
+    network.wait_for_event(|event| matches!(event, Event::NodeSelected { .. })).await;
     network.events.clear();
     network.process_events_for(Duration::from_millis(2_500)).await;
     let rounds = network.events.iter().filter(|event| matches!(event, Event::Copies { .. })).count();

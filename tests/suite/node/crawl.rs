@@ -76,7 +76,7 @@ async fn crawl_finds_every_peer_and_its_exact_routing_table() {
     for node_index in (0..60).rev() {
         network.run_ok(&format!("be n{node_index}")).await;
         // Until the switch is complete, a routing table may still come from the previous node.
-        network.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
+        network.wait_for_event(|event| matches!(event, Event::NodeSelected { .. })).await;
         network.wait_for_routing_table().await;
         actual_tables.insert(network.state.session.peer, network.routing_table());
     }
@@ -279,7 +279,7 @@ async fn switching_nodes_stops_crawl_with_partial_results() {
     assert_eq!(summary.counts.completed(), crawled_peers(&network).len());
 
     // The newly selected node can start its own crawl.
-    network.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
+    network.wait_for_event(|event| matches!(event, Event::NodeSelected { .. })).await;
     crawl_ok(&mut network, "crawl").await;
 }
 

@@ -149,7 +149,7 @@ async fn record_list_matches_store_after_switching_nodes() {
         let holder = other_holder(&network, key);
         let switched_at = network.now();
         network.submit(&format!("be {holder}")).await;
-        network.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
+        network.wait_for_event(|event| matches!(event, Event::NodeSelected { .. })).await;
         network.events.clear();
 
         // The initial snapshot lists each record once, and does not highlight any as new.

@@ -116,11 +116,11 @@ async fn peer_returning_itself_and_requester_is_queried_once() {
 
     let (query, result) = run_query(&mut network, "closest place").await;
 
-    let hop = find_hop(&query, hostile_peer);
-    assert_eq!(hop.stage, PeerStage::Responded, "{result}");
-    assert_eq!(hop.returned_peer_count, 3);
-    assert_eq!(hop.new_peer_count, 0);
-    assert_eq!(hop.anomalies, [ResponseAnomaly::ContainsSender, ResponseAnomaly::ContainsLocalNode]);
+    let queried = find_hop(&query, hostile_peer);
+    assert_eq!(queried.stage, PeerStage::Responded, "{result}");
+    assert_eq!(queried.returned_peer_count, 3);
+    assert_eq!(queried.new_peer_count, 0);
+    assert_eq!(queried.anomalies, [ResponseAnomaly::ContainsSender, ResponseAnomaly::ContainsLocalNode]);
 
     let lookup = query.lookup().expect("the query should have a lookup");
     assert!(lookup.peer(&local_peer).is_none(), "the node should not query itself");
@@ -140,9 +140,9 @@ async fn oversized_response_fails_with_reason() {
 
     let (query, result) = run_query(&mut network, "closest place").await;
 
-    let hop = find_hop(&query, hostile_peer);
-    let Some(Failure::Other(reason)) = &hop.failure else { panic!("unexpected failure: {:?}", hop.failure) };
-    assert_eq!(hop.stage, PeerStage::Failed, "{result}");
+    let queried = find_hop(&query, hostile_peer);
+    let Some(Failure::Other(reason)) = &queried.failure else { panic!("unexpected failure: {:?}", queried.failure) };
+    assert_eq!(queried.stage, PeerStage::Failed, "{result}");
     assert_contains(reason, "exceeds maximum of 4194304b");
 
     let lookup = query.lookup().expect("the query should have a lookup");
@@ -251,16 +251,16 @@ async fn unusable_addresses_fail_and_invalid_peer_ids_are_ignored() {
 
     let (query, result) = run_query(&mut network, "closest place").await;
 
-    let hop = find_hop(&query, hostile_peer);
-    assert_eq!(hop.stage, PeerStage::Responded, "{result}");
-    assert_eq!(hop.returned_peer_count, 5, "{result}");
-    assert_eq!(hop.new_peer_count, 5, "{result}");
-    assert_eq!(hop.anomalies, [ResponseAnomaly::UnroutablePeers(4)]);
+    let queried = find_hop(&query, hostile_peer);
+    assert_eq!(queried.stage, PeerStage::Responded, "{result}");
+    assert_eq!(queried.returned_peer_count, 5, "{result}");
+    assert_eq!(queried.new_peer_count, 5, "{result}");
+    assert_eq!(queried.anomalies, [ResponseAnomaly::UnroutablePeers(4)]);
     for peer in valid_ids {
-        let hop = find_hop(&query, peer);
-        assert_eq!(hop.stage, PeerStage::Failed);
-        assert_eq!(hop.referrer, Some(hostile_peer));
-        let failure = hop.failure.expect("the request should have failed");
+        let queried = find_hop(&query, peer);
+        assert_eq!(queried.stage, PeerStage::Failed);
+        assert_eq!(queried.referrer, Some(hostile_peer));
+        let failure = queried.failure.expect("the request should have failed");
         assert_ne!(failure, Failure::Other(String::new()), "the failure should have a reason: {result}");
     }
     assert_starts_with(&result, "closest place: 10 found, 10 of 15 queried peers responded, 5 failed. ");
@@ -314,19 +314,19 @@ async fn endless_length_prefix_fails_early_and_partial_responses_time_out() {
     // The query may finish before its last request times out.
     let all_requests_failed = |state: &State| {
         let lookup = state.queries.get(query.id).and_then(Query::lookup).expect("the query should be stored");
-        stalling_peers.iter().all(|peer| lookup.peer(peer).is_some_and(|hop| hop.failure.is_some()))
+        stalling_peers.iter().all(|peer| lookup.peer(peer).is_some_and(|queried| queried.failure.is_some()))
     };
     network.node.wait_for_state(all_requests_failed).await;
     let query = network.node.state.queries.get(query.id).expect("the query should be stored").clone();
 
-    let hop = find_hop(&query, endless_prefix);
-    assert_eq!(hop.stage, PeerStage::Failed, "{result}");
-    assert!(!hop.is_late, "{result}");
-    assert_ne!(hop.failure.expect("the request should have failed"), Failure::TimedOut, "{result}");
+    let queried = find_hop(&query, endless_prefix);
+    assert_eq!(queried.stage, PeerStage::Failed, "{result}");
+    assert!(!queried.is_late, "{result}");
+    assert_ne!(queried.failure.expect("the request should have failed"), Failure::TimedOut, "{result}");
     for peer in stalling_peers {
-        let hop = find_hop(&query, peer);
-        assert!(hop.stage == PeerStage::Failed || hop.is_late, "{result}");
-        assert_eq!(hop.failure, Some(Failure::TimedOut), "{result}");
+        let queried = find_hop(&query, peer);
+        assert!(queried.stage == PeerStage::Failed || queried.is_late, "{result}");
+        assert_eq!(queried.failure, Some(Failure::TimedOut), "{result}");
     }
 
     assert_node_still_works(&mut network, &[endless_prefix, partial_prefix, partial_body, silent]).await;
@@ -437,18 +437,18 @@ mod slow {
 
         let (query, result) = run_query(&mut network, "closest place").await;
 
-        let hop = find_hop(&query, hostile_peer);
+        let queried = find_hop(&query, hostile_peer);
         assert_eq!(
-            hop.anomalies,
+            queried.anomalies,
             [ResponseAnomaly::TooManyPeers(RETURNED_PEERS), ResponseAnomaly::UnroutablePeers(RETURNED_PEERS)],
             "{result}"
         );
-        assert_eq!(usize::from(hop.returned_peer_count), RETURNED_PEERS);
+        assert_eq!(usize::from(queried.returned_peer_count), RETURNED_PEERS);
 
         let lookup = query.lookup().expect("the query should have a lookup");
         assert!(lookup.peers.len() <= MAX_PEERS_PER_LOOKUP, "{} peers were stored", lookup.peers.len());
         assert_eq!(lookup.peers.len() + lookup.dropped, NODE_COUNT + RETURNED_PEERS, "every peer should be counted");
-        let unqueried = lookup.peers.values().filter(|hop| hop.stage == PeerStage::Discovered).count();
+        let unqueried = lookup.peers.values().filter(|queried| queried.stage == PeerStage::Discovered).count();
         assert!(unqueried <= MAX_UNQUERIED_PEERS_RETAINED, "{unqueried} unqueried peers were retained");
         assert_eq!(lookup.end_reason, Some(LookupEnd::NoPeersLeft), "{result}");
         assert_eq!(query.responses, 10, "{result}");

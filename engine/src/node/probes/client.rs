@@ -24,7 +24,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::{
     lending::{ConnectionInfo, Lender},
     relay::RelayConnection,
-    target::QueryTarget,
+    target::DialRoutes,
 };
 use crate::{
     dht::{Failure, Key, Multiaddr, PROBE_AGENT_SUFFIX, PeerId, RpcKind, strip_peer_id},
@@ -131,7 +131,7 @@ impl Client {
     /// If the peer resets the connection, the client retries once and then falls back to the main node's connection.
     pub(super) async fn connect(
         config: &ClientConfig,
-        target: &QueryTarget,
+        target: &DialRoutes,
         ping_support: PingSupport,
         timeout: Duration,
         log: &DialLog,
@@ -191,7 +191,7 @@ impl Client {
 
     async fn dial_directly(
         config: &ClientConfig,
-        target: &QueryTarget,
+        target: &DialRoutes,
         ping_support: PingSupport,
         log: &DialLog,
     ) -> Result<Self, Failure> {
@@ -339,7 +339,7 @@ impl Client {
     }
 }
 
-fn dial_opts(target: &QueryTarget) -> DialOpts {
+fn dial_opts(target: &DialRoutes) -> DialOpts {
     if let Some(peer) = target.peer {
         return DialOpts::peer_id(peer).addresses(target.addresses.clone()).build();
     }

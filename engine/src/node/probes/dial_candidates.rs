@@ -3,6 +3,8 @@
 //! Addresses reported by another peer are rejected if they are DNS names, or if their scope is narrower than that of
 //! the reporting peer.
 
+use std::collections::BTreeSet;
+
 use super::target::{check_dialable, main_reason};
 use crate::{
     dht::{AddressScope, Failure, Multiaddr, Way, is_safe_to_dial, strip_peer_id},
@@ -21,36 +23,22 @@ pub(in crate::node) struct DialCandidates {
     addresses: Vec<Multiaddr>,
     /// The addresses that were dialed in earlier attempts.
     tried: Vec<Multiaddr>,
-    /// Transports that the peer listens on but this node does not support.
-    unsupported_transports: BTreeSet<Way>,
-    /// Whether any address was rejected because its scope is narrower than that of the peer that reported it.
-    has_narrower_scope: bool,
+    /// Why the other addresses are not dialed.
+    skip_reason: Failure,
 }
 
 impl DialCandidates {
     pub(in crate::node) fn new(quic: QuicSupport) -> Self {
-        Self {
-            quic,
-            addresses: Vec::new(),
-            tried: Vec::new(),
-            unsupported_transports: BTreeSet::new(),
-            has_narrower_scope: false,
-        }
+        Self { quic, addresses: Vec::new(), tried: Vec::new(), skip_reason: Failure::NoAddress }
     }
 
     /// Adds an address that was reported by a peer in `source_scope`.
     pub(in crate::node) fn add_reported(&mut self, address: &Multiaddr, source_scope: AddressScope) {
         let address = strip_peer_id(address.clone());
-        match Way::from_address(&address) {
-            Way::Spoken if self.quic.rules_out(&address) => {
-                self.unsupported_transports.insert(Way::Spoken);
-            }
-            Way::Spoken if !is_safe_to_dial(&address, source_scope) => self.has_narrower_scope = true,
-            Way::Spoken if self.has_room() && !self.contains(&address) => self.addresses.push(address),
-            Way::Spoken | Way::NoPlace => {}
-            unsupported => {
-                self.unsupported_transports.insert(unsupported);
-            }
+        if let Err(reason) = check_dialable(&address, is_safe_to_dial(&address, source_scope), self.quic) {
+            self.skip_reason = main_reason([&self.skip_reason, &reason]);
+        } else if self.has_room() && !self.contains(&address) {
+            self.addresses.push(address);
         }
     }
 
@@ -83,14 +71,6 @@ impl DialCandidates {
 
     /// Returns the addresses to dial, or a failure that explains why there are none.
     pub(in crate::node) fn into_addresses(self) -> Result<Vec<Multiaddr>, Failure> {
-        if !self.addresses.is_empty() {
-            Ok(self.addresses)
-        } else if self.has_narrower_scope {
-            Err(Failure::NotFollowed)
-        } else if !self.unsupported_transports.is_empty() {
-            Err(Failure::NoTransport(self.unsupported_transports.into_iter().collect()))
-        } else {
-            Err(Failure::NoAddress)
-        }
+        if self.addresses.is_empty() { Err(self.skip_reason) } else { Ok(self.addresses) }
     }
 }

@@ -16,7 +16,7 @@ use super::{
     client::{CircuitFailure, Client, ClientConfig, PingSupport, RETRY_DELAY},
     relay::RelayConnection,
     search::{PeerSearch, SearchError, SearchReport},
-    target::{QueryTarget, RelayRoute, skip_reason},
+    target::{DialRoutes, RelayRoute, skip_reason},
 };
 use crate::{
     dht::{Circuit, Failure, PeerId},
@@ -102,7 +102,7 @@ impl Dialer {
     }
 
     /// Connects to a peer at the given addresses.
-    pub(super) async fn connect(&self, target: &QueryTarget) -> DialOutcome {
+    pub(super) async fn connect(&self, target: &DialRoutes) -> DialOutcome {
         let log = DialLog::new(target.initial_reports());
         let client = self.connect_first(target, &log).await;
         DialOutcome::new(client, log, SearchReport::default())
@@ -111,7 +111,7 @@ impl Dialer {
     /// Connects to a peer at any address that can be found.
     pub(in crate::node) async fn search(&self, search: &PeerSearch) -> DialOutcome {
         let log = DialLog::default();
-        let attempt = |target: QueryTarget| {
+        let attempt = |target: DialRoutes| {
             let log = &log;
             async move { self.connect_first(&target, log).await }
         };
@@ -122,7 +122,7 @@ impl Dialer {
     }
 
     /// Returns the first connection that any route yields, or else the failure of the direct addresses.
-    async fn connect_first(&self, target: &QueryTarget, log: &DialLog) -> Result<Client, Failure> {
+    async fn connect_first(&self, target: &DialRoutes, log: &DialLog) -> Result<Client, Failure> {
         let mut direct = self.connect_directly(target, log).boxed();
         let peer = match target.peer {
             Some(peer) if !target.relays.is_empty() => peer,
@@ -149,7 +149,7 @@ impl Dialer {
         }
     }
 
-    async fn connect_directly(&self, target: &QueryTarget, log: &DialLog) -> Result<Client, Failure> {
+    async fn connect_directly(&self, target: &DialRoutes, log: &DialLog) -> Result<Client, Failure> {
         if target.addresses.is_empty() {
             return Err(skip_reason(&target.skipped));
         }

@@ -13,7 +13,7 @@ use super::{
     node_link::LookupEnd,
     search::{PeerSearch, SearchReport},
     table_reader::TableReader,
-    target::QueryTarget,
+    target::DialRoutes,
 };
 use crate::{
     command::DirectQuery,
@@ -59,7 +59,7 @@ pub(in crate::node) struct Requester {
 /// How a requester reaches its peer.
 pub(super) enum Route {
     /// At these addresses, and no others.
-    Fixed(QueryTarget),
+    Fixed(DialRoutes),
     Search(PeerSearch),
 }
 
@@ -198,7 +198,7 @@ impl Requester {
     /// Connects again, without repeating a search.
     async fn reconnect(&self, address: Multiaddr) -> Result<Client, Failure> {
         let Route::Search(search) = &self.route else { return self.connect().await };
-        let target = QueryTarget::new(search.peer, &[SourcedAddress::trusted(address)], search.quic);
+        let target = DialRoutes::new(search.peer, &[SourcedAddress::trusted(address)], search.quic);
         Dialer::new(self.config.clone(), PingSupport::Disabled, CONNECT_TIMEOUT).connect(&target).await.client
     }
 

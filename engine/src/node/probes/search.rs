@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 
 use super::{
     node_link::{LookupEnd, LookupUpdate, NodeLink},
-    target::{QueryTarget, skip_reason},
+    target::{DialRoutes, skip_reason},
 };
 use crate::{
     dht::{Circuit, Failure, Multiaddr, PeerId, Way, strip_peer_id},
@@ -84,7 +84,7 @@ impl PeerSearch {
     pub(super) async fn run<T, E, F: Future<Output = Result<T, E>>>(
         &self,
         log: &DialLog,
-        attempt: impl Fn(QueryTarget) -> F,
+        attempt: impl Fn(DialRoutes) -> F,
     ) -> (Result<T, SearchError<E>>, SearchReport) {
         let mut candidates = Candidates::new(self, log);
         let mut attempts = FuturesUnordered::new();
@@ -158,7 +158,7 @@ impl<'a> Candidates<'a> {
     }
 
     /// Starts resolving the new names among `addresses`. Returns the other new ones, if any of them can be dialed.
-    fn add(&mut self, mut addresses: Vec<SourcedAddress>) -> Option<QueryTarget> {
+    fn add(&mut self, mut addresses: Vec<SourcedAddress>) -> Option<DialRoutes> {
         let PeerSearch { peer, quic, uses_relays, .. } = *self.search;
         let has_room = self.dialed.len() < MAX_DIALED_ADDRESSES;
         addresses
@@ -166,9 +166,9 @@ impl<'a> Candidates<'a> {
         for relayed in addresses.extract_if(.., |sourced| !uses_relays && sourced.is_relayed()) {
             self.skip(AddressReport::from_failure(relayed.address, Failure::NoTransport(vec![Way::Relay])));
         }
-        let names: Vec<_> = addresses.extract_if(.., |sourced| QueryTarget::needs_resolving(sourced, quic)).collect();
+        let names: Vec<_> = addresses.extract_if(.., |sourced| DialRoutes::needs_resolving(sourced, quic)).collect();
 
-        let target = QueryTarget::new(peer, &addresses, quic);
+        let target = DialRoutes::new(peer, &addresses, quic);
         for address in target.dialed_addresses() {
             self.log.record(AddressReport::new(address.clone(), DialStatus::NotTried));
             self.dialed.insert(address);

@@ -19,7 +19,7 @@ const MAX_RELAY_ADDRESSES: usize = 8;
 
 /// The peer to query, and the ways to reach it. No address ends with the peer's ID.
 #[derive(Clone, Debug, Default)]
-pub(in crate::node) struct QueryTarget {
+pub(in crate::node) struct DialRoutes {
     /// If this is `None`, any peer at the address is accepted.
     pub(super) peer: Option<PeerId>,
     /// The addresses to dial directly.
@@ -47,7 +47,7 @@ impl RelayRoute {
     }
 }
 
-impl QueryTarget {
+impl DialRoutes {
     /// Creates a target that is dialed at exactly these addresses, without relays.
     pub(super) fn direct(peer: Option<PeerId>, addresses: Vec<Multiaddr>) -> Self {
         Self { peer, addresses: addresses.into_iter().map(strip_peer_id).collect(), ..Self::default() }
@@ -78,15 +78,11 @@ impl QueryTarget {
         let address = strip_peer_id(sourced.address.clone());
         let circuit = Circuit::from_address(&address);
         let first_hop = circuit.as_ref().map_or(&address, |circuit| &circuit.relay_address);
-        match Way::from_address(first_hop) {
-            Way::Spoken if quic.rules_out(first_hop) => return Err(Failure::NoTransport(vec![Way::Spoken])),
-            Way::Spoken if !sourced.is_safe() => return Err(Failure::NotFollowed),
-            Way::Spoken => {}
-            Way::NoPlace => return Err(Failure::NoAddress),
+        if Way::from_address(first_hop) == Way::Relay {
             // The address has several relays, no relay ID, or a protocol on top of the circuit.
-            Way::Relay => return Err(Failure::NoTransport(vec![Way::Other])),
-            unsupported => return Err(Failure::NoTransport(vec![unsupported])),
+            return Err(Failure::NoTransport(vec![Way::Other]));
         }
+        check_dialable(first_hop, sourced.is_safe(), quic)?;
 
         match circuit {
             Some(circuit) => self.add_circuit(circuit),
@@ -124,13 +120,29 @@ impl QueryTarget {
     }
 }
 
+/// Returns why an address cannot or must not be dialed directly.
+pub(super) fn check_dialable(address: &Multiaddr, is_safe: bool, quic: QuicSupport) -> Result<(), Failure> {
+    match Way::from_address(address) {
+        Way::Spoken if quic.rules_out(address) => Err(Failure::NoTransport(vec![Way::Spoken])),
+        Way::Spoken if !is_safe => Err(Failure::NotFollowed),
+        Way::Spoken => Ok(()),
+        Way::NoPlace => Err(Failure::NoAddress),
+        unsupported => Err(Failure::NoTransport(vec![unsupported])),
+    }
+}
+
 /// Explains why none of these skipped addresses can be dialed.
 pub(super) fn skip_reason(skipped: &[AddressReport]) -> Failure {
+    main_reason(skipped.iter().filter_map(|report| report.failure.as_ref()))
+}
+
+/// Sums up the errors of [`check_dialable`] for the addresses of one peer.
+pub(super) fn main_reason<'a>(reasons: impl IntoIterator<Item = &'a Failure>) -> Failure {
     let mut ways = BTreeSet::new();
-    for report in skipped {
-        match &report.failure {
-            Some(Failure::NotFollowed) => return Failure::NotFollowed,
-            Some(Failure::NoTransport(unsupported)) => ways.extend(unsupported.iter().copied()),
+    for reason in reasons {
+        match reason {
+            Failure::NotFollowed => return Failure::NotFollowed,
+            Failure::NoTransport(unsupported) => ways.extend(unsupported.iter().copied()),
             _ => {}
         }
     }
@@ -144,12 +156,12 @@ mod tests {
 
     const RELAY: &str = "12D3KooWKSjQwXJfnhxsjEbKLmbnxnL6qPZzNezfncM9nMstmPS7";
 
-    fn target(addresses: &[(&str, Option<AddressScope>)]) -> QueryTarget {
+    fn target(addresses: &[(&str, Option<AddressScope>)]) -> DialRoutes {
         let to_sourced = |&(text, source_scope): &(&str, Option<AddressScope>)| SourcedAddress {
             address: text.replace("RELAY", RELAY).parse().expect(text),
             source_scope,
         };
-        QueryTarget::new(PeerId::random(), &addresses.iter().map(to_sourced).collect::<Vec<_>>(), QuicSupport::Enabled)
+        DialRoutes::new(PeerId::random(), &addresses.iter().map(to_sourced).collect::<Vec<_>>(), QuicSupport::Enabled)
     }
 
     #[test]

@@ -32,7 +32,7 @@ pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
         Topic::Screen | Topic::Lookup | Topic::Pane(Pane::Queries) => match (query, ui.lookup_view()) {
             (None, _) => bucket_map(scene),
             (Some(_), LookupView::Timeline) => timeline(scene),
-            (Some(_), LookupView::Hidden) if ui.top_page().is_none() => query_table(scene),
+            (Some(_), LookupView::QueryTable) if ui.top_page().is_none() => query_table(scene),
             (Some(_), _) => lookup(scene),
         },
         Topic::Pane(Pane::Peers) => peers(scene),

@@ -229,7 +229,7 @@ fn found_closest(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     if let Some(peer) = query.target_peer.filter(|peer| lookup.peer(peer).is_some()) {
         return format!("Found {}.", names::short(scene, &peer));
     }
-    let closest: Vec<PeerId> = lookup.closest_responders().map(|hop| hop.id).collect();
+    let closest: Vec<PeerId> = lookup.closest_responders().map(|peer| peer.id).collect();
     match closest.len() {
         1 => format!("The closest peer is {}.", names::in_sentence(scene, &closest)),
         count @ 2..=MAX_NAMED => format!("The {count} closest peers are {}.", names::in_sentence(scene, &closest)),
@@ -387,9 +387,9 @@ fn explain_early_end(query: &Query) -> &'static str {
 
 /// Returns a phrase for the peers whose responses end a lookup.
 fn final_peers(lookup: &Lookup) -> String {
-    let farthest = lookup.closest_responders().last().map(|hop| hop.id);
-    let mut closer = lookup.peers.values().take_while(|hop| Some(hop.id) != farthest);
-    let qualifier = if closer.any(|hop| hop.stage != PeerStage::Responded) { "reachable " } else { "" };
+    let farthest = lookup.closest_responders().last().map(|peer| peer.id);
+    let mut closer = lookup.peers.values().take_while(|peer| Some(peer.id) != farthest);
+    let qualifier = if closer.any(|peer| peer.stage != PeerStage::Responded) { "reachable " } else { "" };
     match lookup.closest_responders().count() {
         1 => format!("the closest {qualifier}peer"),
         count => format!("the {count} closest {qualifier}peers"),
@@ -409,8 +409,8 @@ fn explain_running(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         return format!("Querying the {num_results} closest peers that are not slow.");
     }
     if lookup.is_stalled() && num_results > alpha {
-        let candidates = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed).take(num_results);
-        let responded = candidates.filter(|hop| hop.stage == PeerStage::Responded).count();
+        let candidates = lookup.peers.values().filter(|peer| peer.stage != PeerStage::Failed).take(num_results);
+        let responded = candidates.filter(|peer| peer.stage == PeerStage::Responded).count();
         return format!(
             "No closer peers are turning up, so the lookup now queries up to {} peers at once; {responded} of the \
              closest have responded.",
@@ -469,14 +469,14 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
 
 /// Says who referred the next peers, if they are closer to the key than any peer that has responded.
 fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<String> {
-    let best = closest_responder(lookup).map(|hop| hop.id);
-    let closer = lookup.peers.values().take_while(|hop| Some(hop.id) != best).filter(|hop| next.contains(&hop.id));
+    let best = closest_responder(lookup).map(|peer| peer.id);
+    let closer = lookup.peers.values().take_while(|peer| Some(peer.id) != best).filter(|peer| next.contains(&peer.id));
     let closer: Vec<_> = closer.collect();
     let referrer = closer.first()?.referrer?;
 
-    let is_referral = |peer: &PeerId| lookup.peer(peer).is_some_and(|hop| hop.referrer == Some(referrer));
+    let is_referral = |peer: &PeerId| lookup.peer(peer).is_some_and(|peer| peer.referrer == Some(referrer));
     let referrals: Vec<PeerId> = next.iter().copied().filter(is_referral).collect();
-    let closer_referrals: Vec<PeerId> = closer.iter().map(|hop| hop.id).filter(is_referral).collect();
+    let closer_referrals: Vec<PeerId> = closer.iter().map(|peer| peer.id).filter(is_referral).collect();
     let verb = inflect(closer_referrals.len(), "is", "are");
     let comparison = if closer_referrals.len() == referrals.len() {
         format!("which {verb} closer to the key")
@@ -498,7 +498,7 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
 
 /// Explains why the lookup continues although it is not getting closer to the key.
 fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> String {
-    let best = closest_responder(lookup).map(|hop| names::short(scene, &hop.id)).unwrap_or_default();
+    let best = closest_responder(lookup).map(|peer| names::short(scene, &peer.id)).unwrap_or_default();
     let wanted = lookup.num_results;
     let width = format_result_count(scene, lookup);
     let queried = names::in_sentence(scene, next);

@@ -166,11 +166,11 @@ impl Markers<'_> {
         self.add(&sybils, "▲", theme.bad, ["sybil"; 2]);
 
         if let Some(lookup) = query.and_then(Query::lookup) {
-            let hops = || lookup.peers.values().take(MAX_HIGHLIGHTS_PER_KIND);
+            let peers = || lookup.peers.values().take(MAX_HIGHLIGHTS_PER_KIND);
             let responders: Vec<PeerId> =
-                hops().filter(|hop| hop.stage == PeerStage::Responded).map(|hop| hop.id).collect();
+                peers().filter(|peer| peer.stage == PeerStage::Responded).map(|peer| peer.id).collect();
             self.add_ordinary(responders.into_iter(), Some("responded"));
-            self.add_ordinary(hops().filter(|hop| hop.stage == PeerStage::Failed).map(|hop| hop.id), None);
+            self.add_ordinary(peers().filter(|peer| peer.stage == PeerStage::Failed).map(|peer| peer.id), None);
         }
 
         if matches!(crowd, Crowd::Known { .. }) && state.peers.len() <= MAX_NAMED_PEERS {
@@ -193,8 +193,11 @@ impl Markers<'_> {
             let holders = demo.holders(target.kind, &target.key).take(MAX_HIGHLIGHTS_PER_KIND);
             return holders.map(|index| demo.nodes[index].peer).collect();
         }
-        let hops = query.into_iter().flat_map(Query::lookup_peers);
-        hops.filter(|hop| hop.has_record || hop.store_status == Some(StoreStatus::Done)).map(|hop| hop.id).collect()
+        let peers = query.into_iter().flat_map(Query::lookup_peers);
+        peers
+            .filter(|peer| peer.has_record || peer.store_status == Some(StoreStatus::Done))
+            .map(|peer| peer.id)
+            .collect()
     }
 
     /// Numbers the peers whose referrals led to the closest peer. A peer that is stopped, cut off or dishonest keeps
@@ -205,16 +208,16 @@ impl Markers<'_> {
         let Some(lookup) = query.lookup() else { return };
         let Some(end) = lookup::closest_responder(lookup) else { return };
         let mut first_number = None;
-        for (hop, number) in lookup::referral_path(lookup, end).into_iter().zip(PATH_NUMBERS) {
-            let is_cut_off = demo.are_partitioned(&hop.id, &state.session.peer);
-            if scene.is_stopped(&hop.id) || is_cut_off || query.is_attacker(&hop.id) {
+        for (peer, number) in lookup::referral_path(lookup, end).into_iter().zip(PATH_NUMBERS) {
+            let is_cut_off = demo.are_partitioned(&peer.id, &state.session.peer);
+            if scene.is_stopped(&peer.id) || is_cut_off || query.is_attacker(&peer.id) {
                 continue;
             }
-            let is_holder = holders.contains(&hop.id);
+            let is_holder = holders.contains(&peer.id);
             let color = if is_holder { theme.mark } else { theme.accent };
             let marker = if is_holder { "■ " } else { "" };
-            let dot = self.insert(hop.id, Span::styled(number, theme.badge.patch(color)));
-            dot.label = Some(format!("{marker}{}", names::short(scene, &hop.id)));
+            let dot = self.insert(peer.id, Span::styled(number, theme.badge.patch(color)));
+            dot.label = Some(format!("{marker}{}", names::short(scene, &peer.id)));
             first_number.get_or_insert(number);
         }
         if let Some(number) = first_number {

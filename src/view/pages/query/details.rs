@@ -224,26 +224,26 @@ fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &Quer
 }
 
 fn write_failures(page: &mut PageWriter, scene: &Scene, lookup: &Lookup) {
-    let notable = lookup.peers.values().filter(|hop| hop.failure.is_some() || !hop.anomalies.is_empty());
-    for hop in notable.take(MAX_LISTED_FAILURES) {
-        let name = names::full(scene, &hop.id);
-        if let Some(failure) = &hop.failure {
-            let label = if hop.is_late { "failed later" } else { "failed" };
-            page.field(label, &format!("{name}: {failure}{}", format_whereabouts(scene, hop).unwrap_or_default()));
+    let notable = lookup.peers.values().filter(|peer| peer.failure.is_some() || !peer.anomalies.is_empty());
+    for queried in notable.take(MAX_LISTED_FAILURES) {
+        let name = names::full(scene, &queried.id);
+        if let Some(failure) = &queried.failure {
+            let label = if queried.is_late { "failed later" } else { "failed" };
+            page.field(label, &format!("{name}: {failure}{}", format_whereabouts(scene, queried).unwrap_or_default()));
         }
-        if !hop.anomalies.is_empty() {
-            page.field("odd response", &format!("{name}: {}", format_oddities(&hop.anomalies)));
+        if !queried.anomalies.is_empty() {
+            page.field("odd response", &format!("{name}: {}", format_oddities(&queried.anomalies)));
         }
     }
 }
 
 /// Returns the addresses at which a real peer could not be reached, and what is wrong with them.
-fn format_whereabouts(scene: &Scene, hop: &LookupPeer) -> Option<String> {
+fn format_whereabouts(scene: &Scene, queried: &LookupPeer) -> Option<String> {
     let state = scene.state;
     if state.session.is_demo() {
         return None;
     }
-    let peer = state.peers.get(&hop.id)?;
+    let peer = state.peers.get(&queried.id)?;
     if peer.is_foreign_server
         && let Some(protocol) = peer.kademlia_protocol()
     {
@@ -255,8 +255,8 @@ fn format_whereabouts(scene: &Scene, hop: &LookupPeer) -> Option<String> {
 
     let addresses: Vec<String> =
         peer.addresses.iter().map(|address| strip_peer_id(address.clone()).to_string()).collect();
-    let problem = match state.loopback_only_advice(&hop.id) {
-        Some(problem) if !hop.is_client() => format!(". It {problem}"),
+    let problem = match state.loopback_only_advice(&queried.id) {
+        Some(problem) if !queried.is_client() => format!(". It {problem}"),
         _ => String::new(),
     };
     Some(format!(", at {}{problem}", addresses.join(", ")))
@@ -266,12 +266,12 @@ fn format_whereabouts(scene: &Scene, hop: &LookupPeer) -> Option<String> {
 fn write_earlier_lookups(page: &mut PageWriter, query: &Query) {
     let Some((_, earlier)) = query.lookups.split_last() else { return };
     for (index, lookup) in earlier.iter().enumerate() {
-        let queried = lookup.peers.values().filter(|hop| hop.requested_at.is_some()).count();
+        let queried = lookup.peers.values().filter(|peer| peer.requested_at.is_some()).count();
         let known = lookup.peers.len() + lookup.dropped;
         let hops = pluralize(lookup.rounds().into(), "hop");
         let duration =
             lookup.ended.map(|end| format!(" in {}", text::format_short_duration(end.since(lookup.started))));
-        let shared = pluralize(lookup.closest_responders().next().map_or(0, |hop| hop.cpl).into(), "bit");
+        let shared = pluralize(lookup.closest_responders().next().map_or(0, |peer| peer.cpl).into(), "bit");
         let summary = format!(
             "queried {queried} of {known} peers, {hops}{}; the closest shares {shared}",
             duration.unwrap_or_default()

@@ -122,7 +122,7 @@ async fn step_does_not_wait_for_silent_peers() {
     let second = step(node, query).await.queried;
 
     let lookup = current_lookup(node, query).expect("a query has a lookup");
-    let is_pending = |peer: &PeerId| lookup.peer(peer).is_some_and(|hop| is_in_flight(hop.stage));
+    let is_pending = |peer: &PeerId| lookup.peer(peer).is_some_and(|peer| is_in_flight(peer.stage));
     assert!(first.iter().any(is_pending), "no silent peer was queried: {first:?}");
     assert!(!first.iter().all(is_pending), "the second step did not wait for any response: {first:?}");
     assert!(!second.is_empty(), "the second step queried no peers");

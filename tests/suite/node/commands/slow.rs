@@ -48,7 +48,7 @@ async fn at_least_half_of_demo_lookups_discover_closer_peers() {
         network.run(&format!("closest \"random {index}\"")).await;
         let query = network.state.queries.iter().next().expect("the query has just ended");
         let lookup = query.lookup().expect("a query has a lookup");
-        if lookup.closest_responders().any(|hop| hop.referrer.is_some()) {
+        if lookup.closest_responders().any(|peer| peer.referrer.is_some()) {
             discoveries += 1;
         }
     }

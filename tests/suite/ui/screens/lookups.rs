@@ -50,7 +50,7 @@ pub(super) fn done() -> World {
 /// Returns the same put after three peers were asked what they actually hold.
 fn checked() -> World {
     let mut world = done();
-    let closest: Vec<PeerId> = lookup(&world).closest_responders().map(|hop| hop.id).collect();
+    let closest: Vec<PeerId> = lookup(&world).closest_responders().map(|peer| peer.id).collect();
     let held =
         vec![(closest[3], StoreCheck::Same), (closest[5], StoreCheck::Different), (closest[7], StoreCheck::Missing)];
     world.apply(72.0, Event::StoreChecked { query: QUERY, checks: held });
@@ -300,8 +300,8 @@ fn click_on_peer_in_diagram_opens_query_with_that_peer() {
 #[test]
 fn highlighted_path_leads_through_referrer_to_selected_peer() {
     let mut world = paused().with_lookup_view(LookupView::Diagram);
-    let responders = lookup(&world).peers.values().filter(|hop| hop.stage == PeerStage::Responded);
-    let referrals: Vec<(PeerId, PeerId)> = responders.filter_map(|hop| Some((hop.referrer?, hop.id))).collect();
+    let responders = lookup(&world).peers.values().filter(|peer| peer.stage == PeerStage::Responded);
+    let referrals: Vec<(PeerId, PeerId)> = responders.filter_map(|peer| Some((peer.referrer?, peer.id))).collect();
     let referrers: BTreeSet<PeerId> = referrals.iter().map(|(referrer, _)| *referrer).collect();
     assert!(referrers.len() > 1, "the test needs different paths: {referrals:?}");
 

@@ -59,14 +59,18 @@ fn three_running_queries_each_update_their_row() {
 fn semicolon_cycles_through_views_of_lookup() {
     let mut world = lookups::scored().at_prompt();
     for (view, title) in
-        [(LookupView::Diagram, "lookup"), (LookupView::Timeline, "timeline"), (LookupView::Hidden, "table")]
+        [(LookupView::Diagram, "lookup"), (LookupView::Timeline, "timeline"), (LookupView::QueryTable, "table")]
     {
         assert_eq!(world.ui.lookup_view(), view);
         for (width, height) in WINDOW_SIZES {
             let screen = world.screen(width, height);
             assert_shows(&screen, &format!("Queries · {title}"));
             assert_shows(&screen, "put greeting");
-            assert_eq!(screen.contains("◆ key  hash of “greeting”"), view != LookupView::Hidden, "{view:?}\n{screen}");
+            assert_eq!(
+                screen.contains("◆ key  hash of “greeting”"),
+                view != LookupView::QueryTable,
+                "{view:?}\n{screen}"
+            );
             assert_eq!(screen.contains("hop 1"), view == LookupView::Diagram, "{view:?}\n{screen}");
             let says_way_back = screen.contains("; diagram") || screen.contains("; table, then diagram");
             assert_eq!(says_way_back, view != LookupView::Diagram, "{view:?}\n{screen}");

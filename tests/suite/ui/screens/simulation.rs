@@ -66,7 +66,7 @@ impl Simulation {
     }
 
     pub(super) fn closest_peers(&self) -> Vec<PeerId> {
-        lookup(&self.world).closest_responders().map(|hop| hop.id).collect()
+        lookup(&self.world).closest_responders().map(|peer| peer.id).collect()
     }
 
     pub(super) fn next_peers(&self) -> Vec<PeerId> {

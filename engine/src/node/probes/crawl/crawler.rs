@@ -17,7 +17,7 @@ use crate::{
         host::open_files,
         peers::IdentifyInfo,
         probes::{
-            QueryTarget,
+            DialRoutes,
             client::{Client, ClientConfig, PingSupport},
             table_reader::{MAX_PREFIX_BITS, TableReader, key_near},
         },
@@ -155,7 +155,7 @@ impl Crawler {
     }
 
     async fn connect(&self, visit: &PendingVisit) -> Result<Client, Failure> {
-        let target = QueryTarget::direct(Some(visit.peer), visit.addresses.clone()?);
+        let target = DialRoutes::direct(Some(visit.peer), visit.addresses.clone()?);
         Client::connect(&self.client_config, &target, PingSupport::Disabled, DIAL_TIMEOUT, &DialLog::default()).await
     }
 
