@@ -31,7 +31,7 @@ pub(crate) use table::NO_LISTING;
 pub use table::{COMMANDS, command_for_line, commands_mentioning};
 pub use variable::ScriptVariable;
 
-use std::{path::PathBuf, time::Duration};
+use std::{fmt, path::PathBuf, time::Duration};
 
 use crate::{
     dht::{Key, Multiaddr, PeerId, peer_id_from_address},
@@ -300,6 +300,28 @@ pub enum Listing {
     Id,
     /// The results of a crawl for the network as a whole, or how crowded the region of a key is.
     Census { key: Option<Key> },
+}
+
+impl fmt::Display for Listing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (spec, arguments) = match self {
+            Self::Id => (const { table::spec("id") }, None),
+            Self::Peers => (const { table::spec("peers") }, None),
+            Self::Buckets => (const { table::spec("buckets") }, None),
+            Self::Queries => (const { table::spec("queries") }, None),
+            Self::Log => (const { table::spec("log") }, None),
+            Self::Network => (const { table::spec("network") }, None),
+            Self::Requests => (const { table::spec("requests") }, None),
+            Self::Mdns => (const { table::spec("mdns") }, None),
+            Self::Records { node } => (const { table::spec("records") }, node.map(|peer| format!(" {peer}"))),
+            Self::Changes(filter) => (const { table::spec("changes") }, Some(filter.to_string())),
+            Self::Census { key } => (
+                const { table::spec("census") },
+                key.as_ref().map(|key| format!(" {}", format::format_lookup_target(key))),
+            ),
+        };
+        write!(f, "{}{}", spec.name, arguments.unwrap_or_default())
+    }
 }
 
 /// Where `get --output` writes a value.

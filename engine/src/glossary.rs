@@ -97,7 +97,7 @@ mod tests {
     fn terms_are_found_exactly_or_by_part() {
         let terms = |word| search(word).iter().map(|(_, entry)| entry.term).collect::<Vec<_>>();
         // Both the Peers pane and the routing table have a column with this title.
-        assert_eq!(terms("Bucket"), ["bucket", "bucket"]);
+        assert_eq!(terms("Bucket"), ["bucket", "bucket, k-bucket"]);
         assert_eq!(terms("least recently"), ["least recently connected first"]);
         assert!(terms("frob").is_empty());
     }

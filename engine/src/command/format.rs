@@ -3,8 +3,8 @@
 use std::{fmt, path::Path, time::Duration};
 
 use super::{
-    ChangeFilter, Command, Destination, DialTarget, DirectQuery, Expectation, JumpTarget, Listing, NodeCommand,
-    ScreenFormat, ScriptCommand, SessionCommand, table::spec, words::starts_with_quote,
+    ChangeFilter, Command, Destination, DialTarget, DirectQuery, Expectation, JumpTarget, NodeCommand, ScreenFormat,
+    ScriptCommand, SessionCommand, words::starts_with_quote,
 };
 use crate::{
     dht::{
@@ -148,27 +148,6 @@ impl fmt::Display for SessionCommand {
             Self::Help { topic: Some(topic) } => write!(f, "help {topic}"),
             Self::Quit => f.write_str("quit"),
         }
-    }
-}
-
-impl fmt::Display for Listing {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (spec, arguments) = match self {
-            Self::Id => (const { spec("id") }, None),
-            Self::Peers => (const { spec("peers") }, None),
-            Self::Buckets => (const { spec("buckets") }, None),
-            Self::Queries => (const { spec("queries") }, None),
-            Self::Log => (const { spec("log") }, None),
-            Self::Network => (const { spec("network") }, None),
-            Self::Requests => (const { spec("requests") }, None),
-            Self::Mdns => (const { spec("mdns") }, None),
-            Self::Records { node } => (const { spec("records") }, node.map(|peer| format!(" {peer}"))),
-            Self::Changes(filter) => (const { spec("changes") }, Some(filter.to_string())),
-            Self::Census { key } => {
-                (const { spec("census") }, key.as_ref().map(|key| format!(" {}", format_lookup_target(key))))
-            }
-        };
-        write!(f, "{}{}", spec.name, arguments.unwrap_or_default())
     }
 }
 

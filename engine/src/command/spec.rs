@@ -32,6 +32,8 @@ pub enum Needs {
     /// A node that takes commands.
     Node,
     Demo,
+    /// A demo network in this process.
+    LocalDemo,
     /// A recording, or a viewer, which can rewind.
     Playback,
     Script,

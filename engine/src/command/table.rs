@@ -263,7 +263,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         |args| Ok(Session(SessionCommand::Speed { exponent: args.speed()? })),
     )
     .arguments("FACTOR", "speed 2"),
-    command("tour", Group::Script, Needs::Demo, "start the guided tour of the demo network", |_| {
+    command("tour", Group::Script, Needs::LocalDemo, "start the guided tour of the demo network", |_| {
         Ok(Session(SessionCommand::Script(ScriptCommand::Tour)))
     }),
     command("script", Group::Script, Needs::Events, "play a script on screen; press Enter to advance", |args| {

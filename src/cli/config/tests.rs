@@ -228,7 +228,7 @@ fn errors_name_line_setting_and_fix() {
         ("[node]\nrecord-tll = '1h'", "2: `record-tll = '1h'`: unknown setting; did you mean record-ttl?"),
         ("[node]\nfrob = 1", "unknown setting; expected one of: listen, peer, external,"),
         ("[node]\npeer = [1]", "2: `peer = [1]`: expected a quoted string"),
-        ("[node]\npeer = ['10.0.0.1:80']", "expected a multiaddr"),
+        ("[node]\npeer = ['10.0.0.1']", "expected a multiaddr"),
         ("[node]\nno-mdns = 'yes'", "2: `no-mdns = 'yes'`: expected true or false"),
         (
             "[node]\nnetwork = 'mine'",

@@ -323,13 +323,16 @@ impl Ui {
         let reason = match needs {
             Needs::Script => "this command works only in scripts; see `kadscope run`",
             Needs::Playback if self.is_live() => REPLAY_ONLY_MESSAGE,
-            Needs::Events | Needs::Node | Needs::Demo if self.is_replay() => UNAVAILABLE_IN_REPLAY_MESSAGE,
-            Needs::Demo if !demo.exists() => NEEDS_DEMO_MESSAGE,
+            Needs::Events | Needs::Node | Needs::Demo | Needs::LocalDemo if self.is_replay() => {
+                UNAVAILABLE_IN_REPLAY_MESSAGE
+            }
+            Needs::LocalDemo if !self.is_live() => "the tour needs a network of its own; start it with `kadscope demo`",
+            Needs::Demo | Needs::LocalDemo if !demo.exists() => NEEDS_DEMO_MESSAGE,
             Needs::Node => {
                 let program = state.session.program.as_ref()?;
                 return Some(format!("{program} takes no commands from this viewer; run them in the program itself"));
             }
-            Needs::Nothing | Needs::Events | Needs::Demo | Needs::Playback => return None,
+            Needs::Nothing | Needs::Events | Needs::Demo | Needs::LocalDemo | Needs::Playback => return None,
         };
         Some(reason.to_owned())
     }

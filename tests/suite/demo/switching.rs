@@ -70,7 +70,7 @@ async fn each_command_runs_on_its_node_and_ends_once() {
 
 #[test]
 fn script_does_not_wait_for_a_paused_query_that_it_has_left_behind() {
-    let output = run_kadscope(&["run", "--demo", "20", "--json"], &["pause", "get a", "be n5", "be n0", "resume"]);
+    let output = run_kadscope(&["--demo", "20", "--json"], &["pause", "get a", "be n5", "be n0", "resume"]);
     let text = stdout_text(&output);
     let result = text.lines().find(|line| line.contains(r#""event":"command_finished","n":2,"#));
     assert_contains(result.expect("the get should have a result"), r#""outcome":"unseen""#);
