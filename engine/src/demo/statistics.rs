@@ -19,7 +19,7 @@ use tokio::{
 
 use super::expiry::{ExpiryQueue, RecordAtNode};
 use crate::{
-    dht::{Key, Mode, NodeEvent, RemovalReason, Timestamp, strip_peer_id},
+    dht::{Failure, Key, Mode, NodeEvent, RemovalReason, Timestamp, strip_peer_id},
     event::{Event, NodeIndex, RecordKind},
     node::{Statistic, StatisticsSink, link::Paths},
     state::{DemoNetwork, demo::LifecycleState},
@@ -183,7 +183,11 @@ fn apply_statistic(
             demo.guests.on_identified(&peer, agent, address.map(strip_peer_id), is_server);
         }
         Statistic::DirectClientId(asker) => demo.guests.add_probe_client(asker),
-        Statistic::PeerDisconnected(peer) => demo.guests.on_disconnected(node_index, &peer),
+        Statistic::PeerDisconnected(peer) => {
+            if demo.guests.on_disconnected(node_index, &peer) {
+                return Some(Event::GuestLeft { peer, failure: Failure::Closed });
+            }
+        }
         Statistic::DialFailed { peer, failure } => {
             if demo.guests.on_dial_failed(&peer) {
                 return Some(Event::GuestLeft { peer, failure });

@@ -34,6 +34,8 @@ pub struct Guest {
     pub agent: Option<String>,
     /// Whether the guest serves this DHT, or `None` until it is identified. Routing tables contain only servers.
     pub is_server: Option<bool>,
+    /// Whether the guest has stopped serving, as kadscope does before it exits.
+    has_said_goodbye: bool,
     /// The indices of the demo nodes to which the guest is connected.
     pub nodes: BTreeSet<NodeIndex>,
     /// Whether the last attempt to dial the guest failed.
@@ -72,6 +74,7 @@ impl Guests {
             address,
             agent: None,
             is_server: None,
+            has_said_goodbye: false,
             nodes: BTreeSet::from([node_index]),
             is_unreachable: false,
             arrival_rank: self.total_joined,
@@ -92,6 +95,7 @@ impl Guests {
 
     pub fn on_identified(&mut self, peer: &PeerId, agent: String, listen_address: Option<Multiaddr>, is_server: bool) {
         let Some(guest) = self.by_id.get_mut(peer) else { return };
+        guest.has_said_goodbye = !is_server && (guest.has_said_goodbye || guest.is_server == Some(true));
         guest.is_server = Some(is_server);
         guest.agent = Some(agent);
         if let Some(address) = listen_address {
@@ -99,11 +103,12 @@ impl Guests {
         }
     }
 
-    /// Records that a demo node is no longer connected to a guest.
-    pub fn on_disconnected(&mut self, node_index: NodeIndex, peer: &PeerId) {
-        if let Some(guest) = self.by_id.get_mut(peer) {
-            guest.nodes.remove(&node_index);
-        }
+    /// Records that a demo node is no longer connected to a guest. Returns whether the guest has left. After its
+    /// goodbye, it is in no routing table, so no dial would find that out.
+    pub fn on_disconnected(&mut self, node_index: NodeIndex, peer: &PeerId) -> bool {
+        let Some(guest) = self.by_id.get_mut(peer) else { return false };
+        guest.nodes.remove(&node_index);
+        guest.has_said_goodbye && self.on_dial_failed(peer)
     }
 
     /// Records that a demo node has lost all its connections.
@@ -149,6 +154,19 @@ impl Guests {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn guest_leaves_with_the_last_connection_after_its_goodbye() {
+        let mut guests = Guests::default();
+        let peer = PeerId::random();
+        guests.on_connected(NodeIndex::FIRST, peer, Multiaddr::empty());
+        guests.on_connected(NodeIndex(7), peer, Multiaddr::empty());
+        for is_server in [true, false, false] {
+            guests.on_identified(&peer, "kadscope".to_owned(), None, is_server);
+        }
+        assert!(!guests.on_disconnected(NodeIndex::FIRST, &peer));
+        assert!(guests.on_disconnected(NodeIndex(7), &peer));
+    }
 
     #[test]
     fn guest_joins_once_and_leaves_when_unreachable() {
