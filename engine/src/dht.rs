@@ -4,6 +4,7 @@
 //! plain values such as `PeerId` and `Multiaddr`.
 
 mod address;
+pub mod agent;
 mod defaults;
 pub mod name;
 mod network_size;

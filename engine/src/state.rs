@@ -20,20 +20,17 @@ pub mod time_series;
 
 pub use apply::address_sort_key;
 pub use demo::DemoNetwork;
-pub use diagnosis::firewall::FirewallDiagnosis;
-pub use diagnosis::program::ProgramReport;
+pub use diagnosis::{firewall::FirewallDiagnosis, program::ProgramReport};
 pub use find::resolve_peer_name;
 pub use notices::{Notice, Notices};
-pub use peers::buckets::Buckets;
-pub use peers::mdns::MdnsState;
-pub use peers::{Peer, PeerStatus, Peers};
-pub use queries::Queries;
-pub use queries::keys::RecentKeys;
-pub use queries::lookup::{Lookup, ResponseAnomaly};
-pub use queries::query::Deferral;
-pub use queries::query::{FoundValue, Query};
-pub use records::Records;
-pub use records::unsent::UnsentRecords;
+pub use peers::{Peer, PeerStatus, Peers, buckets::Buckets, mdns::MdnsState};
+pub use queries::{
+    Queries,
+    keys::RecentKeys,
+    lookup::{Lookup, ResponseAnomaly},
+    query::{Deferral, FoundValue, Query},
+};
+pub use records::{Records, unsent::UnsentRecords};
 pub use requests::RequestLog;
 
 use std::{hash::Hash, num::NonZeroUsize, time::SystemTime};
@@ -66,6 +63,8 @@ pub struct State {
     pub reachability: Vec<AddressCheck>,
     /// The fingerprint of the swarm key, if the node belongs to a private network.
     pub swarm_key_fingerprint: Option<String>,
+    /// The name that the user has given this node.
+    pub name: Option<String>,
     /// How many matching values or acknowledgments a query needs to succeed.
     pub quorum: Quorum,
     pub peers: Peers,
@@ -125,6 +124,7 @@ impl State {
             listen_addresses: Vec::new(),
             reachability: Vec::new(),
             swarm_key_fingerprint: None,
+            name: None,
             quorum: Quorum::One,
             peers: Peers::new(session.peer),
             address_log: AddressLog::default(),

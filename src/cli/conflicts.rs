@@ -125,6 +125,9 @@ impl Arguments {
         if options.network.is_none() && !options.bootstrap.is_empty() {
             return Some("--bootstrap only applies to a named network; add --network, or use --peer instead");
         }
+        if is_demo && options.name.is_some() {
+            return Some("--name cannot be used with demo, whose nodes are named n0, n1 and so on");
+        }
         if is_demo && options.identity.is_some() {
             return Some(
                 "--identity cannot be used with demo, which generates its own keys; use --seed for reproducible keys",

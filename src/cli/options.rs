@@ -32,7 +32,7 @@ use kadscope_engine::{
     command::ModeChoice,
     data::{DataDir, LockOwner},
     demo,
-    dht::{MAX_K, Multiaddr},
+    dht::{MAX_K, Multiaddr, agent},
     event::Warning,
     format::{escape_unsafe_chars, find_similar},
     node::{self, SlowAfter, lan_address},
@@ -114,6 +114,9 @@ pub(super) struct Options {
     /// Disable mDNS peer discovery on the local network
     #[arg(long, help_heading = help::NETWORK)]
     pub(super) no_mdns: bool,
+    /// Name that other kadscope nodes show beside this node's ID, up to 16 characters
+    #[arg(long, value_name = "NAME", value_parser = agent::parse_name, help_heading = help::IDENTITY)]
+    pub(super) name: Option<String>,
     /// Load the node's private key from FILE, creating the file if it does not exist
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
     #[arg(help_heading = help::IDENTITY)]
@@ -237,6 +240,7 @@ impl Options {
             protocol: overrides.protocol.or(self.protocol),
             mode: overrides.mode.or(self.mode),
             no_mdns: overrides.no_mdns || self.no_mdns,
+            name: overrides.name.or(self.name),
             identity: overrides.identity.or(self.identity),
             data: overrides.data.or(self.data),
             k: overrides.k.or(self.k),
@@ -428,6 +432,7 @@ impl Options {
             listen,
             peers,
             network_peers,
+            name: self.name,
             external: self.external,
             security: node::Security {
                 certificates: self.certificate_files.certificates(),

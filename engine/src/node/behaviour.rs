@@ -19,7 +19,7 @@ use super::{
     Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store, upkeep::PeerKind,
     version_protocol, wire,
 };
-use crate::command::ModeChoice;
+use crate::{command::ModeChoice, dht::agent};
 use autonat::AutoNat;
 use boxed::Boxed;
 use keep_alive::KeepAlive;
@@ -67,7 +67,10 @@ impl Behaviour {
         let mdns_config = mdns::Config { query_interval: MDNS_QUERY_INTERVAL, ..mdns::Config::default() };
         let mdns = config.mdns.then(|| mdns::tokio::Behaviour::new(mdns_config, me)).transpose()?;
         // The cache is disabled because it would store loopback addresses of remote peers, which would then be dialed.
-        let identify = identify_config(&config.identity).with_push_listen_addr_updates(true).with_cache_size(0);
+        let identify = identify_config(&config.identity)
+            .with_agent_version(agent::with_name(AGENT, config.name.as_deref()))
+            .with_push_listen_addr_updates(true)
+            .with_cache_size(0);
         Ok(Self {
             limits: build_connection_limits(config).into(),
             kad: Kademlia::new(me, build_kad(config)?, config),

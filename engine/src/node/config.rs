@@ -63,6 +63,8 @@ pub struct Config {
     pub security: Security,
     /// The name of the network that was selected with `--network`.
     pub network_name: Option<String>,
+    /// The name that the node tells its peers.
+    pub name: Option<String>,
     /// The name of the Kademlia protocol.
     pub protocol: String,
     pub mode: ModeChoice,
@@ -121,6 +123,7 @@ impl Config {
             external: Vec::new(),
             security: Security::default(),
             network_name: None,
+            name: None,
             protocol: PROTOCOL.to_owned(),
             mode: ModeChoice::Server,
             mdns: false,
@@ -179,10 +182,10 @@ impl Config {
         self.republish_interval.min(REPROVIDE_INTERVAL)
     }
 
-    /// Returns the event that follows the session information if the node belongs to a private network.
-    pub(super) fn swarm_key_event(&self) -> Option<Event> {
-        let key = self.security.swarm_key.as_ref()?;
-        Some(Event::SwarmKey { fingerprint: key.fingerprint() })
+    /// Returns the events for the settings that the session information lacks.
+    pub(super) fn session_events(&self) -> Vec<Event> {
+        let swarm_key = self.security.swarm_key.as_ref().map(|key| Event::SwarmKey { fingerprint: key.fingerprint() });
+        swarm_key.into_iter().chain(self.name.clone().map(|name| Event::Named { name })).collect()
     }
 
     /// Returns the session information that the node emits at startup.

@@ -23,7 +23,9 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, short_id},
+    dht::{
+        Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, agent::split_name, short_id,
+    },
     event::{IDENTIFY_TIMEOUT, Warning},
     format::count_to_f64,
     state::{
@@ -225,8 +227,10 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let (address_width, max_address_width) = match (is_detailed, is_demo) {
         (true, true) => (11, widest(full_address)),
         (true, false) => (24, widest(full_address)),
-        (false, _) => (13, 40),
+        (false, _) => (widest(short_address).clamp(13, 15), 40),
     };
+    let claimed_names = rows.iter().filter_map(|(_, row)| row.peer?.name());
+    let claimed_width = claimed_names.map(|name| text::width(name).clamp("name".len(), 16)).max().unwrap_or(0);
     let max_hash_width = if area.width >= 50 { 20 } else { 15 };
     let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { 7 };
     let chart_width = PING_CHART_WIDTH + " max 999 ms".len();
@@ -253,6 +257,9 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             let is_active = active_peers.contains(&row.id) || has_request_in_flight(scene, &row.id);
             let style = if is_active { theme.active.patch(theme.strong) } else { Style::new() };
             Line::styled(crate::view::widgets::names::short(scene, &row.id), style)
+        })
+        .with(Column::text("name").width(claimed_width).only_if(claimed_width > 0), |row, _| {
+            row.peer?.name().map(str::to_owned)
         })
         .with(Column::text("ID").width(TAIL).up_to(TAIL + 1).only_if(is_demo && is_detailed), |row, _| {
             quiet(short_id(&row.id))
@@ -355,7 +362,7 @@ fn agent(scene: &Scene, peer: &Peer) -> String {
         return "not identified".to_owned();
     }
 
-    let agent = peer.agent.as_deref().unwrap_or_default();
+    let (agent, _) = split_name(peer.agent.as_deref().unwrap_or_default());
     match peer.kademlia_protocol() {
         Some(protocol) if peer.is_foreign_server => format!("{protocol} ({agent})"),
         _ if peer.is_server == Some(false) => format!("{agent} (client)"),
@@ -402,15 +409,30 @@ fn full_address(scene: &Scene, peer: &Peer) -> String {
 /// Returns a peer's IP address or host name.
 fn short_address(scene: &Scene, peer: &Peer) -> String {
     let address = dialable_address(peer).or(peer.inbound_address.as_ref());
-    why_undialable(scene, peer).unwrap_or_else(|| match address.and_then(|address| address.iter().next()) {
-        Some(Protocol::Ip4(ip)) => ip.to_string(),
-        Some(Protocol::Ip6(ip)) => ip.to_string(),
-        Some(Protocol::Dns(host) | Protocol::Dns4(host) | Protocol::Dns6(host) | Protocol::Dnsaddr(host)) => {
-            host.into_owned()
-        }
-        Some(other) => other.to_string(),
-        None => String::new(),
-    })
+    why_undialable(scene, peer)
+        .or_else(|| local_port(scene, peer).map(|port| format!("localhost:{port}")))
+        .unwrap_or_else(|| match address.and_then(|address| address.iter().next()) {
+            Some(Protocol::Ip4(ip)) => ip.to_string(),
+            Some(Protocol::Ip6(ip)) => ip.to_string(),
+            Some(Protocol::Dns(host) | Protocol::Dns4(host) | Protocol::Dns6(host) | Protocol::Dnsaddr(host)) => {
+                host.into_owned()
+            }
+            Some(other) => other.to_string(),
+            None => String::new(),
+        })
+}
+
+/// Returns the TCP port of a peer on this machine, whose address would not tell it from the others.
+fn local_port(scene: &Scene, peer: &Peer) -> Option<u16> {
+    let host = dialable_address(peer)?.iter().next();
+    if scene.state.listen_addresses.iter().all(|own| own.iter().next() != host) {
+        return None;
+    }
+    let ports = peer.addresses.iter().filter_map(|address| match address.iter().collect::<Vec<_>>()[..] {
+        [Protocol::Ip4(_), Protocol::Tcp(port)] => Some(port),
+        _ => None,
+    });
+    ports.min()
 }
 
 fn why_empty(scene: &Scene) -> String {

@@ -4,7 +4,7 @@ use crate::view::Scene;
 use kadscope_engine::{
     dht::{PeerId, short_id},
     format::{format_peer_count, list_names},
-    state::Query,
+    state::{Peer, Query},
 };
 
 /// A sentence lists at most this many peers by name, and otherwise gives their number.
@@ -27,6 +27,18 @@ pub(crate) fn full_unmarked(scene: &Scene, peer: &PeerId) -> String {
 /// Returns the shortest name of a peer: that of its demo node, or else the end of its peer ID.
 pub(crate) fn short(scene: &Scene, peer: &PeerId) -> String {
     scene.demo.short_name(peer)
+}
+
+/// Returns the short name, followed by the one that the node claims. The ID comes first, so that it is never cut off.
+pub(crate) fn with_claimed(scene: &Scene, peer: &PeerId) -> String {
+    let state = scene.state;
+    let claimed =
+        if *peer == state.session.peer { state.name.as_deref() } else { state.peers.get(peer).and_then(Peer::name) };
+    let short = short(scene, peer);
+    match claimed {
+        Some(claimed) => format!("{short} ({claimed})"),
+        None => short,
+    }
 }
 
 /// Returns the short names of up to `limit` peers, and the number of the others.

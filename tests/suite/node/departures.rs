@@ -1,10 +1,12 @@
 //! Tests what the peers of a node see when it quits, becomes a client, or restarts.
 
+use kadscope::report::{self, SessionView};
 use kadscope_engine::{
+    command::Listing,
     dht::{Change, Multiaddr, NodeEvent},
     event::Event,
     node::Config,
-    state::{Peer, State},
+    state::{DemoNetwork, Peer, State},
 };
 use libp2p::identity::Keypair;
 
@@ -114,4 +116,20 @@ async fn provider_that_has_left_is_marked() {
     observer.wait_for_state(|state| state.peers.get(&peer).is_some_and(Peer::has_left)).await;
 
     observer.assert_succeeds("providers film", " [left])").await;
+}
+
+#[tokio::test]
+async fn name_reaches_peers_but_not_the_census() {
+    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let mut named = join(&mut observer, |config| config.name = Some("alice".to_owned())).await;
+    named.wait_for_state(|state| state.peers.server_count() == 1).await;
+    assert_eq!(named.state.name.as_deref(), Some("alice"));
+    assert_eq!(observer.state.peers.iter().find_map(Peer::name), Some("alice"));
+    assert_eq!(named.state.peers.iter().find_map(Peer::name), None);
+
+    observer.run_ok("crawl").await;
+    let view =
+        SessionView { state: &observer.state, demo: &DemoNetwork::default(), now: observer.now(), history_start: None };
+    let census = report::list(&Listing::Census { key: None }, view).expect("there should be a census");
+    assert!(census.contains("kadscope") && !census.contains("alice"), "{census}");
 }

@@ -6,7 +6,7 @@ use super::{Classification, SortKey};
 use crate::{
     dht::{
         AgentQuirks, Direction, Failure, LAN_PROTOCOL, Multiaddr, PROBE_AGENT_SUFFIX, PROTOCOL, PeerId, Position,
-        Timestamp, Via, Way, strip_peer_id,
+        Timestamp, Via, Way, agent::split_name, strip_peer_id,
     },
     state::{DemoNetwork, filter::matches_filter, time_series::TimeSeries},
 };
@@ -197,6 +197,11 @@ impl Peer {
     /// Returns whether the peer is a client that another kadscope has created for a few direct requests.
     pub fn is_temporary(&self) -> bool {
         self.agent.as_deref().is_some_and(|agent| agent.starts_with("kadscope/") && agent.ends_with(PROBE_AGENT_SUFFIX))
+    }
+
+    /// Returns the name that the peer claims to have.
+    pub fn name(&self) -> Option<&str> {
+        split_name(self.agent.as_deref()?).1
     }
 
     /// Returns whether the peer has said goodbye and disconnected, and has not been seen since.

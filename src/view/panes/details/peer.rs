@@ -25,7 +25,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Direction, MAX_K, PeerId, Via},
+    dht::{Direction, MAX_K, PeerId, Via, agent::split_name},
     format::format_omitted,
     state::{Peer, PeerStatus, peers::source_label},
 };
@@ -66,7 +66,7 @@ pub(super) fn detail(scene: &Scene, peer: &Peer, width: u16) -> Detail {
 fn title(scene: &Scene, peer: &Peer) -> Vec<Part> {
     let theme = scene.theme;
     let mut title = vec![
-        part(0, format!("Peer {}", names::short(scene, &peer.id)), theme.strong_accent),
+        part(0, format!("Peer {}", names::with_claimed(scene, &peer.id)), theme.strong_accent),
         Part { priority: 1, spans: StatusLabel::for_peer(scene, &peer.id).to_line().spans },
     ];
     if !peer.is_foreign_server
@@ -75,7 +75,7 @@ fn title(scene: &Scene, peer: &Peer) -> Vec<Part> {
         title.push(part(2, if is_server { "server" } else { "client" }, theme.quiet));
     }
     if let Some(agent) = peer.agent.as_deref().filter(|agent| !agent.is_empty() && !scene.ui.is_presenting()) {
-        title.push(part(3, text::escape(agent), theme.quiet));
+        title.push(part(3, text::escape(split_name(agent).0), theme.quiet));
     }
     title
 }

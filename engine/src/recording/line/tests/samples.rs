@@ -129,6 +129,7 @@ fn last_events() -> Vec<Event> {
     let copy = PeerCopy { used_open_connection: true, ..PeerCopy::empty(peer(2)) };
     let copies = CopyReport::new(RecordKind::Value, vec![copy], false);
     events.push(Event::Copies { query: QUERY_ID, key: key(), copies: copies.into() });
+    events.push(Event::Named { name: "alice".to_owned() });
     events
 }
 

@@ -1,0 +1,52 @@
+//! The name that a user gives a node. It travels in identify's agent version, and is only a claim.
+
+use super::is_unsafe_char;
+
+const MAX_NAME_CHARS: usize = 16;
+const SEPARATOR: &str = " name=";
+
+/// Checks a name for `--name`.
+///
+/// # Errors
+/// Returns what is wrong with the name.
+pub fn parse_name(text: &str) -> Result<String, String> {
+    let name = text.trim();
+    if is_valid(name) {
+        Ok(name.to_owned())
+    } else {
+        Err(format!("a name must have 1 to {MAX_NAME_CHARS} printable characters, without parentheses"))
+    }
+}
+
+/// The screen puts a name in parentheses, which it must not be able to close.
+fn is_valid(name: &str) -> bool {
+    (1..=MAX_NAME_CHARS).contains(&name.chars().count()) && !name.contains(is_unsafe_char) && !name.contains(['(', ')'])
+}
+
+pub fn with_name(agent: &str, name: Option<&str>) -> String {
+    name.map_or_else(|| agent.to_owned(), |name| format!("{agent}{SEPARATOR}{name}"))
+}
+
+/// Splits an agent version into the program and the name, if it has a valid one.
+pub fn split_name(agent: &str) -> (&str, Option<&str>) {
+    match agent.split_once(SEPARATOR) {
+        Some((program, name)) if program.starts_with("kadscope/") => (program, is_valid(name).then_some(name)),
+        _ => (agent, None),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_valid_name_is_sent_or_shown() {
+        for name in [None, Some("alice"), Some("Zoë's laptop"), Some("a name=b")] {
+            assert_eq!(split_name(&with_name("kadscope/1", name)), ("kadscope/1", name));
+        }
+        for name in ["", "seventeen letters", "a\x1b[2J", "\u{202e}bob", "a (probe)"] {
+            assert!(parse_name(name).is_err(), "{name:?}");
+            assert_eq!(split_name(&with_name("kadscope/1", Some(name))), ("kadscope/1", None));
+        }
+    }
+}
