@@ -42,7 +42,9 @@ use crate::{
 use crawl::CrawlHistory;
 pub use history::HistoryStart;
 use kadscope_tap::internal::push_bounded;
-use peers::{addresses::AddressLog, changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables};
+use peers::{
+    addresses::AddressLog, changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables, turnover::TurnoverLog,
+};
 use queries::{lookup::RuleSet, typed_keys::TypedKeys};
 use records::copies::CopyHistory;
 
@@ -68,6 +70,7 @@ pub struct State {
     /// How many matching values or acknowledgments a query needs to succeed.
     pub quorum: Quorum,
     pub peers: Peers,
+    pub turnover: TurnoverLog,
     pub address_log: AddressLog,
     pub buckets: Buckets,
     pub queries: Queries,
@@ -125,6 +128,7 @@ impl State {
             reachability: Vec::new(),
             swarm_key_fingerprint: None,
             name: None,
+            turnover: TurnoverLog::default(),
             quorum: Quorum::One,
             peers: Peers::new(session.peer),
             address_log: AddressLog::default(),

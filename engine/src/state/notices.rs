@@ -10,6 +10,7 @@ use crate::{
     dht::{Failure, Key, Kind, Multiaddr, PeerId, QueryId, Timestamp, name::display_key, truncate_chars},
     event::{CommandId, CommandReply, ReplyDetail, Verdict, Warning},
     format::{Message, pluralize},
+    state::peers::is_goodbye,
 };
 
 /// The number of notices to retain. This is enough for a lecture and takes only a few kilobytes.
@@ -180,11 +181,8 @@ impl NoticeKind {
             | Self::PeersReconnected { .. }
             | Self::Listening(_)
             | Self::Success(_) => true,
-            Self::PeersLost { .. }
-            | Self::ValueReplaced { .. }
-            | Self::NotPolled(_)
-            | Self::Warning(_)
-            | Self::Problem(_) => false,
+            Self::PeersLost { failure, .. } => is_goodbye(failure),
+            Self::ValueReplaced { .. } | Self::NotPolled(_) | Self::Warning(_) | Self::Problem(_) => false,
         };
         if is_good { Tone::Success } else { Tone::Problem }
     }
@@ -421,6 +419,9 @@ fn format_step(step: u64, request_count: usize, lookup_step: Option<u16>) -> Str
 }
 
 fn format_lost_peers(peers: &[PeerWithAddress], failure: &Failure) -> Message {
+    if is_goodbye(failure) {
+        return Message::join(peers.iter().map(|(peer, _)| Message::from(*peer)), MAX_NAMED_PEERS, 0) + " left";
+    }
     let count = if peers.len() == 1 { String::new() } else { format!("{} peers: ", peers.len()) };
     Message::from("lost ") + count + format_peer_list(peers) + format!(": {failure}")
 }

@@ -7,6 +7,7 @@ pub mod mdns;
 mod peer;
 pub mod reports;
 pub mod tables;
+pub mod turnover;
 
 pub use peer::{Peer, PeerStatus, source_label};
 
@@ -23,7 +24,7 @@ use crate::{
     command::MIN_PEER_SUFFIX_LEN,
     dht::{AgentQuirks, Bucket, Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via},
 };
-pub(super) use peer::LEFT;
+pub(super) use peer::{LEFT, is_goodbye};
 use peer::{Role, serves_other_dht};
 
 /// The limit on stored peers, which exceeds the size of the public network and takes about 60 MB. Beyond it, the last

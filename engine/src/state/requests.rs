@@ -360,7 +360,9 @@ impl RequestLog {
 
     /// Returns the most frequent keys in the listed requests, with their request counts.
     pub fn top_keys(&self, limit: usize) -> Vec<(Key, usize)> {
-        let keys = self.inbound.iter().filter_map(|request| request.key.as_ref()).map(|key| (key, 1));
+        // The keys of `FIND_NODE` are mostly the random targets of bootstraps.
+        let requests = self.inbound.iter().filter(|request| request.kind != RpcKind::FindNode);
+        let keys = requests.filter_map(|request| request.key.as_ref()).map(|key| (key, 1));
         rank_by_count(keys).into_iter().take(limit).map(|(key, count)| (key.clone(), count)).collect()
     }
 

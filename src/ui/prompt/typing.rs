@@ -212,7 +212,7 @@ impl Ui {
             SessionCommand::Script(command) => return self.execute_script_command(command, line, state),
             SessionCommand::Mouse { on } => {
                 let message = if on {
-                    "mouse on: hold Shift (Option on macOS) and drag to select text"
+                    "mouse on: to select text, hold Shift and drag, or type `mouse off`"
                 } else {
                     "mouse off: your terminal now handles text selection and scrolling"
                 };

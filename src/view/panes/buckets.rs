@@ -385,8 +385,11 @@ fn table_problem(scene: &Scene) -> Option<String> {
         return Some("All buckets are empty.".to_owned());
     }
 
+    let left_count = state.peers.filter_candidates().filter(|peer| peer.has_left()).count();
     let reason = match state.peers.server_count() {
         0 => format!("no known peer has identified as a server for {}", text::escape(&state.session.protocol)),
+        1 if left_count == 1 => "the only known server has left".to_owned(),
+        servers if left_count == servers => format!("all {servers} known servers have left"),
         1 => "the only known server has no dialable address".to_owned(),
         servers => format!("none of the {servers} known servers has a dialable address"),
     };

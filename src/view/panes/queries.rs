@@ -33,6 +33,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Cause, Kind},
+    format::pluralize,
     state::Query,
 };
 
@@ -88,8 +89,9 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
     if state.queries.len() > in_flight {
         title.push(part(2, format!("{} done", state.queries.len() - in_flight), theme.quiet));
     }
-    if state.requests.received_count() > 0 {
-        title.push(part(3, format!("{} incoming", state.requests.received_count()), theme.quiet));
+    let received = usize::try_from(state.requests.received_count()).unwrap_or(usize::MAX);
+    if received > 0 {
+        title.push(part(3, format!("{} received", pluralize(received, "request")), theme.quiet));
     }
     title
 }
@@ -160,7 +162,7 @@ fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&
 
     let mut notes = vec![visible.format_hidden_count()];
     if incoming_height < incoming_count {
-        notes.push(format!("{} more incoming", incoming_count - incoming_height));
+        notes.push(format!("{} more from peers", incoming_count - incoming_height));
     }
     notes.retain(|note| !note.is_empty() && !is_narrated(scene));
     if rest.height == area.height || area.height < 12 && notes.is_empty() {
@@ -220,11 +222,12 @@ fn draw_list(
         canvas.add_click_target(row_area, ClickTarget::Row(Pane::Queries, row, Some(line_index)));
         animate_if_running(canvas, scene, query);
 
-        if let Some(style) = frame::selection_style(scene, Pane::Queries, row) {
+        let selection = frame::selection_style(scene, Pane::Queries, row);
+        if selection.is_some() || (is_followed && scene.state.queries.running_count() > 1) {
             canvas.print(row_area, row_area.x, row_area.y, &[Span::styled("›", theme.strong_accent)]);
-            if style == theme.selected {
-                canvas.replace_style(split_left(row_area, 1).1, style);
-            }
+        }
+        if selection == Some(theme.selected) {
+            canvas.replace_style(split_left(row_area, 1).1, theme.selected);
         }
         rest = below;
     }
@@ -242,11 +245,9 @@ fn list_row(scene: &Scene, query: &Query, is_followed: bool, name_width: usize, 
     let Scene { state, theme, now, .. } = *scene;
     let is_running = query.finished.is_none();
     let is_background = query.is_upkeep || (query.cause == Cause::Automatic && query.kind.is_automatic());
-    let (name_style, summary_style) = match (is_background, is_running) {
-        (true, _) => (theme.quiet, theme.quiet),
-        (false, true) => (theme.strong, theme.active),
-        (false, false) => (if is_followed { theme.strong } else { Style::new() }, theme.quiet),
-    };
+    let name_style = if is_followed { theme.strong } else { Style::new() };
+    let name_style = if is_background { theme.quiet } else { name_style };
+    let summary_style = if is_running && !is_background { theme.active } else { theme.quiet };
 
     let name = name(scene, query);
     let padding = " ".repeat(name_width - text::width(&name) + 2);

@@ -12,7 +12,7 @@ use crate::{ui::lists::requests::ListedRequest, view::Scene};
 use kadscope_engine::{
     dht::{Key, PeerId, Reply, RpcKind, TAIL, name},
     format::pluralize,
-    state::requests::{SentRequest, SentStatus},
+    state::requests::{ReceivedRequest, SentRequest, SentStatus},
 };
 
 /// A request that is still open after this time will get no result, because its query has ended.
@@ -75,6 +75,9 @@ fn format_request_key(scene: &Scene, request: ListedRequest) -> Option<String> {
 fn result(scene: &Scene, request: ListedRequest) -> Span<'static> {
     let theme = scene.theme;
     let request = match request {
+        ListedRequest::In(request) if returns_own_value(scene, request) => {
+            return Span::styled("your own record", theme.quiet);
+        }
         ListedRequest::In(request) => return request.reply.map(|reply| reply_span(scene, reply)).unwrap_or_default(),
         ListedRequest::Out(request) => request,
     };
@@ -96,6 +99,14 @@ fn result(scene: &Scene, request: ListedRequest) -> Span<'static> {
         }
         SentStatus::NotSent => Span::styled("not sent: lookup ended", theme.quiet),
     }
+}
+
+/// Returns whether a peer has sent a value to its publisher, which kad acknowledges without storing it again.
+pub(crate) fn returns_own_value(scene: &Scene, request: &ReceivedRequest) -> bool {
+    let record = request.key.as_ref().and_then(|key| scene.state.records.find_value(key));
+    request.kind == RpcKind::PutValue
+        && request.reply == Some(Reply::Ignored)
+        && record.is_some_and(|record| record.publisher == Some(scene.state.session.peer))
 }
 
 fn reply_span(scene: &Scene, reply: Reply) -> Span<'static> {

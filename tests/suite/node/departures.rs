@@ -29,7 +29,7 @@ async fn node_that_quits_has_left_until_it_returns() {
     join(&mut observer, |config| config.identity = identity.clone()).await.stop().await;
 
     observer.wait_for_state(|state| has_left(state) && state.buckets.entry_count() == 0).await;
-    assert_contains(&observer.state.notices.last().expect("a notice").kind.text(), "it has left");
+    assert_contains(&observer.state.notices.last().expect("a notice").kind.text(), " left");
     assert!(observer.state.peers.get(&peer).is_some_and(|peer| peer.lost_at.is_some()));
     observer.assert_fails("put a b", "kept here only. No peers to query: the only known server has left").await;
 

@@ -3,7 +3,7 @@
 //! In a demo network, losses are only counted. Dozens of nodes come and go there, and the network view shows them.
 
 use crate::{
-    dht::{Change, Direction, Failure, Multiaddr, PeerId, RoutingChange, Timestamp},
+    dht::{Change, ChangeCause, Direction, Failure, Multiaddr, PeerId, RoutingChange, Timestamp},
     state::{PeerStatus, State, notices::NoticeKind, peers::LEFT},
 };
 
@@ -13,6 +13,7 @@ impl State {
         let has_changed = self.peers.on_disconnected(peer, failure.clone(), now);
         let may_be_goodbye = self.reports_losses() && !matches!(failure, Failure::Idle(_) | Failure::ClosedHere);
         if may_be_goodbye && self.peers.take_goodbye(peer, &self.session.protocol, now) {
+            self.turnover.on_left(peer, now);
             self.on_dial_failed(peer, &Failure::Other(LEFT.to_owned()), now);
         }
         self.peers.remove_if_temporary(peer);
@@ -61,6 +62,15 @@ impl State {
             self.record_reachability_change(peer, Change::Back, now);
         }
         has_changed
+    }
+
+    /// A peer has joined if it enters the routing table by coming to this node, instead of being found by a lookup.
+    pub(in crate::state) fn detect_join(&mut self, change: &RoutingChange, now: Timestamp) {
+        let is_announced = self.mdns.announcements.contains_key(&change.peer);
+        let has_come = is_announced || change.cause == Some(ChangeCause::ItConnected);
+        if change.change == Change::Inserted && has_come && self.reports_losses() {
+            self.turnover.on_joined(change.peer, now);
+        }
     }
 
     /// Logs that a peer in the routing table was lost or is back. kad leaves the entry as it is, and reports nothing.

@@ -17,6 +17,10 @@ const MAX_ADDRESSES: usize = 16;
 /// The reason for the loss of a peer that has said goodbye. As a failure, it is also part of snapshots.
 pub(in crate::state) const LEFT: &str = "it has left";
 
+pub(in crate::state) fn is_goodbye(failure: &Failure) -> bool {
+    matches!(failure, Failure::Other(why) if why == LEFT)
+}
+
 /// Returns the label of a discovery source for display. It differs from the tap's code only for the demo network.
 pub fn source_label(via: Via) -> &'static str {
     if via == Via::SameProcess { "demo" } else { via.word() }
@@ -206,7 +210,7 @@ impl Peer {
 
     /// Returns whether the peer has said goodbye and disconnected, and has not been seen since.
     pub fn has_left(&self) -> bool {
-        self.status != PeerStatus::Connected && matches!(&self.last_failure, Some(Failure::Other(why)) if why == LEFT)
+        self.status != PeerStatus::Connected && self.last_failure.as_ref().is_some_and(is_goodbye)
     }
 
     /// Returns whether the peer is connected but has sent nothing since it failed to respond to a ping.

@@ -343,6 +343,7 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
 
 fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
     let unresponsive = cause::unresponsive_closest(lookup).len();
+    let is_about_record = !matches!(query.kind, Kind::Closest | Kind::Bootstrap);
     match end {
         _ if !lookup.left_behind.is_empty() => format!(
             "The lookup had a good result, so it ended without waiting for {}.",
@@ -351,6 +352,9 @@ fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
         LookupEnd::TimedOut => "The lookup timed out.".to_owned(),
         LookupEnd::EndedEarly => explain_early_end(query).to_owned(),
         LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),
+        LookupEnd::NoPeersLeft if is_about_record && lookup.closest_responders().count() == lookup.peers.len() => {
+            format!("With fewer than {} (k) peers, every record belongs on all of them.", lookup.num_results)
+        }
         LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),
         LookupEnd::ClosestResponded if unresponsive > 0 => format!(
             "{} did not respond, so the lookup went on until {} had.",

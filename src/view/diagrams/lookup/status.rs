@@ -20,6 +20,7 @@ use kadscope_engine::{
         FoundValue, Lookup, Query,
         demo::NodeRole,
         queries::lookup::{LookupEnd, LookupPeer, PeerStage, StoreStatus},
+        records::RecordIdentity,
     },
 };
 
@@ -196,6 +197,8 @@ pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
         || query.store_requests > 0 && scene.state.holds_own_copy(query);
     if has_own_copy {
         statuses.insert(local_peer, Status::new(Mark::Holder, "own copy"));
+    } else if query.providers.iter().any(|provider| held_provider_record(scene, query, *provider)) {
+        statuses.insert(local_peer, Status::new(Mark::Holder, "has record"));
     }
 
     for (peer, status) in statuses.iter_mut().filter(|(_, status)| status.mark == Mark::Holder) {
@@ -208,6 +211,11 @@ pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
         }
     }
     statuses
+}
+
+fn held_provider_record(scene: &Scene, query: &Query, provider: PeerId) -> bool {
+    let record = scene.state.records.find(&RecordIdentity::new(query.key.clone(), Some(provider)));
+    record.is_some_and(|record| record.first_arrived_at <= Some(query.started))
 }
 
 fn store_status(query: &Query, peer: &LookupPeer) -> Option<Status> {

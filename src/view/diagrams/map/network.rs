@@ -1,6 +1,6 @@
 //! The map of the whole network around a key: who holds it, who should, and the path of the last lookup.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ratatui::{layout::Rect, style::Style, text::Span};
 
@@ -18,6 +18,7 @@ use crate::{
             canvas::{Canvas, padded, split_top},
             frame::Legend,
             names,
+            peer_status::StatusLabel,
         },
     },
 };
@@ -93,8 +94,12 @@ pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Le
         Crowd::Known { .. } if state.peers.len() <= MAX_NAMED_PEERS => legend.push("○", Style::new(), "known peer"),
         Crowd::Known { .. } | Crowd::None => legend.push("·", theme.quiet, "known peer"),
     }
-    if !demo.exists() && state.peers.filter_candidates().any(|peer| peer.status == PeerStatus::Unreachable) {
-        legend.push("×", theme.bad, "unreachable");
+    if !demo.exists() {
+        let gone = state.peers.filter_candidates().filter(|peer| peer.status == PeerStatus::Unreachable);
+        let words: BTreeSet<&str> = gone.map(|peer| StatusLabel::for_peer(scene, &peer.id).word).collect();
+        if !words.is_empty() {
+            legend.push("×", theme.bad, Vec::from_iter(words).join(" or "));
+        }
     }
     if has_shading {
         legend.push("░", theme.frame, "many nodes");
@@ -134,6 +139,12 @@ impl Markers<'_> {
     fn add_all(&mut self, target: Option<&SortTarget>, crowd: &Crowd) {
         let Scene { state, demo, ui, theme, .. } = *self.scene;
         self.dots.insert(state.position, super::own_dot(self.scene));
+        if matches!(crowd, Crowd::Known { .. }) {
+            let gone = state.peers.filter_candidates().filter(|peer| peer.lost_at.is_some());
+            for peer in gone.take(MAX_HIGHLIGHTS_PER_KIND) {
+                self.insert(peer.id, Span::styled("×", theme.bad));
+            }
+        }
 
         let query = target.and_then(|target| {
             let queries = ui.followed_query(state).into_iter().chain(state.queries.iter());

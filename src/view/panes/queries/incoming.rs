@@ -2,7 +2,7 @@
 //!
 //! `FIND_NODE` requests are routine, so they are only counted in the pane's title.
 
-use std::time::Duration;
+use std::{cmp::Reverse, time::Duration};
 
 use ratatui::{
     layout::Rect,
@@ -16,14 +16,21 @@ use crate::{
         Scene,
         widgets::{
             canvas::{Canvas, padded, split_top, to_u16},
-            line, names, text,
+            line, names,
+            request_status::returns_own_value,
+            text,
         },
     },
 };
 use kadscope_engine::{
-    dht::{Key, PeerId, Reply, RpcKind},
+    dht::{Direction, Key, PeerId, Reply, RpcKind, Timestamp},
     format::{pluralize, preview_value_with_limit},
-    state::{records::RecordIdentity, requests::ReceivedRequest, time_series::SAMPLE_INTERVAL},
+    state::{
+        peers::turnover::{Turnover, TurnoverKind},
+        records::RecordIdentity,
+        requests::ReceivedRequest,
+        time_series::SAMPLE_INTERVAL,
+    },
 };
 
 /// How long a request stays in the list.
@@ -40,6 +47,11 @@ fn recent<'a>(scene: &Scene<'a>, within: Duration) -> impl Iterator<Item = &'a R
     let now = scene.now;
     let requests = scene.state.requests.newest_first().take_while(move |request| now.since(request.at) < within);
     requests.filter(|request| request.kind != RpcKind::FindNode)
+}
+
+fn recent_turnover<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a Turnover> {
+    let now = scene.now;
+    scene.state.turnover.newest_first().take_while(move |turnover| now.since(turnover.at) < LISTED_FOR)
 }
 
 fn is_busy(scene: &Scene) -> bool {
@@ -59,7 +71,7 @@ pub(super) fn count(scene: &Scene, area: Rect) -> u16 {
     } else if is_busy(scene) {
         1
     } else {
-        to_u16(recent(scene, LISTED_FOR).count())
+        to_u16(recent(scene, LISTED_FOR).count() + recent_turnover(scene).count())
     }
 }
 
@@ -75,25 +87,59 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: u16
         return rest;
     }
 
+    let requests = recent(scene, LISTED_FOR).map(|request| Activity::from_request(scene, request));
+    let turnover = recent_turnover(scene).map(Activity::from_turnover);
+    let mut activities: Vec<Activity> = turnover.take(max_rows.into()).chain(requests.take(max_rows.into())).collect();
+    activities.sort_by_key(|activity| Reverse(activity.at));
+
     let mut rest = area;
-    for request in recent(scene, LISTED_FOR).take(max_rows.into()) {
+    for activity in activities.iter().take(max_rows.into()) {
         let (row, below) = split_top(rest, 1);
-        canvas.render_widget(request_line(scene, request, padded(row).width.into()), padded(row));
-        canvas.add_click_target(row, ClickTarget::Row(Pane::Requests, Row::Request(request.number), None));
+        canvas.render_widget(activity_line(scene, activity, padded(row).width.into()), padded(row));
+        canvas.add_click_target(row, activity.target);
         rest = below;
     }
     rest
 }
 
-fn request_line(scene: &Scene, request: &ReceivedRequest, width: usize) -> Line<'static> {
+struct Activity {
+    at: Timestamp,
+    peer: PeerId,
+    /// The rest of a sentence that starts with the peer's name.
+    predicate: String,
+    target: ClickTarget,
+}
+
+impl Activity {
+    fn from_request(scene: &Scene, request: &ReceivedRequest) -> Self {
+        let target = ClickTarget::Row(Pane::Requests, Row::Request(request.number), None);
+        Self { at: request.at, peer: request.peer, predicate: describe(scene, request), target }
+    }
+
+    fn from_turnover(&Turnover { at, peer, kind }: &Turnover) -> Self {
+        let predicate = match kind {
+            TurnoverKind::Joined => "joined".to_owned(),
+            TurnoverKind::Left => "left".to_owned(),
+            TurnoverKind::Handover { direction: Direction::In, count } => {
+                format!("handed over {}", pluralize(count, "value"))
+            }
+            TurnoverKind::Handover { direction: Direction::Out, count } => {
+                format!("got {} from you", pluralize(count, "value"))
+            }
+        };
+        Self { at, peer, predicate, target: ClickTarget::Row(Pane::Peers, Row::Peer(peer), None) }
+    }
+}
+
+fn activity_line(scene: &Scene, activity: &Activity, width: usize) -> Line<'static> {
     let theme = scene.theme;
-    let is_new = scene.now.since(request.at) < HIGHLIGHTED_FOR;
+    let is_new = scene.now.since(activity.at) < HIGHLIGHTED_FOR;
     let (arrow_style, style) =
         if is_new { (theme.active, theme.active.patch(theme.strong)) } else { (theme.accent, Style::new()) };
 
-    let description = format!("{} {}", names::short(scene, &request.peer), describe(scene, request));
+    let description = format!("{} {}", names::with_claimed(scene, &activity.peer), activity.predicate);
     let mut line = Line::from(vec![Span::styled("← ", arrow_style), Span::styled(description, style)]);
-    let age = text::format_ago(request.at, scene.now);
+    let age = text::format_ago(activity.at, scene.now);
     if line.width() + 2 + age.len() <= width {
         line.push_span(Span::styled(format!("{age:>0$}", width - line.width()), theme.quiet));
     }
@@ -107,6 +153,7 @@ fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
         .as_ref()
         .map_or_else(|| "a key".to_owned(), |key| text::escape_key(&scene.state.key_label(key), MAX_TEXT_WIDTH));
     match (request.kind, request.reply) {
+        _ if returns_own_value(scene, request) => format!("sent back {key}, which you published"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) => format!("sent {key}, which was refused"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Ignored)) => format!("sent {key}, which was ignored"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Passed)) => format!("sent {key} to the program"),
@@ -155,7 +202,7 @@ fn rate_line(scene: &Scene) -> Line<'static> {
 
     let total = counts.iter().fold(0_u32, |total, count| total.saturating_add(*count));
     let mut kinds: Vec<(u32, RpcKind)> = counts.into_iter().zip(RpcKind::ALL).filter(|(count, _)| *count > 0).collect();
-    kinds.sort_by_key(|(count, _)| std::cmp::Reverse(*count));
+    kinds.sort_by_key(|(count, _)| Reverse(*count));
     let kinds: Vec<String> =
         kinds.into_iter().map(|(count, kind)| format!("{} {}", rate(count), kind.word())).collect();
     Line::from(vec![

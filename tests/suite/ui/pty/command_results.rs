@@ -28,7 +28,7 @@ fn script_on_a_stalling_link_does_not_take_an_earlier_result_for_its_own() {
     let (server, mut peer) = start_pair(&[]);
     assert_contains(&attach_text(&server, &["put k v"]), "acknowledged by 1 of 1");
     peer.stop();
-    server.wait_for_notice("it has left");
+    server.wait_for_notice(" left");
 
     let link = r#""$0" attach --lines "$1" | { read -r line; printf '%s\n' "$line"; sleep 3; cat; }"#;
     let arguments = ["attach", "-c", "put k v", "--", "sh", "-c", link, KADSCOPE_BIN, &server.socket()];

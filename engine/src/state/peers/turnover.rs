@@ -1,0 +1,76 @@
+//! Which peers have lately joined or left, and the values that changed hands.
+
+use std::{collections::VecDeque, time::Duration};
+
+use kadscope_tap::internal::push_bounded;
+
+use crate::dht::{Direction, PeerId, Timestamp};
+
+const MAX_ENTRIES: usize = 100;
+/// The peers that a node meets this soon after its start, or after a snapshot, were there before.
+const DISCOVERY_TIME: Duration = Duration::from_secs(2);
+/// A large handover takes several exchanges, which follow each other within this time.
+const HANDOVER_GAP: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum TurnoverKind {
+    Joined,
+    Left,
+    Handover { direction: Direction, count: usize },
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Turnover {
+    pub at: Timestamp,
+    pub peer: PeerId,
+    pub kind: TurnoverKind,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct TurnoverLog {
+    entries: VecDeque<Turnover>,
+    observed_since: Timestamp,
+}
+
+impl TurnoverLog {
+    pub fn newest_first(&self) -> impl Iterator<Item = &Turnover> {
+        self.entries.iter().rev()
+    }
+
+    pub(in crate::state) fn on_session(&mut self, now: Timestamp) {
+        self.observed_since = now;
+    }
+
+    pub(in crate::state) fn on_joined(&mut self, peer: PeerId, now: Timestamp) {
+        if now.since(self.observed_since) > DISCOVERY_TIME {
+            self.push(peer, TurnoverKind::Joined, now);
+        }
+    }
+
+    pub(in crate::state) fn on_left(&mut self, peer: PeerId, now: Timestamp) {
+        self.push(peer, TurnoverKind::Left, now);
+    }
+
+    pub(in crate::state) fn on_exchange(
+        &mut self,
+        peer: PeerId,
+        direction: Direction,
+        mut count: usize,
+        now: Timestamp,
+    ) {
+        self.entries.retain(|entry| match entry.kind {
+            TurnoverKind::Handover { direction: other, count: earlier }
+                if entry.peer == peer && other == direction && now.since(entry.at) < HANDOVER_GAP =>
+            {
+                count = count.saturating_add(earlier);
+                false
+            }
+            _ => true,
+        });
+        self.push(peer, TurnoverKind::Handover { direction, count }, now);
+    }
+
+    fn push(&mut self, peer: PeerId, kind: TurnoverKind, at: Timestamp) {
+        push_bounded(&mut self.entries, Turnover { at, peer, kind }, MAX_ENTRIES);
+    }
+}
