@@ -155,8 +155,8 @@ fn bucket_line(scene: &Scene, bucket: &Bucket, max_entries: usize, width: usize)
         bucket.entries.iter().map(|entry| StatusLabel::for_remote_entry(scene, &entry.peer).to_glyph()).collect();
     let mut slots = buckets::fit_slots(scene, &glyphs, capacity, slots_width);
     slots.retain(|span| span.width() > 0);
-    if max_entries > k {
-        slots.insert(k * slots_width / capacity, Span::styled("│", theme.strong));
+    if slots.len() > k {
+        slots.insert(k, Span::styled("│", theme.strong));
     }
 
     let mut line = Line::from(Span::styled(format!("{:>4}", format!("#{}", bucket.cpl)), theme.accent));

@@ -1,4 +1,4 @@
-//! The routing table pane: one row per bucket, with its prefix and one glyph per slot.
+//! The routing table pane: one row per bucket, with its prefix and its peers, by name if they fit.
 //!
 //! Zoomed, the pane shows the map of the buckets, and in a wide window their details and latest changes beside it.
 
@@ -123,7 +123,6 @@ fn legend(scene: &Scene, skipped: usize) -> Legend {
     if state.buckets.iter().any(|bucket| bucket.pending) {
         legend.push("+", theme.active, "pending");
     }
-    legend.push("·", theme.frame, "free");
     legend
 }
 
@@ -179,12 +178,13 @@ impl TableLayout {
         if prefix + slots <= room {
             let has_extra_columns =
                 scene.ui.is_zoomed() && !scene.ui.is_presenting() && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
+            let slots = if has_extra_columns { slots } else { peers_width(scene, room - prefix) };
             let spare = if has_extra_columns { 0 } else { (room - prefix - slots).min(2) };
             Self { number, prefix: prefix + spare, slots, count, has_extra_columns }
         } else {
             let number = "bucket".len();
             let room = usize::from(width).saturating_sub(number + count + 3);
-            Self { number, prefix: 0, slots: slots.min(room), count, has_extra_columns: false }
+            Self { number, prefix: 0, slots: peers_width(scene, room), count, has_extra_columns: false }
         }
     }
 
@@ -202,6 +202,24 @@ impl TableLayout {
         }
         titles
     }
+}
+
+fn names_width(scene: &Scene, bucket: &Bucket) -> usize {
+    let widths = bucket.entries.iter().map(|entry| text::width(&names::short(scene, &entry.peer)) + text::width("●  "));
+    widths.sum::<usize>().saturating_sub(1)
+}
+
+fn shows_names(scene: &Scene, bucket: &Bucket, width: usize) -> bool {
+    let fits =
+        |bucket: &Bucket| bucket.entries.len() * text::width("● n1") <= width && names_width(scene, bucket) <= width;
+    // Beside a few names, a small bucket that is full would look like the emptier one.
+    if scene.state.session.k <= MAX_SPACED_SLOTS { scene.state.buckets.iter().all(fits) } else { fits(bucket) }
+}
+
+/// Returns the width of the column of peers, which grows up to `room` if that lets a bucket show names.
+fn peers_width(scene: &Scene, room: usize) -> usize {
+    let named = scene.state.buckets.iter().filter(|bucket| shows_names(scene, bucket, room));
+    named.map(|bucket| names_width(scene, bucket)).fold(slots_width(scene.state.session.k).min(room), usize::max)
 }
 
 /// Returns the columns that `k` slots take at full size.
@@ -258,7 +276,12 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
     if let Some(note) = table_problem(scene) {
         frame::draw_message(canvas, rest, theme.active, &note);
     }
-    (legend(scene, skipped.len()), Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow })
+    let mut legend = legend(scene, skipped.len());
+    let has_slots = |cpl: &u16| state.buckets.get(*cpl).is_none_or(|bucket| !shows_names(scene, bucket, layout.slots));
+    if layout.slots >= state.session.k && window.rows.iter().any(has_slots) && !scene.hides_peer_counts() {
+        legend.push("·", theme.frame, "free");
+    }
+    (legend, Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow })
 }
 
 fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line<'static> {
@@ -335,6 +358,16 @@ fn slots(scene: &Scene, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<
             Span::styled(label.glyph, if inserted.contains(&entry.peer) { highlight } else { label.style })
         })
         .collect();
+    if let Some(bucket) = bucket.filter(|bucket| shows_names(scene, bucket, width)) {
+        let mut spans = Vec::new();
+        for (glyph, entry) in glyphs.into_iter().zip(&bucket.entries) {
+            spans.extend([glyph, Span::raw(format!(" {}", names::short(scene, &entry.peer))), Span::raw(" ")]);
+        }
+        spans.pop();
+        spans.push(Span::raw(" ".repeat(width - names_width(scene, bucket))));
+        return spans;
+    }
+
     let free = state.session.k.saturating_sub(glyphs.len());
     glyphs.extend(vec![Span::styled("·", highlight); free.min(removed)]);
     fit_slots(scene, &glyphs, state.session.k, width)
@@ -342,8 +375,7 @@ fn slots(scene: &Scene, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<
 
 /// Returns `width` columns for a bucket with `capacity` slots, of which the first hold `glyphs`.
 ///
-/// If the slots do not fit, each column stands for several. A bucket that has any peers shows at least one, and a bucket
-/// that has any free slots shows at least one of those.
+/// A glyph always stands for one peer. If the slots do not fit, the free ones are left out, and then the last peers.
 pub(crate) fn fit_slots(scene: &Scene, glyphs: &[Span<'static>], capacity: usize, width: usize) -> Vec<Span<'static>> {
     let free = Span::styled("·", scene.theme.frame);
     let capacity = capacity.max(glyphs.len()).max(1);
@@ -360,13 +392,14 @@ pub(crate) fn fit_slots(scene: &Scene, glyphs: &[Span<'static>], capacity: usize
         return spans;
     }
 
-    let mut filled = (glyphs.len() * width).div_ceil(capacity);
-    if glyphs.len() < capacity && filled == width && width > 1 {
-        filled -= 1;
+    let mut spans = glyphs.to_vec();
+    spans.resize(width, Span::raw(" "));
+    if glyphs.len() > width
+        && let Some(last) = spans.last_mut()
+    {
+        *last = Span::styled("…", scene.theme.quiet);
     }
-    let column =
-        |index: usize| if index < filled { glyphs[index * glyphs.len() / filled].clone() } else { free.clone() };
-    (0..width).map(column).collect()
+    spans
 }
 
 /// Returns why the table is empty, or what else is wrong with it.
