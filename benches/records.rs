@@ -40,7 +40,8 @@ fn main() {
 
     measure_records(&mut state, &peers);
     measure_requests(&mut state, &peers);
-    measure_frames("the panes", &state, Ui::default());
+    // No peer is listed, so the previews of records and requests are at their largest.
+    measure_frames("the main screen", &state, Ui::default());
 }
 
 fn measure_records(state: &mut State, peers: &[PeerId]) {

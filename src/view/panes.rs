@@ -4,6 +4,7 @@ pub(super) mod buckets;
 pub(super) mod details;
 pub(super) mod nodes;
 pub(super) mod peers;
+mod previews;
 pub(super) mod queries;
 pub(super) mod records;
 pub(super) mod requests;
@@ -34,6 +35,8 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
 pub(super) fn draw_all(canvas: &mut Canvas, body: Rect, scene: &Scene) -> PaneAreas {
     let table_height = buckets::preferred_height(scene, PaneAreas::left_width(body));
     let areas = PaneAreas::new(body, peers::preferred_rows(scene), table_height);
+    let areas = previews::make_room(areas, scene);
+    previews::draw(canvas, &areas, scene);
     let spotlight = scene.ui.spotlight(scene.state).unwrap_or(Spotlight::All);
     for (pane, area) in [(Pane::Peers, areas.peers), (Pane::Buckets, areas.buckets), (Pane::Queries, areas.queries)] {
         draw(canvas, area, scene, pane);

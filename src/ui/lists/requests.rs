@@ -41,7 +41,7 @@ impl<'a> ListedRequest<'a> {
     }
 
     /// Returns up to `limit` requests for each direction of a view, newest first.
-    fn latest(log: &'a RequestLog, view: RequestsView, limit: usize) -> Vec<Self> {
+    pub fn latest(log: &'a RequestLog, view: RequestsView, limit: usize) -> Vec<Self> {
         let mut requests = Vec::new();
         if matches!(view, RequestsView::All | RequestsView::Incoming) {
             requests.extend(log.newest_first().take(limit).map(Self::In));

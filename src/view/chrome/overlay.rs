@@ -43,10 +43,12 @@ impl Overlay {
     /// Places the overlay in the column beside the explained pane, if it is open.
     pub(crate) fn beside_pane(scene: &Scene, panes: &PaneAreas, console: Rect) -> Option<Self> {
         let topic = scene.ui.explained_topic()?;
+        let left = panes.peers.union(panes.records);
+        let right = panes.queries.union(panes.requests);
         let (column, background) = match topic {
-            Topic::Pane(Pane::Peers) => (panes.queries, vec![panes.buckets, panes.queries, console]),
-            Topic::Pane(Pane::Buckets) => (panes.queries, vec![panes.peers, panes.queries, console]),
-            _ => (panes.peers.union(panes.buckets), vec![panes.peers, panes.buckets, console]),
+            Topic::Pane(Pane::Peers) => (right, vec![panes.buckets, panes.records, right, console]),
+            Topic::Pane(Pane::Buckets) => (right, vec![panes.peers, panes.records, right, console]),
+            _ => (left, vec![left, panes.requests, console]),
         };
         let room = Rect { height: column.height + console.height, ..column };
         let mut overlay = Self::new(scene, topic, room);

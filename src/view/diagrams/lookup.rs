@@ -70,8 +70,7 @@ pub(crate) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query
 }
 
 /// Returns the lines that a lookup needs to show all of its peers.
-pub(crate) fn full_height(query: &Query) -> u16 {
-    let peer_count = query.lookup().map_or(0, |lookup| lookup.peers.len());
+pub(crate) fn full_height(peer_count: usize) -> u16 {
     to_u16(peer_count).saturating_add(MAX_SENTENCE_LINES + LINES_WITHOUT_PEERS)
 }
 

@@ -15,6 +15,7 @@ use crate::{
             canvas::{Canvas, padded, split_top, to_u16},
             columns::{Column, Columns},
             frame::{self, Legend, Searched},
+            layout::TABLE_OVERHEAD,
             line::{Part, part},
             names::demo_name_width,
             peer_status::{self, StatusLabel, dialable_address},
@@ -53,6 +54,18 @@ const HIDDEN_FIRST_IN_DEMO: &[&str] =
 pub(crate) fn preferred_rows(scene: &Scene) -> u16 {
     // Without peers, the pane explains why it is empty.
     if scene.state.peers.is_empty() { u16::MAX } else { to_u16(scene.state.peers.len()) }
+}
+
+/// Returns the height at which the pane shows `peer_rows` peers, any explanation, and this node's address.
+pub(super) fn full_height(scene: &Scene, peer_rows: u16, width: u16) -> u16 {
+    let state = scene.state;
+    let width = usize::from(width).saturating_sub(4);
+    let line_count = |message: &str| to_u16(text::wrap(message, width).len());
+    let rows = if state.peers.is_empty() { peer_rows.max(line_count(&why_empty(scene))) } else { peer_rows };
+    let diagnosis = state.firewall_diagnosis().map_or(0, |diagnosis| 1 + line_count(&format!("{diagnosis}.")));
+    let address = state.reachable_address().or(state.outward_listen_address());
+    let address_height = address.map_or(0, |address| to_u16(2 + wrap_address(address, width).len()));
+    rows.saturating_add(TABLE_OVERHEAD + diagnosis).saturating_add(address_height)
 }
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {

@@ -149,7 +149,7 @@ fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&
         && !is_narrated(scene)
         && (hidden_queries > 0 || incoming_height < incoming_count)
     {
-        let needed = lookup::full_height(query);
+        let needed = lookup::full_height(query.lookup().map_or(0, |lookup| lookup.peers.len()));
         let spare = area.height.saturating_sub(query_height + incoming_height + 1).saturating_sub(needed);
         let more_queries = hidden_queries.min(spare - (incoming_count - incoming_height).min(spare / 2));
         query_height += more_queries;

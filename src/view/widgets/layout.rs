@@ -12,6 +12,8 @@ const MIN_SIZE: Size = Size::new(20, 5);
 pub(crate) const TABLE_OVERHEAD: u16 = 3;
 /// The routing table never pushes the Peers pane below this number of peers.
 const MIN_VISIBLE_PEERS: u16 = 3;
+const MIN_RECORDS_HEIGHT: u16 = TABLE_OVERHEAD + 1;
+const MIN_REQUESTS_HEIGHT: u16 = TABLE_OVERHEAD + 6;
 /// Below this height, a script's card takes the lines of the footer and of the notices.
 const MIN_HEIGHT_FOR_CARD_AND_FOOTER: u16 = 30;
 
@@ -39,12 +41,14 @@ pub(crate) struct Areas {
     pub(crate) footer: Rect,
 }
 
-/// The three panes above the command line.
+/// The three panes above the command line, and the previews below them, which are often empty.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct PaneAreas {
     pub(crate) peers: Rect,
     pub(crate) buckets: Rect,
     pub(crate) queries: Rect,
+    pub(crate) records: Rect,
+    pub(crate) requests: Rect,
 }
 
 pub(crate) fn is_too_small(window: Rect) -> bool {
@@ -114,7 +118,21 @@ impl PaneAreas {
         let min_peers_height = (TABLE_OVERHEAD + peer_rows.min(MIN_VISIBLE_PEERS)).min(body.height / 2);
         let peers_height = body.height.saturating_sub(table_height).max(min_peers_height);
         let (peers, buckets) = split_top(left, peers_height);
-        Self { peers, buckets, queries }
+        let below = |column: Rect| split_top(column, column.height).1;
+        Self { peers, buckets, queries, records: below(left), requests: below(queries) }
+    }
+
+    /// Shrinks the Peers and Queries panes to these heights, if that leaves enough room for a preview.
+    pub(crate) fn with_previews(mut self, peers_height: u16, queries_height: u16) -> Self {
+        if self.peers.height.saturating_sub(peers_height) >= MIN_RECORDS_HEIGHT {
+            let (peers, rest) = split_top(self.peers.union(self.buckets), peers_height);
+            self.peers = peers;
+            (self.buckets, self.records) = split_top(rest, self.buckets.height);
+        }
+        if self.queries.height.saturating_sub(queries_height) >= MIN_REQUESTS_HEIGHT {
+            (self.queries, self.requests) = split_top(self.queries, queries_height);
+        }
+        self
     }
 }
 

@@ -18,6 +18,7 @@ mod records;
 mod replays;
 mod scripts;
 mod simulation;
+mod small_network;
 mod world;
 
 use std::{

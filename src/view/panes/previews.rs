@@ -1,0 +1,133 @@
+//! The newest records and requests, in the rows that the main panes can spare. A click opens the full view.
+
+use ratatui::{layout::Rect, text::Line};
+
+use super::{peers, records};
+use crate::{
+    ui::{
+        ClickTarget, FUNCTION_KEY_VIEWS, Pane,
+        lists::requests::{ListedRequest, RequestsView},
+    },
+    view::{
+        Scene,
+        diagrams::lookup,
+        widgets::{
+            canvas::{Canvas, padded, to_u16},
+            columns::{Column, Columns, KeyText},
+            frame,
+            layout::{PaneAreas, TABLE_OVERHEAD},
+            line::part,
+            names,
+            request_status::{self, PeerNames},
+            text,
+        },
+    },
+};
+use kadscope_engine::{dht::TAIL, state::records::RecordEntry};
+
+/// The panes grow by this many peers at a time, so that their borders rarely move.
+const PEERS_PER_STEP: usize = 4;
+/// The frame of the Queries pane, its lists and their divider.
+const QUERIES_OVERHEAD: u16 = 9;
+/// The Queries pane also shows the map, and the details of a peer or a bucket.
+const MIN_QUERIES_HEIGHT: u16 = 26;
+/// In a wider table, the times would be far from the results.
+const MAX_REQUESTS_WIDTH: u16 = 84;
+
+/// Gives the previews the rows that the main panes cannot fill in a network of this size.
+pub(super) fn make_room(areas: PaneAreas, scene: &Scene) -> PaneAreas {
+    let Scene { state, demo, ui, .. } = *scene;
+    let has_caption = ui.active_script().is_some() || !demo.caption.is_empty();
+    if has_caption || ui.is_presenting() || demo.is_starting() {
+        return areas;
+    }
+    // This leaves a row for the temporary peer of a direct request.
+    let lasting_peers =
+        state.peers.filter_candidates().take(areas.queries.height.into()).filter(|peer| !peer.is_temporary());
+    let node_count = demo.nodes.len().max(lasting_peers.count() + 1).next_multiple_of(PEERS_PER_STEP);
+    let peers_height = peers::full_height(scene, to_u16(node_count), areas.peers.width);
+    let queries_height = lookup::full_height(node_count).saturating_add(QUERIES_OVERHEAD).max(MIN_QUERIES_HEIGHT);
+    areas.with_previews(peers_height, queries_height)
+}
+
+pub(super) fn draw(canvas: &mut Canvas, areas: &PaneAreas, scene: &Scene) {
+    if !areas.records.is_empty() {
+        draw_records(canvas, areas.records, scene);
+    }
+    if !areas.requests.is_empty() {
+        draw_requests(canvas, areas.requests, scene);
+    }
+}
+
+fn draw_records(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let Scene { state, theme, .. } = *scene;
+    let total = state.records.len() as u64;
+    let inside = draw_frame(canvas, area, scene, Pane::Records, "Records", total);
+    if total == 0 {
+        let message = if state.program.is_store_unreadable {
+            "The program's store is not read."
+        } else {
+            "Nothing is stored here."
+        };
+        frame::draw_message(canvas, inside, theme.quiet, message);
+        return;
+    }
+
+    let rows: Vec<&RecordEntry> =
+        state.records.iter().take(usize::from(inside.height) - 1).map(|(_, record)| record).collect();
+    let key = |record: &RecordEntry| state.key_label(&record.identity.key);
+    let origin = |record: &RecordEntry| match record.identity.provider().or(record.publisher).or(record.sender()) {
+        Some(peer) if peer == state.session.peer => "you".to_owned(),
+        Some(peer) => names::with_claimed(scene, &peer),
+        None => String::new(),
+    };
+    let widest = |format: &dyn Fn(&RecordEntry) -> String| {
+        let widths = rows.iter().map(|record| text::width(&format(record)));
+        widths.fold(TAIL, usize::max).min(usize::from(inside.width) / 3)
+    };
+    let columns = Columns::<&RecordEntry>::styled(|record| records::record_style(scene, record))
+        .with(Column::text("key").width(widest(&key)), |record, _| KeyText(key(record)))
+        .with(Column::text("value").width(11).fill(), |record, _| match record.identity.provider() {
+            Some(_) => "provided by".to_owned(),
+            None => records::format_value(record),
+        })
+        .with(Column::text("from").width(widest(&origin)), |record, _| origin(record))
+        .with(Column::number("expires").width(8), |record, width| records::format_expiry(scene, record, width));
+    draw_table(canvas, padded(inside), scene, &columns, &rows);
+}
+
+fn draw_requests(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let log = &scene.state.requests;
+    let total = log.received_count().saturating_add(log.outbound.attempt_count());
+    let inside = draw_frame(canvas, area, scene, Pane::Requests, "Requests", total);
+    let rows = ListedRequest::latest(log, RequestsView::All, inside.height.into());
+    if rows.is_empty() {
+        frame::draw_message(canvas, inside, scene.theme.quiet, "No requests yet. Every query sends some to its peers.");
+        return;
+    }
+
+    let table = padded(Rect { width: inside.width.min(MAX_REQUESTS_WIDTH), ..inside });
+    draw_table(canvas, table, scene, &request_status::columns(scene, PeerNames::Shown), &rows);
+    canvas.dim(table, scene.theme);
+}
+
+/// Draws a frame whose title says how many of `total` rows it shows, and returns the area inside.
+fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, name: &'static str, total: u64) -> Rect {
+    let room = u64::from(area.height - TABLE_OVERHEAD);
+    let mut title = vec![part(0, name, scene.theme.strong)];
+    if total > 0 {
+        let count = if total > room { format!("newest {room} of {total}") } else { format!("{total}, newest first") };
+        title.push(part(1, count, scene.theme.quiet));
+    }
+    let inside = frame::draw(canvas, area, scene, pane, title);
+    if let Some((view, _)) = (1..).zip(FUNCTION_KEY_VIEWS).find(|(_, other)| *other == Some(pane)) {
+        canvas.add_click_target(area, ClickTarget::View(view));
+    }
+    inside
+}
+
+fn draw_table<T>(canvas: &mut Canvas, area: Rect, scene: &Scene, columns: &Columns<T>, rows: &[T]) {
+    let rest = canvas.write_above(area, vec![columns.titles(area.width, scene.theme.quiet)]);
+    let lines: Vec<Line> = rows.iter().take(rest.height.into()).map(|row| columns.line(area.width, row)).collect();
+    canvas.write_lines(rest, lines);
+}

@@ -1,0 +1,135 @@
+//! The main screen on a LAN: the previews, names, and what other peers did.
+
+use kadscope_engine::{
+    dht::{ChangeCause, PROTOCOL, StoredRecord},
+    event::Tone,
+};
+
+use super::*;
+
+fn identify(world: &mut World, seconds: f64, number: u16, protocols: &[&str]) {
+    let agent = format!("kadscope/0.1.0 name=user{number}");
+    let protocols = protocols.iter().map(ToString::to_string).collect();
+    world.apply(seconds, NodeEvent::Identified { peer: id(number), agent, protocols, addresses: Vec::new() });
+}
+
+fn with_peers(count: u16) -> World {
+    let mut world = World::real(true);
+    world.apply(0.0, Event::Named { name: "alice".to_owned() });
+    for number in 1..=count {
+        let peer = id(number);
+        let address = multiaddr(&format!("/ip4/10.0.0.{number}/tcp/4001"));
+        world.apply(10.0, NodeEvent::Connected { peer, direction: Direction::In, address });
+        identify(&mut world, 10.0, number, &[PROTOCOL]);
+        let change = RoutingChange {
+            peer,
+            cpl: world.cpl(&peer),
+            change: Change::Inserted,
+            cause: Some(ChangeCause::ItConnected),
+        };
+        world.apply(10.0, NodeEvent::RoutingChanged(Box::new(change)));
+    }
+    world.fill_routing_table(10.0, (1..=count).map(|number| Entry { peer: id(number), connected: true }));
+
+    let record =
+        StoredRecord { value: Some("red".into()), publisher: Some(id(0)), ..StoredRecord::new(Key::new("color"), 3) };
+    world.apply(20.0, NodeEvent::RecordStored(Box::new(record)));
+    world
+}
+
+fn tall(world: &World) -> Frame {
+    world.draw(160, 48, &Theme::color())
+}
+
+#[test]
+fn previews_stay_in_place_and_open_on_a_click() {
+    let mut world = with_peers(3);
+    let before = tall(&world);
+    world.start_query(80.0, 1, Kind::Put, "color");
+    world.send(80.0, 1, RpcKind::FindNode, id(1), ASKED);
+
+    let after = tall(&world);
+    for (pane, text) in [(Pane::Records, "red"), (Pane::Requests, "FIND_NODE")] {
+        let area = after.pane_area(pane);
+        assert_eq!(area, before.pane_area(pane));
+        assert_shows(line_with(&after.pane_text(pane), "color"), text);
+
+        let target = *after.drawn.click_target_at(area.x + 3, area.y + 2).expect("a preview is clickable");
+        assert_eq!(tall(&world.clone().after(Action::Click(target))).pane_area(pane).width, 160);
+    }
+}
+
+#[test]
+fn previews_take_no_row_from_peers_or_from_a_script() {
+    for count in 1..=30 {
+        let frame = tall(&with_peers(count));
+        let listed = frame.pane_text(Pane::Peers).matches("user").count();
+        assert!(listed == count.into() || !frame.text().contains("╭ F7"), "{}", frame.text());
+    }
+    let screen = tall(&with_peers(3).with_script(&["# A caption", "get a"])).text();
+    assert_hides(&screen, "╭ F7");
+    assert_hides(&screen, "╭ F8");
+}
+
+#[test]
+fn name_stands_beside_the_id() {
+    let frame = with_peers(1).draw(80, 24, &Theme::color());
+    let peer = short_id(&id(1));
+    assert_shows(&frame.text(), &format!("{} (alice)", short_id(&id(0))));
+    assert_shows(line_with(&frame.pane_text(Pane::Peers), "user1"), &peer);
+    assert_shows(&frame.pane_text(Pane::Buckets), &format!("● {peer}"));
+    assert_shows(&frame.pane_text(Pane::Queries), &format!("{peer} (user1) joined"));
+}
+
+#[test]
+fn narrow_bucket_has_one_mark_per_peer() {
+    let text = with_peers(12).draw(80, 30, &Theme::color()).pane_text(Pane::Buckets);
+    let rows = text.lines().filter(|line| line.contains("/20"));
+    assert_eq!(rows.map(|row| row.matches('●').count()).sum::<usize>(), 12, "{text}");
+}
+
+#[test]
+fn clean_exit_is_one_handover_and_no_error() {
+    let mut world = with_peers(1);
+    for count in [100, 20] {
+        world.apply(80.0, Event::ValuesExchanged { peer: id(1), direction: Direction::In, count });
+    }
+    identify(&mut world, 81.0, 1, &[]);
+    world.apply(81.0, NodeEvent::Disconnected { peer: id(1), failure: Failure::ClosedThere });
+    world.fill_routing_table(81.0, []);
+
+    let frame = tall(&world);
+    assert_shows(&frame.text(), "(user1) handed over 120 values");
+    assert_shows(&frame.text(), "(user1) left");
+    assert_shows(&frame.pane_text(Pane::Buckets), "left.");
+    assert_eq!(world.state.notices.last().map(|notice| notice.kind.tone()), Some(Tone::Success));
+
+    let map = tall(&world.after(Action::ShowView(5))).text();
+    assert_shows(&map, "× left");
+    assert_shows(line_with(&map, &short_id(&id(1))), "×");
+}
+
+#[test]
+fn requests_are_described_by_what_they_are() {
+    let mut world = with_peers(1);
+    world.receive(80.0, RpcKind::FindNode, id(1), Key::new(id(9).to_bytes()), Some(Reply::Closer(0)));
+    world.receive(80.0, RpcKind::PutValue, id(1), Key::new("color"), Some(Reply::Ignored));
+
+    let screen = tall(&world).text();
+    assert_shows(&screen, "2 requests received");
+    assert_shows(&screen, "sent back color");
+    assert_hides(&screen, "ignored");
+    assert_eq!(world.state.requests.top_keys(9), [(Key::new("color"), 1)]);
+}
+
+#[test]
+fn drawn_query_is_marked_among_several() {
+    let mut world = with_peers(3);
+    for (number, key) in (1..).zip(["one", "two", "three"]) {
+        world.start_query(89.0, number, Kind::Get, key);
+    }
+    let text = tall(&world).pane_text(Pane::Queries);
+    assert_eq!(text.matches('›').count(), 1);
+    assert_shows(line_with(&text, "›"), "get three");
+    assert_shows(&text, "hash of “three”");
+}
