@@ -24,7 +24,7 @@ use ratatui::{
 use super::{
     bars::Bars,
     fold::{self, Entry, Fold},
-    hashes::{self, Differences, GROUP_WIDTH, Hashes},
+    hashes::{self, GROUP_WIDTH, Hashes},
     layout::{Layout, MIN_RESULT_WIDTH, Needs},
     referral_path,
     rows::{PeerRow, Rows},
@@ -111,7 +111,10 @@ impl<'a> Diagram<'a> {
 
         let shown = || entries.iter().filter_map(|entry| if let Entry::Peer(row) = entry { Some(row) } else { None });
         let positions = shown().map(|row| lookup.target.at_distance(&row.distance)).chain([lookup.target]);
-        let differences = Differences::new(positions.collect());
+        let hash_groups = hashes::needed_groups(positions.collect());
+        let choices = guess.iter().flat_map(|guess| &guess.choices).map(Position::from_peer);
+        let decided_bit = guess.and_then(Guess::decision).map(|decision| decision.bit);
+        let wanted_bits = decided_bit.into_iter().chain(hashes::deciding_bits(choices.collect()));
         let statuses = shown().map(|row| &row.status).chain(&rows.own_status);
         let has_demo_names = demo.exists() && demo.guests.iter().len() == 0;
         let needs = Needs {
@@ -122,8 +125,8 @@ impl<'a> Diagram<'a> {
                 TAIL.max(names::demo_name_width(scene))
             },
             result_width: statuses.map(|status| text::width(&status.words)).fold(MIN_RESULT_WIDTH, usize::max),
-            hash_groups: differences.needed_groups(),
-            essential_hash_groups: if guess.is_some() { differences.needed_groups() } else { 0 },
+            hash_groups,
+            essential_hash_groups: if guess.is_some() { hash_groups } else { 0 },
             has_counts: demo.exists() && ui.active_script().is_none() && !scene.hides_peer_counts() && guess.is_none(),
             has_chains: state.session.disjoint_paths && hops > 1,
             has_times: query.requests > 0 && !ui.is_presenting() && ui.active_script().is_none(),
@@ -140,7 +143,7 @@ impl<'a> Diagram<'a> {
             query,
             lookup,
             guess,
-            hashes: differences.choose(layout.hash.len() / GROUP_WIDTH),
+            hashes: Hashes::new(layout.hash.len() / GROUP_WIDTH, wanted_bits),
             path: Path::new(&entries, &rows.path),
             bars: Bars::new(scene, query, lookup),
             rows,
@@ -191,11 +194,11 @@ impl<'a> Diagram<'a> {
         }
         let hash_titles = match sort.is_ascending(LookupColumn::Distance) {
             _ if self.guess.is_some_and(Guess::is_incomplete) => ["hash"; 2],
-            Some(false) => ["↓ closer (XOR)", "↓ closer"],
-            Some(true) => ["↑ closer (XOR)", "↑ closer"],
+            Some(false) => ["hash ↓ closer", "hash ↓"],
+            Some(true) => ["hash ↑ closer", "hash ↑"],
             None => ["hash"; 2],
         };
-        pen.left(&layout.hash, hash_titles[usize::from(self.hashes.shown <= hashes::MIN_GROUPS)], style);
+        pen.left(&layout.hash, hash_titles[usize::from(layout.hash.len() <= hashes::MIN_GROUPS * GROUP_WIDTH)], style);
         pen.right(&layout.count, "nodes°", style);
         pen.left(&layout.name, "peer", style);
         for (x, title) in layout.tree.iter().flat_map(|tree| tree.titles()) {
@@ -300,7 +303,7 @@ impl<'a> Diagram<'a> {
             _ if bit < shared => theme.strong,
             _ => theme.quiet,
         };
-        pen.print(self.layout.hash.start, &self.hashes.for_shared_bits(shared).spans(theme, position, style_of));
+        pen.print(self.layout.hash.start, &self.hashes.spans(theme.quiet, position, style_of));
     }
 
     /// Draws the middle of a peer's row: its name in its hop, its referrer, and its bar.

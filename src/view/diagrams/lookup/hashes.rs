@@ -1,8 +1,9 @@
 //! The column of hashes, with as many bits as it takes to tell neighbors apart.
 
+use std::{collections::BTreeSet, iter};
+
 use ratatui::{style::Style, text::Span};
 
-use crate::view::Theme;
 use kadscope_engine::dht::Position;
 
 const GROUP_BITS: u16 = 4;
@@ -12,66 +13,89 @@ pub(super) const MIN_GROUPS: usize = 2;
 /// This many groups tell the nodes of any real network apart.
 const MAX_GROUPS: usize = 10;
 
-/// For each two neighbors, the group of bits in which they first differ.
-pub(super) struct Differences(Vec<usize>);
-
-impl Differences {
-    pub(super) fn new(mut positions: Vec<Position>) -> Self {
-        positions.sort_unstable();
-        positions.dedup();
-        Self(positions.windows(2).map(|pair| usize::from(pair[0].common_prefix(&pair[1]) / GROUP_BITS)).collect())
-    }
-
-    /// Returns how many groups it takes to show all differences.
-    pub(super) fn needed_groups(&self) -> usize {
-        self.0.iter().map(|group| group + 1).fold(MIN_GROUPS, usize::max).min(MAX_GROUPS)
-    }
-
-    /// Chooses `shown` groups so that as many differences as possible are visible.
-    pub(super) fn choose(&self, shown: usize) -> Hashes {
-        let hidden_count = |skipped: &usize| {
-            let is_hidden = |group: &&usize| **group >= shown && !(1 + skipped..shown + skipped).contains(group);
-            self.0.iter().filter(is_hidden).count()
-        };
-        let skipped = (0..=self.needed_groups().saturating_sub(shown)).min_by_key(hidden_count).unwrap_or(0);
-        Hashes { shown, skipped }
-    }
+/// Returns, in ascending order, every bit in which two of the positions first differ.
+pub(super) fn deciding_bits(mut positions: Vec<Position>) -> Vec<u16> {
+    positions.sort_unstable();
+    positions.dedup();
+    let mut bits: Vec<u16> = positions.windows(2).map(|pair| pair[0].common_prefix(&pair[1])).collect();
+    bits.sort_unstable();
+    bits
 }
 
-/// Which groups of bits are shown: the first one, and the others after a gap.
-#[derive(Clone, Copy, Debug)]
+/// Returns how many leading groups it takes to tell the positions apart.
+pub(super) fn needed_groups(positions: Vec<Position>) -> usize {
+    let last_bit = deciding_bits(positions).pop().unwrap_or(0);
+    usize::from(last_bit / GROUP_BITS + 1).clamp(MIN_GROUPS, MAX_GROUPS)
+}
+
+/// The groups of bits that every row shows.
+#[derive(Clone, Debug)]
 pub(super) struct Hashes {
-    pub(super) shown: usize,
-    skipped: usize,
+    groups: BTreeSet<u16>,
 }
 
 impl Hashes {
-    /// Leaves nothing out of a hash that differs from the key within the gap.
-    pub(super) fn for_shared_bits(self, count: u16) -> Self {
-        if usize::from(count / GROUP_BITS) > self.skipped { self } else { Self { skipped: 0, ..self } }
+    /// Chooses `count` groups: the first one, then those with the `wanted` bits, and then the leading ones.
+    pub(super) fn new(count: usize, wanted: impl IntoIterator<Item = u16>) -> Self {
+        let mut preferred = iter::once(0).chain(wanted.into_iter().map(|bit| bit / GROUP_BITS)).chain(1..);
+        let mut groups = BTreeSet::new();
+        while groups.len() < count {
+            groups.extend(preferred.next());
+        }
+        Self { groups }
     }
 
     /// Returns the bits of a position, each in the style that `style_of` returns for its index.
     pub(super) fn spans(
-        self,
-        theme: &Theme,
+        &self,
+        gap_style: Style,
         position: &Position,
         style_of: impl Fn(u16) -> Style,
     ) -> Vec<Span<'static>> {
         let mut spans = Vec::new();
-        for column in 0..self.shown {
-            let group = if column == 0 { 0 } else { column + self.skipped };
-            match column {
+        for &group in &self.groups {
+            match group {
                 0 => {}
-                1 if self.skipped > 0 => spans.push(Span::styled("…", theme.quiet)),
-                _ => spans.push(Span::raw(" ")),
+                _ if self.groups.contains(&(group - 1)) => spans.push(Span::raw(" ")),
+                _ => spans.push(Span::styled("…", gap_style)),
             }
-            let first = u16::try_from(group).unwrap_or(0) * GROUP_BITS;
+            let first = group * GROUP_BITS;
             for bit in first..first + GROUP_BITS {
                 let is_set = position.bytes()[usize::from(bit / 8)] & (0x80 >> (bit % 8)) != 0;
                 spans.push(Span::styled(if is_set { "1" } else { "0" }, style_of(bit)));
             }
         }
         spans
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kadscope_engine::dht::Key;
+
+    #[test]
+    fn shown_bits_line_up_and_order_the_choices_of_a_guess() {
+        let mut rng = fastrand::Rng::with_seed(1);
+        for _ in 0..2000 {
+            let mut random_position = || Key::new(rng.u64(..).to_string().as_str()).position();
+            let key = random_position();
+            let mut choices: Vec<Position> = iter::repeat_with(random_position).take(6).collect();
+            choices.sort_by_key(|choice| choice.distance(&key));
+            let bits = deciding_bits(choices.clone());
+            let groups: BTreeSet<u16> = bits.iter().map(|bit| bit / GROUP_BITS).chain([0]).collect();
+            let hashes = Hashes::new(groups.len(), bits);
+
+            let read = |position: &Position| -> String {
+                hashes.spans(Style::new(), position, |_| Style::new()).into_iter().map(|span| span.content).collect()
+            };
+            let key_text = read(&key);
+            let mut distances: Vec<Vec<bool>> = Vec::new();
+            for text in choices.iter().map(read) {
+                assert_eq!(text.replace('1', "0"), key_text.replace('1', "0"));
+                distances.push(text.chars().zip(key_text.chars()).map(|(own, key)| own != key).collect());
+            }
+            assert!(distances.is_sorted_by(|closer, farther| closer < farther), "{hashes:?}");
+        }
     }
 }
