@@ -106,10 +106,11 @@ impl<'a> Diagram<'a> {
             rows.remove_divider();
         }
         let peers = std::mem::take(&mut rows.peers);
-        let hops = peers.iter().filter_map(PeerRow::hop).max().unwrap_or(1);
-        let entries = fold::fold(peers, rows.divider.is_some(), usize::from(size.height.saturating_sub(1)));
+        let entries =
+            fold::fold(peers, rows.own_distance, rows.divider.is_some(), usize::from(size.height.saturating_sub(1)));
 
         let shown = || entries.iter().filter_map(|entry| if let Entry::Peer(row) = entry { Some(row) } else { None });
+        let hops = shown().filter_map(PeerRow::hop).max().unwrap_or(1);
         let positions = shown().map(|row| lookup.target.at_distance(&row.distance)).chain([lookup.target]);
         let hash_groups = hashes::needed_groups(positions.collect());
         let choices = guess.iter().flat_map(|guess| &guess.choices).map(Position::from_peer);
@@ -257,12 +258,6 @@ impl<'a> Diagram<'a> {
             label = "@";
         }
         pen.print(x, &[Span::styled(label, theme.strong_accent)]);
-        if self.rows.is_local_among_closest {
-            let rest = x + label.len() + 1..layout.result.start.saturating_sub(1);
-            let notes = [format!("(itself among the {} closest)", self.lookup.num_results), "(also close)".to_owned()];
-            let note = notes.iter().find(|note| note.len() <= rest.len());
-            pen.left(&rest, note.map_or("", String::as_str), Style::new());
-        }
         if let Some(status) = &self.rows.own_status {
             self.draw_result(pen, status);
         }
@@ -369,17 +364,11 @@ impl<'a> Diagram<'a> {
     }
 
     fn draw_fold(&self, pen: &mut Pen, fold: &Fold) {
-        let Self { layout, scene, .. } = self;
-        let start = if layout.hash.is_empty() { 0 } else { layout.hash.start };
-        pen.print(start, &[Span::raw(format!("{} more", fold.count))]);
-        if let Some(tree) = layout.tree {
-            for (hop, count) in &fold.count_by_hop {
-                let wordings = [format!("+{count}"), count.to_string()];
-                let count = wordings.iter().find(|count| count.len() < tree.pitch).map_or("⋮", String::as_str);
-                pen.print(tree.glyph_x(*hop), &[Span::styled(count, scene.theme.quiet)]);
-            }
+        let start = if self.layout.hash.is_empty() { 0 } else { self.layout.hash.start };
+        pen.print(start, &[Span::styled(format!("{} more", fold.count), self.scene.theme.quiet)]);
+        if let Some(status) = &fold.status {
+            self.draw_result(pen, status);
         }
-        self.draw_result(pen, &fold.status);
     }
 
     fn draw_divider_label(&self, pen: &mut Pen, room: usize) {

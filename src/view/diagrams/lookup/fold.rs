@@ -1,17 +1,12 @@
-//! Fits the rows of a lookup into a number of lines, by folding the least informative ones into counts.
+//! Fits the rows of a lookup into a number of lines, by folding the least informative ones into a count.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::{cmp::Reverse, collections::BTreeSet};
 
 use super::{
     rows::{Importance, PeerRow},
-    status::{Mark, Status},
+    status::Status,
 };
-
-/// Folded peers are counted by result only if the counts then take at most one line in this many.
-const LINES_PER_FOLD: usize = 4;
+use kadscope_engine::dht::Distance;
 
 /// One line of the diagram.
 #[derive(Debug)]
@@ -23,64 +18,34 @@ pub(super) enum Entry<'a> {
     Key,
 }
 
-/// Peers that share one line.
+/// The folded peers on one side of the divider.
 #[derive(Debug)]
 pub(super) struct Fold {
     pub(super) count: usize,
-    pub(super) count_by_hop: BTreeMap<usize, usize>,
-    pub(super) status: Status,
+    /// What became of them, if it is the same for all.
+    pub(super) status: Option<Status>,
 }
-
-impl Fold {
-    fn new(rows: &[PeerRow]) -> Self {
-        let mut count_by_hop = BTreeMap::new();
-        for hop in rows.iter().filter_map(PeerRow::hop) {
-            *count_by_hop.entry(hop).or_default() += 1;
-        }
-        let first = rows.first().map(|row| row.status.clone());
-        let status = first.filter(|first| rows.iter().all(|row| row.status == *first));
-        Self { count: rows.len(), count_by_hop, status: status.unwrap_or_else(|| Status::new(Mark::Unused, "various")) }
-    }
-}
-
-/// Identifies the line that a peer is folded into: its side of the divider, and its result unless results are mixed.
-/// Nodes without a hop are never mixed with the others, whose counts per hop would then not add up.
-type FoldKey = (bool, String);
 
 /// Returns the lines of a diagram. There are more than `height` only if nothing is left to fold.
-pub(super) fn fold(rows: Vec<PeerRow<'_>>, has_divider: bool, height: usize) -> Vec<Entry<'_>> {
-    let room = height.saturating_sub(2 + usize::from(has_divider));
-    let mut keys = choose(&rows, room, |row| (row.is_below_divider, row.status.words.to_string()));
-    if keys.iter().flatten().collect::<BTreeSet<_>>().len() * LINES_PER_FOLD > room {
-        keys = choose(&rows, room, |row| {
-            (row.is_below_divider, if row.peer.is_some() { String::new() } else { row.status.words.to_string() })
-        });
-    }
+///
+/// With an `own_distance`, this node is sorted among the closest peers. Otherwise, it comes first.
+pub(super) fn fold(
+    rows: Vec<PeerRow<'_>>,
+    own_distance: Option<Distance>,
+    has_divider: bool,
+    height: usize,
+) -> Vec<Entry<'_>> {
+    let is_folded = choose(&rows, height.saturating_sub(2 + usize::from(has_divider)));
+    let (below, above) = rows.into_iter().zip(is_folded).partition(|(row, _)| row.is_below_divider);
+    let mut entries = fold_side(above);
+    entries.extend(has_divider.then_some(Entry::Divider));
+    entries.extend(fold_side(below));
 
-    // A line for one folded peer would save nothing.
-    let mut counts: BTreeMap<FoldKey, usize> = BTreeMap::new();
-    for key in keys.iter().flatten() {
-        *counts.entry(key.clone()).or_default() += 1;
-    }
-    let mut folds: BTreeMap<FoldKey, Vec<PeerRow>> = BTreeMap::new();
-    let mut sides = [Vec::new(), Vec::new()];
-    for (row, key) in rows.into_iter().zip(keys) {
-        match key.filter(|key| counts[key] > 1 || row.importance == Importance::Concealed) {
-            Some(key) => folds.entry(key).or_default().push(row),
-            None => sides[usize::from(row.is_below_divider)].push(Entry::Peer(row)),
-        }
-    }
-    for ((is_below_divider, _), rows) in folds.into_iter().rev() {
-        sides[usize::from(is_below_divider)].insert(0, Entry::Folded(Fold::new(&rows)));
-    }
-
-    let [above, below] = sides;
-    let mut entries = vec![Entry::ThisNode];
-    entries.extend(above);
-    if has_divider {
-        entries.push(Entry::Divider);
-    }
-    entries.extend(below);
+    let own_line = own_distance.map_or(0, |own| {
+        let is_closer = |entry: &Entry| matches!(entry, Entry::Peer(row) if row.distance < own);
+        entries.iter().position(is_closer).unwrap_or(entries.len())
+    });
+    entries.insert(own_line, Entry::ThisNode);
     entries.push(Entry::Key);
 
     // A guess needs nothing but its choices and the key.
@@ -91,22 +56,100 @@ pub(super) fn fold(rows: Vec<PeerRow<'_>>, has_divider: bool, height: usize) -> 
     entries
 }
 
-/// Folds rows until the rest and the folds fit into `room` lines. Returns the fold of each row, if it has one.
-fn choose(rows: &[PeerRow], room: usize, key_of: impl Fn(&PeerRow) -> FoldKey) -> Vec<Option<FoldKey>> {
+/// Returns for each row whether it is folded, so that the rest and the folds fit into `room` lines.
+fn choose(rows: &[PeerRow], room: usize) -> Vec<bool> {
     let mut order: Vec<usize> = (0..rows.len()).collect();
     order.sort_by_key(|index| (rows[*index].importance, Reverse(rows[*index].distance)));
 
-    let mut keys = vec![None; rows.len()];
-    let mut folds = BTreeSet::new();
-    for (folded, index) in order.into_iter().enumerate() {
-        let fits = rows.len() - folded + folds.len() <= room;
-        let importance = rows[index].importance;
-        if fits && importance != Importance::Concealed || importance == Importance::Choice {
+    let mut is_folded = vec![false; rows.len()];
+    let mut folded_sides: BTreeSet<bool> = BTreeSet::new();
+    for (folded_count, index) in order.into_iter().enumerate() {
+        let row = &rows[index];
+        let fits = rows.len() - folded_count + folded_sides.len() <= room;
+        if fits && row.importance > Importance::Idle || row.importance == Importance::Choice {
             break;
         }
-        let key = key_of(&rows[index]);
-        folds.insert(key.clone());
-        keys[index] = Some(key);
+        folded_sides.insert(row.is_below_divider);
+        is_folded[index] = true;
     }
-    keys
+    is_folded
+}
+
+fn fold_side(rows: Vec<(PeerRow<'_>, bool)>) -> Vec<Entry<'_>> {
+    let folded: Vec<&PeerRow> = rows.iter().filter(|(_, is_folded)| *is_folded).map(|(row, _)| row).collect();
+    let fold = match folded[..] {
+        [] => None,
+        // A line for one folded peer would save nothing.
+        [only] if only.importance != Importance::Concealed => None,
+        [first, ..] => {
+            let is_uniform = folded.iter().all(|row| row.status == first.status);
+            Some(Fold { count: folded.len(), status: is_uniform.then(|| first.status.clone()) })
+        }
+    };
+    let has_fold = fold.is_some();
+    let shown = rows.into_iter().filter(|(_, is_folded)| !(has_fold && *is_folded));
+    fold.map(Entry::Folded).into_iter().chain(shown.map(|(row, _)| Entry::Peer(row))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{super::status::Mark, Importance::*, *};
+    use kadscope_engine::dht::{Key, PeerId};
+
+    fn random_distance(rng: &mut fastrand::Rng) -> Distance {
+        Key::new(rng.u64(..).to_string().as_str()).position().distance(&Key::new("key").position())
+    }
+
+    fn random_rows(rng: &mut fastrand::Rng, importances: &[Importance]) -> Vec<PeerRow<'static>> {
+        let boundary = random_distance(rng);
+        let mut rows = Vec::new();
+        for _ in 0..rng.usize(..30) {
+            let distance = random_distance(rng);
+            rows.push(PeerRow {
+                importance: importances[rng.usize(..importances.len())],
+                is_below_divider: distance < boundary,
+                ..PeerRow::unknown(PeerId::random(), distance, Status::new(Mark::Unused, "candidate"))
+            });
+        }
+        rows.sort_by_key(|row| Reverse(row.distance));
+        rows
+    }
+
+    #[test]
+    fn folded_diagram_fits_stays_sorted_and_counts_every_peer() {
+        let mut rng = fastrand::Rng::with_seed(1);
+        for _ in 0..500 {
+            let rows = random_rows(&mut rng, &[Idle, Queried, Closest, Path]);
+            let height = rng.usize(5..30);
+            let own_distance = random_distance(&mut rng);
+            let entries = fold(rows.clone(), Some(own_distance), true, height);
+
+            let mut distances = Vec::new();
+            let mut folded_count = 0;
+            for entry in &entries {
+                match entry {
+                    Entry::ThisNode => distances.push(own_distance),
+                    Entry::Peer(row) => distances.push(row.distance),
+                    Entry::Folded(fold) => folded_count += fold.count,
+                    Entry::Divider | Entry::Key => {}
+                }
+            }
+            assert!(entries.len() <= height, "{entries:?}");
+            assert!(distances.iter().rev().is_sorted(), "{entries:?}");
+            assert_eq!(distances.len() + folded_count, rows.len() + 1);
+        }
+    }
+
+    #[test]
+    fn folding_shows_every_choice_and_no_concealed_peer() {
+        let mut rng = fastrand::Rng::with_seed(2);
+        for _ in 0..500 {
+            let rows = random_rows(&mut rng, &[Concealed, Queried, Path, Choice]);
+            let entries = fold(rows.clone(), None, true, rng.usize(..30));
+            for row in rows.iter().filter(|row| matches!(row.importance, Concealed | Choice)) {
+                let is_shown = entries.iter().any(|entry| matches!(entry, Entry::Peer(shown) if shown.id == row.id));
+                assert_eq!(is_shown, row.importance == Choice, "{entries:?}");
+            }
+        }
+    }
 }

@@ -28,6 +28,8 @@ use kadscope_engine::{
 pub(super) enum Importance {
     /// The row would give a guess away, so it is always folded.
     Concealed,
+    /// The candidate does not matter yet, so it is folded even if there is room.
+    Idle,
     Unqueried,
     Unneeded,
     Queried,
@@ -61,8 +63,8 @@ pub(super) struct Rows<'a> {
     /// The highlighted chain of referrals, starting with hop 1.
     pub(super) path: Vec<PeerId>,
     pub(super) own_status: Option<Status>,
-    /// Whether this node is closer to the key than the last of the k closest peers.
-    pub(super) is_local_among_closest: bool,
+    /// This node's distance to the key, if it is sorted among the k closest peers.
+    pub(super) own_distance: Option<Distance>,
 }
 
 impl<'a> Rows<'a> {
@@ -99,18 +101,22 @@ impl<'a> Rows<'a> {
         }
 
         let own_distance = scene.state.position.distance(&lookup.target);
+        let is_among_closest = !hides_ranks && boundary.is_none_or(|boundary| own_distance < boundary);
         let mut rows = Self {
             peers,
             divider: boundary.map(|_| divider_labels(lookup.num_results, is_search_over)),
             path,
             own_status,
-            is_local_among_closest: boundary.is_some_and(|boundary| own_distance < boundary),
+            own_distance: is_among_closest.then_some(own_distance),
         };
         rows.mark_causes(scene, query, lookup);
         rows.add_missed_nodes(scene, query, distance_to, boundary);
-        // Afterwards, the candidates that were left over would only distract. The query's page still has them.
-        if query.finished.is_some() && scene.ui.top_page().is_none() {
-            rows.peers.retain(|row| row.importance != Importance::Unqueried);
+        // The other candidates would only distract. The query's page still has them.
+        if scene.ui.top_page().is_none() {
+            rows.peers.retain(|row| query.finished.is_none() || row.importance != Importance::Unqueried);
+            for row in rows.peers.iter_mut().filter(|row| row.importance == Importance::Unqueried) {
+                row.importance = Importance::Idle;
+            }
         }
         rows.sort(scene, lookup);
         if let Some(guess) = scene.ui.guess().filter(|guess| guess.query == query.id) {
@@ -199,6 +205,7 @@ impl<'a> Rows<'a> {
 
         let is_farthest_first = sort.is_ascending(LookupColumn::Distance) == Some(false);
         if !is_farthest_first {
+            self.own_distance = None;
             self.remove_divider();
         }
     }
@@ -230,7 +237,7 @@ impl<'a> Rows<'a> {
 }
 
 impl PeerRow<'_> {
-    fn unknown(id: PeerId, distance: Distance, status: Status) -> Self {
+    pub(super) fn unknown(id: PeerId, distance: Distance, status: Status) -> Self {
         let importance = Importance::Notable;
         Self { id, distance, peer: None, rank: None, status, importance, is_below_divider: false }
     }
