@@ -1,14 +1,14 @@
 //! The lookup diagram: a list of peers that closes in on the key.
 //!
 //! ```text
-//! rank ↓ closer (XOR)   hop 1      hop 2     result
+//! rank hash ↓ closer    hop 1     hop 2  via   result
 //!      0101 0110 0010 @ you
-//!      1111 1011 1000 │ ● n815               no value
-//!      1010 0111 1011 ╰─● n207 ──╮           no value
-//! 2 closest that responded ╌╌╌╌╌╌│╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌
-//!    2 1010 1011 1101   via n207 │ ● n75     no value
-//!    1 1010 1000 0010   via n207 ╰─■ n445    has “green”
-//!      1010 1001 1111 ◆ the key: hash of “tea”
+//!      1111 1011 1000 │ ● n815                 no value
+//!      1010 0111 1011 ╰─● n207 ─╮              no value
+//! 2 closest that responded ╌╌╌╌╌│╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌
+//!    2 1010 1011 1101           │ ● n75  n207  no value
+//!    1 1010 1000 0010           ╰─■ n445 n207  has “green”
+//!      1010 1001 1111 ◆ key  hash of “tea”
 //! ```
 //!
 //! The timeline has the same rows, with bars in place of the hops.
@@ -50,6 +50,8 @@ use kadscope_engine::{
 
 /// The length at which the key is cut, which leaves a CID whole.
 const MAX_KEY_CHARS: usize = 60;
+/// Marks the hop of a peer whose glyph and name are in a column of their own.
+const HOP_MARK: &str = "•";
 const MISSED_NOTES: [&str; 3] = ["(you never heard of it)", "(never heard of)", "(missed)"];
 /// In a lower diagram, only the ranks mark the closest peers, which saves up to two lines.
 const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
@@ -119,7 +121,7 @@ impl<'a> Diagram<'a> {
         let statuses = shown().map(|row| &row.status).chain(&rows.own_status);
         let has_demo_names = demo.exists() && demo.guests.iter().len() == 0;
         let needs = Needs {
-            hops,
+            hops: if hops == 1 && query.finished.is_some() { 0 } else { hops },
             name_width: if has_demo_names {
                 names::demo_name_width(scene)
             } else {
@@ -250,14 +252,11 @@ impl<'a> Diagram<'a> {
         let theme = scene.theme;
         self.draw_hash(pen, &scene.state.position, None);
 
-        let mut x = layout.middle_start();
-        let mut label = "@ you";
         if let Some(tree) = layout.tree.filter(|tree| !tree.has_names()) {
-            pen.left(&layout.name, "you", theme.strong_accent);
-            x = tree.trunk_x(1);
-            label = "@";
+            pen.print(tree.trunk_x(1), &[Span::styled(HOP_MARK, theme.accent)]);
         }
-        pen.print(x, &[Span::styled(label, theme.strong_accent)]);
+        let x = if layout.name.is_empty() { layout.middle_start() } else { layout.name.start };
+        pen.print(x, &[Span::styled("@ you", theme.strong_accent)]);
         if let Some(status) = &self.rows.own_status {
             self.draw_result(pen, status);
         }
@@ -324,22 +323,13 @@ impl<'a> Diagram<'a> {
         let referrer_style = if mark == Mark::Unused { theme.quiet } else { Style::new() };
         let hop = usize::from(peer.depth) + 1;
         match layout.tree {
-            Some(tree) if tree.has_names() => {
-                pen.print(tree.glyph_x(hop), &[Span::styled(label, style)]);
-                if hop > 1
-                    && let Some(referrer) = &referrer
-                {
-                    pen.right(&(tree.glyph_x(hop - 1)..tree.trunk_x(hop)), &format!("via {referrer}"), referrer_style);
-                }
-            }
-            Some(tree) => {
-                pen.left(&layout.name, &name, style);
-                pen.print(tree.glyph_x(hop), &[Span::styled(mark.glyph(), style)]);
-            }
-            None => pen.left(&layout.name, &label, style),
+            Some(tree) if tree.has_names() => pen.print(tree.glyph_x(hop), &[Span::styled(&label, style)]),
+            Some(tree) => pen.print(tree.glyph_x(hop), &[Span::styled(HOP_MARK, theme.quiet)]),
+            None => {}
         }
+        pen.left(&layout.name, &label, style);
         pen.right(&layout.hop, &hop.to_string(), referrer_style);
-        pen.left(&layout.via, referrer.as_deref().unwrap_or_default(), referrer_style);
+        pen.left(&layout.via, referrer.as_deref().unwrap_or_default(), theme.quiet);
 
         if !layout.chain.is_empty() {
             let start = referral_path(self.lookup, peer)[0].id;

@@ -1,7 +1,7 @@
 //! The columns of the lookup diagram. Each gets room in the order of its importance.
 //!
 //! ```text
-//! rank  hash  nodes°  [name]  tree  [via]  chain  bars  took  result     the diagram
+//! rank  hash  nodes°  tree  [name]  via    chain  bars  took  result     the diagram
 //! rank  hash          name    hop   via                       result     a diagram with too many hops for a tree
 //! rank  hash  nodes°  name    bars                      took  result     the timeline
 //! ```
@@ -27,6 +27,7 @@ const MAX_GAP: usize = 16;
 /// What the columns have to hold.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Needs {
+    /// This is 0 if the hops are not worth showing.
     pub(super) hops: usize,
     pub(super) name_width: usize,
     pub(super) result_width: usize,
@@ -77,10 +78,10 @@ impl Layout {
         let compact = TreeColumns::compact(needs.hops);
         let named = TreeColumns::named(needs.hops, needs.name_width);
         let room = width.saturating_sub(NARROW_RANK_WIDTH + MIN_RESULT_WIDTH);
-        let has_tree = via_width + compact.width() + hashes::MIN_GROUPS * GROUP_WIDTH <= room;
-        // Without a tree, the glyph stands before the name.
-        let name = if has_tree { via_width } else { via_width + 2 };
-        let mut budget = Budget(room.saturating_sub(name + if has_tree { compact.width() } else { HOP_WIDTH }));
+        let name = "● ".chars().count() + via_width;
+        let has_tree = needs.hops > 0 && name + compact.width() + hashes::MIN_GROUPS * GROUP_WIDTH <= room;
+        let hop = if has_tree || needs.hops == 0 { 0 } else { HOP_WIDTH };
+        let mut budget = Budget(room.saturating_sub(name + if has_tree { compact.width() } else { hop }));
 
         let mut hash = budget.take(true, hashes::MIN_GROUPS * GROUP_WIDTH);
         let more_groups =
@@ -91,8 +92,8 @@ impl Layout {
         hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
         let rank = NARROW_RANK_WIDTH + budget.take(true, RANK_WIDTH - NARROW_RANK_WIDTH);
 
-        // A tree with names needs neither the column of names nor that of referrers.
-        let freed = name + compact.width() + via;
+        // A tree with names needs no column of names.
+        let freed = name + compact.width();
         let has_names = has_tree && named.width() <= budget.0 + freed;
         if has_names {
             budget.0 = budget.0 + freed - named.width();
@@ -118,10 +119,10 @@ impl Layout {
             rank: next(rank),
             hash: next(hash),
             count: next(count),
-            name: next(if has_names { 0 } else { name }),
             tree: tree.map(|tree| tree.starting_at(next(tree.width()).start)),
-            hop: next(if has_tree { 0 } else { HOP_WIDTH }),
-            via: next(if has_names { 0 } else { via }),
+            name: next(if has_names { 0 } else { name }),
+            hop: next(hop),
+            via: next(via),
             chain: next(chain),
             bars: next(bars),
             took: next(took),

@@ -1,11 +1,11 @@
 //! The columns of hops, and the line that follows one path of referrals.
 //!
 //! ```text
-//! @ you                                @
-//! │ ● n88                     n88      │●
-//! ╰─● n154 ──╮                n154     ╰●╮
-//!    via n88 │ ● n7           n7         │●
-//!   via n154 ╰─■ n90          n90        ╰■
+//! @ you                       •     @ you
+//! │ ● n88                     │•    ● n88
+//! ╰─● n154 ─╮                 ╰•╮   ● n154
+//!           │ ● n7              │•  ● n7
+//!           ╰─■ n90             ╰•  ■ n90
 //! ```
 //!
 //! Lines for every referral would cross and be misread, so only the highlighted path has one.
@@ -13,8 +13,8 @@
 use super::fold::Entry;
 use kadscope_engine::dht::PeerId;
 
-/// The columns between the end of a name and the next hop's glyph are never fewer than this, so that "via" fits.
-const NAMED_GAP: usize = 7;
+/// The columns of a hop that the glyph, the line and the blanks take.
+const NAMED_GAP: usize = 5;
 const MAX_EXTRA_PITCH: usize = 3;
 
 /// Where the hops are.
@@ -23,7 +23,7 @@ pub(super) struct TreeColumns {
     start: usize,
     hops: usize,
     /// The distance from one hop to the next.
-    pub(super) pitch: usize,
+    pitch: usize,
     /// The width of the names that follow the glyphs, or `None` if the names have a column of their own.
     name_width: Option<usize>,
 }
@@ -103,7 +103,7 @@ impl Path {
     /// meant to be drawn over the start of its piece.
     pub(super) fn pieces(&self, columns: TreeColumns, line: usize) -> Vec<(usize, String)> {
         let mut pieces = Vec::new();
-        for (hop, from, to) in self.referrals() {
+        for (hop, from, to) in self.referrals().filter(|_| self.has_referrals()) {
             let x = columns.trunk_x(hop);
             let (leaving, arriving) = if from < to { ('╮', '╰') } else { ('╯', '╭') };
             if line == to {
