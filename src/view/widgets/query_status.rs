@@ -77,10 +77,6 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
     if counts.failures > 0 {
         parts.push(format!("{} failed{phase}", counts.failures));
     }
-    if counts.silent > 0 {
-        parts.push(format!("{} silent{phase}", counts.silent));
-    }
-
     // The diagram shows the next peers of only one query.
     if scene.state.queries.running_count() > 1 {
         let next = next_peers(scene, query);

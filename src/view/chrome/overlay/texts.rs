@@ -115,7 +115,7 @@ fn bucket_map(scene: &Scene) -> Explanation {
         title: "Reading the map",
         answer: Answer::new(
             "Each box is one bucket.",
-            "The map halves the keyspace around your node again and again, so smaller boxes are closer to you by XOR distance.",
+            "The map halves the keyspace around your node again and again, and each half that contains you is closer by XOR distance.",
         ),
         glyphs: peer_glyphs(scene).with("@", scene.theme.strong_accent, "your node"),
         notes: &["A node's place within its box means nothing.", "Once you run a query, its lookup appears here."],
@@ -168,7 +168,7 @@ fn network(scene: &Scene) -> Explanation {
     Explanation {
         title: "Reading the network",
         answer: Answer::new(
-            "Smaller boxes are closer to the center,",
+            "More shared bits mean closer to the center,",
             "which is the key of the last query, or else your node. A node's place within its box means nothing.",
         ),
         glyphs: Legend::default()

@@ -52,7 +52,7 @@ use kadscope_engine::{
 const MAX_KEY_CHARS: usize = 60;
 /// Marks the hop of a peer whose glyph and name are in a column of their own.
 const HOP_MARK: &str = "•";
-const MISSED_NOTES: [&str; 3] = ["(you never heard of it)", "(never heard of)", "(missed)"];
+const MISSED_NOTES: [&str; 2] = ["(no response named it)", "(missed)"];
 /// In a lower diagram, only the ranks mark the closest peers, which saves up to two lines.
 const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
 
@@ -411,7 +411,7 @@ impl<'a> Diagram<'a> {
         if !layout.count.is_empty() {
             legend.push_either("nodes", Style::new(), ["that share those bits", "that do"]);
         }
-        let is_demo_only = |entry: &Entry| matches!(entry, Entry::Peer(row) if row.status.words.ends_with('°'));
+        let is_demo_only = |entry: &Entry| matches!(entry, Entry::Peer(row) if row.status.mark.is_demo_only());
         if !layout.count.is_empty() || self.entries.iter().any(is_demo_only) {
             legend.push("°", Style::new(), "demo only");
         }

@@ -55,7 +55,7 @@ impl Mark {
             Self::Waiting => "◐",
             Self::Responded => "●",
             Self::Holder => "■",
-            Self::Missed => "□",
+            Self::Missed => "▨",
             Self::OtherValue => "≠",
             Self::Failed => "×",
             Self::Liar => "△",
@@ -64,6 +64,11 @@ impl Mark {
             Self::Right => "✓",
             Self::Wrong => "✗",
         }
+    }
+
+    /// Returns whether only a demo network can know this.
+    pub(super) fn is_demo_only(self) -> bool {
+        matches!(self, Self::Missed | Self::CrowdedOut | Self::Liar | Self::Sybil)
     }
 
     pub(super) fn style(self, theme: &Theme) -> Style {
@@ -100,7 +105,7 @@ impl Status {
             PeerStage::Responded => Self::for_response(scene, query, peer),
             PeerStage::Failed if !peer.is_late => Self::for_failure(scene, peer),
             // What happens after the end of the lookup does not change what the lookup saw.
-            _ if lookup.is_silent(peer, scene.now) => Self::new(Mark::Failed, "silent 10 s"),
+            _ if lookup.is_silent(peer, scene.now) => Self::new(Mark::Failed, "timed out"),
             _ if lookup.left_behind.contains(&peer.id) => Self::new(Mark::Waiting, "too slow"),
             _ if !is_over && waited > 0 => Self::new(Mark::Waiting, format!("waiting {waited} s")),
             PeerStage::Dialing if !is_over => Self::new(Mark::Waiting, "connecting"),

@@ -54,9 +54,11 @@ pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Le
     let (explanation, area) = split_top(area, u16::from(area.height >= 9));
     let subject = if target.is_some() { "the key" } else { "you" };
     let wordings = [
-        format!("Each smaller box shares one more leading bit with {subject}. Positions inside a box are arbitrary."),
-        format!("Smaller boxes are closer to {subject}. Positions inside a box are arbitrary."),
-        format!("Smaller boxes are closer to {subject}."),
+        format!(
+            "Boxes group the nodes by the leading bits that they share with {subject}. Positions in a box are arbitrary."
+        ),
+        format!("More shared bits mean closer to {subject}. Positions in a box are arbitrary."),
+        format!("More shared bits: closer to {subject}."),
     ];
     super::draw_explanation(canvas, padded(explanation), scene, &wordings.each_ref().map(String::as_str));
 

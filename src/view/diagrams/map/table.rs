@@ -71,7 +71,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
 
     let mut has_shading = false;
     for map_box in lay_out(area, state.buckets.depth(), 0) {
-        let mut labels = bucket_labels(&map, &map_box, &state.buckets, "known");
+        let mut labels = bucket_labels(&map, &map_box, &state.buckets, "in table");
         if pane == Pane::Buckets {
             let first = (*map_box.cpls.start()).min(state.buckets.depth() - 1);
             canvas.add_click_target(map_box.area, ClickTarget::Row(pane, Row::Bucket(first), None));
@@ -89,7 +89,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
     }
     legend = legend.merged(fault_legend(scene));
     if demo.exists() {
-        legend.push_either("·", theme.quiet, ["unknown to you (demo only)", "unknown to you"]);
+        legend.push_either("·", theme.quiet, ["not in your table", "others"]);
     } else if state.peers.len() > state.buckets.entry_count() {
         legend.push("·", theme.quiet, "other peer");
     }

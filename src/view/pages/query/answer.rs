@@ -12,7 +12,7 @@ use crate::view::{
     widgets::{names, page_writer::PageWriter, text},
 };
 use kadscope_engine::{
-    dht::{Kind, PeerId, Timestamp},
+    dht::{Failure, Kind, PeerId, Timestamp},
     state::{Lookup, Query},
 };
 
@@ -29,9 +29,6 @@ pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -
     let mut page = PageWriter::compact(scene, width);
     page.field_line("time", time(scene, query, lookup));
     page.field_line("failed", failures(scene, query));
-    if let Some(silent) = silent_peers(scene, query) {
-        page.field_line("silent", silent);
-    }
     if let Some((label, peers)) = holders(scene, query) {
         page.field_line(label, peer_list(scene, &peers));
     }
@@ -50,7 +47,7 @@ fn time(scene: &Scene, query: &Query, lookup: &Lookup) -> Line<'static> {
     {
         phases.push((breakdown.connecting, "connecting"));
         phases.push((breakdown.responses, "for responses"));
-        phases.push((breakdown.wasted, "on failed or silent peers"));
+        phases.push((breakdown.wasted, "on peers that did not respond"));
     }
     if let Some(time) = store_time(lookup, query.finished.unwrap_or(scene.now)) {
         phases.push((time, "storing"));
@@ -93,6 +90,9 @@ fn failures(scene: &Scene, query: &Query) -> Line<'static> {
             by_cause.entry(failure.to_string()).or_default().push(peer.id);
         }
     }
+    for peer in query.lookups.iter().flat_map(|lookup| lookup.silent_peers(scene.now)) {
+        by_cause.entry(Failure::TimedOut.to_string()).or_default().push(peer.id);
+    }
     let mut parts: Vec<String> = by_cause
         .iter()
         .map(|(cause, peers)| format!("{cause}: {}", names::format_list(scene, peers, MAX_NAMED)))
@@ -101,17 +101,6 @@ fn failures(scene: &Scene, query: &Query) -> Line<'static> {
         parts.insert(0, format!("{in_lookup} in lookup, {} while storing", query.failed_stores));
     }
     fact(&total.to_string(), scene.theme.bad.patch(scene.theme.strong), &parts.join("; "))
-}
-
-fn silent_peers(scene: &Scene, query: &Query) -> Option<Line<'static>> {
-    let count = query.counts(scene.now).silent;
-    if count == 0 {
-        return None;
-    }
-    let silent = query.lookups.iter().flat_map(|lookup| lookup.silent_peers(scene.now));
-    let peers: Vec<PeerId> = silent.map(|peer| peer.id).collect();
-    let explanation = format!("no response within 10 s: {}", names::format_list(scene, &peers, MAX_NAMED));
-    Some(fact(&count.to_string(), scene.theme.bad.patch(scene.theme.strong), &explanation))
 }
 
 /// Returns the peers that hold what the query stored or looked for, with a label for them.

@@ -84,7 +84,6 @@ fn write_counts(page: &mut PageWriter, scene: &Scene, query: &Query) {
         (counts.responses, "responded"),
         (counts.failures, "failed"),
         (counts.clients, "not serving this DHT"),
-        (counts.silent, "silent"),
         (counts.pending, unfinished),
     ];
     page.field("requests", &format_attempts(counts.requests, &results));
@@ -214,7 +213,7 @@ fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &Quer
         let reason = match reason {
             MissReason::NotDiscovered => "not returned by any peer".to_owned(),
             MissReason::NotQueried => "known, but not queried".to_owned(),
-            MissReason::NoResponse => "silent".to_owned(),
+            MissReason::NoResponse => "no response".to_owned(),
             MissReason::LateResponse => "responded too late".to_owned(),
             MissReason::Failed(failure) => format!("failed: {failure}"),
         };

@@ -54,7 +54,7 @@ fn each_peer_is_drawn_in_box_of_its_bucket() {
             assert!(area.contains(nodes[&entry.peer].as_position()), "{}\n{}", world.name(&entry.peer), frame.text());
         }
         let far_nodes = (1..60).filter(|number| world.cpl(&id(*number)) == 0).count();
-        assert_shows(&frame.text_in(boxes[&0]), &format!("20 of {far_nodes} known"));
+        assert_shows(&frame.text_in(boxes[&0]), &format!("20 of {far_nodes} in table"));
     }
 }
 
@@ -103,7 +103,7 @@ fn large_network_is_shaded_and_keeps_nodes_that_matter() {
     for (width, height) in [(80, 24), (250, 70)] {
         let table = table_map(world.clone()).screen(width, height);
         assert_shows(&table, "░ many nodes");
-        assert_shows(&table, &format!("20 of {far_nodes} known"));
+        assert_shows(&table, &format!("20 of {far_nodes} in table"));
 
         let network = network_map(world.clone()).draw(width, height, &Theme::color());
         let nodes = node_areas(&network);

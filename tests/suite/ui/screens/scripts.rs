@@ -72,11 +72,11 @@ fn each_quiz_hides_its_answer_in_all_panes() {
     for variable in ScriptVariable::ALL {
         let giveaways: &[&str] = match variable {
             ScriptVariable::Nodes => &["200 nodes", "200 running"],
-            ScriptVariable::K => &["k 20", "16/20", "20 of 100 known", "20 closest"],
+            ScriptVariable::K => &["k 20", "16/20", "20 of 100 in table", "20 closest"],
             ScriptVariable::Holders => &["stored on 20", "Stored on the 20", "held by you", "■"],
             ScriptVariable::Peers => &["87 peers", "87 in table", "Table 87", "16/20"],
-            ScriptVariable::Far => &["of 100 known", "100 nodes", "nodes°"],
-            ScriptVariable::FarPeers => &["20/20+", "20 of 100 known"],
+            ScriptVariable::Far => &["of 100 in table", "100 nodes", "nodes°"],
+            ScriptVariable::FarPeers => &["20/20+", "20 of 100 in table"],
             ScriptVariable::Asked => &["By type"],
             // The query that this asks about has not started yet.
             ScriptVariable::Hops => &[],
