@@ -198,15 +198,17 @@ struct TrackedQuery {
     key: Key,
     /// The peers that were sent an `ADD_PROVIDER`.
     announced_to: Vec<PeerId>,
+    contacted: BTreeSet<PeerId>,
     responders: Vec<PeerId>,
 }
 
 impl TrackedQuery {
     fn new(kind: Kind, key: Key) -> Self {
-        Self { kind, key, announced_to: Vec::new(), responders: Vec::new() }
+        Self { kind, key, announced_to: Vec::new(), contacted: BTreeSet::new(), responders: Vec::new() }
     }
 
     fn on_rpc(&mut self, rpc: &Rpc) {
+        self.contacted.insert(rpc.peer);
         match rpc.phase {
             Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => self.announced_to.push(rpc.peer),
             Phase::Answered { .. } => self.responders.push(rpc.peer),
@@ -244,8 +246,11 @@ impl TrackedQuery {
             guests: demo.guests.servers().copied().collect(),
             is_lost: demo.is_lost(holding, key),
             unreachable: u32::try_from(demo.roles().unreachable.len()).unwrap_or(u32::MAX),
+            loss_percent: demo.faults().map_or(0, |faults| faults.loss_percent),
             ..GroundTruth::default()
         };
+        let involved: BTreeSet<PeerId> = self.contacted.iter().chain(&truth.holders).copied().collect();
+        truth.cut_off = involved.into_iter().filter(|peer| demo.are_partitioned(peer, &local_peer)).collect();
 
         if self.kind.asks_each() {
             let joined_later = |peer: &PeerId| {

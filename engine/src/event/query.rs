@@ -63,6 +63,12 @@ pub struct GroundTruth {
     /// The peers that responded to the query with lies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lying: Option<Box<LyingPeers>>,
+    /// The queried peers and the holders that a partition separates from the querying node.
+    #[serde(default, with = "field", skip_serializing_if = "Vec::is_empty")]
+    pub cut_off: Vec<PeerId>,
+    /// The share of packets that the network loses.
+    #[serde(default, skip_serializing_if = "field::is_default")]
+    pub loss_percent: u8,
 }
 
 /// Peers that acknowledge records without storing them.

@@ -34,7 +34,7 @@ pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     }
     let closest: Vec<PeerId> = lookup.closest_responders().map(|peer| peer.id).collect();
     if closest.is_empty() {
-        let detail = explain_silence(scene, query, lookup);
+        let detail = explain_silence(query, lookup);
         return Some(Cause { clause: "no peer responded".to_owned(), detail: Some(detail) });
     }
     if !matches!(query.kind, Kind::Get | Kind::Providers) || lookup.peers.values().any(|peer| peer.has_record) {
@@ -66,14 +66,14 @@ pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> 
 }
 
 /// Says which fault of a demo network has kept all peers from responding, or else how many requests were sent.
-fn explain_silence(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
-    let local_peer = &scene.state.session.peer;
+fn explain_silence(query: &Query, lookup: &Lookup) -> String {
+    let is_cut_off = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.cut_off.contains(peer));
     let queried: Vec<PeerId> =
         lookup.peers.values().filter(|peer| peer.requested_at.is_some()).map(|peer| peer.id).collect();
-    if !queried.is_empty() && queried.iter().all(|peer| scene.demo.are_partitioned(peer, local_peer)) {
+    if !queried.is_empty() && queried.iter().all(is_cut_off) {
         return "All of them are behind the partition.°".to_owned();
     }
-    match scene.demo.faults().map_or(0, |faults| faults.loss_percent) {
+    match query.truth.as_ref().map_or(0, |truth| truth.loss_percent) {
         0 => format!("{} got no response.", pluralize(query.requests as usize, "request")),
         loss => format!("The network loses {loss}% of its packets.°"),
     }
@@ -90,7 +90,7 @@ fn locate_record(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String
 
     let subject = format!("{} {} it", pluralize(holders.len(), "running node"), inflect(holders.len(), "has", "have"));
     let queried = holders.iter().filter_map(|peer| lookup.peer(peer)?.requested_at).count();
-    let cut_off = holders.iter().filter(|peer| scene.demo.are_partitioned(peer, &local_peer)).count();
+    let cut_off = holders.iter().filter(|peer| truth.cut_off.contains(peer)).count();
     Some(if cut_off == holders.len() {
         format!("{subject}, behind the partition.°")
     } else if cut_off > 0 {

@@ -130,6 +130,8 @@ fn last_events() -> Vec<Event> {
     let copies = CopyReport::new(RecordKind::Value, vec![copy], false);
     events.push(Event::Copies { query: QUERY_ID, key: key(), copies: copies.into() });
     events.push(Event::Named { name: "alice".to_owned() });
+    let truth = GroundTruth { cut_off: vec![peer(2)], loss_percent: 10, ..GroundTruth::default() };
+    events.push(Event::Truth { query: QUERY_ID, truth });
     events
 }
 
