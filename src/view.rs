@@ -46,18 +46,20 @@ pub(crate) use widgets::text::width as display_width;
 
 use ratatui::{Frame, layout::Rect};
 
-use crate::ui::{ClickTarget, ScrollArea, Ui};
+use crate::ui::{ClickTarget, Pane, ScrollArea, Ui};
 use chrome::{card, footer, header, menu, notices, overlay::Overlay, presentation, prompt, tabs};
 use widgets::{
     ascii,
     canvas::{Canvas, padded, split_top},
-    frame::draw_frame,
+    frame::{draw_frame, draw_message},
     layout::{self, Areas, Heights},
-    line,
+    line, picture,
 };
 
 /// The height that the overlay may take below a page, even in a low window.
 const MIN_OVERLAY_HEIGHT: u16 = 7;
+/// A lower pane cannot show the peers that a step of a lookup queries.
+const MIN_PICTURE_HEIGHT: u16 = 10;
 
 /// Draws the whole screen.
 pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {
@@ -87,8 +89,14 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
         card: card::height(scene, window),
         notice: notices::newest_height(scene, window.width.saturating_sub(4), window.height),
     };
-    let areas = Areas::new(window, heights);
-    let shows_all_panes = layout::shows_all_panes(window);
+    let enlarged_pane = picture::enlarged_pane(scene, window);
+    let areas = if enlarged_pane.is_some() && layout::shows_all_panes(window) {
+        let notice = notices::height_below_picture(scene, window.width.saturating_sub(2));
+        Areas::for_picture(window, Heights { notice, ..heights })
+    } else {
+        Areas::new(window, heights)
+    };
+    let shows_all_panes = layout::shows_all_panes(window) && enlarged_pane.is_none();
 
     header::draw(canvas, areas.header, scene);
     tabs::draw_tabs(canvas, areas.tabs, scene);
@@ -99,7 +107,11 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     } else {
         let room = areas.body.union(areas.console);
         let overlay = Overlay::at_bottom(scene, room, (room.height / 3).max(MIN_OVERLAY_HEIGHT).min(room.height));
-        draw_page_or_pane(canvas, overlay.as_ref().map_or(areas.body, |overlay| overlay.area_above(areas.body)), scene);
+        let body = overlay.as_ref().map_or(areas.body, |overlay| overlay.area_above(areas.body));
+        match enlarged_pane.filter(|_| !is_body_covered(scene.ui)) {
+            Some(pane) => draw_picture(canvas, body, scene, pane),
+            None => draw_page_or_pane(canvas, body, scene),
+        }
         overlay
     };
     footer::draw(canvas, areas.footer, scene);
@@ -113,6 +125,18 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     }
     if let Some(overlay) = overlay {
         overlay.draw(canvas, scene);
+    }
+}
+
+/// Draws the pane that a caption is about, or says how many rows that takes.
+fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
+    let rows = canvas.frame.area().height;
+    let needed = layout::MIN_SIZE_FOR_ALL_PANES.height;
+    if rows < needed && area.height < MIN_PICTURE_HEIGHT {
+        let message = format!("The picture needs {needed} rows, and this window has {rows}. Make it taller.");
+        draw_message(canvas, area, scene.theme.active, &message);
+    } else {
+        panes::draw(canvas, area, scene, pane);
     }
 }
 

@@ -100,6 +100,17 @@ pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     to_u16(lines.len())
 }
 
+/// Returns the lines that the notices may take from an enlarged picture. The caption of a slide states the result
+/// itself, and during a query, the last result is stale.
+pub(crate) fn height_below_picture(scene: &Scene, width: u16) -> u16 {
+    const MAX_LINES: u16 = 2;
+
+    if scene.ui.active_script().is_some_and(|script| script.is_at_slide() || script.has_query()) {
+        return to_u16(feedback(scene, width.into(), MAX_LINES.into()).len());
+    }
+    newest_height(scene, width, MAX_LINES)
+}
+
 /// Returns the feedback on the last key or the typed line, or else says which command is waiting.
 fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>> {
     let Scene { ui, theme, demo, .. } = *scene;

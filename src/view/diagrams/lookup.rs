@@ -18,13 +18,13 @@ use ratatui::{
 };
 
 use crate::{
-    ui::ClickTarget,
+    ui::{ClickTarget, Script},
     view::{
         Scene,
         widgets::{
             canvas::{Canvas, padded, split_top, to_u16},
             frame::Legend,
-            line, text,
+            line, picture, text,
         },
     },
 };
@@ -56,8 +56,10 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
     let Some(lookup) = query.lookup() else { return Legend::default() };
     canvas.add_click_target(area, ClickTarget::Lookup(query.id, None));
 
-    // In the tour, the card has the sentences.
-    let area = if scene.ui.is_in_tour() { area } else { draw_sentences(canvas, area, scene, query, lookup) };
+    let is_enlarged = picture::enlarged_pane(scene, canvas.frame.area()).is_some();
+    let is_told_by_caption =
+        scene.ui.is_in_tour() || is_enlarged && scene.ui.active_script().is_some_and(Script::is_at_slide);
+    let area = if is_told_by_caption { area } else { draw_sentences(canvas, area, scene, query, lookup) };
     draw_diagram(canvas, padded(area), scene, query)
 }
 

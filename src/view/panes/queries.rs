@@ -25,7 +25,7 @@ use crate::{
             frame::{self, Legend},
             line::{self, Part, part},
             list::Overflow,
-            names, pulse,
+            names, picture, pulse,
             query_status::{animate_if_running, glyph, summary},
             text,
         },
@@ -165,7 +165,8 @@ fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&
         notes.push(format!("{} more from peers", incoming_count - incoming_height));
     }
     notes.retain(|note| !note.is_empty() && !is_narrated(scene));
-    if rest.height == area.height || area.height < 12 && notes.is_empty() {
+    let is_cramped = area.height < 12 || picture::enlarged_pane(scene, canvas.frame.area()).is_some();
+    if rest.height == area.height || is_cramped && notes.is_empty() {
         return rest;
     }
 

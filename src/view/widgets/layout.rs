@@ -5,7 +5,7 @@ use ratatui::layout::{Constraint, Layout, Rect, Size};
 use super::canvas::{split_left, split_top};
 
 /// The smallest window that shows all panes at once.
-const MIN_SIZE_FOR_ALL_PANES: Size = Size::new(80, 20);
+pub(crate) const MIN_SIZE_FOR_ALL_PANES: Size = Size::new(80, 20);
 /// The smallest window that shows anything but a request to enlarge it.
 const MIN_SIZE: Size = Size::new(20, 5);
 /// The two borders of a pane, and its column titles.
@@ -62,6 +62,18 @@ pub(crate) fn shows_all_panes(window: Rect) -> bool {
 impl Areas {
     pub(crate) fn new(window: Rect, heights: Heights) -> Self {
         if shows_all_panes(window) { Self::large(window, heights) } else { Self::small(window, heights) }
+    }
+
+    /// Leaves as many lines as possible to the body. The console has no frame.
+    pub(crate) fn for_picture(window: Rect, heights: Heights) -> Self {
+        let [header, card, body, console] = Layout::vertical([
+            Constraint::Length(heights.header),
+            Constraint::Length(heights.card),
+            Constraint::Fill(1),
+            Constraint::Length(heights.notice + 1),
+        ])
+        .areas(window);
+        Self { header, card, body, console, ..Self::default() }
     }
 
     fn large(window: Rect, heights: Heights) -> Self {

@@ -89,12 +89,10 @@ pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
     }
     match lookup.steps.last {
         0 => {
-            let bucket = lookup.target.common_prefix(&scene.state.position);
             let first = format_peer_count(query.next_recipients(scene.now).len());
             format!(
                 "Each row is a peer from your routing table. The more leading bits of its hash match the key (bold), \
-                 the closer it is. You query {first} at a time (α), starting with the closest (▸), which are in bucket \
-                 #{bucket} (◆)."
+                 the closer it is. You query {first} at a time (α), starting with the closest (▸)."
             )
         }
         1 => format!("Each peer (●) returned the closest peers that it knows, listed in hop 2. {explanation}"),
