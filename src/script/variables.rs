@@ -43,7 +43,9 @@ pub fn expand_variables(template: &str, state: &State, demo: &DemoNetwork, recor
     for variable in ScriptVariable::ALL {
         let placeholder = format!("{{{}}}", variable.word());
         if text.contains(&placeholder) {
-            text = text.replace(&placeholder, &evaluate(variable, state, demo, record).to_string());
+            let is_known = !demo.is_starting() || matches!(variable, ScriptVariable::Nodes | ScriptVariable::K);
+            let value = if is_known { evaluate(variable, state, demo, record).to_string() } else { "…".to_owned() };
+            text = text.replace(&placeholder, &value);
         }
     }
 

@@ -506,14 +506,14 @@ fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Stri
     let queried = names::in_sentence(scene, next);
     if next.len() > lookup.alpha {
         format!(
-            "No live peer closer than {best} has turned up. The lookup still needs all {width} closest peers, so it \
-             may now query that many at once instead of {} (α). Next, you query {queried}.",
+            "No live peer closer than {best} has turned up. libp2p now keeps up to {width} requests running \
+             instead of {} (α), also to farther peers. Next, you query {queried}.",
             lookup.alpha
         )
     } else {
         format!(
             "No live peer closer than {best} has turned up. The lookup ends only when the {wanted} closest peers have \
-             all responded, so you query {queried} next."
+             all responded. Next, you query {queried}."
         )
     }
 }
