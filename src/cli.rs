@@ -660,12 +660,8 @@ impl Demo {
         };
         let mut session = options.into_session(user, Some(setup))?;
         if uses_tour_k && let session::Config::Demo(demo) = &mut session {
-            // The tour uses the same key as the README, so the seed has to fit the key.
-            while !ui::Script::is_default_tour_key_far(&Position::from_peer(&demo.session_info().peer)) {
-                demo.seed = fastrand::u64(..);
-            }
+            demo.seed = options::TOUR_SEED;
         }
-
         let rerun_command = rerun::rerun_command(raw_args, &session, uses_tour_k);
         Ok(DemoSession { session, opening, rerun_command })
     }

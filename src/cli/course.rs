@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 
 use super::{
-    DEFAULT_COMMAND_TIMEOUT, DEFAULT_READY_TIMEOUT, Demo, DemoSession, Options, Subcommands, options::TOUR_K, parse,
+    DEFAULT_COMMAND_TIMEOUT, DEFAULT_READY_TIMEOUT, Demo, DemoSession, Options, Subcommands,
+    options::{TOUR_K, TOUR_SEED},
+    parse,
 };
 use crate::{
     app::{
@@ -54,7 +56,8 @@ pub(super) fn course_config(directory: PathBuf) -> Result<CourseConfig, Error> {
         demo.into_page_config(page, arguments.options, None).map(|config| (chapter, config))
     };
 
-    let mut pages = vec![page_config(TOUR, &["kadscope", "demo", "--k", &TOUR_K.to_string()])?];
+    let mut pages =
+        vec![page_config(TOUR, &["kadscope", "demo", "--k", &TOUR_K.to_string(), "--seed", &TOUR_SEED.to_string()])?];
     for chapter in lesson_chapters() {
         pages.push(page_config(chapter, &["kadscope", "learn", chapter.name])?);
     }

@@ -47,6 +47,8 @@ pub(super) const DEFAULT_LISTEN_IPV6: [&str; 2] = ["/ip6/::/tcp/0", "/ip6/::/udp
 
 /// The value of k in the guided tour. It is small enough that each step of a lookup can show its nodes by name.
 pub(super) const TOUR_K: usize = 4;
+/// In the network with this seed, each lookup of the tour takes three hops that get closer to the key.
+pub(super) const TOUR_SEED: u64 = 43;
 
 /// The value of alpha on the built-in public networks, which is that of the specification and of Kubo. Many of their
 /// peers are unreachable, and each takes up one of a lookup's slots for ten seconds.
@@ -174,7 +176,7 @@ pub(super) struct Options {
 /// How a demo network is made.
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct DemoOptions {
-    /// Random seed, for reproducible keys, names and routing tables
+    /// Random seed, for a reproducible network; the tour then uses k = 20, not 4
     #[arg(long, value_name = "N", help_heading = help::DEMO_NETWORK)]
     pub(super) seed: Option<u64>,
     /// One-way latency between nodes [default: 150ms for demo, 0 for run]

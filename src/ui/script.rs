@@ -168,7 +168,7 @@ impl Script {
     }
 
     /// Returns whether the tour's default key is far from a node at `position`.
-    pub fn is_default_tour_key_far(position: &Position) -> bool {
+    fn is_default_tour_key_far(position: &Position) -> bool {
         let [default_key, _] = TOUR_KEYS;
         Key::new(default_key).position().common_prefix(position) == 0
     }
