@@ -37,13 +37,11 @@ use crate::{
     metrics::{BindError, Listener},
     serve,
     stderr::print_message,
-    ui,
 };
 pub use complete::complete;
 pub use config::ConfigLocation;
 use kadscope_engine::{
     data::LockOwner,
-    dht::Position,
     files::expand_tilde,
     format::escape_unsafe_chars,
     remote::AttachTarget,

@@ -249,7 +249,8 @@ impl TrackedQuery {
             loss_percent: demo.faults().map_or(0, |faults| faults.loss_percent),
             ..GroundTruth::default()
         };
-        let involved: BTreeSet<PeerId> = self.contacted.iter().chain(&truth.holders).copied().collect();
+        let involved: BTreeSet<PeerId> =
+            self.contacted.iter().chain(&truth.holders).chain(&truth.closest).copied().collect();
         truth.cut_off = involved.into_iter().filter(|peer| demo.are_partitioned(peer, &local_peer)).collect();
 
         if self.kind.asks_each() {

@@ -63,7 +63,7 @@ pub struct GroundTruth {
     /// The peers that responded to the query with lies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lying: Option<Box<LyingPeers>>,
-    /// The queried peers and the holders that a partition separates from the querying node.
+    /// The queried peers, holders and closest nodes that a partition separates from the querying node.
     #[serde(default, with = "field", skip_serializing_if = "Vec::is_empty")]
     pub cut_off: Vec<PeerId>,
     /// The share of packets that the network loses.

@@ -3,8 +3,6 @@
 //! Addresses reported by another peer are rejected if they are DNS names, or if their scope is narrower than that of
 //! the reporting peer.
 
-use std::collections::BTreeSet;
-
 use super::target::{check_dialable, main_reason};
 use crate::{
     dht::{AddressScope, Failure, Multiaddr, Way, is_safe_to_dial, strip_peer_id},

@@ -205,7 +205,7 @@ fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &Quer
     let mut by_reason: BTreeMap<(MissReason, bool), Vec<PeerId>> = BTreeMap::new();
     for (peer, reason) in &score.missed {
         by_reason
-            .entry((*reason, scene.demo.are_partitioned(peer, &scene.state.session.peer)))
+            .entry((*reason, query.truth.as_ref().is_some_and(|truth| truth.cut_off.contains(peer))))
             .or_default()
             .push(*peer);
     }

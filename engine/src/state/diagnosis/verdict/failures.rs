@@ -1,6 +1,6 @@
 //! Summarizes the failed requests of a query, and explains why no peer responded.
 
-use std::fmt::Write as _;
+use std::{fmt::Write as _, iter};
 
 use super::{
     Explanation,
@@ -56,7 +56,11 @@ impl FailureSummary {
                 (peer.stage == PeerStage::Failed && !peer.is_late) || peer.store_status == Some(StoreStatus::Failed)
             })
             .filter_map(|peer| peer.failure.as_ref());
-        Self::new(query.failures, failures)
+        let counts = query.counts(query.finished.unwrap_or(query.started));
+        let total = counts.failures.saturating_add(counts.clients).saturating_add(query.failed_stores);
+        // libp2p reports no failure for a peer that the lookup has given up on.
+        let given_up = iter::repeat_n(&Failure::TimedOut, total.saturating_sub(query.failures) as usize);
+        Self::new(total, failures.chain(given_up))
     }
 
     /// Returns whether the main cause is this process's limit on open files.
