@@ -6,6 +6,7 @@
 mod appearance;
 mod attach;
 mod attached_scripts;
+mod captions;
 mod certificates;
 mod clipboard;
 mod command_results;

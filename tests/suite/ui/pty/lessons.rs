@@ -96,6 +96,21 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
     session
 }
 
+/// Moves on from any state of a script, without answering or guessing.
+pub(super) fn skip(session: &mut Terminal, state: &ScriptState) {
+    match state.invitation {
+        Some(Invitation::AnswerQuiz) if state.caption().contains("hops") => {
+            session.type_keys("5");
+            advance(session, state);
+        }
+        Some(Invitation::AnswerQuiz) => {
+            answer_quiz(session, state, Viewer::OnlyPressesEnter, || "");
+        }
+        Some(Invitation::Guess) => drop(guess(session, state, Viewer::OnlyPressesEnter)),
+        _ => press_enter(session, state),
+    }
+}
+
 /// Advances a lesson, and waits for the effects that the next page depends on.
 fn press_enter(session: &mut Terminal, state: &ScriptState) {
     match state.invitation {

@@ -456,28 +456,34 @@ fn value_that_only_this_node_has_is_a_warning() {
 }
 
 #[test]
-fn partition_explains_why_no_peer_responded() {
-    let mut simulation = get_from_three_peers();
-    simulation.world.demo.conditions.partition_count = 2;
-    for number in 1..=3 {
-        simulation.world.demo.nodes[NodeIndex(number.into())].partition = 1;
-        simulation.report(RpcKind::GetValue, id(number), Phase::Failed { failure: Failure::TimedOut });
-    }
-    simulation.finish();
+fn only_a_partition_during_the_query_explains_why_no_peer_responded() {
+    for was_partitioned in [true, false] {
+        let mut simulation = get_from_three_peers();
+        simulation.world.demo.conditions.partition_count = if was_partitioned { 0 } else { 2 };
+        for number in 1..=3 {
+            simulation.world.demo.nodes[NodeIndex(number.into())].partition = (!was_partitioned).into();
+            simulation.report(RpcKind::GetValue, id(number), Phase::Failed { failure: Failure::TimedOut });
+        }
+        let cut_off = (1..=3).filter(|_| was_partitioned).map(id).collect();
+        let truth = GroundTruth { cut_off, ..GroundTruth::default() };
+        simulation.world.apply(simulation.seconds, Event::Truth { query: QUERY, truth });
+        simulation.finish();
 
-    assert_shows(&simulation.into_page().screen(160, 48), "no peer responded. All of them are behind the partition.");
+        let cause =
+            if was_partitioned { "All of them are behind the partition." } else { "3 requests got no response." };
+        assert_shows(&simulation.into_page().screen(160, 48), &format!("no peer responded. {cause}"));
+    }
 }
 
 #[test]
 fn holders_behind_a_partition_explain_a_failed_get() {
     let mut simulation = get_from_three_peers();
-    simulation.world.demo.conditions.partition_count = 2;
-    simulation.world.demo.nodes[NodeIndex(3)].partition = 1;
     for number in 1..=2 {
         simulation.report(RpcKind::GetValue, id(number), answered(Vec::new()));
     }
     simulation.report(RpcKind::GetValue, id(3), Phase::Failed { failure: Failure::TimedOut });
-    let truth = GroundTruth { closest: vec![id(3)], holders: vec![id(3)], ..GroundTruth::default() };
+    let truth =
+        GroundTruth { closest: vec![id(3)], holders: vec![id(3)], cut_off: vec![id(3)], ..GroundTruth::default() };
     simulation.world.apply(simulation.seconds, Event::Truth { query: QUERY, truth });
     simulation.finish();
 

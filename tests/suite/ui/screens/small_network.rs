@@ -64,7 +64,7 @@ fn previews_take_no_row_from_peers_or_from_a_script() {
     for count in 1..=30 {
         let frame = tall(&with_peers(count));
         let listed = frame.pane_text(Pane::Peers).matches("user").count();
-        assert!(listed == count.into() || !frame.text().contains("╭ F7"), "{}", frame.text());
+        assert!(listed == usize::from(count) || !frame.text().contains("╭ F7"), "{}", frame.text());
     }
     let screen = tall(&with_peers(3).with_script(&["# A caption", "get a"])).text();
     assert_hides(&screen, "╭ F7");

@@ -1,0 +1,78 @@
+//! What a caption points to is in the picture below it.
+
+use super::{
+    lessons::skip,
+    playback::{Invitation, ScriptState, wait_for_invitation},
+};
+use crate::common::{
+    SESSION_TIMEOUT,
+    process::KADSCOPE_BIN,
+    terminal::{Terminal, pty_size},
+    wait::Deadline,
+};
+
+const SYMBOLS: &str = "@■□▨●○▲△×▸◆";
+
+fn node_names(text: &str) -> impl Iterator<Item = &str> {
+    let words = text.split(|c: char| !c.is_alphanumeric());
+    words.filter(|word| word.strip_prefix('n').is_some_and(|number| number.parse::<u32>().is_ok()))
+}
+
+/// Returns whether the panes show the caption's symbols and peers. A legend in a border does not count.
+fn is_caption_illustrated(screen: &str) -> bool {
+    let state = ScriptState::from_screen(screen);
+    let caption = state.caption();
+    let below_card = screen.lines().skip_while(|line| !line.starts_with('╰'));
+    let picture: String = below_card.filter(|line| !(line.starts_with('╰') && line.ends_with('╯'))).collect();
+
+    // These captions introduce nodes that a command is about to add, or recall the previous step.
+    let names_other_nodes = state.invitation == Some(Invitation::RunCommand) || caption.contains("lookup queried the ");
+    let has_peers = node_names(&caption).all(|name| node_names(&picture).any(|shown| shown == name));
+    let has_symbols = SYMBOLS.chars().all(|symbol| !caption.contains(symbol) || picture.contains(symbol));
+    has_symbols && (has_peers || names_other_nodes)
+}
+
+fn check_captions(args: &[&str], columns: u16, rows: u16) {
+    let mut session = Terminal::start_with_size(pty_size(rows, columns), KADSCOPE_BIN, args, &[]);
+    let deadline = Deadline::after(SESSION_TIMEOUT);
+    loop {
+        deadline.check(|| session.contents());
+        let state = wait_for_invitation(&session);
+        session.wait_for_screen("what the caption points to", is_caption_illustrated);
+        if matches!(state.invitation, Some(Invitation::StartNextLesson | Invitation::TypeCommand)) {
+            break;
+        }
+        skip(&mut session, &state);
+    }
+    session.terminate();
+}
+
+#[test]
+fn low_window_says_how_many_rows_the_tour_needs() {
+    let mut session = Terminal::start_with_size(pty_size(12, 150), KADSCOPE_BIN, &["demo"], &[]);
+    session.wait_for("The picture needs 20 rows, and this window has 12.");
+    session.terminate();
+}
+
+mod slow {
+    use std::{fs, thread};
+
+    use super::*;
+
+    #[test]
+    #[ignore = "takes minutes: cargo test -- --ignored slow::"]
+    fn tour_and_lessons_show_what_their_captions_point_to() {
+        let check = |args: &[&str]| {
+            check_captions(args, 80, 24);
+            check_captions(args, 120, 36);
+        };
+        let lessons =
+            fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/assets/lessons")).expect("failed to list the lessons");
+        thread::scope(|scope| {
+            scope.spawn(|| check(&["demo"]));
+            for file in lessons.flatten() {
+                scope.spawn(move || check(&["learn", file.file_name().to_string_lossy().trim_end_matches(".txt")]));
+            }
+        });
+    }
+}
