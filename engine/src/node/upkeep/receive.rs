@@ -110,7 +110,14 @@ impl Upkeep {
             Some(HeldValue { stamp, .. }) => {
                 Reply::Holds { stamp, was_away: self.value_entry(key).is_some_and(|entry| entry.was_away) }
             }
-            None => node.tombstone(key).map_or(Reply::Declines, |tombstone| Reply::Dropped(tombstone.stamp)),
+            None => match node.tombstone(key) {
+                // `remove` is local. The removed value may never have been sent, so it must not outdate any other.
+                Some(dropped) if dropped.was_removed => {
+                    Reply::Dropped(Stamp { version: Version::UNKNOWN, ..dropped.stamp })
+                }
+                Some(dropped) => Reply::Dropped(dropped.stamp),
+                None => Reply::Declines,
+            },
         }
     }
 
@@ -197,7 +204,7 @@ impl Upkeep {
             if tombstone.stamp.digest == offer.stamp.digest {
                 tombstone.was_removed && !offer.is_publication && !offer.stamp.is_newer_than(tombstone.stamp)
             } else {
-                tombstone.stamp.is_newer_than(offer.stamp)
+                !tombstone.was_removed && tombstone.stamp.is_newer_than(offer.stamp)
             }
         });
         // Nothing is ever evicted, so values that are handed over must leave room for puts.

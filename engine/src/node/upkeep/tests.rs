@@ -350,3 +350,15 @@ fn lasting_failure_is_reported_once_and_retried() {
     network.bring_back(1);
     assert_eq!(network.nodes[0].machine.renewals.len(), 20);
 }
+
+#[test]
+fn canceled_put_leaves_the_value_of_the_network_alone() {
+    let mut network = start(&[Versioned; 3]);
+    network.update(0, "good");
+    network.move_to(2, Some(1));
+    network.update(2, "typo");
+    network.nodes[2].machine.remove(&key());
+    network.switch_off(2);
+    network.bring_back(2);
+    assert_eq!(network.copies(), ["good"; 3]);
+}
