@@ -77,6 +77,8 @@ struct UpkeepState {
     changes: Vec<StoreChange>,
     suspend_detector: SuspendDetector,
     tombstones: Tombstones,
+    /// When the restored records of other peers were saved.
+    saved_at: Option<Version>,
 }
 
 impl RecordRules {
@@ -134,6 +136,7 @@ impl Store {
         let upkeep = config.policy.runs_upkeep.then(|| {
             Box::new(UpkeepState {
                 changes: Vec::new(),
+                saved_at: None,
                 suspend_detector: SuspendDetector::new(),
                 tombstones: Tombstones::new(config.max_records),
             })

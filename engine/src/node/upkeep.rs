@@ -40,7 +40,7 @@ use super::{
 };
 use crate::{
     data::ReplacedValues,
-    dht::{Digest, Failure, Key, PeerId, Stamp},
+    dht::{Digest, Failure, Key, PeerId, Stamp, Version},
     event::{RecordKind, RecordName},
 };
 use entry::{Entry, Publication, Unsent};
@@ -160,10 +160,10 @@ impl Upkeep {
     }
 
     /// Adds another node's value from the data directory.
-    pub(super) fn restore_held(&mut self, key: Key, now: Instant) {
+    pub(super) fn restore_held(&mut self, key: Key, saved_at: Option<Version>, now: Instant) {
         let record = RecordName::value(key);
         if self.settings.is_versioned(&record) && self.schedule.generation(&record).is_none() {
-            let entry = Entry { was_away: true, ..Entry::new(&record.key, None) };
+            let entry = Entry { was_away: true, held_at: saved_at, ..Entry::new(&record.key, None) };
             self.schedule.insert(record, entry, now + self.settings.replication_interval);
         }
     }

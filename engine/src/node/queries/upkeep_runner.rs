@@ -240,8 +240,9 @@ impl Queries {
         }
         drop(data);
 
-        for record in ctx.kad().store_mut().records() {
-            upkeep.restore_held(to_key(&record.key), now);
+        let store = ctx.kad().store_mut();
+        for record in store.records() {
+            upkeep.restore_held(to_key(&record.key), store.saved_at(), now);
         }
         self.take_upkeep_actions(ctx, None);
     }

@@ -14,7 +14,7 @@ use libp2p::kad::{
 use super::{Role, Store, Tombstone, ValueInfo, describe_record};
 use crate::{
     data::cache::{HeldContents, HeldRecord, SavedPeer, SavedTombstone},
-    dht::{NodeEvent, RecordOrigin, RemovalReason, Stamp, StoredProvider, StoredRecord, Version},
+    dht::{NodeEvent, RECORD_TTL, RecordOrigin, RemovalReason, Stamp, StoredProvider, StoredRecord, Version},
     event::RecordKind,
     time_of_day,
 };
@@ -82,9 +82,15 @@ impl Store {
         }
     }
 
+    pub(in crate::node) fn saved_at(&self) -> Option<Version> {
+        self.upkeep.as_ref()?.saved_at
+    }
+
     /// Dates a value from an older file by how much of its TTL had passed when it was saved.
     fn estimate_version(&self, expires_in: Duration, age: Duration) -> Version {
-        let published_ago = age + self.record_ttl.saturating_sub(expires_in);
+        // This node's TTL can only shorten that of the writer, which is probably the default.
+        let ttl = if expires_in <= RECORD_TTL { self.record_ttl.min(RECORD_TTL) } else { self.record_ttl };
+        let published_ago = age + ttl.saturating_sub(expires_in);
         time_of_day::now().checked_sub(published_ago).map_or(Version::OLDEST, Version::from_time)
     }
 
@@ -98,6 +104,9 @@ impl Store {
         let expires = Some(Instant::now() + remaining);
         let how = Some(RecordOrigin::Held);
         self.track_expiry(expires);
+        if let Some(upkeep) = &mut self.upkeep {
+            upkeep.saved_at = time_of_day::now().checked_sub(age).map(Version::from_time);
+        }
 
         match held.contents {
             HeldContents::Value { value, publisher, sender, version } => {

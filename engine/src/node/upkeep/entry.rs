@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::peers::Peers;
 use crate::{
     data::ReplacedValues,
-    dht::{Key, PeerId, Position, Stamp},
+    dht::{Key, PeerId, Position, Stamp, Version},
 };
 
 /// The delay after the first failure. It doubles with each further one.
@@ -24,6 +24,8 @@ pub(super) struct Entry {
     pub(super) restored: Option<ReplacedValues>,
     /// Whether this node may have missed an update since the last round.
     pub(super) was_away: bool,
+    /// A time at which this node already held the replica, so that any later version is newer.
+    pub(super) held_at: Option<Version>,
     /// The number of rounds in a row that have reached no peer.
     pub(super) failures: u32,
     /// How many of those rounds should have renewed the record.
@@ -71,6 +73,7 @@ impl Entry {
             publication: None,
             restored: None,
             was_away: false,
+            held_at: None,
             failures: 0,
             failed_renewals: 0,
             waiting_peers: Vec::new(),

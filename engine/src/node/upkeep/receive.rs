@@ -146,8 +146,12 @@ impl Upkeep {
                 self.on_older_value(key, sender, now);
                 false
             }
-            // A copy of unknown version yields only to a `put`, or to its own publisher.
-            Some(held) if !held.stamp.version.is_known() => offer.is_publication || held.publisher == Some(sender),
+            // A copy of unknown version yields only to a later `put`, or to its own publisher.
+            Some(held) if !held.stamp.version.is_known() => {
+                let held_at = self.value_entry(key).and_then(|entry| entry.held_at);
+                let is_later = held_at.is_some_and(|time| offered.stamp.version > time);
+                is_later || offer.is_publication || held.publisher == Some(sender)
+            }
             Some(held) => offered.stamp.is_newer_than(held.stamp),
             None => self.fills_gap(key, &offer, node),
         };
@@ -255,7 +259,8 @@ impl Upkeep {
 
         if node.store(key, value, new) {
             self.remove(&record);
-            self.schedule.insert(record, Entry::new(key, None), now + self.settings.replication_interval);
+            let entry = Entry { held_at: Some(Version::from_time(node.wall_clock())), ..Entry::new(key, None) };
+            self.schedule.insert(record, entry, now + self.settings.replication_interval);
             self.hand_over_if_leaving(key, node, now);
         }
     }

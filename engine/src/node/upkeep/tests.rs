@@ -362,3 +362,16 @@ fn canceled_put_leaves_the_value_of_the_network_alone() {
     network.bring_back(2);
     assert_eq!(network.copies(), ["good"; 3]);
 }
+
+#[test]
+fn copy_of_unknown_version_yields_to_a_put_after_its_arrival() {
+    let mut network = start(&[Versioned; 3]);
+    network.update(0, "old");
+    network.move_to(2, Some(1));
+    network.nodes[2].machine.set_version(&key(), Version::UNKNOWN);
+    network.update(0, "new");
+    network.switch_off(0);
+    network.move_to(2, Some(0));
+    network.run_for(PAUSE);
+    assert_eq!(network.copies(), ["new"; 2]);
+}

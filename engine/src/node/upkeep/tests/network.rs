@@ -129,7 +129,7 @@ impl Network {
                 let publication = EarlierPublication { age, replaced: ReplacedValues::default() };
                 upkeep.restore_own(RecordName::value(key.clone()), Some(publication), self.now);
             } else {
-                upkeep.restore_held(key.clone(), self.now);
+                upkeep.restore_held(key.clone(), None, self.now);
             }
         }
         self.move_to(index, Some(0));
