@@ -1,5 +1,7 @@
 //! Decides whether this node's copy of a value yields to one that a lookup has found.
 
+use std::time::SystemTime;
+
 use super::{FoundCopy, entry::Entry};
 use crate::{
     dht::{Digest, Version},
@@ -20,6 +22,8 @@ pub(super) struct Comparison<'a, 'b> {
     pub(super) held: HeldValue,
     pub(super) entry: &'b Entry,
     pub(super) found: &'a [FoundCopy],
+    /// Returns when a copy expires, if its holder is known to count its TTL down.
+    pub(super) expiry_of: &'b dyn Fn(&FoundCopy) -> Option<SystemTime>,
 }
 
 impl<'a> Comparison<'a, '_> {
@@ -48,7 +52,8 @@ impl<'a> Comparison<'a, '_> {
     fn decide_as_publisher(&self) -> Repair<'a> {
         let is_replaced = |copy: &FoundCopy| {
             let is_own = copy.publisher.is_none() || copy.publisher == self.held.publisher;
-            is_own && self.entry.restored.as_ref().is_some_and(|replaced| replaced.contains(copy.stamp.digest))
+            let expires = (self.expiry_of)(copy);
+            is_own && self.entry.restored.as_ref().is_some_and(|replaced| replaced.contains(copy.stamp.digest, expires))
         };
         // After a restart, it is not known who held the value.
         let is_update = |copy: &&FoundCopy| {

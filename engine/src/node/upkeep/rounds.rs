@@ -111,7 +111,12 @@ impl Upkeep {
         let (Some(entry), Some(held)) = (self.schedule.get_current(&job.record, job.generation), node.held(key)) else {
             return;
         };
-        let comparison = Comparison { held, entry, found: &result.copies };
+        let wall_clock = node.wall_clock();
+        let expiry_of = |copy: &FoundCopy| {
+            let expires = copy.expires.filter(|_| self.peers.kind(&copy.holder) == PeerKind::OlderKadscope)?;
+            wall_clock.checked_add(expires.saturating_duration_since(now))
+        };
+        let comparison = Comparison { held, entry, found: &result.copies, expiry_of: &expiry_of };
         match comparison.decide() {
             Repair::Keep => {}
             Repair::Outdated(copy) => {
