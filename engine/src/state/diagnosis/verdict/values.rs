@@ -81,7 +81,7 @@ fn explain_choice(query: &Query, criterion: Criterion) -> Option<&'static str> {
         _ if query.origins.is_empty() => None,
         Criterion::Quorum => Some("Only the first value meets the quorum"),
         Criterion::Version => Some("The first value has the newest version"),
-        Criterion::Publisher => Some("The first value wins, because the others' publishers no longer hold theirs"),
+        Criterion::Publisher => Some("The value shown wins, because the others' publishers no longer hold theirs"),
         Criterion::Majority => Some("Versions cannot tell which is newer, so the majority chose the first"),
         Criterion::Tie => Some("Neither versions nor a majority can tell which is newer"),
     }
