@@ -76,7 +76,12 @@ pub fn complete(line: &str, cursor: usize, mut sources: CompletionSources<'_>) -
     if word.index == 0 {
         collector.add_commands();
     } else if word.fragment.starts_with('-') {
-        for option in table::command_for_line(line).into_iter().flat_map(|spec| spec.options) {
+        // After the key, an option would become part of the value.
+        let spec = table::command_for_line(line).filter(|spec| {
+            let mut earlier_words = line[..word.span.start].split_whitespace().rev().take(word.index - 1);
+            !spec.arguments.ends_with("VALUE") || earlier_words.all(|word| word.starts_with('-'))
+        });
+        for option in spec.into_iter().flat_map(|spec| spec.options) {
             collector.add_if_prefix(option.name, CandidateKind::Option(option));
         }
     } else if let Some(syntax) = word.expected_argument(line) {

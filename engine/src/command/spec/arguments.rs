@@ -524,7 +524,10 @@ fn invalid_address_message(text: &str, negation: &str) -> String {
     }
     match name::suggest_dns_address(text) {
         Some(corrected) => format!("/ip4/ and /ip6/ take an IP address, not a hostname; use {corrected}"),
-        None => format!("{} {negation} a valid multiaddr (example: /ip4/127.0.0.1/tcp/4001)", sanitize_input(text)),
+        None => format!(
+            "{} {negation} a valid multiaddr (example: /ip4/127.0.0.1/tcp/4001) or HOST:PORT",
+            sanitize_input(text)
+        ),
     }
 }
 
