@@ -18,7 +18,7 @@ use ratatui::{
 };
 
 use crate::{
-    ui::{ClickTarget, Script},
+    ui::ClickTarget,
     view::{
         Scene,
         widgets::{
@@ -57,9 +57,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
     canvas.add_click_target(area, ClickTarget::Lookup(query.id, None));
 
     let is_enlarged = picture::enlarged_pane(scene, canvas.frame.area()).is_some();
-    let is_told_by_caption =
-        scene.ui.is_in_tour() || is_enlarged && scene.ui.active_script().is_some_and(Script::is_at_slide);
-    let area = if is_told_by_caption { area } else { draw_sentences(canvas, area, scene, query, lookup) };
+    let is_told_elsewhere = scene.ui.is_in_tour() || is_enlarged && query.finished.is_some();
+    let area = if is_told_elsewhere { area } else { draw_sentences(canvas, area, scene, query, lookup) };
     draw_diagram(canvas, padded(area), scene, query)
 }
 

@@ -312,10 +312,11 @@ impl<'a> Diagram<'a> {
         let label = format!("{} {name} ", mark.glyph());
 
         let Some(peer) = row.peer else {
-            let room = layout.result.start.saturating_sub(layout.middle_start() + text::width(&label));
+            let x = layout.tree.filter(|tree| tree.has_names()).map_or(layout.name.start, |tree| tree.glyph_x(1));
+            let room = layout.result.start.saturating_sub(x + text::width(&label));
             let notes = if mark == Mark::Missed { &MISSED_NOTES[..] } else { &[] };
             let note = notes.iter().find(|note| note.len() < room).copied().unwrap_or_default();
-            pen.print(layout.middle_start(), &[Span::styled(label, style), Span::raw(note)]);
+            pen.print(x, &[Span::styled(label, style), Span::raw(note)]);
             return;
         };
 

@@ -107,6 +107,9 @@ impl Layout {
         let has_bars = needs.has_times && budget.0 >= MIN_BARS_WIDTH + TOOK_WIDTH;
         let took = budget.take(needs.has_times, TOOK_WIDTH);
         let bars = budget.take(has_bars, budget.0);
+        // A third group makes room for the full title.
+        hash += budget.take(hash == hashes::MIN_GROUPS * GROUP_WIDTH, GROUP_WIDTH);
+        let via_gap = budget.take(via > 0, 2);
         budget.0 -= tree.as_mut().map_or(0, |tree| tree.widen(budget.0));
         let gap = budget.take_up_to(MAX_GAP, 1);
 
@@ -122,7 +125,10 @@ impl Layout {
             tree: tree.map(|tree| tree.starting_at(next(tree.width()).start)),
             name: next(if has_names { 0 } else { name }),
             hop: next(hop),
-            via: next(via),
+            via: {
+                next(via_gap);
+                next(via)
+            },
             chain: next(chain),
             bars: next(bars),
             took: next(took),

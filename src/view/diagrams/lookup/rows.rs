@@ -137,6 +137,7 @@ impl<'a> Rows<'a> {
             let Some(row) = self.find(&peer.id) else { continue };
             row.status = Status::new(Mark::CrowdedOut, "crowded out°");
             row.importance = if index == 0 { Importance::Cause } else { Importance::Closest };
+            causes.extend(peer.referrer.filter(|_| index == 0).map(|referrer| (referrer, None)));
         }
         for rule in scene.state.visible_violations(query) {
             causes.extend(rule.peer().map(|peer| (peer, Some(Status::new(Mark::Wrong, "broke rule")))));
@@ -176,7 +177,11 @@ impl<'a> Rows<'a> {
         let publishers = scene.demo.publishers(&query.key);
         let missed = if is_search { &truth.holders } else { &truth.closest };
         for (index, id) in missed.iter().filter(|id| **id != scene.state.session.peer).enumerate() {
-            let importance = if is_search && index == 0 { Importance::Cause } else { Importance::Notable };
+            let importance = match (is_search, index) {
+                (true, 0) => Importance::Cause,
+                (true, _) => Importance::Queried,
+                (false, _) => Importance::Notable,
+            };
             let is_publisher = is_search && scene.demo.index_of(id).is_some_and(|node| publishers.contains(&node));
             let status = Status::new(Mark::Missed, if is_publisher { "publisher°" } else { words });
             match self.find(id) {

@@ -217,7 +217,7 @@ fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &Quer
             MissReason::LateResponse => "responded too late".to_owned(),
             MissReason::Failed(failure) => format!("failed: {failure}"),
         };
-        let partition = if is_cut_off { "; now behind a partition" } else { "" };
+        let partition = if is_cut_off { "; behind a partition" } else { "" };
         page.field("missed", &format!("{} ({reason}{partition})", names::format_list(scene, &peers, MAX_NAMED_MISSES)));
     }
 }
