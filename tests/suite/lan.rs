@@ -19,7 +19,7 @@ mod late_network;
 mod legacy_mdns;
 mod name_server;
 mod names;
-mod net;
+pub(crate) mod net;
 mod private_network;
 mod router;
 mod shared_address;

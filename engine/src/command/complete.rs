@@ -303,7 +303,7 @@ mod tests {
 
     #[test]
     fn word_at_cursor_is_completed() {
-        let cases: [(&str, &[&str], Range<usize>); 26] = [
+        let cases: [(&str, &[&str], Range<usize>); 29] = [
             ("p▏", &["put", "provide", "providers", "pause", "ping", "partition", "peers"], 0..1),
             (" PU▏", &["put"], 1..3),
             ("p▏xx a", &["put", "provide", "providers", "pause", "ping", "partition", "peers"], 0..3),
@@ -328,6 +328,9 @@ mod tests {
             ("be r▏", &["random:1"], 3..4),
             ("kill ho▏", &["holders:10", "holders:half", "holders:all"], 5..7),
             ("kill --▏", &["--silent"], 5..7),
+            ("get --o▏", &["--output"], 4..7),
+            ("put --r▏", &["--region"], 4..7),
+            ("put k --r▏", &[], 6..9),
             ("kill --silent n0 n1▏", &["n1", "n10"], 17..19),
             ("churn o▏", &["off"], 6..7),
         ];

@@ -22,7 +22,7 @@ use crate::common::{
 pub(super) const HELPER_ENV_VAR: &str = "KADSCOPE_TEST_PART";
 
 /// An isolated network, which is removed on drop.
-pub(super) struct Lan {
+pub(crate) struct Lan {
     /// The namespace of the bridge, followed by one namespace per host.
     namespaces: Vec<String>,
 }
@@ -30,7 +30,7 @@ pub(super) struct Lan {
 impl Lan {
     /// Creates a network with one host per address. If namespaces cannot be created, this reports the test as skipped
     /// and returns `None`.
-    pub(super) fn new(addresses: &[String]) -> Option<Self> {
+    pub(crate) fn new(addresses: &[String]) -> Option<Self> {
         static NEXT_NETWORK_ID: AtomicUsize = AtomicUsize::new(0);
         let id = format!("kadscope-{}-{}", std::process::id(), NEXT_NETWORK_ID.fetch_add(1, Ordering::Relaxed));
         let mut lan = Self { namespaces: Vec::new() };
@@ -69,7 +69,7 @@ impl Lan {
     }
 
     /// Returns the namespace of a host. Hosts are numbered from 1.
-    pub(super) fn namespace(&self, host: usize) -> &str {
+    pub(crate) fn namespace(&self, host: usize) -> &str {
         &self.namespaces[host]
     }
 

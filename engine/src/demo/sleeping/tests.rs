@@ -6,7 +6,7 @@ use tokio::{sync::watch, time::timeout};
 use super::*;
 use crate::{
     command::{Command, NameMatch, parse},
-    demo::{Config, DemoOrder, ObserverFactory},
+    demo::{Config, DemoOrder},
     dht::{Failure, NodeEvent},
     event::{CommandId, NodeIndex},
     node::SubmittedCommand,

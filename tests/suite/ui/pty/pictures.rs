@@ -37,13 +37,13 @@ const KEYSTROKE_TIME: Duration = Duration::from_millis(55);
 const LOOKUP_TIME: Duration = Duration::from_secs(3);
 const FRAMES_PER_LOOKUP: u32 = 15;
 
-/// A demo network with a fixed seed in a terminal with all colors.
-struct Demo {
+/// kadscope in a terminal with all colors.
+struct Explorer {
     session: Terminal,
 }
 
-impl Demo {
-    fn start(options: &str, columns: u16, rows: u16) -> Self {
+impl Explorer {
+    fn start_demo(options: &str, columns: u16, rows: u16) -> Self {
         let command_line = format!("demo {options} --seed 7 --expert");
         let args: Vec<&str> = command_line.split(' ').collect();
         let session =
@@ -152,7 +152,7 @@ fn write_asset(name: &str, content: &str) {
 #[test]
 #[ignore = "writes to assets/"]
 fn readme_animation() {
-    let mut demo = Demo::start("200 --k 4 --latency 120ms", 120, 34);
+    let mut demo = Explorer::start_demo("200 --k 4 --latency 120ms", 120, 34);
     let mut animation = Animation::default();
     animation.push(demo.settled_screenshot(), Duration::from_millis(900));
 
@@ -186,7 +186,7 @@ fn example_lecture() {
 #[test]
 #[ignore = "writes to assets/"]
 fn main_screen_and_maps() {
-    let mut demo = Demo::start("200 --latency 20ms", 140, 42);
+    let mut demo = Explorer::start_demo("200 --latency 20ms", 140, 42);
     demo.run("put greeting hello world", "✓ put greeting:");
     demo.run("get greeting", "✓ get greeting: hello world");
     demo.session.wait_for("2 done");
@@ -205,7 +205,7 @@ fn main_screen_and_maps() {
 #[test]
 #[ignore = "writes to assets/"]
 fn query_page() {
-    let mut demo = Demo::start("1000 --latency 50ms", 160, 48);
+    let mut demo = Explorer::start_demo("1000 --latency 50ms", 160, 48);
     demo.run("put greeting hello world", "✓ put greeting:");
     demo.press(&format!("{F4}{DOWN}\r"), "╭ Query ");
     demo.save_screenshot("lookup.svg");
@@ -215,7 +215,7 @@ fn query_page() {
 #[test]
 #[ignore = "writes to assets/"]
 fn records_pane() {
-    let mut demo = Demo::start("60 --k 4 --record-ttl 40s --republish 12s", 140, 24);
+    let mut demo = Explorer::start_demo("60 --k 4 --record-ttl 40s --republish 12s", 140, 24);
     demo.run("put greeting hello world", "✓ put greeting:");
     demo.run("provide greeting", "✓ provide greeting:");
     demo.run("be n45", "n45>");
@@ -231,7 +231,7 @@ fn records_pane() {
 #[ignore = "writes to assets/"]
 fn copies_and_crawl() {
     let several_checks = Duration::from_secs(4);
-    let mut demo = Demo::start("200 --latency 10ms", 140, 36);
+    let mut demo = Explorer::start_demo("200 --latency 10ms", 140, 36);
     demo.run("put greeting hello world", "✓ put greeting:");
     demo.run("copies greeting --every 1s", "held by 20 of");
     thread::sleep(several_checks);
@@ -244,4 +244,27 @@ fn copies_and_crawl() {
     demo.run("crawl --tables", "peers found");
     demo.save_screenshot("crawl.svg");
     demo.quit();
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+#[ignore = "writes to assets/"]
+fn local_network() {
+    use crate::lan::net::Lan;
+
+    let addresses: Vec<String> = (11..15).map(|host| format!("192.168.1.{host}/24")).collect();
+    let Some(lan) = Lan::new(&addresses) else { return };
+    let start = |(host, name): (usize, &str)| {
+        let args = ["netns", "exec", lan.namespace(host), KADSCOPE_BIN, "--name", name];
+        Explorer { session: Terminal::start_with_size(pty_size(44, 140), "ip", &args, &[("COLORTERM", "truecolor")]) }
+    };
+    let mut nodes: Vec<Explorer> = ["alice", "bob", "carol", "dave"].into_iter().enumerate().map(start).collect();
+    for node in &nodes {
+        node.session.wait_for("3 in table");
+    }
+    nodes[1].run("put color red", "✓ put color:");
+    nodes[2].run("provide film", "✓ provide film:");
+    nodes[0].run("put foo bar", "✓ put foo:");
+    nodes[0].save_screenshot("lan.svg");
+    nodes.into_iter().for_each(Explorer::quit);
 }

@@ -165,7 +165,7 @@ fn check_counts(world: &World, query: &Query) {
     let frame = world.clone().with_page(Page::Query(query.id)).draw(PAGE_SIZE.0, PAGE_SIZE.1, &Theme::color());
     let page = frame.text();
     check_glyphs(&page);
-    let (_, rows) = page.split_once("@ you").expect("the page should have a diagram");
+    let (_, rows) = page.split_once("hash ↓").expect("the page should have a diagram");
     let (rows, details) = rows.split_once("│ Details").expect("the page should have details");
     let counts = line_with(details, "│ requests ");
     let count = |label: &str| count_before(counts, label);
@@ -173,17 +173,17 @@ fn check_counts(world: &World, query: &Query) {
     let unfinished = count(" not needed") + count(" not awaited") + count(" abandoned") + count(" waiting");
     // The result of a store replaces that of the request before it, which was a response.
     let responded = ["responded", "no value", "no record", "no copy", "has ", "stor", "notified", "now stopped"];
-    let results: [(usize, &[&str]); 5] = [
+    let results: [(usize, &[&str]); 4] = [
         (count(" responded"), &[&responded[..], &["other value", "sybil°", "liar°", "discarded°"]].concat()),
         (count(" failed"), &["failed", "timed out", "refused", "unreachable", "not running", "no address"]),
-        (count(" silent"), &["silent"]),
         (count(" not serving"), &["client", "other DHT"]),
         (unfinished, &["not needed", "too slow", "abandoned", "waiting", "connecting"]),
     ];
-    let (before_results, _) = line_with(&page, "↓ closer").split_once("result").expect("the results have a title");
+    let (before_results, _) = line_with(&page, "hash ↓").split_once("result").expect("the results have a title");
     let result_column = before_results.chars().count();
     let result_of = |line: &str| line.chars().skip(result_column).collect::<String>();
-    let queried = || rows.lines().skip(1).filter(|line| !line.contains("has it°") && !line.contains("◆ key"));
+    let queried =
+        || rows.lines().skip(1).filter(|line| !["has it°", "@ you", "◆ key"].iter().any(|other| line.contains(other)));
     for (expected, words) in results {
         let has_word = |line: &&str| words.iter().any(|word| result_of(line).contains(word));
         assert_eq!(queried().filter(has_word).count(), expected, "rows with {words:?} in\n{page}");
@@ -192,7 +192,6 @@ fn check_counts(world: &World, query: &Query) {
 
     let main_screen = world.screen(250, 70);
     let row = line_with(&main_screen, &format!(" {} ", query.id));
-    assert_eq!(count_before(row, " silent"), count(" silent"), "{row}\n{counts}");
     let row_label = if query.store_requests > 0 { " failed in lookup" } else { " failed" };
     assert_eq!(count_before(row, row_label), count(" failed"), "{row}\n{counts}");
 

@@ -145,8 +145,12 @@ fn lost_peer_is_unreachable_even_if_the_routing_table_says_connected() {
     world.apply(91.0, NodeEvent::DialFailed { peer: id(1), failure: Failure::TimedOut });
 
     let screen = world.screen(120, 36);
-    assert_shows(line_with(&screen, "1/20"), "×··");
-    assert_eq!(screen.matches(&format!("× {}", world.name(&id(1)))).count(), 2, "in the list and the map\n{screen}");
+    assert_shows(line_with(&screen, "1/20"), "× R1qcrM");
+    assert_eq!(
+        screen.matches(&format!("× {}", world.name(&id(1)))).count(),
+        3,
+        "in the list, the bucket and the map\n{screen}"
+    );
 }
 
 #[test]

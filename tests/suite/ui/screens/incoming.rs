@@ -65,7 +65,7 @@ fn find_node_requests_are_only_counted() {
     }
 
     let queries = queries_pane(&world);
-    assert_shows(&queries, "30 incoming");
+    assert_shows(&queries, "30 requests received");
     assert_hides(&queries, "←");
 }
 
@@ -80,5 +80,5 @@ fn requests_fill_lines_that_small_lookup_leaves_and_the_rest_is_counted() {
 
     assert_eq!(world.screen(120, 40).matches("fetched 123").count(), 8);
     let small = queries_pane(&world);
-    assert_shows(&small, &format!("{} more incoming", 8 - small.matches("fetched 123").count()));
+    assert_shows(&small, &format!("{} more from peers", 8 - small.matches("fetched 123").count()));
 }

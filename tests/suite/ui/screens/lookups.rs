@@ -11,7 +11,6 @@ use super::{
     simulation::{NODE_COUNT, QUERY, Simulation, lookup, number_of},
     *,
 };
-use crate::common::process::RunToEnd as _;
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
     vec![
@@ -78,7 +77,13 @@ pub(super) fn scored() -> World {
     for holder in &holders {
         simulation.world.demo.set_holder(NodeIndex(number_of(holder).into()), RecordKind::Value, &simulation.key, true);
     }
-    let truth = GroundTruth { closest: true_closest, holders: holders.into_iter().collect(), ..GroundTruth::default() };
+    let cut_off = vec![true_closest[4]];
+    let truth = GroundTruth {
+        closest: true_closest,
+        cut_off,
+        holders: holders.into_iter().collect(),
+        ..GroundTruth::default()
+    };
     simulation.world.apply(simulation.seconds, Event::Truth { query: QUERY, truth });
     simulation.finish();
     simulation.into_page()
@@ -235,8 +240,8 @@ fn missed_peers_are_listed_once() {
     let world = scored().after(Action::SelectLast);
     for width in [80, 100, 160] {
         let screen = world.screen(width, 80);
-        assert_eq!(screen.matches("now behind a").count(), 1, "{screen}");
-        assert_shows(line_with(&screen, "now behind a"), "missed");
+        assert_eq!(screen.matches("behind a").count(), 1, "{screen}");
+        assert_shows(line_with(&screen, "behind a"), "missed");
     }
 }
 
@@ -369,7 +374,7 @@ fn only_peers_that_responded_are_numbered_below_the_divider() {
 }
 
 #[test]
-fn folded_rows_add_up_and_leave_no_line_blank() {
+fn folded_rows_add_up_to_all_peers() {
     let world = running().at_prompt();
     for (width, height) in [(80, 24), (120, 36), (160, 48)] {
         let pane = world.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
@@ -380,7 +385,6 @@ fn folded_rows_add_up_and_leave_no_line_blank() {
             None => 1,
         };
         assert_eq!(rows.map(count).sum::<usize>(), lookup(&world).peers.len(), "{pane}");
-        assert_shows(pane.lines().rev().nth(1).unwrap_or_default(), "◆ key");
     }
 }
 
@@ -399,7 +403,7 @@ fn eight_hops_with_long_names_fit_into_a_small_window() {
 
     let pane = simulation.world.draw(80, 24, &Theme::color()).pane_text(Pane::Queries);
     let [referrer, last] = [6, 7].map(|index| simulation.world.name(&chain[index]));
-    assert_shows(&pane, "↓ closer");
+    assert_shows(&pane, "hash ↓");
     assert_shows(line_with(&pane, &format!("● {last}   8 {referrer}")), "responded");
 }
 

@@ -168,7 +168,6 @@ impl Frontier {
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
 
     use super::*;
     use crate::dht::Way;
