@@ -108,9 +108,9 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
         let room = areas.body.union(areas.console);
         let overlay = Overlay::at_bottom(scene, room, (room.height / 3).max(MIN_OVERLAY_HEIGHT).min(room.height));
         let body = overlay.as_ref().map_or(areas.body, |overlay| overlay.area_above(areas.body));
-        match enlarged_pane.filter(|_| !is_body_covered(scene.ui)) {
-            Some(pane) => draw_picture(canvas, body, scene, pane),
-            None => draw_page_or_pane(canvas, body, scene),
+        match enlarged_pane {
+            Some(pane) if !is_body_covered(scene.ui) => draw_picture(canvas, body, scene, pane),
+            _ => draw_page_or_pane(canvas, body, scene),
         }
         overlay
     };

@@ -292,11 +292,17 @@ impl Upkeep {
     }
 
     fn next_round(&self) -> Option<Instant> {
-        self.schedule.first().filter(|_| self.running_jobs < MAX_RUNNING_JOBS).map(|(due, _)| *due)
+        if self.running_jobs >= MAX_RUNNING_JOBS {
+            return None;
+        }
+        self.schedule.first().map(|(due, _)| *due)
     }
 
     fn next_greeting(&self) -> Option<Instant> {
-        self.peers.next_greeting().filter(|_| self.settings.hands_over && self.exit.is_none())
+        if !self.settings.hands_over || self.exit.is_some() {
+            return None;
+        }
+        self.peers.next_greeting()
     }
 
     /// Starts the work that is due, as far as there is room.

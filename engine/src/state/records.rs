@@ -395,7 +395,7 @@ impl Records {
             record.changed_at = Some(now);
         }
         let publisher = report.from.map(|sender| report.publisher.filter(|peer| peer != local_peer).unwrap_or(sender));
-        let replaced_by = publisher.filter(|_| record.was_published_here && is_different);
+        let replaced_by = if record.was_published_here && is_different { publisher } else { None };
         if let Some(publisher) = replaced_by {
             let at = (report.how != Some(RecordOrigin::Held)).then_some(now);
             let own_value = record.value.take().filter(|value| value.len() <= MAX_SHOWN);

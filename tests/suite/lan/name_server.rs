@@ -15,7 +15,7 @@ use hickory_proto::{
 };
 
 const RECORD_TTL_SECS: u32 = 60;
-const LATENCY: Duration = Duration::from_millis(30);
+const RESPONSE_DELAY: Duration = Duration::from_millis(30);
 
 /// The records of one name.
 #[derive(Default)]
@@ -44,7 +44,7 @@ pub(super) fn run() {
         if let Ok(request) = Message::from_vec(&buffer[..len]) {
             // A server that knows nothing is the first to respond, as a home router is beside the server of a VPN.
             if !zones.is_empty() {
-                thread::sleep(LATENCY);
+                thread::sleep(RESPONSE_DELAY);
             }
             let response = build_response(&request, &zones).to_vec().expect("failed to encode the DNS message");
             socket.send_to(&response, sender).expect("failed to send the packet");

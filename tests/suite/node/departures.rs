@@ -131,5 +131,6 @@ async fn name_reaches_peers_but_not_the_census() {
     let view =
         SessionView { state: &observer.state, demo: &DemoNetwork::default(), now: observer.now(), history_start: None };
     let census = report::list(&Listing::Census { key: None }, view).expect("there should be a census");
-    assert!(census.contains("kadscope") && !census.contains("alice"), "{census}");
+    assert!(census.contains("kadscope"), "{census}");
+    assert!(!census.contains("alice"), "{census}");
 }

@@ -328,7 +328,8 @@ async fn removed_value_stays_away_after_a_restart_until_it_is_put_again() {
 
 #[tokio::test]
 async fn provider_announces_to_a_new_server() {
-    let (mut provider, mut first) = (start_node().await, start_node().await);
+    let mut provider = start_node().await;
+    let mut first = start_node().await;
     connect(&mut provider, &mut first).await;
     provider.run_ok("provide film").await;
     let mut newcomer = start_node().await;
@@ -338,7 +339,8 @@ async fn provider_announces_to_a_new_server() {
 
 #[tokio::test]
 async fn notice_about_a_replaced_value_names_its_publisher() {
-    let (mut node, mut holder) = (start_node().await, start_node().await);
+    let mut node = start_node().await;
+    let mut holder = start_node().await;
     node.run_err("put room old").await;
     publish_and_leave(&mut holder, "put room new", |_| {}).await;
     let publisher = holder.state.records.find_value(&key("room")).and_then(|record| record.publisher);

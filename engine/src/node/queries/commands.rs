@@ -50,7 +50,9 @@ impl Queries {
 
     pub(in crate::node) fn get(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) {
         let started = self.start_command_query(ctx, command_id, |kad| Ok(kad.get_record(record_key(key))));
-        if let Some(id) = started.filter(|_| ctx.kad().store_mut().is_versioned(key.bytes())) {
+        if ctx.kad().store_mut().is_versioned(key.bytes())
+            && let Some(id) = started
+        {
             self.version_checks.collect_copies(id, key);
         }
     }

@@ -115,7 +115,10 @@ impl Queries {
 
     fn ask_holders(&mut self, ctx: &mut Context, mut check: Check) -> Check {
         let needs_versions = check.is_disputed() && ctx.kad().store_mut().is_versioned(check.key.bytes());
-        let Some(upkeep) = self.upkeep().filter(|_| needs_versions) else { return check };
+        if !needs_versions {
+            return check;
+        }
+        let Some(upkeep) = self.upkeep() else { return check };
         for copy in &mut check.copies {
             if copy.holder == ctx.local_peer_id {
                 copy.add_version(upkeep.describe(&check.key, ctx));

@@ -14,14 +14,14 @@ use tokio::{
 };
 
 /// This leaves time to report hickory's failure before the dial times out.
-const TIMEOUT: Duration = Duration::from_secs(4);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// A lookup cannot be canceled, and peers can supply names, so only a few may run at once.
 static THREADS: Semaphore = Semaphore::const_new(4);
 
 /// Returns the addresses of `name`, which are none if the lookup fails.
 pub(super) async fn look_up(name: String) -> Vec<IpAddr> {
-    timeout(TIMEOUT, look_up_on_thread(name)).await.ok().flatten().unwrap_or_default()
+    timeout(LOOKUP_TIMEOUT, look_up_on_thread(name)).await.ok().flatten().unwrap_or_default()
 }
 
 /// The thread is detached, because a runtime would wait for `spawn_blocking` at exit.

@@ -38,7 +38,10 @@ impl Upkeep {
     }
 
     pub(super) fn hand_over_if_leaving(&mut self, key: &Key, node: &mut impl LocalNode, now: Instant) {
-        let Some(exit) = self.exit.as_mut().filter(|_| self.settings.hands_over) else { return };
+        if !self.settings.hands_over {
+            return;
+        }
+        let Some(exit) = self.exit.as_mut() else { return };
         let Some((entry, held)) = self.schedule.get_mut(&RecordName::value(key.clone())).zip(node.held(key)) else {
             return;
         };

@@ -131,7 +131,10 @@ impl Upkeep {
     }
 
     fn build_offer(&mut self, key: &Key, detail: Detail, node: &mut impl LocalNode, now: Instant) -> Option<Offer> {
-        let held = node.held(key).filter(|_| key.bytes().len() <= MAX_KEY_SIZE)?;
+        if key.bytes().len() > MAX_KEY_SIZE {
+            return None;
+        }
+        let held = node.held(key)?;
         let is_publication = detail == Detail::Publication && held.role == Role::Own;
         // A queued value is left to its round, which reports the delivery.
         let is_queued = self.value_entry(key)?.unsent.is_some();

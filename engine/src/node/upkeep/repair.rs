@@ -44,7 +44,10 @@ impl<'a> Comparison<'a, '_> {
             return Repair::Adopt(copy, if version.is_known() { version.next() } else { copy.stamp.version });
         }
         let is_shared = self.count(self.held.stamp.digest) > 0;
-        self.yield_to_majority(self.rivals().filter(|_| !is_shared), 2)
+        if is_shared {
+            return Repair::Keep;
+        }
+        self.yield_to_majority(self.rivals(), 2)
     }
 
     /// A renewal would undo the update of a writer without versions. However, a peer that has never held this node's

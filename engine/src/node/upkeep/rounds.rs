@@ -113,7 +113,10 @@ impl Upkeep {
         };
         let wall_clock = node.wall_clock();
         let expiry_of = |copy: &FoundCopy| {
-            let expires = copy.expires.filter(|_| self.peers.kind(&copy.holder) == PeerKind::OlderKadscope)?;
+            if self.peers.kind(&copy.holder) != PeerKind::OlderKadscope {
+                return None;
+            }
+            let expires = copy.expires?;
             wall_clock.checked_add(expires.saturating_duration_since(now))
         };
         let comparison = Comparison { held, entry, found: &result.copies, expiry_of: &expiry_of };
@@ -149,7 +152,7 @@ impl Upkeep {
 
     fn on_witnessed(&mut self, record: &RecordName, peer: &PeerId, now: Instant) {
         let can_be_asked = self.settings.is_versioned(record) && self.peers.kind(peer) == PeerKind::Versioned;
-        if let Some(entry) = self.schedule.get_mut(record).filter(|_| !can_be_asked) {
+        if !can_be_asked && let Some(entry) = self.schedule.get_mut(record) {
             entry.add_witness(peer, now);
             self.confirm(&record.key);
         }
@@ -279,7 +282,7 @@ impl Upkeep {
         let check_at = is_checked.then(|| now + self.settings.replication_interval);
         let next = retry_at.or_else(|| entry.renew_at.into_iter().chain(check_at).min()).unwrap_or(now);
         // A node that is leaving has no time for another attempt.
-        self.schedule.finish(record, Some(next).filter(|_| self.exit.is_none()));
+        self.schedule.finish(record, if self.exit.is_none() { Some(next) } else { None });
     }
 
     fn on_published(&mut self, record: &RecordName, now: Instant) -> Option<Instant> {

@@ -38,7 +38,9 @@ pub(super) fn fold(
     let is_folded = choose(&rows, height.saturating_sub(2 + usize::from(has_divider)));
     let (below, above) = rows.into_iter().zip(is_folded).partition(|(row, _)| row.is_below_divider);
     let mut entries = fold_side(above);
-    entries.extend(has_divider.then_some(Entry::Divider));
+    if has_divider {
+        entries.push(Entry::Divider);
+    }
     entries.extend(fold_side(below));
 
     let own_line = own_distance.map_or(0, |own| {

@@ -137,7 +137,11 @@ impl<'a> Rows<'a> {
             let Some(row) = self.find(&peer.id) else { continue };
             row.status = Status::new(Mark::CrowdedOut, "crowded out°");
             row.importance = if index == 0 { Importance::Cause } else { Importance::Closest };
-            causes.extend(peer.referrer.filter(|_| index == 0).map(|referrer| (referrer, None)));
+            if index == 0
+                && let Some(referrer) = peer.referrer
+            {
+                causes.push((referrer, None));
+            }
         }
         for rule in scene.state.visible_violations(query) {
             causes.extend(rule.peer().map(|peer| (peer, Some(Status::new(Mark::Wrong, "broke rule")))));

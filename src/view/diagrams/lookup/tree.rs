@@ -103,7 +103,10 @@ impl Path {
     /// meant to be drawn over the start of its piece.
     pub(super) fn pieces(&self, columns: TreeColumns, line: usize) -> Vec<(usize, String)> {
         let mut pieces = Vec::new();
-        for (hop, from, to) in self.referrals().filter(|_| self.has_referrals()) {
+        if !self.has_referrals() {
+            return pieces;
+        }
+        for (hop, from, to) in self.referrals() {
             let x = columns.trunk_x(hop);
             let (leaving, arriving) = if from < to { ('╮', '╰') } else { ('╯', '╭') };
             if line == to {

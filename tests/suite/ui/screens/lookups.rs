@@ -468,7 +468,7 @@ fn only_a_partition_during_the_query_explains_why_no_peer_responded() {
             simulation.world.demo.nodes[NodeIndex(number.into())].partition = (!was_partitioned).into();
             simulation.report(RpcKind::GetValue, id(number), Phase::Failed { failure: Failure::TimedOut });
         }
-        let cut_off = (1..=3).filter(|_| was_partitioned).map(id).collect();
+        let cut_off = if was_partitioned { (1..=3).map(id).collect() } else { Vec::new() };
         let truth = GroundTruth { cut_off, ..GroundTruth::default() };
         simulation.world.apply(simulation.seconds, Event::Truth { query: QUERY, truth });
         simulation.finish();

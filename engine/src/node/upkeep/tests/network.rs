@@ -25,7 +25,7 @@ use crate::{
 };
 
 const MAX_LATENCY: Duration = Duration::from_millis(100);
-const TIMEOUT: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) struct Node {
     pub(super) peer: PeerId,
@@ -123,7 +123,10 @@ impl Network {
         let Node { machine, upkeep, settling, kind, .. } = &mut self.nodes[index];
         *upkeep = Upkeep::new(upkeep.settings);
         settling.clear();
-        for (key, (_, held)) in machine.values.iter().filter(|_| *kind == PeerKind::Versioned) {
+        for (key, (_, held)) in &machine.values {
+            if *kind != PeerKind::Versioned {
+                break;
+            }
             if held.role == Role::Own {
                 let age = upkeep.settings.record_ttl.checked_sub(held.expires - self.now);
                 let publication = EarlierPublication { age, replaced: ReplacedValues::default() };
@@ -268,7 +271,7 @@ impl Network {
                 self.request_count += 1;
                 let is_late = self.late_link == Some((from, to));
                 if is_late {
-                    self.deliver(from, TIMEOUT, Message::Response { from: to, response: None });
+                    self.deliver(from, RESPONSE_TIMEOUT, Message::Response { from: to, response: None });
                 }
                 self.deliver(to, self.delay(from, to), Message::Request { from, request, is_late });
             }
@@ -366,7 +369,7 @@ impl Network {
     }
 
     fn delay(&self, from: usize, to: usize) -> Duration {
-        if self.late_link == Some((from, to)) { TIMEOUT + MAX_LATENCY } else { Duration::ZERO }
+        if self.late_link == Some((from, to)) { RESPONSE_TIMEOUT + MAX_LATENCY } else { Duration::ZERO }
     }
 
     fn index_of(&self, peer: &PeerId) -> usize {
