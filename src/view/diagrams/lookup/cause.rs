@@ -12,6 +12,7 @@ use kadscope_engine::{
     format::{inflect, pluralize},
     state::{
         Lookup, Query,
+        demo::NodeRole,
         queries::lookup::{LookupEnd, LookupPeer, PeerStage},
     },
 };
@@ -123,7 +124,8 @@ pub(super) fn crowded_out<'a>(
         query.finished.is_some() && lookup.closest_responders().all(|peer| role(&peer.id) == Some(Mark::Liar));
     let is_honest_referral = move |peer: &&LookupPeer| {
         peer.stage == PeerStage::Discovered
-            && role(&peer.id).is_none()
+            // The ground truth lists only the liars that responded.
+&& scene.demo.index_of(&peer.id).is_none_or(|node| scene.demo.nodes[node].role != NodeRole::Liar)
             && peer.referrer.is_some_and(|referrer| role(&referrer).is_none())
     };
     lookup.peers.values().filter(is_honest_referral).take(if is_captured { lookup.alpha } else { 0 })

@@ -22,6 +22,8 @@ pub(super) enum Entry<'a> {
 #[derive(Debug)]
 pub(super) struct Fold {
     pub(super) count: usize,
+    /// The distance of the first of them, whose place the fold takes.
+    distance: Distance,
     /// What became of them, if it is the same for all.
     pub(super) status: Option<Status>,
 }
@@ -44,7 +46,7 @@ pub(super) fn fold(
     entries.extend(fold_side(below));
 
     let own_line = own_distance.map_or(0, |own| {
-        let is_closer = |entry: &Entry| matches!(entry, Entry::Peer(row) if row.distance < own);
+        let is_closer = |entry: &Entry| matches!(entry, Entry::Peer(PeerRow { distance, .. }) | Entry::Folded(Fold { distance, .. }) if *distance < own);
         entries.iter().position(is_closer).unwrap_or(entries.len())
     });
     entries.insert(own_line, Entry::ThisNode);
@@ -79,18 +81,23 @@ fn choose(rows: &[PeerRow], room: usize) -> Vec<bool> {
 
 fn fold_side(rows: Vec<(PeerRow<'_>, bool)>) -> Vec<Entry<'_>> {
     let folded: Vec<&PeerRow> = rows.iter().filter(|(_, is_folded)| *is_folded).map(|(row, _)| row).collect();
-    let fold = match folded[..] {
+    let mut fold = match folded[..] {
         [] => None,
         // A line for one folded peer would save nothing.
         [only] if only.importance != Importance::Concealed => None,
         [first, ..] => {
             let is_uniform = folded.iter().all(|row| row.status == first.status);
-            Some(Fold { count: folded.len(), status: is_uniform.then(|| first.status.clone()) })
+            Some(Fold {
+                count: folded.len(),
+                distance: first.distance,
+                status: is_uniform.then(|| first.status.clone()),
+            })
         }
     };
     let has_fold = fold.is_some();
-    let shown = rows.into_iter().filter(|(_, is_folded)| !(has_fold && *is_folded));
-    fold.map(Entry::Folded).into_iter().chain(shown.map(|(row, _)| Entry::Peer(row))).collect()
+    let to_entry =
+        |(row, is_folded)| if has_fold && is_folded { fold.take().map(Entry::Folded) } else { Some(Entry::Peer(row)) };
+    rows.into_iter().filter_map(to_entry).collect()
 }
 
 #[cfg(test)]

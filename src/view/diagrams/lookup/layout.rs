@@ -102,13 +102,13 @@ impl Layout {
         hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
         let count = budget.take(needs.has_counts && hash > 0, COUNT_WIDTH);
         hash += budget.take_up_to(more_groups(hash), GROUP_WIDTH);
+        // A third group makes room for the full title.
+        hash += budget.take(hash == hashes::MIN_GROUPS * GROUP_WIDTH, GROUP_WIDTH);
 
         let mut tree = has_tree.then_some(if has_names { named } else { compact });
         let has_bars = needs.has_times && budget.0 >= MIN_BARS_WIDTH + TOOK_WIDTH;
         let took = budget.take(needs.has_times, TOOK_WIDTH);
         let bars = budget.take(has_bars, budget.0);
-        // A third group makes room for the full title.
-        hash += budget.take(hash == hashes::MIN_GROUPS * GROUP_WIDTH, GROUP_WIDTH);
         let via_gap = budget.take(via > 0, 2);
         budget.0 -= tree.as_mut().map_or(0, |tree| tree.widen(budget.0));
         let gap = budget.take_up_to(MAX_GAP, 1);

@@ -95,7 +95,7 @@ pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
                  the closer it is. You query {first} at a time (α), starting with the closest (▸)."
             )
         }
-        1 => format!("Each peer (●) returned the closest peers that it knows, listed in hop 2. {explanation}"),
+        1 => format!("Each peer (●) returned the closest peers that it knows, which form hop 2. {explanation}"),
         _ => explanation,
     }
 }
@@ -334,7 +334,7 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     }
     let next = query.next_recipients(now);
     if scene.hides_next_step() && !next.is_empty() {
-        return "The candidates stay hidden until you guess which of them are next.".to_owned();
+        return "The candidates appear when you start to guess.".to_owned();
     }
     explain_next_step(scene, query, lookup, &next)
 }
