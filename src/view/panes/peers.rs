@@ -442,7 +442,7 @@ fn local_port(scene: &Scene, peer: &Peer) -> Option<u16> {
         return None;
     }
     let ports = peer.addresses.iter().filter_map(|address| match address.iter().collect::<Vec<_>>()[..] {
-        [Protocol::Ip4(_), Protocol::Tcp(port)] => Some(port),
+        [Protocol::Ip4(ip), Protocol::Tcp(port)] if ip.is_loopback() => Some(port),
         _ => None,
     });
     ports.min()

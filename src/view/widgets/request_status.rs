@@ -76,7 +76,7 @@ fn result(scene: &Scene, request: ListedRequest) -> Span<'static> {
     let theme = scene.theme;
     let request = match request {
         ListedRequest::In(request) if returns_own_value(scene, request) => {
-            return Span::styled("your own record", theme.quiet);
+            return Span::styled("kept yours", theme.quiet);
         }
         ListedRequest::In(request) => return request.reply.map(|reply| reply_span(scene, reply)).unwrap_or_default(),
         ListedRequest::Out(request) => request,

@@ -153,7 +153,7 @@ fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
         .as_ref()
         .map_or_else(|| "a key".to_owned(), |key| text::escape_key(&scene.state.key_label(key), MAX_TEXT_WIDTH));
     match (request.kind, request.reply) {
-        _ if returns_own_value(scene, request) => format!("sent back {key}, which you published"),
+        _ if returns_own_value(scene, request) => format!("sent back {key}; you kept yours"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) => format!("sent {key}, which was refused"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Ignored)) => format!("sent {key}, which was ignored"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Passed)) => format!("sent {key} to the program"),
