@@ -44,14 +44,14 @@ pub use theme::{Charset, Colors, Theme, Themes};
 pub use widgets::canvas::FrameInfo;
 pub(crate) use widgets::text::width as display_width;
 
-use ratatui::{Frame, layout::Rect};
+use ratatui::{Frame, layout::Rect, text::Line};
 
-use crate::ui::{ClickTarget, Pane, ScrollArea, Ui};
+use crate::ui::{ClickTarget, ScrollArea, Ui};
 use chrome::{card, footer, header, menu, notices, overlay::Overlay, presentation, prompt, tabs};
 use widgets::{
     ascii,
     canvas::{Canvas, padded, split_top},
-    frame::{draw_frame, draw_message},
+    frame::draw_frame,
     layout::{self, Areas, Heights},
     line, picture,
 };
@@ -108,8 +108,9 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
         let room = areas.body.union(areas.console);
         let overlay = Overlay::at_bottom(scene, room, (room.height / 3).max(MIN_OVERLAY_HEIGHT).min(room.height));
         let body = overlay.as_ref().map_or(areas.body, |overlay| overlay.area_above(areas.body));
+        let body = if enlarged_pane.is_some() { warn_of_low_window(canvas, body, scene) } else { body };
         match enlarged_pane {
-            Some(pane) if !is_body_covered(scene.ui) => draw_picture(canvas, body, scene, pane),
+            Some(pane) if !is_body_covered(scene.ui) => panes::draw(canvas, body, scene, pane),
             _ => draw_page_or_pane(canvas, body, scene),
         }
         overlay
@@ -128,16 +129,15 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     }
 }
 
-/// Draws the pane that a caption is about, or says how many rows that takes.
-fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
+/// Says how many rows a caption's picture needs, if the window has too few. Returns the rest of the area.
+fn warn_of_low_window(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     let rows = canvas.frame.area().height;
     let needed = layout::MIN_SIZE_FOR_ALL_PANES.height;
-    if rows < needed && area.height < MIN_PICTURE_HEIGHT {
-        let message = format!("The picture needs {needed} rows, and this window has {rows}. Make it taller.");
-        draw_message(canvas, area, scene.theme.active, &message);
-    } else {
-        panes::draw(canvas, area, scene, pane);
+    if rows >= needed || area.height >= MIN_PICTURE_HEIGHT {
+        return area;
     }
+    let message = format!(" The picture needs {needed} rows, and this window has {rows}. Make it taller.");
+    canvas.write_above(area, vec![Line::styled(message, scene.theme.active)])
 }
 
 /// Draws the frame of the Command pane, and returns the area inside.

@@ -124,7 +124,7 @@ impl Ui {
         let is_presenting = self.is_presenting();
         let script = self.script.as_mut()?;
         if script.is_suspended {
-            script.is_suspended = false;
+            script.resume();
             return None;
         }
         if script.review_next() {
@@ -302,7 +302,7 @@ impl Ui {
         demo: &DemoNetwork,
     ) -> Option<Effect> {
         let script = self.script.as_mut()?;
-        script.is_suspended = false;
+        script.resume();
 
         let is_steppable = match &command {
             Command::Node(command) => command.is_query() && !matches!(command, NodeCommand::Copies { .. }),

@@ -328,6 +328,11 @@ impl Script {
         self.is_suspended = self.origin == ScriptOrigin::Tour;
     }
 
+    pub(super) fn resume(&mut self) {
+        self.is_suspended = false;
+        self.is_exploring = false;
+    }
+
     pub fn is_suspended(&self) -> bool {
         self.is_suspended
     }
