@@ -14,13 +14,18 @@ pub fn parse_name(text: &str) -> Result<String, String> {
     if is_valid(name) {
         Ok(name.to_owned())
     } else {
-        Err(format!("a name must have 1 to {MAX_NAME_CHARS} printable characters, without parentheses"))
+        Err(format!(
+            "a name must have 1 to {MAX_NAME_CHARS} printable characters, without parentheses, and not be `you`"
+        ))
     }
 }
 
 /// The screen puts a name in parentheses, which it must not be able to close.
 fn is_valid(name: &str) -> bool {
-    (1..=MAX_NAME_CHARS).contains(&name.chars().count()) && !name.contains(is_unsafe_char) && !name.contains(['(', ')'])
+    (1..=MAX_NAME_CHARS).contains(&name.chars().count())
+        && !name.contains(is_unsafe_char)
+        && !name.contains(['(', ')'])
+        && !name.eq_ignore_ascii_case("you")
 }
 
 pub fn with_name(agent: &str, name: Option<&str>) -> String {
@@ -44,7 +49,7 @@ mod tests {
         for name in [None, Some("alice"), Some("Zoë's laptop"), Some("a name=b")] {
             assert_eq!(split_name(&with_name("kadscope/1", name)), ("kadscope/1", name));
         }
-        for name in ["", "seventeen letters", "a\x1b[2J", "\u{202e}bob", "a (probe)"] {
+        for name in ["", "seventeen letters", "a\x1b[2J", "\u{202e}bob", "a (probe)", "You"] {
             assert!(parse_name(name).is_err(), "{name:?}");
             assert_eq!(split_name(&with_name("kadscope/1", Some(name))), ("kadscope/1", None));
         }
