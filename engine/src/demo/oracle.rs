@@ -246,12 +246,9 @@ impl TrackedQuery {
             guests: demo.guests.servers().copied().collect(),
             is_lost: demo.is_lost(holding, key),
             unreachable: u32::try_from(demo.roles().unreachable.len()).unwrap_or(u32::MAX),
-            loss_percent: demo.faults().map_or(0, |faults| faults.loss_percent),
             ..GroundTruth::default()
         };
-        let involved: BTreeSet<PeerId> =
-            self.contacted.iter().chain(&truth.holders).chain(&truth.closest).copied().collect();
-        truth.cut_off = involved.into_iter().filter(|peer| demo.are_partitioned(peer, &local_peer)).collect();
+        demo.add_faults(&mut truth, &local_peer, self.contacted.iter().copied());
 
         if self.kind.asks_each() {
             let joined_later = |peer: &PeerId| {

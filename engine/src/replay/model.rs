@@ -274,7 +274,17 @@ impl ReplayModel {
 }
 
 impl Replayable for ReplayModel {
-    fn apply(&mut self, event: Event, at: Timestamp) -> Milestone {
+    fn apply(&mut self, mut event: Event, at: Timestamp) -> Milestone {
+        // Older recordings do not list the faults with each query.
+        if let Event::Truth { query, truth } = &mut event
+            && truth.cut_off.is_empty()
+            && truth.loss_percent == 0
+            && let Some(state) = self.state()
+            && let Some(query) = state.queries.get(*query)
+        {
+            let queried = query.lookup_peers().filter(|peer| peer.requested_at.is_some()).map(|peer| peer.id);
+            self.demo.add_faults(truth, &state.session.peer, queried);
+        }
         match &event {
             Event::Node(NodeEvent::Session(session)) => self.on_session(session),
             Event::NodeSelected { peer, .. } => self.select_node(*peer),

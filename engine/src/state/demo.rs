@@ -21,7 +21,7 @@ use super::{State, filter::matches_filter};
 use crate::{
     command::parse_node_index,
     dht::{Key, PeerId, Position, Timestamp, short_id},
-    event::{Caption, NetworkFaults, NodeIndex, NodeRoles, RecordKind},
+    event::{Caption, GroundTruth, NetworkFaults, NodeIndex, NodeRoles, RecordKind},
     format::Message,
 };
 use guests::Guests;
@@ -651,6 +651,18 @@ impl DemoNetwork {
     /// Returns the text of a result for a script, which may match the peer IDs in its opening clause.
     pub fn render_for_script(&self, message: &Message) -> String {
         message.with_names_after_opening(|peer| self.name(peer))
+    }
+
+    /// Adds the current faults to the ground truth of a query that `local_peer` has sent to `queried`.
+    pub(crate) fn add_faults(
+        &self,
+        truth: &mut GroundTruth,
+        local_peer: &PeerId,
+        queried: impl Iterator<Item = PeerId>,
+    ) {
+        let involved: BTreeSet<PeerId> = truth.holders.iter().chain(&truth.closest).copied().chain(queried).collect();
+        truth.cut_off = involved.into_iter().filter(|peer| self.are_partitioned(peer, local_peer)).collect();
+        truth.loss_percent = self.faults().map_or(0, |faults| faults.loss_percent);
     }
 
     /// Returns whether a partition separates two peers. Peers outside the demo network are never separated.

@@ -72,11 +72,11 @@ fn explain_silence(query: &Query, lookup: &Lookup) -> String {
     let queried: Vec<PeerId> =
         lookup.peers.values().filter(|peer| peer.requested_at.is_some()).map(|peer| peer.id).collect();
     if !queried.is_empty() && queried.iter().all(is_cut_off) {
-        return "All of them are behind the partition.°".to_owned();
+        return "All of them were behind a partition.°".to_owned();
     }
     match query.truth.as_ref().map_or(0, |truth| truth.loss_percent) {
         0 => format!("{} got no response.", pluralize(query.requests as usize, "request")),
-        loss => format!("The network loses {loss}% of its packets.°"),
+        loss => format!("The network lost {loss}% of its packets.°"),
     }
 }
 
@@ -93,9 +93,9 @@ fn locate_record(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String
     let queried = holders.iter().filter_map(|peer| lookup.peer(peer)?.requested_at).count();
     let cut_off = holders.iter().filter(|peer| truth.cut_off.contains(peer)).count();
     Some(if cut_off == holders.len() {
-        format!("{subject}, behind the partition.°")
+        format!("{subject}, but a partition was in the way.°")
     } else if cut_off > 0 {
-        format!("{subject}, {cut_off} of them behind the partition.°")
+        format!("{subject}, but a partition cut off {cut_off} of them.°")
     } else if crowded_out(scene, query, lookup).next().is_some() {
         format!("{subject}, but the liars crowded out the honest referrals.°")
     } else if queried > 0 {

@@ -474,7 +474,7 @@ fn only_a_partition_during_the_query_explains_why_no_peer_responded() {
         simulation.finish();
 
         let cause =
-            if was_partitioned { "All of them are behind the partition." } else { "3 requests got no response." };
+            if was_partitioned { "All of them were behind a partition." } else { "3 requests got no response." };
         assert_shows(&simulation.into_page().screen(160, 48), &format!("no peer responded. {cause}"));
     }
 }
@@ -493,7 +493,7 @@ fn holders_behind_a_partition_explain_a_failed_get() {
 
     let screen = simulation.into_page().screen(160, 48);
     assert_shows(&screen, "Not found: n3 did not respond, and the other close peers have no copy.");
-    assert_shows(&screen, "1 running node has it, behind the partition.");
+    assert_shows(&screen, "1 running node has it, but a partition was in the way.");
 }
 
 #[test]
