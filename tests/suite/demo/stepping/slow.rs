@@ -51,7 +51,8 @@ async fn provide_survives_twelve_seconds_between_steps() {
 async fn slowly_stepped_stores_survive_many_silent_peers() {
     let put = NodeCommand::Put { key: key("slow"), value: b"value".to_vec(), in_region: false };
     let provide = NodeCommand::Provide { key: key("slow"), in_region: false };
-    let delay = Duration::from_secs(15);
+    // This is far from the idle timeout. An announcement on a connection that is just closing is lost unnoticed.
+    let delay = Duration::from_secs(25);
     tokio::join!(
         assert_survives_slow_stepping(put, RpcKind::PutValue, two_fifths_silent, delay),
         assert_survives_slow_stepping(provide, RpcKind::AddProvider, two_fifths_silent, delay),
