@@ -168,7 +168,7 @@ fn selected_node(screen: &str) -> &str {
 /// lesson waits only two seconds for a query to start.
 fn start_sybils(session: &mut Terminal, state: &ScriptState) {
     advance(session, state);
-    session.wait_for("✓ started n");
+    session.wait_for_screen("the sybils", |screen| screen.matches("▲n").count() == 4);
 }
 
 /// Reads the number of running nodes from the header.
@@ -445,7 +445,7 @@ mod slow {
         assert_contains(&headless_output, "returned no value. The 4 closest peers that responded are liars");
 
         let mut session = start_lesson("attack", &[]);
-        play_until(&mut session, "peers acknowledged the value");
+        play_until(&mut session, "reports success");
         session.type_line("1");
         session.wait_for_screen("the rows of the sybils", |screen| screen.matches("discarded°").count() == 4);
         session.quit();

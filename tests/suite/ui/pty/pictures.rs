@@ -258,9 +258,9 @@ fn local_network() {
         let args = ["netns", "exec", lan.namespace(host), KADSCOPE_BIN, "--name", name];
         Explorer { session: Terminal::start_with_size(pty_size(44, 140), "ip", &args, &[("COLORTERM", "truecolor")]) }
     };
-    let mut nodes: Vec<Explorer> = ["alice", "bob", "carol", "dave"].into_iter().enumerate().map(start).collect();
+    let mut nodes: Vec<Explorer> = (1..).zip(["alice", "bob", "carol", "dave"]).map(start).collect();
     for node in &nodes {
-        node.session.wait_for("3 in table");
+        node.session.wait_for("Routing table · 3 peers");
     }
     nodes[1].run("put color red", "✓ put color:");
     nodes[2].run("provide film", "✓ provide film:");

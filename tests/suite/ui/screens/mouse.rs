@@ -206,7 +206,7 @@ mod slow {
     #[ignore = "draws hundreds of screens: cargo test -- --ignored slow::"]
     fn wheel_reaches_end_of_lists_and_pages() {
         let cases = vec![
-            (busy(), (10, 5), "n5 "),
+            (busy(), (10, 5), "n5   "),
             (busy(), (10, 12), "›#4"),
             (node_list(), (10, 16), "n199 "),
             (busy().with_page(Page::Help { topic: None }), (40, 6), "Top senders"),
