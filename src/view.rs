@@ -21,7 +21,8 @@
 //! The modules form layers, each of which uses only those before it: `theme`, `scene`, `widgets`, `diagrams`, `panes`,
 //! `pages`, `chrome` and `export`.
 //!
-//! A page or a zoomed pane fills the whole body. Windows smaller than 80×20 show one pane at a time.
+//! A page, a zoomed pane or, in a small window, a caption's picture fills the whole body.
+//! Windows smaller than 80×20 show one pane at a time.
 
 mod chrome;
 mod diagrams;

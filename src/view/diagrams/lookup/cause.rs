@@ -122,10 +122,12 @@ pub(super) fn crowded_out<'a>(
     let role = |peer: &PeerId| status::attacker(scene, query, peer);
     let is_captured =
         query.finished.is_some() && lookup.closest_responders().all(|peer| role(&peer.id) == Some(Mark::Liar));
+    // The ground truth lists only the liars that responded.
+    let is_liar =
+        |peer: &PeerId| scene.demo.index_of(peer).is_some_and(|node| scene.demo.nodes[node].role == NodeRole::Liar);
     let is_honest_referral = move |peer: &&LookupPeer| {
         peer.stage == PeerStage::Discovered
-            // The ground truth lists only the liars that responded.
-&& scene.demo.index_of(&peer.id).is_none_or(|node| scene.demo.nodes[node].role != NodeRole::Liar)
+            && !is_liar(&peer.id)
             && peer.referrer.is_some_and(|referrer| role(&referrer).is_none())
     };
     lookup.peers.values().filter(is_honest_referral).take(if is_captured { lookup.alpha } else { 0 })

@@ -46,7 +46,11 @@ pub(super) fn fold(
     entries.extend(fold_side(below));
 
     let own_line = own_distance.map_or(0, |own| {
-        let is_closer = |entry: &Entry| matches!(entry, Entry::Peer(PeerRow { distance, .. }) | Entry::Folded(Fold { distance, .. }) if *distance < own);
+        let is_closer = |entry: &Entry| match entry {
+            Entry::Peer(row) => row.distance < own,
+            Entry::Folded(fold) => fold.distance < own,
+            _ => false,
+        };
         entries.iter().position(is_closer).unwrap_or(entries.len())
     });
     entries.insert(own_line, Entry::ThisNode);
