@@ -249,7 +249,7 @@ impl Ui {
 
         // A command that the user typed in the meantime has discarded the guess.
         let guess = self.stepping.guess.take()?;
-        script.feedback = guess.feedback(demo);
+        script.feedback = format!("{}.", guess.summary(demo));
         guess.is_incomplete().then(|| node_command_effect(NodeCommand::Step { steps: 1 }))
     }
 

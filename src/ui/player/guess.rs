@@ -188,30 +188,29 @@ impl Guess {
         format!("{}.", self.format_result(demo))
     }
 
-    /// Describes which peers the step queried and why, and how many of the marked peers were correct.
-    fn format_result(&self, demo: &DemoNetwork) -> String {
-        let peer_name = |peer: &PeerId| demo.short_name(peer);
-        let list_peers = |peers: &[PeerId]| list_names(peers.iter().map(peer_name), MAX_LISTED_PEERS, 0);
-
-        let wrong: Vec<PeerId> = self.marked.iter().copied().filter(|peer| !self.is_correct(peer)).collect();
+    /// Returns the score and the step, for a picture that no longer shows the other choices.
+    pub(super) fn summary(&self, demo: &DemoNetwork) -> String {
+        let correct = self.marked.iter().filter(|peer| self.is_correct(peer)).count();
         let score = match self.marked.len() {
             0 => String::new(),
-            total => format!("{} of {total} right. ", total - wrong.len()),
-        };
-        let correction = match self.decision() {
-            Some(Decision { winner, loser, bit }) if !self.marked.is_empty() => {
-                format!(
-                    ". At bit {}, {} matches the key and {} does not",
-                    bit + 1,
-                    peer_name(&winner),
-                    peer_name(&loser)
-                )
-            }
-            _ if wrong.is_empty() => String::new(),
-            _ => format!(", but not {}", list_peers(&wrong)),
+            total => format!("{correct} of {total} right. "),
         };
         let subject = if self.rule == StepReason::Stalled { "The stalled lookup" } else { "The lookup" };
-        format!("{score}{subject} queried {} ({}){correction}", self.describe_rule(), list_peers(&self.solution))
+        format!("{score}{subject} queried {} ({})", self.describe_rule(), list_peers(demo, &self.solution))
+    }
+
+    /// Returns the summary, followed by what decided against the other choices.
+    fn format_result(&self, demo: &DemoNetwork) -> String {
+        let wrong: Vec<PeerId> = self.marked.iter().copied().filter(|peer| !self.is_correct(peer)).collect();
+        let correction = match self.decision() {
+            Some(Decision { winner, loser, bit }) if !self.marked.is_empty() => {
+                let [winner, loser] = [winner, loser].map(|peer| demo.short_name(&peer));
+                format!(". At bit {}, {winner} matches the key and {loser} does not", bit + 1)
+            }
+            _ if wrong.is_empty() => String::new(),
+            _ => format!(", but not {}", list_peers(demo, &wrong)),
+        };
+        self.summary(demo) + &correction
     }
 
     fn describe_rule(&self) -> String {
@@ -221,6 +220,10 @@ impl Guess {
             (_, count) => format!("the {count} closest new peers"),
         }
     }
+}
+
+fn list_peers(demo: &DemoNetwork, peers: &[PeerId]) -> String {
+    list_names(peers.iter().map(|peer| demo.short_name(peer)), MAX_LISTED_PEERS, 0)
 }
 
 /// Picks `required` peers from the solution, and adds plausible decoys.

@@ -81,7 +81,8 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
     // A third line is worth more than the outermost row of the diagram.
     let max_lines = if is_spacious { MAX_SENTENCE_LINES } else { (area.height / 4).max(MIN_SENTENCE_LINES) };
     let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
-    let height = to_u16(lines.len()).max(max_lines.min(RESERVED_SENTENCE_LINES));
+    let reserved = if is_spacious { RESERVED_SENTENCE_LINES } else { MIN_SENTENCE_LINES };
+    let height = to_u16(lines.len()).max(reserved);
     let (top, rest) = split_top(area, height);
     canvas.write_lines(padded(top), lines);
     rest

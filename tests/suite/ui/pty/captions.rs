@@ -1,7 +1,7 @@
 //! What a caption points to is in the picture below it.
 
 use super::{
-    lessons::skip,
+    lessons::move_on,
     playback::{Invitation, ScriptState, wait_for_invitation},
 };
 use crate::common::{
@@ -12,6 +12,8 @@ use crate::common::{
 };
 
 const SYMBOLS: &str = "@■□▨●○▲△×▸◆";
+/// The nodes that `buckets` introduces just before a command brings them into the picture.
+const NEWCOMERS: [&str; 3] = ["n200", "n35", "n99"];
 
 fn node_names(text: &str) -> impl Iterator<Item = &str> {
     let words = text.split(|c: char| !c.is_alphanumeric());
@@ -25,11 +27,11 @@ fn is_caption_illustrated(screen: &str) -> bool {
     let below_card = screen.lines().skip_while(|line| !line.starts_with('╰'));
     let picture: String = below_card.filter(|line| !(line.starts_with('╰') && line.ends_with('╯'))).collect();
 
-    // These captions introduce nodes that a command is about to add, or recall the previous step.
-    let names_other_nodes = state.invitation == Some(Invitation::RunCommand) || caption.contains("lookup queried the ");
-    let has_peers = node_names(&caption).all(|name| node_names(&picture).any(|shown| shown == name));
+    let is_announced = |name: &str| state.invitation == Some(Invitation::RunCommand) && NEWCOMERS.contains(&name);
+    let is_shown = |name: &str| node_names(&picture).any(|shown| shown == name);
+    let has_peers = node_names(&caption).all(|name| is_shown(name) || is_announced(name));
     let has_symbols = SYMBOLS.chars().all(|symbol| !caption.contains(symbol) || picture.contains(symbol));
-    has_symbols && (has_peers || names_other_nodes)
+    has_symbols && has_peers
 }
 
 fn check_captions(args: &[&str], columns: u16, rows: u16) {
@@ -42,7 +44,7 @@ fn check_captions(args: &[&str], columns: u16, rows: u16) {
         if matches!(state.invitation, Some(Invitation::StartNextLesson | Invitation::TypeCommand)) {
             break;
         }
-        skip(&mut session, &state);
+        move_on(&mut session, &state);
     }
     session.terminate();
 }

@@ -96,8 +96,8 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
     session
 }
 
-/// Moves on from any state of a script, without answering or guessing.
-pub(super) fn skip(session: &mut Terminal, state: &ScriptState) {
+/// Moves on from any state of a script. Guesses are wrong, which gets them the most feedback.
+pub(super) fn move_on(session: &mut Terminal, state: &ScriptState) {
     match state.invitation {
         Some(Invitation::AnswerQuiz) if state.caption().contains("hops") => {
             session.type_keys("5");
@@ -106,7 +106,7 @@ pub(super) fn skip(session: &mut Terminal, state: &ScriptState) {
         Some(Invitation::AnswerQuiz) => {
             answer_quiz(session, state, Viewer::OnlyPressesEnter, || "");
         }
-        Some(Invitation::Guess) => drop(guess(session, state, Viewer::OnlyPressesEnter)),
+        Some(Invitation::Guess) => drop(guess(session, state, Viewer::AlwaysWrong)),
         _ => press_enter(session, state),
     }
 }
@@ -316,6 +316,13 @@ fn lookup_lesson_names_the_bit_that_decided_a_wrong_guess() {
     let closest_first = session.wait_for_value("the candidates", rank_candidates);
     assert_eq!(mark_peers(&mut session, closest_first.into_iter().rev()), Feedback::Wrong);
     session.wait_for_wrapped("matches the key and");
+
+    // The next picture no longer has the peer that lost.
+    session.type_keys(key::ENTER);
+    session.wait_for("press Enter to guess the next step");
+    let caption = wait_for_invitation(&session).caption();
+    assert_contains(&caption, GUESS_RESULT);
+    assert!(!caption.contains("At bit"), "{caption}");
     session.terminate();
 }
 
