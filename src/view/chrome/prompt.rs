@@ -163,6 +163,9 @@ fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
         (Focus::Prompt, true) if scene.ui.active_script().is_some_and(Script::is_waiting_for_user) => {
             card::prompt_hint(scene)?
         }
+        (_, true) if scene.ui.is_guessing() && scene.ui.is_script_guess_complete() => {
+            "press Enter to continue".to_owned()
+        }
         (_, true) if scene.state.session.program.is_some() => "type ? for help".to_owned(),
         (_, true) if scene.ui.is_replay() => "type a command, e.g. jump 1m30s".to_owned(),
         (_, true) if scene.state.session.mode == Mode::Client => "type a command, e.g. closest greeting".to_owned(),

@@ -316,6 +316,7 @@ fn lookup_lesson_names_the_bit_that_decided_a_wrong_guess() {
     let closest_first = session.wait_for_value("the candidates", rank_candidates);
     assert_eq!(mark_peers(&mut session, closest_first.into_iter().rev()), Feedback::Wrong);
     session.wait_for_wrapped("matches the key and");
+    session.assert_shows(">  press Enter to continue");
 
     // The next picture no longer has the peer that lost.
     session.type_keys(key::ENTER);
