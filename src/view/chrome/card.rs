@@ -202,14 +202,16 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
 fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
-    let line = Line::from(vec![
-        Span::styled("Tour paused. ", theme.strong),
-        Span::styled("Press ", theme.quiet),
-        Span::styled("Enter", theme.strong_accent),
-        Span::styled(" on an empty line to continue, or ", theme.quiet),
-        Span::styled("Esc", theme.strong_accent),
-        Span::styled(" twice to leave.", theme.quiet),
-    ]);
+    let keys: &[(&str, &str)] = if scene.ui.focus() == Focus::Prompt {
+        &[("Enter", " on an empty line to continue, or "), ("Esc", " twice to leave.")]
+    } else {
+        &[("Esc", " until you are back at the prompt.")]
+    };
+    let mut line = Line::from(vec![Span::styled("Tour paused. ", theme.strong), Span::styled("Press ", theme.quiet)]);
+    for (key, action) in keys {
+        line.push_span(Span::styled(*key, theme.strong_accent));
+        line.push_span(Span::styled(*action, theme.quiet));
+    }
     canvas.render_widget(line, padded(area));
 }
 

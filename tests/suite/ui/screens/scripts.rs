@@ -263,6 +263,13 @@ fn slide_directive_shows_caption_until_enter() {
 }
 
 #[test]
+fn paused_tour_offers_enter_only_at_the_prompt() {
+    let world = tour().after(Action::Paste("closest tea".to_owned())).after(Action::Submit);
+    assert_shows(&world.screen(80, 24), "Tour paused. Press Enter");
+    assert_shows(&world.with_pane(Pane::Peers).screen(80, 24), "Tour paused. Press Esc");
+}
+
+#[test]
 fn click_on_keyspace_figure_opens_no_page() {
     let mut world = tour();
     let target = *world.drawn(80, 24).click_target_at(50, 12).expect("the Queries pane should be clickable");
