@@ -1,6 +1,6 @@
 //! The keyspace before a lookup: all nodes of the demo network in their rows, with the k closest to a key marked.
 
-use std::ops::RangeInclusive;
+use std::{iter, ops::RangeInclusive};
 
 use ratatui::{layout::Rect, style::Style, text::Span};
 
@@ -25,12 +25,15 @@ const COUNT_WIDTH: usize = 8;
 struct PrefixRow {
     cpls: RangeInclusive<u16>,
     node_count: usize,
+    /// How many of those nodes are liars, not counting this node.
+    liar_count: usize,
 }
 
 /// Returns a row for each prefix length, farthest first. Outer rows are merged until at most `height` are left.
 fn prefix_rows(scene: &Scene, target: &Position, height: usize) -> Vec<PrefixRow> {
     let counts = scene.demo.running_counts_by_cpl(target);
-    let mut rows: Vec<PrefixRow> = counts.map(|(cpl, node_count)| PrefixRow { cpls: cpl..=cpl, node_count }).collect();
+    let mut rows: Vec<PrefixRow> =
+        counts.map(|(cpl, node_count)| PrefixRow { cpls: cpl..=cpl, node_count, liar_count: 0 }).collect();
     let mut index = 0;
     while rows.len() > height.max(1) {
         if index + 1 >= rows.len() {
@@ -40,6 +43,14 @@ fn prefix_rows(scene: &Scene, target: &Position, height: usize) -> Vec<PrefixRow
         rows[index].cpls = *outer.cpls.start()..=*rows[index].cpls.end();
         rows[index].node_count += outer.node_count;
         index += 1;
+    }
+
+    let liars = scene.demo.roles().liars.iter().filter_map(|index| scene.demo.nodes.get(*index));
+    for liar in liars.filter(|node| node.state == LifecycleState::Running && node.peer != scene.state.session.peer) {
+        let cpl = liar.position.common_prefix(target);
+        if let Some(row) = rows.iter_mut().find(|row| row.cpls.contains(&cpl)) {
+            row.liar_count += 1;
+        }
     }
     rows
 }
@@ -89,14 +100,18 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) ->
 
         let (spans, marked) = row_marks(row);
         let mut x = canvas.print(body, dots_x, y, &spans).right();
-        let mut remaining = row.node_count.saturating_sub(marked);
+        let honest_count = row.node_count.saturating_sub(marked + row.liar_count);
+        let groups = [("△", theme.bad, row.liar_count), ("•", theme.quiet, honest_count)];
         if dot_lines(row) > row_height(row) {
-            canvas.print(body, x, y, &[Span::styled(format!("•({remaining})"), theme.quiet)]);
+            for (glyph, style, count) in groups.into_iter().filter(|(.., count)| *count > 0) {
+                x = canvas.print(body, x, y, &[Span::styled(format!("{glyph}({count})"), style)]).right() + 1;
+            }
         } else {
+            let mut dots =
+                groups.into_iter().flat_map(|(glyph, style, count)| iter::repeat_n(Span::styled(glyph, style), count));
             for line in y..y + to_u16(row_height(row)) {
-                let count = remaining.min(body.right().saturating_sub(x).into());
-                canvas.print(body, x, line, &[Span::styled("•".repeat(count), theme.quiet)]);
-                remaining -= count;
+                let spans: Vec<Span> = dots.by_ref().take(body.right().saturating_sub(x).into()).collect();
+                canvas.print(body, x, line, &spans);
                 x = dots_x;
             }
         }
@@ -113,6 +128,9 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key: &Key) ->
     let mut legend = Legend::default();
     if demo.sybils().next().is_some() {
         legend.push("▲", theme.bad, "sybil");
+    }
+    if rows.iter().any(|row| row.liar_count > 0) {
+        legend.push("△", theme.bad, "liar");
     }
     legend.with("•", theme.quiet, "a node").with("■", theme.mark, closest_label)
 }

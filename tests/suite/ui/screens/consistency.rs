@@ -268,6 +268,17 @@ async fn queries_pane_follows_the_latest_round_of_copies() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn keyspace_figure_marks_every_running_liar() {
+    let world = to_world(&network_after(&["liars 50", "kill random:10"]).await);
+    let liars = world.demo.roles().liars.iter().map(|index| &world.demo.nodes[*index]);
+    let running = liars.filter(|node| node.state == LifecycleState::Running).count();
+
+    let screen = world.with_script(&["# Look.", "#! show keyspace", "get a"]).screen(80, 24);
+    assert_shows(&screen, "△ liar");
+    assert_eq!(screen.replace("△ liar", "").matches('△').count(), running, "{screen}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn records_pane_does_not_count_discarded_or_expired_copies() {
     let attacked = to_world(&network_after(&["sybils a", "put a b"]).await);
     assert_shows(&attacked.with_pane(Pane::Records).screen(160, 48), "□ no copy");
