@@ -1,6 +1,9 @@
 //! The rows of the lookup diagram: which nodes get one, in which order, and how much each of them matters.
 
-use std::{cmp::Reverse, collections::HashMap};
+use std::{
+    cmp::Reverse,
+    collections::{HashMap, HashSet},
+};
 
 use super::{
     cause, closest_responder, referral_path,
@@ -34,7 +37,7 @@ pub(super) enum Importance {
     Unneeded,
     Queried,
     Closest,
-    /// The peer has the record, is being waited for, is next, or failed among the closest.
+    /// The peer has the record, is being waited for, is next, leads a disjoint path, or failed among the closest.
     Notable,
     Path,
     /// The peer explains a failure or a delay.
@@ -93,11 +96,15 @@ impl<'a> Rows<'a> {
         }
         let distance_to = |peer: &PeerId| scene.state.peers.position(peer).distance(&lookup.target);
         peers.extend(records.into_iter().map(|(id, status)| PeerRow::unknown(id, distance_to(&id), status)));
+        let chain_ends = if scene.state.session.disjoint_paths { chain_ends(lookup) } else { Vec::new() };
         for row in &mut peers {
             row.is_below_divider = boundary.is_some_and(|boundary| row.distance <= boundary);
             let starts_chain = scene.state.session.disjoint_paths && row.hop() == Some(1) && row.was_queried();
             let is_on_path = starts_chain || path.contains(&row.id);
             row.importance = if is_on_path { Importance::Path } else { row.base_importance(is_guessed) };
+            if query.finished.is_none() && chain_ends.contains(&row.id) {
+                row.importance = row.importance.max(Importance::Notable);
+            }
         }
 
         let own_distance = scene.state.position.distance(&lookup.target);
@@ -283,6 +290,13 @@ fn closest_peers(scene: &Scene, lookup: &Lookup, is_search_over: bool) -> Vec<Di
     };
     let counted = lookup.peers.iter().filter(|(_, peer)| counts(peer));
     counted.map(|(distance, _)| *distance).take(lookup.num_results).collect()
+}
+
+/// Returns the closest peer that has responded in each chain of referrals.
+fn chain_ends(lookup: &Lookup) -> Vec<PeerId> {
+    let mut starts: HashSet<PeerId> = HashSet::new();
+    let responders = lookup.peers.values().filter(|peer| peer.stage == PeerStage::Responded);
+    responders.filter(|peer| starts.insert(referral_path(lookup, peer)[0].id)).map(|peer| peer.id).collect()
 }
 
 fn divider_labels(count: usize, is_search_over: bool) -> [String; 2] {

@@ -62,6 +62,23 @@ mod slow {
     use super::*;
 
     #[test]
+    #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
+    fn honest_chain_stays_in_the_picture_while_liars_are_closer() {
+        let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["learn", "attack"], &[]);
+        let deadline = Deadline::after(SESSION_TIMEOUT);
+        loop {
+            deadline.check(|| session.contents());
+            let state = wait_for_invitation(&session);
+            if state.caption().starts_with("Repeat the lookup") && session.shows(" 9 responded") {
+                break;
+            }
+            move_on(&mut session, &state);
+        }
+        session.assert_shows("● n49");
+        session.terminate();
+    }
+
+    #[test]
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
     fn tour_and_lessons_show_what_their_captions_point_to() {
         let check = |args: &[&str]| {
