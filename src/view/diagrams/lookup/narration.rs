@@ -89,10 +89,11 @@ pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
     }
     match lookup.steps.last {
         0 => {
+            let known = format_peer_count(lookup.peers.len());
             let first = format_peer_count(query.next_recipients(scene.now).len());
             format!(
-                "Each row is a peer from your routing table. The more leading bits of its hash match the key (bold), \
-                 the closer it is. You query {first} at a time (α), starting with the closest (▸)."
+                "You start with {known} from your routing table. The more leading bits of a hash match the key \
+                 (bold), the closer the peer. You query {first} at a time (α), closest first (▸)."
             )
         }
         1 => format!("Each peer (●) returned the closest peers that it knows, which form hop 2. {explanation}"),
