@@ -30,20 +30,22 @@ pub(super) fn delaying_interval(period: Duration) -> Interval {
     timer
 }
 
+/// Sleeps for `duration`, not counting time during which the process was not running.
+pub(super) async fn lenient_sleep(duration: Duration) {
+    for _ in 0..TIMEOUT_STEPS {
+        sleep(duration / TIMEOUT_STEPS).await;
+    }
+}
+
 /// Runs `future` with a timeout, and returns `None` if it takes longer than `limit`.
 ///
 /// Unlike [`tokio::time::timeout`], this does not count time during which the process was not running. On a busy
 /// machine or after a suspend, a response that arrived in time may still be unread when the deadline has passed.
 pub(super) async fn lenient_timeout<T>(limit: Duration, future: impl Future<Output = T>) -> Option<T> {
-    let timeout = async {
-        for _ in 0..TIMEOUT_STEPS {
-            sleep(limit / TIMEOUT_STEPS).await;
-        }
-    };
     select! {
         biased;
         output = future => Some(output),
-        () = timeout => None,
+        () = lenient_sleep(limit) => None,
     }
 }
 

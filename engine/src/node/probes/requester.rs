@@ -4,7 +4,7 @@ use std::{fmt::Write as _, sync::Arc, time::Duration};
 
 use tokio::{
     sync::mpsc,
-    time::{Instant, sleep, timeout_at},
+    time::{Instant, timeout_at},
 };
 
 use super::{
@@ -28,7 +28,7 @@ use crate::{
     node::{
         message_size::{MAX_KEPT_CLOSER_PEERS, MAX_KEPT_PROVIDERS},
         peers::{SourcedAddress, dial_failure_answer},
-        timing::lenient_timeout,
+        timing::{lenient_sleep, lenient_timeout},
         wire,
     },
 };
@@ -183,7 +183,7 @@ impl Requester {
             Direction::In => FIRST_DIAL_HEAD_START,
             Direction::Out => REDIAL_HEAD_START,
         };
-        sleep(head_start).await;
+        lenient_sleep(head_start).await;
         self.borrow().await
     }
 
