@@ -407,7 +407,7 @@ impl<'a> Diagram<'a> {
             }
         }
         if !layout.hash.is_empty() && !self.guess.is_some_and(Guess::is_incomplete) {
-            legend.push_either("1010", theme.strong, ["bits that match the key", "match the key"]);
+            legend.push_either("bold", theme.strong, ["bits match the key", "bits match"]);
         }
         if !layout.count.is_empty() {
             legend.push_either("nodes", Style::new(), ["that share those bits", "that do"]);
