@@ -57,9 +57,19 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
     canvas.add_click_target(area, ClickTarget::Lookup(query.id, None));
 
     let is_enlarged = picture::enlarged_pane(scene, canvas.frame.area()).is_some();
-    let is_told_elsewhere = scene.ui.is_in_tour() || is_enlarged && query.finished.is_some();
+    let is_told_elsewhere = scene.ui.is_in_tour() || is_enlarged && is_described_by_caption(scene, query);
     let area = if is_told_elsewhere { area } else { draw_sentences(canvas, area, scene, query, lookup) };
     draw_diagram(canvas, padded(area), scene, query)
+}
+
+/// Returns whether a script's caption and the diagram leave the sentences nothing to add.
+fn is_described_by_caption(scene: &Scene, query: &Query) -> bool {
+    if query.finished.is_some() {
+        // The rows show who has the records, but not who the providers are.
+        return query.providers.is_empty();
+    }
+    let has_feedback = scene.ui.active_script().is_some_and(|script| !script.caption().feedback.is_empty());
+    has_feedback && !scene.hides_next_step()
 }
 
 /// Draws only the diagram, and returns its legend.
@@ -81,8 +91,7 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
     // A third line is worth more than the outermost row of the diagram.
     let max_lines = if is_spacious { MAX_SENTENCE_LINES } else { (area.height / 4).max(MIN_SENTENCE_LINES) };
     let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
-    let reserved = if is_spacious { RESERVED_SENTENCE_LINES } else { MIN_SENTENCE_LINES };
-    let height = to_u16(lines.len()).max(reserved);
+    let height = to_u16(lines.len()).max(max_lines.min(RESERVED_SENTENCE_LINES));
     let (top, rest) = split_top(area, height);
     canvas.write_lines(padded(top), lines);
     rest

@@ -54,7 +54,7 @@ const MAX_KEY_CHARS: usize = 60;
 const HOP_MARK: &str = "•";
 const MISSED_NOTES: [&str; 2] = ["(no response named it)", "(missed)"];
 /// In a lower diagram, only the ranks mark the closest peers, which saves up to two lines.
-const MIN_HEIGHT_FOR_DIVIDER: u16 = 13;
+const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
 
 pub(crate) struct Diagram<'a> {
     scene: &'a Scene<'a>,

@@ -338,6 +338,18 @@ fn providers_lesson_can_be_played() {
 }
 
 #[test]
+fn small_picture_names_the_provider() {
+    let arguments = ["learn", "providers", "--seed", "7", "--latency", "0"];
+    let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &arguments, &[]);
+    play_until(&mut session, "How many nodes now know");
+    session.type_line("5");
+    session.wait_for("be far:1:film");
+    play_until(&mut session, "told you who the provider is");
+    session.assert_shows("Provided by n0");
+    session.terminate();
+}
+
+#[test]
 fn next_lesson_receives_every_key() {
     let mut session = play_to_end("distance", "7", Viewer::OnlyPressesEnter, "");
     session.type_keys(key::ENTER);
