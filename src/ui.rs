@@ -348,7 +348,7 @@ impl Ui {
     /// Returns the variable that a script or a recorded caption is asking for. Its value must stay off the screen.
     pub fn quiz(&self, demo: &DemoNetwork) -> Option<ScriptVariable> {
         if self.is_live() {
-            self.script.as_ref().and_then(Script::quiz)
+            self.script.as_ref().and_then(Script::displayed_quiz)
         } else {
             demo.caption.quiz.as_deref().and_then(ScriptVariable::from_name)
         }

@@ -421,10 +421,15 @@ impl Script {
         self.active_query.as_ref().is_some_and(|active_query| active_query.is_guessing)
     }
 
-    /// Returns the variable that the current quiz asks for.
+    /// Returns the variable that the current quiz asks for, once it accepts an answer.
     pub fn quiz(&self) -> Option<ScriptVariable> {
+        self.displayed_quiz().filter(|_| self.is_ready())
+    }
+
+    /// Returns the variable that the caption asks for, also during a cooldown.
+    pub fn displayed_quiz(&self) -> Option<ScriptVariable> {
         match self.current_cue()?.kind {
-            CueKind::Quiz(variable, _) if self.is_ready() => Some(variable),
+            CueKind::Quiz(variable, _) => Some(variable),
             _ => None,
         }
     }

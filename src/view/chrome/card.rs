@@ -62,7 +62,7 @@ pub fn recorded_caption(scene: &Scene) -> Caption {
     Caption {
         text: caption(scene),
         guess: scene.ui.hides_next_step(),
-        quiz: script.quiz().map(|variable| variable.word().to_owned()),
+        quiz: script.displayed_quiz().map(|variable| variable.word().to_owned()),
         slide: script.current_cue().is_some_and(Cue::is_slide),
         answer: script.caption().feedback.to_owned(),
         markup: Some(paragraphs),

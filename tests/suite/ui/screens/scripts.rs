@@ -95,6 +95,20 @@ fn each_quiz_hides_its_answer_in_all_panes() {
 }
 
 #[test]
+fn quiz_hides_its_answer_as_soon_as_it_appears() {
+    let mut world = demo_network(10).with_script(&["#! no-steps", "get a", "quiz nodes How many?"]);
+    world.perform(Action::AdvanceScript);
+    world.start_query(90.0, 1, Kind::Get, "a");
+    world.finish_query(90.1, 1, 3, 0);
+    assert_shows(&world.screen(80, 24), "10 nodes");
+
+    world.now = timestamp(91.0);
+    let screen = world.after(Action::Tick).screen(80, 24);
+    assert_shows(&screen, "How many?");
+    assert_hides(&screen, "10 nodes");
+}
+
+#[test]
 fn recorded_quiz_hides_last_result() {
     const RESULT: &str = "put greeting: acknowledged by 20";
 
