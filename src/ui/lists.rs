@@ -207,9 +207,9 @@ impl Ui {
 
     /// Returns the query whose lookup is shown.
     ///
-    /// This is the selected query, or else the newest one that a command started, or else the newest one that the
-    /// observed application started. Kademlia's automatic queries are skipped, because they would take over the view
-    /// every few minutes.
+    /// This is the selected query, or the one that a caption describes, or else the newest one that a command started,
+    /// or else the newest one that the observed application started. Kademlia's automatic queries are skipped, because
+    /// they would take over the view every few minutes.
     pub fn followed_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
         let newest = |predicate: fn(&Query) -> bool| {
             let all = state.queries.iter().filter(|query| predicate(query));
@@ -217,6 +217,7 @@ impl Ui {
         };
         let selected = self.selected_query().and_then(|id| state.queries.get(id));
         selected
+            .or_else(|| self.described_query(state))
             .or_else(|| newest(Query::is_on_behalf_of_user).map(|query| latest_round(state, query)))
             .or_else(|| newest(|query| !query.kind.is_automatic() && !query.is_upkeep))
     }

@@ -12,7 +12,7 @@ use super::{
     Focus, Page, Script, Spotlight, Ui,
     action::Effect,
     node_command_effect,
-    script::{Prediction, QUERY_COOLDOWN},
+    script::{Prediction, QUERY_COOLDOWN, ScriptOrigin},
     status_message::StatusMessage,
 };
 use crate::script::variables;
@@ -22,7 +22,7 @@ use kadscope_engine::{
     dht::Kind,
     event::CommandId,
     replay::{PlayerCommand, SeekDirection},
-    state::{DemoNetwork, State, resolve_peer_name},
+    state::{DemoNetwork, Query, State, resolve_peer_name},
 };
 
 /// How long Enter is ignored before it can start the next lesson. This is longer than [`QUERY_COOLDOWN`] because starting a
@@ -74,6 +74,13 @@ impl Ui {
             return None;
         }
         self.active_script()?.spotlight(state)
+    }
+
+    /// Returns the query that the caption of the tour or a lesson describes, even if the user has run others since.
+    pub(super) fn described_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
+        let script = self.active_script().filter(|script| script.origin != ScriptOrigin::File)?;
+        let id = script.last_query.filter(|_| self.spotlight(state).is_some())?;
+        state.queries.get(id)
     }
 
     /// Plays a script from its start.
@@ -467,6 +474,7 @@ impl Ui {
             return;
         };
 
+        script.last_query = ended.query(state).map(|query| query.id);
         script.end_query(&ended);
         if !ended.should_repeat
             && let Some(query) = ended.query(state)

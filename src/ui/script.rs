@@ -9,7 +9,7 @@ use crate::{
 };
 use kadscope_engine::{
     command::{Command, ScriptVariable},
-    dht::{Key, PeerId, Position, Timestamp},
+    dht::{Key, PeerId, Position, QueryId, Timestamp},
     event::{CommandId, CuePosition},
     format::list_names,
     session::CommandOutcome,
@@ -87,6 +87,8 @@ pub struct Script {
     pub(super) confirming_reveal: bool,
     /// The query that the script is running.
     pub(super) active_query: Option<ScriptQuery>,
+    /// The script's most recent query that has ended.
+    pub(super) last_query: Option<QueryId>,
     /// Whether the script has paused the queries and must resume them.
     pub(super) has_paused: bool,
     /// Whether the user has paused, stepped or resumed the queries, and so expects to see the results of that.
@@ -502,6 +504,7 @@ impl Script {
     /// Marks the query of the current cue as pending.
     pub(super) fn begin_query(&mut self) {
         self.is_user_stepping = false;
+        self.last_query = None;
         self.active_query = Some(ScriptQuery { cue_index: self.cue_index, ..ScriptQuery::default() });
     }
 

@@ -127,6 +127,19 @@ fn own_command_pauses_tour_and_enter_continues_it() {
 }
 
 #[test]
+fn continued_tour_shows_its_own_lookup_again() {
+    play_tour(start_tour("60", "7"), |session, number| {
+        if CAPTIONS[number - 1] == "it ended at the same nodes" {
+            pause_tour(session, "other");
+            session.assert_shows("“other”");
+            session.type_keys(key::ENTER);
+            session.wait_for_wrapped(CAPTIONS[number - 1]);
+            session.assert_shows("“greeting”");
+        }
+    });
+}
+
+#[test]
 fn suggested_command_continues_paused_tour() {
     let mut session = start_tour("60", "7");
     session.wait_for("put greeting hello   (press Enter to run it");
