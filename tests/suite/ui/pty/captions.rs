@@ -74,7 +74,9 @@ mod slow {
             }
             move_on(&mut session, &state);
         }
-        session.assert_shows("● n49");
+        // A row names its peer, its referrer and its chain. Which peer leads the chain depends on who responded first.
+        let screen = session.contents();
+        assert!(screen.lines().any(|line| node_names(line).skip(1).eq(["n22", "n22"])), "{screen}");
         session.terminate();
     }
 
