@@ -78,9 +78,11 @@ impl Ui {
 
     /// Returns the query that the caption of the tour or a lesson describes, even if the user has run others since.
     pub(super) fn described_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
-        let script = self.active_script().filter(|script| script.origin != ScriptOrigin::File)?;
-        let id = script.last_query.filter(|_| self.spotlight(state).is_some())?;
-        state.queries.get(id)
+        let script = self.active_script()?;
+        if script.origin == ScriptOrigin::File || self.spotlight(state).is_none() {
+            return None;
+        }
+        state.queries.get(script.last_query?)
     }
 
     /// Plays a script from its start.

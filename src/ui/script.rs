@@ -425,7 +425,7 @@ impl Script {
 
     /// Returns the variable that the current quiz asks for, once it accepts an answer.
     pub fn quiz(&self) -> Option<ScriptVariable> {
-        self.displayed_quiz().filter(|_| self.is_ready())
+        if self.is_ready() { self.displayed_quiz() } else { None }
     }
 
     /// Returns the variable that the caption asks for, also during a cooldown.
