@@ -87,7 +87,7 @@ pub struct Script {
     pub(super) confirming_reveal: bool,
     /// The query that the script is running.
     pub(super) active_query: Option<ScriptQuery>,
-    /// The script's most recent query that has ended.
+    /// The script's latest query, once it has ended.
     pub(super) last_query: Option<QueryId>,
     /// Whether the script has paused the queries and must resume them.
     pub(super) has_paused: bool,
@@ -428,7 +428,7 @@ impl Script {
         if self.is_ready() { self.displayed_quiz() } else { None }
     }
 
-    /// Returns the variable that the caption asks for, also during a cooldown.
+    /// Returns the variable that the caption asks for, even during a cooldown.
     pub fn displayed_quiz(&self) -> Option<ScriptVariable> {
         match self.current_cue()?.kind {
             CueKind::Quiz(variable, _) => Some(variable),

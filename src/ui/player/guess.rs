@@ -188,7 +188,7 @@ impl Guess {
         format!("{}.", self.format_result(demo))
     }
 
-    /// Returns the score and the step, for a picture that no longer shows the other choices.
+    /// Returns the score and the queried peers. It omits the other choices, which the next diagram may hide.
     pub(super) fn summary(&self, demo: &DemoNetwork) -> String {
         let correct = self.marked.iter().filter(|peer| self.is_correct(peer)).count();
         let score = match self.marked.len() {
@@ -199,7 +199,7 @@ impl Guess {
         format!("{score}{subject} queried {} ({})", self.describe_rule(), list_peers(demo, &self.solution))
     }
 
-    /// Returns the summary, followed by what decided against the other choices.
+    /// Returns the summary, followed by the deciding bit or the wrong guesses.
     fn format_result(&self, demo: &DemoNetwork) -> String {
         let wrong: Vec<PeerId> = self.marked.iter().copied().filter(|peer| !self.is_correct(peer)).collect();
         let correction = match self.decision() {

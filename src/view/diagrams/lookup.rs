@@ -62,7 +62,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
     draw_diagram(canvas, padded(area), scene, query)
 }
 
-/// Returns whether a script's caption and the diagram leave the sentences nothing to add.
+/// Returns whether a script's caption and the diagram make the narration redundant.
 fn is_described_by_caption(scene: &Scene, query: &Query) -> bool {
     if query.finished.is_some() {
         // The rows show who has the records, but not who the providers are.

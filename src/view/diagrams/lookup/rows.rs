@@ -96,13 +96,14 @@ impl<'a> Rows<'a> {
         }
         let distance_to = |peer: &PeerId| scene.state.peers.position(peer).distance(&lookup.target);
         peers.extend(records.into_iter().map(|(id, status)| PeerRow::unknown(id, distance_to(&id), status)));
-        let chain_ends = if scene.state.session.disjoint_paths { chain_ends(lookup) } else { Vec::new() };
+        let has_running_chains = scene.state.session.disjoint_paths && query.finished.is_none();
+        let chain_ends = if has_running_chains { chain_ends(lookup) } else { Vec::new() };
         for row in &mut peers {
             row.is_below_divider = boundary.is_some_and(|boundary| row.distance <= boundary);
             let starts_chain = scene.state.session.disjoint_paths && row.hop() == Some(1) && row.was_queried();
             let is_on_path = starts_chain || path.contains(&row.id);
             row.importance = if is_on_path { Importance::Path } else { row.base_importance(is_guessed) };
-            if query.finished.is_none() && chain_ends.contains(&row.id) {
+            if chain_ends.contains(&row.id) {
                 row.importance = row.importance.max(Importance::Notable);
             }
         }

@@ -96,7 +96,7 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
     session
 }
 
-/// Moves on from any state of a script. Guesses are wrong, which gets them the most feedback.
+/// Moves on from any state of a script. It guesses wrong on purpose, to trigger the longest feedback.
 pub(super) fn move_on(session: &mut Terminal, state: &ScriptState) {
     match state.invitation {
         Some(Invitation::AnswerQuiz) if state.caption().contains("hops") => {
