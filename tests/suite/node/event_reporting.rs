@@ -133,10 +133,10 @@ fn is_inspecting(demo: &DemoNetwork, peer: PeerId) -> bool {
 
 #[tokio::test]
 async fn record_list_matches_store_after_switching_nodes() {
-    let mut network = NodeHarness::demo(24, |config| {
+    // Republishing follows the clock, so a round must be cheap enough to end before the next one on a busy machine.
+    let mut network = NodeHarness::demo(12, |config| {
         config.k = 4;
-        config.record_ttl = Duration::from_secs(60);
-        config.republish_interval = Duration::from_secs(2);
+        config.republish_interval = Duration::from_secs(5);
     })
     .await;
     let keys: Vec<Key> = (0..6).map(|index| key(&format!("key {index}"))).collect();
@@ -145,6 +145,7 @@ async fn record_list_matches_store_after_switching_nodes() {
         network.run_ok(&line).await;
     }
 
+    let mut lists = BTreeSet::new();
     for key in [&keys[0], &keys[2], &keys[0]] {
         let holder = other_holder(&network, key);
         let switched_at = network.now();
@@ -173,7 +174,9 @@ async fn record_list_matches_store_after_switching_nodes() {
 
         let republished = count_records_received_after(&network.state, switched_at);
         assert!(republished > 0, "republished records should be visible in the list");
+        lists.insert(listed_records(&network.state));
     }
+    assert!(lists.len() > 1, "the nodes must hold different records, or a stale list would pass");
 }
 
 #[tokio::test]
