@@ -91,7 +91,7 @@ async fn real_nodes_hold_acknowledged_records() {
         [("copies greeting", "held by 3 of the 3 closest"), ("copies --providers film", "3 of the 3")]
     {
         let output = publisher.run_ok(line).await;
-        assert!(output.contains(expected), "{line}: {output}");
+        assert!(output.contains(expected), "{output}\n{:#?}", last_query(publisher).copies);
         assert!(!output.contains("unreachable"), "{line}: {output}");
     }
 
