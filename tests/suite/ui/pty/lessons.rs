@@ -320,7 +320,7 @@ fn lookup_lesson_names_the_bit_that_decided_a_wrong_guess() {
 
     // The next picture no longer has the peer that lost.
     session.type_keys(key::ENTER);
-    session.wait_for("press Enter to guess the next step");
+    session.wait_for_screen("the next guess", |screen| ScriptState::from_screen(screen).caption().ends_with("next?"));
     let caption = wait_for_invitation(&session).caption();
     assert_contains(&caption, GUESS_RESULT);
     assert!(!caption.contains("At bit"), "{caption}");
