@@ -66,8 +66,9 @@ fn direct_requests_use_the_connection_of_a_peer_that_cannot_be_dialed() {
     let firewalled = [1, 2].map(|host| Laptop::start(&lan, host, &["--no-mdns", "--peer", "10.99.0.3:4001"]));
     let session = firewalled[0].wait_for("session");
     let peer = session["peer"].as_str().expect("the session has a peer ID");
+    // A peer can be identified several times, but is inserted into the routing table only once.
     for _ in &firewalled {
-        open.wait_for("identified");
+        open.wait_for_line(r#""change":"inserted""#);
     }
     open.expect("put foo bar", "acknowledged by 2 of 2 peers");
 
