@@ -23,6 +23,8 @@ use query::RequestTotals;
 const MAX_FINISHED_QUERIES: usize = 500;
 /// Limit on the queries of upkeep among them, which would otherwise push out the user's within seconds.
 const MAX_FINISHED_UPKEEP_QUERIES: usize = 6;
+/// Limit on the queries that are examined for one event. A damaged log can have any number running.
+pub(super) const MAX_EXAMINED_QUERIES: usize = 100;
 
 /// A node's queries.
 #[derive(Clone, Debug, Default)]
@@ -99,6 +101,14 @@ impl Queries {
         let Some(query) = rpc.query.and_then(|id| self.get_mut(id)) else { return false };
         query.on_rpc(rpc, peers, node_step, now);
         true
+    }
+
+    /// Tells the latest lookups that `newcomer` has replaced `evicted` in the routing table.
+    pub(super) fn on_eviction(&mut self, evicted: PeerId, newcomer: PeerId) {
+        let latest = self.running.values_mut().rev().take(MAX_EXAMINED_QUERIES);
+        for lookup in latest.filter_map(|query| query.lookups.last_mut()) {
+            lookup.on_eviction(evicted, newcomer);
+        }
     }
 
     /// Records that some messages of the running queries were missed.

@@ -253,6 +253,39 @@ fn lookup_may_leave_behind_only_the_peers_that_were_slow() {
 }
 
 #[test]
+fn lookup_that_starts_during_an_eviction_may_use_either_peer() {
+    let evict_1_for_0 = |mut log: LookupLog| {
+        log.push(json!({
+            "event": "routing_changed", "change": "evicted", "peer": log.peer_id(0), "replaced": log.peer_id(1),
+            "cpl": 0, "connected": true,
+        }));
+        log
+    };
+    let start = |known: &[usize]| evict_1_for_0(closest_lookup(known));
+    let query = |log: LookupLog, ranks: &[usize]| log.requests(ranks).empty_responses(ranks);
+    let cases: [(&str, LookupLog, &[&str]); 9] = [
+        ("uses the newcomer", query(start(&[0, 2, 3]), &[0, 2, 3]), &[]),
+        ("uses the evicted peer", query(start(&[0, 2, 3]), &[1, 2, 3]), &[]),
+        ("skips another peer", query(start(&[0, 2, 3]), &[1, 3]), &["closer_known", "ended_early"]),
+        ("queries an unknown peer", query(start(&[0, 2]), &[0, 2, 5]), &["not_named"]),
+        ("exceeds alpha", query(start(&[0, 2, 3, 4]), &[0, 2, 3, 4]), &["too_many"]),
+        ("sends no request", start(&[0]), &["ended_early"]),
+        ("does not wait for the newcomer", start(&[0]).requests(&[0]), &["ended_early"]),
+        ("ignores a referral to the newcomer", start(&[0]).requests(&[1]).response(1, &[0]), &["ended_early"]),
+        (
+            "starts before the eviction",
+            evict_1_for_0(closest_lookup(&[0, 2]).requests(&[2])).empty_responses(&[2]),
+            &["closer_known", "ended_early"],
+        ),
+    ];
+
+    for (name, log, expected) in cases {
+        let rules: Vec<String> = log.violations(RuleSet::Libp2p).into_iter().map(|violation| violation.rule).collect();
+        assert_eq!(rules, expected, "{name}");
+    }
+}
+
+#[test]
 fn each_violation_is_reported_with_its_line_number() {
     let cases = [
         (

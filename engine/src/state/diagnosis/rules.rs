@@ -7,14 +7,15 @@ use crate::{
     event::LookupDetails,
     state::{
         Lookup, Query, State,
-        queries::lookup::{RuleSet, RuleViolation},
+        queries::{
+            MAX_EXAMINED_QUERIES,
+            lookup::{RuleSet, RuleViolation},
+        },
     },
 };
 
 /// The implementations whose lookup rules differ from libp2p-kad's, under the names that the manual gives them.
 const IMPLEMENTATIONS_WITH_UNKNOWN_RULES: [&str; 2] = ["js-libp2p", "go-libp2p"];
-/// Limit on the earlier queries that are examined when a query starts. A damaged log can have any number running.
-const MAX_EXAMINED_QUERIES: usize = 100;
 
 impl State {
     /// Returns the rules that this node's lookups are checked against.
