@@ -120,8 +120,8 @@ impl Kademlia {
     pub(in crate::node) fn resume(&mut self) {
         if let Some(paused_at) = self.pause.paused_at.take() {
             let now = Instant::now();
+            self.pacer.forbid_early_ends();
             for query in self.queries.values_mut() {
-                query.early_end = None;
                 for start in [&mut query.phase_started_at, &mut query.started_at] {
                     let time_paused = now.duration_since(paused_at.max(*start));
                     *start += time_paused;

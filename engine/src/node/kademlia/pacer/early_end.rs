@@ -5,17 +5,13 @@
 
 use std::{
     collections::{BTreeMap, HashSet},
-    task::Context,
+    time::SystemTime,
 };
 
-use kadscope_tap::FromHandler;
-use libp2p::{PeerId, kad::QueryId, swarm::ToSwarm};
+use libp2p::PeerId;
 
-use super::{Event, Kademlia};
-use crate::{
-    dht::{Distance, Key, Phase, Position, Rpc, SignedValue, name},
-    time_of_day,
-};
+use super::Action;
+use crate::dht::{Distance, Key, Phase, Position, Rpc, SignedValue, name};
 
 /// What a lookup must have found before it may leave slow peers behind.
 pub(in crate::node) enum Goal {
@@ -32,7 +28,7 @@ pub(in crate::node) enum Goal {
     /// A peer has responded, and the peer whose ID is the key has been discovered.
     TargetPeer,
     /// The peers that have responded take the query's record. Only the node can tell that, so it is asked with
-    /// [`Event::CouldStoreEarly`] once `quorum` peers have responded.
+    /// [`Action::TryStoring`] once `quorum` peers have responded.
     Store { quorum: usize, was_asked: bool },
 }
 
@@ -96,27 +92,22 @@ impl EarlyEnd {
         self.set_progress(peer, Progress::Failed);
     }
 
-    /// Notes the value or the providers in a response.
-    pub(super) fn on_response(&mut self, peer: PeerId, response: &FromHandler) {
-        match response {
-            FromHandler::GetRecordRes { record: Some(record), .. } => self.on_value(peer, &record.value),
-            FromHandler::GetProvidersRes { provider_peers, .. } => {
-                let has_other = provider_peers.iter().any(|provider| provider.node_id != self.local_peer);
-                if has_other && matches!(self.goal, Goal::Provider) {
-                    self.holders.insert(peer);
-                }
-            }
-            _ => {}
+    pub(super) fn on_providers(&mut self, peer: PeerId, mut providers: impl Iterator<Item = PeerId>) {
+        if matches!(self.goal, Goal::Provider) && providers.any(|provider| provider != self.local_peer) {
+            self.holders.insert(peer);
         }
     }
 
-    fn on_value(&mut self, peer: PeerId, found: &[u8]) {
+    pub(super) fn on_stored(&mut self) {
+        self.goal = Goal::AnyPeer;
+    }
+
+    pub(super) fn on_value(&mut self, peer: PeerId, found: &[u8], wall_clock: SystemTime) {
         let Goal::Value { value, .. } = &mut self.goal else { return };
         // Of an IPNS name, any peer may hold a newer record than all the others.
         self.is_in_doubt |= name::is_ipns(self.key.bytes())
             || value.get_or_insert_with(|| found.to_vec()) != found
-            || SignedValue::decode(&self.key, found)
-                .is_some_and(|signed| signed.flaw(Some(time_of_day::now())).is_some());
+            || SignedValue::decode(&self.key, found).is_some_and(|signed| signed.flaw(Some(wall_clock)).is_some());
         self.holders.insert(peer);
     }
 
@@ -178,58 +169,17 @@ impl EarlyEnd {
         }
         candidates.take(self.k).filter(|(_, progress)| *progress == Progress::Slow).map(|(peer, _)| *peer).collect()
     }
-}
 
-impl Kademlia {
-    /// Allows a query that has just started to end without its slow peers.
-    pub(in crate::node) fn allow_early_end(&mut self, id: QueryId, early_end: EarlyEnd) {
-        if let Some(query) = self.queries.get_mut(&id) {
-            query.early_end = Some(Box::new(early_end));
+    /// Returns how to end the lookup, if it need not wait any longer.
+    pub(super) fn poll_end(&mut self, is_widened: bool) -> Option<Action> {
+        let left_behind = self.peers_to_leave_behind();
+        if left_behind.is_empty() {
+            // kad's slots may be held by peers that are no longer among the closest, or have timed out.
+            return (is_widened && self.is_complete()).then_some(Action::End { left_behind });
         }
-    }
-
-    /// Answers [`Event::CouldStoreEarly`]: the query need not wait for its slow peers.
-    pub(in crate::node) fn store_early(&mut self, id: QueryId) {
-        if let Some(early_end) = self.early_end_mut(id) {
-            early_end.goal = Goal::AnyPeer;
-        }
-    }
-
-    pub(super) fn early_end_mut(&mut self, id: QueryId) -> Option<&mut EarlyEnd> {
-        self.queries.get_mut(&id)?.early_end.as_deref_mut()
-    }
-
-    /// Finishes the lookups that have a good result and are only waiting for slow peers.
-    pub(super) fn end_lookups_early(&mut self, cx: &mut Context<'_>) {
-        let mut ending = Vec::new();
-        for (id, query) in &mut self.queries {
-            let Some(early_end) = &mut query.early_end else { continue };
-            let peers = early_end.peers_to_leave_behind();
-            if peers.is_empty() {
-                // kad's slots may be held by peers that are no longer among the closest, or have timed out.
-                if query.widened.is_some() && early_end.is_complete() {
-                    query.early_end = None;
-                    ending.push((*id, peers));
-                }
-                continue;
-            }
-            if let Goal::Store { was_asked, .. } = &mut early_end.goal {
-                *was_asked = true;
-                let responders = early_end.closest_responders().collect();
-                let event = Event::CouldStoreEarly { id: *id, key: early_end.key.clone(), responders };
-                self.pending_events.push_back(ToSwarm::GenerateEvent(event));
-            } else {
-                query.early_end = None;
-                ending.push((*id, peers));
-            }
-        }
-
-        for (id, peers) in ending {
-            if !peers.is_empty() {
-                self.emit(Event::PeersLeftBehind { id, peers });
-            }
-            self.catch_up_and_finish(id, cx);
-        }
+        let Goal::Store { was_asked, .. } = &mut self.goal else { return Some(Action::End { left_behind }) };
+        *was_asked = true;
+        Some(Action::TryStoring { key: self.key.clone(), responders: self.closest_responders().collect() })
     }
 }
 
@@ -286,7 +236,7 @@ mod tests {
             let goal = Goal::Value { quorum: 2, value: own_copy.map(Vec::from) };
             let (mut lookup, _) = lookup(&Key::new(key), goal, &[]);
             for value in values {
-                lookup.on_value(PeerId::random(), value.as_bytes());
+                lookup.on_value(PeerId::random(), value.as_bytes(), SystemTime::UNIX_EPOCH);
             }
             assert_eq!(lookup.has_good_result(), is_good, "own copy {own_copy:?}, values {values:?}");
         }

@@ -1,4 +1,4 @@
-//! Queries the k closest peers at once while α requests of a lookup are overdue.
+//! Sends the extra requests of a widened lookup, and forges the events that keep kad in step with them.
 //!
 //! kad frees a slot only when its request fails, and ignores the peer from then on. So kad keeps waiting, and this
 //! module sends the next requests *ahead* of it. When kad gets to such a peer, its duplicate request is dropped, and it
@@ -82,18 +82,7 @@ impl Kademlia {
         self.queries.get_mut(&id)?.widened.as_deref_mut().filter(|widened| !widened.is_over)
     }
 
-    /// Sends the requests that overdue ones are holding up. kad must be idle.
-    pub(super) fn widen_lookups(&mut self, overdue: &HashMap<(QueryId, RpcKind), usize>) {
-        let Some(alpha) = self.widen_at else { return };
-        for (&(query, kind), _) in overdue.iter().filter(|(_, count)| **count >= alpha) {
-            let Some(early_end) = self.queries.get(&query).and_then(|query| query.early_end.as_ref()) else { continue };
-            for peer in early_end.next_peers(|peer| self.requests.contains_key(&RequestId { query, peer, kind })) {
-                self.send_ahead(RequestId { query, peer, kind });
-            }
-        }
-    }
-
-    fn send_ahead(&mut self, id: RequestId) {
+    pub(super) fn send_ahead(&mut self, id: RequestId) {
         let Some(event) = self.rebuild_request(id.query, id.kind) else { return };
         let Some(query) = self.queries.get_mut(&id.query) else { return };
         let widened = query.widened.get_or_insert_with(|| {
@@ -234,7 +223,7 @@ impl Kademlia {
     }
 
     /// Tells kad that a request has failed. The tap is bypassed, so it still reports what really happens.
-    pub(super) fn free_slot(&mut self, id: RequestId) {
+    fn free_slot(&mut self, id: RequestId) {
         let Some(error) = request_error(id) else { return };
         self.kad_mut().on_connection_handler_event(id.peer, ConnectionId::new_unchecked(0), error);
         if let Some(widened) = self.widened_mut(id.query) {

@@ -1,0 +1,125 @@
+//! Decides when a request has become slow.
+//!
+//! A slow request stays open, and kad uses its response like any other. Slowness only allows a lookup that already has
+//! a good result to end without it (see `early_end`).
+//!
+//! On a fast network, a request is *overdue* well before it is slow. That is enough to widen a lookup,
+//! and enough to count as slow if the peer has been silent since its last slow request.
+
+use std::{collections::VecDeque, time::Duration};
+
+use kadscope_tap::internal::push_bounded;
+use libp2p::PeerId;
+
+use crate::node::SlowAfter;
+
+/// The number of recent response times to keep. A few lookups replace all of them when the network changes.
+const MAX_SAMPLES: usize = 50;
+/// Both thresholds are this multiple of the median.
+const MEDIAN_FACTOR: u32 = 4;
+/// That multiple leaves room for a dial, so a sample that already includes one is divided by this.
+const DIAL_FACTOR: u32 = 2;
+/// The lowest automatic threshold for a slow request. On a fast network, a lost packet would otherwise be enough.
+const MIN_SLOW: Duration = Duration::from_secs(1);
+/// The lowest threshold for an overdue request. A false alarm costs only a few requests.
+const MIN_OVERDUE: Duration = Duration::from_millis(200);
+const MAX_SILENT_PEERS: usize = 200;
+
+pub(super) struct Thresholds {
+    setting: SlowAfter,
+    /// The durations of recent successful requests.
+    samples: VecDeque<Duration>,
+    median: Option<Duration>,
+    /// The peers that have not been heard since a request to them became slow. This is `None` for a demo node.
+    silent: Option<VecDeque<PeerId>>,
+}
+
+impl Thresholds {
+    pub(super) fn new(setting: SlowAfter, remembers_silent_peers: bool) -> Self {
+        let silent = remembers_silent_peers.then(VecDeque::new);
+        Self { setting, samples: VecDeque::new(), median: None, silent }
+    }
+
+    pub(super) fn on_heard(&mut self, peer: &PeerId) {
+        if let Some(silent) = &mut self.silent {
+            silent.retain(|other| other != peer);
+        }
+    }
+
+    pub(super) fn on_slow(&mut self, peer: PeerId) {
+        if let Some(silent) = self.silent.as_mut().filter(|silent| !silent.contains(&peer)) {
+            push_bounded(silent, peer, MAX_SILENT_PEERS);
+        }
+    }
+
+    fn is_silent(&self, peer: &PeerId) -> bool {
+        self.silent.as_ref().is_some_and(|silent| silent.contains(peer))
+    }
+
+    /// Learns from a response that a query was still waiting for. A peer that wakes up sends many late ones at once.
+    pub(super) fn on_response(&mut self, elapsed: Duration, needed_dial: bool) {
+        if self.setting != SlowAfter::Auto {
+            return;
+        }
+        let sample = if needed_dial { elapsed / DIAL_FACTOR } else { elapsed };
+        push_bounded(&mut self.samples, sample, MAX_SAMPLES);
+        let mut sorted = Vec::from(self.samples.clone());
+        sorted.sort_unstable();
+        self.median = Some(sorted[(sorted.len() - 1) / 2]);
+    }
+
+    /// This is `None` unless the threshold is automatic and a peer has responded. A slow request is always overdue.
+    pub(super) fn overdue_after(&self) -> Option<Duration> {
+        Some((self.median? * MEDIAN_FACTOR).max(MIN_OVERDUE))
+    }
+
+    pub(super) fn slow_after(&self, peer: &PeerId) -> Option<Duration> {
+        match self.setting {
+            SlowAfter::Off => None,
+            SlowAfter::Fixed(threshold) => Some(threshold),
+            SlowAfter::Auto if self.is_silent(peer) => self.overdue_after(),
+            SlowAfter::Auto => Some(self.overdue_after()?.max(MIN_SLOW)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::peer;
+
+    /// Returns after how many milliseconds a request is overdue, and slow.
+    fn thresholds_after(millis: impl IntoIterator<Item = u64>) -> Option<(u128, u128)> {
+        let mut thresholds = Thresholds::new(SlowAfter::Auto, true);
+        for sample in millis {
+            thresholds.on_response(Duration::from_millis(sample), false);
+        }
+        Some((thresholds.overdue_after()?.as_millis(), thresholds.slow_after(&peer(1))?.as_millis()))
+    }
+
+    #[test]
+    fn thresholds_need_a_response_and_have_a_floor() {
+        assert_eq!(thresholds_after([]), None);
+        assert_eq!(thresholds_after([10]), Some((200, 1_000)));
+        assert_eq!(thresholds_after([600]), Some((2_400, 2_400)));
+    }
+
+    #[test]
+    fn time_for_a_dial_is_allowed_only_once() {
+        let mut thresholds = Thresholds::new(SlowAfter::Auto, true);
+        thresholds.on_response(Duration::from_millis(600), true);
+        assert_eq!(thresholds.slow_after(&peer(1)), Some(Duration::from_millis(1_200)));
+    }
+
+    #[test]
+    fn slow_minority_does_not_raise_the_thresholds() {
+        assert_eq!(thresholds_after([10, 10, 4_500].repeat(10)), Some((200, 1_000)));
+        assert_eq!(thresholds_after([10, 4_500]), Some((200, 1_000)));
+    }
+
+    #[test]
+    fn thresholds_follow_a_change_of_network() {
+        assert_eq!(thresholds_after([3_000; 50].into_iter().chain([10; 30])), Some((200, 1_000)));
+        assert_eq!(thresholds_after([10; 50].into_iter().chain([500; 30])), Some((2_000, 2_000)));
+    }
+}

@@ -1,0 +1,75 @@
+//! Gives the pacer the time and the contents of responses, and takes the actions that it returns.
+
+use std::{future::Future as _, task::Context};
+
+use kadscope_tap::FromHandler;
+use libp2p::{PeerId, kad::QueryId};
+use tokio::time::{Instant, sleep_until};
+
+use super::{
+    EarlyEnd, Event, Kademlia, RequestId,
+    pacer::{Action, Decisions},
+};
+use crate::time_of_day;
+
+impl Kademlia {
+    /// Allows a query that has just started to end without its slow peers.
+    pub(in crate::node) fn allow_early_end(&mut self, id: QueryId, early_end: EarlyEnd) {
+        self.pacer.allow_early_end(id, early_end);
+    }
+
+    /// Answers [`Event::CouldStoreEarly`]: the query need not wait for its slow peers.
+    pub(in crate::node) fn store_early(&mut self, id: QueryId) {
+        self.pacer.on_stored(id);
+    }
+
+    pub(super) fn pass_records_to_pacer(&mut self, peer: PeerId, event: &FromHandler) {
+        match event {
+            FromHandler::GetRecordRes { query_id, record: Some(record), .. } => {
+                self.pacer.on_value(*query_id, peer, &record.value, time_of_day::now());
+            }
+            FromHandler::GetProvidersRes { query_id, provider_peers, .. } => {
+                self.pacer.on_providers(*query_id, peer, provider_peers.iter().map(|provider| provider.node_id));
+            }
+            _ => {}
+        }
+    }
+
+    /// kad must be idle, so that it has reported everything that the lookups have received.
+    pub(super) fn poll_pacer(&mut self, cx: &mut Context<'_>) {
+        if self.is_paused() {
+            return;
+        }
+        let Decisions { mut actions, next_poll } = self.pacer.poll(Instant::now());
+        match next_poll {
+            Some(deadline) => self.wake_at(deadline, cx),
+            None => self.pacer_timer = None,
+        }
+
+        // Ending a lookup polls kad, which may also advance the others.
+        actions.sort_by_key(|(_, action)| matches!(action, Action::End { .. }));
+        for (id, action) in actions {
+            match action {
+                Action::ReportSlow(peer) => self.emit(Event::RequestSlow { id, peer }),
+                Action::SendAhead { peer, kind } => self.send_ahead(RequestId { query: id, peer, kind }),
+                Action::TryStoring { key, responders } => self.emit(Event::CouldStoreEarly { id, key, responders }),
+                Action::End { left_behind } => {
+                    if !left_behind.is_empty() {
+                        self.emit(Event::PeersLeftBehind { id, peers: left_behind });
+                    }
+                    self.catch_up_and_finish(id, cx);
+                }
+            }
+        }
+    }
+
+    fn wake_at(&mut self, deadline: Instant, cx: &mut Context<'_>) {
+        let timer = self.pacer_timer.get_or_insert_with(|| Box::pin(sleep_until(deadline)));
+        if timer.deadline() != deadline {
+            timer.as_mut().reset(deadline);
+        }
+        if timer.as_mut().poll(cx).is_ready() {
+            cx.waker().wake_by_ref();
+        }
+    }
+}
