@@ -218,6 +218,7 @@ impl Peers {
     ) {
         match result {
             Ok(rtt) => {
+                ctx.kademlia_mut().on_pong(peer, connection, rtt);
                 if let Some(connected) = self.connected.get_mut(&peer) {
                     connected.last_pong = Some(Instant::now());
                 }

@@ -12,7 +12,7 @@ use kadscope_engine::{
 use super::restarts::Machine;
 use crate::common::{NodeHarness, assertions::assert_contains, key, wait::Deadline};
 
-fn holds(state: &State, name: &str, value: &str) -> bool {
+pub(super) fn holds(state: &State, name: &str, value: &str) -> bool {
     state.records.find_value(&key(name)).is_some_and(|record| record.value.as_deref() == Some(value.as_bytes()))
 }
 
@@ -21,7 +21,7 @@ async fn start_node() -> NodeHarness {
 }
 
 /// Connects two nodes, and waits until each knows that the other is a server.
-async fn connect(from: &mut NodeHarness, to: &mut NodeHarness) {
+pub(super) async fn connect(from: &mut NodeHarness, to: &mut NodeHarness) {
     from.run_ok(&format!("dial {}", to.address())).await;
     let ids = [to.state.session.peer, from.state.session.peer];
     for (node, peer) in [from, to].into_iter().zip(ids) {

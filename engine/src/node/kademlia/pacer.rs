@@ -3,6 +3,8 @@
 //! [`Pacer`] does no I/O and reads no clock. It is given the events of queries and the time, and returns [`Action`]s.
 
 mod early_end;
+#[cfg(test)]
+mod tests;
 mod thresholds;
 
 pub(in crate::node) use early_end::{EarlyEnd, Goal};
@@ -17,7 +19,7 @@ use tokio::time::Instant;
 
 use crate::{
     dht::{Key, PEER_TIMEOUT, Phase, Rpc, RpcKind},
-    node::SlowAfter,
+    node::{SlowAfter, round_trips::RoundTrips},
 };
 use thresholds::Thresholds;
 
@@ -172,12 +174,12 @@ impl Pacer {
     }
 
     /// Every response that has arrived must have been passed in, or a lookup could end without the peers in it.
-    pub(super) fn poll(&mut self, now: Instant) -> Decisions {
+    pub(super) fn poll(&mut self, round_trips: &RoundTrips, now: Instant) -> Decisions {
         let mut decisions = Decisions::default();
         for (&id, query) in &mut self.queries {
             let mut overdue: Vec<RpcKind> = Vec::new();
             for (&peer, request) in query.awaited.iter_mut().filter(|(_, request)| request.kind != RpcKind::PutValue) {
-                let slow_after = self.thresholds.slow_after(&peer);
+                let slow_after = self.thresholds.slow_after(&peer, round_trips.get(&peer), request.needs_dial);
                 if !request.is_slow && decisions.has_reached(request, slow_after, now) {
                     request.is_slow = true;
                     self.thresholds.on_slow(peer);

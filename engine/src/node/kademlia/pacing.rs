@@ -1,9 +1,9 @@
-//! Gives the pacer the time and the contents of responses, and takes the actions that it returns.
+//! Gives the pacer the time, the round trips and the contents of responses, and takes the actions that it returns.
 
-use std::{future::Future as _, task::Context};
+use std::{future::Future as _, task::Context, time::Duration};
 
 use kadscope_tap::FromHandler;
-use libp2p::{PeerId, kad::QueryId};
+use libp2p::{PeerId, kad::QueryId, swarm::ConnectionId};
 use tokio::time::{Instant, sleep_until};
 
 use super::{
@@ -13,6 +13,16 @@ use super::{
 use crate::time_of_day;
 
 impl Kademlia {
+    pub(in crate::node) fn on_pong(&mut self, peer: PeerId, connection: ConnectionId, round_trip: Duration) {
+        if self.connections.newest(&peer) == Some(connection) || self.round_trip(&peer).is_none() {
+            self.round_trips.add_sample(peer, connection, round_trip);
+        }
+    }
+
+    pub(in crate::node) fn round_trip(&self, peer: &PeerId) -> Option<Duration> {
+        self.round_trips.get(peer)
+    }
+
     /// Allows a query that has just started to end without its slow peers.
     pub(in crate::node) fn allow_early_end(&mut self, id: QueryId, early_end: EarlyEnd) {
         self.pacer.allow_early_end(id, early_end);
@@ -40,7 +50,7 @@ impl Kademlia {
         if self.is_paused() {
             return;
         }
-        let Decisions { mut actions, next_poll } = self.pacer.poll(Instant::now());
+        let Decisions { mut actions, next_poll } = self.pacer.poll(&self.round_trips, Instant::now());
         match next_poll {
             Some(deadline) => self.wake_at(deadline, cx),
             None => self.pacer_timer = None,

@@ -11,7 +11,7 @@ use std::{collections::VecDeque, time::Duration};
 use kadscope_tap::internal::push_bounded;
 use libp2p::PeerId;
 
-use crate::node::SlowAfter;
+use crate::node::{SlowAfter, round_trips::Wait};
 
 /// The number of recent response times to keep. A few lookups replace all of them when the network changes.
 const MAX_SAMPLES: usize = 50;
@@ -23,6 +23,10 @@ const DIAL_FACTOR: u32 = 2;
 const MIN_SLOW: Duration = Duration::from_secs(1);
 /// The lowest threshold for an overdue request. A false alarm costs only a few requests.
 const MIN_OVERDUE: Duration = Duration::from_millis(200);
+/// A request takes two round trips: one to open its stream, and one for the response.
+const SLOW_ROUND_TRIPS: u32 = 4;
+/// A TCP dial and its handshake take this many more.
+const DIAL_ROUND_TRIPS: u32 = 4;
 const MAX_SILENT_PEERS: usize = 200;
 
 pub(super) struct Thresholds {
@@ -73,12 +77,15 @@ impl Thresholds {
         Some((self.median? * MEDIAN_FACTOR).max(MIN_OVERDUE))
     }
 
-    pub(super) fn slow_after(&self, peer: &PeerId) -> Option<Duration> {
+    pub(super) fn slow_after(&self, peer: &PeerId, round_trip: Option<Duration>, needs_dial: bool) -> Option<Duration> {
         match self.setting {
             SlowAfter::Off => None,
             SlowAfter::Fixed(threshold) => Some(threshold),
             SlowAfter::Auto if self.is_silent(peer) => self.overdue_after(),
-            SlowAfter::Auto => Some(self.overdue_after()?.max(MIN_SLOW)),
+            SlowAfter::Auto => {
+                let round_trips = SLOW_ROUND_TRIPS + if needs_dial { DIAL_ROUND_TRIPS } else { 0 };
+                Some(Wait { at_least: self.overdue_after()?.max(MIN_SLOW), round_trips }.given(round_trip))
+            }
         }
     }
 }
@@ -94,7 +101,7 @@ mod tests {
         for sample in millis {
             thresholds.on_response(Duration::from_millis(sample), false);
         }
-        Some((thresholds.overdue_after()?.as_millis(), thresholds.slow_after(&peer(1))?.as_millis()))
+        Some((thresholds.overdue_after()?.as_millis(), thresholds.slow_after(&peer(1), None, false)?.as_millis()))
     }
 
     #[test]
@@ -108,7 +115,7 @@ mod tests {
     fn time_for_a_dial_is_allowed_only_once() {
         let mut thresholds = Thresholds::new(SlowAfter::Auto, true);
         thresholds.on_response(Duration::from_millis(600), true);
-        assert_eq!(thresholds.slow_after(&peer(1)), Some(Duration::from_millis(1_200)));
+        assert_eq!(thresholds.slow_after(&peer(1), None, false), Some(Duration::from_millis(1_200)));
     }
 
     #[test]

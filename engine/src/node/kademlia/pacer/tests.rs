@@ -1,0 +1,123 @@
+//! Plays lookups among near peers and one other, without a network.
+
+use libp2p::{
+    kad::{self, store::MemoryStore},
+    swarm::ConnectionId,
+};
+
+use super::*;
+use crate::{dht::Direction, testing::peer};
+use Ending::{Complete, LeftBehindAt};
+
+const SENT: Phase = Phase::Asked { after_dial: false };
+const RESPONDED: Phase = Phase::Answered { closer: Vec::new(), unroutable: 0 };
+/// The response time of a peer that is asleep, in milliseconds.
+const NEVER: u64 = 60_000;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Ending {
+    Complete,
+    /// The lookup ended without the peer after this many milliseconds.
+    LeftBehindAt(u128),
+}
+
+struct Scenario {
+    pacer: Pacer,
+    round_trips: RoundTrips,
+    id: QueryId,
+    now: Instant,
+}
+
+impl Scenario {
+    /// `pings` are the round trips of peer 1 in milliseconds. Peers 2 and 3 are near.
+    fn new(slow_after: SlowAfter, alpha: usize, pings: &[u64]) -> Self {
+        let mut round_trips = RoundTrips::default();
+        for &millis in pings {
+            round_trips.add_sample(peer(1), ConnectionId::new_unchecked(1), Duration::from_millis(millis));
+        }
+        let id = kad::Behaviour::new(peer(0), MemoryStore::new(peer(0))).get_closest_peers(peer(0));
+        Self { pacer: Pacer::new(slow_after, alpha, true), round_trips, id, now: Instant::now() }
+    }
+
+    fn rpc(&mut self, peer: PeerId, phase: Phase) {
+        let kind = RpcKind::FindNode;
+        let rpc =
+            Rpc { direction: Direction::Out, kind, phase, peer, key: None, query: None, late: false, reply: None };
+        self.pacer.on_rpc(self.id, &rpc, self.now);
+    }
+
+    /// Starts a lookup, and lets the near peers respond.
+    fn start(&mut self, known: &[PeerId], first_phase: Phase) {
+        self.pacer.on_phase_started(self.id);
+        self.pacer.allow_early_end(self.id, EarlyEnd::new(peer(0), &Key::new("a"), 20, Goal::AnyPeer, known));
+        self.rpc(peer(1), first_phase);
+        for near in [peer(2), peer(3)] {
+            self.rpc(near, SENT);
+            self.rpc(near, RESPONDED);
+        }
+    }
+
+    /// Advances to the next actions. Returns none if `limit` comes first.
+    fn next_actions(&mut self, limit: Instant) -> Vec<Action> {
+        loop {
+            let Decisions { actions, next_poll } = self.pacer.poll(&self.round_trips, self.now);
+            if !actions.is_empty() || self.now == limit {
+                return actions.into_iter().map(|(_, action)| action).collect();
+            }
+            self.now = next_poll.map_or(limit, |next| next.min(limit));
+        }
+    }
+
+    fn look_up(&mut self, first_phase: Phase, response_millis: u64) -> Ending {
+        let started_at = self.now;
+        self.start(&[], first_phase);
+        let actions = self.next_actions(started_at + Duration::from_millis(response_millis));
+        if response_millis != NEVER {
+            self.pacer.on_heard(&peer(1));
+        }
+        if actions.is_empty() {
+            self.rpc(peer(1), RESPONDED);
+            return Complete;
+        }
+        assert_eq!(actions, [Action::ReportSlow(peer(1)), Action::End { left_behind: vec![peer(1)] }]);
+        LeftBehindAt((self.now - started_at).as_millis())
+    }
+}
+
+#[test]
+fn lookup_waits_as_long_as_the_round_trip_of_its_peer_requires() {
+    // Each row has the pings, and then the response time and the ending of consecutive lookups.
+    for (name, pings, first_phase, lookups) in [
+        ("near", &[1][..], SENT, &[(2, Complete), (900, Complete)][..]),
+        ("distant", &[600], SENT, &[(1_200, Complete), (2_300, Complete)]),
+        ("distant, with a dial", &[600], Phase::Dialing, &[(3_600, Complete), (NEVER, LeftBehindAt(4_800))]),
+        ("sleeping", &[1], SENT, &[(NEVER, LeftBehindAt(1_000)), (NEVER, LeftBehindAt(200))]),
+        ("waking", &[1, 9_000], SENT, &[(9_000, LeftBehindAt(1_000)), (900, Complete), (NEVER, LeftBehindAt(1_000))]),
+        ("distant sleeper", &[600], SENT, &[(NEVER, LeftBehindAt(2_400)), (NEVER, LeftBehindAt(200))]),
+        ("distant, waking", &[600, 9_000], SENT, &[(9_000, LeftBehindAt(2_400)), (1_200, Complete)]),
+        ("first contact", &[], Phase::Dialing, &[(3_600, LeftBehindAt(1_000))]),
+        ("delays its pings", &[19_000], SENT, &[(NEVER, LeftBehindAt(8_000))]),
+    ] {
+        let mut scenario = Scenario::new(SlowAfter::Auto, 3, pings);
+        for &(response_millis, expected) in lookups {
+            assert_eq!(scenario.look_up(first_phase.clone(), response_millis), expected, "{name}");
+        }
+    }
+}
+
+#[test]
+fn fixed_threshold_ignores_the_round_trip() {
+    let mut scenario = Scenario::new(SlowAfter::Fixed(Duration::from_millis(500)), 3, &[600]);
+    assert_eq!(scenario.look_up(SENT, 1_200), LeftBehindAt(500));
+}
+
+#[test]
+fn distant_peer_does_not_hold_up_the_next_request() {
+    let mut scenario = Scenario::new(SlowAfter::Auto, 1, &[600]);
+    let started_at = scenario.now;
+    scenario.start(&[peer(4)], SENT);
+
+    let actions = scenario.next_actions(started_at + PEER_TIMEOUT);
+    assert_eq!(actions, [Action::SendAhead { peer: peer(4), kind: RpcKind::FindNode }]);
+    assert_eq!(scenario.now - started_at, Duration::from_millis(200));
+}

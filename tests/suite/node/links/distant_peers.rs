@@ -1,0 +1,48 @@
+//! Tests of regular nodes, one of which is much farther away than the others.
+
+use std::time::Duration;
+
+use kadscope_engine::{dht::NodeEvent, event::Event, node::link::Paths};
+
+use crate::{
+    common::{NodeHarness, assertions::assert_not_contains, static_network::random_identity},
+    node::upkeep::{connect, holds},
+};
+
+/// A request takes two of these, which is longer than a near peer may take.
+const ROUND_TRIP: Duration = Duration::from_millis(700);
+
+/// Starts a distant peer that dials `node`, and waits until `node` has measured it.
+async fn join_distant_peer(node: &mut NodeHarness) -> NodeHarness {
+    let (_, _, address) = random_identity();
+    let paths = Paths::new(1);
+    paths.set_latency(ROUND_TRIP);
+    let mut distant = NodeHarness::start_isolated(|config| {
+        config.link = Some(paths.register_node(&address));
+        config.listen = vec![address];
+    })
+    .await;
+    connect(&mut distant, node).await;
+
+    let id = distant.state.session.peer;
+    let is_measurement = |event: &Event| matches!(event, Event::Node(NodeEvent::Rtt { peer, .. }) if *peer == id);
+    node.wait_until(|node| node.events.iter().any(is_measurement)).await;
+    distant
+}
+
+#[tokio::test]
+async fn lookups_include_a_distant_minority() {
+    let mut node = NodeHarness::start_in_memory(|_| {}).await;
+    let mut near_peers = Vec::new();
+    for _ in 0..3 {
+        let mut near = NodeHarness::start_in_memory(|_| {}).await;
+        connect(&mut near, &mut node).await;
+        near_peers.push(near);
+    }
+    node.assert_succeeds("closest a", "3 found").await;
+    let mut distant = join_distant_peer(&mut node).await;
+
+    assert_not_contains(&node.run_ok("closest a").await, "Did not wait");
+    node.assert_succeeds("put a hello", "acknowledged by 4 of 4").await;
+    distant.wait_for_state(|state| holds(state, "a", "hello")).await;
+}
