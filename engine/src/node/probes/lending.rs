@@ -1,7 +1,7 @@
 //! Lets a client borrow the node's connection to a peer that accepts no second one. The peer may be behind a firewall,
 //! or be Kubo, whose 8 connections per IPv4 address a class behind a single router quickly uses up.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, time::Duration};
 
 use libp2p::request_response::{self, OutboundRequestId};
 use tokio::sync::{mpsc, oneshot};
@@ -20,6 +20,7 @@ pub(super) struct ConnectionInfo {
     pub(super) address: Multiaddr,
     pub(super) direction: Direction,
     pub(super) identified: Option<IdentifyInfo>,
+    pub(super) round_trip: Option<Duration>,
 }
 
 type ResponseSender = oneshot::Sender<Result<Response, Failure>>;
@@ -62,6 +63,7 @@ impl Loans {
 
     pub(super) fn on_request(&mut self, ctx: &mut Context, peers: &Peers, LoanRequest { peer, kind }: LoanRequest) {
         let Some(connected) = peers.connected().get(&peer) else { return };
+        let round_trip = ctx.kademlia().round_trip(&peer);
         let Some(behaviour) = ctx.swarm.behaviour_mut().lent.as_mut() else { return };
 
         match kind {
@@ -71,6 +73,7 @@ impl Loans {
                     address,
                     direction: connected.direction,
                     identified: connected.identified.clone(),
+                    round_trip,
                 });
             }
             LoanKind::Send(request, reply_tx) => {

@@ -28,6 +28,7 @@ use crate::{
     node::{
         message_size::{MAX_KEPT_CLOSER_PEERS, MAX_KEPT_PROVIDERS},
         peers::{SourcedAddress, dial_failure_answer},
+        round_trips::Wait,
         timing::{lenient_sleep, lenient_timeout},
         wire,
     },
@@ -40,13 +41,14 @@ const AGENT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The timeout for reading a whole table. Without it, a peer that delays each response could take half an hour.
 const TABLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for checking a peer that did not confirm a stored value. It is short because the user is waiting.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+const CHECK_TIMEOUT: Wait = Wait { at_least: Duration::from_secs(5), round_trips: 12 };
 /// How long a dial is preferred to the connection that the peer has opened, perhaps from behind a firewall.
-const FIRST_DIAL_HEAD_START: Duration = Duration::from_secs(1);
+/// A TCP dial takes four round trips.
+const FIRST_DIAL_HEAD_START: Wait = Wait { at_least: Duration::from_secs(1), round_trips: 6 };
 /// The same for a peer that has accepted a connection before, and is more likely to be far away.
-const REDIAL_HEAD_START: Duration = Duration::from_secs(5);
+const REDIAL_HEAD_START: Wait = Wait { at_least: Duration::from_secs(5), ..FIRST_DIAL_HEAD_START };
 /// How long a peer gets to show that it responds on the node's connection.
-const BORROW_TIMEOUT: Duration = Duration::from_secs(2);
+const BORROW_TIMEOUT: Wait = Wait { at_least: Duration::from_secs(2), round_trips: 4 };
 
 /// Sends requests to one peer, and emits an event for each message and result.
 pub(in crate::node) struct Requester {
@@ -141,8 +143,9 @@ impl Requester {
 
     /// Checks whether the peer holds `expected` under `key`.
     pub(in crate::node) async fn check_value(&self, key: &Key, expected: &[u8]) -> StoreCheck {
+        let limit = CHECK_TIMEOUT.given(self.round_trip().await);
         let Some(Ok(Exchange { response, .. })) =
-            lenient_timeout(CHECK_TIMEOUT, self.connect_and_request(RpcKind::GetValue, key)).await
+            lenient_timeout(limit, self.connect_and_request(RpcKind::GetValue, key)).await
         else {
             return StoreCheck::Unknown;
         };
@@ -154,6 +157,10 @@ impl Requester {
             Some(_) => StoreCheck::Different,
             None => StoreCheck::Missing,
         }
+    }
+
+    async fn round_trip(&self) -> Option<Duration> {
+        self.config.lender.connection_info(self.route.peer()?).await?.round_trip
     }
 
     async fn connect(&self) -> Result<Client, Failure> {
@@ -183,7 +190,7 @@ impl Requester {
             Direction::In => FIRST_DIAL_HEAD_START,
             Direction::Out => REDIAL_HEAD_START,
         };
-        lenient_sleep(head_start).await;
+        lenient_sleep(head_start.given(connection.round_trip)).await;
         self.borrow().await
     }
 
@@ -191,7 +198,7 @@ impl Requester {
     async fn borrow(&self) -> Option<Client> {
         let mut client = Client::borrow(&self.config, self.route.peer()?).await?;
         let request = client.send_request(RpcKind::FindNode, Key::new(client.peer.to_bytes()));
-        lenient_timeout(BORROW_TIMEOUT, request).await?.ok()?;
+        lenient_timeout(BORROW_TIMEOUT.given(self.round_trip().await), request).await?.ok()?;
         Some(client)
     }
 

@@ -46,3 +46,12 @@ async fn lookups_include_a_distant_minority() {
     node.assert_succeeds("put a hello", "acknowledged by 4 of 4").await;
     distant.wait_for_state(|state| holds(state, "a", "hello")).await;
 }
+
+#[tokio::test]
+async fn direct_request_waits_for_the_dial_to_a_distant_peer() {
+    let mut node = NodeHarness::start_in_memory(|_| {}).await;
+    let distant = join_distant_peer(&mut node).await;
+
+    let result = node.run_ok(&format!("ask {} a", distant.state.session.peer)).await;
+    assert_not_contains(&result, "the open one was used");
+}
