@@ -20,7 +20,7 @@ use kadscope_engine::{
     data,
     dht::{Failure, Timestamp, plain_error_message},
     format::describe_io_error,
-    node::HANDOVER_TIMEOUT,
+    node::MAX_PEER_WAIT,
     recording::OpenError,
     session::{self, Hub, RecordingOptions, Session, Signal, StopWork},
 };
@@ -168,7 +168,7 @@ pub(crate) async fn finish_session(task: JoinHandle<Result<(), session::Error>>,
 pub(crate) async fn join_node(task: JoinHandle<Result<(), session::Error>>, hub: &Hub) -> Result<(), Error> {
     let limit = match hub.stop_work() {
         StopWork::Nothing => SHUTDOWN_TIMEOUT,
-        StopWork::Handover => SHUTDOWN_TIMEOUT + HANDOVER_TIMEOUT,
+        StopWork::Handover => SHUTDOWN_TIMEOUT + MAX_PEER_WAIT,
         StopWork::Save => SAVE_TIMEOUT,
     };
     match timeout(limit, task).await {

@@ -6,14 +6,12 @@ use futures::StreamExt as _;
 use libp2p::{identify, kad, multiaddr::Protocol, swarm::SwarmEvent};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::{Node, behaviour::BehaviourEvent};
+use super::{Node, behaviour::BehaviourEvent, round_trips::Wait};
 use crate::dht::{Mode, Multiaddr, PeerId};
 
-/// How long a stopping node may take to hand its values over to its peers.
-pub const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long after an announcement a node keeps running. `ADD_PROVIDER` has no response, so its query ends before the
-/// stream is even open. This allows for a round trip across the world.
-const ANNOUNCEMENT_LINGER: Duration = Duration::from_millis(400);
+/// stream is even open.
+const ANNOUNCEMENT_LINGER: Wait = Wait { at_least: Duration::from_millis(400), round_trips: 3 };
 /// How long a node waits for its goodbye to be sent to all peers. Opening its stream takes a round trip.
 const GOODBYE_TIMEOUT: Duration = Duration::from_millis(400);
 /// How long the tasks of the connections get to send what has been written to them, or to close.
@@ -33,8 +31,16 @@ impl Node {
     /// Sends this node's values to the closest peers that lack them, as far as time allows.
     async fn hand_over_values(&mut self) {
         self.queries.stop_upkeep(&mut self.ctx);
-        let deadline = Instant::now() + HANDOVER_TIMEOUT;
-        while self.queries.upkeep().is_some_and(|upkeep| upkeep.is_handing_over()) && Instant::now() < deadline {
+        let started_at = Instant::now();
+        let mut deadline = started_at;
+        while let Some(upkeep) = self.queries.upkeep().filter(|upkeep| upkeep.is_handing_over()) {
+            // A newcomer may have been measured in the meantime.
+            if Instant::now() >= deadline {
+                deadline = started_at + upkeep.handover_timeout(&mut self.ctx);
+            }
+            if Instant::now() >= deadline {
+                break;
+            }
             tokio::select! {
                 event = self.ctx.swarm.select_next_some() => self.on_swarm_event(event),
                 () = self.queries.wait_for_upkeep() => {}
@@ -45,10 +51,15 @@ impl Node {
         self.queries.report_remaining_values(&mut self.ctx);
     }
 
+    pub(super) fn on_announcement_sent(&mut self, peer: &PeerId) {
+        let arrival = Instant::now() + ANNOUNCEMENT_LINGER.given(self.ctx.kademlia().round_trip(peer));
+        self.announcements_arrive_by = self.announcements_arrive_by.max(Some(arrival));
+    }
+
     /// Keeps the connections open until the latest announcement has had time to arrive.
     async fn deliver_announcements(&mut self) {
-        let Some(announced_at) = self.last_announced_at else { return };
-        while let Some(event) = self.next_event_before(announced_at + ANNOUNCEMENT_LINGER).await {
+        let Some(deadline) = self.announcements_arrive_by else { return };
+        while let Some(event) = self.next_event_before(deadline).await {
             self.on_swarm_event(event);
             self.follow_up();
         }

@@ -197,6 +197,10 @@ impl LocalNode for Context {
         self.kad().store_mut().retire(key);
     }
 
+    fn round_trip(&self, peer: &PeerId) -> Option<Duration> {
+        self.kademlia().round_trip(peer)
+    }
+
     fn has_routes(&mut self) -> bool {
         self.kad().kbuckets().next().is_some()
     }

@@ -9,10 +9,13 @@ use super::{LocalNode, PeerKind, Upkeep, can_be_sent, peers::Neighborhood, queue
 use crate::{
     dht::{Key, PeerId},
     event::RecordName,
+    node::round_trips::Wait,
 };
 
 /// After this time without a response, the next closest peer takes a peer's place. A late response still counts.
-const SILENCE_LIMIT: Duration = Duration::from_millis(700);
+const SILENCE_LIMIT: Wait = Wait { at_least: Duration::from_millis(700), round_trips: 4 };
+/// A handover takes four round trips, after as many for a dial or for a silent peer.
+const HANDOVER_TIMEOUT: Wait = Wait { at_least: Duration::from_secs(2), round_trips: 10 };
 
 pub(super) struct Exit {
     /// The peers that have been neither silent nor unwilling.
@@ -81,11 +84,23 @@ impl Upkeep {
         }
     }
 
+    /// A distant peer is worth a longer wait only while a value could be lost.
+    fn exit_wait(&self, wait: Wait, round_trip: Option<Duration>) -> Duration {
+        if self.unconfirmed_count() > 0 { wait.given(round_trip) } else { wait.at_least }
+    }
+
+    /// Returns how long after [`Self::stop`] the node gives up.
+    pub(in crate::node) fn handover_timeout(&self, node: &mut impl LocalNode) -> Duration {
+        let longest = self.neighborhood(node).peers().filter_map(|peer| node.round_trip(peer)).max();
+        self.exit_wait(HANDOVER_TIMEOUT, longest)
+    }
+
     /// Returns the peers that the exit waits for, each with the time at which it will count as silent.
     fn awaited_peers(&self) -> impl Iterator<Item = (Instant, PeerId)> {
         self.queues.iter().filter_map(|(peer, queue)| {
             self.exit.as_ref().filter(|exit| exit.neighborhood.contains(peer))?;
-            Some((queue.in_flight.as_ref()?.sent_at + SILENCE_LIMIT, *peer))
+            let request = queue.in_flight.as_ref()?;
+            Some((request.sent_at + self.exit_wait(SILENCE_LIMIT, request.round_trip), *peer))
         })
     }
 

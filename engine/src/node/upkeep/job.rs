@@ -1,6 +1,6 @@
 //! The work that upkeep asks its node to do, and the results that it expects back.
 
-use std::time::{Instant, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use libp2p::kad::Record;
 
@@ -28,6 +28,7 @@ pub(in crate::node) trait LocalNode {
     /// Stops serving a value for which a newer one exists.
     fn retire(&mut self, key: &Key);
     fn routing_table(&mut self) -> Vec<PeerId>;
+    fn round_trip(&self, peer: &PeerId) -> Option<Duration>;
     fn has_routes(&mut self) -> bool;
     fn is_paused(&self) -> bool;
     fn is_server(&self) -> bool;

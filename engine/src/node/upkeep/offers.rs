@@ -124,7 +124,7 @@ impl Upkeep {
         }
 
         if !items.is_empty() {
-            self.queue(peer).in_flight = Some(SentRequest { sent_at: now, offers });
+            self.queue(peer).in_flight = Some(SentRequest { sent_at: now, round_trip: node.round_trip(&peer), offers });
             let request = Request { clock: Version::from_time(node.wall_clock()), items };
             self.actions.push(Action::Offer { peer, request });
         }

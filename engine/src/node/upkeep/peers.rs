@@ -243,6 +243,10 @@ impl Neighborhood {
         }
     }
 
+    pub(super) fn peers(&self) -> impl Iterator<Item = &PeerId> {
+        self.peers.iter().map(|(peer, _)| peer)
+    }
+
     pub(super) fn contains(&self, peer: &PeerId) -> bool {
         self.peers.iter().any(|(neighbor, _)| neighbor == peer)
     }

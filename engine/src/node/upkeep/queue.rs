@@ -1,6 +1,10 @@
 //! The keys that one peer has yet to be offered. With a queue for each peer, a silent one holds up no other.
 
-use std::{collections::BTreeSet, mem, time::Instant};
+use std::{
+    collections::BTreeSet,
+    mem,
+    time::{Duration, Instant},
+};
 
 use crate::dht::{Key, Stamp};
 
@@ -23,6 +27,7 @@ pub(super) struct SentOffer {
 
 pub(super) struct SentRequest {
     pub(super) sent_at: Instant,
+    pub(super) round_trip: Option<Duration>,
     pub(super) offers: Vec<SentOffer>,
 }
 

@@ -55,3 +55,28 @@ async fn direct_request_waits_for_the_dial_to_a_distant_peer() {
     let result = node.run_ok(&format!("ask {} a", distant.state.session.peer)).await;
     assert_not_contains(&result, "the open one was used");
 }
+
+#[tokio::test]
+async fn exit_hands_a_value_to_a_distant_newcomer() {
+    let mut node = NodeHarness::start_in_memory(|_| {}).await;
+    let mut publisher = NodeHarness::start_in_memory(|_| {}).await;
+    connect(&mut publisher, &mut node).await;
+    publisher.run_ok("put a hello").await;
+    publisher.stop().await;
+    let mut distant = join_distant_peer(&mut node).await;
+
+    let events = node.stop().await;
+    let is_warning = |event: &&Event| matches!(event, Event::Notice { warning } if warning.code() == "not_handed_over");
+    assert_eq!(events.iter().find(is_warning), None);
+    distant.wait_for_state(|state| holds(state, "a", "hello")).await;
+}
+
+#[tokio::test]
+async fn announcement_reaches_a_distant_peer_before_the_exit() {
+    let mut node = NodeHarness::start_in_memory(|config| config.listen = vec![random_identity().2]).await;
+    let mut distant = join_distant_peer(&mut node).await;
+
+    node.run_ok("provide film").await;
+    node.stop().await;
+    distant.wait_for_state(|state| state.records.counts().providers == 1).await;
+}

@@ -105,6 +105,10 @@ impl LocalNode for Machine {
         self.routing_table.clone()
     }
 
+    fn round_trip(&self, _: &PeerId) -> Option<Duration> {
+        None
+    }
+
     fn has_routes(&mut self) -> bool {
         !self.routing_table.is_empty()
     }

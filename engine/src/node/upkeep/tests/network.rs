@@ -15,7 +15,6 @@ use crate::{
     dht::{Failure, Key, PeerId, Position, Stamp, Version, newest},
     event::RecordName,
     node::{
-        HANDOVER_TIMEOUT,
         store::{HeldValue, Role, StoreChange, record_key, to_key},
         upkeep::{
             Action, EarlierPublication, FoundCopy, Job, JobResult, LocalNode as _, PeerKind, Report, Settings, Upkeep,
@@ -108,7 +107,8 @@ impl Network {
     pub(super) fn quit(&mut self, index: usize) -> usize {
         let Node { machine, upkeep, .. } = &mut self.nodes[index];
         upkeep.stop(machine, self.now);
-        self.run_for(HANDOVER_TIMEOUT);
+        let timeout = upkeep.handover_timeout(machine);
+        self.run_for(timeout);
         self.switch_off(index);
         self.nodes[index].upkeep.unconfirmed_count()
     }
