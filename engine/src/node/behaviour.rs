@@ -11,7 +11,7 @@ use libp2p::{
     core::Endpoint,
     identify,
     identity::Keypair,
-    kad, mdns, ping, request_response,
+    kad, mdns, ping,
     swarm::{ConnectionId, NetworkBehaviour, behaviour::toggle::Toggle},
 };
 
@@ -45,6 +45,7 @@ const KAD_QUERY_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
 
 #[derive(NetworkBehaviour)]
 pub(super) struct Behaviour {
+    /// This comes first, so that no other behaviour learns of a connection that it denies.
     limits: Toggle<connection_limits::Behaviour>,
     pub(super) kad: Kademlia,
     identify: Boxed<identify::Behaviour>,
@@ -52,7 +53,7 @@ pub(super) struct Behaviour {
     pub(super) keep_alive: Toggle<KeepAlive>,
     /// Sends requests for clients that borrow one of this node's connections. It is disabled on demo nodes, which
     /// never refuse a new connection.
-    pub(super) lent: Toggle<request_response::Behaviour<wire::Codec>>,
+    pub(super) lent: Toggle<wire::Behaviour>,
     /// This is disabled on nodes without upkeep.
     pub(super) versions: Toggle<Boxed<version_protocol::Behaviour>>,
     /// This is disabled on demo nodes.
@@ -87,6 +88,17 @@ impl Behaviour {
             autonat: (!config.policy.is_simulated).then(AutoNat::default).into(),
             mdns: mdns.into(),
         })
+    }
+
+    /// Resends the open requests to a peer that may have lost its older connections.
+    pub(super) fn resend_on_newest_connection(&mut self, peer: PeerId) {
+        self.kad.resend_on_newest_connection(peer);
+        if let Some(lent) = self.lent.as_mut() {
+            lent.resend_on_newest_connection(peer);
+        }
+        if let Some(Boxed(versions)) = self.versions.as_mut() {
+            versions.resend_on_newest_connection(peer);
+        }
     }
 
     /// Returns the addresses that kad knows for a peer.

@@ -141,9 +141,9 @@ impl Peers {
     ) {
         let OpenedConnection { peer, id, endpoint, is_first } = *connection;
         let address = endpoint.get_remote_address().clone();
-        let replaces_older = self.connections.on_opened(peer, id, endpoint);
-        if replaces_older {
-            ctx.kademlia_mut().resend_on_newest_connection(peer);
+        self.connections.on_opened(peer, id, endpoint);
+        if self.connected.get(&peer).is_some_and(ConnectedPeer::is_past_first_dial) {
+            ctx.swarm.behaviour_mut().resend_on_newest_connection(peer);
         }
         self.warn_if_bootstrap_peer_replaced(ctx, id, peer);
         self.disprove_isolation(&address);

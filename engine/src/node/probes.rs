@@ -26,7 +26,7 @@ use std::{
     time::Duration,
 };
 
-use libp2p::{identity::Keypair, request_response};
+use libp2p::identity::Keypair;
 use tokio::{sync::mpsc, task::JoinSet};
 
 use super::{
@@ -172,7 +172,7 @@ impl Probes {
     }
 
     /// Handles the outcome of a request that was sent over a connection that a client has borrowed.
-    pub(super) fn on_lent_connection_event(&mut self, event: request_response::Event<wire::Request, wire::Response>) {
+    pub(super) fn on_lent_connection_event(&mut self, event: wire::Event) {
         self.loans.on_event(event);
     }
 

@@ -9,7 +9,11 @@ use libp2p::{
 };
 use prost::Message as _;
 
-use super::{message_size::MAX_MESSAGE_SIZE, wire::read_message};
+use super::{
+    exchanges::{self, Exchanges},
+    message_size::MAX_MESSAGE_SIZE,
+    wire::read_message,
+};
 use crate::{
     dht::{Digest, Key, PeerId, Stamp, Version},
     time_of_day,
@@ -22,8 +26,6 @@ pub(super) const MAX_KEY_SIZE: usize = MAX_MESSAGE_SIZE;
 pub(super) const FULL_PAYLOAD_SIZE: usize = 64 * 1024;
 /// This leaves room for a last item with the largest value that the store takes, and for the other fields.
 const MAX_SIZE: usize = 192 * 1024;
-/// The limit on open requests per connection, which bounds the memory for unfinished ones.
-const MAX_STREAMS: usize = 64;
 /// This is as long as kad waits for a peer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -71,8 +73,8 @@ pub(super) enum Reply {
     Later,
 }
 
-pub(super) type Behaviour = request_response::Behaviour<Codec>;
-pub(super) type Event = request_response::Event<Request, Response>;
+pub(super) type Behaviour = Exchanges<Codec>;
+pub(super) type Event = exchanges::Event<Request, Response>;
 
 /// Each Kademlia protocol is a network of its own, and values must not cross from one to another. The name is hashed
 /// so that no tool takes this protocol for a second DHT.
@@ -82,10 +84,7 @@ pub(super) fn name(kademlia_protocol: &str) -> StreamProtocol {
 }
 
 pub(super) fn behaviour(kademlia_protocol: &str) -> Behaviour {
-    let config = request_response::Config::default()
-        .with_request_timeout(REQUEST_TIMEOUT)
-        .with_max_concurrent_streams(MAX_STREAMS);
-    Behaviour::with_codec(Codec, [(name(kademlia_protocol), ProtocolSupport::Full)], config)
+    Exchanges::new(name(kademlia_protocol), ProtocolSupport::Full, REQUEST_TIMEOUT)
 }
 
 #[derive(prost::Message)]

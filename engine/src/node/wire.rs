@@ -7,11 +7,14 @@ use futures::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use kadscope_tap::reason;
 use libp2p::{
     StreamProtocol,
-    request_response::{self, Event, OutboundFailure, OutboundRequestId, ProtocolSupport},
+    request_response::{self, OutboundFailure, ProtocolSupport},
 };
 use prost::Message as _;
 
-use super::message_size::{MAX_REPORTED_ADDRESSES, MAX_RESPONSE_SIZE};
+use super::{
+    exchanges::{self, Exchanges},
+    message_size::{MAX_REPORTED_ADDRESSES, MAX_RESPONSE_SIZE},
+};
 use crate::{
     dht::{Failure, Key, Multiaddr, PeerId, RpcKind, strip_peer_id},
     event::MAX_PEER_ADDRESSES,
@@ -134,30 +137,22 @@ fn decode_peer(peer: Peer, max_addresses: usize) -> Option<ReturnedPeer> {
 /// The timeout after which libp2p abandons a request. Clients time out earlier.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
+pub(super) type Behaviour = Exchanges<Codec>;
+pub(super) type Event = exchanges::Event<Request, Response>;
+
 /// Returns a behaviour that sends Kademlia requests, but does not accept any.
-pub(super) fn outbound_behaviour(protocol: &str) -> io::Result<request_response::Behaviour<Codec>> {
+pub(super) fn outbound_behaviour(protocol: &str) -> io::Result<Behaviour> {
     let protocol = StreamProtocol::try_from_owned(protocol.to_owned()).map_err(io::Error::other)?;
-    let config = request_response::Config::default().with_request_timeout(REQUEST_TIMEOUT);
-    Ok(request_response::Behaviour::with_codec(Codec, [(protocol, ProtocolSupport::Outbound)], config))
+    Ok(Exchanges::new(protocol, ProtocolSupport::Outbound, REQUEST_TIMEOUT))
 }
 
-/// Returns the ID and the result of the request that `event` completes, if any.
-pub(super) fn request_outcome(
-    event: Event<Request, Response>,
-) -> Option<(OutboundRequestId, Result<Response, Failure>)> {
-    let to_failure = |error| match error {
+pub(super) fn to_failure(error: OutboundFailure) -> Failure {
+    match error {
         OutboundFailure::DialFailure => Failure::GivenUp,
         OutboundFailure::Timeout => Failure::TimedOut,
         OutboundFailure::ConnectionClosed => Failure::ClosedThere,
         OutboundFailure::UnsupportedProtocols => Failure::NoProtocol,
         OutboundFailure::Io(error) => reason::from_error_chain(&error),
-    };
-    match event {
-        Event::Message { message: request_response::Message::Response { request_id, response }, .. } => {
-            Some((request_id, Ok(response)))
-        }
-        Event::OutboundFailure { request_id, error, .. } => Some((request_id, Err(to_failure(error)))),
-        _ => None,
     }
 }
 

@@ -1,5 +1,6 @@
 //! Tests of nodes whose links are slow, partitioned or muted, and of connections that close during a request.
 
+mod dead_connections;
 mod distant_peers;
 mod slow_peers;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use kadscope_engine::{
     dht::{Direction, Kind, NodeEvent, RpcKind, short_id},
     event::Event,
-    node::{Config, Policy},
+    node::{Config, Policy, SlowAfter},
     state::{PeerStatus, State, records::Transfer},
 };
 
@@ -347,4 +347,27 @@ async fn notice_about_a_replaced_value_names_its_publisher() {
 
     connect(&mut node, &mut holder).await;
     wait_for_notice(&mut node, &format!("{} replaced the value", short_id(&publisher.expect("a publisher")))).await;
+}
+
+#[tokio::test]
+async fn many_simultaneous_gets_return_the_newest_value() {
+    const GET_COUNT: usize = 200;
+    let mut reader = NodeHarness::start_isolated(|config| config.slow_after = SlowAfter::Off).await;
+    let mut servers = Vec::new();
+    for value in ["old", "old", "new"] {
+        let mut server = NodeHarness::start_isolated(|config| config.policy.hands_over = false).await;
+        publish_and_leave(&mut server, &format!("put room {value}"), |_| {}).await;
+        servers.push(server);
+    }
+    for server in &mut servers {
+        connect(&mut reader, server).await;
+    }
+
+    for _ in 0..GET_COUNT {
+        reader.submit("get room").await;
+    }
+    for _ in 0..GET_COUNT {
+        let event = reader.wait_for_event(|event| matches!(event, Event::ValueChosen { .. })).await;
+        assert!(matches!(&event, Event::ValueChosen { chosen, .. } if chosen.value == b"new"), "{event:?}");
+    }
 }

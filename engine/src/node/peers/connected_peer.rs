@@ -9,6 +9,8 @@ use crate::dht::{AgentQuirks, Direction, Failure, Multiaddr};
 /// A peer counts as unresponsive if it has not responded to a ping for this long. libp2p sends the next ping 15 seconds
 /// after each response, and the remainder allows for a slow link.
 const PING_SILENCE_LIMIT: Duration = Duration::from_secs(20);
+/// Two connections to a peer that open at least this far apart do not belong to the same dial.
+const RECONNECT_THRESHOLD: Duration = Duration::from_secs(1);
 
 /// The state of the existing connection to a peer after an attempt to open a second one has failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -62,6 +64,11 @@ impl ConnectedPeer {
         }
     }
 
+    /// After that, a new connection means that the peer has lost the others, which this side may not notice for a while.
+    pub(super) fn is_past_first_dial(&self) -> bool {
+        self.connected_at.elapsed() >= RECONNECT_THRESHOLD
+    }
+
     /// Classifies the existing connection, given the failure of an attempt to open another one.
     pub(in crate::node) fn connection_status(&self, failure: &Failure) -> ConnectionStatus {
         if self.last_pong.is_some_and(|time| time.elapsed() > PING_SILENCE_LIMIT) {
@@ -80,6 +87,14 @@ impl ConnectedPeer {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn one_dial_may_open_two_connections() {
+        let peer = ConnectedPeer::new(Direction::In, Multiaddr::empty());
+        assert!(!peer.is_past_first_dial());
+        tokio::time::advance(RECONNECT_THRESHOLD).await;
+        assert!(peer.is_past_first_dial());
+    }
 
     #[tokio::test(start_paused = true)]
     async fn unresponsive_peer_is_classified_as_silent() {

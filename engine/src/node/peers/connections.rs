@@ -5,11 +5,9 @@
 use std::{
     collections::{HashMap, HashSet},
     net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket},
-    time::Duration,
 };
 
 use libp2p::{core::ConnectedPoint, multiaddr::Protocol, swarm::ConnectionId};
-use tokio::time::Instant;
 use tracing::info;
 
 use super::Peers;
@@ -18,9 +16,6 @@ use crate::{
     node::{context::Context, host::open_files, listeners::InterfaceChange, log_target, transport},
 };
 
-/// Two connections to a peer that open at least this far apart do not belong to the same dial. The second one then
-/// means that the peer has lost the first, which this side may not notice for a while.
-const RECONNECT_THRESHOLD: Duration = Duration::from_secs(1);
 /// The destination port for route lookups. Its value does not matter, because nothing is sent.
 const DISCARD_PORT: u16 = 9;
 
@@ -30,7 +25,6 @@ pub(super) struct Connections(HashMap<ConnectionId, Connection>);
 
 struct Connection {
     peer: PeerId,
-    opened_at: Instant,
     /// The local address, which is unknown if the peer was dialed by a DNS name.
     local_ip: Option<IpAddr>,
     is_tcp: bool,
@@ -39,11 +33,10 @@ struct Connection {
 }
 
 impl Connections {
-    /// Starts tracking a connection. Returns whether it replaces an older connection to the same peer.
-    pub(super) fn on_opened(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint) -> bool {
+    pub(super) fn on_opened(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint) {
         let remote = endpoint.get_remote_address();
         if transport::is_memory(remote) || transport::is_loopback(remote) {
-            return false;
+            return;
         }
 
         let listener_ip = match endpoint {
@@ -56,10 +49,7 @@ impl Connections {
         let local_ip = listener_ip.or_else(|| transport::ip_address(remote).and_then(source_address_for));
         let is_tcp = remote.iter().any(|part| matches!(part, Protocol::Tcp(_)));
 
-        let replaces =
-            self.0.values().any(|other| other.peer == peer && other.opened_at.elapsed() >= RECONNECT_THRESHOLD);
-        self.0.insert(id, Connection { peer, opened_at: Instant::now(), local_ip, is_tcp, close_reason: None });
-        replaces
+        self.0.insert(id, Connection { peer, local_ip, is_tcp, close_reason: None });
     }
 
     /// Stops tracking a connection. Returns the reason if this node closed it.
@@ -161,23 +151,6 @@ mod tests {
     use libp2p::Multiaddr;
 
     use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn later_connection_replaces_older_one() {
-        let endpoint = ConnectedPoint::Listener {
-            local_addr: "/ip4/10.0.0.1/tcp/1".parse().expect("a multiaddr"),
-            send_back_addr: "/ip4/10.0.0.9/tcp/5".parse().expect("a multiaddr"),
-        };
-        let peer = PeerId::random();
-        let mut connections = Connections::default();
-        let mut replaces_older = |peer, id| connections.on_opened(peer, ConnectionId::new_unchecked(id), &endpoint);
-        assert!(!replaces_older(peer, 1));
-        assert!(!replaces_older(peer, 2), "one dial may open two connections");
-
-        tokio::time::advance(RECONNECT_THRESHOLD).await;
-        assert!(replaces_older(peer, 3));
-        assert!(!replaces_older(PeerId::random(), 4), "connections to other peers do not count");
-    }
 
     #[test]
     fn connections_are_found_by_their_local_address() {

@@ -16,7 +16,6 @@ use libp2p::{
     Swarm, Transport as _, identify,
     identity::Keypair,
     ping,
-    request_response::{self, OutboundRequestId},
     swarm::{DialError, NetworkBehaviour, SwarmEvent, behaviour::toggle::Toggle, dial_opts::DialOpts},
 };
 use tokio::time::{Instant, sleep, timeout_at};
@@ -31,11 +30,12 @@ use crate::{
     event::{AddressReport, DialStatus, IDENTIFY_TIMEOUT},
     node::{
         behaviour,
+        exchanges::ExchangeId,
         link::PathEnd,
         peers::IdentifyInfo,
         timing::lenient_timeout,
         transport::{self, CircuitError, Connection, DialLog, SharedTransport, Transport},
-        wire::{self, Codec, Request, Response},
+        wire::{self, Request, Response},
     },
 };
 
@@ -83,7 +83,7 @@ pub(in crate::node) enum PingSupport {
 
 #[derive(NetworkBehaviour)]
 struct Behaviour {
-    dht: request_response::Behaviour<Codec>,
+    dht: wire::Behaviour,
     identify: identify::Behaviour,
     ping: Toggle<ping::Behaviour>,
 }
@@ -109,7 +109,7 @@ enum ClientConnection {
 }
 
 enum ClientEvent {
-    RequestFinished(OutboundRequestId, Result<Response, Failure>),
+    RequestFinished(ExchangeId, Result<Response, Failure>),
     Identified,
     RoundTrip(Result<Duration, Failure>),
     Closed,
@@ -231,7 +231,7 @@ impl Client {
 
     async fn exchange(&mut self, request: Request) -> Result<Response, Failure> {
         let request_id = match &mut self.connection {
-            ClientConnection::Owned(swarm) => swarm.behaviour_mut().dht.send_request(&self.peer, request),
+            ClientConnection::Owned(swarm) => swarm.behaviour_mut().dht.send_request(self.peer, request),
             ClientConnection::Borrowed(lender) => return lender.send_request(self.peer, request).await,
             ClientConnection::Closed => return Err(Failure::ClosedThere),
         };
@@ -313,10 +313,9 @@ impl Client {
         };
 
         match event {
-            SwarmEvent::Behaviour(BehaviourEvent::Dht(event)) => match wire::request_outcome(event) {
-                Some((id, outcome)) => ClientEvent::RequestFinished(id, outcome),
-                None => ClientEvent::Other,
-            },
+            SwarmEvent::Behaviour(BehaviourEvent::Dht(wire::Event::Finished { id, result, .. })) => {
+                ClientEvent::RequestFinished(id, result.map_err(wire::to_failure))
+            }
             SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Received { info, .. })) => {
                 let protocols = info.protocols.iter().map(ToString::to_string).collect();
                 self.identify_info = Some(IdentifyInfo { agent: info.agent_version, protocols });

@@ -3,13 +3,13 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use libp2p::request_response::{self, OutboundRequestId};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::{
     dht::{Direction, Failure, Multiaddr, PeerId, strip_peer_id},
     node::{
         context::Context,
+        exchanges::ExchangeId,
         peers::{IdentifyInfo, Peers},
         wire::{self, Request, Response},
     },
@@ -42,7 +42,7 @@ enum LoanKind {
 pub(super) struct Loans {
     lender: Lender,
     request_rx: mpsc::UnboundedReceiver<LoanRequest>,
-    in_flight: HashMap<OutboundRequestId, ResponseSender>,
+    in_flight: HashMap<ExchangeId, ResponseSender>,
 }
 
 impl Loans {
@@ -77,19 +77,19 @@ impl Loans {
                 });
             }
             LoanKind::Send(request, reply_tx) => {
-                let request_id = behaviour.send_request(&peer, request);
+                let request_id = behaviour.send_request(peer, request);
                 self.in_flight.insert(request_id, reply_tx);
             }
         }
     }
 
     /// Forwards a response or failure to the client that is waiting for it.
-    pub(super) fn on_event(&mut self, event: request_response::Event<Request, Response>) {
-        if let Some((request_id, outcome)) = wire::request_outcome(event)
-            && let Some(reply_tx) = self.in_flight.remove(&request_id)
+    pub(super) fn on_event(&mut self, event: wire::Event) {
+        if let wire::Event::Finished { id, result, .. } = event
+            && let Some(reply_tx) = self.in_flight.remove(&id)
         {
             // The client may have timed out.
-            let _ = reply_tx.send(outcome);
+            let _ = reply_tx.send(result.map_err(wire::to_failure));
         }
     }
 }

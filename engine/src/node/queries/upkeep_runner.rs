@@ -7,7 +7,7 @@ use std::{
 
 use libp2p::{
     kad::{self, Quorum, Record, store::RecordStore as _},
-    request_response::{Message, OutboundFailure, OutboundRequestId},
+    request_response::OutboundFailure,
 };
 use tokio::time::Interval;
 use tracing::{debug, info};
@@ -19,6 +19,7 @@ use crate::{
     node::{
         Config,
         context::Context,
+        exchanges::ExchangeId,
         log_target,
         routing::table,
         store::{HeldValue, Tombstone, record_key, to_key},
@@ -35,7 +36,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct UpkeepRunner {
     pub(super) upkeep: Upkeep,
     /// The requests that carry offers, as opposed to questions.
-    offers: HashSet<OutboundRequestId>,
+    offers: HashSet<ExchangeId>,
     running: HashMap<kad::QueryId, RunningJob>,
     check_timer: Interval,
     /// When the next job is due. This is `None` while no job can start.
@@ -264,30 +265,23 @@ impl Queries {
         ctx.kad().store_mut().count_suspended_time();
         runner.apply_store_changes(ctx);
         let now = Instant::now();
-        let (peer, request_id, response) = match event {
-            version_protocol::Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
+        let (peer, id, result) = match event {
+            version_protocol::Event::Request { peer, request, channel } => {
                 if let Some(response) = runner.upkeep.on_request(peer, request, ctx, now) {
-                    // If the peer has gone, it asks again when it returns.
-                    let _ = versions(ctx).send_response(channel, response);
+                    versions(ctx).send_response(peer, channel, response);
                 }
                 return;
             }
-            version_protocol::Event::Message { peer, message: Message::Response { request_id, response }, .. } => {
-                (peer, request_id, Some(response))
-            }
-            version_protocol::Event::OutboundFailure { peer, request_id, error, .. } => {
-                if matches!(error, OutboundFailure::UnsupportedProtocols) && runner.upkeep.may_have_versions(&peer) {
-                    runner.upkeep.on_identified(peer, PeerKind::OtherProgram);
-                }
-                (peer, request_id, None)
-            }
-            version_protocol::Event::InboundFailure { .. } | version_protocol::Event::ResponseSent { .. } => return,
+            version_protocol::Event::Finished { peer, id, result } => (peer, id, result),
         };
+        if matches!(result, Err(OutboundFailure::UnsupportedProtocols)) && runner.upkeep.may_have_versions(&peer) {
+            runner.upkeep.on_identified(peer, PeerKind::OtherProgram);
+        }
 
-        match (runner.offers.remove(&request_id), response) {
-            (true, Some(response)) => runner.upkeep.on_response(peer, response, ctx, now),
-            (true, None) => runner.upkeep.on_request_failed(peer, ctx, now),
-            (false, response) => self.version_checks.on_response(peer, request_id, response),
+        match (runner.offers.remove(&id), result) {
+            (true, Ok(response)) => runner.upkeep.on_response(peer, response, ctx, now),
+            (true, Err(_)) => runner.upkeep.on_request_failed(peer, ctx, now),
+            (false, result) => self.version_checks.on_response(peer, id, result.ok()),
         }
     }
 
@@ -406,10 +400,10 @@ fn versions(ctx: &mut Context) -> &mut version_protocol::Behaviour {
     &mut ctx.swarm.behaviour_mut().versions.as_mut().expect("a node with upkeep has versions").0
 }
 
-pub(super) fn send_version_request(ctx: &mut Context, peer: PeerId, request: Request) -> OutboundRequestId {
+pub(super) fn send_version_request(ctx: &mut Context, peer: PeerId, request: Request) -> ExchangeId {
     let keys = request.items.len();
     debug!(target: log_target::REPUBLISH, node = %ctx.local_peer_id, %peer, keys, "comparing versions");
-    versions(ctx).send_request(&peer, request)
+    versions(ctx).send_request(peer, request)
 }
 
 /// Returns why this node must not republish its value, if that is an IPNS record.

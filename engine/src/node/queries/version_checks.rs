@@ -5,10 +5,7 @@
 
 use std::collections::HashMap;
 
-use libp2p::{
-    kad::{self, PeerRecord, Record, store::RecordStore as _},
-    request_response::OutboundRequestId,
-};
+use libp2p::kad::{self, PeerRecord, Record, store::RecordStore as _};
 
 use super::{FollowUp, Queries, upkeep_runner::send_version_request};
 use crate::{
@@ -19,6 +16,7 @@ use crate::{
     event::{CopyReport, Event},
     node::{
         context::Context,
+        exchanges::ExchangeId,
         kademlia::{FinishedQuery, Step},
         store::record_key,
         upkeep::FoundCopy,
@@ -44,7 +42,7 @@ enum HeldResult {
 struct Check {
     key: Key,
     copies: Vec<FoundCopy>,
-    open_requests: Vec<OutboundRequestId>,
+    open_requests: Vec<ExchangeId>,
 }
 
 impl Check {
@@ -70,7 +68,7 @@ impl VersionChecks {
     }
 
     /// `response` is `None` if the request has failed.
-    pub(super) fn on_response(&mut self, peer: PeerId, request: OutboundRequestId, response: Option<Response>) {
+    pub(super) fn on_response(&mut self, peer: PeerId, request: ExchangeId, response: Option<Response>) {
         let mut checks = self.held.iter_mut().filter_map(|(_, check)| check.as_mut());
         let Some(check) = checks.find(|check| check.open_requests.contains(&request)) else { return };
         check.open_requests.retain(|open| *open != request);
