@@ -25,7 +25,7 @@ mod schedule;
 #[cfg(test)]
 mod tests;
 
-pub(super) use job::{Action, FoundCopy, Job, JobResult, LocalNode, Report};
+pub(super) use job::{Action, Doubt, FoundCopy, Job, JobResult, LocalNode, Report};
 pub(super) use peers::PeerKind;
 
 use std::{

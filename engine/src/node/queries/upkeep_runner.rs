@@ -1,7 +1,7 @@
 //! Runs the queries that [`Upkeep`] asks for, and gives it their results.
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeMap, HashMap, HashSet},
     time::{Duration, Instant, SystemTime},
 };
 
@@ -24,7 +24,7 @@ use crate::{
         routing::table,
         store::{HeldValue, Tombstone, record_key, to_key},
         timing::{delaying_interval, sleep_until_some},
-        upkeep::{Action, EarlierPublication, FoundCopy, Job, JobResult, LocalNode, PeerKind, Report, Upkeep},
+        upkeep::{Action, Doubt, EarlierPublication, FoundCopy, Job, JobResult, LocalNode, PeerKind, Report, Upkeep},
         version_protocol::{self, Request},
     },
     time_of_day,
@@ -125,8 +125,8 @@ impl UpkeepRunner {
     }
 
     /// Calls [`Upkeep::settle`] if the query has a job.
-    pub(super) fn settle(&mut self, ctx: &mut Context, id: kad::QueryId) -> Option<Vec<PeerId>> {
-        let Some(RunningJob { job, result, .. }) = self.running.get(&id) else { return Some(Vec::new()) };
+    pub(super) fn settle(&mut self, ctx: &mut Context, id: kad::QueryId) -> Option<BTreeMap<PeerId, Doubt>> {
+        let Some(RunningJob { job, result, .. }) = self.running.get(&id) else { return Some(BTreeMap::new()) };
         self.upkeep.settle(job, result, ctx)
     }
 
@@ -281,7 +281,7 @@ impl Queries {
         match (runner.offers.remove(&id), result) {
             (true, Ok(response)) => runner.upkeep.on_response(peer, response, ctx, now),
             (true, Err(_)) => runner.upkeep.on_request_failed(peer, ctx, now),
-            (false, result) => self.version_checks.on_response(peer, id, result.ok()),
+            (false, result) => self.version_checks.on_response(peer, id, result),
         }
     }
 

@@ -5,7 +5,10 @@
 
 use std::collections::HashMap;
 
-use libp2p::kad::{self, PeerRecord, Record, store::RecordStore as _};
+use libp2p::{
+    kad::{self, PeerRecord, Record, store::RecordStore as _},
+    request_response::OutboundFailure,
+};
 
 use super::{FollowUp, Queries, upkeep_runner::send_version_request};
 use crate::{
@@ -19,7 +22,7 @@ use crate::{
         exchanges::ExchangeId,
         kademlia::{FinishedQuery, Step},
         store::record_key,
-        upkeep::FoundCopy,
+        upkeep::{Doubt, FoundCopy},
         version_protocol::{Item, Request, Response},
     },
     time_of_day,
@@ -50,6 +53,10 @@ impl Check {
         Self { key: key.clone(), copies: Vec::new(), open_requests: Vec::new() }
     }
 
+    fn unchecked_holders(&self) -> Vec<PeerId> {
+        self.copies.iter().filter(|copy| copy.is_unchecked).map(|copy| copy.holder).collect()
+    }
+
     fn is_disputed(&self) -> bool {
         self.copies.windows(2).any(|pair| pair[0].value != pair[1].value)
     }
@@ -67,15 +74,16 @@ impl VersionChecks {
         }
     }
 
-    /// `response` is `None` if the request has failed.
-    pub(super) fn on_response(&mut self, peer: PeerId, request: ExchangeId, response: Option<Response>) {
+    pub(super) fn on_response(&mut self, peer: PeerId, request: ExchangeId, result: Result<Response, OutboundFailure>) {
         let mut checks = self.held.iter_mut().filter_map(|(_, check)| check.as_mut());
         let Some(check) = checks.find(|check| check.open_requests.contains(&request)) else { return };
         check.open_requests.retain(|open| *open != request);
-        if let Some(reply) = response.and_then(|mut response| response.items.pop())
-            && let Some(copy) = check.copies.iter_mut().find(|copy| copy.holder == peer)
-        {
-            copy.add_version(reply);
+        let Some(copy) = check.copies.iter_mut().find(|copy| copy.holder == peer) else { return };
+        match result.map(|mut response| response.items.pop()) {
+            Ok(Some(reply)) => copy.add_version(reply),
+            // The holder has said that it has no versions.
+            Err(OutboundFailure::UnsupportedProtocols) => {}
+            Ok(None) | Err(_) => copy.is_unchecked = true,
         }
     }
 }
@@ -142,6 +150,7 @@ impl Queries {
                 }
                 (HeldResult::Copies(query, mut copies), check) => {
                     let check = check?;
+                    report_unchecked(ctx, query, check.unchecked_holders());
                     copies.chosen = self.choose(ctx, &check);
                     self.commands.emit_result(ctx, query, Event::Copies { query, key: check.key, copies });
                 }
@@ -156,9 +165,13 @@ impl Queries {
             ((HeldResult::Query(finished), _), Some(runner)) => (finished.end.id, runner),
             _ => return index == 0,
         };
-        let Some(unconfirmed) = runner.settle(ctx, id) else { return false };
+        let Some(mut doubts) = runner.settle(ctx, id) else { return false };
         if let Some(FollowUp::Store(stored)) = self.follow_ups.get_mut(&id) {
-            stored.unconfirmed.extend(unconfirmed);
+            stored.unconfirmed.extend(doubts.keys());
+        }
+        if let Some(query) = self.ids.get(id) {
+            doubts.retain(|_, doubt| *doubt == Doubt::Unchecked);
+            report_unchecked(ctx, query, doubts.into_keys().collect());
         }
         true
     }
@@ -168,6 +181,7 @@ impl Queries {
             check.copies.retain(|copy| copy.holder != ctx.local_peer_id);
             runner.set_copies(id, check.copies);
         } else if let Some((query, chosen)) = self.ids.get(id).zip(self.choose(ctx, &check)) {
+            report_unchecked(ctx, query, check.unchecked_holders());
             ctx.emit(Event::ValueChosen { query, chosen });
         }
     }
@@ -179,5 +193,11 @@ impl Queries {
         let quorum = self.quorum.required_count(ctx.k()).get();
         let choice = newest::choose(&check.key, &copies, quorum, Some(time_of_day::now()))?;
         Some(ChosenValue { value: choice.value.to_vec(), criterion: choice.criterion? })
+    }
+}
+
+fn report_unchecked(ctx: &mut Context, query: QueryId, peers: Vec<PeerId>) {
+    if !peers.is_empty() {
+        ctx.emit(Event::VersionsUnchecked { query, peers });
     }
 }

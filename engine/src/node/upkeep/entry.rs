@@ -1,8 +1,11 @@
 //! The state of one record under upkeep.
 
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant},
+};
 
-use super::peers::Peers;
+use super::{Doubt, peers::Peers};
 use crate::{
     data::ReplacedValues,
     dht::{Key, PeerId, Position, Stamp, Version},
@@ -53,8 +56,7 @@ pub(super) struct Publication {
     pub(super) newest_seen: Option<Stamp>,
     /// The peers that have yet to respond.
     pub(super) awaited: Vec<PeerId>,
-    /// The peers that have not confirmed this version or a newer one.
-    pub(super) unconfirmed: Vec<PeerId>,
+    pub(super) doubts: BTreeMap<PeerId, Doubt>,
 }
 
 /// A peer that cannot be asked for a version, but has been seen to hold the record.

@@ -136,6 +136,15 @@ pub(in crate::node) struct JobResult {
     pub(in crate::node) refused: Vec<PeerId>,
 }
 
+/// Why a peer that has acknowledged a `PUT_VALUE` may not hold its value.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::node) enum Doubt {
+    /// It has confirmed neither this version nor a newer one.
+    Declined,
+    /// It has not responded to the version.
+    Unchecked,
+}
+
 /// The value that a node has returned.
 #[derive(Clone, Debug)]
 pub(in crate::node) struct FoundCopy {
@@ -147,6 +156,8 @@ pub(in crate::node) struct FoundCopy {
     /// Whether the holder has versions but none for this value, which means that it has only followed other holders.
     pub(super) is_secondhand: bool,
     was_away: bool,
+    /// Whether the holder was asked for its version in vain.
+    pub(in crate::node) is_unchecked: bool,
 }
 
 impl FoundCopy {
@@ -159,6 +170,7 @@ impl FoundCopy {
             expires,
             is_secondhand: false,
             was_away: false,
+            is_unchecked: false,
         }
     }
 

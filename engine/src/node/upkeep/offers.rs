@@ -1,12 +1,13 @@
 //! Offers this node's values to the peers that have versions, and acts on their replies.
 
 use std::{
+    collections::BTreeMap,
     mem,
     time::{Duration, Instant},
 };
 
 use super::{
-    Action, Job, JobResult, LocalNode, PeerKind, Report, Upkeep, can_be_sent,
+    Action, Doubt, Job, JobResult, LocalNode, PeerKind, Report, Upkeep, can_be_sent,
     queue::{Detail, OfferQueue, SentOffer, SentRequest},
 };
 use crate::{
@@ -66,9 +67,11 @@ impl Upkeep {
         job: &Job,
         result: &JobResult,
         node: &mut impl LocalNode,
-    ) -> Option<Vec<PeerId>> {
+    ) -> Option<BTreeMap<PeerId, Doubt>> {
         let entry = self.schedule.get_current(&job.record, job.generation);
-        let Some(publication) = entry.and_then(|entry| entry.publication.as_mut()) else { return Some(Vec::new()) };
+        let Some(publication) = entry.and_then(|entry| entry.publication.as_mut()) else {
+            return Some(BTreeMap::new());
+        };
         if publication.awaited.iter().any(|peer| result.accepted.contains(peer)) {
             return None;
         }
@@ -83,7 +86,8 @@ impl Upkeep {
             }
             return self.settle(job, result, node);
         }
-        Some(publication.unconfirmed.iter().copied().filter(|peer| result.accepted.contains(peer)).collect())
+        publication.doubts.retain(|peer, _| result.accepted.contains(peer));
+        Some(publication.doubts.clone())
     }
 
     /// Sends a request to each peer that has keys in its queue, and no request in flight.
@@ -186,7 +190,7 @@ impl Upkeep {
             self.confirm(key);
         }
         if offer.detail == Detail::Publication && !self.queue(peer).has_publication(key) {
-            self.on_publication_ended(peer, key, is_confirmed);
+            self.on_publication_ended(peer, key, (!is_confirmed).then_some(Doubt::Declined));
         }
 
         match reply {
@@ -207,15 +211,15 @@ impl Upkeep {
         }
     }
 
-    fn on_publication_ended(&mut self, peer: PeerId, key: &Key, is_confirmed: bool) {
+    fn on_publication_ended(&mut self, peer: PeerId, key: &Key, doubt: Option<Doubt>) {
         if let Some(publication) = self.value_entry(key).and_then(|entry| entry.publication.as_mut())
             && publication.awaited.contains(&peer)
         {
             publication.awaited.retain(|other| *other != peer);
-            publication.unconfirmed.retain(|other| *other != peer);
-            if !is_confirmed {
-                publication.unconfirmed.push(peer);
-            }
+            match doubt {
+                Some(doubt) => publication.doubts.insert(peer, doubt),
+                None => publication.doubts.remove(&peer),
+            };
         }
     }
 
@@ -226,7 +230,7 @@ impl Upkeep {
         let retries = has_versions && self.peers.is_serving(&peer) && self.exit.is_none();
         for key in queue.into_keys() {
             // A peer without versions needs only the `PUT_VALUE`.
-            self.on_publication_ended(peer, &key, !has_versions);
+            self.on_publication_ended(peer, &key, has_versions.then_some(Doubt::Unchecked));
             if retries && node.held(&key).is_some() {
                 self.queue(peer).push_delayed(key, now + RETRY_DELAY);
             }

@@ -101,6 +101,8 @@ pub struct Query {
     pub deferral: Option<Deferral>,
     /// What each peer with an unconfirmed store turned out to hold, once it has been checked.
     pub store_checks: Option<HashMap<PeerId, StoreCheck>>,
+    /// The holders that did not respond to a request about versions.
+    pub unchecked: Vec<PeerId>,
     /// The distinct values found, each with its holders. A holder of `None` is the local store.
     pub values: Vec<FoundValue>,
     /// The publishers of the values, by holder. Demo nodes, other programs and old recordings do not report them.
@@ -169,6 +171,7 @@ impl Query {
             size_estimate: None,
             deferral: None,
             store_checks: None,
+            unchecked: Vec::new(),
             values: Vec::new(),
             origins: HashMap::new(),
             chosen: None,

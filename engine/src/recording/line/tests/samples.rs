@@ -132,6 +132,7 @@ fn last_events() -> Vec<Event> {
     events.push(Event::Named { name: "alice".to_owned() });
     let truth = GroundTruth { cut_off: vec![peer(2)], loss_percent: 10, ..GroundTruth::default() };
     events.push(Event::Truth { query: QUERY_ID, truth });
+    events.push(Event::VersionsUnchecked { query: QUERY_ID, peers: vec![peer(2)] });
     events
 }
 

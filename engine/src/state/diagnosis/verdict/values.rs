@@ -57,6 +57,14 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
         if let Some(reason) = query.choose_value().and_then(|choice| explain_choice(query, choice.criterion?)) {
             let _ = write!(text, ". {reason}");
         }
+        if !query.unchecked.is_empty() {
+            text += Message::from(". Unchecked: ") + Message::list(&query.unchecked, MAX_LISTED_HOLDERS, 0);
+            text.push_str(inflect(
+                query.unchecked.len(),
+                " did not report its version",
+                " did not report their versions",
+            ));
+        }
     } else if !has_quorum {
         text.push_str(". Use `quorum one` to accept this result");
     }
@@ -209,7 +217,9 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
     }
 
     let mut text = results.format_summary();
-    if holder_count == 0 {
+    if holder_count == 0 && results.unchecked > 0 {
+        text.push_str("; no peer is known to hold the value. Run `put` again, or check with `copies`");
+    } else if holder_count == 0 {
         let _ = write!(text, "; {local_result}");
         if exceeds_default_message_size(query, state) {
             text.push_str(
@@ -287,6 +297,8 @@ struct StoreResults {
     acknowledged: usize,
     /// The peers that acknowledged the value, but did not have it when checked.
     falsely_acknowledged: usize,
+    /// The peers that acknowledged the value, but neither confirmed its version nor returned it when checked.
+    unchecked: usize,
     unacknowledged: CheckCounts,
     failures: FailureSummary,
     unsent: u32,
@@ -335,17 +347,23 @@ impl StoreResults {
         let failure_count =
             query.failed_stores.saturating_sub(u32::try_from(unacknowledged.total()).unwrap_or(u32::MAX));
 
-        let falsely_acknowledged = query
-            .stored_at
-            .iter()
-            .filter_map(check_result)
-            .filter(|check| matches!(check, StoreCheck::Different | StoreCheck::Missing))
-            .count();
+        let mut falsely_acknowledged = 0;
+        let mut unchecked = 0;
+        for peer in &query.stored_at {
+            match check_result(peer) {
+                Some(StoreCheck::Same) => {}
+                // Only the version replaces a value, so a peer that may never have got it has refused nothing.
+                _ if query.unchecked.contains(peer) => unchecked += 1,
+                Some(StoreCheck::Different | StoreCheck::Missing) => falsely_acknowledged += 1,
+                Some(StoreCheck::Unknown) | None => {}
+            }
+        }
 
         Self {
             requests: query.store_requests as usize,
             acknowledged: query.stored_at.len(),
             falsely_acknowledged,
+            unchecked,
             unacknowledged,
             failures: FailureSummary::new(failure_count, failures.into_iter()),
             unsent: query.unsent_stores,
@@ -354,10 +372,9 @@ impl StoreResults {
         }
     }
 
-    /// Returns the number of peers believed to hold the value. An acknowledgment is trusted unless a check contradicts
-    /// it.
+    /// Returns the number of peers believed to hold the value.
     fn holder_count(&self) -> usize {
-        self.acknowledged.saturating_sub(self.falsely_acknowledged) + self.unacknowledged.same_value
+        self.acknowledged.saturating_sub(self.falsely_acknowledged + self.unchecked) + self.unacknowledged.same_value
     }
 
     /// Returns the number of peers that a check has shown to have refused the value.
@@ -373,7 +390,7 @@ impl StoreResults {
     /// Returns whether some peers refused the value, or seem to have, and nothing else went wrong. More nodes would not
     /// help in that case.
     fn has_only_refusals(&self) -> bool {
-        self.refusal_count() + self.unacknowledged.unknown > 0 && self.failures.count == 0
+        self.refusal_count() + self.unacknowledged.unknown > 0 && self.failures.count == 0 && self.unchecked == 0
     }
 
     /// Explains why peers might have refused the value. The text is empty unless refusals were the only problem.
@@ -395,6 +412,7 @@ impl StoreResults {
         let CheckCounts { same_value, other_value, no_value, unknown } = self.unacknowledged;
         let groups = [
             (self.falsely_acknowledged, "of which did not actually store it", "of which did not actually store it"),
+            (self.unchecked, "of which did not confirm the new version", "of which did not confirm the new version"),
             (same_value, "stored it without acknowledging", "stored it without acknowledging"),
             (other_value, "holds a different value", "hold a different value"),
             (no_value, "did not store it", "did not store it"),

@@ -231,3 +231,30 @@ fn replication_keeps_counts_missing_from_kad() {
     assert_eq!(query.responses, 4);
     assert_eq!(query.failures, 1);
 }
+
+#[test]
+fn unchecked_holder_counts_for_a_put_only_after_a_read_back() {
+    let put = || {
+        let unchecked = Event::VersionsUnchecked { query: QUERY_ID, peers: peer_ids([1]) };
+        start_put().respond(RpcKind::FindNode, [1]).respond(RpcKind::PutValue, [1]).apply(unchecked)
+    };
+    put().finish_and_check([(1, StoreCheck::Same)]).assert_success("put k: acknowledged by 1 of 1 peer");
+
+    for check in [None, Some(StoreCheck::Unknown), Some(StoreCheck::Different), Some(StoreCheck::Missing)] {
+        let scenario = put().finish_and_check(check.map(|check| (1, check)));
+        scenario.assert_failure(
+            "put k: acknowledged by 1 of 1 peer, 1 of which did not confirm the new version; no peer is known to hold \
+             the value. Run `put` again, or check with `copies`",
+        );
+        assert_eq!(scenario.verdict().code, OutcomeCode::StoredLocallyOnly);
+    }
+}
+
+#[test]
+fn get_names_an_unchecked_holder() {
+    let unchecked = Event::VersionsUnchecked { query: QUERY_ID, peers: peer_ids([3]) };
+    start_get().find_value([1, 2], "old").find_value([3], "new").apply(unchecked).finish().assert_success(
+        "get k: old (found at 2 peers: WyXkF7, ZoC3xp). Peers disagree; also found: new (at 1 peer: bg4WzE). \
+         Unchecked: bg4WzE did not report its version",
+    );
+}
