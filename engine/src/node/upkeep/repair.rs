@@ -11,6 +11,8 @@ use crate::{
 #[derive(Debug)]
 pub(super) enum Repair<'a> {
     Keep,
+    /// Compare again later, because a holder has not told its version.
+    Undecided,
     /// Store this copy with this version.
     Adopt(&'a FoundCopy, Version),
     /// Stop publishing, because this copy is a newer value from this node.
@@ -33,9 +35,14 @@ impl<'a> Comparison<'a, '_> {
             Some(copy) if self.is_from_later_run(copy) => Repair::Outdated(copy),
             Some(copy) => Repair::Adopt(copy, copy.stamp.version),
             None if self.entry.unsent.is_some() => Repair::Keep,
-            None if self.entry.is_own() => self.decide_as_publisher(),
-            None => self.decide_as_holder(),
+            None => self.decide_without_versions(),
         }
+    }
+
+    fn decide_without_versions(&self) -> Repair<'a> {
+        let repair = if self.entry.is_own() { self.decide_as_publisher() } else { self.decide_as_holder() };
+        let is_complete = self.found.iter().all(|copy| !copy.is_unchecked);
+        if is_complete || matches!(repair, Repair::Keep) { repair } else { Repair::Undecided }
     }
 
     fn decide_as_holder(&self) -> Repair<'a> {

@@ -2,6 +2,7 @@
 
 use std::{
     mem,
+    ops::ControlFlow,
     time::{Duration, Instant},
 };
 
@@ -35,7 +36,7 @@ enum Outcome<'a> {
     Published,
     /// No peer has accepted this node's record, and these have refused it.
     Refused(&'a [PeerId]),
-    /// No peer was reached.
+    /// No peer was reached, or not the ones that matter.
     Failed,
 }
 
@@ -84,8 +85,8 @@ impl Upkeep {
         if result.responders.is_empty() {
             return self.end_job(&job, Outcome::Failed, now);
         }
-        if self.settings.is_versioned(&job.record) {
-            self.compare_copies(&job, result, node, now);
+        if self.settings.is_versioned(&job.record) && self.compare_copies(&job, result, node, now).is_break() {
+            return self.end_job(&job, Outcome::Failed, now);
         }
         let (Some(entry), Some(held)) = (self.schedule.get_current(&job.record, job.generation), node.held(key)) else {
             return self.end_job(&job, Outcome::Done, now);
@@ -105,11 +106,17 @@ impl Upkeep {
         self.send(job, HeldValue { expires, ..held }, peers, node);
     }
 
-    /// Replaces this node's copy if it yields to another, which cancels the job.
-    fn compare_copies(&mut self, job: &Job, result: &JobResult, node: &mut impl LocalNode, now: Instant) {
+    /// Replaces this node's copy if it yields to another, which cancels the job. Breaks if that cannot be told yet.
+    fn compare_copies(
+        &mut self,
+        job: &Job,
+        result: &JobResult,
+        node: &mut impl LocalNode,
+        now: Instant,
+    ) -> ControlFlow<()> {
         let key = &job.record.key;
         let (Some(entry), Some(held)) = (self.schedule.get_current(&job.record, job.generation), node.held(key)) else {
-            return;
+            return ControlFlow::Continue(());
         };
         let wall_clock = node.wall_clock();
         let expiry_of = |copy: &FoundCopy| {
@@ -122,6 +129,7 @@ impl Upkeep {
         let comparison = Comparison { held, entry, found: &result.copies, expiry_of: &expiry_of };
         match comparison.decide() {
             Repair::Keep => {}
+            Repair::Undecided => return ControlFlow::Break(()),
             Repair::Outdated(copy) => {
                 let peers = comparison.count(copy.stamp.digest);
                 self.on_backup_detected(key, copy.value.clone(), peers, node);
@@ -137,7 +145,12 @@ impl Upkeep {
                 self.spread(std::slice::from_ref(key), copy.holder, node, now);
             }
         }
+        self.update_witnesses(job, result, node, now);
+        ControlFlow::Continue(())
+    }
 
+    fn update_witnesses(&mut self, job: &Job, result: &JobResult, node: &mut impl LocalNode, now: Instant) {
+        let key = &job.record.key;
         let (Some(entry), Some(held)) = (self.value_entry(key), node.held(key)) else { return };
         let (same, different): (Vec<&FoundCopy>, Vec<_>) =
             result.copies.iter().partition(|copy| copy.stamp.digest == held.stamp.digest);
@@ -337,7 +350,7 @@ impl Upkeep {
         if job.purpose == Purpose::Renewal {
             entry.failed_renewals = entry.failed_renewals.saturating_add(1);
             if entry.failed_renewals == FAILURES_UNTIL_WARNING {
-                self.warn(record, "no peer has responded to several attempts. This node keeps trying", now);
+                self.warn(record, "several attempts have gone unanswered. This node keeps trying", now);
             }
         }
         Some(retry_at)

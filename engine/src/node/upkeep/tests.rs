@@ -375,3 +375,21 @@ fn copy_of_unknown_version_yields_to_a_put_after_its_arrival() {
     network.run_for(PAUSE);
     assert_eq!(network.copies(), ["new"; 2]);
 }
+
+#[test]
+fn restarted_publisher_does_not_yield_to_an_unchecked_holder() {
+    let mut network = start_with(settings(20, MINUTE), &[Versioned; 3]);
+    network.update(1, "old");
+    network.switch_off(1);
+    network.update(0, "new");
+    network.switch_off(0);
+    network.switch_off(2);
+    network.run_for(MINUTE);
+
+    network.late_link = Some((0, 1));
+    network.restart(1);
+    network.bring_back(0);
+    network.late_link = None;
+    network.run_for(MINUTE);
+    assert_eq!(network.copies(), ["new"; 2]);
+}

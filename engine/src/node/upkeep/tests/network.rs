@@ -185,7 +185,7 @@ impl Network {
     /// Returns the value that a `get` would lead with.
     pub(super) fn get(&mut self, index: usize, key: &Key) -> Option<String> {
         let mut found = self.look_up(index, key).copies;
-        found.extend(self.copy(index, key));
+        found.extend(self.copy(index, index, key));
         let copies: Vec<_> = found.iter().map(FoundCopy::as_value_copy).collect();
         newest::choose(key, &copies, 1, None).map(|choice| String::from_utf8_lossy(choice.value).into_owned())
     }
@@ -323,7 +323,7 @@ impl Network {
         for other in self.closest(index, key) {
             self.request_count += 1;
             result.responders.push(self.nodes[other].peer);
-            result.copies.extend(self.copy(other, key));
+            result.copies.extend(self.copy(index, other, key));
         }
         result
     }
@@ -353,11 +353,12 @@ impl Network {
         Some(Record { key: record_key(key), value: machine.bytes(key)?, publisher, expires: Some(expires) })
     }
 
-    fn copy(&mut self, index: usize, key: &Key) -> Option<FoundCopy> {
+    fn copy(&mut self, requester: usize, index: usize, key: &Key) -> Option<FoundCopy> {
         let record = self.record(index, key)?;
         let Node { peer, machine, upkeep, kind, .. } = &mut self.nodes[index];
         let mut copy = FoundCopy::new(*peer, record);
-        if *kind == PeerKind::Versioned {
+        copy.is_unchecked = *kind == PeerKind::Versioned && self.late_link == Some((requester, index));
+        if *kind == PeerKind::Versioned && !copy.is_unchecked {
             copy.add_version(upkeep.describe(key, machine));
         }
         Some(copy)
