@@ -6,6 +6,7 @@ mod client;
 mod crawl;
 mod dial_candidates;
 mod dialer;
+mod echo;
 mod lending;
 mod node_link;
 mod relay;
@@ -14,7 +15,7 @@ mod search;
 mod table_reader;
 mod target;
 
-pub(super) use client::{ClientConfig, PingSupport};
+pub(super) use client::ClientConfig;
 pub(super) use dialer::{DialOutcome, Dialer};
 pub(super) use node_link::{LookupEnd, LookupRequest, LookupUpdate, NodeLink};
 pub(super) use requester::{Exchange, Requester};

@@ -388,3 +388,15 @@ async fn missing_or_partial_response_times_out() {
 
     tokio::join!(assert_times_out(b""), assert_times_out(b"\x20\x08\x04"));
 }
+
+#[tokio::test]
+async fn ping_gets_all_echoes_over_quic() {
+    let quic = "/ip4/127.0.0.1/udp/0/quic-v1".parse().expect("valid multiaddr");
+    let peer = NodeHarness::start_isolated(|config| config.listen = vec![quic]).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    for _ in 0..3 {
+        node.events.clear();
+        let result = node.run_ok(&format!("ping {}", peer.address())).await;
+        assert_eq!(round_trip_times(&node).len(), 5, "{result}");
+    }
+}

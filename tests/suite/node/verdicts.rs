@@ -334,15 +334,6 @@ async fn crawl_reaches_peer_behind_silent_addresses() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn quic_ping_reports_round_trips() {
-    let quic_addresses = || vec!["/ip4/127.0.0.1/udp/0/quic-v1".parse().expect("valid multiaddr")];
-    let other = NodeHarness::start_isolated(|config| config.listen = quic_addresses()).await;
-    let mut node = NodeHarness::start_isolated(|config| config.listen = quic_addresses()).await;
-    let output = node.run_ok(&format!("ping {}", other.address())).await;
-    assert!(output.contains("round trips"), "{output}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn ecdsa_identity_triggers_warning() {
     for (identity, expects_warning) in [(Keypair::generate_ecdsa(), true), (Keypair::generate_ed25519(), false)] {
         let node = NodeHarness::start_isolated(|config| config.identity = identity).await;

@@ -15,12 +15,12 @@ use kadscope_tap::reason;
 use libp2p::{
     Swarm, Transport as _, identify,
     identity::Keypair,
-    ping,
-    swarm::{DialError, NetworkBehaviour, SwarmEvent, behaviour::toggle::Toggle, dial_opts::DialOpts},
+    swarm::{DialError, NetworkBehaviour, SwarmEvent, dial_opts::DialOpts},
 };
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::{
+    echo,
     lending::{ConnectionInfo, Lender},
     relay::RelayConnection,
     target::DialRoutes,
@@ -41,8 +41,8 @@ use crate::{
 
 /// The timeout for a response, which is the same as kad's.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Go and JavaScript peers allow only two ping streams, so each gets time to close.
 const PING_INTERVAL: Duration = Duration::from_millis(100);
-const PING_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay before redialing after a reset. js-libp2p accepts only five connections per second from one host.
 pub(super) const RETRY_DELAY: Duration = Duration::from_secs(1);
 const IDLE_CONNECTION_TIMEOUT: Duration = Duration::from_secs(60);
@@ -74,18 +74,11 @@ pub(super) enum CircuitFailure {
     Peer(Failure),
 }
 
-/// Whether a client runs the ping protocol. Only a client that measures round trips needs it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(in crate::node) enum PingSupport {
-    Enabled,
-    Disabled,
-}
-
 #[derive(NetworkBehaviour)]
 struct Behaviour {
     dht: wire::Behaviour,
     identify: identify::Behaviour,
-    ping: Toggle<ping::Behaviour>,
+    echo: echo::Behaviour,
 }
 
 /// A client that is connected to a peer.
@@ -99,6 +92,7 @@ pub(in crate::node) struct Client {
     /// Keeps the connection to the relay open, if the peer was reached through one.
     relay: Option<Arc<RelayConnection>>,
     identify_info: Option<IdentifyInfo>,
+    identified_at: Option<Instant>,
     is_identify_pending: bool,
 }
 
@@ -110,7 +104,6 @@ enum ClientConnection {
 
 enum ClientEvent {
     RequestFinished(ExchangeId, Result<Response, Failure>),
-    Identified,
     RoundTrip(Result<Duration, Failure>),
     Closed,
     Other,
@@ -132,7 +125,6 @@ impl Client {
     pub(super) async fn connect(
         config: &ClientConfig,
         target: &DialRoutes,
-        ping_support: PingSupport,
         timeout: Duration,
         log: &DialLog,
     ) -> Result<Self, Failure> {
@@ -140,7 +132,7 @@ impl Client {
             if attempt > 0 {
                 sleep(RETRY_DELAY).await;
             }
-            let dial = Self::dial_directly(config, target, ping_support, log);
+            let dial = Self::dial_directly(config, target, log);
             let result = lenient_timeout(config.dial_timeout(timeout), dial).await;
             match result.unwrap_or(Err(Failure::TimedOut)) {
                 Err(Failure::ClosedThere) => {}
@@ -162,6 +154,7 @@ impl Client {
             connect_time: None,
             relay: None,
             identify_info: identified,
+            identified_at: None,
             is_identify_pending: false,
         })
     }
@@ -176,9 +169,8 @@ impl Client {
         relay: &Arc<RelayConnection>,
         address: Multiaddr,
         peer: PeerId,
-        ping_support: PingSupport,
     ) -> Result<Self, CircuitFailure> {
-        let swarm = build_swarm(config, relay.circuits.clone().boxed(), ping_support).map_err(CircuitFailure::Peer)?;
+        let swarm = build_swarm(config, relay.circuits.clone().boxed()).map_err(CircuitFailure::Peer)?;
         let opts = DialOpts::peer_id(peer).addresses(vec![address]).build();
         let mut client = Self::dial(swarm, opts).await.map_err(|error| match CircuitError::find_in(&error) {
             Some(error) => CircuitFailure::Relay(error),
@@ -189,13 +181,8 @@ impl Client {
         Ok(client)
     }
 
-    async fn dial_directly(
-        config: &ClientConfig,
-        target: &DialRoutes,
-        ping_support: PingSupport,
-        log: &DialLog,
-    ) -> Result<Self, Failure> {
-        let swarm = build_swarm(config, log.wrap(config.shared_transport()?), ping_support)?;
+    async fn dial_directly(config: &ClientConfig, target: &DialRoutes, log: &DialLog) -> Result<Self, Failure> {
+        let swarm = build_swarm(config, log.wrap(config.shared_transport()?))?;
         let client = Self::dial(swarm, dial_opts(target)).await.map_err(|error| reason::from_dial_error(&error))?;
         log.record(AddressReport::new(client.address.clone(), DialStatus::Reached));
         Ok(client)
@@ -215,6 +202,7 @@ impl Client {
                         address: strip_peer_id(endpoint.get_remote_address().clone()),
                         relay: None,
                         identify_info: None,
+                        identified_at: None,
                         is_identify_pending: true,
                     });
                 }
@@ -260,59 +248,54 @@ impl Client {
         if let ClientConnection::Owned(swarm) = &mut self.connection
             && swarm.disconnect_peer_id(self.peer).is_ok()
         {
-            let closed = async { while !matches!(self.next_event().await, ClientEvent::Closed) {} };
-            lenient_timeout(CLOSE_TIMEOUT, closed).await;
+            lenient_timeout(CLOSE_TIMEOUT, self.idle()).await;
         }
     }
 
     /// Waits for identify, and measures `count` round trips.
     pub(super) async fn measure_latency(&mut self, count: usize) -> LatencySamples {
         let started_at = Instant::now();
-        let mut deadline = started_at + IDENTIFY_TIMEOUT;
-        let mut identify_time = None;
-        let mut round_trips = Vec::with_capacity(count);
+        let mut round_trips: Vec<Duration> = Vec::with_capacity(count);
         let mut failure = None;
-
-        while self.is_identify_pending || (round_trips.len() < count && failure.is_none()) {
-            match timeout_at(deadline, self.next_event()).await {
-                Ok(ClientEvent::Identified) => {
-                    identify_time.get_or_insert(started_at.elapsed());
-                }
-                Ok(ClientEvent::RoundTrip(Ok(rtt))) if round_trips.len() < count => round_trips.push(rtt),
-                Ok(ClientEvent::RoundTrip(Err(error))) if failure.is_none() => failure = Some(error),
-                Ok(ClientEvent::RoundTrip(_) | ClientEvent::RequestFinished(..) | ClientEvent::Other) => continue,
-                Ok(ClientEvent::Closed) => {
-                    failure.get_or_insert(Failure::ClosedThere);
-                    break;
-                }
-                Err(_) => {
-                    failure.get_or_insert(Failure::TimedOut);
-                    break;
-                }
+        while round_trips.len() < count && failure.is_none() {
+            if !round_trips.is_empty() {
+                let _ = timeout(PING_INTERVAL, self.idle()).await;
             }
-            deadline = deadline.max(Instant::now() + PING_TIMEOUT);
+            match lenient_timeout(RESPONSE_TIMEOUT, self.echo()).await.unwrap_or(Err(Failure::TimedOut)) {
+                Ok(round_trip) => round_trips.push(round_trip),
+                Err(error) => failure = Some(error),
+            }
         }
 
-        if round_trips.len() >= count {
-            failure = None;
+        let _ = timeout_at(started_at + IDENTIFY_TIMEOUT, self.wait_for_identify()).await;
+        LatencySamples { identify_time: self.identified_at.map(|time| time - started_at), round_trips, failure }
+    }
+
+    async fn echo(&mut self) -> Result<Duration, Failure> {
+        let ClientConnection::Owned(swarm) = &mut self.connection else {
+            // The main node cannot ping on demand, so a request serves as the round trip.
+            let sent_at = Instant::now();
+            self.exchange(Request { kind: RpcKind::FindNode, key: Key::new(self.peer.to_bytes()) }).await?;
+            return Ok(sent_at.elapsed());
+        };
+        swarm.behaviour_mut().echo.send_request(self.peer, echo::new_payload());
+        loop {
+            match self.next_event().await {
+                ClientEvent::RoundTrip(result) => return result,
+                ClientEvent::Closed => return Err(Failure::ClosedThere),
+                _ => {}
+            }
         }
-        LatencySamples { identify_time, round_trips, failure }
+    }
+
+    /// Handles the events of the client's own connection until it closes.
+    async fn idle(&mut self) {
+        while !matches!(self.next_event().await, ClientEvent::Closed) {}
     }
 
     async fn next_event(&mut self) -> ClientEvent {
-        let event = match &mut self.connection {
-            ClientConnection::Owned(swarm) => swarm.select_next_some().await,
-            ClientConnection::Borrowed(lender) => {
-                // The main node cannot ping on demand, so a request serves as the round trip.
-                let sent_at = Instant::now();
-                let request = Request { kind: RpcKind::FindNode, key: Key::new(self.peer.to_bytes()) };
-                let response = lender.send_request(self.peer, request).await;
-                return ClientEvent::RoundTrip(response.map(|_| sent_at.elapsed()));
-            }
-            ClientConnection::Closed => return ClientEvent::Closed,
-        };
-
-        match event {
+        let ClientConnection::Owned(swarm) = &mut self.connection else { return ClientEvent::Closed };
+        match swarm.select_next_some().await {
             SwarmEvent::Behaviour(BehaviourEvent::Dht(wire::Event::Finished { id, result, .. })) => {
                 ClientEvent::RequestFinished(id, result.map_err(wire::to_failure))
             }
@@ -320,14 +303,20 @@ impl Client {
                 let protocols = info.protocols.iter().map(ToString::to_string).collect();
                 self.identify_info = Some(IdentifyInfo { agent: info.agent_version, protocols });
                 self.is_identify_pending = false;
-                ClientEvent::Identified
+                self.identified_at.get_or_insert_with(Instant::now);
+                ClientEvent::Other
             }
             SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Error { .. })) => {
                 self.is_identify_pending = false;
                 ClientEvent::Other
             }
-            SwarmEvent::Behaviour(BehaviourEvent::Ping(ping::Event { result, .. })) => {
-                ClientEvent::RoundTrip(result.map_err(|error| classify_ping_error(&error)))
+            SwarmEvent::Behaviour(BehaviourEvent::Echo(echo::Event::Finished { result, .. })) => {
+                ClientEvent::RoundTrip(result.map(|echo| echo.round_trip).map_err(wire::to_failure))
+            }
+            SwarmEvent::Behaviour(BehaviourEvent::Echo(echo::Event::Request { peer, request, channel })) => {
+                let echo = echo::Echo { payload: request, round_trip: Duration::ZERO };
+                swarm.behaviour_mut().echo.send_response(peer, channel, echo);
+                ClientEvent::Other
             }
             SwarmEvent::ConnectionClosed { .. } => {
                 self.connection = ClientConnection::Closed;
@@ -365,12 +354,7 @@ impl ClientConfig {
     }
 }
 
-fn build_swarm(
-    config: &ClientConfig,
-    transport: Transport,
-    ping_support: PingSupport,
-) -> Result<Box<Swarm<Behaviour>>, Failure> {
-    let ping_config = ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT);
+fn build_swarm(config: &ClientConfig, transport: Transport) -> Result<Box<Swarm<Behaviour>>, Failure> {
     let behaviour = Behaviour {
         dht: wire::outbound_behaviour(&config.protocol).map_err(|error| reason::from_error_chain(&error))?,
         // With a cache, a request after a lost connection would dial whatever addresses the peer has reported.
@@ -379,18 +363,10 @@ fn build_swarm(
                 .with_agent_version(format!("{}{PROBE_AGENT_SUFFIX}", behaviour::AGENT))
                 .with_cache_size(0),
         ),
-        ping: (ping_support == PingSupport::Enabled).then(|| ping::Behaviour::new(ping_config)).into(),
+        echo: echo::behaviour(),
     };
 
     let swarm_config =
         libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(IDLE_CONNECTION_TIMEOUT);
     Ok(Box::new(Swarm::new(transport, behaviour, config.identity.public().to_peer_id(), swarm_config)))
-}
-
-fn classify_ping_error(error: &ping::Failure) -> Failure {
-    match error {
-        ping::Failure::Timeout => Failure::TimedOut,
-        ping::Failure::Unsupported => Failure::NoProtocol,
-        ping::Failure::Other { error } => reason::from_error_chain(&**error),
-    }
 }

@@ -13,7 +13,7 @@ use tokio::{
 };
 
 use super::{
-    client::{CircuitFailure, Client, ClientConfig, PingSupport, RETRY_DELAY},
+    client::{CircuitFailure, Client, ClientConfig, RETRY_DELAY},
     relay::RelayConnection,
     search::{PeerSearch, SearchError, SearchReport},
     target::{DialRoutes, RelayRoute, skip_reason},
@@ -43,7 +43,6 @@ const RELAY_RETRY_DELAYS: [Duration; 2] = [RETRY_DELAY, Duration::from_secs(5)];
 /// eight from one IP address.
 pub(in crate::node) struct Dialer {
     config: ClientConfig,
-    ping_support: PingSupport,
     /// The timeout for the direct addresses, and separately for each relay.
     timeout: Duration,
     relays: Mutex<HashMap<PeerId, Arc<SharedRelay>>>,
@@ -96,9 +95,9 @@ impl RelayDial {
 }
 
 impl Dialer {
-    pub(in crate::node) fn new(config: ClientConfig, ping_support: PingSupport, timeout: Duration) -> Self {
+    pub(in crate::node) fn new(config: ClientConfig, timeout: Duration) -> Self {
         let timeout = config.dial_timeout(timeout);
-        Self { config, ping_support, timeout, relays: Mutex::default() }
+        Self { config, timeout, relays: Mutex::default() }
     }
 
     /// Connects to a peer at the given addresses.
@@ -153,7 +152,7 @@ impl Dialer {
         if target.addresses.is_empty() {
             return Err(skip_reason(&target.skipped));
         }
-        let result = Client::connect(&self.config, target, self.ping_support, self.timeout, log).await;
+        let result = Client::connect(&self.config, target, self.timeout, log).await;
         if result.is_err() {
             log.time_out(&target.addresses);
         }
@@ -171,7 +170,7 @@ impl Dialer {
             let address = route.circuit_address(&relay.address);
             log.record(AddressReport::new(address.clone(), DialStatus::Pending));
 
-            let dial = Client::connect_through(&self.config, &relay, address.clone(), peer, self.ping_support);
+            let dial = Client::connect_through(&self.config, &relay, address.clone(), peer);
             let failure = match lenient_timeout(circuit_timeout, dial).await {
                 Some(Ok(client)) => {
                     log.record(AddressReport::new(address, DialStatus::Reached));

@@ -8,7 +8,7 @@ use tokio::{
 };
 
 use super::{
-    client::{Client, ClientConfig, LatencySamples, PingSupport},
+    client::{Client, ClientConfig, LatencySamples},
     dialer::{DialOutcome, Dialer},
     node_link::LookupEnd,
     search::{PeerSearch, SearchReport},
@@ -91,7 +91,7 @@ impl Requester {
         let started_at = Instant::now();
         let is_ping = query == DirectQuery::Ping;
         let DialOutcome { client, relay_failure, addresses, search_report } =
-            if is_ping { self.dial(PingSupport::Enabled).await } else { self.dial_or_borrow().await };
+            if is_ping { self.dial().await } else { self.dial_or_borrow().await };
         let has_relay = addresses.iter().any(|report| Circuit::from_address(&report.address).is_some());
         let peer = self.route.peer();
         if let Some(peer) = peer
@@ -170,7 +170,7 @@ impl Requester {
     /// Dials the peer, but settles for the node's own connection if the dial fails or stalls.
     async fn dial_or_borrow(&self) -> DialOutcome {
         let client = tokio::select! {
-            outcome = self.dial(PingSupport::Disabled) => match outcome.client {
+            outcome = self.dial() => match outcome.client {
                 Ok(_) => return outcome,
                 Err(failure) => return DialOutcome { client: self.borrow().await.ok_or(failure), ..outcome },
             },
@@ -206,11 +206,11 @@ impl Requester {
     async fn reconnect(&self, address: Multiaddr) -> Result<Client, Failure> {
         let Route::Search(search) = &self.route else { return self.connect().await };
         let target = DialRoutes::new(search.peer, &[SourcedAddress::trusted(address)], search.quic);
-        Dialer::new(self.config.clone(), PingSupport::Disabled, CONNECT_TIMEOUT).connect(&target).await.client
+        Dialer::new(self.config.clone(), CONNECT_TIMEOUT).connect(&target).await.client
     }
 
-    async fn dial(&self, ping_support: PingSupport) -> DialOutcome {
-        let dialer = Dialer::new(self.config.clone(), ping_support, CONNECT_TIMEOUT);
+    async fn dial(&self) -> DialOutcome {
+        let dialer = Dialer::new(self.config.clone(), CONNECT_TIMEOUT);
         match &self.route {
             Route::Fixed(target) => dialer.connect(target).await,
             Route::Search(search) => dialer.search(search).await,

@@ -11,7 +11,7 @@ use crate::{
         context::Context,
         message_size::MAX_ADDRESS_SIZE,
         peers::{Peers, SourcedAddress},
-        probes::{DialOutcome, Dialer, LookupEnd, NodeLink, PeerSearch, PingSupport, Probes},
+        probes::{DialOutcome, Dialer, LookupEnd, NodeLink, PeerSearch, Probes},
         transport::QuicSupport,
         wire::ReturnedPeer,
     },
@@ -66,7 +66,7 @@ impl ProviderChecker {
         Self {
             inbound_peers: inbound.map(|(peer, _)| *peer).collect(),
             local_peer_id: ctx.local_peer_id,
-            dialer: Dialer::new(probes.new_client_config(ctx), PingSupport::Disabled, DIAL_TIMEOUT),
+            dialer: Dialer::new(probes.new_client_config(ctx), DIAL_TIMEOUT),
             node: probes.node_link(),
             quic: ctx.config.security.quic_support(),
         }

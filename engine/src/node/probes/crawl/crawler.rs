@@ -18,7 +18,7 @@ use crate::{
         peers::IdentifyInfo,
         probes::{
             DialRoutes,
-            client::{Client, ClientConfig, PingSupport},
+            client::{Client, ClientConfig},
             table_reader::{MAX_PREFIX_BITS, TableReader, key_near},
         },
         timing::{delaying_interval, lenient_timeout},
@@ -156,7 +156,7 @@ impl Crawler {
 
     async fn connect(&self, visit: &PendingVisit) -> Result<Client, Failure> {
         let target = DialRoutes::direct(Some(visit.peer), visit.addresses.clone()?);
-        Client::connect(&self.client_config, &target, PingSupport::Disabled, DIAL_TIMEOUT, &DialLog::default()).await
+        Client::connect(&self.client_config, &target, DIAL_TIMEOUT, &DialLog::default()).await
     }
 
     /// Reads a peer's routing table. Unless the plan asks for whole tables, stops once a response has no new peers, and
