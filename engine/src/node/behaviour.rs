@@ -31,7 +31,7 @@ pub(super) use keep_alive::KeepReason;
 /// later could go unnoticed for that long, because its own query does not announce it.
 const MDNS_QUERY_INTERVAL: Duration = Duration::from_secs(15);
 /// Allows for one simultaneous dial from each side, plus two spare connections.
-const MAX_CONNECTIONS_PER_PEER: u32 = 4;
+pub(super) const MAX_CONNECTIONS_PER_PEER: u32 = 4;
 /// A busy server on the public network holds about this many connections. They use a few hundred MB at most.
 const MAX_CONNECTIONS: u32 = 2_000;
 /// The limit on unfinished handshakes in each direction, which protects against connection floods.

@@ -144,6 +144,7 @@ impl Peers {
         self.connections.on_opened(peer, id, endpoint);
         if self.connected.get(&peer).is_some_and(ConnectedPeer::is_past_first_dial) {
             ctx.swarm.behaviour_mut().resend_on_newest_connection(peer);
+            self.make_room_for_reconnect(ctx, peer);
         }
         self.warn_if_bootstrap_peer_replaced(ctx, id, peer);
         self.disprove_isolation(&address);

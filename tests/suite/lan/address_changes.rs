@@ -1,6 +1,9 @@
 //! Tests that nodes reconnect automatically after an address or interface changes.
 
-use super::net::{Lan, LineProcess};
+use super::{
+    Laptop,
+    net::{Lan, LineProcess},
+};
 use crate::common::assertions::assert_contains;
 
 /// Two nodes that found each other by mDNS.
@@ -92,4 +95,21 @@ fn nodes_listen_over_ipv6() {
     let second = start(2, &["--no-mdns", "--peer", address, "-c", "put a b"]);
     let result = second.wait_for(r#""event":"command_finished""#);
     assert!(result.contains("acknowledged by 1 of 1 peer"), "{result}");
+}
+
+/// If each change counted as a quick disconnect, the last redials would be minutes late.
+#[test]
+fn node_redials_after_every_address_change() {
+    let Some(lan) = super::create_lan(2) else { return };
+    let server = Laptop::start(&lan, 1, &["--no-mdns", "--listen", "/ip4/10.99.0.1/tcp/4001"]);
+    server.wait_for("listening");
+    let roamer = Laptop::start(&lan, 2, &["--no-mdns", "--peer", "10.99.0.1:4001"]);
+    roamer.wait_for("connected");
+
+    for host in 2..8 {
+        lan.run_ip(2, &["addr", "del", &format!("10.99.0.{host}/24"), "dev", "lan"]);
+        lan.run_ip(2, &["addr", "add", &format!("10.99.0.{}/24", host + 1), "dev", "lan"]);
+        roamer.wait_for("disconnected");
+        roamer.wait_for("identified");
+    }
 }

@@ -13,7 +13,10 @@ use tracing::info;
 use super::Peers;
 use crate::{
     dht::{Failure, NodeEvent, PeerId},
-    node::{context::Context, host::open_files, listeners::InterfaceChange, log_target, transport},
+    node::{
+        behaviour::MAX_CONNECTIONS_PER_PEER, context::Context, host::open_files, listeners::InterfaceChange,
+        log_target, transport,
+    },
 };
 
 /// The destination port for route lookups. Its value does not matter, because nothing is sent.
@@ -101,6 +104,16 @@ impl Peers {
             && self.connections.0.get(&id).is_some_and(|connection| connection.is_tcp)
         {
             self.force_close(ctx, id, Failure::TimedOut);
+        }
+    }
+
+    /// Closes a peer's oldest connection at the limit. Otherwise, the dead ones of a peer that moves would lock it out.
+    pub(super) fn make_room_for_reconnect(&mut self, ctx: &mut Context, peer: PeerId) {
+        let open = self.connections.0.iter().filter(|(_, open)| open.peer == peer && open.close_reason.is_none());
+        if open.clone().count() >= MAX_CONNECTIONS_PER_PEER as usize
+            && let Some(oldest) = open.map(|(id, _)| *id).min()
+        {
+            self.force_close(ctx, oldest, Failure::ClosedHere);
         }
     }
 

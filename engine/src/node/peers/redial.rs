@@ -7,6 +7,7 @@
 //! |--------------------------------------------------|-----------------------------------------------------|
 //! | A dial fails                                     | After a quarter of the time since the peer was lost |
 //! | A connection breaks                              | After one second, to see if the peer is still up    |
+//! | This machine loses the address of a connection   | Immediately                                         |
 //! | The peer is up, but soon closes again (as idle)  | After four times the previous delay                 |
 //! | A kept peer closes an idle connection            | Immediately                                         |
 //! | A kept peer closes it because it has too many    | As for a peer that soon closes again                |
@@ -535,7 +536,12 @@ impl Peers {
         }
         for target in targets {
             let addresses = self.addresses(ctx, peer);
-            self.redials.on_disconnected(&target, connected.connected_at.elapsed(), addresses);
+            if *failure == Failure::Unreachable {
+                // The peer has not closed the connection, so there is no reason to leave it alone.
+                self.redials.schedule(target, Duration::ZERO, addresses);
+            } else {
+                self.redials.on_disconnected(&target, connected.connected_at.elapsed(), addresses);
+            }
         }
     }
 }
