@@ -44,7 +44,7 @@ use crate::{
     format::Message,
 };
 use crawl::RunningCrawl;
-use lending::{LoanRequest, Loans};
+use lending::{Lender, LoanRequest, Loans};
 use node_link::SearchRequest;
 use requester::{ReturnedPeers, Route, failure_report};
 use search::SearchError;
@@ -235,8 +235,11 @@ impl Probes {
             Route::Fixed(target) => target.dialed_addresses().collect(),
             Route::Search(_) => Vec::new(),
         };
+        let mut requester = self.new_requester(ctx, route);
+        if !peer.is_some_and(|peer| connection_stands_for(peers, &peer, &typed_addresses)) {
+            requester.config.lender = Lender::disconnected();
+        }
         self.commands.insert(command_id, typed_addresses);
-        let requester = self.new_requester(ctx, route);
         self.spawn(async move {
             let answer = requester.run(query).await;
             Event::CommandFinished { command_id, answer }
@@ -322,15 +325,23 @@ impl Probes {
                     peers.trust_address(*peer, address);
                 }
             }
-            (_, Some(ReplyDetail::Unreachable(Some(peer))), Some(failure)) => {
-                if let Some(connected) = peers.connected().get(peer) {
-                    let status = connected.connection_status(failure);
-                    *answer = unreachable_answer(Some(*peer), failure.clone(), Some(status));
+            (typed, Some(ReplyDetail::Unreachable(Some(peer))), Some(failure)) => {
+                let Some(connected) = peers.connected().get(peer) else { return };
+                if connection_stands_for(peers, peer, &typed.unwrap_or_default()) {
+                    *answer =
+                        unreachable_answer(Some(*peer), failure.clone(), Some(connected.connection_status(failure)));
+                } else {
+                    answer.text.push_str(". The peer is connected at another address; name it by its ID alone");
                 }
             }
             _ => {}
         }
     }
+}
+
+/// Returns whether the node's connection says anything about the addresses that the user has typed, if any.
+fn connection_stands_for(peers: &Peers, peer: &PeerId, typed: &[Multiaddr]) -> bool {
+    typed.iter().all(|address| peers.is_connected_with_address(peer, address))
 }
 
 /// Connects the node itself to the peer of a search.

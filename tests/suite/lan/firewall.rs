@@ -77,5 +77,8 @@ fn direct_requests_use_the_connection_of_a_peer_that_cannot_be_dialed() {
     assert_contains(&copies, "responded only on the open connection");
     open.expect(&format!("ask {peer} foo"), "value bar");
     open.expect(&format!("table {peer}"), "the open one was used");
+    let listening = firewalled[0].wait_for_line(r#""listening","address":"/ip4/10.99.0.1/tcp/"#);
+    let announced = listening["address"].as_str().expect("the address is a string");
+    open.expect(&format!("ask {announced}/p2p/{peer} foo"), "value bar");
     open.expect(&format!("ping {peer}"), "could not connect");
 }

@@ -19,7 +19,7 @@ use super::reasons::start_node_with_table;
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with},
-    default_node_config, key,
+    bind_refusing_port, default_node_config, key,
     process::{RunToEnd as _, command_args, kadscope, stdout_text},
     scripted::{
         CLOSER_PEERS_FIELD, FIND_NODE, GET_VALUE, RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field,
@@ -398,5 +398,18 @@ async fn ping_gets_all_echoes_over_quic() {
         node.events.clear();
         let result = node.run_ok(&format!("ping {}", peer.address())).await;
         assert_eq!(round_trip_times(&node).len(), 5, "{result}");
+    }
+}
+
+#[tokio::test]
+async fn wrong_address_fails_although_the_peer_is_connected() {
+    let peer = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    node.run_ok(&format!("dial {}", peer.address())).await;
+
+    let (_socket, port) = bind_refusing_port();
+    let wrong = format!("/ip4/127.0.0.1/tcp/{port}/p2p/{}", peer.state.session.peer);
+    for line in [format!("ask {wrong} a"), format!("table {wrong}")] {
+        node.assert_fails(&line, "The peer is connected at another address").await;
     }
 }

@@ -9,7 +9,7 @@ use super::{
     returned::{ReturnedAddresses, SourcedAddress},
 };
 use crate::{
-    dht::{AddressScope, Direction, Key, Multiaddr, PeerId},
+    dht::{AddressScope, Direction, Key, Multiaddr, PeerId, strip_peer_id},
     event::{AddressReport, DialStatus, Event, MAX_PEER_ADDRESSES},
     node::{
         context::Context,
@@ -77,6 +77,15 @@ impl Peers {
         addresses.extend(book.probed.get(&peer).into_iter().flatten().cloned().map(SourcedAddress::trusted));
         addresses.extend(book.crawled.get(&peer).cloned().map(from_anyone));
         addresses
+    }
+
+    /// Returns whether a peer is connected at `address`, or is connected and announces it.
+    pub(in crate::node) fn is_connected_with_address(&self, peer: &PeerId, address: &Multiaddr) -> bool {
+        let Some(connected) = self.connected.get(peer) else { return false };
+        let identified = self.address_book.identified.get(peer).into_iter().flatten().map(|known| &known.address);
+        let announced = self.announced_addresses(peer);
+        let mut known = identified.chain(&connected.server_addresses).chain(&announced).chain([&connected.address]);
+        known.any(|known| strip_peer_id(known.clone()) == *address)
     }
 
     /// Returns the scope of a connected peer. Any other peer counts as public.

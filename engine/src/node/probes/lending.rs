@@ -99,6 +99,11 @@ impl Loans {
 pub(in crate::node) struct Lender(mpsc::UnboundedSender<LoanRequest>);
 
 impl Lender {
+    /// Returns a handle that finds no connection.
+    pub(super) fn disconnected() -> Self {
+        Self(mpsc::unbounded_channel().0)
+    }
+
     /// Returns `None` if the node has no connection to `peer` that it can lend.
     pub(super) async fn connection_info(&self, peer: PeerId) -> Option<ConnectionInfo> {
         let (reply_tx, reply_rx) = oneshot::channel();
