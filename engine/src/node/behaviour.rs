@@ -16,8 +16,8 @@ use libp2p::{
 };
 
 use super::{
-    Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store, upkeep::PeerKind,
-    version_protocol, wire,
+    Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store,
+    transport::ResolvedDials, upkeep::PeerKind, version_protocol, wire,
 };
 use crate::{command::ModeChoice, dht::agent};
 use autonat::AutoNat;
@@ -63,7 +63,7 @@ pub(super) struct Behaviour {
 }
 
 impl Behaviour {
-    pub(super) fn new(config: &Config) -> io::Result<Self> {
+    pub(super) fn new(config: &Config, resolved: ResolvedDials) -> io::Result<Self> {
         let me = config.identity.public().to_peer_id();
         let mdns_config = mdns::Config { query_interval: MDNS_QUERY_INTERVAL, ..mdns::Config::default() };
         let mdns = config.mdns.then(|| mdns::tokio::Behaviour::new(mdns_config, me)).transpose()?;
@@ -74,7 +74,7 @@ impl Behaviour {
             .with_cache_size(0);
         Ok(Self {
             limits: build_connection_limits(config).into(),
-            kad: Kademlia::new(me, build_kad(config)?, config),
+            kad: Kademlia::new(me, build_kad(config)?, config, resolved),
             identify: Boxed(identify::Behaviour::new(identify)),
             ping: ping::Behaviour::new(ping::Config::new()),
             keep_alive: build_keep_alive(config).into(),

@@ -27,10 +27,17 @@ impl Context {
     /// Builds the swarm. It does not listen yet.
     pub(super) fn new(config: Config, observer: Option<Box<dyn Observer>>) -> Result<Self, Error> {
         let local_peer_id = config.identity.public().to_peer_id();
-        let transport = transport::build(&config.identity, &config.listen, config.link.as_ref(), &config.security)?;
+        let resolved = transport::ResolvedDials::default();
+        let transport = transport::build(
+            &config.identity,
+            &config.listen,
+            config.link.as_ref(),
+            &config.security,
+            resolved.clone(),
+        )?;
         let swarm_config =
             libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle_timeout);
-        let mut swarm = Swarm::new(transport, Behaviour::new(&config)?, local_peer_id, swarm_config);
+        let mut swarm = Swarm::new(transport, Behaviour::new(&config, resolved)?, local_peer_id, swarm_config);
         let mode = kadscope_tap::convert_mode(swarm.behaviour_mut().kad.kad_mut().mode());
         Ok(Self { config, local_peer_id, swarm, observer, mode })
     }

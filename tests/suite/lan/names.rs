@@ -7,7 +7,7 @@ use super::{
     net::{Lan, LineProcess},
 };
 use crate::common::{
-    assertions::assert_contains,
+    assertions::{assert_contains, assert_not_contains},
     fixed_peer_id,
     process::{RunToEnd as _, combined_output},
 };
@@ -212,4 +212,34 @@ fn own_name_is_checked_at_its_public_address() {
 
     let mut node = Laptop::start(&lan, 1, &["--no-mdns", "--external", "/dns4/dht.example/tcp/4001"]);
     node.expect("reachable", "not checked: no connected peer offers AutoNAT");
+}
+
+#[test]
+fn loopback_referrals_are_followed_only_if_the_name_leads_to_this_machine() {
+    let Some(lan) = super::create_lan(2) else { return };
+    lan.write_etc_file(1, "hosts", "127.0.0.1 localhost\n127.0.1.1 debian\n10.99.0.1 server\n");
+    lan.write_etc_file(2, "hosts", "127.0.0.1 localhost\n10.99.0.1 server\n");
+    let _hidden = start_server(&lan, &[]);
+    let server =
+        Laptop::start(&lan, 1, &["--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4002", "--peer", "localhost:4001"]);
+    server.wait_for("identified");
+    let run = |host: usize, name: &str, line: &str| {
+        let mut command = lan.kadscope_command(host);
+        command.args(["run", "--json", "--no-mdns", "--mode", "client", "--peer", &format!("{name}:4002"), "-c", line]);
+        combined_output(&command.run_to_end().expect("failed to run kadscope"))
+    };
+
+    for name in ["localhost", "debian", "server"] {
+        assert_contains(&run(1, name, "closest a"), "2 found");
+    }
+    let events = run(2, "server", "closest a");
+    assert_contains(&events, "1 found");
+    for local in ["/ip4/127.0.0.1/tcp/4001/", "/ip4/127.0.0.1/tcp/4001\"", "/ip4/127.0.0.1/tcp/4002\"", "localhost"] {
+        assert_not_contains(&events, local);
+    }
+
+    // `table` shows a response as it was sent.
+    let events = run(2, "server", "table server:4002");
+    assert_contains(&events, "/ip4/127.0.0.1/tcp/4001\"");
+    assert_not_contains(&events, "localhost");
 }

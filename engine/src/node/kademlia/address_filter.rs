@@ -2,16 +2,15 @@
 //! peer on another machine (which would point to this machine instead), and more peers than an honest implementation
 //! returns.
 
-use std::{collections::HashSet, net::IpAddr};
+use std::collections::HashSet;
 
-use kadscope_tap::FromHandler;
-use libp2p::{
-    Multiaddr, PeerId,
-    kad::KadPeer,
-    swarm::{FromSwarm, ListenAddresses},
+use kadscope_tap::{FromHandler, ToHandler};
+use libp2p::{Multiaddr, PeerId, kad::KadPeer, swarm::FromSwarm};
+
+use crate::node::{
+    host::interfaces,
+    transport::{self, ResolvedDials},
 };
-
-use crate::node::transport;
 
 /// The maximum number of closer peers passed to kad per response. Honest peers return 20, and kad dials all of them.
 const MAX_CLOSER_PEERS: usize = 10_000;
@@ -19,18 +18,20 @@ const MAX_CLOSER_PEERS: usize = 10_000;
 const MAX_PROVIDERS: usize = 50_000;
 
 /// Filters the addresses in responses, depending on whether the sender is on another machine.
-#[derive(Default)]
 pub(super) struct AddressFilter {
-    listen_addresses: ListenAddresses,
+    resolved: ResolvedDials,
     /// The connected peers that are on other machines.
     remote_peers: HashSet<PeerId>,
 }
 
 impl AddressFilter {
+    pub(super) fn new(resolved: ResolvedDials) -> Self {
+        Self { resolved, remote_peers: HashSet::new() }
+    }
+
     pub(super) fn on_connected(&mut self, peer: PeerId, address: &Multiaddr) {
-        if transport::ip_address(address).is_some()
-            && !transport::is_on_this_machine(address, self.listen_addresses.iter())
-        {
+        let ip = transport::ip_address(address).or_else(|| self.resolved.take(peer, address));
+        if ip.is_some_and(|ip| !interfaces::has_address(ip)) {
             self.remote_peers.insert(peer);
         }
     }
@@ -40,7 +41,6 @@ impl AddressFilter {
     }
 
     pub(super) fn on_swarm_event(&mut self, event: &FromSwarm<'_>) {
-        self.listen_addresses.on_swarm_event(event);
         if let FromSwarm::ConnectionClosed(closed) = event
             && closed.remaining_established == 0
         {
@@ -65,14 +65,32 @@ impl AddressFilter {
         }
     }
 
+    /// Keeps `localhost` on this machine. A peer that drops loopback addresses may not recognize the name.
+    pub(super) fn sanitize_response(&self, requester: &PeerId, message: &mut ToHandler) {
+        let (closer, providers) = match message {
+            _ if !self.is_remote(requester) => return,
+            ToHandler::FindNodeRes { closer_peers, .. } | ToHandler::GetRecordRes { closer_peers, .. } => {
+                (closer_peers, &mut [][..])
+            }
+            ToHandler::GetProvidersRes { closer_peers, provider_peers, .. } => (closer_peers, &mut provider_peers[..]),
+            _ => return,
+        };
+        for peer in closer.iter_mut().chain(providers) {
+            peer.multiaddrs.retain(|address| !transport::is_localhost(address));
+        }
+    }
+
     fn sanitize_peers(&self, sender: &PeerId, peers: &mut Vec<KadPeer>, limit: usize) {
         let is_remote = self.is_remote(sender);
-        let is_misleading = |ip: IpAddr| ip.is_unspecified() || (is_remote && ip.is_loopback());
+        let is_misleading = |address: &Multiaddr| {
+            transport::ip_address(address).is_some_and(|ip| ip.is_unspecified())
+                || transport::is_link_local(address)
+                || (is_remote && transport::is_loopback(address))
+        };
 
         peers.truncate(limit);
         for peer in peers {
-            peer.multiaddrs.retain(|address| !transport::ip_address(address).is_some_and(is_misleading));
-            peer.multiaddrs.retain(|address| !transport::is_link_local(address));
+            peer.multiaddrs.retain(|address| !is_misleading(address));
         }
     }
 }
@@ -88,14 +106,15 @@ mod tests {
         let [me, remote_peer, local_peer, node_id] = [(); 4].map(|()| PeerId::random());
         let query_id = kad::Behaviour::new(me, MemoryStore::new(me)).get_closest_peers(node_id);
         let parse = |text: &str| text.parse::<Multiaddr>().expect("valid multiaddr");
-        let multiaddrs = [parse("/ip4/127.0.0.1/tcp/4001"), parse("/ip4/10.0.0.8/tcp/4001")];
+        let multiaddrs =
+            [parse("/ip4/127.0.0.1/tcp/4001"), parse("/dns/LocalHost./tcp/4001"), parse("/ip4/10.0.0.8/tcp/4001")];
         let undialable = [parse("/ip4/0.0.0.0/tcp/4001"), parse("/ip6/fe80::1/udp/4001/quic-v1")];
 
-        let mut filter = AddressFilter::default();
-        filter.on_connected(remote_peer, &parse("/ip4/10.0.0.9/tcp/4001"));
+        let mut filter = AddressFilter::new(ResolvedDials::default());
+        filter.on_connected(remote_peer, &parse("/ip4/198.51.100.9/tcp/4001"));
         filter.on_connected(local_peer, &parse("/ip4/127.0.0.1/tcp/4001"));
 
-        for (sender, expected) in [(remote_peer, &multiaddrs[1..]), (local_peer, &multiaddrs[..])] {
+        for (sender, expected) in [(remote_peer, &multiaddrs[2..]), (local_peer, &multiaddrs[..])] {
             let multiaddrs = [&multiaddrs[..], &undialable].concat();
             let peer = KadPeer { node_id, multiaddrs, connection_ty: ConnectionType::Connected };
             let mut event = FromHandler::FindNodeRes { closer_peers: vec![peer], query_id };

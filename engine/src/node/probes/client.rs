@@ -34,7 +34,7 @@ use crate::{
         link::PathEnd,
         peers::IdentifyInfo,
         timing::lenient_timeout,
-        transport::{self, CircuitError, Connection, DialLog, SharedTransport, Transport},
+        transport::{self, CircuitError, Connection, DialLog, ResolvedDials, SharedTransport, Transport},
         wire::{self, Request, Response},
     },
 };
@@ -346,9 +346,15 @@ impl ClientConfig {
     /// Returns the shared transport, building it on first use.
     pub(super) fn shared_transport(&self) -> Result<SharedTransport<Connection>, Failure> {
         let transport = self.transport.get_or_init(|| {
-            transport::build(&self.identity, &self.listen_addresses, self.link.as_ref(), &self.security)
-                .map(SharedTransport::from)
-                .map_err(|error| reason::from_error_chain(&error))
+            transport::build(
+                &self.identity,
+                &self.listen_addresses,
+                self.link.as_ref(),
+                &self.security,
+                ResolvedDials::default(),
+            )
+            .map(SharedTransport::from)
+            .map_err(|error| reason::from_error_chain(&error))
         });
         transport.clone()
     }

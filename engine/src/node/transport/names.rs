@@ -4,31 +4,54 @@
 //! the others. It also reads the system's settings only once, and panics on some replies.
 
 use std::{
+    collections::VecDeque,
     io,
+    net::IpAddr,
     pin::{Pin, pin},
     sync::Arc,
     task::{Context, Poll},
 };
 
 use futures::{FutureExt as _, StreamExt as _, TryFutureExt as _, future::BoxFuture, stream::FuturesUnordered};
-use kadscope_tap::reason;
+use kadscope_tap::{internal::push_bounded, reason};
 use libp2p::{
-    Multiaddr, Transport as _,
+    Multiaddr, PeerId, Transport as _,
     core::transport::{DialOpts, ListenerId, TransportError, TransportEvent},
     swarm::DialError,
 };
 use parking_lot::Mutex;
 
 use super::{
-    Connection, QuicSupport, SharedTransport, Transport,
+    Connection, QuicSupport, SharedTransport, Transport, ip_address,
     resolver::{Resolver, is_dns_name},
 };
 use crate::dht::{Failure, Way};
 
 /// The limit on addresses that are tried per dial. It is the same as libp2p's.
 const MAX_ATTEMPTS: usize = 16;
+/// The swarm takes an entry as soon as its dial has ended, and runs no more dials than this.
+const MAX_RESOLVED_DIALS: usize = 512;
 
 type FailedAttempt = (Multiaddr, TransportError<io::Error>);
+
+/// Where the latest dials by name have led, which the swarm does not know. Clones share their contents.
+#[derive(Clone, Default)]
+pub(in crate::node) struct ResolvedDials(Arc<Mutex<VecDeque<ResolvedDial>>>);
+
+struct ResolvedDial {
+    peer: PeerId,
+    name: Multiaddr,
+    ip: Option<IpAddr>,
+}
+
+impl ResolvedDials {
+    /// Returns the IP address of the connection that has just been established to `peer` at `name`.
+    pub(in crate::node) fn take(&self, peer: PeerId, name: &Multiaddr) -> Option<IpAddr> {
+        let mut dials = self.0.lock();
+        let index = dials.iter().rposition(|dial| dial.peer == peer && dial.name == *name)?;
+        dials.remove(index)?.ip
+    }
+}
 
 /// Adds support for DNS names to a transport.
 pub(super) struct NameTransport {
@@ -36,11 +59,12 @@ pub(super) struct NameTransport {
     quic: QuicSupport,
     /// A failed dial discards the resolver, whose cache or settings may date from a network that was not up yet.
     resolver: Arc<Mutex<Option<Resolver>>>,
+    resolved: ResolvedDials,
 }
 
 impl NameTransport {
-    pub(super) fn new(inner: Transport, quic: QuicSupport) -> Self {
-        Self { inner: inner.into(), quic, resolver: Arc::default() }
+    pub(super) fn new(inner: Transport, quic: QuicSupport, resolved: ResolvedDials) -> Self {
+        Self { inner: inner.into(), quic, resolver: Arc::default(), resolved }
     }
 
     fn current_resolver(&self) -> Resolver {
@@ -73,7 +97,14 @@ impl libp2p::Transport for NameTransport {
         }
 
         let resolver = Arc::clone(&self.resolver);
-        let dial = resolve_and_dial(self.current_resolver(), self.inner.clone(), address, opts, self.quic);
+        let dial = resolve_and_dial(
+            self.current_resolver(),
+            self.inner.clone(),
+            address,
+            opts,
+            self.quic,
+            self.resolved.clone(),
+        );
         Ok(dial.inspect_err(move |_| *resolver.lock() = None).boxed())
     }
 
@@ -92,6 +123,7 @@ async fn resolve_and_dial(
     name: Multiaddr,
     opts: DialOpts,
     quic: QuicSupport,
+    log: ResolvedDials,
 ) -> io::Result<Connection> {
     let mut answers = pin!(resolver.resolve(&name).fuse());
     let mut dials = FuturesUnordered::new();
@@ -103,7 +135,10 @@ async fn resolve_and_dial(
             Some(answer) = answers.next() => answer,
             Some(result) = dials.next() => {
                 match result {
-                    Ok(connection) => return Ok(connection),
+                    Ok((ip, (peer, muxer))) => {
+                        push_bounded(&mut log.0.lock(), ResolvedDial { peer, name, ip }, MAX_RESOLVED_DIALS);
+                        return Ok((peer, muxer));
+                    }
                     Err(attempt) => failed.push(attempt),
                 }
                 continue;
@@ -121,7 +156,10 @@ async fn resolve_and_dial(
             } else if attempt_count < MAX_ATTEMPTS {
                 attempt_count += 1;
                 match transport.dial(address.clone(), opts) {
-                    Ok(dial) => dials.push(dial.map_err(|error| (address, TransportError::Other(error)))),
+                    Ok(dial) => dials.push(dial.map(|result| match result {
+                        Ok(connection) => Ok((ip_address(&address), connection)),
+                        Err(error) => Err((address, TransportError::Other(error))),
+                    })),
                     Err(error) => failed.push((address, error)),
                 }
             }
