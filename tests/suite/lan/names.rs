@@ -243,3 +243,14 @@ fn loopback_referrals_are_followed_only_if_the_name_leads_to_this_machine() {
     assert_contains(&events, "/ip4/127.0.0.1/tcp/4001\"");
     assert_not_contains(&events, "localhost");
 }
+
+#[test]
+fn name_that_the_system_knows_resolves_despite_a_silent_server() {
+    let Some(lan) = super::create_lan(2) else { return };
+    let _server = start_remote_server(&lan, "/ip4/10.99.0.2");
+    drop_packets(&lan, "10.99.0.9");
+    lan.set_name_server(1, "10.99.0.9");
+
+    // Only the system reads this as 10.99.0.2. It stands for a name from one of its other sources, such as mDNS.
+    assert_contains(&dial(&lan, "/dns4/10.99.2/tcp/4001"), "ok: connected to");
+}

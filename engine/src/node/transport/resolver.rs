@@ -3,13 +3,13 @@
 use std::{
     fs,
     net::IpAddr,
+    pin::pin,
     time::{Duration, SystemTime},
 };
 
 use futures::{
     FutureExt as _, Stream, StreamExt as _,
-    future::BoxFuture,
-    stream::{self, FuturesUnordered},
+    stream::{self, BoxStream, FuturesUnordered, SelectAll},
 };
 use hickory_resolver::{
     TokioResolver,
@@ -30,6 +30,20 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The files that configure name resolution. They do not exist on systems that keep these settings elsewhere.
 const CONFIG_FILES: [&str; 2] = ["/etc/resolv.conf", "/etc/hosts"];
 
+/// When the system's resolver is asked if hickory has neither failed nor found an address, and how long it may take.
+#[derive(Clone, Copy)]
+struct Fallback {
+    after: Duration,
+    timeout: Duration,
+}
+
+impl Fallback {
+    /// The system waits five seconds for a silent name server before it tries the next.
+    const EARLY: Self = Self { after: Duration::from_secs(1), timeout: Duration::from_secs(8) };
+    /// For this machine's own name, the system would beat a slow name server with a local address.
+    const LAST_RESORT: Self = Self { after: LOOKUP_TIMEOUT, timeout: Duration::from_secs(4) };
+}
+
 /// The result of one DNS query.
 type Answer = Result<Vec<Multiaddr>, Failure>;
 
@@ -48,11 +62,11 @@ pub(in crate::node) async fn look_up_name(address: &Multiaddr) -> Result<Vec<Mul
 
 /// Resolves a name of this machine as others would. The hosts file often maps it to a loopback address.
 pub(in crate::node) async fn look_up_own_name(address: &Multiaddr) -> Result<Vec<Multiaddr>, Failure> {
-    let addresses = look_up_name(address).await?;
+    let addresses = look_up_with(Resolver::with(ResolveHosts::Auto, Fallback::LAST_RESORT), address).await?;
     if !addresses.iter().any(is_loopback) {
         return Ok(addresses);
     }
-    Ok(look_up_with(Resolver::with_hosts_file(ResolveHosts::Never), address).await.unwrap_or(addresses))
+    Ok(look_up_with(Resolver::with(ResolveHosts::Never, Fallback::LAST_RESORT), address).await.unwrap_or(addresses))
 }
 
 async fn look_up_with(resolver: Resolver, address: &Multiaddr) -> Result<Vec<Multiaddr>, Failure> {
@@ -75,6 +89,7 @@ async fn look_up_with(resolver: Resolver, address: &Multiaddr) -> Result<Vec<Mul
 #[derive(Clone)]
 pub(super) struct Resolver {
     client: Option<TokioResolver>,
+    fallback: Fallback,
     config_versions: [Option<FileVersion>; 2],
 }
 
@@ -94,16 +109,16 @@ impl FileVersion {
 
 impl Resolver {
     pub(super) fn new() -> Self {
-        Self::with_hosts_file(ResolveHosts::Auto)
+        Self::with(ResolveHosts::Auto, Fallback::EARLY)
     }
 
-    fn with_hosts_file(setting: ResolveHosts) -> Self {
+    fn with(hosts_file: ResolveHosts, fallback: Fallback) -> Self {
         let config_versions = CONFIG_FILES.map(FileVersion::read);
         let mut builder = TokioResolver::builder_tokio().unwrap_or_else(|_| {
             TokioResolver::builder_with_config(ResolverConfig::default(), TokioRuntimeProvider::default())
         });
-        builder.options_mut().use_hosts_file = setting;
-        Self { client: builder.build().ok(), config_versions }
+        builder.options_mut().use_hosts_file = hosts_file;
+        Self { client: builder.build().ok(), fallback, config_versions }
     }
 
     /// Returns whether the system's settings have changed, for example after switching Wi-Fi networks.
@@ -114,27 +129,48 @@ impl Resolver {
     /// Follows a name and the names that it refers to. The queries run concurrently, and each yields its addresses as
     /// soon as it has them, so that a slow one holds up no other.
     pub(super) fn resolve(&self, address: &Multiaddr) -> impl Stream<Item = Answer> + Send + use<> {
-        let mut resolution = Resolution {
-            resolver: self.clone(),
-            queries: FuturesUnordered::new(),
-            query_count: 0,
-            fallbacks: Vec::new(),
-            has_address: false,
-        };
+        let mut resolution = Resolution { resolver: self.clone(), queries: SelectAll::new(), query_count: 0 };
         resolution.follow(address);
         stream::unfold(resolution, |mut resolution| async move {
-            if resolution.queries.is_empty() && !resolution.has_address {
-                resolution.queries.extend(resolution.fallbacks.drain(..));
-            }
             let mut answer = resolution.queries.next().await?;
             if let Ok(addresses) = &mut answer {
                 for name in addresses.extract_if(.., |address| is_dns_name(address)) {
                     resolution.follow(&name);
                 }
-                resolution.has_address |= !addresses.is_empty();
             }
             Some((answer, resolution))
         })
+    }
+
+    /// Returns the answers of hickory or of the system, whichever is the first to find addresses.
+    async fn query_host(self, name: String, kinds: &[RecordType], address: Multiaddr) -> BoxStream<'static, Answer> {
+        let mut queries: FuturesUnordered<_> =
+            kinds.iter().map(|kind| self.clone().query(name.clone(), *kind, address.clone())).collect();
+        let mut system = pin!(query_system(name, kinds, address, self.fallback.timeout));
+        let mut is_system_done = false;
+        let mut answers: Vec<Answer> = Vec::new();
+        let fallback_at = Instant::now() + self.fallback.after;
+
+        while !answers.iter().any(has_addresses) {
+            let has_failed = queries.is_empty();
+            let fall_back = async {
+                if !has_failed {
+                    sleep_until(fallback_at).await;
+                }
+                system.as_mut().await
+            };
+            tokio::select! {
+                Some(answer) = queries.next() => answers.push(answer),
+                answer = fall_back, if !is_system_done => {
+                    is_system_done = true;
+                    if has_addresses(&answer) {
+                        return stream::iter([answer]).boxed();
+                    }
+                }
+                else => break,
+            }
+        }
+        stream::iter(answers).chain(queries).boxed()
     }
 
     /// Looks up the records of one type for `name`, which is the name at the start of `address`.
@@ -153,11 +189,8 @@ impl Resolver {
 /// The running queries for one address.
 struct Resolution {
     resolver: Resolver,
-    queries: FuturesUnordered<BoxFuture<'static, Answer>>,
+    queries: SelectAll<BoxStream<'static, Answer>>,
     query_count: usize,
-    /// The queries to the system's resolver, which start only if all others end without an address.
-    fallbacks: Vec<BoxFuture<'static, Answer>>,
-    has_address: bool,
 }
 
 impl Resolution {
@@ -169,18 +202,23 @@ impl Resolution {
             Some(Protocol::Dnsaddr(name)) => (format!("_dnsaddr.{name}"), &[RecordType::TXT]),
             _ => return,
         };
-        if kinds != [RecordType::TXT] && self.query_count < MAX_LOOKUPS {
-            self.fallbacks.push(query_system(name.clone(), kinds, address.clone()).boxed());
-        }
-        for kind in kinds.iter().take(MAX_LOOKUPS - self.query_count) {
-            self.query_count += 1;
-            self.queries.push(self.resolver.clone().query(name.clone(), *kind, address.clone()).boxed());
-        }
+        let kinds = &kinds[..kinds.len().min(MAX_LOOKUPS - self.query_count)];
+        self.query_count += kinds.len();
+        let resolver = self.resolver.clone();
+        self.queries.push(match kinds {
+            [] => return,
+            [RecordType::TXT] => resolver.query(name, RecordType::TXT, address.clone()).into_stream().boxed(),
+            _ => resolver.query_host(name, kinds, address.clone()).flatten_stream().boxed(),
+        });
     }
 }
 
-async fn query_system(name: String, kinds: &[RecordType], address: Multiaddr) -> Answer {
-    let mut ips = system_resolver::look_up(name.clone()).await;
+fn has_addresses(answer: &Answer) -> bool {
+    answer.as_ref().is_ok_and(|addresses| !addresses.is_empty())
+}
+
+async fn query_system(name: String, kinds: &[RecordType], address: Multiaddr, limit: Duration) -> Answer {
+    let mut ips = system_resolver::look_up(name.clone(), limit).await;
     ips.retain(|ip| kinds.contains(&record_type(*ip)));
     Ok(ips.into_iter().map(|ip| replace_name(&address, &name, ip)).collect())
 }

@@ -1,4 +1,4 @@
-//! Asks the operating system for a name that hickory cannot resolve.
+//! Asks the operating system for a name that hickory does not resolve in time.
 //!
 //! hickory believes the fastest name server, while the system keeps their order, and has further sources such as mDNS.
 
@@ -13,15 +13,12 @@ use tokio::{
     time::timeout,
 };
 
-/// This leaves time to report hickory's failure before the dial times out.
-const LOOKUP_TIMEOUT: Duration = Duration::from_secs(4);
-
 /// A lookup cannot be canceled, and peers can supply names, so only a few may run at once.
 static THREADS: Semaphore = Semaphore::const_new(4);
 
 /// Returns the addresses of `name`, which are none if the lookup fails.
-pub(super) async fn look_up(name: String) -> Vec<IpAddr> {
-    timeout(LOOKUP_TIMEOUT, look_up_on_thread(name)).await.ok().flatten().unwrap_or_default()
+pub(super) async fn look_up(name: String, limit: Duration) -> Vec<IpAddr> {
+    timeout(limit, look_up_on_thread(name)).await.ok().flatten().unwrap_or_default()
 }
 
 /// The thread is detached, because a runtime would wait for `spawn_blocking` at exit.
