@@ -121,7 +121,7 @@ impl Upkeep {
         }
     }
 
-    /// Returns a reply if the value itself is still needed.
+    /// Returns a reply unless it is enough to describe what this node holds.
     fn on_offer(
         &mut self,
         sender: PeerId,
@@ -130,6 +130,10 @@ impl Upkeep {
         node: &mut impl LocalNode,
         now: Instant,
     ) -> Option<Reply> {
+        // The value would replace the held one, and expire at once.
+        if offer.ttl.is_zero() {
+            return Some(Reply::Declines);
+        }
         let expires = now + offer.ttl.min(self.settings.record_ttl);
         let offered =
             HeldValue { stamp: offer.stamp, publisher: offer.publisher, expires, role: Role::Replica { sender } };

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     dht::{Direction, Version},
-    node::version_protocol::{Item, MAX_ITEMS, Request},
+    node::version_protocol::{Item, MAX_ITEMS, Offer, Reply, Request},
 };
 use network::Network;
 
@@ -392,4 +392,22 @@ fn restarted_publisher_does_not_yield_to_an_unchecked_holder() {
     network.late_link = None;
     network.run_for(MINUTE);
     assert_eq!(network.copies(), ["new"; 2]);
+}
+
+#[test]
+fn offer_without_a_ttl_is_declined() {
+    let mut network = start(&[Versioned; 2]);
+    network.update(0, "kept");
+    let sender = network.nodes[0].peer;
+    let network::Node { upkeep, machine, .. } = &mut network.nodes[1];
+    let clock = Version::from_time(machine.clock);
+    let stamp = Stamp::new(clock, b"new");
+    let offer =
+        Offer { stamp, publisher: None, ttl: Duration::ZERO, value: Some(b"new".to_vec()), is_publication: true };
+    let request = Request { clock, items: vec![Item { key: key(), offer: Some(offer) }] };
+
+    let now = machine.now;
+    let response = upkeep.on_request(sender, request, machine, now).expect("the peer is within its rate");
+    assert_eq!(response.items, [Reply::Declines]);
+    assert_eq!(network.copies(), ["kept"; 2]);
 }
