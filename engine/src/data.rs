@@ -87,6 +87,9 @@ enum JournalEntry {
         /// The earlier values whose entries were dropped when the journal was compacted.
         #[serde(default, skip_serializing_if = "ReplacedValues::is_empty")]
         replaces: ReplacedValues,
+        /// Whether a newer value is known to have been put.
+        #[serde(default, skip_serializing_if = "field::is_default")]
+        outdated: bool,
     },
     Remove {
         key: Key,
@@ -147,6 +150,7 @@ struct SavedRecord {
     version: Version,
     publication: Option<Publication>,
     replaced: ReplacedValues,
+    is_outdated: bool,
 }
 
 /// This node's own records, which are the result of applying all entries of the journal.
@@ -167,9 +171,10 @@ impl SavedRecords {
     fn apply(&mut self, entry: JournalEntry) {
         match entry {
             JournalEntry::Header { .. } => {}
-            JournalEntry::Put { key, value, version, replaces } => {
+            JournalEntry::Put { key, value, version, replaces, outdated } => {
                 let name = (RecordKind::Value, key);
-                let mut record = SavedRecord { value, version, publication: None, replaced: replaces };
+                let mut record =
+                    SavedRecord { value, version, publication: None, replaced: replaces, is_outdated: outdated };
                 if let Some(old) = self.by_key.remove(&name) {
                     record.replaced = old.replaced;
                     if old.value == record.value {
@@ -221,6 +226,7 @@ impl SavedRecords {
                     value: record.value.clone(),
                     version: record.version,
                     replaces: record.replaced.clone(),
+                    outdated: record.is_outdated,
                 },
                 RecordKind::Provider => JournalEntry::Provide { key: key.clone() },
             };
@@ -440,14 +446,38 @@ impl DataDir {
     /// # Errors
     /// Returns an error if the journal cannot be written.
     pub fn put(&mut self, key: &Key, value: &[u8], version: Version) -> io::Result<()> {
-        let is_same_value = self.value(key) == Some(value);
+        let is_same_value = self.value(key) == Some(value) && !self.is_outdated(key);
         if is_same_value && self.version(key) == version {
             return Ok(());
         }
         // Peers can raise a version, and must not be able to make this node wait for the disk.
         let durability = if is_same_value { Durability::Buffered } else { Durability::Synced };
         let replaces = ReplacedValues::default();
-        self.append(JournalEntry::Put { key: key.clone(), value: value.to_owned(), version, replaces }, durability)
+        let entry = JournalEntry::Put { key: key.clone(), value: value.to_owned(), version, replaces, outdated: false };
+        self.append(entry, durability)
+    }
+
+    pub fn is_outdated(&self, key: &Key) -> bool {
+        self.records.get(RecordKind::Value, key).is_some_and(|record| record.is_outdated)
+    }
+
+    /// Records that this node's value must not be published until it is put again.
+    ///
+    /// # Errors
+    /// Returns an error if the journal cannot be written.
+    pub fn mark_outdated(&mut self, key: &Key) -> io::Result<()> {
+        let Some(record) = self.records.get(RecordKind::Value, key).filter(|record| !record.is_outdated) else {
+            return Ok(());
+        };
+        // An older release would take a new kind of entry for damage, but it skips a new field.
+        let entry = JournalEntry::Put {
+            key: key.clone(),
+            value: record.value.clone(),
+            version: record.version,
+            replaces: ReplacedValues::default(),
+            outdated: true,
+        };
+        self.append(entry, Durability::Buffered)
     }
 
     /// Persists that this node provides `key`.

@@ -176,7 +176,8 @@ impl Store {
                     let published_expiry = remaining.and_then(|remaining| Instant::now().checked_add(remaining));
                     let stamp = Stamp::new(data.version(key), value);
                     let record = Record { publisher: Some(self.me), ..Record::new(record_key(key), value.to_owned()) };
-                    self.insert(record, ValueInfo { stamp, role: Role::Own, published_expiry })?;
+                    let role = if data.is_outdated(key) { Role::Outdated } else { Role::Own };
+                    self.insert(record, ValueInfo { stamp, role, published_expiry })?;
                 }
                 RecordKind::Provider => self.add_provider(ProviderRecord::new(record_key(key), self.me, Vec::new()))?,
             }
@@ -201,6 +202,13 @@ impl Store {
         let expires = expiry.map(|expiry| time_of_day::now() + expiry.saturating_duration_since(Instant::now()));
         // If this write fails, the record is merely published again after the next start.
         let _ = data.lock().mark_sent(record.kind, &record.key, self.me, expires);
+    }
+
+    /// Saves that a newer version has replaced this node's value.
+    pub(super) fn mark_outdated(&mut self, key: &Key) {
+        let Some(data) = &self.data else { return };
+        // If this write fails, peers may report the newer version again after the next start.
+        let _ = data.lock().mark_outdated(key);
     }
 
     /// Returns the changes since the last call.
@@ -286,15 +294,16 @@ impl Store {
             return true;
         };
         let key = to_key(key);
-        self.persist(|data| {
-            if info.sender().is_none() {
-                return data.put(&key, &record.value, info.stamp.version);
+        self.persist(|data| match info.role {
+            Role::Own => data.put(&key, &record.value, info.stamp.version),
+            Role::Outdated => Ok(()),
+            Role::Replica { .. } => {
+                // A different value from another peer replaces this node's own. An equal one is just a copy of it.
+                if data.value(&key).is_some_and(|own| own != record.value) {
+                    let _ = data.remove(RecordKind::Value, &key);
+                }
+                Ok(())
             }
-            // A different value from another peer replaces this node's own. An equal one is just a copy of it.
-            if data.value(&key).is_some_and(|own| own != record.value) {
-                let _ = data.remove(RecordKind::Value, &key);
-            }
-            Ok(())
         })
     }
 

@@ -371,3 +371,29 @@ async fn many_simultaneous_gets_return_the_newest_value() {
         assert!(matches!(&event, Event::ValueChosen { chosen, .. } if chosen.value == b"new"), "{event:?}");
     }
 }
+
+#[tokio::test]
+async fn outdated_value_stays_outdated_after_a_restart_until_it_is_put_again() {
+    let mut machine = Machine::new();
+    let mut node = machine.start(|_| {}).await;
+    let mut holder = start_node().await;
+    connect(&mut node, &mut holder).await;
+    node.run_ok("put room old").await;
+    holder.crash();
+    let mut witness = start_node().await;
+    publish_and_leave(&mut witness, "put room new", |config| config.record_ttl = Duration::from_secs(5)).await;
+    witness.wait_for_state(|state| !holds(state, "room", "new")).await;
+    connect(&mut node, &mut witness).await;
+    wait_for_notice(&mut node, "a later put replaced it").await;
+    witness.crash();
+
+    // The second start reads the compacted journal.
+    for _ in 0..2 {
+        machine.stop(node).await;
+        node = machine.start(|_| {}).await;
+        node.assert_fails("get room", "not found").await;
+    }
+    node.run_err("put room old").await;
+    machine.stop(node).await;
+    machine.start(|_| {}).await.assert_succeeds("get room", "get room: old").await;
+}

@@ -237,6 +237,11 @@ impl Queries {
 
         let data = data.lock();
         for (kind, key, _) in data.records() {
+            if kind == RecordKind::Value && data.is_outdated(key) {
+                let why = "a later put replaced it. Run `put` to publish it again, or `remove` to drop it".to_owned();
+                ctx.warn(Warning::NotRepublished { key: key.clone(), why });
+                continue;
+            }
             let publication = data.was_sent(kind, key, &local_peer).then(|| EarlierPublication {
                 age: data.last_sent(kind, key, &local_peer).and_then(|at| time_of_day::now().duration_since(at).ok()),
                 replaced: data.replaced_values(key),
@@ -246,7 +251,8 @@ impl Queries {
         drop(data);
 
         let store = ctx.kad().store_mut();
-        for record in store.records() {
+        // This node's own values have no expiry.
+        for record in store.records().filter(|record| record.expires.is_some()) {
             upkeep.restore_held(to_key(&record.key), store.saved_at(), now);
         }
         self.take_upkeep_actions(ctx, None);
@@ -351,6 +357,7 @@ impl Queries {
                 }
             }
             Action::MarkSent(record) => ctx.kad().store_mut().mark_sent(&record),
+            Action::MarkOutdated(key) => ctx.kad().store_mut().mark_outdated(&key),
             Action::Report(report) => ctx.emit(report_event(report, query)),
         }
     }

@@ -56,6 +56,8 @@ pub(in crate::node) enum Action {
     },
     /// Save that one of this node's records has reached a peer.
     MarkSent(RecordName),
+    /// Save that a newer version has replaced this node's value.
+    MarkOutdated(Key),
     Report(Report),
 }
 

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use libp2p::kad::Record;
 
-use super::{LocalNode, PeerKind, Report, Upkeep, entry::Entry};
+use super::{Action, LocalNode, PeerKind, Report, Upkeep, entry::Entry};
 use crate::{
     dht::{Digest, Direction, Key, PeerId, Stamp, Version},
     event::{DataWarning, RecordName, Warning},
@@ -280,6 +280,7 @@ impl Upkeep {
         let Some(held) = node.held(key).filter(|held| held.stamp.digest != newer.digest) else { return };
         self.retire(key, node);
         if held.role == Role::Own {
+            self.actions.push(Action::MarkOutdated(key.clone()));
             let why = "a later put replaced it, and that value has since expired or been removed".to_owned();
             self.report(Report::Warning(Warning::NotRepublished { key: key.clone(), why }));
         }

@@ -276,7 +276,7 @@ impl Network {
                 self.deliver(to, self.delay(from, to), Message::Request { from, request, is_late });
             }
             Action::Report(report) => self.reports.push(report),
-            Action::MarkSent(_) => {}
+            Action::MarkSent(_) | Action::MarkOutdated(_) => {}
         }
     }
 
