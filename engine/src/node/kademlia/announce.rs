@@ -80,17 +80,18 @@ impl Kademlia {
 
     /// Sends the announcement of a finished `query` to one more peer. Returns `false` if the peer is not connected.
     pub(in crate::node) fn announce_if_connected(&mut self, query: QueryId, peer: PeerId, key: &Key) -> bool {
-        let Some(connection) = self.connections.newest(&peer) else { return false };
+        if self.connections.newest(&peer).is_none() {
+            return false;
+        }
         let event = self.announcement_message(query, key);
-        let handler = NotifyHandler::One(connection);
-        self.pending_events.push_back(ToSwarm::NotifyHandler { peer_id: peer, handler, event });
+        self.pending_events.push_back(ToSwarm::NotifyHandler { peer_id: peer, handler: NotifyHandler::Any, event });
 
         let request = RequestId { query, peer, kind: RpcKind::AddProvider };
         self.emit_correction(request, Some(key.clone()), Phase::Asked { after_dial: false });
         true
     }
 
-    fn announcement_message(&self, query: QueryId, key: &Key) -> ToHandler {
+    pub(super) fn announcement_message(&self, query: QueryId, key: &Key) -> ToHandler {
         let provider = KadPeer {
             node_id: self.local_peer_id,
             multiaddrs: self.external_addresses.as_slice().to_vec(),

@@ -51,8 +51,8 @@ async fn provide_survives_twelve_seconds_between_steps() {
 async fn slowly_stepped_stores_survive_many_silent_peers() {
     let put = NodeCommand::Put { key: key("slow"), value: b"value".to_vec(), in_region: false };
     let provide = NodeCommand::Provide { key: key("slow"), in_region: false };
-    // This is far from the idle timeout. An announcement on a connection that is just closing is lost unnoticed.
-    let delay = Duration::from_secs(25);
+    // The records are sent just as the idle connections close.
+    let delay = Duration::from_secs(15);
     tokio::join!(
         assert_survives_slow_stepping(put, RpcKind::PutValue, two_fifths_silent, delay),
         assert_survives_slow_stepping(provide, RpcKind::AddProvider, two_fifths_silent, delay),
@@ -133,4 +133,34 @@ async fn step_does_not_wait_for_silent_peers() {
 #[ignore = "takes minutes: cargo test -- --ignored slow::"]
 async fn each_step_queries_the_announced_peers_with_many_settings() {
     super::assert_steps_query_announced_peers(&[(20, 3), (4, 10), (20, 1), (20, 10), (4, 1), (4, 3)], 17).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
+async fn announcement_survives_the_close_of_an_idle_connection() {
+    let (_, _, address) = random_identity();
+    let paths = node::link::Paths::new(1);
+    let mut peer = NodeHarness::start_isolated(|config| {
+        config.policy = node::Policy::DEMO;
+        config.initial_table = Some(Vec::new());
+        config.link = Some(paths.register_node(&address));
+        config.listen = vec![address];
+    })
+    .await;
+    let mut provider = NodeHarness::start_in_memory(|config| {
+        config.policy = node::Policy { idle_timeout: SESSION_TIMEOUT, ..node::Policy::DEMO };
+        config.initial_table = Some(vec![(peer.state.session.peer, peer.address())]);
+    })
+    .await;
+    provider.run_ok("pause").await;
+    let query = start_query(&mut provider, NodeCommand::Provide { key: key("film"), in_region: false }).await;
+    step(&mut provider, query).await;
+    provider.wait_for_state(|state| state.queries.get(query).is_some_and(|query| query.responses == 1)).await;
+
+    // The news of the close is still on its way when the provider sends its announcement.
+    paths.set_latency(Duration::from_secs(2));
+    provider.process_events_for(node::Policy::DEMO.idle_timeout + Duration::from_secs(1)).await;
+    paths.set_latency(Duration::ZERO);
+    provider.submit("resume").await;
+    peer.wait_for_state(|state| state.records.counts().providers == 1).await;
 }
