@@ -8,6 +8,7 @@ pub(crate) mod churn;
 pub(crate) mod events;
 #[cfg(unix)]
 pub(crate) mod files;
+pub(crate) mod identity;
 pub(crate) mod lecture;
 pub(crate) mod memory;
 pub(crate) mod pipe;
@@ -31,6 +32,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use identity::new_identity;
 use kadscope_engine::{
     command::{Command, NameMatch, NodeCommand, parse},
     demo,
@@ -137,7 +139,7 @@ pub(crate) fn reserve_port() -> (Option<Socket>, u16) {
 
 /// Returns the configuration of a node with default settings and a new identity.
 pub(crate) fn default_node_config() -> node::Config {
-    node::Config::new(Keypair::generate_ed25519())
+    node::Config::new(new_identity())
 }
 
 /// A running node or demo network, together with the events it has emitted and the state built from them.

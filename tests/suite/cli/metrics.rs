@@ -19,11 +19,11 @@ use kadscope_engine::{
     session::{self, CommandSender, ObservedState, Session},
     state::{State, records::RecordCounts},
 };
-use libp2p::identity::Keypair;
 use tokio::{sync::watch, task::spawn_blocking};
 
 use crate::common::{
     self, TEST_TIMEOUT,
+    identity::new_identity,
     pipe::read_pipe,
     process::{collect_output, kadscope, wait_for_exit},
     reserve_port,
@@ -186,7 +186,7 @@ fn serve_metrics(observed: &ObservedState) -> SocketAddr {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn metrics_match_state_of_first_node() {
-    let config = demo::Config::new(100, 7, node::Config::new(Keypair::generate_ed25519()));
+    let config = demo::Config::new(100, 7, node::Config::new(new_identity()));
     let Session { task: _task, mut observed, demo: _demo, mut commands } =
         common::start_session(session::Config::Demo(config));
     let address = serve_metrics(&observed);
@@ -214,7 +214,7 @@ async fn metrics_match_state_of_first_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_metrics_are_served_and_slow_clients_block_nothing() {
-    let config = demo::Config::new(2, 7, node::Config::new(Keypair::generate_ed25519()));
+    let config = demo::Config::new(2, 7, node::Config::new(new_identity()));
     let session = common::start_session(session::Config::Demo(config));
     let address = serve_metrics(&session.observed);
     let run_clients = move || {

@@ -26,12 +26,12 @@ use kadscope_engine::{
     session::{self, Progress, Session},
     state::{DemoNetwork, Query, State, demo::LifecycleState, resolve_peer_name},
 };
-use libp2p::identity::Keypair;
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
 use crate::common::{
     self, TEST_TIMEOUT,
+    identity::new_identity,
     process::{RunToEnd as _, kadscope},
     wait::{Deadline, wait_until, wait_until_async, within_deadline},
 };
@@ -179,12 +179,12 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
 }
 
 fn demo_config(nodes: usize, seed: u64) -> session::Config {
-    session::Config::Demo(demo::Config::new(nodes, seed, node::Config::new(Keypair::generate_ed25519())))
+    session::Config::Demo(demo::Config::new(nodes, seed, node::Config::new(new_identity())))
 }
 
 fn isolated_config() -> session::Config {
     let listen = vec!["/ip4/127.0.0.1/tcp/0".parse().expect("valid multiaddr")];
-    session::Config::Node(node::Config { listen, mdns: false, ..node::Config::new(Keypair::generate_ed25519()) })
+    session::Config::Node(node::Config { listen, mdns: false, ..node::Config::new(new_identity()) })
 }
 
 /// Describes the parts of a state other than its queries, one line per item.
@@ -366,7 +366,7 @@ async fn replay_marks_changes_to_the_network_and_names_its_nodes() {
 async fn automatic_queries_are_replayed() {
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let path = dir.path().join("clock.jsonl");
-    let mut node = node::Config::new(Keypair::generate_ed25519());
+    let mut node = node::Config::new(new_identity());
     node.republish_interval = Duration::from_secs(1);
     let config = session::Config::Demo(demo::Config::new(4, 3, node));
 

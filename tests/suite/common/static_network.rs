@@ -26,6 +26,7 @@ use tokio::sync::mpsc;
 
 use super::{
     NodeHarness,
+    identity::new_identity,
     wait::{wait_until_async, within_deadline},
 };
 
@@ -160,7 +161,7 @@ impl PeerIdentity {
 
 /// Returns a random key pair, its peer ID, and an unused memory address.
 pub(crate) fn random_identity() -> (Keypair, PeerId, Multiaddr) {
-    let PeerIdentity { keypair, id, address } = PeerIdentity::new(Keypair::generate_ed25519());
+    let PeerIdentity { keypair, id, address } = PeerIdentity::new(new_identity());
     (keypair, id, address)
 }
 

@@ -16,11 +16,12 @@ use kadscope_engine::{
         queries::lookup::{PeerStage, StoreStatus},
     },
 };
-use libp2p::identity::Keypair;
 use tokio::{sync::mpsc, time::timeout};
 
 use crate::common::{
-    NodeHarness, TEST_TIMEOUT, key,
+    NodeHarness, TEST_TIMEOUT,
+    identity::new_identity,
+    key,
     scripted::{
         ADD_PROVIDER, FIND_NODE, GET_PROVIDERS, GET_VALUE, KEY_FIELD, PROVIDER_PEERS_FIELD, PUT_VALUE, RECORD_FIELD,
         ScriptedClient, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_peer, encode_record,
@@ -317,7 +318,7 @@ async fn stores_arrive_after_lookup_connections_closed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn peers_lost_between_lookup_and_store_are_reported() {
-    let mut config = demo::Config::new(60, 7, node::Config::new(Keypair::generate_ed25519()));
+    let mut config = demo::Config::new(60, 7, node::Config::new(new_identity()));
     config.node.policy.idle_timeout = SHORT_IDLE_TIMEOUT;
     let mut node = NodeHarness::start_demo_with_config(config).await;
     node.run_ok("pause").await;

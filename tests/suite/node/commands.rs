@@ -22,7 +22,9 @@ use kadscope_engine::{
 use libp2p::identity::Keypair;
 
 use crate::common::{
-    NodeHarness, key, report_skipped,
+    NodeHarness,
+    identity::new_identity,
+    key, report_skipped,
     static_network::{NodeCondition, StaticNetwork},
     wait::Deadline,
 };
@@ -151,7 +153,7 @@ async fn named_networks_are_joined_and_crawled() {
 fn key_pairs() -> [(&'static str, Keypair); 4] {
     let rsa = include_bytes!("../../keys/rsa.pk8");
     [
-        ("ed25519", Keypair::generate_ed25519()),
+        ("ed25519", new_identity()),
         ("secp256k1", Keypair::generate_secp256k1()),
         ("ecdsa", Keypair::generate_ecdsa()),
         ("rsa", Keypair::rsa_from_pkcs8(&mut rsa.to_vec()).expect("a valid RSA key")),

@@ -27,6 +27,7 @@ use crate::common::process::kadscope_command;
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
+    identity::new_identity,
     key,
     pipe::read_pipe,
     process::{
@@ -221,7 +222,7 @@ mod slow {
 #[tokio::test]
 async fn overdue_records_are_republished_once_a_peer_is_reached() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
-    let identity = Keypair::generate_ed25519();
+    let identity = new_identity();
     let local_peer = identity.public().to_peer_id();
 
     // Only `recent` was sent by this node recently enough not to be overdue. The peer has a copy of its value.
@@ -328,7 +329,7 @@ async fn restore_backup(peer_has_versions: bool) {
     let backup_dir = tempfile::tempdir().expect("failed to create a temp dir");
     let records_file = dir.path().join(RECORDS_FILE);
     let backup_file = backup_dir.path().join(RECORDS_FILE);
-    let identity = Keypair::generate_ed25519();
+    let identity = new_identity();
     let mut peer = NodeHarness::start_isolated(|config| config.policy.runs_upkeep = peer_has_versions).await;
 
     // Take a backup, and then update `price`. If this run republished, the old value could arrive after the new one.
@@ -391,7 +392,7 @@ async fn put_that_was_queued_by_an_older_release_is_dated_by_its_file() {
         file.set_modified(SystemTime::now() + Duration::from_secs(2) - age).expect("failed to date the file");
         drop(file);
 
-        let mut node = start_publisher(&Keypair::generate_ed25519(), open_shared_data(dir.path()), &peer, |_| {}).await;
+        let mut node = start_publisher(&new_identity(), open_shared_data(dir.path()), &peer, |_| {}).await;
         wait_for_value(&mut node, "room", winner).await;
         wait_for_value(&mut peer, "room", winner).await;
     }
@@ -401,7 +402,7 @@ async fn put_that_was_queued_by_an_older_release_is_dated_by_its_file() {
 #[tokio::test(flavor = "multi_thread")]
 async fn older_value_at_a_peer_does_not_prevent_republishing() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
-    let identity = Keypair::generate_ed25519();
+    let identity = new_identity();
     let mut peer = NodeHarness::start_isolated(|_| {}).await;
 
     let data = open_shared_data(dir.path());

@@ -8,9 +8,8 @@ use kadscope_engine::{
     node::Config,
     state::{DemoNetwork, Peer, State},
 };
-use libp2p::identity::Keypair;
 
-use crate::common::{NodeHarness, assertions::assert_contains, reserve_port};
+use crate::common::{NodeHarness, assertions::assert_contains, identity::new_identity, reserve_port};
 
 /// Starts a node that joins through `observer`, and waits until that has identified it as a server.
 async fn join(observer: &mut NodeHarness, configure: impl FnOnce(&mut Config)) -> NodeHarness {
@@ -22,7 +21,7 @@ async fn join(observer: &mut NodeHarness, configure: impl FnOnce(&mut Config)) -
 
 #[tokio::test]
 async fn node_that_quits_has_left_until_it_returns() {
-    let identity = Keypair::generate_ed25519();
+    let identity = new_identity();
     let peer = identity.public().to_peer_id();
     let has_left = |state: &State| state.peers.get(&peer).is_some_and(Peer::has_left);
     let mut observer = NodeHarness::start_isolated(|_| {}).await;
@@ -73,7 +72,7 @@ async fn server_that_becomes_a_client_stays_out_of_the_table() {
 async fn node_with_a_fixed_port_is_redialed_after_its_restart() {
     let (_reservation, port) = reserve_port();
     let address: Multiaddr = format!("/ip4/127.0.0.1/tcp/{port}").parse().expect("a multiaddr");
-    let identity = Keypair::generate_ed25519();
+    let identity = new_identity();
     let configure = |config: &mut Config| {
         config.identity = identity.clone();
         config.listen = vec![address.clone()];
@@ -93,7 +92,7 @@ async fn dial_to_a_closed_quic_port_is_refused() {
     // A connected socket keeps its port, but does not receive from anyone else.
     socket.connect("127.0.0.1:9").expect("connecting sends nothing");
     let port = socket.local_addr().expect("a bound socket").port();
-    let peer = Keypair::generate_ed25519().public().to_peer_id();
+    let peer = new_identity().public().to_peer_id();
 
     let mut node = NodeHarness::start_isolated(|_| {}).await;
     node.assert_fails(&format!("dial /ip4/127.0.0.1/udp/{port}/quic-v1/p2p/{peer}"), "refused").await;

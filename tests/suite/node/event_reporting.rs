@@ -21,7 +21,9 @@ use libp2p::{identity::Keypair, multiaddr::Protocol};
 use tokio::time::timeout;
 
 use crate::common::{
-    NodeHarness, TEST_TIMEOUT, key,
+    NodeHarness, TEST_TIMEOUT,
+    identity::new_identity,
+    key,
     scripted::{
         GET_VALUE, KEY_FIELD, PUT_VALUE, RECORD_FIELD, ScriptedClient, encode_field, encode_message, encode_record,
         with_publisher_and_ttl,
@@ -401,7 +403,7 @@ async fn start_distant_node(peer: &PeerId, idle_timeout: Duration) -> NodeHarnes
     let position = Position::from_peer(peer);
     let is_distant =
         |keypair: &Keypair| Position::from_peer(&keypair.public().to_peer_id()).common_prefix(&position) == 0;
-    let identity = std::iter::repeat_with(Keypair::generate_ed25519).find(is_distant).expect("half of all keys match");
+    let identity = std::iter::repeat_with(new_identity).find(is_distant).expect("half of all keys match");
 
     NodeHarness::start_isolated(|config| {
         config.identity = identity;

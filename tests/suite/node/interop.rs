@@ -9,7 +9,7 @@ use kadscope_engine::{
     dht::{Direction, Failure, NodeEvent, PeerId, Phase, Rpc, RpcKind, strip_peer_id},
     event::Event,
 };
-use libp2p::{identity::Keypair, multiaddr::Protocol};
+use libp2p::multiaddr::Protocol;
 use tokio::{
     io::copy_bidirectional,
     net::{TcpListener, TcpStream},
@@ -20,6 +20,7 @@ use crate::{
         NodeHarness,
         assertions::{assert_contains, assert_not_contains},
         bind_refusing_port,
+        identity::new_identity,
         scripted::{
             RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_record,
             with_publisher_and_ttl,
@@ -107,7 +108,7 @@ async fn stopped_peer_that_advertised_our_address_fails_with_connection_refused(
 #[tokio::test(flavor = "multi_thread")]
 async fn moved_peer_is_reported_at_its_current_address() {
     let mut node = NodeHarness::start_isolated(|_| {}).await;
-    let identity = Keypair::generate_ed25519();
+    let identity = new_identity();
 
     // The same peer starts twice, each time on a new port.
     for _ in 0..2 {

@@ -10,7 +10,9 @@ use std::{
 };
 
 use crate::common::{
-    NodeHarness, reserve_port,
+    NodeHarness,
+    identity::new_identity,
+    reserve_port,
     scripted::{
         KEY_FIELD, PUT_VALUE, RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_record,
     },
@@ -20,7 +22,6 @@ use kadscope_engine::{
     event::Event,
     node::{self, link::Paths},
 };
-use libp2p::identity::Keypair;
 
 /// The next free memory port. It starts far above the ports of demo networks and other tests.
 static NEXT_PORT: AtomicU64 = AtomicU64::new(1 << 41);
@@ -33,7 +34,7 @@ struct LinkedNode {
 
 /// Starts two nodes that are connected by `paths` and have each other in their routing tables.
 async fn start_pair(paths: &Paths, addresses: [Multiaddr; 2]) -> (LinkedNode, LinkedNode) {
-    let identities = [Keypair::generate_ed25519(), Keypair::generate_ed25519()];
+    let identities = [new_identity(), new_identity()];
 
     let config_for = |local: usize, remote: usize| {
         let mut config = node::Config::new(identities[local].clone());
@@ -141,7 +142,7 @@ async fn put_on_closing_connection(
     })
     .await;
 
-    let mut config = node::Config::new(Keypair::generate_ed25519());
+    let mut config = node::Config::new(new_identity());
     config.listen = vec![address];
     config.initial_table = Some(vec![(peer.peer, peer.address)]);
     NodeHarness::start_node(config).await.run("put a value").await

@@ -8,7 +8,7 @@ use kadscope_engine::{
 };
 use libp2p::identity::Keypair;
 
-use crate::common::NodeHarness;
+use crate::common::{NodeHarness, identity::new_identity};
 
 /// The number of nodes per deployment. With 20 slots per bucket, the dead nodes of four deployments would fill the
 /// first bucket. Only the slow test runs that many.
@@ -79,7 +79,7 @@ async fn start_with_value(identity: &Keypair, neighbor: &mut NodeHarness) -> Nod
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_reach_peer_after_its_address_changes() {
     for command in ["crawl", "get film", "ping"] {
-        let identity = Keypair::generate_ed25519();
+        let identity = new_identity();
         let mut neighbor = NodeHarness::start_isolated(|_| {}).await;
         let node = start_with_value(&identity, &mut neighbor).await;
         let moved_peer = node.state.session.peer;

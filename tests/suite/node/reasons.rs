@@ -11,10 +11,11 @@ use kadscope_engine::{
     event::{self, Event, Verdict, Warning, verdict::OutcomeCode},
     node,
 };
-use libp2p::{identity::Keypair, multiaddr::Protocol};
+use libp2p::multiaddr::Protocol;
 
 use crate::common::{
     NodeHarness, bind_refusing_port, default_node_config,
+    identity::new_identity,
     scripted::{
         FIND_NODE, GET_VALUE, KEY_FIELD, PUT_VALUE, RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field,
         encode_message, encode_record,
@@ -201,7 +202,7 @@ async fn demo_node_does_not_dial_ip_addresses() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn duplicate_identity_is_reported_on_both_sides() {
-    let identity = Keypair::generate_ed25519();
+    let identity = new_identity();
     let configure = |config: &mut node::Config| {
         config.identity = identity.clone();
         config.listen = vec!["/ip4/127.0.0.1/udp/0/quic-v1".parse().expect("valid multiaddr")];

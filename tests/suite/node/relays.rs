@@ -16,7 +16,6 @@ use libp2p::{
     StreamProtocol, Swarm, Transport as _,
     core::upgrade::Version,
     identify,
-    identity::Keypair,
     kad::{self, store::MemoryStore},
     multiaddr::Protocol,
     noise, ping,
@@ -31,6 +30,7 @@ use crate::common::{
     NodeHarness, TEST_TIMEOUT,
     assertions::assert_contains,
     bind_refusing_port, default_node_config,
+    identity::new_identity,
     process::{RunToEnd as _, kadscope},
     scripted::{
         ADD_PROVIDER, CLOSER_PEERS_FIELD, FIND_NODE, GET_PROVIDERS, KEY_FIELD, PROVIDER_PEERS_FIELD, ScriptedClient,
@@ -64,7 +64,7 @@ struct Relay {
 
 impl Relay {
     async fn start() -> Self {
-        let keypair = Keypair::generate_ed25519();
+        let keypair = new_identity();
         let id = keypair.public().to_peer_id();
         let noise = noise::Config::new(&keypair).expect("failed to configure Noise");
         let transport = tcp::tokio::Transport::default().upgrade(Version::V1).authenticate(noise);
@@ -122,7 +122,7 @@ struct HiddenPeer {
 
 impl HiddenPeer {
     async fn start(relay: &Relay) -> Self {
-        let keypair = Keypair::generate_ed25519();
+        let keypair = new_identity();
         let id = keypair.public().to_peer_id();
         let (circuits, relay_client) = relay::client::new(id);
         let noise = noise::Config::new(&keypair).expect("failed to configure Noise");

@@ -22,6 +22,7 @@ use tempfile::TempDir;
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
+    identity::new_identity,
     key,
     process::{RunToEnd as _, combined_output, kadscope, wait_for_exit},
     reserve_port, temp_dir,
@@ -39,7 +40,7 @@ pub(super) struct Machine {
 
 impl Machine {
     pub(super) fn new() -> Self {
-        Self { dir: temp_dir(), identity: Keypair::generate_ed25519(), data: None }
+        Self { dir: temp_dir(), identity: new_identity(), data: None }
     }
 
     /// Starts the node on a new port.

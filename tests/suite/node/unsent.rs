@@ -9,10 +9,9 @@ use kadscope_engine::{
     node::Policy,
     state::{State, records::RecordCounts},
 };
-use libp2p::identity::Keypair;
 use parking_lot::Mutex;
 
-use crate::common::{NodeHarness, assert_command_result, key};
+use crate::common::{NodeHarness, assert_command_result, identity::new_identity, key};
 
 const WILL_BE_SENT: &str = "will be sent as soon as a server is reachable";
 const IPNS_NAME: &str = "/ipns/12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
@@ -191,7 +190,7 @@ async fn unsent_record_of_an_earlier_run_is_marked_and_sent() {
 #[tokio::test]
 async fn demo_node_does_not_send_later() {
     for policy in [Policy::DEMO, Policy::PLAIN_DEMO] {
-        let node_config = kadscope_engine::node::Config::new(Keypair::generate_ed25519());
+        let node_config = kadscope_engine::node::Config::new(new_identity());
         let mut config = kadscope_engine::demo::Config::new(1, 7, node_config);
         config.node.policy = policy;
         let mut demo = NodeHarness::start_demo_with_config(config).await;

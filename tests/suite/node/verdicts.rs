@@ -12,7 +12,9 @@ use kadscope_engine::{
 use libp2p::identity::Keypair;
 
 use crate::common::{
-    NodeHarness, key,
+    NodeHarness,
+    identity::new_identity,
+    key,
     scripted::{
         ADD_PROVIDER, CLOSER_PEERS_FIELD, FIND_NODE, GET_PROVIDERS, GET_VALUE, KEY_FIELD, PROVIDER_PEERS_FIELD,
         PUT_VALUE, RECORD_FIELD, ScriptedClient, ScriptedPeer, ScriptedResponse, encode_field, encode_message,
@@ -231,7 +233,7 @@ async fn closest_explains_result_for_target_peer() {
     network.node.wait_for_state(|state| state.queries.iter().any(|query| query.finished.is_some())).await;
 
     let server_id = network.node.state.buckets.iter().next().expect("the table should not be empty").entries[0].peer;
-    let unknown_id = Keypair::generate_ed25519().public().to_peer_id();
+    let unknown_id = new_identity().public().to_peer_id();
 
     for (target, expected) in [
         (server_id, "Target peer found at /memory/"),
@@ -335,7 +337,7 @@ async fn crawl_reaches_peer_behind_silent_addresses() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ecdsa_identity_triggers_warning() {
-    for (identity, expects_warning) in [(Keypair::generate_ecdsa(), true), (Keypair::generate_ed25519(), false)] {
+    for (identity, expects_warning) in [(Keypair::generate_ecdsa(), true), (new_identity(), false)] {
         let node = NodeHarness::start_isolated(|config| config.identity = identity).await;
         let is_warning = |event: &Event| matches!(event, Event::Notice { warning: Warning::EcdsaIdentity });
         assert_eq!(node.events.iter().any(is_warning), expects_warning);

@@ -26,7 +26,7 @@ fn query_rpcs(events: &[Event]) -> impl Iterator<Item = &Rpc> {
 #[tokio::test]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 async fn request_is_not_sent_if_dial_outlasts_lookup() {
-    let node_config = node::Config::new(Keypair::generate_ed25519());
+    let node_config = node::Config::new(new_identity());
     let config = demo::Config { latency: Duration::from_millis(20), ..demo::Config::new(200, 7, node_config) };
     let mut network = NodeHarness::start_demo_with_config(config).await;
     network.run("loss 10").await;
