@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use kadscope_engine::{
     command::{ChangeFilter, Listing},
-    dht::{Direction, PeerId, RpcKind, Timestamp, agent::split_name, name::display_key},
+    dht::{Direction, PeerId, RpcKind, Timestamp, name::display_key},
     format::{
         Message, describe_routing_change, format_ago, format_long_duration, format_session_time, pluralize,
         preview_value,
@@ -138,7 +138,7 @@ fn format_peers(SessionView { state, demo, .. }: SessionView) -> String {
             PeerStatus::Unreachable => "not connected (unreachable)",
             PeerStatus::Known => "not connected",
         };
-        let agent = peer.agent.as_deref().map(|agent| format!(", {}", split_name(agent).0)).unwrap_or_default();
+        let agent = peer.agent.as_deref().map(|agent| format!(", {agent}")).unwrap_or_default();
         lines.push(format!("{}: {status}, cpl {}{agent}", peer_name(demo, &peer.id), peer.cpl));
     }
     lines.join("\n")

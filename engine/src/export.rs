@@ -10,7 +10,7 @@ use std::{fmt::Write as _, path::Path, time::Duration};
 use serde_json::{Value, json};
 
 use crate::{
-    dht::{Direction, Failure, Key, PeerId, Reply, RpcKind, Timestamp, agent::split_name, is_unsafe_char},
+    dht::{Direction, Failure, Key, PeerId, Reply, RpcKind, Timestamp, is_unsafe_char},
     recording::line::VERSION,
     state::{
         DemoNetwork, FoundValue, Lookup, Peer, Query, RequestLog, State,
@@ -144,7 +144,7 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
         "guests": demo.guests.iter().map(|(peer, guest)| json!({
             "peer": peer_id_string(peer),
             "address": guest.address,
-            "agent": guest.agent.as_deref().map(|agent| split_name(agent).0),
+            "agent": guest.agent,
             "connected_to": guest.nodes.iter().map(ToString::to_string).collect::<Vec<_>>(),
             "gone": guest.is_unreachable,
         })).collect::<Vec<Value>>(),
@@ -176,7 +176,7 @@ fn peer_json(peer: &Peer, state: &State, demo: &DemoNetwork) -> Value {
         "status": peer.status.word(),
         "via": peer.sources,
         "addresses": peer.addresses,
-        "agent": peer.agent.as_deref().map(|agent| split_name(agent).0),
+        "agent": peer.agent,
         "protocols": peer.protocols,
         "server": peer.is_server,
         "rtt_ms": peer.rtt.map(to_millis),

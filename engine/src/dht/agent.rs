@@ -32,11 +32,22 @@ pub fn with_name(agent: &str, name: Option<&str>) -> String {
     name.map_or_else(|| agent.to_owned(), |name| format!("{agent}{SEPARATOR}{name}"))
 }
 
-/// Splits an agent version into the program and the name, if it has a valid one.
-pub fn split_name(agent: &str) -> (&str, Option<&str>) {
-    match agent.split_once(SEPARATOR) {
-        Some((program, name)) if program.starts_with("kadscope/") => (program, is_valid(name).then_some(name)),
-        _ => (agent, None),
+/// An agent version, split into its parts.
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) struct Agent {
+    pub(crate) program: String,
+    /// An invalid name is dropped.
+    pub(crate) name: Option<String>,
+}
+
+impl From<String> for Agent {
+    fn from(version: String) -> Self {
+        match version.split_once(SEPARATOR) {
+            Some((program, name)) if program.starts_with("kadscope/") => {
+                Self { program: program.to_owned(), name: is_valid(name).then(|| name.to_owned()) }
+            }
+            _ => Self { program: version, name: None },
+        }
     }
 }
 
@@ -46,12 +57,13 @@ mod tests {
 
     #[test]
     fn only_a_valid_name_is_sent_or_shown() {
+        let agent = |name: Option<&str>| Agent { program: "kadscope/1".to_owned(), name: name.map(str::to_owned) };
         for name in [None, Some("alice"), Some("Zoë's laptop"), Some("a name=b")] {
-            assert_eq!(split_name(&with_name("kadscope/1", name)), ("kadscope/1", name));
+            assert_eq!(Agent::from(with_name("kadscope/1", name)), agent(name));
         }
         for name in ["", "seventeen letters", "a\x1b[2J", "\u{202e}bob", "a (probe)", "You"] {
             assert!(parse_name(name).is_err(), "{name:?}");
-            assert_eq!(split_name(&with_name("kadscope/1", Some(name))), ("kadscope/1", None));
+            assert_eq!(Agent::from(with_name("kadscope/1", Some(name))), agent(None));
         }
     }
 }

@@ -7,6 +7,7 @@ use std::{sync::Arc, time::Duration};
 use crate::{
     dht::{
         Direction, Failure, Multiaddr, NodeEvent, RecordOrigin, SessionInfo, StoredProvider, StoredRecord, Timestamp,
+        agent::with_name,
     },
     event::{Event, Quorum, RemoteTable},
     state::{Lookup, Peer, PeerStatus, Query, State, records::RecordEntry},
@@ -117,7 +118,7 @@ fn push_peer_events(peer: &Peer, events: &mut Vec<Event>) {
     if let Some(agent) = &peer.agent {
         events.push(Event::Node(NodeEvent::Identified {
             peer: id,
-            agent: agent.clone(),
+            agent: with_name(agent, peer.name.as_deref()),
             protocols: peer.protocols.clone(),
             addresses: peer.addresses.clone(),
         }));

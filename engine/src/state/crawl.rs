@@ -12,7 +12,7 @@ use std::{
 
 use super::HashMap;
 use crate::{
-    dht::{Distance, Failure, Multiaddr, PeerId, Position, Timestamp, agent::split_name},
+    dht::{Distance, Failure, Multiaddr, PeerId, Position, Timestamp, agent::Agent},
     event::{CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, VisitedPeer},
     format::format_peer_count,
 };
@@ -336,7 +336,7 @@ impl Crawl {
         self.counts.record(report);
 
         let table = report.table.as_ref().map(|table| self.insert_table(table));
-        let agent = report.agent.as_ref().and_then(|agent| self.agents.intern(split_name(agent).0));
+        let agent = report.agent.clone().and_then(|agent| self.agents.intern(&Agent::from(agent).program));
         let protocols = self.intern_protocols(&report.protocols);
 
         let entry = &mut self.peers[index];

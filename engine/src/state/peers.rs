@@ -22,7 +22,7 @@ use std::{
 use super::HashMap;
 use crate::{
     command::MIN_PEER_SUFFIX_LEN,
-    dht::{AgentQuirks, Bucket, Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via},
+    dht::{AgentQuirks, Bucket, Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via, agent::Agent},
 };
 pub(super) use peer::{LEFT, is_goodbye};
 use peer::{Role, serves_other_dht};
@@ -357,7 +357,9 @@ impl Peers {
         self.upsert(id, now, |peer| {
             peer.sources.insert(Via::Identify);
             let quirks = AgentQuirks::from_agent(&agent);
-            peer.agent = Some(truncate_name(agent));
+            let Agent { program, name } = agent.into();
+            peer.agent = Some(truncate_name(program));
+            peer.name = name;
             peer.identified_at = Some(now);
             peer.last_seen = Some(now);
 

@@ -134,7 +134,7 @@ fn write_demo_node(page: &mut PageWriter, scene: &Scene, id: PeerId) {
 
 /// Writes what a peer has reported about itself.
 fn write_identification(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
-    page.optional_field("claimed name", peer.name());
+    page.optional_field("claimed name", peer.name.as_ref());
     let is_agent_hidden = peers::is_agent_hidden(scene, peer);
     if !is_agent_hidden {
         let unknown = if peers::is_unidentified(scene, peer) { "not identified" } else { "not known yet" };

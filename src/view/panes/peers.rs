@@ -24,9 +24,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{
-        Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, agent::split_name, short_id,
-    },
+    dht::{Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, short_id},
     event::{IDENTIFY_TIMEOUT, Warning},
     format::count_to_f64,
     state::{
@@ -242,7 +240,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         (true, false) => (24, widest(full_address)),
         (false, _) => (widest(short_address).clamp(13, 15), 40),
     };
-    let claimed_names = rows.iter().filter_map(|(_, row)| row.peer?.name());
+    let claimed_names = rows.iter().filter_map(|(_, row)| row.peer?.name.as_deref());
     let claimed_width = claimed_names.map(|name| text::width(name).clamp("name".len(), 16)).max().unwrap_or(0);
     let max_hash_width = if area.width >= 50 { 20 } else { 15 };
     let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { 7 };
@@ -271,9 +269,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             let style = if is_active { theme.active.patch(theme.strong) } else { Style::new() };
             Line::styled(crate::view::widgets::names::short(scene, &row.id), style)
         })
-        .with(Column::text("name").width(claimed_width).only_if(claimed_width > 0), |row, _| {
-            row.peer?.name().map(str::to_owned)
-        })
+        .with(Column::text("name").width(claimed_width).only_if(claimed_width > 0), |row, _| row.peer?.name.clone())
         .with(Column::text("ID").width(TAIL).up_to(TAIL + 1).only_if(is_demo && is_detailed), |row, _| {
             quiet(short_id(&row.id))
         })
@@ -375,7 +371,7 @@ fn agent(scene: &Scene, peer: &Peer) -> String {
         return "not identified".to_owned();
     }
 
-    let (agent, _) = split_name(peer.agent.as_deref().unwrap_or_default());
+    let agent = peer.agent.as_deref().unwrap_or_default();
     match peer.kademlia_protocol() {
         Some(protocol) if peer.is_foreign_server => format!("{protocol} ({agent})"),
         _ if peer.is_server == Some(false) => format!("{agent} (client)"),

@@ -4,7 +4,7 @@ use crate::view::Scene;
 use kadscope_engine::{
     dht::{PeerId, short_id},
     format::{format_peer_count, list_names},
-    state::{Peer, Query},
+    state::Query,
 };
 
 /// A sentence lists at most this many peers by name, and otherwise gives their number.
@@ -32,8 +32,11 @@ pub(crate) fn short(scene: &Scene, peer: &PeerId) -> String {
 /// Returns the short name, followed by the one that the node claims. The ID comes first, so that it is never cut off.
 pub(crate) fn with_claimed(scene: &Scene, peer: &PeerId) -> String {
     let state = scene.state;
-    let claimed =
-        if *peer == state.session.peer { state.name.as_deref() } else { state.peers.get(peer).and_then(Peer::name) };
+    let claimed = if *peer == state.session.peer {
+        state.name.as_deref()
+    } else {
+        state.peers.get(peer).and_then(|peer| peer.name.as_deref())
+    };
     let short = short(scene, peer);
     match claimed {
         Some(claimed) => format!("{short} ({claimed})"),

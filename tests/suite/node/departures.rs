@@ -123,8 +123,8 @@ async fn name_reaches_peers_but_not_the_census() {
     let mut named = join(&mut observer, |config| config.name = Some("alice".to_owned())).await;
     named.wait_for_state(|state| state.peers.server_count() == 1).await;
     assert_eq!(named.state.name.as_deref(), Some("alice"));
-    assert_eq!(observer.state.peers.iter().find_map(Peer::name), Some("alice"));
-    assert_eq!(named.state.peers.iter().find_map(Peer::name), None);
+    assert_eq!(observer.state.peers.iter().find_map(|peer| peer.name.as_deref()), Some("alice"));
+    assert_eq!(named.state.peers.iter().find_map(|peer| peer.name.as_deref()), None);
 
     observer.run_ok("crawl").await;
     let view =

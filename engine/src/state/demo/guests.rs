@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::{
-    dht::{Multiaddr, PeerId},
+    dht::{Multiaddr, PeerId, agent::Agent},
     event::NodeIndex,
     state::push_bounded,
 };
@@ -32,6 +32,7 @@ pub struct Guest {
     pub address: Multiaddr,
     /// The agent version, or `None` until the guest is identified.
     pub agent: Option<String>,
+    pub name: Option<String>,
     /// Whether the guest serves this DHT, or `None` until it is identified. Routing tables contain only servers.
     pub is_server: Option<bool>,
     /// Whether the guest has stopped serving, as kadscope does before it exits.
@@ -73,6 +74,7 @@ impl Guests {
         let guest = Guest {
             address,
             agent: None,
+            name: None,
             is_server: None,
             has_said_goodbye: false,
             nodes: BTreeSet::from([node_index]),
@@ -97,7 +99,9 @@ impl Guests {
         let Some(guest) = self.by_id.get_mut(peer) else { return };
         guest.has_said_goodbye = !is_server && (guest.has_said_goodbye || guest.is_server == Some(true));
         guest.is_server = Some(is_server);
-        guest.agent = Some(agent);
+        let Agent { program, name } = agent.into();
+        guest.agent = Some(program);
+        guest.name = name;
         if let Some(address) = listen_address {
             guest.address = address;
         }

@@ -6,7 +6,7 @@ use super::{Classification, SortKey};
 use crate::{
     dht::{
         AgentQuirks, Direction, Failure, LAN_PROTOCOL, Multiaddr, PROBE_AGENT_SUFFIX, PROTOCOL, PeerId, Position,
-        Timestamp, Via, Way, agent::split_name, strip_peer_id,
+        Timestamp, Via, Way, strip_peer_id,
     },
     state::{DemoNetwork, filter::matches_filter, time_series::TimeSeries},
 };
@@ -70,8 +70,10 @@ pub struct Peer {
     pub is_mdns_expired: bool,
     /// The addresses to dial, most promising first.
     pub addresses: Vec<Multiaddr>,
-    /// The agent version from the identify message.
+    /// The agent version from the identify message, without the name.
     pub agent: Option<String>,
+    /// The name that the peer claims to have.
+    pub name: Option<String>,
     /// The supported protocols. The list is empty until the peer is identified.
     pub protocols: Vec<String>,
     /// Whether the peer serves this DHT, or `None` if that is not known yet.
@@ -119,6 +121,7 @@ impl Peer {
             is_mdns_expired: false,
             addresses: Vec::new(),
             agent: None,
+            name: None,
             protocols: Vec::new(),
             is_server: None,
             is_foreign_server: false,
@@ -203,11 +206,6 @@ impl Peer {
         self.agent.as_deref().is_some_and(|agent| agent.starts_with("kadscope/") && agent.ends_with(PROBE_AGENT_SUFFIX))
     }
 
-    /// Returns the name that the peer claims to have.
-    pub fn name(&self) -> Option<&str> {
-        split_name(self.agent.as_deref()?).1
-    }
-
     /// Returns whether the peer has said goodbye and disconnected, and has not been seen since.
     pub fn has_left(&self) -> bool {
         self.status != PeerStatus::Connected && self.last_failure.as_ref().is_some_and(is_goodbye)
@@ -245,7 +243,7 @@ impl Peer {
             || matches_filter(filter, &self.base58_id)
             || matches_filter(filter, self.status.word())
             || self.status == PeerStatus::Unreachable && matches_filter(filter, "unreachable")
-            || self.agent.as_ref().is_some_and(|agent| matches_filter(filter, agent))
+            || self.agent.iter().chain(&self.name).any(|text| matches_filter(filter, text))
             || source_labels.any(|label| label.eq_ignore_ascii_case(filter))
     }
 

@@ -25,7 +25,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Direction, MAX_K, PeerId, Via, agent::split_name},
+    dht::{Direction, MAX_K, PeerId, Via},
     format::format_omitted,
     state::{Peer, PeerStatus, peers::source_label},
 };
@@ -75,7 +75,7 @@ fn title(scene: &Scene, peer: &Peer) -> Vec<Part> {
         title.push(part(2, if is_server { "server" } else { "client" }, theme.quiet));
     }
     if let Some(agent) = peer.agent.as_deref().filter(|agent| !agent.is_empty() && !scene.ui.is_presenting()) {
-        title.push(part(3, text::escape(split_name(agent).0), theme.quiet));
+        title.push(part(3, text::escape(agent), theme.quiet));
     }
     title
 }
