@@ -10,7 +10,7 @@ use super::{
     table::{self, COMMANDS},
     words::{QuoteError, Word, Words},
 };
-use crate::dht::Key;
+use crate::dht::{Key, PeerId, short_id};
 
 /// Limit on the number of candidates. It is more than fit on a line, so the user sees that more must be typed.
 const MAX_CANDIDATES: usize = 100;
@@ -27,6 +27,8 @@ pub struct CompletionSources<'a> {
     pub keys: &'a mut dyn Iterator<Item = &'a Key>,
     /// The known peers, each as a node name or as a suffix of its ID.
     pub peers: &'a mut dyn Iterator<Item = String>,
+    /// The names that peers claim. A name completes to its peer's ID.
+    pub names: &'a [(PeerId, &'a str)],
 }
 
 /// A word that can be inserted at the cursor.
@@ -45,6 +47,8 @@ pub enum CandidateKind {
     Key,
     /// A peer, identified by a suffix of its ID.
     Peer,
+    /// A peer whose name matches.
+    NamedPeer(PeerId),
     /// A demo node.
     Node,
     Option(&'static OptionSpec),
@@ -170,7 +174,10 @@ impl<'a> CandidateCollector<'a> {
             match choice {
                 "KEY" if syntax.contains("PEER") => self.add_keys(sources.keys, format_lookup_target),
                 "KEY" => self.add_keys(sources.keys, format_key),
-                "PEER" => self.add_peers(sources.peers),
+                "PEER" => {
+                    self.add_named_peers(sources.names);
+                    self.add_peers(sources.peers);
+                }
                 "NODE" => {
                     let is_variadic = syntax.ends_with('…');
                     self.add_keywords(if is_variadic { MULTI_NODE_SELECTORS } else { SINGLE_NODE_SELECTORS });
@@ -190,9 +197,24 @@ impl<'a> CandidateCollector<'a> {
         }
     }
 
+    fn add_named_peers(&mut self, names: &[(PeerId, &str)]) {
+        let fragment = self.fragment.to_lowercase();
+        for (peer, _) in
+            names.iter().filter(|(_, name)| name.to_lowercase().starts_with(&fragment)).take(MAX_CANDIDATES)
+        {
+            self.prefix_matches.push(Candidate { word: short_id(peer), kind: CandidateKind::NamedPeer(*peer) });
+        }
+    }
+
     /// Adds peers, including demo nodes.
     fn add_peers(&mut self, peers: &mut dyn Iterator<Item = String>) {
+        let named =
+            self.prefix_matches.iter().filter(|candidate| matches!(candidate.kind, CandidateKind::NamedPeer(_)));
+        let listed: Vec<String> = named.map(|candidate| candidate.word.clone()).collect();
         for peer in peers {
+            if listed.contains(&peer) {
+                continue;
+            }
             let kind = if parse_node_index(&peer).is_some() { CandidateKind::Node } else { CandidateKind::Peer };
             self.add_if_contains(&peer, kind, || peer.clone());
         }
@@ -242,7 +264,7 @@ impl CandidateKind {
             Self::Command(spec) => spec.about,
             Self::Option(option) => option.about,
             Self::Key => "a key from this session",
-            Self::Peer => "a peer",
+            Self::Peer | Self::NamedPeer(_) => "a peer",
             Self::Node => "a demo node",
             Self::Keyword(word) => match word {
                 "server" => "respond to other peers",
@@ -297,7 +319,7 @@ mod tests {
         let cursor = line.find('▏').expect("a cursor");
         let keys = ["greeting", "great day", "meeting", "0x", "hash:a"].map(Key::new);
         let mut peers = ["n0", "n1", "n10", "kQ7vab"].into_iter().map(str::to_owned);
-        let sources = CompletionSources { keys: &mut keys.iter(), peers: &mut peers };
+        let sources = CompletionSources { keys: &mut keys.iter(), peers: &mut peers, names: &[] };
         complete(&line.replace('▏', ""), cursor, sources)
     }
 
@@ -350,7 +372,7 @@ mod tests {
     #[test]
     fn number_of_candidates_is_limited() {
         let keys: Vec<_> = (0..200).map(|index| Key::new(format!("x{index}"))).collect();
-        let sources = CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty() };
+        let sources = CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty(), names: &[] };
         assert_eq!(complete("get ", 4, sources).candidates.len(), MAX_CANDIDATES);
     }
 }

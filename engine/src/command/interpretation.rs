@@ -7,12 +7,14 @@ use crate::dht::{
 use std::fmt;
 
 /// The result of looking up a peer by a node name or by a suffix of its ID.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NameMatch {
     One(PeerId),
     None,
     /// The suffix is ambiguous, and matches this many peer IDs.
     Many(usize),
+    /// No ID matches, but these peers claim the word as their name. Any peer can claim any name, so it selects none.
+    Claimed(Vec<PeerId>),
 }
 
 /// How a key or peer argument was interpreted, in the cases where the user should be told.

@@ -17,7 +17,7 @@ pub fn resolve_peer_name(state: &State, demo: &DemoNetwork, name: &str) -> NameM
         return NameMatch::One(peer);
     }
     if name.len() < MIN_PEER_SUFFIX_LEN {
-        return NameMatch::None;
+        return find_claims(state, name);
     }
 
     let mut matches: BTreeSet<PeerId> = state.peers.ids_with_suffix(name).chain(demo.ids_with_suffix(name)).collect();
@@ -29,6 +29,13 @@ pub fn resolve_peer_name(state: &State, demo: &DemoNetwork, name: &str) -> NameM
     match (matches.first(), matches.len()) {
         (Some(peer), 1) => NameMatch::One(*peer),
         (Some(_), count) => NameMatch::Many(count),
-        (None, _) => NameMatch::None,
+        (None, _) => find_claims(state, name),
     }
+}
+
+fn find_claims(state: &State, name: &str) -> NameMatch {
+    let name = name.to_lowercase();
+    let claims = state.peers.names().filter(|(_, claimed)| claimed.to_lowercase() == name);
+    let peers: Vec<PeerId> = claims.map(|(peer, _)| peer).collect();
+    if peers.is_empty() { NameMatch::None } else { NameMatch::Claimed(peers) }
 }

@@ -191,6 +191,12 @@ impl Peers {
         self.iter().take(MAX_FILTERED_PEERS)
     }
 
+    /// Returns the names that peers claim, starting with the connected ones. A peer that has left claims none.
+    pub fn names(&self) -> impl Iterator<Item = (PeerId, &str)> {
+        let present = self.filter_candidates().filter(|peer| !peer.has_left());
+        present.filter_map(|peer| Some((peer.id, peer.name.as_deref()?)))
+    }
+
     /// Returns all peers in display order.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Peer> {
         self.order.iter().filter_map(|key| self.by_id.get(&key.id))

@@ -15,7 +15,7 @@ fn prompt_with(line: &str) -> Prompt {
 
 fn press_tab(prompt: &mut Prompt) -> String {
     let keys = ["greeting", "great", "meeting"].map(Key::new);
-    prompt.complete(CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty() });
+    prompt.complete(CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty(), names: &[] });
     prompt.line().to_owned()
 }
 

@@ -381,6 +381,7 @@ impl Ui {
         self.prompt.complete(CompletionSources {
             keys: &mut state.known_keys.iter(),
             peers: &mut node_names.chain(short_ids),
+            names: &state.peers.names().collect::<Vec<_>>(),
         });
     }
 

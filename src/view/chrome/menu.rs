@@ -41,6 +41,9 @@ pub(crate) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
         let padding = " ".repeat(word_width - text::width(&word) + 2);
         let description = match candidate.kind {
             CandidateKind::Command(spec) => describe_command(spec),
+            CandidateKind::NamedPeer(peer) => {
+                scene.state.peers.get(&peer).and_then(|peer| peer.name.clone()).unwrap_or_default().into()
+            }
             other => other.description().into(),
         };
         if selected == Some(index) {

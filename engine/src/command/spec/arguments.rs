@@ -314,7 +314,7 @@ impl<'a> ArgumentReader<'a> {
         match self.resolve_peer(text) {
             NameMatch::One(peer) => Ok(NodeSelector::Peer(peer)),
             NameMatch::Many(count) => Err(self.error(word, ambiguous_suffix_message(text, count))),
-            NameMatch::None => Err(self.invalid(word, INVALID_NODE)),
+            NameMatch::None | NameMatch::Claimed(_) => Err(self.invalid(word, INVALID_NODE)),
         }
     }
 

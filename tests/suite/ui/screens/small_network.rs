@@ -1,5 +1,7 @@
 //! The main screen on a LAN: the previews, names, and what other peers did.
 
+use crossterm::event::KeyCode;
+use kadscope::ui::Effect;
 use kadscope_engine::{
     dht::{ChangeCause, PROTOCOL, StoredRecord},
     event::Tone,
@@ -132,4 +134,15 @@ fn drawn_query_is_marked_among_several() {
     assert_eq!(text.matches('›').count(), 1);
     assert_shows(line_with(&text, "›"), "get three");
     assert_shows(&text, "hash of “three”");
+}
+
+#[test]
+fn name_completes_to_an_id_but_selects_no_peer() {
+    let peer = short_id(&id(2));
+    let mut world = with_peers(2).with_typed("ping User2");
+    world.press(KeyCode::Tab);
+    assert_shows(&world.screen(120, 36), &format!("> ping {peer}"));
+
+    let world = with_peers(2).with_typed("ping user2").after(Action::Submit);
+    assert_shows(&world.screen(120, 36), &format!("user2 is the name of {peer}. Any peer can claim a name"));
 }

@@ -16,7 +16,7 @@ use crate::{
         name::{self, Name},
         peer_id_from_address,
     },
-    format::sanitize_input,
+    format::{Message, inflect, sanitize_input},
 };
 
 const MALFORMED_ID: &str = "is not a valid CID or peer ID; it may be truncated or mistyped. Quote it to use it as text";
@@ -58,7 +58,7 @@ impl ArgumentReader<'_> {
 
         match self.resolve_peer(word.raw) {
             NameMatch::One(peer) => Ok(self.interpret_as(Name::Peer(peer))),
-            NameMatch::None => self.literal_content_key(&word),
+            NameMatch::None | NameMatch::Claimed(_) => self.literal_content_key(&word),
             NameMatch::Many(count) => {
                 let message = ambiguous_suffix_message(word.raw, count);
                 Err(self.error(&word, format!("{message}, or quote it to use it as a key")))
@@ -74,8 +74,17 @@ impl ArgumentReader<'_> {
                 Ok(peer)
             }
             NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(word.unquoted(), count))),
+            NameMatch::Claimed(peers) => Err(self.claimed_name(&word, &peers)),
             NameMatch::None => Err(self.unknown_peer(&word)),
         }
+    }
+
+    fn claimed_name(&self, word: &Word<'_>, peers: &[PeerId]) -> ParseError {
+        const MAX_LISTED: usize = 5;
+
+        let ids = Message::list(peers, MAX_LISTED, 0);
+        let remedy = inflect(peers.len(), "that ID", "one of these IDs");
+        self.invalid(word, format!("is the name of {ids}. Any peer can claim a name, so type {remedy} instead"))
     }
 
     /// Builds the error for a word that matches no peer, based on what the word looks like.
@@ -113,6 +122,7 @@ impl ArgumentReader<'_> {
                 Ok(DialTarget::Peer(peer))
             }
             NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(text, count))),
+            NameMatch::Claimed(peers) => Err(self.claimed_name(&word, &peers)),
             NameMatch::None => Err(self.error(&word, invalid_address_message(text, "is neither a known peer nor"))),
         }
     }
