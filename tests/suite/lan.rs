@@ -17,6 +17,7 @@ mod kv_store_session;
 mod laptop;
 mod late_network;
 mod legacy_mdns;
+mod listen_addresses;
 mod name_server;
 mod names;
 pub(crate) mod net;

@@ -3,6 +3,7 @@
 mod density;
 pub(super) mod firewall;
 mod ipv6;
+mod loopback;
 mod losses;
 mod own_address;
 pub mod program;

@@ -60,7 +60,7 @@ pub(super) fn full_height(scene: &Scene, peer_rows: u16, width: u16) -> u16 {
     let width = usize::from(width).saturating_sub(4);
     let line_count = |message: &str| to_u16(text::wrap(message, width).len());
     let rows = if state.peers.is_empty() { peer_rows.max(line_count(&why_empty(scene))) } else { peer_rows };
-    let diagnosis = state.firewall_diagnosis().map_or(0, |diagnosis| 1 + line_count(&format!("{diagnosis}.")));
+    let diagnosis = diagnose(scene).map_or(0, |diagnosis| 1 + line_count(&format!("{diagnosis}.")));
     let address = state.reachable_address().or(state.outward_listen_address());
     let address_height = address.map_or(0, |address| to_u16(2 + wrap_address(address, width).len()));
     rows.saturating_add(TABLE_OVERHEAD + diagnosis).saturating_add(address_height)
@@ -98,9 +98,10 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let rows = window.rows.into_iter().map(|(row, peer)| (row, PeerRow::from(peer)));
     draw_table(canvas, inside, scene, Pane::Peers, rows.collect());
     let (_, mut spare) = split_top(inside, to_u16(shown + 1));
-    if let Some(diagnosis) = state.firewall_diagnosis() {
+    if let Some(diagnosis) = diagnose(scene) {
         spare = split_top(spare, 1).1;
-        let used = frame::draw_message(canvas, spare, scene.theme.bad, &format!("{diagnosis}."));
+        let style = if state.firewall_diagnosis().is_some() { scene.theme.bad } else { Style::new() };
+        let used = frame::draw_message(canvas, spare, style, &format!("{diagnosis}."));
         spare = split_top(spare, used).1;
     }
     draw_own_address(canvas, spare, scene);
@@ -444,6 +445,15 @@ fn local_port(scene: &Scene, peer: &Peer) -> Option<u16> {
     ports.min()
 }
 
+/// Explains what keeps this node and the listed peers apart, if anything.
+fn diagnose(scene: &Scene) -> Option<String> {
+    let state = scene.state;
+    let firewall = state.firewall_diagnosis().map(|diagnosis| diagnosis.to_string());
+    firewall
+        .or_else(|| state.explain_own_loopback().filter(|_| !state.peers.is_empty()))
+        .or_else(|| state.explain_loopback_peer().map(|message| scene.demo.render(&message)))
+}
+
 fn why_empty(scene: &Scene) -> String {
     let state = scene.state;
     let session = &state.session;
@@ -463,8 +473,10 @@ fn why_empty(scene: &Scene) -> String {
         "No network interface is up. Connect to a network, or run `kadscope demo`.".to_owned()
     } else if let Some(hint) = state.explain_ipv6_only() {
         format!("No peers found. {hint}.")
+    } else if let Some(hint) = state.explain_own_loopback() {
+        format!("{hint}.")
     } else if session.mdns && has_no_ipv4 {
-        "mDNS needs IPv4, but this machine has only a loopback address. Use `dial` or --peer.".to_owned()
+        "mDNS needs IPv4, but this node has only a loopback address. Use `dial` or --peer.".to_owned()
     } else if state.notices.has_warning(&Warning::InWsl) {
         format!("No peers found yet, and {}.", Warning::InWsl)
     } else if state.notices.has_warning(&Warning::MaybeIsolated) {

@@ -39,6 +39,9 @@ pub(super) fn explain_empty_table(state: &State) -> String {
     if let Some(diagnosis) = state.firewall_diagnosis() {
         return format!("No peers to query: {diagnosis}");
     }
+    if let Some(diagnosis) = state.explain_loopback_peer() {
+        return format!("No peers to query: {diagnosis}");
+    }
 
     if state.notices.has_warning(&Warning::MaybeIsolated) && state.peers.iter().all(|peer| peer.agent.is_none()) {
         return format!("No peers to query: {}", Warning::MaybeIsolated);
@@ -49,6 +52,10 @@ pub(super) fn explain_empty_table(state: &State) -> String {
         return format!("No peers to query: no bootstrap peer responded. {}", ipv6_hint.unwrap_or(JOIN_ADVICE));
     }
     if let Some(hint) = ipv6_hint.filter(|_| state.peers.connected_count() == 0) {
+        return format!("No peers to query. {hint}");
+    }
+
+    if let Some(hint) = state.explain_own_loopback().filter(|_| state.peers.is_empty()) {
         return format!("No peers to query. {hint}");
     }
 
