@@ -186,7 +186,8 @@ pub enum Warning {
     /// The node or its metrics server should listen on an address that this machine does not have yet.
     #[error(
         "{address} is not available on this machine yet; the node will start listening once it is. To listen on all \
-         addresses, use {any}"
+         addresses, use {any}{}",
+        if .address.starts_with('/') { ". To announce an address that is forwarded here, use --external" } else { "" }
     )]
     AddressMissing {
         address: String,

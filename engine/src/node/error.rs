@@ -19,6 +19,11 @@ pub enum ListenFailure {
     #[error("the port is in use by another program; choose a different port, or use 0 for any free port")]
     PortInUse,
     #[error(
+        "this machine does not have that IP address. Use --listen {any} to listen on all of its addresses, and \
+         --external to announce one that is forwarded to it"
+    )]
+    MissingAddress { any: Multiaddr },
+    #[error(
         "expected an IP address with TCP, QUIC or WebSocket, such as /ip4/0.0.0.0/tcp/4001, \
          /ip4/0.0.0.0/udp/4001/quic-v1 or /ip4/0.0.0.0/tcp/4002/ws; /wss requires --certificate with a private key"
     )]

@@ -185,8 +185,11 @@ fn listen_on(ctx: &mut Context, addresses: Vec<Multiaddr>) -> Result<Vec<Multiad
         return Err(Error::Listen { address: address.clone(), reason: ListenFailure::PortInUse });
     }
 
-    let is_missing = |address: &Multiaddr| ctx.config.policy.awaits_addresses && transport::is_ip_unavailable(address);
-    let (missing, present): (Vec<_>, Vec<_>) = addresses.into_iter().partition(is_missing);
+    let (missing, present): (Vec<_>, Vec<_>) = addresses.into_iter().partition(transport::is_ip_unavailable);
+    if let Some(address) = missing.first().filter(|_| !ctx.config.policy.awaits_addresses) {
+        let reason = ListenFailure::MissingAddress { any: to_wildcard(address) };
+        return Err(Error::Listen { address: address.clone(), reason });
+    }
     for address in present {
         ctx.swarm
             .listen_on(address.clone())
