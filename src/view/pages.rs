@@ -4,6 +4,7 @@ pub(super) mod census;
 pub(super) mod changes;
 pub(super) mod copies;
 pub(super) mod help;
+mod id;
 pub(super) mod log;
 pub(super) mod mdns;
 pub(super) mod peer;
@@ -59,6 +60,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         Page::Record(id) => record::write(&mut writer, scene, *id),
         Page::RoutingChanges(filter) => changes::write(&mut writer, scene, *filter),
         Page::Copies { key, kind } => copies::write(&mut writer, scene, key, *kind),
+        Page::Report { listing: Listing::Id, .. } => id::write(&mut writer, scene),
         Page::Report { text, .. } => write_preformatted(&mut writer, text),
         Page::Census => census::write(&mut writer, scene),
         Page::RoutingTable(peer) => remote_table::write(&mut writer, scene, peer),

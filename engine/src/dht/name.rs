@@ -288,6 +288,16 @@ pub fn parse_host_and_port(word: &str) -> Option<Multiaddr> {
     (is_name && !is_keyword).then(|| Multiaddr::from(Protocol::Dns(host.into())).with(Protocol::Tcp(port)))
 }
 
+/// Formats an address as `HOST:PORT` if it has that form, and otherwise as a multiaddr.
+pub fn format_short_address(address: &Multiaddr) -> String {
+    match &address.iter().collect::<Vec<_>>()[..] {
+        [Protocol::Ip4(ip), Protocol::Tcp(port)] => format!("{ip}:{port}"),
+        [Protocol::Ip6(ip), Protocol::Tcp(port)] => format!("[{ip}]:{port}"),
+        [Protocol::Dns(host), Protocol::Tcp(port)] => format!("{host}:{port}"),
+        _ => address.to_string(),
+    }
+}
+
 /// Returns the corrected form of an address that has a DNS name after `/ip4/` or `/ip6/`.
 pub fn suggest_dns_address(word: &str) -> Option<Multiaddr> {
     let (dns_prefix, rest) = match word.strip_prefix("/ip4/") {

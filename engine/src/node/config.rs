@@ -9,8 +9,8 @@ use crate::{
     command::ModeChoice,
     data::{SharedDataDir, cache::Network},
     dht::{
-        ALPHA, MAX_K, Mode, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, REPUBLISH,
-        SessionInfo,
+        ALPHA, MAX_K, Mode, NodeEvent, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL, REPROVIDE_INTERVAL,
+        REPUBLISH, SessionInfo,
     },
     event::{Event, Warning},
 };
@@ -185,7 +185,10 @@ impl Config {
     /// Returns the events for the settings that the session information lacks.
     pub(super) fn session_events(&self) -> Vec<Event> {
         let swarm_key = self.security.swarm_key.as_ref().map(|key| Event::SwarmKey { fingerprint: key.fingerprint() });
-        swarm_key.into_iter().chain(self.name.clone().map(|name| Event::Named { name })).collect()
+        let name = self.name.clone().map(|name| Event::Named { name });
+        let external = (!self.external.is_empty())
+            .then(|| NodeEvent::ExternalAddresses { addresses: self.external.clone() }.into());
+        [swarm_key, name, external].into_iter().flatten().collect()
     }
 
     /// Returns the session information that the node emits at startup.

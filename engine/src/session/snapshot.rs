@@ -25,6 +25,9 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
         events.push(Event::Clock { time });
     }
     events.extend(state.name.clone().map(|name| Event::Named { name }));
+    if let Some(addresses) = state.program.external_addresses.clone() {
+        events.push(NodeEvent::ExternalAddresses { addresses }.into());
+    }
     if let Some(fingerprint) = &state.swarm_key_fingerprint {
         events.push(Event::SwarmKey { fingerprint: fingerprint.clone() });
     }

@@ -4,7 +4,7 @@ use libp2p::multiaddr::Protocol;
 
 use crate::ui::{Page, Row, Ui, action::Effect, lists::rows::record_key, status_message::StatusMessage};
 use kadscope_engine::{
-    command::format_key,
+    command::{Listing, format_key},
     dht::{Key, Multiaddr, PeerId, Way, hex, is_reachable_from_outside, strip_peer_id},
     state::{DemoNetwork, Query, State},
 };
@@ -12,6 +12,7 @@ use kadscope_engine::{
 /// Something that can be copied.
 enum Subject<'a> {
     Peer(PeerId),
+    OwnAddress,
     RecordKey(&'a Key),
     /// The peer or key that a query looks for.
     DialRoutes(&'a Query),
@@ -48,6 +49,7 @@ impl Ui {
             Subject::Peer(peer) | Subject::DialRoutes(&Query { target_peer: Some(peer), .. }) => {
                 return self.copy_peer(peer, previous_peer == Some(peer), state, demo);
             }
+            Subject::OwnAddress => return self.copy_peer(state.session.peer, true, state, demo),
             Subject::RecordKey(key) => ("record's key".to_owned(), format_key(key)),
             Subject::DialRoutes(query) => (format!("key of query {}", query.id), query.key.to_string()),
             Subject::QueryResult(query) => {
@@ -97,6 +99,7 @@ impl Ui {
         let Some(page) = self.top_page() else { return row_subject(selected?, state) };
         match page {
             Page::Peer(peer) | Page::Records(peer) => return Some(Subject::Peer(*peer)),
+            Page::Report { listing: Listing::Id, .. } => return Some(Subject::OwnAddress),
             Page::Notices => return Some(Subject::Peer(state.session.peer)),
             _ => {}
         }
@@ -133,7 +136,7 @@ fn best_address<'a>(addresses: impl Iterator<Item = &'a Multiaddr>) -> Option<&'
 /// Returns the most promising address of a peer or of this node, followed by the peer ID.
 fn full_address(peer: PeerId, state: &State) -> Option<Multiaddr> {
     let address = if peer == state.session.peer {
-        best_address(state.program.external_addresses.iter().flatten().chain(&state.listen_addresses))
+        best_address(state.address_to_share().into_iter().chain(&state.listen_addresses))
     } else if let Some(known) = state.peers.get(&peer).filter(|known| !known.addresses.is_empty()) {
         best_address(known.addresses.iter())
     } else {

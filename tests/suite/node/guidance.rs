@@ -117,3 +117,10 @@ async fn result_explains_how_to_join_if_no_bootstrap_peer_responds() {
     node.wait_for_table_size(1).await;
     node.assert_succeeds("closest greeting", "1 found").await;
 }
+
+#[tokio::test]
+async fn external_address_is_the_one_to_share() {
+    let external: libp2p::Multiaddr = "/dns/dht.example/tcp/4001".parse().expect("valid multiaddr");
+    let node = NodeHarness::start_isolated(|config| config.external = vec![external.clone()]).await;
+    assert_eq!(node.state.address_to_share(), Some(&external));
+}

@@ -1,7 +1,7 @@
 //! The main screen on a LAN: the previews, names, and what other peers did.
 
 use crossterm::event::KeyCode;
-use kadscope::ui::Effect;
+use kadscope::ui::action::Effect;
 use kadscope_engine::{
     dht::{ChangeCause, PROTOCOL, StoredRecord},
     event::Tone,
@@ -145,4 +145,21 @@ fn name_completes_to_an_id_but_selects_no_peer() {
 
     let world = with_peers(2).with_typed("ping user2").after(Action::Submit);
     assert_shows(&world.screen(120, 36), &format!("user2 is the name of {peer}. Any peer can claim a name"));
+}
+
+#[test]
+fn id_starts_with_what_a_friend_can_type() {
+    let mut world = World::new(SessionInfo::new(id(0)));
+    for address in ["127.0.0.1/tcp/4001", "172.17.0.1/tcp/4001", "192.168.1.7/udp/4001/quic-v1", "192.168.1.7/tcp/4001"]
+    {
+        world.apply(0.0, NodeEvent::Listening { address: multiaddr(&format!("/ip4/{address}")) });
+    }
+    let mut world = world.with_typed("id").after(Action::Submit);
+
+    let screen = world.screen(80, 24);
+    let first_line = screen.lines().skip_while(|line| !line.contains(" id ")).nth(1);
+    assert_shows(first_line.expect("the page has a title"), "dial 192.168.1.7:4001");
+    assert_shows(&screen, &id(0).to_base58());
+    let address = format!("/ip4/192.168.1.7/tcp/4001/p2p/{}", id(0));
+    assert_eq!(world.press(KeyCode::Char('=')), Some(Effect::Copy(address)));
 }

@@ -1,0 +1,27 @@
+//! The page of `id`, which tells others how to connect to this node.
+
+use crate::view::{
+    Scene,
+    widgets::page_writer::{Answer, PageWriter},
+};
+use kadscope_engine::dht::{AddressScope, name::format_short_address};
+
+pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
+    let state = scene.state;
+    if let Some(address) = state.address_to_share() {
+        let place = match AddressScope::from_address(address) {
+            Some(AddressScope::Process) => "another node of this demo network",
+            Some(AddressScope::Machine) => "another kadscope on this machine",
+            _ => "another kadscope",
+        };
+        let hint = scene.key_hint(" Press = to copy the address with the peer ID.");
+        page.answer(&Answer::new(format!("dial {}", format_short_address(address)), ""));
+        page.paragraph(&format!("To connect to this node, type that into {place}.{hint}"));
+    } else {
+        page.answer(&Answer::new("This node is not listening.", "It can dial other nodes, but they cannot dial it."));
+    }
+    page.blank_line();
+    page.field("peer ID", &state.session.peer.to_base58());
+    page.optional_field("name", state.name.as_ref());
+    page.list("listening on", &state.listen_addresses);
+}
