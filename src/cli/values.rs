@@ -145,6 +145,9 @@ pub(super) fn parse_multiaddr(text: &str) -> Result<Multiaddr, String> {
     if let Some(corrected) = name::suggest_dns_address(text) {
         return Err(format!("/ip4/ and /ip6/ take an IP address, not a host name; use {corrected} instead"));
     }
+    if let Some(explanation) = name::explain_invalid_peer_id(text) {
+        return Err(explanation);
+    }
     match parse_address(text) {
         Ok(_) => Err(unsupported_transport_error(Way::NoPlace)),
         Err(error) => Err(multiaddr_error(&error)),

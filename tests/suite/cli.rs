@@ -1,5 +1,6 @@
 //! Tests of the program without a screen: subcommands, scripts, and the files that they read and write.
 
+mod advice;
 mod check;
 mod compare;
 pub(super) mod files;

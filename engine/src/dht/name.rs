@@ -298,6 +298,14 @@ pub fn format_short_address(address: &Multiaddr) -> String {
     }
 }
 
+/// Explains what is wrong with an invalid address, if that is only the peer ID at its end.
+pub fn explain_invalid_peer_id(word: &str) -> Option<String> {
+    let (address, id) = word.trim_end_matches('/').rsplit_once("/p2p")?;
+    let is_last_part = id.is_empty() || id.rfind('/') == Some(0);
+    let address = parse_typed_address(address).filter(|_| word.len() <= MAX_WORD_LEN && is_last_part)?;
+    Some(format!("the peer ID after /p2p/ is incomplete or mistyped; copy the whole address, or use just {address}"))
+}
+
 /// Returns the corrected form of an address that has a DNS name after `/ip4/` or `/ip6/`.
 pub fn suggest_dns_address(word: &str) -> Option<Multiaddr> {
     let (dns_prefix, rest) = match word.strip_prefix("/ip4/") {

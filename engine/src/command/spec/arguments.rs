@@ -22,7 +22,7 @@ use crate::{
     dht::{Key, Multiaddr, PeerId, name, peer_id_from_address},
     event::{NodeIndex, Quorum, verdict::OutcomeCode},
     files,
-    format::sanitize_input,
+    format::{escape_unsafe_chars, sanitize_input},
 };
 use names::ambiguous_suffix_message;
 
@@ -521,6 +521,9 @@ fn matches_flag(word: &Word<'_>, flag: &str) -> bool {
 fn invalid_address_message(text: &str, negation: &str) -> String {
     if let Some(address) = name::parse_host_and_port(text) {
         return format!("{} {negation} a valid multiaddr; use {address}", sanitize_input(text));
+    }
+    if let Some(explanation) = name::explain_invalid_peer_id(text) {
+        return escape_unsafe_chars(&explanation);
     }
     match name::suggest_dns_address(text) {
         Some(corrected) => format!("/ip4/ and /ip6/ take an IP address, not a hostname; use {corrected}"),
