@@ -410,7 +410,7 @@ impl Network {
         let bootstrap = self
             .bootstrap
             .iter()
-            .map(|address| parse_spanned(address, values::parse_multiaddr))
+            .map(|address| parse_spanned(address, values::parse_multiaddr_or_host))
             .collect::<Result<_, _>>()?;
         let mode = match &self.mode {
             Some(mode) => parse_spanned(mode, parse_mode)?,

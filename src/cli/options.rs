@@ -69,11 +69,11 @@ pub(super) struct Options {
     #[arg(long, value_name = "MULTIADDR", value_parser = parse_multiaddr)]
     #[arg(help_heading = help::NETWORK)]
     pub(super) listen: Vec<Multiaddr>,
-    /// Peer to connect to at startup, also as HOST:PORT, or a file with one multiaddr per line (repeatable)
+    /// Peer to connect to at startup, also as HOST:PORT, or a file with one address per line (repeatable)
     #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = parse_peers)]
     #[arg(help_heading = help::NETWORK)]
     pub(super) peer: Vec<PeerList>,
-    /// Address to advertise to other peers, such as a port forwarded by your router (repeatable)
+    /// Address to advertise, also as HOST:PORT, such as a port forwarded by your router (repeatable)
     #[arg(long, value_name = "MULTIADDR", value_parser = parse_dialable_address)]
     #[arg(help_heading = help::NETWORK)]
     pub(super) external: Vec<Multiaddr>,

@@ -7,7 +7,7 @@ use std::{
 
 use libp2p::multiaddr::Protocol;
 
-use super::values::parse_multiaddr;
+use super::values::{parse_multiaddr, parse_multiaddr_or_host};
 use kadscope_engine::{
     dht::{Multiaddr, name, peer_id_from_address},
     encoding::Lines,
@@ -36,11 +36,7 @@ pub(super) fn parse_peers(value: &str) -> Result<PeerList, String> {
     if let Some(path) = value.strip_prefix(FILE_PREFIX) {
         return PeerFile::read(&expand_tilde(path))?.into_peer_list();
     }
-    let address = match name::parse_host_and_port(value) {
-        Some(address) => address,
-        None => parse_multiaddr(value)?,
-    };
-    Ok(PeerList { addresses: vec![address], path: None, warning: None })
+    Ok(PeerList { addresses: vec![parse_multiaddr_or_host(value)?], path: None, warning: None })
 }
 
 /// The addresses and other words that were found in a file.
@@ -102,6 +98,11 @@ impl<'a> PeerFile<'a> {
                 Some(layout) => layout.address_cell(&line),
                 None => line,
             };
+            // Elsewhere in a line, such a word could be anything.
+            if let Some(address) = text.split('#').next().and_then(|entry| name::parse_host_and_port(entry.trim())) {
+                file.addresses.push(Located { value: address, line_number });
+                continue;
+            }
             for word in split_words(&text) {
                 file.add_word(word, line_number)?;
             }
@@ -368,20 +369,20 @@ mod tests {
                 format!("Our nodes are:\n\n| name | node |\n|---|---|\n| a | `{first}` |\n| b | [b]({second}) |\n"),
                 false,
             ),
-            (format!("{first}\n10.0.0.2:4001\n{second}\n"), true),
+            (format!("{first}\n10.0.0.2\n{second}\n"), true),
         ] {
             assert_eq!(addresses(&list), Ok(vec![first.clone(), second.clone()]), "{list}");
             assert_eq!(warning(&list).is_some(), has_warning, "{list}");
         }
-        let warning = warning(&format!("{first}\n10.0.0.2:4001\n")).expect("one is no multiaddr");
-        assert_eq!(warning, "FILE: loaded 1 peer, but skipped 10.0.0.2:4001 (line 2) because of a missing peer ID");
+        let warning = warning(&format!("{first}\n10.0.0.2\n")).expect("one is no multiaddr");
+        assert_eq!(warning, "FILE: loaded 1 peer, but skipped 10.0.0.2 (line 2) because of a missing peer ID");
     }
 
     #[test]
     fn peer_list_error_names_file_and_line() {
         for (list, expected) in [
             ("# none\n\n", "FILE contains no addresses"),
-            ("/ip4/10.0.0.1/tcp/1\n\n10.0.0.2:4001\n", "FILE line 3: 10.0.0.2:4001: "),
+            ("/ip4/10.0.0.1/tcp/1\n\n10.0.0.2\n", "FILE line 3: 10.0.0.2: "),
             (PEER_ID, "FILE line 1: "),
             (
                 &*format!("/ip4/10.0.0.1/tcp/1/p2p/{PEER_ID}\n/ip4/10.0.0.2/tcp/1/p2p/{PEER_ID}x"),

@@ -620,3 +620,14 @@ fn zero_latency_may_have_any_unit() {
         assert_eq!(demo_config(&format!("kadscope demo --latency {zero}")).latency, Duration::ZERO);
     }
 }
+
+#[test]
+fn host_and_port_work_as_an_external_address_and_in_a_peer_file() {
+    let file = tempfile::NamedTempFile::new().expect("create a temporary file");
+    fs::write(&file, "10.0.0.1:4001\r\nlaptop:4001 # Bob\n[fd00::1]:4001\n").expect("write the file");
+    let config = node_config(&format!("kadscope --external dht.example:4001 --peer @{}", file.path().display()));
+
+    let addresses: Vec<String> = config.external.iter().chain(&config.peers).map(ToString::to_string).collect();
+    let hosts = ["/dns/dht.example", "/ip4/10.0.0.1", "/dns/laptop", "/ip6/fd00::1"];
+    assert_eq!(addresses, hosts.map(|host| format!("{host}/tcp/4001")));
+}

@@ -142,6 +142,9 @@ pub(super) fn parse_multiaddr(text: &str) -> Result<Multiaddr, String> {
     if let Some(address) = name::parse_typed_address(text) {
         return Ok(address);
     }
+    if let Some(address) = name::parse_host_and_port(text) {
+        return Err(format!("expected a multiaddr; use {address}"));
+    }
     if let Some(corrected) = name::suggest_dns_address(text) {
         return Err(format!("/ip4/ and /ip6/ take an IP address, not a host name; use {corrected} instead"));
     }
@@ -154,9 +157,13 @@ pub(super) fn parse_multiaddr(text: &str) -> Result<Multiaddr, String> {
     }
 }
 
+pub(super) fn parse_multiaddr_or_host(text: &str) -> Result<Multiaddr, String> {
+    name::parse_host_and_port(text).map_or_else(|| parse_multiaddr(text), Ok)
+}
+
 /// Parses an address that other peers can dial.
 pub(super) fn parse_dialable_address(text: &str) -> Result<Multiaddr, String> {
-    let address = strip_peer_id(parse_multiaddr(text)?);
+    let address = strip_peer_id(parse_multiaddr_or_host(text)?);
     match Way::from_address(&address) {
         Way::Spoken => Ok(address),
         transport => Err(unsupported_transport_error(transport)),

@@ -327,3 +327,10 @@ fn certificate_is_one_file_or_a_list() {
         assert_eq!(files.expiry_warning().is_some(), is_expired, "{value}");
     }
 }
+
+#[test]
+fn bootstrap_peer_may_be_a_host_and_port() {
+    let network: Network = toml::from_str("protocol = '/lab'\nbootstrap = ['laptop:4001']").expect("valid TOML");
+    let bootstrap = network.to_named_network("lab").ok().map(|network| network.bootstrap[0].to_string());
+    assert_eq!(bootstrap.as_deref(), Some("/dns/laptop/tcp/4001"));
+}
