@@ -93,9 +93,15 @@ pub(super) fn find_second_command(line: &str) -> Option<Range<usize>> {
     None
 }
 
+fn is_ttl_option(word: &str) -> bool {
+    matches!(word.split('=').next(), Some("--ttl" | "--record-ttl" | "--expire" | "--expires"))
+}
+
 /// Returns a warning if the unquoted value or text of a line contains something that was probably not meant to be part
 /// of it: a comment, a second command or a misplaced option.
 pub fn free_text_warning(line: &str) -> Option<String> {
+    const TTL_ADVICE: &str = "to set the TTL, start kadscope with --record-ttl";
+
     let mut words = pasted::command_words(line);
     let spec = table::find(words.next()?.raw)?;
 
@@ -109,7 +115,13 @@ pub fn free_text_warning(line: &str) -> Option<String> {
         && word.raw.starts_with("--")
     {
         let key = sanitize_input(word.raw);
-        let warning = format!("put: `{key}` is treated as the key; to store a file, use `put --file PATH KEY`");
+        let advice = match word.raw.split('=').next() {
+            _ if is_ttl_option(word.raw) => TTL_ADVICE,
+            Some("--file") => "to store a file, use `put --file PATH KEY`",
+            Some("--quorum") => "to set the quorum, run `quorum` first",
+            _ => "the only options are `--region` and `--file PATH`",
+        };
+        let warning = format!("put: `{key}` is treated as the key; {advice}");
         return (word.raw != "--file").then_some(warning);
     }
     for _ in 0..leading_words {
@@ -119,6 +131,9 @@ pub fn free_text_warning(line: &str) -> Option<String> {
     let text = words.take_rest()?;
     if !text.is_bare() {
         return None;
+    }
+    if let Some(word) = Words::new(text.raw).find(|word| spec.name == "put" && is_ttl_option(word.raw)) {
+        return Some(format!("put: `{}` is treated as part of the value; {TTL_ADVICE}", sanitize_input(word.raw)));
     }
     if spec.name == "put" && Words::new(text.raw).any(|word| word.raw == "--region") {
         return Some(

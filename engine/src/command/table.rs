@@ -28,7 +28,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         .options(&[OptionSpec { name: "--file", about: "store the bytes of a file: put --file PATH KEY" }, REGION]),
     command("get", Group::Data, Needs::Node, "fetch the value of a key", parse_get)
         .arguments("KEY", "get greeting")
-        .aliases(&["get_value"])
+        .aliases(&["get_value", "find_value"])
         .options(&[OptionSpec {
             name: "--output",
             about: "write the value to a file, or to - in scripts: get --output PATH KEY",
@@ -70,7 +70,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         Group::Manage,
         Needs::Node,
         "look up this node's own ID and refresh its routing table",
-        |_| Ok(Node(NodeCommand::Bootstrap)),
+        parse_bootstrap,
     ),
     command("add", Group::Manage, Needs::Node, "add a peer and its address to the routing table", |args| {
         let peer = args.peer()?;
@@ -405,6 +405,15 @@ fn parse_get(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
     })
 }
 
+fn parse_bootstrap(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
+    match args.words.peek() {
+        Some(word) if word.raw.contains([':', '/']) => {
+            Err(ParseError::new(word.span, "bootstrap: takes no address; to join through a peer, use `dial ADDRESS`"))
+        }
+        _ => Ok(Node(NodeCommand::Bootstrap)),
+    }
+}
+
 /// The options must precede the key, because everything after it is the value.
 fn parse_put(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
     let in_region = args.eat_exact_flag("--region");
@@ -473,7 +482,8 @@ const MAC_OPTION_KEYS: [(char, &str); 9] = [
 pub(crate) const NO_LISTING: &str = "a DHT cannot be listed or searched; `records` shows what this node stores";
 
 /// The commands of other key-value stores and shells, each with what to do instead.
-const HABITS: [(&[&str], &str); 5] = [
+const HABITS: [(&[&str], &str); 6] = [
+    (&["whoami"], "to see this node's ID and addresses, use `id`"),
     (&["set", "write"], "to store a value, use `put KEY VALUE`"),
     (&["del", "delete", "rm"], "to remove a value from this node, use `remove KEY`"),
     (&["keys", "ls", "list", "dump", "scan"], NO_LISTING),

@@ -1,6 +1,6 @@
 //! Tests that what a newcomer types either works, or leads to what does.
 
-use kadscope_engine::command::{NameMatch, parse};
+use kadscope_engine::command::{NameMatch, free_text_warning, parse};
 
 use crate::common::{
     assertions::assert_contains,
@@ -20,4 +20,16 @@ fn address_with_a_truncated_peer_id_says_so() {
             assert_contains(&message, "the peer ID after /p2p/ is incomplete");
         }
     }
+}
+
+#[test]
+fn familiar_words_lead_to_their_commands() {
+    assert_eq!(parse("FIND_VALUE a", &|_| NameMatch::None).map(|command| command.to_string()), Ok("get a".to_owned()));
+    assert_contains(&parse_error("whoami"), "use `id`");
+    assert_contains(&parse_error("bootstrap laptop:4001"), "use `dial ADDRESS`");
+    assert_contains(&free_text_warning("put code 1234 --ttl 10s").unwrap(), "`--ttl` is treated as part of the value");
+    assert_eq!(
+        free_text_warning("put --ttl 10s code 1234").as_deref(),
+        Some("put: `--ttl` is treated as the key; to set the TTL, start kadscope with --record-ttl")
+    );
 }
