@@ -179,10 +179,11 @@ impl NoticeKind {
             | Self::NodeSelected(_)
             | Self::GuestJoined(_)
             | Self::PeersReconnected { .. }
+            | Self::ValueReplaced { .. }
             | Self::Listening(_)
             | Self::Success(_) => true,
             Self::PeersLost { failure, .. } => is_goodbye(failure),
-            Self::ValueReplaced { .. } | Self::NotPolled(_) | Self::Warning(_) | Self::Problem(_) => false,
+            Self::NotPolled(_) | Self::Warning(_) | Self::Problem(_) => false,
         };
         if is_good { Tone::Success } else { Tone::Problem }
     }

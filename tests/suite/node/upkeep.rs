@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kadscope_engine::{
     dht::{Direction, Kind, NodeEvent, RpcKind, short_id},
-    event::Event,
+    event::{Event, Tone},
     node::{Config, Policy, SlowAfter},
     state::{PeerStatus, State, records::Transfer},
 };
@@ -347,6 +347,8 @@ async fn notice_about_a_replaced_value_names_its_publisher() {
 
     connect(&mut node, &mut holder).await;
     wait_for_notice(&mut node, &format!("{} replaced the value", short_id(&publisher.expect("a publisher")))).await;
+    let notice = node.state.notices.newest_first().find(|notice| notice.kind.text().contains("replaced the value"));
+    assert_eq!(notice.map(|notice| notice.kind.tone()), Some(Tone::Success), "an update is not an error");
 }
 
 #[tokio::test]
