@@ -1,8 +1,9 @@
 //! Keeps commands on the same key in order when they are typed or pasted in quick succession.
 //!
 //! Without this, `get a` could overtake `put a b`, and `kill holders:2:a` could find no holders. A `be` neither
-//! overtakes a waiting command nor is overtaken, so that each command runs on the node that it was typed for. All other
-//! commands run concurrently.
+//! overtakes a waiting command nor is overtaken, so that each command runs on the node that it was typed for. Only
+//! `heal`, `latency` and `loss` pass a `be` that waits alone, because they may be what its query needs to finish. All
+//! other commands run concurrently.
 
 use std::collections::{HashSet, VecDeque};
 
@@ -38,6 +39,7 @@ struct QueuedCommand {
     line: String,
     key: Option<Key>,
     switches_node: bool,
+    changes_links: bool,
     /// Whether queries are paused after this command, if it is `pause` or `resume`.
     pauses: Option<bool>,
     /// `None` once the command has been dispatched.
@@ -76,6 +78,10 @@ impl KeyQueue {
             line: line.to_owned(),
             key: self.command_key(command),
             switches_node: matches!(command, Command::Demo(DemoCommand::Be { .. })),
+            changes_links: matches!(
+                command,
+                Command::Demo(DemoCommand::Heal | DemoCommand::Latency { .. } | DemoCommand::Loss { .. })
+            ),
             pauses,
             dispatch: None,
         };
@@ -123,7 +129,11 @@ impl KeyQueue {
     fn dispatch_unblocked(&mut self) {
         let mut busy_keys = HashSet::new();
         let mut is_any_waiting = false;
-        for QueuedCommand { id, line, key, switches_node, pauses, dispatch } in &mut self.commands {
+        let mut is_behind_be = false;
+        for QueuedCommand { id, line, key, switches_node, changes_links, pauses, dispatch } in &mut self.commands {
+            if is_behind_be && !*changes_links {
+                return;
+            }
             let is_key_busy = key.as_ref().is_some_and(|key| !busy_keys.insert(key));
             let is_blocked = (is_key_busy && !self.is_paused) || (*switches_node && is_any_waiting);
             if let Some(dispatch) = dispatch.take_if(|_| !is_blocked) {
@@ -132,18 +142,21 @@ impl KeyQueue {
                     Err(InboxFull) => self.refused.push_back((*id, line.clone())),
                 }
             }
-            if *switches_node {
+            if *switches_node && (dispatch.is_none() || is_any_waiting) {
                 return;
             }
+            is_behind_be |= *switches_node;
             is_any_waiting |= dispatch.is_some();
         }
     }
 
     /// Returns the latest of the `earlier` commands that `command` has to wait for.
     fn blocker<'a>(&self, command: &QueuedCommand, earlier: &'a [QueuedCommand]) -> Option<&'a QueuedCommand> {
+        let may_pass = command.changes_links && earlier.iter().filter(|other| other.dispatch.is_some()).count() == 1;
         earlier.iter().rfind(|other| {
             let has_same_key = command.key.is_some() && other.key == command.key;
-            other.switches_node
+            let is_passed = may_pass && other.dispatch.is_some();
+            (other.switches_node && !is_passed)
                 || (command.switches_node && other.dispatch.is_some())
                 || (has_same_key && !self.is_paused)
         })
@@ -264,5 +277,27 @@ mod tests {
 
         fixture.queue.on_node_stopped();
         assert_eq!(fixture.dispatched.lock().len(), 6);
+    }
+
+    #[test]
+    fn change_of_links_passes_a_be_that_waits_alone() {
+        for (lines, expected) in [
+            (
+                &["get a", "be far:1", "heal", "loss 0", "latency 0", "kill n3", "heal"][..],
+                &["get a", "heal", "loss 0", "latency 0"][..],
+            ),
+            (&["get a", "put a b", "be n5", "heal"], &["get a"]),
+            (&["be n5", "heal"], &["be n5"]),
+        ] {
+            let mut fixture = Fixture::default();
+            fixture.submit_all(lines);
+            fixture.queue.dispatch_unblocked();
+            assert_eq!(*fixture.dispatched.lock(), expected);
+        }
+
+        let mut fixture = Fixture::default();
+        fixture.submit_all(&["put b 1", "be n7", "partition n7", "get a", "be far:1", "heal"]);
+        fixture.queue.on_finished(CommandId(2));
+        assert_eq!(*fixture.dispatched.lock(), ["put b 1", "be n7", "partition n7", "get a", "heal"]);
     }
 }
