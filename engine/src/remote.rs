@@ -5,6 +5,7 @@
 
 mod connection;
 mod copier;
+mod error_tail;
 mod feed;
 mod instances;
 mod relay;

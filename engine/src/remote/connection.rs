@@ -16,7 +16,7 @@ use serde::Deserialize;
 
 #[cfg(unix)]
 use super::instances::{format_attach_commands, other_instances};
-use super::{AttachTarget, ViewerToken, write_line};
+use super::{AttachTarget, ViewerToken, error_tail::ErrorTail, write_line};
 use crate::{
     dht::{NodeEvent, truncate_chars},
     event::Event,
@@ -60,8 +60,7 @@ struct Greeting {
 /// A child process that is killed when this is dropped.
 struct ChildProcess {
     child: Child,
-    /// The last line that the process wrote to standard error, not counting an [epilogue](is_epilogue).
-    last_error_line: Arc<Mutex<String>>,
+    errors: Arc<Mutex<ErrorTail>>,
     stderr_reader: JoinHandle<()>,
 }
 
@@ -75,9 +74,8 @@ impl ChildProcess {
 
         // Another process may have inherited the pipe and keep it open, so the thread cannot be joined.
         wait_briefly_until(|| self.stderr_reader.is_finished());
-        let last_error_line = escape_unsafe_chars(self.last_error_line.lock().trim());
-        if !last_error_line.is_empty() {
-            return last_error_line;
+        if let Some(errors) = self.errors.lock().to_line() {
+            return errors;
         }
 
         match status {
@@ -253,27 +251,18 @@ fn spawn_child(command_line: &[String]) -> Result<Connection, OpenError> {
     let stdout = child.stdout.take().ok_or_else(missing_pipe)?;
     let stderr = child.stderr.take().ok_or_else(missing_pipe)?;
 
-    let last_error_line = Arc::new(Mutex::new(String::new()));
+    let errors = Arc::new(Mutex::new(ErrorTail::default()));
     let stderr_reader = thread::Builder::new().name("errors".to_owned()).spawn({
-        let last_error_line = Arc::clone(&last_error_line);
+        let errors = Arc::clone(&errors);
         move || {
             for line in BufReader::new(stderr).lines().map_while(Result::ok) {
-                let mut last_error_line = last_error_line.lock();
-                if !is_epilogue(&line) || last_error_line.trim().is_empty() {
-                    *last_error_line = line;
-                }
+                errors.lock().push(&line);
             }
         }
     })?;
 
-    let process = ChildProcess { child, last_error_line, stderr_reader };
+    let process = ChildProcess { child, errors, stderr_reader };
     Ok(Connection::new(stdout, stdin, Some(process)))
-}
-
-/// Returns whether a line is of the kind that runtimes print after an error: a stack trace, or a closing remark.
-fn is_epilogue(line: &str) -> bool {
-    const PREFIXES: [&str; 7] = [" ", "\t", "}", "Node.js v", "(Use `node ", "note: ", "stack backtrace:"];
-    line.is_empty() || PREFIXES.iter().any(|prefix| line.starts_with(prefix))
 }
 
 #[cfg(all(test, unix))]
@@ -282,15 +271,17 @@ mod tests {
 
     #[test]
     fn program_that_crashes_is_reported_with_its_error() {
-        for output in [
-            "app.mjs:1\nthrow error\n^\n\nError: boom\n    at app.mjs:1:7 {\n  code: 7\n}\n\nNode.js v20.19.0",
-            "Traceback (most recent call last):\n  File app.py\nError: boom",
-            "thread 'main' panicked at main.rs:1:1:\nError: boom\nnote: run with `RUST_BACKTRACE=1`",
-            "\n  Error: boom\n",
+        let trace = "    at app.mjs\n".repeat(20);
+        for (output, expected) in [
+            ("Error: cannot start\n\nCaused by:\n    boom", "Error: cannot start | Caused by: boom"),
+            (&format!("Error: boom\n{trace}\nNode.js v20"), "Error: boom | at app.mjs | … at app.mjs | Node.js v20"),
+            ("Traceback:\n  File app.py\nError: boom", "Traceback: File app.py | Error: boom"),
+            ("1\n2\n3\n4\n5\n6\n7\nError: boom", "2 | 3 | 4 | 5 | 6 | 7 | Error: boom"),
+            ("\n  Error: boom\n", "Error: boom"),
         ] {
             let command = ["sh", "-c", "echo \"$0\" >&2", output].map(str::to_owned);
             let error = Connection::open(&AttachTarget::Command(command.into()), None).err();
-            assert!(matches!(&error, Some(OpenError::ClosedBeforeFirstLine(why)) if why == "Error: boom"), "{error:?}");
+            assert!(matches!(&error, Some(OpenError::ClosedBeforeFirstLine(why)) if why == expected), "{error:?}");
         }
     }
 }
