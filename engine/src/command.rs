@@ -19,7 +19,7 @@ mod words;
 pub use complete::{Candidate, CandidateKind, Completion, CompletionSources, complete};
 pub use demo::{DemoCommand, KeySelector, NodeSelector, PlainKey};
 pub use error::ParseError;
-pub use format::format_key;
+pub use format::{format_argument, format_key};
 pub use interpretation::{Interpretation, NameMatch};
 pub use parse::{TypedKey, free_text_warning, interpret, is_pacing_line, parse, typed_key};
 pub use pasted::{has_command, strip_decorations};

@@ -8,11 +8,16 @@ use clap::{
 };
 
 use super::{Arguments, rerun::shell_quote};
-use kadscope_engine::{command::command_for_line, dht::name, format::escape_unsafe_chars};
+use kadscope_engine::{
+    command::{CommandSpec, command_for_line, format_argument},
+    dht::name,
+    format::escape_unsafe_chars,
+};
 
 /// Replaces clap's suggestions with a whole command line, if the intent is clear.
 pub(super) fn suggest_command_line(mut error: clap::Error, args: &[OsString]) -> clap::Error {
-    let typed: Vec<String> = args.iter().map(|arg| arg.to_string_lossy().into_owned()).collect();
+    let typed: Option<Vec<String>> = args.iter().map(|arg| arg.to_str().map(str::to_owned)).collect();
+    let Some(typed) = typed else { return error };
     let mut corrected = correct_ports(&typed);
     if let Err(remaining) = Arguments::command().try_get_matches_from(&corrected)
         && let Some(ContextValue::String(word)) = remaining.get(ContextKind::InvalidSubcommand)
@@ -71,11 +76,19 @@ fn correct_subcommand(args: &mut Vec<String>, word: &str) {
     } else if let Some(spec) = command_for_line(word) {
         let is_argument =
             |arg: &&String| !arg.starts_with("--") || spec.options.iter().any(|option| option.name == *arg);
-        let words: Vec<String> = args[start..].iter().take_while(is_argument).map(|arg| quote_spaces(arg)).collect();
-        args.splice(start..start + words.len(), ["run".to_owned(), "-c".to_owned(), words.join(" ")]);
+        let end = start + args[start..].iter().take_while(is_argument).count();
+        let line = format_command(spec, &args[start..end]);
+        args.splice(start..end, ["run".to_owned(), "-c".to_owned(), line]);
     }
 }
 
-fn quote_spaces(word: &str) -> String {
-    if word.contains(' ') { format!("{word:?}") } else { word.to_owned() }
+fn format_command(spec: &CommandSpec, args: &[String]) -> String {
+    let mut words: Vec<String> = args.iter().map(|arg| format_argument(arg)).collect();
+    // A value is the rest of the line, so it can only be quoted as a whole.
+    let value_start = 2 + args[1..].iter().take_while(|arg| arg.starts_with("--")).count();
+    let has_value = spec.arguments.ends_with("VALUE") && !args.iter().any(|arg| arg == "--file");
+    if has_value && words.get(value_start..) != args.get(value_start..) {
+        words.splice(value_start.., [format_argument(&args[value_start..].join(" "))]);
+    }
+    words.join(" ")
 }

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     dht::{
-        Key, hex, is_plain,
+        Key, hex, is_plain, is_unsafe_char,
         name::{self, Name},
     },
     event::RecordKind,
@@ -253,6 +253,21 @@ pub(super) fn quote_if_needed(text: &str) -> String {
     let needs_quotes =
         text.is_empty() || starts_with_quote(text) || text.starts_with("hash:") || text.contains(char::is_whitespace);
     if needs_quotes { quote(text) } else { text.to_owned() }
+}
+
+/// Formats one of a shell's arguments as a word of a command. Hex, CIDs and `hash:WORD` keep their meaning.
+pub fn format_argument(text: &str) -> String {
+    let is_simple = |c: char| c.is_alphanumeric() || "-_./:%".contains(c);
+    let is_invalid_hex = text.strip_prefix("0x").is_some_and(|digits| {
+        digits.is_empty() || data_encoding::HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).is_err()
+    });
+    if text.contains(is_unsafe_char) {
+        hex(text.as_bytes())
+    } else if text.is_empty() || is_invalid_hex || !text.chars().all(is_simple) {
+        quote(text)
+    } else {
+        text.to_owned()
+    }
 }
 
 fn quote(text: &str) -> String {

@@ -33,3 +33,55 @@ fn familiar_words_lead_to_their_commands() {
         Some("put: `--ttl` is treated as the key; to set the TTL, start kadscope with --record-ttl")
     );
 }
+
+#[cfg(unix)]
+#[test]
+fn suggested_command_stores_the_same_bytes() {
+    use kadscope_engine::dht::hex;
+
+    use crate::common::process::{KADSCOPE_BIN, RunToEnd as _, clean_command};
+
+    const PIECES: [&str; 24] = [
+        "a",
+        "a",
+        " ",
+        " ",
+        "'",
+        "\"",
+        "\\",
+        "`",
+        "$x",
+        "#",
+        ";",
+        "&& get",
+        "{k}",
+        "*",
+        "!",
+        "“",
+        "”",
+        "\n",
+        "\t",
+        "\x1b",
+        "0xz",
+        "स्ते",
+        "👩‍🔬",
+        "\u{202e}",
+    ];
+    let mut rng = fastrand::Rng::with_seed(1);
+    let mut cases: Vec<Vec<String>> = vec![vec!["k".to_owned(), "नमस्ते दुनिया".to_owned()]];
+    for word_count in [2, 3].repeat(12) {
+        let mut word = || (0..rng.usize(1..4)).filter_map(|_| rng.choice(PIECES)).collect::<String>();
+        cases.push((0..word_count).map(|_| word()).collect());
+    }
+
+    for words in cases {
+        let refusal = clean_command(KADSCOPE_BIN).arg("put").args(&words).run_to_end().expect("failed to run kadscope");
+        let message = stderr_text(&refusal);
+        let tip = message.lines().find_map(|line| line.split_once("run `kadscope ")?.1.strip_suffix('`'));
+        let key = hex(words[0].as_bytes());
+        let script = format!(r#""$0" {} --demo 2 --latency 0 -c 'get --output - {key}'"#, tip.expect(&message));
+
+        let output = clean_command("sh").args(["-c", &script, KADSCOPE_BIN]).run_to_end().expect("failed to run sh");
+        assert_eq!(String::from_utf8_lossy(&output.stdout), words[1..].join(" "), "{script}: {output:?}");
+    }
+}
