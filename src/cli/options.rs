@@ -109,7 +109,7 @@ pub(super) struct Options {
     #[arg(help_heading = help::NETWORK)]
     pub(super) protocol: Option<String>,
     /// Kademlia mode. A server responds to requests, while a client only sends them. In auto mode, the node is a
-    /// server only if --external is set [default: server]
+    /// server only if --external is set [default: server; client for inspect and public networks]
     #[arg(long, value_parser = PossibleValuesParser::new(MODES).try_map(|word| word.parse::<ModeChoice>()))]
     #[arg(help_heading = help::NETWORK)]
     pub(super) mode: Option<ModeChoice>,

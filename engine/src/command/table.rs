@@ -360,8 +360,10 @@ pub const COMMANDS: &[CommandSpec] = &[
         Ok(Session(SessionCommand::Clear))
     })
     .aliases(&["cls"]),
-    command("quit", Group::Terminal, Needs::Nothing, "quit immediately", |_| Ok(Session(SessionCommand::Quit)))
-        .aliases(&["q", "exit", "bye"]),
+    command("quit", Group::Terminal, Needs::Nothing, "quit without asking for confirmation", |_| {
+        Ok(Session(SessionCommand::Quit))
+    })
+    .aliases(&["q", "exit", "bye"]),
 ];
 
 impl Group {

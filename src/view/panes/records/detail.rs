@@ -110,7 +110,7 @@ pub(crate) fn answer(scene: &Scene, record: &RecordEntry) -> Answer {
     match (record.identity.provider(), record.is_own(&state.session.peer)) {
         (Some(_), true) => Answer::new(
             "You provide this key.",
-            format!("The record on this node {expiry}. Those on other peers expire unless they are renewed."),
+            format!("The record on this node {expiry}. Those on other peers expire unless they are republished."),
         ),
         (Some(provider), false) => Answer::new(
             format!("{} provides this key.", names::short(scene, &provider)),
