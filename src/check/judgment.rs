@@ -29,6 +29,8 @@ pub(super) struct CheckedLookup<'a> {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Judgment {
     Passed,
+    /// The lookup breaks no rule, but was widened, so the order and number of its requests could not be judged.
+    PartlyPassed,
     Failed,
     /// The recorded implementation follows rules that kadscope does not know.
     UnknownRules,
@@ -57,13 +59,15 @@ impl Judgment {
             Self::Unfinished
         } else if state.has_nothing_to_judge(query) {
             Self::NoRequests
+        } else if query.lookup().is_some_and(|lookup| lookup.is_widened) {
+            Self::PartlyPassed
         } else {
             Self::Passed
         }
     }
 
     pub(super) fn is_judged(self) -> bool {
-        matches!(self, Self::Passed | Self::Failed)
+        matches!(self, Self::Passed | Self::PartlyPassed | Self::Failed)
     }
 }
 
@@ -131,6 +135,9 @@ pub(super) struct Totals {
     pub(super) not_judged: usize,
     /// The lookups that were not judged because they sent no request.
     pub(super) without_requests: usize,
+    /// The judged lookups that break no rule, but to which some could not be applied.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) partly_judged: usize,
     /// The lines that could not be read, or only in part.
     pub(super) unreadable_lines: usize,
     #[serde(skip)]
@@ -149,6 +156,7 @@ impl Totals {
         }
 
         self.judged += 1;
+        self.partly_judged += usize::from(judgment == Judgment::PartlyPassed);
         if judgment == Judgment::Failed {
             self.broken += 1;
         }

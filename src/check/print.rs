@@ -275,6 +275,7 @@ impl CheckedLookup<'_> {
         let unfinished = if self.query.finished.is_none() { " (unfinished)" } else { "" };
         let reason = match self.judgment {
             Judgment::Passed => return format!("follows the rules{unfinished}"),
+            Judgment::PartlyPassed => return format!("follows the rules that were judged{unfinished}"),
             Judgment::Failed => {
                 return format!(
                     "{}{unfinished} · {}",
@@ -308,8 +309,8 @@ impl CheckedLookup<'_> {
 }
 
 fn format_summary(totals: &Totals) -> String {
-    let Totals { judged, broken, not_judged, without_requests, unreadable_lines, .. } = *totals;
-    let is_complete = not_judged == 0 && unreadable_lines == 0;
+    let Totals { judged, broken, not_judged, partly_judged, without_requests, unreadable_lines, .. } = *totals;
+    let is_complete = not_judged == 0 && partly_judged == 0 && unreadable_lines == 0;
     let mut parts = vec![match (judged, broken) {
         (0, _) => "no lookup was judged".to_owned(),
         (1, 0) if is_complete => "the lookup follows the rules".to_owned(),
@@ -320,6 +321,9 @@ fn format_summary(totals: &Totals) -> String {
         _ => format!("{broken} of {judged} lookups break a rule"),
     }];
 
+    if partly_judged > 0 {
+        parts.push(format!("{partly_judged} judged only in part"));
+    }
     if not_judged > 0 && judged > 0 {
         parts.push(format!("{not_judged} not judged"));
     }

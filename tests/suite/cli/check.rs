@@ -236,6 +236,15 @@ fn correct_lookup_violates_no_rule() {
 }
 
 #[test]
+fn summary_says_that_a_widened_lookup_was_judged_only_in_part() {
+    let mut log = closest_lookup(&[0, 1, 2, 3]).requests(&[0, 1, 2]);
+    log.push(json!({"event": "lookup_widened"}));
+    let result = check_logs(&[&log.requests(&[3]).empty_responses(&[0, 1, 2, 3]).finish()]);
+    assert_contains(&result.output, "\n1 lookup follows the rules · 1 judged only in part · ");
+    assert_eq!(result.outcome, Outcome::Passed);
+}
+
+#[test]
 fn lookup_may_leave_behind_only_the_peers_that_were_slow() {
     let lookup_with_slow_peers = |slow_ranks: &[usize]| {
         let mut log = closest_lookup(&[0, 1, 2]).requests(&[0, 1, 2]).empty_responses(&[2]);
