@@ -28,7 +28,7 @@ use guests::Guests;
 
 /// The limit on keys whose holders are retained from a recording.
 const MAX_REPORTED_KEYS: usize = 1_000;
-/// The length in bits of the position prefixes for which running nodes are counted.
+/// The length in bits of the position prefixes for which nodes are counted.
 const COUNTER_PREFIX_BITS: u16 = 10;
 
 /// The state of the demo network. The default value means that there is no demo network.
@@ -53,8 +53,8 @@ pub struct DemoNetwork {
     position_index: PositionIndex,
     /// The number of nodes in each [`LifecycleState`] state.
     state_counts: [usize; LifecycleState::ALL.len()],
-    /// The number of running nodes per position prefix of [`COUNTER_PREFIX_BITS`] bits.
-    running_by_prefix: Vec<u32>,
+    /// The number of nodes in each state, per position prefix of [`COUNTER_PREFIX_BITS`] bits.
+    counts_by_prefix: Vec<[u32; LifecycleState::ALL.len()]>,
     holders: HashMap<(RecordKind, Key), Holders>,
     /// For each key and provider, the nodes that store the provider record.
     provider_holders: HashMap<(Key, PeerId), BTreeSet<NodeIndex>>,
@@ -187,7 +187,7 @@ impl Extend<DemoNode> for DemoNetwork {
     fn extend<T: IntoIterator<Item = DemoNode>>(&mut self, nodes: T) {
         let first_new = self.nodes.len();
         for node in nodes {
-            self.state_counts[node.state as usize] += 1;
+            self.count_node(&node.position, node.state);
             self.nodes.push(node);
         }
         let new_indices = NodeIndex::range(first_new..self.nodes.len());
@@ -253,8 +253,8 @@ impl DemoNetwork {
         self.set_state(node_index, LifecycleState::Stopped);
 
         let previous = mem::replace(&mut self.nodes[node_index], DemoNode::new(peer));
-        self.state_counts[previous.state as usize] -= 1;
-        self.state_counts[LifecycleState::Waiting as usize] += 1;
+        self.uncount_node(&previous.position, previous.state);
+        self.count_node(&Position::from_peer(&peer), LifecycleState::Waiting);
         self.position_index.remove(&previous.position);
         self.position_index.extend([(Position::from_peer(&peer), node_index)]);
     }
@@ -266,18 +266,11 @@ impl DemoNetwork {
         if state != previous_state {
             self.logical_clock += 1;
         }
-        self.state_counts[previous_state as usize] -= 1;
-        self.state_counts[state as usize] += 1;
+        let position = node.position;
+        self.uncount_node(&position, previous_state);
+        self.count_node(&position, state);
 
-        self.running_by_prefix.resize(1 << COUNTER_PREFIX_BITS, 0);
-        let prefix = usize::from(node.position.leading_bits(COUNTER_PREFIX_BITS));
-        if state == LifecycleState::Running {
-            self.running_by_prefix[prefix] += 1;
-        }
-        if previous_state == LifecycleState::Running {
-            self.running_by_prefix[prefix] -= 1;
-        }
-
+        let node = &mut self.nodes[node_index];
         if state == LifecycleState::Running {
             // The node starts with a full routing table and may have reported it already, so its counters are kept.
             node.started_at = self.logical_clock;
@@ -292,6 +285,17 @@ impl DemoNetwork {
             node.record_count = 0;
             self.discard_records(node_index);
         }
+    }
+
+    fn count_node(&mut self, position: &Position, state: LifecycleState) {
+        self.counts_by_prefix.resize(1 << COUNTER_PREFIX_BITS, [0; LifecycleState::ALL.len()]);
+        self.counts_by_prefix[usize::from(position.leading_bits(COUNTER_PREFIX_BITS))][state as usize] += 1;
+        self.state_counts[state as usize] += 1;
+    }
+
+    fn uncount_node(&mut self, position: &Position, state: LifecycleState) {
+        self.counts_by_prefix[usize::from(position.leading_bits(COUNTER_PREFIX_BITS))][state as usize] -= 1;
+        self.state_counts[state as usize] -= 1;
     }
 
     /// Removes a stopped node from all sets of holders and publishers.
@@ -552,15 +556,20 @@ impl DemoNetwork {
 
     /// Returns the number of running nodes whose common prefix length with `position` is exactly `cpl`.
     pub fn count_running_with_cpl(&self, position: &Position, cpl: u16) -> usize {
+        self.count_with_cpl(LifecycleState::Running, position, cpl)
+    }
+
+    /// Returns the number of nodes in a state whose common prefix length with `position` is exactly `cpl`.
+    pub fn count_with_cpl(&self, state: LifecycleState, position: &Position, cpl: u16) -> usize {
         let slots = self.position_index.with_cpl(position, cpl);
         if slots.is_empty() || cpl >= COUNTER_PREFIX_BITS {
-            return slots.filter(|&slot| self.is_running(self.position_index.node_index(slot))).count();
+            return slots.filter(|&slot| self.node_in_slot(slot).state == state).count();
         }
 
         // The subtree consists of whole counter prefixes, so its nodes need not be visited.
         let prefix_at = |slot| usize::from(self.node_in_slot(slot).position.leading_bits(COUNTER_PREFIX_BITS));
         let prefixes = prefix_at(slots.start)..=prefix_at(slots.end - 1);
-        self.running_by_prefix[prefixes].iter().map(|&count| count as usize).sum()
+        self.counts_by_prefix[prefixes].iter().map(|counts| counts[state as usize] as usize).sum()
     }
 
     /// Returns each common prefix length with `position`, together with its number of running nodes.
@@ -724,6 +733,24 @@ mod tests {
         demo.set_state(all[3], LifecycleState::Silent);
         assert_eq!(demo.closest(&key, 3, Some(&requester)), [all[2], all[4], all[5]]);
         assert_eq!(demo.closest(&key, 0, Some(&requester)), Vec::<NodeIndex>::new());
+    }
+
+    #[test]
+    fn counts_by_prefix_follow_every_change() {
+        let mut demo = running_network(60);
+        for index in NodeIndex::range(0..30) {
+            demo.set_state(index, LifecycleState::ALL[index.0 % LifecycleState::ALL.len()]);
+        }
+        demo.replace_node(NodeIndex(2), peer(99));
+
+        let key = Position::from_preimage(b"key");
+        for state in LifecycleState::ALL {
+            for cpl in 0..12 {
+                let in_state = demo.nodes.iter().filter(|node| node.state == state);
+                let expected = in_state.filter(|node| node.position.common_prefix(&key) == cpl).count();
+                assert_eq!(demo.count_with_cpl(state, &key, cpl), expected, "{state:?}, CPL {cpl}");
+            }
+        }
     }
 
     #[test]
