@@ -282,6 +282,17 @@ fn demo_network(criterion: &mut Criterion) {
         fixture.perform(&mut ui, select_peer(Pane::Nodes, fixture.demo.nodes[NodeIndex(5_000)].peer));
         measure(&mut fixture, case, ui);
     }
+
+    let ui = fixture.ui_after([focus(Pane::Nodes)]);
+    for index in (1..LARGE_COUNT).step_by(10) {
+        fixture.demo.set_state(NodeIndex(index), LifecycleState::Stopped);
+    }
+    measure(&mut fixture, "network map, stopped nodes", ui.clone());
+    for node in fixture.demo.nodes.iter_mut().step_by(2) {
+        node.partition = 1;
+    }
+    fixture.demo.recount_partitions();
+    measure(&mut fixture, "network map, partition", ui);
     group.finish();
 }
 

@@ -248,14 +248,14 @@ impl Script {
         self.cues[..self.cue_index].iter().rev().find_map(Cue::record_target)
     }
 
-    /// Returns the key of the record that the script last stored or looked up, or else of the next such record.
-    pub fn current_key(&self) -> Option<Key> {
-        self.last_record_target().map(|record| record.key).or_else(|| self.upcoming_key())
+    /// Returns the record that the script last stored or looked up, or else the next such record.
+    pub fn current_record(&self) -> Option<RecordTarget> {
+        self.last_record_target().or_else(|| self.upcoming_record())
     }
 
-    /// Returns the key of the next command that stores or fetches a record.
-    pub fn upcoming_key(&self) -> Option<Key> {
-        self.cues[self.cue_index..].iter().find_map(Cue::record_target).map(|record| record.key)
+    /// Returns the record of the next command that stores or fetches one.
+    pub fn upcoming_record(&self) -> Option<RecordTarget> {
+        self.cues[self.cue_index..].iter().find_map(Cue::record_target)
     }
 
     pub fn title(&self) -> String {

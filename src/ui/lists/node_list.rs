@@ -8,7 +8,10 @@ use super::{
     crawl_list::CrawlColumn,
     sort::{SortChange, SortColumn, descending_rank, distance_rank},
 };
-use crate::ui::{Pane, Row, RowAnchor, Rows, Sort, Ui};
+use crate::{
+    script::variables::RecordTarget,
+    ui::{Pane, Row, RowAnchor, Rows, Sort, Ui},
+};
 use kadscope_engine::{
     dht::{Key, Kind, Position, QueryId, Timestamp},
     event::{NodeIndex, RecordKind},
@@ -108,6 +111,19 @@ pub struct SortTarget {
     pub kind: RecordKind,
 }
 
+impl From<&Query> for SortTarget {
+    fn from(query: &Query) -> Self {
+        let position = query.lookup().map_or_else(|| query.key.position(), |lookup| lookup.target);
+        Self { key: query.key.clone(), position, kind: RecordKind::for_query(query.kind) }
+    }
+}
+
+impl From<RecordTarget> for SortTarget {
+    fn from(RecordTarget { kind, key }: RecordTarget) -> Self {
+        Self { position: key.position(), key, kind }
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]
 pub enum NodeColumn {
     #[default]
@@ -148,12 +164,7 @@ impl NodeListState {
         let is_keyed_command = |query: &&Query| query.is_from_command() && query.kind != Kind::Bootstrap;
         let query = selected.and_then(|id| queries.get(id)).or_else(|| queries.iter().find(is_keyed_command));
         let Some(query) = query else { return self.target.clone() };
-        if query.kind == Kind::Bootstrap {
-            return None;
-        }
-
-        let position = query.lookup().map_or_else(|| query.key.position(), |lookup| lookup.target);
-        Some(SortTarget { key: query.key.clone(), position, kind: RecordKind::for_query(query.kind) })
+        (query.kind != Kind::Bootstrap).then(|| query.into())
     }
 }
 
@@ -272,13 +283,13 @@ impl<'a> NodeList<'a> {
         }
         let Some(target) = &self.target else { return nodes };
 
-        if is_asked(&["holds", "has it", "has the record"]) {
+        if is_asked(&["holds", "has it", "has the value", "has the record"]) {
             nodes.extend(&self.holders);
         }
         if is_asked(&["has it, but cut off", "cut-off copy"]) {
             nodes.extend(self.holders.iter().copied().filter(is_cut_off));
         }
-        if is_asked(&["close, but no copy"]) {
+        if is_asked(&["lacks", "close, but no copy"]) {
             let closest = demo.closest(&target.position, state.session.k, Some(local_peer));
             nodes.extend(closest.into_iter().filter(|index| !self.is_holder(*index) && !is_cut_off(index)));
         }

@@ -5,11 +5,10 @@ mod cause;
 mod diagram;
 mod fold;
 mod hashes;
-pub(crate) mod keyspace;
 mod layout;
 pub(crate) mod narration;
 mod rows;
-mod status;
+pub(super) mod status;
 mod tree;
 
 use ratatui::{
@@ -40,6 +39,7 @@ use kadscope_engine::{
 
 pub(crate) use diagram::Diagram;
 pub(crate) use narration::tour_caption;
+pub(super) use rows::highlighted_path;
 pub(crate) use status::describe_problem;
 
 const MIN_SENTENCE_LINES: u16 = 2;

@@ -34,7 +34,7 @@ const NAME_WIDTH: usize = 18;
 const STATUS_WIDTH: usize = 13;
 /// The maximum number of peers that are listed by name when two tables are compared.
 const MAX_NAMED_PEERS: usize = 6;
-const MAP_HEIGHT: u16 = 14;
+const MAP_HEIGHT: u16 = 18;
 
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     let read = scene.state.remote_tables.get(owner);
@@ -76,7 +76,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
         page.lines.extend(canvas::render_lines(width, MAP_HEIGHT, |canvas, area| {
             map_legend = map::draw_remote_table(canvas, area, scene, owner, &table);
         }));
-        page.line(legend.merged(map_legend).to_line(scene, page.width));
+        page.line(map_legend.to_line(scene, page.width));
     }
 
     page.heading("Entries");

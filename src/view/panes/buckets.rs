@@ -67,14 +67,13 @@ pub(crate) fn preferred_height(scene: &Scene, width: u16) -> u16 {
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, .. } = *scene;
     let inside = frame::draw(canvas, area, scene, Pane::Buckets, title(scene));
-    let shows_map = ui.is_zoomed() && state.buckets.entry_count() > 0 && map::fits(inside);
+    let shows_map = ui.is_zoomed() && state.buckets.entry_count() > 0 && map::fits(padded(inside));
 
     let (legend, overflow) = if shows_map && inside.width >= MIN_WIDTH_FOR_DETAILS {
         let (details, map_area) = split_left(inside, DETAILS_WIDTH);
         let table_legend = draw_details(canvas, details, scene);
-        let map_legend = map::draw_own_table(canvas, map_area, scene, Pane::Buckets);
-        let dot_legend = Legend::default().with("·", scene.theme.quiet, "free slot, or a node outside your table");
-        (dot_legend.merged(map_legend).merged(table_legend), Overflow::default())
+        let map_legend = map::draw_own_table(canvas, padded(map_area), scene, Pane::Buckets);
+        (map_legend.merged(table_legend), Overflow::default())
     } else if let Some(cpl) = ui.open_bucket() {
         (Legend::default(), draw_members(canvas, inside, scene, cpl))
     } else if shows_map && frame::filter(scene, Pane::Buckets).is_none() {
@@ -82,7 +81,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         if let Some(cpl) = ui.selected_bucket(state) {
             canvas.render_widget(summary_line(scene, cpl, summary.width), padded(summary));
         }
-        (map::draw_own_table(canvas, map_area, scene, Pane::Buckets), Overflow::default())
+        (map::draw_own_table(canvas, padded(map_area), scene, Pane::Buckets), Overflow::default())
     } else {
         draw_table(canvas, inside, scene)
     };

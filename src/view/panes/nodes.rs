@@ -3,7 +3,11 @@
 pub(crate) mod crawl;
 mod guests;
 
-use ratatui::{layout::Rect, style::Style, text::Line};
+use ratatui::{
+    layout::Rect,
+    style::Style,
+    text::{Line, Span},
+};
 
 use crate::{
     ui::{
@@ -14,7 +18,7 @@ use crate::{
         Scene,
         diagrams::map,
         widgets::{
-            canvas::{Canvas, split_left},
+            canvas::{Canvas, padded, split_left},
             columns::{Column, Columns},
             frame::{self, Legend, Searched},
             line::{Part, part},
@@ -34,6 +38,8 @@ use kadscope_engine::{
 const MAX_KEY_WIDTH: usize = 24;
 /// From this width on, the list stands beside the map. It is the inside of a window of 120 columns.
 const MIN_WIDTH_FOR_BOTH: u16 = 118;
+/// The list has all of its columns at this width.
+const MAX_LIST_WIDTH: u16 = 86;
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = *scene;
@@ -69,12 +75,12 @@ fn draw_map_and_list(
     scene: &Scene,
     draw_list: impl FnOnce(&mut Canvas, Rect) -> Overflow,
 ) -> (Legend, Overflow) {
-    let wants_map = scene.ui.nodes_view() == NodesView::Map && map::fits(area);
+    let wants_map = scene.ui.nodes_view() == NodesView::Map && map::fits(padded(area));
     if wants_map && area.width >= MIN_WIDTH_FOR_BOTH {
-        let (map_area, list_area) = split_left(area, area.width - (area.width * 2 / 5).min(86));
-        (map::draw_network(canvas, map_area, scene), draw_list(canvas, list_area))
+        let (map_area, list_area) = split_left(area, area.width - (area.width / 3).min(MAX_LIST_WIDTH));
+        (map::draw_network(canvas, padded(map_area), scene), draw_list(canvas, list_area))
     } else if wants_map && frame::filter(scene, Pane::Nodes).is_none() {
-        (map::draw_network(canvas, area, scene), Overflow::default())
+        (map::draw_network(canvas, padded(area), scene), Overflow::default())
     } else {
         (Legend::default(), draw_list(canvas, area))
     }
@@ -208,6 +214,16 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
         if node(index).state == LifecycleState::Running { count.to_string() } else { "–".to_owned() }
     };
 
+    let holding = |index: &NodeIndex| {
+        if node_list.is_holder(*index) {
+            Line::styled("■ holds", theme.mark)
+        } else if closest.contains(index) && !node_list.holders.is_empty() {
+            Line::styled("□ lacks", theme.active)
+        } else {
+            Line::default()
+        }
+    };
+
     Columns::<NodeIndex>::styled(row_style)
         .with(Column::text("node").sorts(*sort, NodeColumn::Node).width(name_width), |index, _| index.to_string())
         .with(Column::text("marks").title("").width(3), |index, _| if is_this_node(index) { "you" } else { "" })
@@ -221,7 +237,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
         })
         .with(Column::number("rank"), |index, _| rank(&closest, index))
         .with(Column::text("key").sorts(*sort, NodeColumn::Holder).width(7).only_if(shows_holders), |index, _| {
-            Line::styled(if node_list.is_holder(*index) { "■ holds" } else { "" }, theme.mark)
+            holding(index)
         })
         .with(Column::number("table").sorts(*sort, NodeColumn::TableSize).width(6).only_if(shows_stats), |index, _| {
             if_running(index, node(index).table_size)
@@ -253,5 +269,8 @@ fn status(scene: &Scene, node: &DemoNode) -> Line<'static> {
         LifecycleState::Stopped => ("×", theme.bad),
         LifecycleState::Waiting => ("…", theme.active),
     };
-    Line::styled(format!("{glyph} {}", node.role_label().unwrap_or(node.state.text())), style)
+    // A column of green words would draw the eye away from the faults.
+    let word_style = if style == theme.good { theme.quiet } else { style };
+    let word = node.role_label().unwrap_or(node.state.text());
+    Line::from(vec![Span::styled(glyph, style), Span::styled(format!(" {word}"), word_style)])
 }

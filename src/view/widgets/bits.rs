@@ -1,8 +1,8 @@
 //! Hashes and their prefixes in binary.
 
-use std::ops::RangeInclusive;
+use std::ops::Range;
 
-use ratatui::{style::Style, text::Span};
+use ratatui::text::Span;
 
 use crate::view::Theme;
 use kadscope_engine::dht::{KEY_BITS, Position};
@@ -37,14 +37,10 @@ pub(crate) fn subtree_prefix(theme: &Theme, center: &Position, cpl: u16) -> Vec<
     with_shared_prefix(theme, &center.flipped(cpl), cpl, cpl + 1)
 }
 
-/// Returns a label for the positions whose common prefix length with `center` is in a range.
-pub(crate) fn range_prefix(theme: &Theme, center: &Position, cpls: &RangeInclusive<u16>) -> Vec<Span<'static>> {
-    match (*cpls.start(), *cpls.end()) {
-        (KEY_BITS, _) => vec![Span::styled("exact match", Style::new())],
-        (first, last) if first == last => subtree_prefix(theme, center, first),
-        (0, _) => vec![Span::styled("others", theme.quiet)],
-        (first, _) => vec![Span::raw(format_bits(center.bytes(), first)), Span::styled("…", theme.quiet)],
-    }
+/// Formats some bits of a position without grouping them.
+pub(crate) fn format_range(position: &Position, bits: Range<usize>) -> String {
+    let digit = |bit: usize| Some(if position.bytes().get(bit / 8)? & (0x80 >> (bit % 8)) == 0 { '0' } else { '1' });
+    bits.filter_map(digit).collect()
 }
 
 #[cfg(test)]

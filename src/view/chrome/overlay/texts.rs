@@ -37,7 +37,7 @@ pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
         },
         Topic::Pane(Pane::Peers) => peers(scene),
         Topic::Pane(Pane::Buckets) => routing_table(scene),
-        Topic::Pane(Pane::Nodes) if ui.visible_crawl(state, scene.demo).is_none() => network(scene),
+        Topic::Pane(Pane::Nodes) if ui.visible_crawl(state, scene.demo).flatten().is_none() => network(scene),
         Topic::Pane(Pane::Nodes) | Topic::Crawl => crawl(),
         Topic::Pane(Pane::Records) => records(scene),
         Topic::Pane(Pane::Requests) => requests(scene),
@@ -114,11 +114,11 @@ fn bucket_map(scene: &Scene) -> Explanation {
     Explanation {
         title: "Reading the map",
         answer: Answer::new(
-            "Each box is one bucket.",
-            "The map halves the keyspace around your node again and again, and each half that contains you is closer by XOR distance.",
+            "Each branch is one bucket.",
+            "The trunk spells your hash. At each bit, a branch leaves it with the nodes that first differ there, so right is closer.",
         ),
         glyphs: peer_glyphs(scene).with("@", scene.theme.strong_accent, "your node"),
-        notes: &["A node's place within its box means nothing.", "Once you run a query, its lookup appears here."],
+        notes: &["One dot is one node.", "Once you run a query, its lookup appears here."],
         keys: &[],
     }
 }
@@ -168,15 +168,17 @@ fn network(scene: &Scene) -> Explanation {
     Explanation {
         title: "Reading the network",
         answer: Answer::new(
-            "More shared bits mean closer to the center,",
-            "which is the key of the last query, or else your node. A node's place within its box means nothing.",
+            "The trunk spells the hash of the last key, or else yours.",
+            "At each bit, a branch leaves it with the nodes that first differ there, so right is closer.",
         ),
         glyphs: Legend::default()
             .with("■", theme.mark, "holds the key")
             .with("□", theme.active, "close, but no copy")
             .with("×", theme.bad, "stopped")
             .merged(map::fault_legend(scene)),
-        notes: &["Numbers trace the path of the lookup. Only a demo network can show the true state of every node."],
+        notes: &[
+            "Arrows trace the path of the lookup. Only a demo network can show the true state of every node. Elsewhere, type `crawl` to find more peers.",
+        ],
         keys: &[],
     }
 }

@@ -1,9 +1,6 @@
 //! The rows of the lookup diagram: which nodes get one, in which order, and how much each of them matters.
 
-use std::{
-    cmp::Reverse,
-    collections::{HashMap, HashSet},
-};
+use std::{cmp::Reverse, collections::HashSet};
 
 use super::{
     cause, closest_responder, referral_path,
@@ -76,7 +73,7 @@ impl<'a> Rows<'a> {
         let own_status = records.remove(&scene.state.session.peer);
         let next = next_peers(scene, query);
         let is_guessed = scene.hides_next_step() && query.finished.is_none();
-        let path = if is_guessed { Vec::new() } else { highlighted_path(scene, lookup, &next, &records) };
+        let path = highlighted_path(scene, query);
 
         let is_search_over = lookup.ended.is_some() || lookup.end_condition(scene.now).is_some();
         let hides_ranks = is_guessed || scene.quiz() == Some(ScriptVariable::K);
@@ -306,8 +303,14 @@ fn divider_labels(count: usize, is_search_over: bool) -> [String; 2] {
 }
 
 /// Returns the chain of referrals to the selected peer, or else to the closest one that has the record, has responded
-/// or is next.
-fn highlighted_path(scene: &Scene, lookup: &Lookup, next: &[PeerId], records: &HashMap<PeerId, Status>) -> Vec<PeerId> {
+/// or is next. A guess has no path.
+pub(crate) fn highlighted_path(scene: &Scene, query: &Query) -> Vec<PeerId> {
+    if scene.hides_next_step() && query.finished.is_none() {
+        return Vec::new();
+    }
+    let Some(lookup) = query.lookup() else { return Vec::new() };
+    let records = status::record_statuses(scene, query, lookup);
+    let next = next_peers(scene, query);
     let selected = match scene.ui.selected_page_row() {
         Some(Row::Peer(peer)) => lookup.peer(&peer),
         _ => None,

@@ -27,7 +27,7 @@ use kadscope_engine::{
 const MAX_VALUE_WIDTH: usize = 18;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Mark {
+pub(crate) enum Mark {
     /// The peer was not queried, or its response did not matter.
     Unused,
     Next,
@@ -84,8 +84,8 @@ impl Mark {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Status {
-    pub(super) mark: Mark,
+pub(crate) struct Status {
+    pub(crate) mark: Mark,
     /// A final `°` marks what only a demo network can know.
     pub(super) words: Cow<'static, str>,
 }
@@ -96,7 +96,7 @@ impl Status {
     }
 
     /// Returns the state of the lookup's request to a peer.
-    pub(super) fn for_request(scene: &Scene, query: &Query, lookup: &Lookup, peer: &LookupPeer) -> Self {
+    pub(crate) fn for_request(scene: &Scene, query: &Query, lookup: &Lookup, peer: &LookupPeer) -> Self {
         let waited = peer.requested_at.map_or(0, |start| scene.now.since(start).as_secs());
         let is_over = lookup.ended.is_some() || query.store_requests > 0;
         match peer.stage {
@@ -177,7 +177,7 @@ pub(super) fn attacker(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Ma
 }
 
 /// Returns the status of each node that has the record or was sent it, including this node.
-pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
+pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
     let mut statuses = HashMap::new();
     if scene.hides_holders() {
         return statuses;

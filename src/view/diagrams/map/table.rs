@@ -1,107 +1,52 @@
-//! The map around a node, whose boxes are the buckets of its routing table.
+//! The map around a node, whose branches are the buckets of its routing table.
 
-use std::{cmp::Ordering, collections::BTreeMap};
-
-use ratatui::{layout::Rect, style::Style, text::Span};
+use ratatui::layout::Rect;
 
 use super::{
-    BoxLabels, Dot, Map, MapBox,
-    crowd::{Crowd, dot, fault_legend},
-    lay_out,
+    census::{Census, Source},
+    draw_answer, draw_tree,
+    mark::Mark,
+    tree::{Center, MAX_NAMED_NODES, Prominence, Tree},
 };
 use crate::{
     ui::{ClickTarget, Pane, Row},
     view::{
         Scene,
-        widgets::{
-            canvas::{Canvas, padded, split_top},
-            frame::Legend,
-            names,
-            peer_status::StatusLabel,
-        },
+        widgets::{canvas::Canvas, frame::Legend, names, page_writer::Answer},
     },
 };
 use kadscope_engine::{
-    dht::{PeerId, Position},
+    dht::{KEY_BITS, PeerId, Position},
     format::pluralize,
-    state::{Buckets, PeerStatus, demo::LifecycleState, peers::MAX_FILTERED_PEERS},
+    state::{Buckets, PeerStatus},
 };
 
-/// The peers of a table up to this size are labeled with their names.
-const MAX_NAMED_ENTRIES: usize = 12;
-/// From this height on, a line above the map says how to read it.
-const MIN_HEIGHT_FOR_EXPLANATION: u16 = 11;
+/// The names of a larger bucket would not fit below its branch.
+const MAX_NAMED_BUCKET_SIZE: usize = 5;
 
 /// Draws the map of this node's routing table, and returns its legend. A click on a peer selects it in `pane`.
 pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) -> Legend {
-    let Scene { state, demo, ui, theme, .. } = *scene;
-    let (explanation, area) = split_top(area, u16::from(area.height >= MIN_HEIGHT_FOR_EXPLANATION));
-    let wordings = [
-        "Each box is one of your buckets, half the size of the one before. Positions inside a box are arbitrary.",
-        "One box per bucket. Positions inside a box are arbitrary.",
-        "One box per bucket; positions are arbitrary.",
-    ];
-    super::draw_explanation(canvas, padded(explanation), scene, &wordings);
-
-    let mut highlights: BTreeMap<Position, Dot> = BTreeMap::new();
-    for entry in state.buckets.iter().flat_map(|bucket| &bucket.entries) {
-        let position = state.peers.position(&entry.peer);
-        let has_stopped = demo.count(LifecycleState::Stopped) > 0 && scene.is_stopped(&entry.peer);
-        let glyph = match StatusLabel::for_peer(scene, &entry.peer) {
-            _ if has_stopped => Span::styled("×", theme.bad),
-            _ if demo.are_partitioned(&entry.peer, &state.session.peer) => Span::styled("◌", theme.active),
-            // Gray would be lost among the dots of the other nodes.
-            label if label.style == theme.quiet => Span::raw(label.glyph),
-            label => label.to_glyph(),
-        };
-        let label = (state.buckets.entry_count() <= MAX_NAMED_ENTRIES).then(|| names::short(scene, &entry.peer));
-        highlights.insert(position, Dot { label, ..dot(entry.peer, position, glyph, pane) });
-    }
-    highlights.insert(state.position, super::own_dot(scene));
-
-    let crowd = if demo.exists() {
-        Crowd::Demo { demo, center: state.position }
-    } else if state.peers.len() <= MAX_FILTERED_PEERS {
-        Crowd::known(scene, &state.position)
-    } else {
-        Crowd::None
-    };
-    let selected = if ui.focus().is_at_prompt() { None } else { ui.selected_row(pane) };
-    let map = Map { scene, center: state.position, crowd, highlights, selected };
-
-    let mut has_shading = false;
-    for map_box in lay_out(area, state.buckets.depth(), 0) {
-        let mut labels = bucket_labels(&map, &map_box, &state.buckets, "in table");
-        if pane == Pane::Buckets {
-            let first = (*map_box.cpls.start()).min(state.buckets.depth() - 1);
-            canvas.add_click_target(map_box.area, ClickTarget::Row(pane, Row::Bucket(first), None));
-            if ui.selected_bucket(state).is_some_and(|cpl| map_box.cpls.contains(&cpl)) {
-                labels.title[0].style = theme.selected;
-                labels.border = theme.strong;
-            }
+    let Scene { state, demo, ui, .. } = *scene;
+    let source = if demo.exists() { Source::Demo } else { Source::KnownPeers };
+    let mut tree = own_tree(scene, source, pane);
+    if pane == Pane::Buckets {
+        tree.selected_level = ui.selected_bucket(state).map(usize::from);
+        for (cpl, level) in (0..state.buckets.depth()).zip(&mut tree.levels) {
+            level.on_branch_click = Some(ClickTarget::Row(pane, Row::Bucket(cpl), None));
         }
-        has_shading |= map.draw_box(canvas, &map_box, labels);
     }
-
-    let mut legend = Legend::default().with("○", Style::new(), "in your table");
-    if state.peers.iter().any(|peer| peer.is_in_table && peer.status == PeerStatus::Connected) {
-        legend.push("●", theme.good, "connected");
-    }
-    legend = legend.merged(fault_legend(scene));
-    if demo.exists() {
-        legend.push_either("·", theme.quiet, ["not in your table", "others"]);
-    } else if state.peers.len() > state.buckets.entry_count() {
-        legend.push("·", theme.quiet, "other peer");
-    }
-    if has_shading {
-        legend.push("░", theme.frame, "many nodes");
-    }
-    legend
+    draw_tree(canvas, area, scene, &tree)
 }
 
-/// Draws the map of the routing table that another peer returned.
-///
-/// The returned legend omits the glyphs of the table's entries, which the caller explains.
+/// Draws this node's routing table among all nodes that are known to exist, below a sentence about it.
+pub(super) fn draw_in_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
+    let source = Source::widest(scene);
+    let tree = own_tree(scene, source, source.pane());
+    let rest = draw_answer(canvas, area, scene, &answer(scene, &tree));
+    draw_tree(canvas, rest, scene, &tree)
+}
+
+/// Draws the map of the routing table that another peer returned, and returns its legend.
 pub(crate) fn draw_remote_table(
     canvas: &mut Canvas,
     area: Rect,
@@ -109,62 +54,49 @@ pub(crate) fn draw_remote_table(
     owner: &PeerId,
     buckets: &Buckets,
 ) -> Legend {
-    let Scene { state, demo, theme, .. } = *scene;
-    let center = Position::from_peer(owner);
-
-    let mut highlights: BTreeMap<Position, Dot> = BTreeMap::new();
-    for entry in buckets.iter().flat_map(|bucket| &bucket.entries) {
-        if entry.peer == state.session.peer {
-            highlights.insert(state.position, super::own_dot(scene));
-            continue;
-        }
-        let glyph = StatusLabel::for_remote_entry(scene, &entry.peer).to_glyph();
-        let position = state.peers.position(&entry.peer);
-        highlights.insert(position, dot(entry.peer, position, glyph, Pane::Peers));
-    }
-    let owner_dot = dot(*owner, center, Span::styled("◆", theme.mark), Pane::Peers);
-    highlights.insert(center, Dot { label: Some(names::short(scene, owner)), ..owner_dot });
-
-    let crowd = if demo.exists() { Crowd::Demo { demo, center } } else { Crowd::None };
-    let map = Map { scene, center, crowd, highlights, selected: None };
-    for map_box in lay_out(area, buckets.depth(), 0) {
-        map.draw_box(canvas, &map_box, bucket_labels(&map, &map_box, buckets, "returned"));
-    }
-
-    let legend = Legend::default().with("◆", theme.mark, "that peer");
-    if demo.exists() { legend.with("·", theme.quiet, "not returned").merged(fault_legend(scene)) } else { legend }
+    let source = if scene.demo.exists() { Source::Demo } else { Source::None };
+    let center = Center::Peer(names::short(scene, owner));
+    let census = Census::new(scene, source, center, Position::from_peer(owner), Pane::Peers);
+    draw_tree(canvas, area, scene, &add_entries(scene, census, buckets, Mark::InRemoteTable))
 }
 
-/// Returns the number and the prefix of a box's bucket, and how many of its nodes are in the table.
-fn bucket_labels(map: &Map, map_box: &MapBox, buckets: &Buckets, verb: &str) -> BoxLabels {
-    let scene = map.scene;
-    let theme = scene.theme;
-    let first = *map_box.cpls.start();
-    let last = (*map_box.cpls.end()).min(buckets.depth() - 1);
-    let number = match first.cmp(&last) {
-        Ordering::Less => format!("#{first}–{last}"),
-        Ordering::Equal => format!("#{first}"),
-        Ordering::Greater => format!("#{first} and up"),
-    };
-    let mut title = vec![Span::styled(number, theme.accent), Span::raw(" ")];
-    title.extend(map_box.prefix(scene, &map.center));
+fn own_tree(scene: &Scene, source: Source, pane: Pane) -> Tree {
+    let census = Census::new(scene, source, Center::ThisNode, scene.state.position, pane);
+    add_entries(scene, census, &scene.state.buckets, Mark::InTable)
+}
 
-    let in_box = buckets.iter().filter(|bucket| map_box.cpls.contains(&bucket.cpl));
-    let entries = in_box.flat_map(|bucket| &bucket.entries);
-    let counts = if scene.hides_peer_counts() {
-        Vec::new()
-    } else if scene.demo.exists() {
-        let has_stopped_nodes = scene.demo.count(LifecycleState::Stopped) > 0;
-        let known = entries.filter(|entry| !has_stopped_nodes || !scene.is_stopped(&entry.peer)).count();
-        // The owner of the table is in the innermost box, but not in its own table.
-        let running = map.crowd.running(&map_box.cpls).saturating_sub(map_box.is_innermost().into());
-        if known == 0 && running == 0 {
-            vec![if map_box.is_innermost() { "no other nodes" } else { "no nodes" }.to_owned(), "0".to_owned()]
-        } else {
-            vec![format!("{known} of {running} {verb}"), format!("{known} of {running}"), known.to_string()]
-        }
-    } else {
-        vec![pluralize(entries.count(), "peer")]
+/// Marks the entries of a table. Those that are neither connected nor faulty get the `idle` mark.
+fn add_entries(scene: &Scene, mut census: Census, buckets: &Buckets, idle: Mark) -> Tree {
+    let state = scene.state;
+    let has_names = state.session.k <= MAX_NAMED_BUCKET_SIZE || buckets.entry_count() < MAX_NAMED_NODES;
+    let prominence = if has_names { Prominence::Named } else { Prominence::Marked };
+    for entry in buckets.iter().flat_map(|bucket| &bucket.entries) {
+        let peer = state.peers.get(&entry.peer);
+        let is_connected = peer.is_some_and(|peer| peer.status == PeerStatus::Connected);
+        let fault = census.fault(&entry.peer).or_else(|| peer.and_then(Mark::for_peer_fault));
+        census.mark(entry.peer, fault.unwrap_or(if is_connected { Mark::Connected } else { idle }), prominence);
+    }
+
+    let mut tree = census.finish();
+    for bucket in buckets.iter().filter(|bucket| bucket.cpl < KEY_BITS) {
+        tree.level_mut(bucket.cpl).entry_count = bucket.entries.len();
+    }
+    if !has_names {
+        tree.name_width = 0;
+    }
+    tree
+}
+
+fn answer(scene: &Scene, tree: &Tree) -> Answer {
+    if tree.hides_counts {
+        return Answer::new("Each branch is one bucket of your routing table.", "");
+    }
+    let others = if scene.demo.exists() { pluralize(tree.node_count(), "other node") } else { tree.scope.clone() };
+    let headline = match scene.state.buckets.entry_count() {
+        0 => "Your routing table is empty.".to_owned(),
+        count if count < tree.node_count() => format!("Your routing table has {count} of the {others}."),
+        1 | 2 => format!("Your routing table has the {others}."),
+        _ => format!("Your routing table has all {others}."),
     };
-    BoxLabels { title, counts, border: if map_box.is_innermost() { theme.accent } else { theme.frame } }
+    Answer::new(headline, format!("Each branch is a bucket with {}.", pluralize(tree.k, "slot")))
 }

@@ -2,7 +2,10 @@
 
 use std::fmt::Write as _;
 
-use ratatui::{buffer::Buffer, layout::Size};
+use ratatui::{
+    buffer::Buffer,
+    layout::{Rect, Size},
+};
 
 use crate::{
     ui::{Pane, Spotlight},
@@ -100,15 +103,11 @@ pub(super) fn shows_page_or_pane(scene: &Scene) -> bool {
 }
 
 fn draw_lesson_figure(scene: &Scene, columns: u16) -> Option<Drawing> {
-    // Text must not be cut off, whereas the other figures would fill any height.
-    let is_text =
-        matches!(scene.ui.spotlight(scene.state), Some(Spotlight::Bucket(_) | Spotlight::Copies | Spotlight::Hops));
-    let size = Size::new(columns, if is_text { PAGE_HEIGHT } else { LESSON_FIGURE_HEIGHT });
-    let mut legend = None;
-    let buffer = capture::render_cropped(size, |canvas, area| {
-        legend = LessonFigure::new(scene, area).map(|figure| figure.draw(canvas, area, scene));
-    });
-    Some(Drawing { buffer, legend: legend? })
+    let figure = LessonFigure::new(scene, Rect::new(0, 0, columns, LESSON_FIGURE_HEIGHT))?;
+    let size = Size::new(columns, if figure.is_text() { PAGE_HEIGHT } else { LESSON_FIGURE_HEIGHT });
+    let mut legend = Legend::default();
+    let buffer = capture::render_cropped(size, |canvas, area| legend = figure.draw(canvas, area, scene));
+    Some(Drawing { buffer, legend })
 }
 
 fn draw_pane(scene: &Scene, pane: Pane, columns: u16) -> Drawing {

@@ -45,18 +45,26 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option
     frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
-/// Says how to crawl, above the map of the peers that this node already knows.
+/// Draws the map of the peers that this node already knows, or else says how to crawl.
 fn draw_known_peers(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, theme, .. } = *scene;
-    let title = vec![part(0, "Network", theme.strong), center_part(scene, 1, ui.sort_target(state).as_ref())];
+    let title = vec![
+        part(0, "Network", theme.strong),
+        center_part(scene, 1, ui.sort_target(state).as_ref()),
+        part(2, "no crawl yet", theme.quiet),
+    ];
     let inside = frame::draw(canvas, area, scene, Pane::Nodes, title);
 
-    let used = frame::draw_message(canvas, inside, Style::new(), no_crawl_message(scene));
-    let (_, rest) = split_top(inside, used);
-    if !state.peers.is_empty() && map::fits(rest) {
-        let legend = map::draw_network(canvas, rest, scene);
-        frame::draw_legend(canvas, area, scene, &legend, Overflow::default());
+    let has_nodes = !state.peers.is_empty() || ui.sort_target(state).is_some();
+    if !has_nodes || !map::fits(padded(inside)) {
+        frame::draw_message(canvas, inside, Style::new(), no_crawl_message(scene));
+        return;
     }
+    let mut legend = map::draw_network(canvas, padded(inside), scene);
+    if state.session.program.is_none() && !ui.is_replay() && !state.peers.is_empty() {
+        legend.push_either("crawl", theme.accent, ["finds the rest of the network", "finds more"]);
+    }
+    frame::draw_legend(canvas, area, scene, &legend, Overflow::default());
 }
 
 fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Overflow {

@@ -29,8 +29,6 @@ use kadscope_engine::{
     format::{count_to_f64, inflect, pluralize},
 };
 
-/// Copies that last longer than this do not visibly age, so their expiry is left out.
-const MAX_SHOWN_TTL: Duration = Duration::from_secs(3_600);
 /// The width of a remaining time such as `59:55`, and of the blank after it.
 const TIME_WIDTH: usize = 6;
 const MAX_GAUGE_WIDTH: usize = 30;
@@ -98,9 +96,8 @@ fn answer(scene: &Scene, key: &Key, rows: &[NodeRow]) -> Answer {
 }
 
 fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
-    let Scene { state, demo, theme, .. } = *scene;
+    let Scene { demo, theme, .. } = *scene;
     let is_publisher = move |row: &NodeRow| demo.publishers(key).contains(&row.index);
-    let has_expiry = state.session.record_ttl <= MAX_SHOWN_TTL;
 
     Columns::<NodeRow>::new()
         .with(Column::text("node").width(names::demo_name_width(scene) + 1), |row, _| row.index.to_string())
@@ -115,7 +112,7 @@ fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
             }
         })
         .with(
-            Column::text("expires in").width(TIME_WIDTH + 6).up_to(TIME_WIDTH + MAX_GAUGE_WIDTH).only_if(has_expiry),
+            Column::text("expires in").width(TIME_WIDTH + 6).up_to(TIME_WIDTH + MAX_GAUGE_WIDTH),
             move |row, width| match demo.value_expiry(row.index, key) {
                 Some(expires_at) => countdown(scene, expires_at.since(scene.now), width),
                 None if is_publisher(row) => Line::raw("never"),

@@ -1,5 +1,7 @@
 //! What the Queries pane shows in place of a lookup: the map of this node's buckets, or a figure that a lesson asks for.
 
+use std::time::Duration;
+
 use ratatui::{
     layout::Rect,
     style::Style,
@@ -8,10 +10,10 @@ use ratatui::{
 
 use super::{copies, hops};
 use crate::{
-    ui::{Pane, Spotlight},
+    ui::{Pane, Spotlight, lists::node_list::SortTarget},
     view::{
         Scene,
-        diagrams::{lookup, map},
+        diagrams::map::{self, KeyMap},
         panes::details::bucket,
         widgets::{
             canvas::{Canvas, padded, split_top},
@@ -24,6 +26,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Key, Mode},
+    event::RecordKind,
     format::pluralize,
     state::demo::LifecycleState,
 };
@@ -32,6 +35,8 @@ use kadscope_engine::{
 const MAX_FULL_MESH_SIZE: usize = 64;
 /// With buckets this small, the user has already chosen to keep the tables incomplete.
 const SMALL_K: usize = 4;
+/// Copies that last longer than this do not visibly age, so a lesson shows them on the map instead of counting down.
+const MAX_SHOWN_TTL: Duration = Duration::from_secs(3_600);
 
 pub(super) fn has_map(scene: &Scene) -> bool {
     scene.state.buckets.entry_count() > 0
@@ -55,6 +60,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
         let used = frame::draw_message(canvas, split_top(area, max_height).0, Style::new(), &hint);
         rest = split_top(area, used).1;
     }
+    let rest = padded(rest);
     if has_map && map::fits(rest) { map::draw_own_table(canvas, rest, scene, Pane::Peers) } else { Legend::default() }
 }
 
@@ -94,11 +100,12 @@ fn is_full_mesh(scene: &Scene) -> bool {
 
 /// What a caption of a script shows in place of the queries.
 pub(crate) enum LessonFigure {
-    Keyspace(Key),
+    Keyspace(SortTarget),
     Xor,
     Map,
     Bucket(u16),
-    Copies(Key),
+    Copies(SortTarget),
+    Countdown(Key),
     Hops(Detail),
 }
 
@@ -110,13 +117,21 @@ impl LessonFigure {
             return None;
         }
         match ui.spotlight(state)? {
-            Spotlight::Keyspace if demo.exists() => ui.active_script()?.upcoming_key().map(Self::Keyspace),
+            Spotlight::Keyspace if demo.exists() && map::fits(area) => {
+                Some(Self::Keyspace(ui.active_script()?.upcoming_record()?.into()))
+            }
             Spotlight::Xor => Some(Self::Xor),
             Spotlight::Map if map::fits(area) => Some(Self::Map),
             // This would give away the answer to most quizzes.
             Spotlight::Bucket(cpl) if scene.quiz().is_none() => Some(Self::Bucket(cpl)),
-            Spotlight::Copies if demo.exists() && !scene.hides_holders() => {
-                ui.active_script()?.current_key().map(Self::Copies)
+            Spotlight::Copies if demo.exists() => {
+                let record = ui.active_script()?.current_record()?;
+                let counts_down = record.kind == RecordKind::Value && state.session.record_ttl <= MAX_SHOWN_TTL;
+                if counts_down && !scene.hides_holders() {
+                    Some(Self::Countdown(record.key))
+                } else {
+                    map::fits(area).then(|| Self::Copies(record.into()))
+                }
             }
             Spotlight::Hops if demo.exists() => {
                 hops::detail(scene, ui.followed_query(state)?, area.width).map(Self::Hops)
@@ -125,13 +140,18 @@ impl LessonFigure {
         }
     }
 
+    /// Returns whether the figure has a height of its own, whereas the others fill any area.
+    pub(crate) fn is_text(&self) -> bool {
+        matches!(self, Self::Bucket(_) | Self::Countdown(_) | Self::Hops(_))
+    }
+
     pub(super) fn title(&self) -> &'static str {
         match self {
-            Self::Keyspace(_) => "keyspace",
+            Self::Keyspace(_) => "map of the network",
             Self::Xor => "XOR distance",
             Self::Map => "bucket map",
             Self::Bucket(_) => "one bucket",
-            Self::Copies(_) => "copies",
+            Self::Copies(_) | Self::Countdown(_) => "copies",
             Self::Hops(_) => "hops",
         }
     }
@@ -139,14 +159,15 @@ impl LessonFigure {
     /// Draws the figure, and returns its legend.
     pub(crate) fn draw(self, canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
         match self {
-            Self::Keyspace(key) => lookup::keyspace::draw(canvas, area, scene, &key),
+            Self::Keyspace(target) => KeyMap::before_lookup(scene, target).draw(canvas, area),
             Self::Xor => {
                 draw_xor_examples(canvas, area, scene);
                 Legend::default()
             }
             Self::Map => map::draw_own_table(canvas, area, scene, Pane::Peers),
             Self::Bucket(cpl) => draw_detail(canvas, area, scene, bucket::overview(scene, cpl, area.width)),
-            Self::Copies(key) => draw_detail(canvas, area, scene, copies::detail(scene, &key, area.width)),
+            Self::Copies(target) => KeyMap::for_copies(scene, target).draw(canvas, area),
+            Self::Countdown(key) => draw_detail(canvas, area, scene, copies::detail(scene, &key, area.width)),
             Self::Hops(detail) => draw_detail(canvas, area, scene, detail),
         }
     }

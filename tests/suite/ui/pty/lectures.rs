@@ -120,7 +120,7 @@ fn lecture_and_its_recording_advance_with_presenter_keys_and_show_results() {
     for key in [FORWARD, key::ENTER] {
         let replay = replay_lecture(&recording);
         // The node's buckets appear without a key press.
-        replay.wait_for("4 of 29 in table");
+        replay.wait_for("○ in your table");
         finish_lecture(replay, key);
     }
 }

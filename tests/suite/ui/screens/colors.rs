@@ -31,11 +31,11 @@ const TERMINAL_PALETTES: [(&str, u32, u32); 10] = [
 const TEXTS_BY_ROLE: [(&str, &[&str]); 7] = [
     ("accent", &["@ you", "F2 Peers", "F6 Network", "─ path of referrals"]),
     ("good", &["✓", "● connected", "● running"]),
-    ("active", &["1 in flight", "◐ n", "query next", "□ close, but no copy", "+ pending"]),
-    ("mark", &["◆ key", "◆ 0001", "own copy", "■ holds", "around “"]),
+    ("active", &["1 in flight", "◐ n", "query next", "□ no copy", "+ pending"]),
+    ("mark", &["◆ key", "◂ hash of “", "own copy", "■ holds", "around “"]),
     ("bad", &["✗", "× unreachable", "× stopped", "≠ another  ", "Not found: "]),
     ("quiet", &["↓ closer", "bucket, prefix", "type a command", "↓ more"]),
-    ("frame", &["░ many nodes", "╭ 1… "]),
+    ("frame", &["╭──1─", "╭─0─"]),
 ];
 
 pub(super) fn built_in(name: &str) -> Colors {

@@ -275,7 +275,8 @@ async fn keyspace_figure_marks_every_running_liar() {
 
     let screen = world.with_script(&["# Look.", "#! show keyspace", "get a"]).screen(80, 24);
     assert_shows(&screen, "△ liar");
-    assert_eq!(screen.replace("△ liar", "").matches('△').count(), running, "{screen}");
+    let (piles, _) = screen.split_once("prefix").expect("the branches should have labels");
+    assert_eq!(piles.matches('△').count(), running, "{screen}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,0 +1,339 @@
+//! Counts the nodes of each level, and keeps those counts right as single nodes are marked.
+
+use std::collections::{BTreeMap, HashSet};
+
+use super::{
+    mark::Mark,
+    tree::{Center, MAX_NAMED_NODES, Node, Prominence, Tree},
+};
+use crate::{
+    ui::{ClickTarget, Pane, Row},
+    view::{
+        Scene,
+        widgets::{frame, names},
+    },
+};
+use kadscope_engine::{
+    dht::{Distance, KEY_BITS, PeerId, Position, TAIL},
+    format::pluralize,
+    state::{
+        crawl::{Crawl, Reachability},
+        demo::{DemoNode, DistanceOrder, LifecycleState},
+        peers::MAX_FILTERED_PEERS,
+    },
+};
+
+/// Which nodes a map has, besides the marked ones.
+#[derive(Clone, Copy)]
+pub(super) enum Source<'a> {
+    Demo,
+    Crawl(&'a Crawl),
+    KnownPeers,
+    None,
+}
+
+impl<'a> Source<'a> {
+    /// Returns the most complete view of the network.
+    pub(super) fn widest(scene: &Scene<'a>) -> Self {
+        match scene.state.crawls.latest.as_deref() {
+            _ if scene.demo.exists() => Self::Demo,
+            Some(crawl) => Self::Crawl(crawl),
+            None => Self::KnownPeers,
+        }
+    }
+
+    /// Returns the pane that lists these nodes.
+    pub(super) fn pane(self) -> Pane {
+        match self {
+            Self::Demo | Self::Crawl(_) => Pane::Nodes,
+            Self::KnownPeers | Self::None => Pane::Peers,
+        }
+    }
+}
+
+/// A peer outside a demo network.
+struct Member<'a> {
+    peer: &'a PeerId,
+    position: &'a Position,
+    fault: Option<Mark>,
+    is_client: bool,
+}
+
+/// A tree under construction.
+pub(super) struct Census<'a> {
+    scene: &'a Scene<'a>,
+    source: Source<'a>,
+    /// The pane in which a click selects a marked node.
+    pane: Pane,
+    tree: Tree,
+    /// This node's side, if the demo network is partitioned.
+    own_side: Option<u32>,
+    /// The known peers that were counted. Walking all of a long list would slow every frame down.
+    counted_peers: HashSet<Position>,
+    closest_servers: BTreeMap<Distance, PeerId>,
+    /// The number of marked peers that the source does not have.
+    added_count: usize,
+}
+
+impl<'a> Census<'a> {
+    pub(super) fn new(
+        scene: &'a Scene<'a>,
+        source: Source<'a>,
+        center: Center,
+        position: Position,
+        pane: Pane,
+    ) -> Self {
+        let Scene { state, demo, .. } = *scene;
+        let own_index = if demo.conditions.partition_count > 0 { demo.index_at(&state.position) } else { None };
+        let mut census = Self {
+            scene,
+            source,
+            pane,
+            tree: Tree::new(center, position, state.session.k),
+            own_side: own_index.map(|index| demo.nodes[index].partition),
+            counted_peers: HashSet::new(),
+            closest_servers: BTreeMap::new(),
+            added_count: 0,
+        };
+        match source {
+            Source::Demo => {
+                census.count_demo_nodes();
+                census.count_running_faults();
+            }
+            Source::Crawl(crawl) => census.count_members(crawl.peers.iter().map(|crawled| Member {
+                peer: &crawled.peer,
+                position: &crawled.position,
+                fault: crawl_fault(crawled.reachability),
+                is_client: false,
+            })),
+            Source::KnownPeers => {
+                let peers: Vec<_> = state.peers.filter_candidates().filter(|peer| !peer.is_temporary()).collect();
+                census.counted_peers = peers.iter().map(|peer| peer.position).collect();
+                census.count_members(peers.into_iter().map(|peer| Member {
+                    peer: &peer.id,
+                    position: &peer.position,
+                    fault: Mark::for_peer_fault(peer),
+                    is_client: peer.is_server == Some(false),
+                }));
+            }
+            Source::None => {}
+        }
+        census
+    }
+
+    /// Returns the level of a position, unless it is that of the central node.
+    fn level_of(&self, position: &Position) -> Option<u16> {
+        Some(position.common_prefix(&self.tree.position)).filter(|cpl| *cpl < KEY_BITS || self.tree.is_around_key())
+    }
+
+    /// Reads the counts from the demo network's index, without visiting its nodes.
+    fn count_demo_nodes(&mut self) {
+        let demo = self.scene.demo;
+        let center = self.tree.position;
+        let by_distance = |target| demo.by_distance(target, DistanceOrder::ClosestFirst, None);
+        let Some(depth) = by_distance(center).find_map(|index| self.level_of(&demo.nodes[index].position)) else {
+            return;
+        };
+
+        for cpl in 0..=depth {
+            let level = self.tree.level_mut(cpl);
+            level.count = demo.count_in_subtrees(&center, &(cpl..=cpl));
+            if level.count == 0 {
+                continue;
+            }
+            let closest = by_distance(center.flipped(cpl)).next();
+            level.on_pile_click = closest.map(|index| select(Pane::Nodes, demo.nodes[index].peer));
+            for (state, mark) in [(LifecycleState::Stopped, Mark::Stopped), (LifecycleState::Silent, Mark::Silent)] {
+                if demo.count(state) > 0 {
+                    level.tallies.insert(mark, demo.count_with_cpl(state, &center, cpl));
+                }
+            }
+        }
+    }
+
+    /// Counts the attackers and the cut-off nodes. Only a partition makes it necessary to visit every node.
+    fn count_running_faults(&mut self) {
+        let demo = self.scene.demo;
+        let roles = demo.roles();
+        let suspects: Box<dyn Iterator<Item = &DemoNode>> = if self.own_side.is_some() {
+            Box::new(demo.nodes.iter())
+        } else {
+            Box::new(roles.liars.iter().chain(&roles.sybils).filter_map(|index| demo.nodes.get(*index)))
+        };
+        for node in suspects.filter(|node| node.state == LifecycleState::Running) {
+            if let Some(fault) = Mark::for_demo_fault(node, self.own_side)
+                && let Some(cpl) = self.level_of(&node.position)
+            {
+                *self.tree.level_mut(cpl).tallies.entry(fault).or_default() += 1;
+            }
+        }
+    }
+
+    /// Finds the counts and the closest peers in a single pass, because a crawl can have 100,000 peers.
+    fn count_members(&mut self, members: impl Iterator<Item = Member<'a>>) {
+        let mut closest_by_level: Vec<Option<Distance>> = vec![None; usize::from(KEY_BITS) + 1];
+        let mut boundary: Option<Distance> = None;
+        for member in members.filter(|member| *member.position != self.scene.state.position) {
+            let distance = member.position.distance(&self.tree.position);
+            let cpl = distance.leading_zeros();
+            let level = self.tree.level_mut(cpl);
+            level.count += 1;
+
+            let closest = &mut closest_by_level[usize::from(cpl)];
+            if closest.is_none_or(|closest| distance < closest) {
+                *closest = Some(distance);
+                level.on_pile_click = Some(select(self.source.pane(), *member.peer));
+            }
+            if let Some(fault) = member.fault {
+                *level.tallies.entry(fault).or_default() += 1;
+            } else if !member.is_client && boundary.is_none_or(|boundary| distance < boundary) {
+                self.closest_servers.insert(distance, *member.peer);
+                if self.closest_servers.len() > self.tree.k {
+                    boundary = self.closest_servers.pop_last().map(|(distance, _)| distance);
+                }
+            }
+        }
+    }
+
+    /// Returns the k closest peers outside a demo network that could store a record.
+    pub(super) fn closest_servers(&self) -> impl Iterator<Item = PeerId> {
+        self.closest_servers.values().copied()
+    }
+
+    fn is_counted(&self, peer: &PeerId, position: &Position) -> bool {
+        match self.source {
+            Source::Demo => self.scene.demo.index_at(position).is_some(),
+            _ if *position == self.scene.state.position => false,
+            Source::Crawl(crawl) => crawl.get(peer).is_some(),
+            Source::KnownPeers => self.counted_peers.contains(position),
+            Source::None => false,
+        }
+    }
+
+    /// Returns the fault under which the source counts a peer.
+    fn counted_fault(&self, peer: &PeerId, position: &Position) -> Option<Mark> {
+        let Scene { state, demo, .. } = *self.scene;
+        match self.source {
+            Source::Demo => Mark::for_demo_fault(&demo.nodes[demo.index_at(position)?], self.own_side),
+            Source::Crawl(crawl) => crawl_fault(crawl.get(peer)?.reachability),
+            Source::KnownPeers | Source::None => Mark::for_peer_fault(state.peers.get(peer)?),
+        }
+    }
+
+    /// Returns what is wrong with a peer now. A crawl is not consulted, because it may be old.
+    pub(super) fn fault(&self, peer: &PeerId) -> Option<Mark> {
+        let Scene { state, demo, .. } = *self.scene;
+        match demo.index_at(&state.peers.position(peer)) {
+            Some(index) => Mark::for_demo_fault(&demo.nodes[index], self.own_side),
+            None => Mark::for_peer_fault(state.peers.get(peer)?),
+        }
+    }
+
+    /// Takes a node out of its pile. A node keeps its first mark and its highest prominence.
+    ///
+    /// The marks of a plain node and of an idle table entry yield to a fault that the source knows.
+    pub(super) fn mark(&mut self, peer: PeerId, mark: Mark, prominence: Prominence) {
+        let scene = self.scene;
+        let position = scene.state.peers.position(&peer);
+        let Some(cpl) = self.level_of(&position) else { return };
+        let distance = position.distance(&self.tree.position);
+        if let Some(node) = self.tree.nodes.get_mut(&distance) {
+            node.prominence = node.prominence.max(prominence);
+            return;
+        }
+
+        let is_this_node = peer == scene.state.session.peer;
+        let fault = self.counted_fault(&peer, &position);
+        if !self.is_counted(&peer, &position) {
+            self.tree.level_mut(cpl).count += 1;
+            self.added_count += usize::from(!is_this_node);
+        } else if let Some(count) = fault.and_then(|fault| self.tree.level_mut(cpl).tallies.get_mut(&fault)) {
+            *count = count.saturating_sub(1);
+        }
+        let mark = match (mark, fault) {
+            _ if is_this_node => Mark::ThisNode,
+            (Mark::Plain | Mark::InTable, Some(fault)) if fault != Mark::NotCrawled => fault,
+            _ => mark,
+        };
+        let node = Node {
+            mark,
+            name: names::short_or_you(scene, &peer),
+            prominence,
+            is_selected: self.selected_peer() == Some(peer),
+            on_click: (!is_this_node).then(|| select(self.pane, peer)),
+        };
+        self.tree.nodes.insert(distance, node);
+    }
+
+    /// Replaces the dot of a node, unless the node has a mark or a fault. It cannot be marked afterward.
+    pub(super) fn tally(&mut self, peer: &PeerId, mark: Mark) {
+        let position = self.scene.state.peers.position(peer);
+        let distance = position.distance(&self.tree.position);
+        let is_plain = !self.tree.nodes.contains_key(&distance) && self.counted_fault(peer, &position).is_none();
+        if is_plain && self.is_counted(peer, &position) {
+            *self.tree.level_mut(distance.leading_zeros()).tallies.entry(mark).or_default() += 1;
+        }
+    }
+
+    fn selected_peer(&self) -> Option<PeerId> {
+        match self.scene.ui.selected_row(self.pane) {
+            Some(Row::Peer(peer)) if frame::has_focus(self.scene, self.pane) => Some(peer),
+            _ => None,
+        }
+    }
+
+    /// Marks the selected node and names the peers of a small network, and returns the tree.
+    pub(super) fn finish(mut self) -> Tree {
+        let scene = self.scene;
+        if let Some(peer) = self.selected_peer() {
+            self.mark(peer, Mark::Plain, Prominence::Transient);
+        }
+        if self.tree.node_count() <= MAX_NAMED_NODES && matches!(self.source, Source::KnownPeers) {
+            for peer in scene.state.peers.filter_candidates().filter(|peer| !peer.is_temporary()) {
+                self.mark(peer.id, Mark::Plain, Prominence::Named);
+            }
+        }
+
+        self.tree.hides_counts = scene.hides_peer_counts();
+        self.tree.scope = self.format_scope();
+        let mut tree = self.tree;
+        let has_demo_names = scene.demo.exists() && self.added_count == 0;
+        tree.name_width = names::demo_name_width(scene).max(if has_demo_names { 0 } else { TAIL });
+        // Even a lone node has the first fork.
+        tree.level_mut(0);
+        tree
+    }
+
+    fn format_scope(&self) -> String {
+        let known_count = self.scene.state.peers.len();
+        let has_key = self.tree.is_around_key();
+        let peer_count = self.tree.node_count().saturating_sub(has_key.into());
+        let peers = match self.source {
+            Source::Demo if self.tree.hides_counts || peer_count == 0 => return "all nodes".to_owned(),
+            Source::Demo => return format!("all {} nodes", peer_count + 1),
+            _ if self.tree.hides_counts => "known peers".to_owned(),
+            _ if peer_count == 0 => "no peers yet".to_owned(),
+            Source::Crawl(_) if self.added_count > 0 => pluralize(peer_count, "crawled or known peer"),
+            Source::Crawl(_) => pluralize(peer_count, "crawled peer"),
+            Source::KnownPeers if known_count > MAX_FILTERED_PEERS => {
+                format!("{peer_count} of {known_count} known peers")
+            }
+            Source::KnownPeers => pluralize(peer_count, "known peer"),
+            Source::None => pluralize(peer_count, "returned peer"),
+        };
+        if has_key { format!("you and {peers}") } else { peers }
+    }
+}
+
+fn crawl_fault(reachability: Reachability) -> Option<Mark> {
+    match reachability {
+        Reachability::Responded => None,
+        Reachability::Unresponsive => Some(Mark::Unresponsive),
+        Reachability::Unreachable => Some(Mark::Unreachable),
+        Reachability::Pending => Some(Mark::NotCrawled),
+    }
+}
+
+fn select(pane: Pane, peer: PeerId) -> ClickTarget {
+    ClickTarget::Row(pane, Row::Peer(peer), None)
+}

@@ -1,0 +1,173 @@
+//! The map around a key: who holds it, who should, and how a lookup got there.
+
+use std::iter;
+
+use ratatui::layout::Rect;
+
+use super::{
+    census::{Census, Source},
+    copies::Copies,
+    draw_answer, draw_tree,
+    mark::Mark,
+    tree::{Center, Prominence},
+};
+use crate::{
+    ui::lists::node_list::SortTarget,
+    view::{
+        Scene,
+        diagrams::lookup::{self, status},
+        widgets::{canvas::Canvas, frame::Legend, names, query_status::next_peers, text},
+    },
+};
+use kadscope_engine::{
+    command::ScriptVariable,
+    dht::PeerId,
+    state::{
+        Query,
+        demo::DistanceOrder,
+        queries::lookup::{PeerStage, StoreStatus},
+    },
+};
+
+/// Keeps the cost of a frame bounded if thousands of nodes hold the key or attack it.
+const MAX_MARKS_PER_KIND: usize = 1_000;
+const MAX_KEY_WIDTH: usize = 24;
+
+pub(crate) struct KeyMap<'a> {
+    scene: &'a Scene<'a>,
+    target: SortTarget,
+    query: Option<&'a Query>,
+    /// Whether the map shows where a lookup would start, instead of how one went.
+    is_preview: bool,
+}
+
+impl<'a> KeyMap<'a> {
+    pub(crate) fn for_query(scene: &'a Scene<'a>, query: &'a Query) -> Self {
+        Self { scene, target: SortTarget::from(query), query: Some(query), is_preview: false }
+    }
+
+    pub(crate) fn with_last_lookup(scene: &'a Scene<'a>, target: SortTarget) -> Self {
+        let Scene { state, ui, .. } = *scene;
+        let mut queries = ui.followed_query(state).into_iter().chain(state.queries.iter());
+        let query = queries.find(|query| query.key == target.key);
+        Self { scene, target, query, is_preview: false }
+    }
+
+    /// Leaves out a lookup that has ended, which makes room for the names of the holders.
+    pub(crate) fn for_copies(scene: &'a Scene<'a>, target: SortTarget) -> Self {
+        let map = Self::with_last_lookup(scene, target);
+        Self { query: map.query.filter(|query| query.finished.is_none()), ..map }
+    }
+
+    pub(crate) fn before_lookup(scene: &'a Scene<'a>, target: SortTarget) -> Self {
+        Self { scene, target, query: None, is_preview: true }
+    }
+
+    /// Draws the map, and returns its legend.
+    pub(crate) fn draw(&self, canvas: &mut Canvas, area: Rect) -> Legend {
+        let scene = self.scene;
+        let state = scene.state;
+        let name = self.format_key();
+        let source = Source::widest(scene);
+        let mut census = Census::new(scene, source, Center::Key(name.clone()), self.target.position, source.pane());
+        let copies = Copies::new(scene, &self.target, &census, self.query);
+        // The closest nodes are the answer to the last guesses of a lookup.
+        let is_guessed = scene.hides_next_step() && self.query.is_some_and(|query| query.finished.is_none());
+        let shown_query = match scene.quiz() {
+            Some(ScriptVariable::Asked | ScriptVariable::Hops) => None,
+            _ => self.query,
+        };
+        let requests = shown_query.map_or_else(Vec::new, |query| request_marks(scene, query));
+
+        census.mark(state.session.peer, Mark::ThisNode, Prominence::Marked);
+        let mut closer_faults = Vec::new();
+        if !is_guessed {
+            mark_copies(&mut census, &copies, &requests);
+            closer_faults = self.mark_closer_faults(&mut census, copies.closest().last());
+        }
+        for (peer, mark) in requests {
+            census.mark(peer, census.fault(&peer).unwrap_or(mark), Prominence::Transient);
+        }
+        if self.is_preview {
+            for entry in state.buckets.iter().flat_map(|bucket| &bucket.entries) {
+                census.tally(&entry.peer, Mark::InTable);
+            }
+        }
+        let hops = shown_query.map_or_else(Vec::new, |query| lookup::highlighted_path(scene, query));
+        for peer in &hops {
+            census.mark(*peer, Mark::Plain, Prominence::Transient);
+        }
+
+        let mut tree = census.finish();
+        tree.has_own_copy = copies.has_own_copy();
+        tree.bracket = Some(copies.bracket(&closer_faults));
+        if self.is_preview || tree.hides_counts {
+            return draw_tree(canvas, area, scene, &tree);
+        }
+        if self.query.is_some() {
+            let path = iter::once(&state.session.peer).chain(&hops);
+            tree.path = Some(path.map(|peer| state.peers.position(peer).distance(&tree.position)).collect());
+        }
+        let rest = draw_answer(canvas, area, scene, &copies.answer(&name, &closer_faults));
+        draw_tree(canvas, rest, scene, &tree)
+    }
+
+    fn format_key(&self) -> String {
+        let label = match self.query.and_then(|query| query.target_peer) {
+            Some(peer) => names::short(self.scene, &peer),
+            None => self.scene.state.key_label(&self.target.key),
+        };
+        format!("“{}”", text::escape_key(&label, MAX_KEY_WIDTH))
+    }
+
+    /// Marks the faulty demo nodes that are closer to the key than `boundary`, and returns their faults.
+    fn mark_closer_faults(&self, census: &mut Census, boundary: Option<&PeerId>) -> Vec<Mark> {
+        let demo = self.scene.demo;
+        let nodes = demo.by_distance(self.target.position, DistanceOrder::ClosestFirst, None);
+        let closer = nodes.map(|index| &demo.nodes[index]).take_while(|node| Some(&node.peer) != boundary);
+        let mut faults = Vec::new();
+        for node in closer.take(MAX_MARKS_PER_KIND) {
+            if let Some(fault) = Mark::for_demo_fault(node, None) {
+                census.mark(node.peer, fault, Prominence::Named);
+                faults.push(fault);
+            }
+        }
+        faults
+    }
+}
+
+/// Marks the holders and the closest nodes. Until a copy is expected, the latter show the progress of the lookup.
+fn mark_copies(census: &mut Census, copies: &Copies, requests: &[(PeerId, Mark)]) {
+    for (peer, mark) in copies.holder_marks().take(MAX_MARKS_PER_KIND) {
+        census.mark(peer, mark, Prominence::Named);
+    }
+    for peer in copies.closest() {
+        let request = requests.iter().find(|(other, _)| other == peer).map(|(_, mark)| *mark);
+        let mark = match (copies.vacancy_mark(peer), request) {
+            (Mark::Closest, Some(mark)) | (_, Some(mark @ (Mark::Next | Mark::Waiting))) => mark,
+            (vacancy, _) => vacancy,
+        };
+        census.mark(*peer, census.fault(peer).unwrap_or(mark), Prominence::Closest);
+    }
+}
+
+/// Returns the peers that a query has contacted or contacts next, marked as in the lookup diagram.
+fn request_marks(scene: &Scene, query: &Query) -> Vec<(PeerId, Mark)> {
+    let Some(lookup) = query.lookup() else { return Vec::new() };
+    let next = next_peers(scene, query);
+    let mut marks = Vec::new();
+    for peer in lookup.peers.values().take(MAX_MARKS_PER_KIND) {
+        let mark = match peer.stage {
+            _ if next.contains(&peer.id) => Mark::Next,
+            _ if peer.store_status == Some(StoreStatus::Pending) && query.finished.is_none() => Mark::Waiting,
+            PeerStage::Responded => Mark::Responded,
+            _ => match status::Status::for_request(scene, query, lookup, peer).mark {
+                status::Mark::Waiting => Mark::Waiting,
+                status::Mark::Failed => Mark::Failed,
+                _ => continue,
+            },
+        };
+        marks.push((peer.id, mark));
+    }
+    marks
+}

@@ -1,0 +1,173 @@
+//! What the map says about a single node.
+
+use ratatui::{style::Style, text::Span};
+
+use crate::view::{Scene, Theme, widgets::frame::Legend};
+use kadscope_engine::state::{
+    Peer, PeerStatus,
+    demo::{DemoNode, LifecycleState, NodeRole},
+};
+
+/// The kinds of nodes, most important first. When room runs out, the last ones are the first to be only counted.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Mark {
+    ThisNode,
+    Holder,
+    ProviderHolder,
+    CutOffHolder,
+    OtherValue,
+    /// One of the k closest nodes, which is known to lack a record that it should have.
+    Missing,
+    /// One of the k closest nodes, where no record is expected yet.
+    Closest,
+    /// One of the k closest nodes, which may or may not have the record.
+    Unchecked,
+    Sybil,
+    Next,
+    Waiting,
+    Stopped,
+    Unreachable,
+    Failed,
+    Left,
+    Silent,
+    Unresponsive,
+    Liar,
+    CutOff,
+    OtherDht,
+    Responded,
+    InTable,
+    InRemoteTable,
+    Connected,
+    NotCrawled,
+    Plain,
+}
+
+impl Mark {
+    /// Returns what is wrong with a demo node, as seen from one side of a partition.
+    pub(super) fn for_demo_fault(node: &DemoNode, own_side: Option<u32>) -> Option<Self> {
+        match (node.state, node.role) {
+            (LifecycleState::Stopped, _) => Some(Self::Stopped),
+            (LifecycleState::Silent, _) => Some(Self::Silent),
+            (LifecycleState::Waiting, _) => None,
+            (LifecycleState::Running, NodeRole::Sybil) => Some(Self::Sybil),
+            (LifecycleState::Running, NodeRole::Liar) => Some(Self::Liar),
+            (LifecycleState::Running, _) => own_side.filter(|side| *side != node.partition).map(|_| Self::CutOff),
+        }
+    }
+
+    /// Returns what this node has found to be wrong with a peer.
+    pub(super) fn for_peer_fault(peer: &Peer) -> Option<Self> {
+        match peer.status {
+            PeerStatus::Connected if peer.is_foreign_server => Some(Self::OtherDht),
+            _ if peer.has_left() => Some(Self::Left),
+            _ if peer.is_silent() => Some(Self::Unresponsive),
+            PeerStatus::Unreachable => Some(Self::Unreachable),
+            PeerStatus::Connected | PeerStatus::Known => None,
+        }
+    }
+
+    pub(super) fn glyph(self) -> &'static str {
+        match self {
+            Self::ThisNode => "@",
+            Self::Holder | Self::ProviderHolder => "■",
+            Self::CutOffHolder => "▨",
+            Self::OtherValue | Self::OtherDht => "≠",
+            Self::Missing | Self::Closest => "□",
+            Self::Unchecked => "?",
+            Self::Sybil => "▲",
+            Self::Next => "▸",
+            Self::Waiting => "◐",
+            Self::Stopped | Self::Unreachable | Self::Failed | Self::Left => "×",
+            Self::Silent | Self::Unresponsive => "∅",
+            Self::Liar => "△",
+            Self::CutOff => "◌",
+            Self::Responded | Self::Connected => "●",
+            Self::InTable | Self::InRemoteTable => "○",
+            Self::NotCrawled => "·",
+            Self::Plain => "•",
+        }
+    }
+
+    pub(super) fn style(self, theme: &Theme) -> Style {
+        match self {
+            Self::ThisNode => theme.strong_accent,
+            Self::Holder | Self::ProviderHolder | Self::Closest | Self::Unchecked => theme.mark.patch(theme.strong),
+            Self::CutOffHolder | Self::Missing => theme.active.patch(theme.strong),
+            Self::Next | Self::Waiting | Self::Unresponsive | Self::CutOff | Self::OtherDht => theme.active,
+            Self::OtherValue
+            | Self::Sybil
+            | Self::Stopped
+            | Self::Unreachable
+            | Self::Failed
+            | Self::Silent
+            | Self::Liar => theme.bad,
+            Self::Responded | Self::Connected => theme.good,
+            Self::InTable | Self::InRemoteTable => Style::new(),
+            Self::Left | Self::NotCrawled | Self::Plain => theme.quiet,
+        }
+    }
+
+    pub(super) fn to_span(self, theme: &Theme) -> Span<'static> {
+        Span::styled(self.glyph(), self.style(theme))
+    }
+
+    /// Returns the long and the short wording for a legend.
+    pub(super) fn meanings(self) -> [&'static str; 2] {
+        match self {
+            Self::ThisNode => ["you"; 2],
+            Self::Holder => ["has the value", "has it"],
+            Self::ProviderHolder => ["has the record", "has it"],
+            Self::CutOffHolder => ["has it, but cut off", "cut-off copy"],
+            Self::OtherValue => ["has a different value", "other value"],
+            Self::Missing => ["close, but no copy", "no copy"],
+            Self::Closest => ["closest to the key", "closest"],
+            Self::Unchecked => ["close, may have a copy", "may have it"],
+            Self::Sybil => ["sybil"; 2],
+            Self::Next => ["next"; 2],
+            Self::Waiting => ["waiting"; 2],
+            Self::Stopped => ["stopped"; 2],
+            Self::Unreachable => ["unreachable"; 2],
+            Self::Failed => ["failed"; 2],
+            Self::Left => ["left"; 2],
+            Self::Silent | Self::Unresponsive => ["silent"; 2],
+            Self::Liar => ["liar"; 2],
+            Self::CutOff => ["cut off"; 2],
+            Self::OtherDht => ["other DHT"; 2],
+            Self::Responded => ["responded"; 2],
+            Self::InTable => ["in your table"; 2],
+            Self::InRemoteTable => ["in its table"; 2],
+            Self::Connected => ["connected"; 2],
+            Self::NotCrawled => ["not queried"; 2],
+            Self::Plain => ["other node", "others"],
+        }
+    }
+}
+
+/// Explains some marks. Those that share a glyph share an entry.
+pub(super) fn legend(marks: &[Mark], theme: &Theme) -> Legend {
+    let mut legend = Legend::default();
+    for mark in marks {
+        let [long, short] = [0, 1].map(|length| {
+            let alike = marks.iter().filter(|other| other.glyph() == mark.glyph());
+            let mut meanings: Vec<&str> = alike.map(|other| other.meanings()[length]).collect();
+            meanings.dedup();
+            meanings.join(" or ")
+        });
+        legend.push_either(mark.glyph(), mark.style(theme), [&long, &short]);
+    }
+    legend
+}
+
+/// Explains the faults that the demo network has.
+pub(crate) fn fault_legend(scene: &Scene) -> Legend {
+    let demo = scene.demo;
+    let faults = [
+        (Mark::CutOff, demo.conditions.partition_count > 0),
+        (Mark::Sybil, demo.sybils().next().is_some()),
+        (Mark::Liar, !demo.roles().liars.is_empty()),
+        (Mark::Silent, demo.count(LifecycleState::Silent) > 0),
+        (Mark::Stopped, demo.count(LifecycleState::Stopped) > 0),
+    ];
+    let marks: Vec<Mark> = faults.into_iter().filter_map(|(mark, exists)| exists.then_some(mark)).collect();
+    legend(&marks, scene.theme)
+}
