@@ -1,9 +1,10 @@
-//! The Queries pane: the list of queries and incoming requests, and below it one lookup or the map.
+//! The Queries pane: the list of queries and incoming requests, and below it one lookup, the map, or both.
 
 mod copies;
 mod hops;
 pub(crate) mod idle;
 pub(crate) mod incoming;
+mod lookup_map;
 mod rows;
 mod table;
 
@@ -18,7 +19,7 @@ use crate::{
     ui::{ClickTarget, LookupView, Pane},
     view::{
         Scene,
-        diagrams::lookup,
+        diagrams::lookup::{self, NodeCounts},
         widgets::{
             canvas::{Canvas, padded, split_left, split_top, to_u16},
             detail::Detail,
@@ -129,12 +130,17 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
         return (Legend::default(), table::draw(canvas, area, scene));
     }
 
-    let rest = draw_lists(canvas, area, scene, followed);
-    let legend = match followed {
-        Some(query) => lookup::draw(canvas, rest, scene, query),
-        None => idle::draw(canvas, rest, scene),
+    let Some(query) = followed else {
+        let rest = draw_lists(canvas, area, scene, None);
+        return (idle::draw(canvas, rest, scene), Overflow::default());
     };
-    (legend, Overflow::default())
+    let (top, map_area) = split_top(area, lookup_map::lookup_height(scene, area, canvas.frame.area()));
+    let rest = draw_lists(canvas, top, scene, followed);
+    if map_area.is_empty() {
+        return (lookup::draw(canvas, rest, scene, query, NodeCounts::Shown), Overflow::default());
+    }
+    let lookup_legend = lookup::draw(canvas, rest, scene, query, NodeCounts::Hidden);
+    (lookup_map::draw(canvas, map_area, scene, query, &lookup_legend), Overflow::default())
 }
 
 /// Draws the queries, the incoming requests, and a divider that counts the hidden ones. Returns the area below them.

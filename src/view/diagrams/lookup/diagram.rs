@@ -56,6 +56,14 @@ const MISSED_NOTES: [&str; 2] = ["(no response named it)", "(missed)"];
 /// In a lower diagram, only the ranks mark the closest peers, which saves up to two lines.
 const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
 
+/// Whether a demo's diagram says how many nodes share each prefix. Those counts are cumulative, so they would seem to
+/// contradict a map.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum NodeCounts {
+    Shown,
+    Hidden,
+}
+
 pub(crate) struct Diagram<'a> {
     scene: &'a Scene<'a>,
     query: &'a Query,
@@ -100,7 +108,13 @@ impl Pen<'_, '_, '_> {
 
 impl<'a> Diagram<'a> {
     /// Lays out the diagram so that it fits into `size`, including the line of titles.
-    pub(crate) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, size: Size) -> Self {
+    pub(crate) fn new(
+        scene: &'a Scene<'a>,
+        query: &'a Query,
+        lookup: &'a Lookup,
+        size: Size,
+        counts: NodeCounts,
+    ) -> Self {
         let Scene { state, demo, ui, .. } = *scene;
         let guess = ui.guess().filter(|guess| guess.query == query.id);
         let mut rows = Rows::new(scene, query, lookup);
@@ -130,7 +144,11 @@ impl<'a> Diagram<'a> {
             result_width: statuses.map(|status| text::width(&status.words)).fold(MIN_RESULT_WIDTH, usize::max),
             hash_groups,
             essential_hash_groups: if guess.is_some() { hash_groups } else { 0 },
-            has_counts: demo.exists() && ui.active_script().is_none() && !scene.hides_peer_counts() && guess.is_none(),
+            has_counts: counts == NodeCounts::Shown
+                && demo.exists()
+                && ui.active_script().is_none()
+                && !scene.hides_peer_counts()
+                && guess.is_none(),
             has_chains: state.session.disjoint_paths && hops > 1,
             has_times: query.requests > 0 && !ui.is_presenting() && ui.active_script().is_none(),
         };

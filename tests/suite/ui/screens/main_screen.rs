@@ -71,7 +71,8 @@ fn semicolon_cycles_through_views_of_lookup() {
                 view != LookupView::QueryTable,
                 "{view:?}\n{screen}"
             );
-            assert_eq!(screen.contains("hop 1"), view == LookupView::Diagram, "{view:?}\n{screen}");
+            let has_hops = screen.lines().any(|line| line.contains("hash ↓") && line.contains("hop 1"));
+            assert_eq!(has_hops, view == LookupView::Diagram, "{view:?}\n{screen}");
             let says_way_back = screen.contains("; diagram") || screen.contains("; table, then diagram");
             assert_eq!(says_way_back, view != LookupView::Diagram, "{view:?}\n{screen}");
         }
