@@ -143,6 +143,7 @@ impl Ui {
         if let Action::App(action) = action {
             self.apply_app_action(action);
             self.follow_newest_request(state);
+            self.follow_key(state, demo);
             return Vec::new();
         }
 
@@ -221,7 +222,7 @@ impl Ui {
     fn on_input(&mut self, action: Action, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         self.navigation.pending_table = None;
         self.status.message = None;
-        self.navigation.nodes.target = self.sort_target(state);
+        self.follow_key(state, demo);
         let confirmed = self.status.pending_confirmation.take();
         let copied_peer = self.status.copied_peer.take();
         if !matches!(

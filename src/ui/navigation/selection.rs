@@ -86,6 +86,18 @@ impl Ui {
         }
     }
 
+    /// Moves the list of nodes back to its top, where the closest nodes are, when the map gets a new key.
+    pub(in crate::ui) fn follow_key(&mut self, state: &State, demo: &DemoNetwork) {
+        let target = self.sort_target(state);
+        let previous = self.navigation.nodes.target.as_ref().map(|previous| previous.position);
+        let is_new = target.as_ref().is_some_and(|target| Some(target.position) != previous);
+        self.navigation.nodes.target = target;
+        if is_new && self.navigation.selected.remove(&Pane::Nodes).is_some() && self.navigation.pane == Pane::Nodes {
+            self.navigation.clicked_line = None;
+            self.ensure_selection(state, demo);
+        }
+    }
+
     /// Returns whether the pane has a row for Enter to open. This is cheap enough to call for every frame.
     pub(super) fn has_row_to_open(&self, state: &State, demo: &DemoNetwork) -> bool {
         match self.navigation.pane {

@@ -1,9 +1,8 @@
-//! The map of the keyspace: around this node in the zoomed routing table, and around a key on `F6`.
+//! The map: around this node in the zoomed routing table, and around a key on `F6`.
 
-use kadscope::ui::lists::node_list::NodesView;
+use kadscope::ui::{action::AppAction, lists::node_list::NodesView};
 
-use super::{panes::lan, *};
-use kadscope_engine::event::NodeIndex;
+use super::{panes::lan, simulation::Simulation, *};
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
     vec![
@@ -15,7 +14,16 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
         ("map-two-peers", network_map(lan([1, 22]))),
         ("map-crawl", network_map(crawl::crawled_twice())),
         ("map-key", network_map(lookups::scored())),
+        ("map-stopped", network_map(with_stopped_holders())),
     ]
+}
+
+fn with_stopped_holders() -> World {
+    let mut world = small_put();
+    for index in world.demo.closest(&Key::new("greeting").position(), 2, None) {
+        world.demo.set_state(index, LifecycleState::Stopped);
+    }
+    world
 }
 
 fn table_map(world: World) -> World {
@@ -26,7 +34,28 @@ fn network_map(world: World) -> World {
     world.with_nodes_view(NodesView::Map)
 }
 
-/// Returns the area of each node on a map that can be clicked.
+/// Returns the numbers below the first branch of the routing table's map: its entries, and all of its nodes.
+fn first_bucket_counts(frame: &Frame) -> Vec<usize> {
+    let target = ClickTarget::Row(Pane::Buckets, Row::Bucket(0), None);
+    let (area, _) = frame.drawn.click_targets.iter().find(|(_, other)| *other == target).expect("a branch #0");
+    let labels = frame.text_in(Rect { y: area.bottom() - 2, height: 2, ..*area });
+    labels.split_whitespace().filter_map(|word| word.parse().ok()).collect()
+}
+
+/// Returns a demo network with small buckets, in which the closest nodes have received a value.
+fn small_put() -> World {
+    let mut simulation = Simulation::start(panes::demo_network_with_k(200, 4), Kind::Put, Key::new("greeting"), 20);
+    simulation.run_to_end();
+    simulation.store(&simulation.closest_peers(), None);
+    simulation.finish();
+    let Simulation { mut world, key, .. } = simulation;
+    for index in world.demo.closest(&key.position(), 4, None) {
+        world.demo.set_holder(index, RecordKind::Value, &key, true);
+    }
+    world
+}
+
+/// Returns the area that selects each node: its name, or else its mark, or else its pile.
 fn node_areas(frame: &Frame) -> BTreeMap<PeerId, Rect> {
     let nodes = frame.drawn.click_targets.iter().filter_map(|(area, target)| match target {
         ClickTarget::Row(_, Row::Peer(peer), None) => Some((*peer, *area)),
@@ -36,25 +65,25 @@ fn node_areas(frame: &Frame) -> BTreeMap<PeerId, Rect> {
 }
 
 #[test]
-fn each_peer_is_drawn_in_box_of_its_bucket() {
+fn each_peer_is_drawn_in_branch_of_its_bucket() {
     let world = table_map(demo_network(60));
     for (width, height) in [(80, 24), (120, 40), (250, 70)] {
         let frame = world.draw(width, height, &Theme::color());
-        let mut boxes = BTreeMap::new();
+        let mut branches = BTreeMap::new();
         for (area, target) in &frame.drawn.click_targets {
             if let ClickTarget::Row(Pane::Buckets, Row::Bucket(cpl), None) = target {
-                boxes.entry(*cpl).or_insert(*area);
+                branches.entry(*cpl).or_insert(*area);
             }
         }
 
         let nodes = node_areas(&frame);
         for entry in world.state.buckets.iter().flat_map(|bucket| &bucket.entries) {
-            // The last box also holds all deeper buckets.
-            let (_, area) = boxes.range(..=world.cpl(&entry.peer)).next_back().expect("there should be a box #0");
+            // A merged branch is known by its first bucket.
+            let (_, area) = branches.range(..=world.cpl(&entry.peer)).next_back().expect("there should be a branch #0");
             assert!(area.contains(nodes[&entry.peer].as_position()), "{}\n{}", world.name(&entry.peer), frame.text());
         }
         let far_nodes = (1..60).filter(|number| world.cpl(&id(*number)) == 0).count();
-        assert_shows(&frame.text_in(boxes[&0]), &format!("20 of {far_nodes} in table"));
+        assert_eq!(first_bucket_counts(&frame), [20, far_nodes], "{}", frame.text());
     }
 }
 
@@ -82,14 +111,14 @@ fn map_of_crawl_tells_reached_from_unreached_peers() {
     let crawl = world.state.crawls.latest.clone().expect("the crawl should have finished");
     let frame = world.draw(100, 40, &Theme::color());
 
-    let glyphs: Vec<String> = node_areas(&frame).values().map(|area| frame.text_in(*area)).collect();
-    let count = |glyph: &str| glyphs.iter().filter(|other| other.starts_with(glyph)).count();
-    assert_eq!(count("○"), crawl.counts.reachable, "{}", frame.text());
-    assert_eq!(count("×"), crawl.counts.unreachable, "{}", frame.text());
+    let inside = frame.text_in(frame.pane_area(Pane::Nodes).inner(ratatui::layout::Margin::new(1, 1)));
+    let (piles, _) = inside.split_once("bucket #0").expect("the branches should have labels");
+    assert_eq!(piles.matches(['•', '○', '●', '∅']).count(), crawl.counts.reachable, "{inside}");
+    assert_eq!(piles.matches('×').count(), crawl.counts.unreachable, "{inside}");
 }
 
 #[test]
-fn large_network_is_shaded_and_keeps_nodes_that_matter() {
+fn large_network_has_bars_and_keeps_nodes_that_matter() {
     let mut world = demo_network(200);
     world.grow_demo_network(10_000);
     let key = Key::new("greeting");
@@ -101,34 +130,110 @@ fn large_network_is_shaded_and_keeps_nodes_that_matter() {
     let far_nodes = world.demo.count_running_with_cpl(&world.state.position, 0);
 
     for (width, height) in [(80, 24), (250, 70)] {
-        let table = table_map(world.clone()).screen(width, height);
-        assert_shows(&table, "░ many nodes");
-        assert_shows(&table, &format!("20 of {far_nodes} in table"));
+        assert_shows(&table_map(world.clone()).screen(width, height), "log scale");
+        assert_shows(&network_map(world.clone()).screen(width, height), "all have it");
+    }
 
-        let network = network_map(world.clone()).draw(width, height, &Theme::color());
-        let nodes = node_areas(&network);
-        assert_shows(&network.text(), "░░░");
-        for index in &holders {
-            let area = nodes.get(&world.demo.nodes[*index].peer);
-            assert!(area.is_some(), "holder {index} is missing from\n{}", network.text());
-        }
+    assert_eq!(first_bucket_counts(&table_map(world.clone()).draw(250, 70, &Theme::color())), [20, far_nodes]);
+    let network = network_map(world.clone()).draw(250, 70, &Theme::color());
+    let nodes = node_areas(&network);
+    for index in &holders {
+        assert!(nodes.contains_key(&world.demo.nodes[*index].peer), "{index} is missing from\n{}", network.text());
     }
 }
 
 #[test]
-fn nodes_keep_their_places() {
-    let mut world = network_map(lookups::done());
-    let places = |world: &World| -> BTreeMap<PeerId, _> {
-        let areas = node_areas(&world.draw(119, 40, &Theme::color()));
-        areas.into_iter().map(|(peer, area)| (peer, area.as_position())).collect()
-    };
-    let before = places(&world);
-    assert!(before.len() > 100, "{}", world.screen(120, 40));
+fn lookup_changes_marks_but_moves_no_fork() {
+    let mut simulation = Simulation::paused(Kind::Put, "greeting");
+    let draw = |world: &World| network_map(world.clone()).draw(119, 40, &Theme::color());
+    let before = draw(&simulation.world);
+    assert_shows(&before.text(), "▸ next");
+    assert_hides(&before.text(), "● responded");
 
-    world.now = timestamp(200.0);
-    world.demo.set_state(NodeIndex(30), LifecycleState::Stopped);
-    world = world.with_selection(Pane::Nodes, Row::Peer(id(31)));
-    assert_eq!(places(&world), before);
+    while simulation.query().finished.is_none() {
+        simulation.step();
+        let frame = draw(&simulation.world);
+        assert_shows(&frame.text(), "● responded");
+        assert_eq!(frame.find_all("┴"), before.find_all("┴"), "{}", frame.text());
+    }
+}
+
+#[test]
+fn first_sentence_says_whether_value_is_safe() {
+    assert_shows(&network_map(small_put()).screen(80, 24), "“greeting” is on all 4 of its closest nodes.");
+
+    let mut world = network_map(with_stopped_holders());
+    assert_shows(&world.screen(80, 24), "“greeting” is on only 2 of its 4 closest running nodes.");
+    for index in world.demo.closest(&Key::new("greeting").position(), 2, None) {
+        world.demo.set_state(index, LifecycleState::Stopped);
+    }
+    assert_shows(&world.screen(80, 24), "“greeting” is lost");
+}
+
+#[test]
+fn real_node_does_not_call_unchecked_copy_missing() {
+    let mut world = lan([1, 22]);
+    world.start_query(70.0, 1, Kind::Put, "color");
+    for kind in [RpcKind::FindNode, RpcKind::PutValue] {
+        world.send(70.0, 1, kind, id(1), ASKED);
+        world.send(70.0, 1, kind, id(1), answered(Vec::new()));
+    }
+    world.finish_query(70.0, 1, 2, 0);
+    world.now = timestamp(190.0);
+
+    let screen = network_map(world).screen(120, 36);
+    assert_shows(&screen, "“color” was seen 2 min ago on 1 of its 2 closest known peers");
+    assert_shows(&screen, "1 close peer was not checked.");
+    assert_shows(&screen, "you and 2 known peers");
+    assert_hides(&screen, "□");
+}
+
+#[test]
+fn quiz_about_holders_keeps_tree_but_hides_copies() {
+    let world = with_stopped_holders().with_script(&["#! show copies", "quiz holders How many?", "get greeting"]);
+    let map = world.draw(120, 36, &Theme::color()).pane_text(Pane::Queries);
+    assert_shows(&map, "◂ hash of “greeting”");
+    for answer in ["■", "□", "2 have it"] {
+        assert_hides(&map, answer);
+    }
+}
+
+#[test]
+fn click_on_pile_selects_its_closest_node() {
+    let world = network_map(small_put());
+    let key = Key::new("greeting").position();
+    let far_half = world.demo.nodes.iter().filter(|node| node.position.common_prefix(&key) == 0);
+    let closest = far_half.min_by_key(|node| node.position.distance(&key)).expect("the half should have nodes");
+
+    let frame = world.draw(120, 40, &Theme::color());
+    let top = frame.find_all("•")[0];
+    let expected = ClickTarget::Row(Pane::Nodes, Row::Peer(closest.peer), None);
+    assert_eq!(frame.drawn.click_target_at(top.x, top.y), Some(&expected), "{}", frame.text());
+}
+
+#[test]
+fn new_key_moves_list_to_its_closest_node() {
+    let mut world = network_map(demo_network(200)).with_selection(Pane::Nodes, Row::Peer(id(0)));
+    let next_frame = || AppAction::ClampScroll { max_scroll: 0 };
+    world.start_query(70.0, 1, Kind::Put, "greeting");
+    world.perform(next_frame());
+    let closest = world.demo.closest(&Key::new("greeting").position(), 2, None);
+    assert_eq!(world.ui.selected_row(Pane::Nodes), Some(Row::Peer(world.demo.nodes[closest[0]].peer)));
+
+    world.perform(Action::Move(1));
+    world.start_query(71.0, 2, Kind::Get, "greeting");
+    world.perform(next_frame());
+    assert_eq!(world.ui.selected_row(Pane::Nodes), Some(Row::Peer(world.demo.nodes[closest[1]].peer)));
+}
+
+#[test]
+fn large_window_has_map_at_fixed_place_below_lookup() {
+    let started = Simulation::start(panes::demo_network_with_k(200, 4), Kind::Put, Key::new("greeting"), 20).world;
+    let [before, after] = [started, small_put()].map(|world| world.draw(200, 55, &Theme::color()));
+    assert_eq!(after.find_all("◆ key ").iter().filter(|position| position.x > 60).count(), 2, "{}", after.text());
+    assert_eq!(after.find_all("all 200 nodes"), before.find_all("all 200 nodes"));
+    assert_hides(&after.text(), "nodes°");
+    assert_hides(&small_put().screen(120, 36), "all 200 nodes");
 }
 
 #[test]
@@ -137,7 +242,7 @@ fn click_on_node_selects_it_and_enter_opens_it() {
     for world in maps {
         let frame = world.draw(100, 30, &Theme::color());
         let nodes = node_areas(&frame);
-        assert!(nodes.len() > 20, "{}", frame.text());
+        assert!(nodes.len() > 3, "{}", frame.text());
 
         for (peer, area) in nodes {
             let mut world = world.clone().without_selection();
@@ -157,7 +262,7 @@ fn close_nodes_without_copy_stand_out() {
     let world = network_map(networks::value_stored());
     let frame = world.draw(100, 40, &Theme::color());
     let nodes = node_areas(&frame);
-    assert_shows(&frame.text(), "□ no copy");
+    assert_shows(&frame.text(), "no copy");
 
     // The three closest nodes of this world have no copy.
     let closest = world.demo.closest(&Key::new("greeting").position(), 20, Some(&id(0)));
