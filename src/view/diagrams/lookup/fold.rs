@@ -30,7 +30,7 @@ pub(super) struct Fold {
 
 /// Returns the lines of a diagram. There are more than `height` only if nothing is left to fold.
 ///
-/// With an `own_distance`, this node is sorted among the closest peers. Otherwise, it comes first.
+/// With an `own_distance`, this node is sorted among the peers. Otherwise, it comes first.
 pub(super) fn fold(
     rows: Vec<PeerRow<'_>>,
     own_distance: Option<Distance>,
@@ -45,15 +45,7 @@ pub(super) fn fold(
     }
     entries.extend(fold_side(below));
 
-    let own_line = own_distance.map_or(0, |own| {
-        let is_closer = |entry: &Entry| match entry {
-            Entry::Peer(row) => row.distance < own,
-            Entry::Folded(fold) => fold.distance < own,
-            _ => false,
-        };
-        entries.iter().position(is_closer).unwrap_or(entries.len())
-    });
-    entries.insert(own_line, Entry::ThisNode);
+    entries.insert(own_distance.map_or(0, |own| own_line(&entries, own)), Entry::ThisNode);
     entries.push(Entry::Key);
 
     // A guess needs nothing but its choices and the key.
@@ -62,6 +54,23 @@ pub(super) fn fold(
         entries.retain(|entry| is_choice(entry) || matches!(entry, Entry::Key));
     }
     entries
+}
+
+/// Returns the line of this node. It is below the divider only if it is closer than a peer there, and never among the
+/// choices of an open guess, which are not sorted by distance.
+fn own_line(entries: &[Entry], own: Distance) -> usize {
+    let is_closer = |entry: &Entry| match entry {
+        Entry::Peer(row) => row.distance < own || row.is_below_divider && row.importance == Importance::Choice,
+        Entry::Folded(fold) => fold.distance < own,
+        _ => false,
+    };
+    let line = entries.iter().position(is_closer).unwrap_or(entries.len());
+    // A fold has peers at all distances, so this node stays on top unless a peer with a row is farther.
+    match entries[..line] {
+        [Entry::Folded(_)] | [Entry::Folded(_), Entry::Divider] => 0,
+        [.., Entry::Divider] => line - 1,
+        _ => line,
+    }
 }
 
 /// Returns for each row whether it is folded, so that the rest and the folds fit into `room` lines.

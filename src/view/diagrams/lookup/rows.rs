@@ -63,7 +63,7 @@ pub(super) struct Rows<'a> {
     /// The highlighted chain of referrals, starting with hop 1.
     pub(super) path: Vec<PeerId>,
     pub(super) own_status: Option<Status>,
-    /// This node's distance to the key, if it is sorted among the k closest peers.
+    /// This node's distance to the key, if the rows are sorted by distance.
     pub(super) own_distance: Option<Distance>,
 }
 
@@ -105,14 +105,12 @@ impl<'a> Rows<'a> {
             }
         }
 
-        let own_distance = scene.state.position.distance(&lookup.target);
-        let is_among_closest = !hides_ranks && boundary.is_none_or(|boundary| own_distance < boundary);
         let mut rows = Self {
             peers,
             divider: boundary.map(|_| divider_labels(lookup.num_results, is_search_over)),
             path,
             own_status,
-            own_distance: is_among_closest.then_some(own_distance),
+            own_distance: Some(scene.state.position.distance(&lookup.target)),
         };
         rows.mark_causes(scene, query, lookup);
         rows.add_missed_nodes(scene, query, distance_to, boundary);

@@ -554,3 +554,20 @@ fn diagram_names_silent_providers_and_says_that_it_widened() {
     assert_shows(&screen, &format!("Also announced by {}, which did not respond.", world.name(&id(3))));
     assert_shows(&screen, "widened");
 }
+
+#[test]
+fn this_node_is_sorted_below_farther_peers() {
+    let own = Position::from_peer(&id(0));
+    let mut keys = (0..1_000).map(|number| Key::new(format!("key {number}")));
+    let key = keys.find(|key| key.position().common_prefix(&own) == 2).expect("one key in eight should match");
+    let mut simulation = Simulation::start(panes::demo_network_with_k(NODE_COUNT, 4), Kind::Closest, key.clone(), 3);
+    simulation.run_to_end();
+    simulation.finish();
+
+    let distance = |peer: &PeerId| Position::from_peer(peer).distance(&key.position());
+    let farthest = (1..=3).map(id).max_by_key(distance).expect("there are three peers");
+    assert!(distance(&farthest) > distance(&id(0)), "the lookup should start with a farther peer");
+    let pane = simulation.world.draw(120, 44, &Theme::color()).pane_text(Pane::Queries);
+    let (above, _) = pane.split_once("@ you").expect("this node should have a row");
+    assert_shows(above, &format!("● {} ", simulation.world.name(&farthest)));
+}
