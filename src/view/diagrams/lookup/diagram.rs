@@ -115,9 +115,27 @@ impl<'a> Diagram<'a> {
         size: Size,
         counts: NodeCounts,
     ) -> Self {
+        let mut rows = Rows::new(scene, query, lookup);
+        let diagram = Self::with_rows(scene, query, lookup, rows.clone(), size, counts);
+        // The query's page promises every peer.
+        if diagram.layout.name.is_empty() || scene.ui.top_page().is_some() {
+            return diagram;
+        }
+        rows.conceal_unneeded_hops();
+        let narrower = Self::with_rows(scene, query, lookup, rows, size, counts);
+        if narrower.layout.name.is_empty() { narrower } else { diagram }
+    }
+
+    fn with_rows(
+        scene: &'a Scene<'a>,
+        query: &'a Query,
+        lookup: &'a Lookup,
+        mut rows: Rows<'a>,
+        size: Size,
+        counts: NodeCounts,
+    ) -> Self {
         let Scene { state, demo, ui, .. } = *scene;
         let guess = ui.guess().filter(|guess| guess.query == query.id);
-        let mut rows = Rows::new(scene, query, lookup);
         if size.height < MIN_HEIGHT_FOR_DIVIDER && guess.is_none() {
             rows.remove_divider();
         }
@@ -342,6 +360,7 @@ impl<'a> Diagram<'a> {
         let referrer_style = if mark == Mark::Unused { theme.quiet } else { Style::new() };
         let hop = usize::from(peer.depth) + 1;
         match layout.tree {
+            Some(tree) if tree.is_tight() => pen.print(tree.glyph_x(hop), &[Span::styled(label.trim_end(), style)]),
             Some(tree) if tree.has_names() => pen.print(tree.glyph_x(hop), &[Span::styled(&label, style)]),
             Some(tree) => pen.print(tree.glyph_x(hop), &[Span::styled(HOP_MARK, theme.quiet)]),
             None => {}

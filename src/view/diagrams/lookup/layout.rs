@@ -76,7 +76,6 @@ impl Layout {
     pub(super) fn diagram(needs: Needs, width: usize) -> Self {
         let via_width = needs.name_width + 1;
         let compact = TreeColumns::compact(needs.hops);
-        let named = TreeColumns::named(needs.hops, needs.name_width);
         let room = width.saturating_sub(NARROW_RANK_WIDTH + MIN_RESULT_WIDTH);
         let name = "● ".chars().count() + via_width;
         let has_tree = needs.hops > 0 && name + compact.width() + hashes::MIN_GROUPS * GROUP_WIDTH <= room;
@@ -87,17 +86,19 @@ impl Layout {
         let more_groups =
             |hash: usize| if hash == 0 { 0 } else { needs.hash_groups.saturating_sub(hash / GROUP_WIDTH) };
         hash += budget.take_up_to(more_groups(hash).min(needs.essential_hash_groups), GROUP_WIDTH);
-        let via = budget.take(needs.hops > 1, via_width + usize::from(needs.has_chains));
         let chain = budget.take(needs.has_chains, via_width.max("chain  ".len()));
-        hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
-        let rank = NARROW_RANK_WIDTH + budget.take(true, RANK_WIDTH - NARROW_RANK_WIDTH);
 
         // A tree with names needs no column of names.
         let freed = name + compact.width();
-        let has_names = has_tree && named.width() <= budget.0 + freed;
-        if has_names {
+        let forms =
+            [TreeColumns::named(needs.hops, needs.name_width), TreeColumns::tight(needs.hops, needs.name_width)];
+        let named = forms.into_iter().find(|form| has_tree && form.width() <= budget.0 + freed);
+        if let Some(named) = named {
             budget.0 = budget.0 + freed - named.width();
         }
+        let via = budget.take(needs.hops > 1, via_width + usize::from(needs.has_chains));
+        hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
+        let rank = NARROW_RANK_WIDTH + budget.take(true, RANK_WIDTH - NARROW_RANK_WIDTH);
         let result = MIN_RESULT_WIDTH + budget.take_up_to(needs.result_width.saturating_sub(MIN_RESULT_WIDTH), 1);
         hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
         let count = budget.take(needs.has_counts && hash > 0, COUNT_WIDTH);
@@ -105,7 +106,7 @@ impl Layout {
         // A third group makes room for the full title.
         hash += budget.take(hash == hashes::MIN_GROUPS * GROUP_WIDTH, GROUP_WIDTH);
 
-        let mut tree = has_tree.then_some(if has_names { named } else { compact });
+        let mut tree = has_tree.then_some(named.unwrap_or(compact));
         let has_bars = needs.has_times && budget.0 >= MIN_BARS_WIDTH + TOOK_WIDTH;
         let took = budget.take(needs.has_times, TOOK_WIDTH);
         let bars = budget.take(has_bars, budget.0);
@@ -123,7 +124,7 @@ impl Layout {
             hash: next(hash),
             count: next(count),
             tree: tree.map(|tree| tree.starting_at(next(tree.width()).start)),
-            name: next(if has_names { 0 } else { name }),
+            name: next(if named.is_some() { 0 } else { name }),
             hop: next(hop),
             via: {
                 next(via_gap);

@@ -26,7 +26,7 @@ use kadscope_engine::{
 /// When lines run out, rows are folded in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Importance {
-    /// The row would give a guess away, so it is always folded.
+    /// The row is always folded, because it would give a guess away or cost the tree its names.
     Concealed,
     /// The candidate does not matter yet, so it is folded even if there is room.
     Idle,
@@ -56,6 +56,7 @@ pub(super) struct PeerRow<'a> {
     pub(super) is_below_divider: bool,
 }
 
+#[derive(Clone)]
 pub(super) struct Rows<'a> {
     pub(super) peers: Vec<PeerRow<'a>>,
     /// The long and the short label of the divider, if there is one.
@@ -219,6 +220,15 @@ impl<'a> Rows<'a> {
         if !is_farthest_first {
             self.own_distance = None;
             self.remove_divider();
+        }
+    }
+
+    /// Folds the last hops if none of their requests mattered.
+    pub(super) fn conceal_unneeded_hops(&mut self) {
+        let needed = self.peers.iter().filter(|row| row.importance > Importance::Unneeded);
+        let last_hop = needed.filter_map(PeerRow::hop).max();
+        for row in self.peers.iter_mut().filter(|row| row.hop() > last_hop) {
+            row.importance = Importance::Concealed;
         }
     }
 

@@ -15,6 +15,8 @@ use kadscope_engine::dht::PeerId;
 
 /// The columns of a hop that the glyph, the line and the blanks take.
 const NAMED_GAP: usize = 5;
+/// The same if the line touches the names.
+const TIGHT_GAP: usize = 3;
 const MAX_EXTRA_PITCH: usize = 3;
 
 /// Where the hops are.
@@ -37,13 +39,22 @@ impl TreeColumns {
         Self { start: 0, hops, pitch: name_width + NAMED_GAP, name_width: Some(name_width) }
     }
 
+    pub(super) fn tight(hops: usize, name_width: usize) -> Self {
+        Self { pitch: name_width + TIGHT_GAP, ..Self::named(hops, name_width) }
+    }
+
+    /// Returns whether there is no room for a blank after a name.
+    pub(super) fn is_tight(self) -> bool {
+        self.name_width.is_some_and(|width| self.pitch < width + NAMED_GAP)
+    }
+
     pub(super) fn starting_at(self, start: usize) -> Self {
         Self { start, ..self }
     }
 
     /// Moves the hops apart, and returns how many of the `spare` columns that took.
     pub(super) fn widen(&mut self, spare: usize) -> usize {
-        let gaps = self.hops.saturating_sub(1);
+        let gaps = if self.is_tight() { 0 } else { self.hops.saturating_sub(1) };
         let extra = spare.checked_div(gaps).unwrap_or(0).min(MAX_EXTRA_PITCH);
         self.pitch += extra;
         extra * gaps
@@ -60,13 +71,18 @@ impl TreeColumns {
 
     /// Returns the column of the glyphs of a hop.
     pub(super) fn glyph_x(self, hop: usize) -> usize {
-        let first = if self.has_names() { 2 } else { "hop ".len() };
+        let first = if self.has_names() { self.arm_width() } else { "hop ".len() };
         self.start + first + (hop - 1) * self.pitch
     }
 
     /// Returns the column of the vertical line that leads to the peers of a hop.
     pub(super) fn trunk_x(self, hop: usize) -> usize {
-        self.glyph_x(hop) - if self.pitch > 3 { 2 } else { 1 }
+        self.glyph_x(hop) - self.arm_width()
+    }
+
+    /// Returns the columns from a vertical line to the glyph that it leads to.
+    fn arm_width(self) -> usize {
+        if self.pitch > 3 && !self.is_tight() { 2 } else { 1 }
     }
 
     /// Returns the titles of the hops, each with its column.
