@@ -36,6 +36,7 @@ use kadscope_engine::{
         queries::lookup::{LookupPeer, PeerStage},
     },
 };
+use rows::{Importance, Rows};
 
 pub(crate) use diagram::{Diagram, NodeCounts};
 pub(crate) use narration::tour_caption;
@@ -96,11 +97,21 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
     let is_spacious = area.height >= MIN_SPACIOUS_HEIGHT;
     // A third line is worth more than the outermost row of the diagram.
     let max_lines = if is_spacious { MAX_SENTENCE_LINES } else { (area.height / 4).max(MIN_SENTENCE_LINES) };
+    let max_lines = spare_lines(scene, query, lookup, area.height).map_or(max_lines, |spare| spare.min(max_lines));
     let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
     let height = to_u16(lines.len()).max(max_lines.min(RESERVED_SENTENCE_LINES));
     let (top, rest) = split_top(area, height);
     canvas.write_lines(padded(top), lines);
     rest
+}
+
+/// Returns the lines that are left beside the holders and the path of a successful query, if any are.
+fn spare_lines(scene: &Scene, query: &Query, lookup: &Lookup, height: u16) -> Option<u16> {
+    narration::brief_result(scene, query)?;
+    let rows = Rows::new(scene, query, lookup);
+    let notable_count = rows.peers.iter().filter(|row| row.importance >= Importance::Notable).count();
+    // A low diagram has no divider, which leaves a line for the folded peers.
+    height.checked_sub(to_u16(notable_count).saturating_add(LINES_WITHOUT_PEERS)).filter(|spare| *spare > 0)
 }
 
 /// Wraps the sentences about a lookup into one paragraph. Later sentences are left out if they do not fit whole.
@@ -121,7 +132,11 @@ pub(crate) fn sentence_lines(
     for sentence in narration::sentences(scene, query, lookup) {
         let content = format!("{} ", text::escape(&sentence.content));
         paragraph += &content;
-        if !sentences.is_empty() && text::wrap(paragraph.trim_end(), width.into()).len() > max_lines.into() {
+        if text::wrap(paragraph.trim_end(), width.into()).len() > max_lines.into() {
+            if sentences.is_empty() {
+                let brief = narration::brief_result(scene, query).map(|brief| text::escape(&brief).into_owned());
+                sentences.push(Span::styled(brief.unwrap_or(content), sentence.style));
+            }
             break;
         }
         sentences.push(Span::styled(content, sentence.style));

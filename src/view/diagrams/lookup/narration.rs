@@ -145,6 +145,28 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
     }
 }
 
+/// Returns a short headline for a `get` or `put` that had no surprises. The diagram names the nodes.
+pub(super) fn brief_result(scene: &Scene, query: &Query) -> Option<String> {
+    if !is_successful(query) || query.is_partly_observed() || scene.hides_holders() || breaks_rule(scene, query) {
+        return None;
+    }
+    let (action, holders): (String, Vec<&PeerId>) = match (query.kind, &query.values[..]) {
+        (Kind::Get, [found]) => {
+            (format!("Found {}", quote_value(query, &found.value)), found.holders.iter().flatten().collect())
+        }
+        (Kind::Put, _) => ("Stored".to_owned(), query.stored_at.iter().collect()),
+        _ => return None,
+    };
+    let is_intact = holders.iter().all(|peer| !query.is_attacker(peer) && !scene.has_stopped_since(peer, query));
+    (is_intact && !holders.is_empty()).then(|| format!("{action} on {}.", format_peer_count(holders.len())))
+}
+
+/// Returns a value in quotes, or the description of a signed record.
+fn quote_value(query: &Query, value: &[u8]) -> String {
+    let text = describe_record_value(&query.key, value, query.wall_clock_start);
+    if SignedValue::decode(&query.key, value).is_some() { text } else { format!("“{text}”") }
+}
+
 fn found_providers(scene: &Scene, query: &Query) -> String {
     let ranked = query.ranked_providers(scene.state);
     let providers: Vec<PeerId> = ranked.iter().map(|(_, peer)| *peer).collect();
@@ -173,10 +195,7 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
     let holders: Vec<PeerId> =
         query.best_holders().iter().map(|peer| peer.unwrap_or(scene.state.session.peer)).collect();
 
-    let mut text = describe_record_value(&query.key, value, query.wall_clock_start);
-    if SignedValue::decode(&query.key, value).is_none() {
-        text = format!("“{text}”");
-    }
+    let text = quote_value(query, value);
     let mut dissenters = query.values.iter().filter(|found| found.value != value).flat_map(|found| &found.holders);
     let conflict = if query.values.len() == 1 {
         ""

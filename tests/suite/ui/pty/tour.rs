@@ -190,3 +190,17 @@ mod slow {
         }
     }
 }
+
+#[test]
+fn readme_commands_show_every_holder_by_name_in_a_small_window() {
+    let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["demo"], &[]);
+    session.wait_for("You know only 25");
+    session.type_keys("put greeting hello\r");
+    session.wait_for("Done: ");
+    session.type_keys("get greeting\r");
+    session.wait_for("Live copies");
+    session.wait_for_screen("four holders in a tree with names", |screen| {
+        screen.matches("■ n").count() == 4 && screen.contains("hop 2") && screen.contains("Found “hello”")
+    });
+    session.terminate();
+}
