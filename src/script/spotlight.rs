@@ -11,7 +11,7 @@ pub enum Spotlight {
     Peers,
     Buckets,
     Queries,
-    /// The Queries pane, showing all demo nodes by their distance to the next query's key.
+    /// All panes, with the map around the next query's key in the Queries pane.
     Keyspace,
     /// The routing table, and the Queries pane showing how the distance to a few peers is computed.
     Xor,

@@ -7,10 +7,10 @@ impl Spotlight {
     /// Returns whether `pane` is highlighted.
     pub fn includes(self, pane: Pane) -> bool {
         match self {
-            Self::All => true,
+            Self::All | Self::Keyspace => true,
             Self::Peers => pane == Pane::Peers,
             Self::Buckets => pane == Pane::Buckets,
-            Self::Queries | Self::Keyspace | Self::Copies | Self::Hops => pane == Pane::Queries,
+            Self::Queries | Self::Copies | Self::Hops => pane == Pane::Queries,
             Self::Xor | Self::BucketsAndQueries | Self::Map | Self::Bucket(_) => pane != Pane::Peers,
             Self::PeersAndQueries => pane != Pane::Buckets,
         }

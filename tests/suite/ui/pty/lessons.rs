@@ -168,7 +168,9 @@ fn selected_node(screen: &str) -> &str {
 /// lesson waits only two seconds for a query to start.
 fn start_sybils(session: &mut Terminal, state: &ScriptState) {
     advance(session, state);
-    session.wait_for_screen("the sybils", |screen| screen.matches("▲n").count() == 4);
+    session.wait_for_screen("the sybils", |screen| {
+        screen.contains("demo, 204 nodes") && screen.contains("4 sybils") && screen.contains("▲ sybil")
+    });
 }
 
 /// Reads the number of running nodes from the header.
@@ -448,11 +450,11 @@ mod slow {
         session.wait_for("× stopped");
         play_until(&mut session, "Counting yours");
         session.type_line("1");
-        session.wait_for_screen("a newcomer without a copy", |screen| {
-            screen.lines().any(|line| ["#1", "□ no copy", "newcomer"].iter().all(|text| line.contains(text)))
+        session.wait_for_screen("the closest node without a copy", |screen| {
+            screen.split_once("◆ key").is_some_and(|(marks, _)| marks.trim_end().ends_with('□'))
         });
         play_until(&mut session, "hold the value again");
-        session.wait_for("Each of the 4 closest nodes has a copy.");
+        session.wait_for("is on all 4 of its closest");
         session.quit();
     }
 

@@ -35,7 +35,7 @@ const MAX_ANIMATION_BYTES: usize = 400_000;
 const KEYSTROKE_TIME: Duration = Duration::from_millis(55);
 /// How long the animation takes for a lookup. The real duration depends on the machine's load.
 const LOOKUP_TIME: Duration = Duration::from_secs(3);
-const FRAMES_PER_LOOKUP: u32 = 15;
+const FRAMES_PER_LOOKUP: u32 = 10;
 
 /// kadscope in a terminal with all colors.
 struct Explorer {
@@ -152,7 +152,7 @@ fn write_asset(name: &str, content: &str) {
 #[test]
 #[ignore = "writes to assets/"]
 fn readme_animation() {
-    let mut demo = Explorer::start_demo("200 --k 4 --latency 120ms", 120, 34);
+    let mut demo = Explorer::start_demo("200 --k 4 --latency 120ms", 140, 53);
     let mut animation = Animation::default();
     animation.push(demo.settled_screenshot(), Duration::from_millis(900));
 
@@ -160,12 +160,12 @@ fn readme_animation() {
     demo.film_lookup(&mut animation, "✓ put greeting:");
     animation.push(demo.settled_screenshot(), Duration::from_millis(1700));
 
-    demo.film_typing(&mut animation, "be n42");
-    demo.press("\r", "n42>");
+    demo.film_typing(&mut animation, "be n62");
+    demo.press("\r", "n62>");
     animation.push(demo.settled_screenshot(), Duration::from_millis(600));
 
     demo.film_typing(&mut animation, "get greeting");
-    demo.film_lookup(&mut animation, "The lookup ended");
+    demo.film_lookup(&mut animation, "Live copies");
     animation.push(demo.settled_screenshot(), Duration::from_secs(3));
     demo.quit();
 

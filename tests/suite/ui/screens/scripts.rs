@@ -72,11 +72,11 @@ fn each_quiz_hides_its_answer_in_all_panes() {
     for variable in ScriptVariable::ALL {
         let giveaways: &[&str] = match variable {
             ScriptVariable::Nodes => &["200 nodes", "200 running"],
-            ScriptVariable::K => &["k 20", "16/20", "20 of 100 in table", "20 closest"],
+            ScriptVariable::K => &["k 20", "16/20", "○ in your table", "20 closest"],
             ScriptVariable::Holders => &["stored on 20", "Stored on the 20", "held by you", "■"],
             ScriptVariable::Peers => &["87 peers", "87 in table", "Table 87", "16/20"],
-            ScriptVariable::Far => &["of 100 in table", "100 nodes", "nodes°"],
-            ScriptVariable::FarPeers => &["20/20+", "20 of 100 in table"],
+            ScriptVariable::Far => &["100 nodes", "nodes°"],
+            ScriptVariable::FarPeers => &["20/20+", "○ in your table"],
             ScriptVariable::Asked => &["By type"],
             // The query that this asks about has not started yet.
             ScriptVariable::Hops => &[],
@@ -235,7 +235,7 @@ fn show_directive_dims_other_panes() {
     assert_eq!(bright_panes(&showing("peers")), [Pane::Peers]);
     assert_eq!(bright_panes(&showing("buckets")), [Pane::Buckets]);
     assert_eq!(bright_panes(&showing("queries")), [Pane::Queries]);
-    assert_eq!(bright_panes(&showing("keyspace")), [Pane::Queries]);
+    assert_eq!(bright_panes(&showing("keyspace")), all);
     assert_eq!(bright_panes(&showing("xor")), [Pane::Buckets, Pane::Queries]);
     assert_eq!(bright_panes(&showing("buckets+queries")), [Pane::Buckets, Pane::Queries]);
     assert_eq!(bright_panes(&showing("peers+queries")), [Pane::Peers, Pane::Queries]);
