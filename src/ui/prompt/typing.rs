@@ -268,7 +268,8 @@ impl Ui {
                 self.open_page(Page::Copies { key: key.clone(), kind: *kind }, state, demo);
             }
             Command::Node(NodeCommand::Crawl(_)) => {
-                self.navigation.nodes.view = NodesView::Crawl;
+                // The map of a demo network has all nodes, whatever the crawl finds.
+                self.navigation.nodes.view = if demo.exists() { NodesView::Crawl } else { NodesView::Map };
                 self.navigation.focus_pane(Pane::Nodes);
             }
             Command::Demo(DemoCommand::Be { .. }) => self.navigation.close_node_pages(),
