@@ -2,11 +2,7 @@
 
 use std::borrow::Cow;
 
-use kadscope_engine::{
-    command::CommandSpec,
-    format::Message,
-    state::{DemoNetwork, notices::NoticeKind},
-};
+use kadscope_engine::{command::CommandSpec, format::Message, state::notices::NoticeKind};
 
 /// The commands that open a pane or page, each with the key that does the same.
 const PAGE_KEYS: [(&str, &str); 7] = [
@@ -61,11 +57,6 @@ pub(crate) fn notice_with_hint(notice: &NoticeKind) -> Message {
         _ => "",
     };
     notice.message() + hint
-}
-
-/// Returns the whole text of a notice for the screen.
-pub(crate) fn describe_notice(notice: &NoticeKind, demo: &DemoNetwork) -> String {
-    demo.render(&notice_with_hint(notice))
 }
 
 #[cfg(test)]

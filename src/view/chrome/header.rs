@@ -98,7 +98,7 @@ fn facts(scene: &Scene) -> Vec<Part> {
     let session = &state.session;
     let quiet = |priority: u8, text: String| part(priority, text, theme.quiet);
 
-    let mut facts = vec![part(0, names::with_claimed(scene, &session.peer), theme.strong)];
+    let mut facts = vec![part(0, names::short(scene, &session.peer), theme.strong)];
     if let Some(place) = ui.playback().and_then(|replay| replay.source_name.as_ref()) {
         facts.push(quiet(2, text::escape(place).into_owned()));
     }

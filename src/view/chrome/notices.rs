@@ -16,7 +16,7 @@ use crate::{
         Scene,
         widgets::{
             canvas::{Canvas, to_u16},
-            line,
+            line, names,
             notice::{marked_lines, notice_lines},
             text,
         },
@@ -55,7 +55,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 /// Wraps a notice into at most `max_lines` lines. If it is longer, its warning comes first, and it points to the log.
 fn fit_notice(scene: &Scene, message: &Message, tone: Tone, width: usize, max_lines: usize) -> Vec<Line<'static>> {
     let wrap = |message: &Message, line_count: usize| {
-        let text = scene.demo.render(message);
+        let text = names::render(scene, message);
         notice_lines(scene.theme, text::visible_prefix(&text, width, line_count), tone, width, line_count)
     };
     let whole = wrap(message, max_lines + 1);

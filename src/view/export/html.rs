@@ -11,7 +11,7 @@ use std::{collections::HashSet, fmt::Write as _, mem};
 
 use super::svg;
 use crate::{
-    ui::prompt::key_names::describe_notice,
+    ui::prompt::key_names::notice_with_hint,
     view::{
         Scene,
         chrome::card,
@@ -163,7 +163,7 @@ impl Page {
 
         let mut html = String::new();
         for notice in notices.into_iter().rev().filter(|notice| is_shown(notice, state)) {
-            html += &result_paragraph(notice.kind.tone(), &describe_notice(&notice.kind, scene.demo));
+            html += &result_paragraph(notice.kind.tone(), &scene.demo.render(&notice_with_hint(&notice.kind)));
         }
         if let Some(error) = &ui.prompt().error {
             html += &result_paragraph(Tone::Problem, &error.to_string());

@@ -10,7 +10,7 @@ use crate::{
         widgets::{
             canvas::to_u16,
             columns::{Column, Columns},
-            names,
+            names::{self, Label},
             page_writer::PageWriter,
             pulse, text,
         },
@@ -18,7 +18,7 @@ use crate::{
 };
 use kadscope_engine::{
     command::format_key,
-    dht::{Key, SignedValue, Timestamp},
+    dht::{Key, SignedValue, TAIL, Timestamp},
     event::{CopyStatus, PeerCopy, ProviderStatus, RecordKind},
     format::preview_value_with_limit,
     state::{
@@ -51,7 +51,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
 
     let last = &rounds.latest;
     let outcome = scene.state.queries.get(last.query).and_then(Query::format_result);
-    let outcome = outcome.map(|message| scene.demo.render(&message));
+    let outcome = outcome.map(|message| names::render(scene, &message));
     page.optional_field(
         "last round",
         outcome.map(|outcome| format!("{} · {outcome}", text::format_session_time(last.at))),
@@ -153,7 +153,9 @@ fn peer_columns<'a>(
 
     Columns::<(&PeerCopy, usize)>::new()
         .with(Column::text("rank"), |(_, rank), _| format!("#{rank}"))
-        .with(Column::text("peer").width(17), |(copy, _), _| names::full(scene, &copy.peer))
+        .with(Column::text("peer").width(17).up_to(TAIL + names::claims_width(scene)), |(copy, _), width| {
+            Label::full(scene, &copy.peer).fit(width)
+        })
         .with(Column::text("result").title(result_title).width(13), move |(copy, _), _| {
             Line::styled(mark(copy).label(rounds.kind), mark_span(scene, mark(copy)).style)
         })
@@ -229,7 +231,7 @@ fn write_providers(page: &mut PageWriter, scene: &Scene, round: &RoundResult) {
         };
         let status = Span::styled(text::escape(&check.describe()).into_owned(), style);
         let holder_count = round.copies.closest.iter().filter(|copy| copy.providers.contains(peer)).count();
-        let name = names::full(scene, peer);
+        let name = Label::full(scene, peer).fit(24);
         let padding = " ".repeat(24_usize.saturating_sub(text::width(&name)));
         let holders =
             Span::styled(format!("{holder_count:>3}/{:<4}", round.copies.response_count()), scene.theme.quiet);

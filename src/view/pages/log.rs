@@ -1,10 +1,10 @@
 //! The log page: the facts about this node that the header has no room for, and all notices.
 
 use crate::{
-    ui::{Row, lists::orders::NoticeColumn, prompt::key_names::describe_notice},
+    ui::{Row, lists::orders::NoticeColumn, prompt::key_names::notice_with_hint},
     view::{
         Scene,
-        widgets::{line, notice, page_writer::PageWriter, text},
+        widgets::{line, names, notice, page_writer::PageWriter, text},
     },
 };
 use kadscope_engine::{
@@ -36,7 +36,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
         let time = format!("{wall_clock}{:>1$}  ", text::format_session_time(notice.at), time_width - wall_clock.len());
         let lines = notice::notice_lines(
             scene.theme,
-            &describe_notice(&notice.kind, scene.demo),
+            &names::render(scene, &notice_with_hint(&notice.kind)),
             notice.kind.tone(),
             text_width,
             usize::MAX,
@@ -87,13 +87,13 @@ pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
         &format!("{} into the session{}", text::format_session_time(notice.at), date.unwrap_or_default()),
     );
     if let NoticeKind::QueryFinished { query, kind, target_name, .. } = &notice.kind {
-        let target_name = scene.demo.render(target_name);
+        let target_name = names::render(scene, target_name);
         page.field("about", &format!("query {query}, {} {target_name} (press Enter to open it)", kind.word()));
     }
     page.blank_line();
     page.lines.extend(notice::notice_lines(
         scene.theme,
-        &describe_notice(&notice.kind, scene.demo),
+        &names::render(scene, &notice_with_hint(&notice.kind)),
         notice.kind.tone(),
         page.width,
         usize::MAX,

@@ -93,7 +93,7 @@ fn write_actions(page: &mut PageWriter, scene: &Scene, id: PeerId) {
         page.paragraph("This is the selected node: your commands run on it.");
     } else if !actions.is_empty() && !ui.is_replay() && !ui.is_web_page() {
         page.line(Line::styled(
-            format!("  To query it for a key, type `ask {} KEY`.", names::short(scene, &id)),
+            format!("  To query it for a key, type `ask {} KEY`.", names::id(scene, &id)),
             theme.quiet,
         ));
     }
@@ -101,7 +101,7 @@ fn write_actions(page: &mut PageWriter, scene: &Scene, id: PeerId) {
 
 fn write_distance(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     let state = scene.state;
-    let name = names::short(scene, &id);
+    let name = names::id(scene, &id);
     let position = Position::from_peer(&id);
     let cpl = position.common_prefix(&state.position);
     let conclusion = if state.buckets.bucket_containing(&id).is_some() {
@@ -242,7 +242,7 @@ fn write_direct_queries(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
         page.paragraph("None yet. Use `ping`, `ask` or `table` to query this peer directly.");
     }
     for (command, time, result) in results {
-        page.field(&format!("{command}, {}", text::format_ago(time, now)), &scene.demo.render(&result));
+        page.field(&format!("{command}, {}", text::format_ago(time, now)), &names::render(scene, &result));
     }
 }
 

@@ -17,7 +17,7 @@ use crate::{
         widgets::{
             canvas::{self, to_u16},
             frame::Legend,
-            names,
+            names::{self, Label},
             page_writer::PageWriter,
             peer_status::{self, StatusLabel},
             text,
@@ -40,7 +40,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     let read = scene.state.remote_tables.get(owner);
     if let Some((at, reason)) = scene.state.remote_tables.failed_read(owner) {
         let at = text::format_session_time(*at);
-        let name = names::short(scene, owner);
+        let name = names::id(scene, owner);
         page.paragraph(&match read.map(|read| text::format_session_time(read.read_at)) {
             Some(before) => {
                 format!("Could not refresh the table at {at}: {reason}. Showing the table as of {before}.")
@@ -169,7 +169,7 @@ fn bucket_line(scene: &Scene, bucket: &Bucket, max_entries: usize, width: usize)
 fn entry_line(scene: &Scene, cpl: u16, entry: &RemoteEntry, is_new: bool, width: usize) -> Line<'static> {
     let status = StatusLabel::for_remote_entry(scene, &entry.peer).to_line();
     let padding = STATUS_WIDTH.saturating_sub(status.width());
-    let name = text::truncate(&names::full(scene, &entry.peer), NAME_WIDTH).into_owned();
+    let name = text::truncate(&Label::full(scene, &entry.peer).fit(NAME_WIDTH), NAME_WIDTH).into_owned();
     let gap = NAME_WIDTH.saturating_sub(text::width(&name));
 
     let mut spans = vec![Span::raw(format!(" {cpl:>3}  {name}{}", " ".repeat(gap)))];

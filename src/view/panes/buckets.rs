@@ -26,7 +26,8 @@ use crate::{
             layout::TABLE_OVERHEAD,
             line::{self, Part, part},
             list::{self, Overflow},
-            names, peer_status, text,
+            names::{self, Label},
+            peer_status, text,
         },
     },
 };
@@ -203,14 +204,21 @@ impl TableLayout {
     }
 }
 
-fn names_width(scene: &Scene, bucket: &Bucket) -> usize {
-    let widths = bucket.entries.iter().map(|entry| text::width(&names::short(scene, &entry.peer)) + text::width("●  "));
-    widths.sum::<usize>().saturating_sub(1)
+/// Returns the width of a bucket's peers if each of their names has `name_width` columns at most.
+fn names_width(scene: &Scene, bucket: &Bucket, name_width: usize) -> usize {
+    let names = bucket.entries.iter().map(|entry| Label::short(scene, &entry.peer).fit(name_width));
+    names.map(|name| text::width(&name) + text::width("●  ")).sum::<usize>().saturating_sub(1)
+}
+
+/// Returns the width to which the names of a bucket's peers are cut, so that they fit into `width` columns.
+fn name_width(scene: &Scene, bucket: &Bucket, width: usize) -> usize {
+    let widest = bucket.entries.iter().map(|entry| Label::short(scene, &entry.peer).width()).max().unwrap_or(0);
+    (0..=widest).rfind(|&name_width| names_width(scene, bucket, name_width) <= width).unwrap_or(0)
 }
 
 fn shows_names(scene: &Scene, bucket: &Bucket, width: usize) -> bool {
     let fits =
-        |bucket: &Bucket| bucket.entries.len() * text::width("● n1") <= width && names_width(scene, bucket) <= width;
+        |bucket: &Bucket| bucket.entries.len() * text::width("● n1") <= width && names_width(scene, bucket, 0) <= width;
     // Beside a few names, a small bucket that is full would look like the emptier one.
     if scene.state.session.k <= MAX_SPACED_SLOTS { scene.state.buckets.iter().all(fits) } else { fits(bucket) }
 }
@@ -218,7 +226,8 @@ fn shows_names(scene: &Scene, bucket: &Bucket, width: usize) -> bool {
 /// Returns the width of the column of peers, which grows up to `room` if that lets a bucket show names.
 fn peers_width(scene: &Scene, room: usize) -> usize {
     let named = scene.state.buckets.iter().filter(|bucket| shows_names(scene, bucket, room));
-    named.map(|bucket| names_width(scene, bucket)).fold(slots_width(scene.state.session.k).min(room), usize::max)
+    let widths = named.map(|bucket| names_width(scene, bucket, name_width(scene, bucket, room)));
+    widths.fold(slots_width(scene.state.session.k).min(room), usize::max)
 }
 
 /// Returns the columns that `k` slots take at full size.
@@ -359,11 +368,13 @@ fn slots(scene: &Scene, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<
         .collect();
     if let Some(bucket) = bucket.filter(|bucket| shows_names(scene, bucket, width)) {
         let mut spans = Vec::new();
+        let name_width = name_width(scene, bucket, width);
         for (glyph, entry) in glyphs.into_iter().zip(&bucket.entries) {
-            spans.extend([glyph, Span::raw(format!(" {}", names::short(scene, &entry.peer))), Span::raw(" ")]);
+            let name = Label::short(scene, &entry.peer).fit(name_width);
+            spans.extend([glyph, Span::raw(format!(" {name}")), Span::raw(" ")]);
         }
         spans.pop();
-        spans.push(Span::raw(" ".repeat(width - names_width(scene, bucket))));
+        spans.push(Span::raw(" ".repeat(width - names_width(scene, bucket, name_width))));
         return spans;
     }
 

@@ -17,7 +17,7 @@ use crate::{
             frame::{self, Legend, Searched},
             layout::TABLE_OVERHEAD,
             line::{Part, part},
-            names::demo_name_width,
+            names::{self, demo_name_width},
             peer_status::{self, StatusLabel, dialable_address},
             pulse, text,
         },
@@ -268,7 +268,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         .with(Column::text("peer").sorts(sort, PeerColumn::Name).width(name_width).up_to(name_width + 1), |row, _| {
             let is_active = active_peers.contains(&row.id) || has_request_in_flight(scene, &row.id);
             let style = if is_active { theme.active.patch(theme.strong) } else { Style::new() };
-            Line::styled(crate::view::widgets::names::short(scene, &row.id), style)
+            Line::styled(names::id(scene, &row.id), style)
         })
         .with(Column::text("name").width(claimed_width).only_if(claimed_width > 0), |row, _| row.peer?.name.clone())
         .with(Column::text("ID").width(TAIL).up_to(TAIL + 1).only_if(is_demo && is_detailed), |row, _| {
@@ -451,7 +451,7 @@ fn diagnose(scene: &Scene) -> Option<String> {
     let firewall = state.firewall_diagnosis().map(|diagnosis| diagnosis.to_string());
     firewall
         .or_else(|| state.explain_own_loopback().filter(|_| !state.peers.is_empty()))
-        .or_else(|| state.explain_loopback_peer().map(|message| scene.demo.render(&message)))
+        .or_else(|| state.explain_loopback_peer().map(|message| names::render(scene, &message)))
 }
 
 fn why_empty(scene: &Scene) -> String {

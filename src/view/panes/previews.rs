@@ -78,7 +78,7 @@ fn draw_records(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let key = |record: &RecordEntry| state.key_label(&record.identity.key);
     let origin = |record: &RecordEntry| match record.identity.provider().or(record.publisher).or(record.sender()) {
         Some(peer) if peer == state.session.peer => "you".to_owned(),
-        Some(peer) => names::with_claimed(scene, &peer),
+        Some(peer) => names::short(scene, &peer),
         None => String::new(),
     };
     let widest = |format: &dyn Fn(&RecordEntry) -> String| {
@@ -106,7 +106,8 @@ fn draw_requests(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return;
     }
 
-    let table = padded(Rect { width: inside.width.min(MAX_REQUESTS_WIDTH), ..inside });
+    let max_width = MAX_REQUESTS_WIDTH + to_u16(names::claims_width(scene));
+    let table = padded(Rect { width: inside.width.min(max_width), ..inside });
     draw_table(canvas, table, scene, &request_status::columns(scene, PeerNames::Shown), &rows);
     canvas.dim(table, scene.theme);
 }

@@ -24,7 +24,8 @@ use crate::{
             columns::{Column, Columns, KeyText},
             frame::{self, Legend, Searched},
             line::{self, Part, part},
-            names, text,
+            names::{self, Label},
+            text,
         },
     },
 };
@@ -172,6 +173,7 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
     let Scene { state, now, .. } = *scene;
     let neighbors = Neighbors::new(state);
     let short_name = |peer: PeerId| names::short(scene, &peer);
+    let claims_width = names::claims_width(scene);
     let sort = if scene.ui.top_page().is_none() { scene.ui.orders().records } else { Sort::default() };
     Columns::<&RecordEntry>::styled(|record| record_style(scene, record))
         .with(Column::text("key").sorts(sort, RecordColumn::Key).width(10).up_to(max_key_width), |record, _| {
@@ -188,17 +190,17 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
                 .pinned_if(sort.column == RecordColumn::Size),
             |record, _| record.identity.provider().is_none().then(|| format!("{} B", record.size)),
         )
-        .with(Column::text("origin").width(18).up_to(22), |record, width| {
+        .with(Column::text("origin").width(18 + claims_width).up_to(22 + claims_width), |record, width| {
             let origin = if let Some(replacement) = &record.replacement {
-                Span::styled(format!("replaced by {}", short_name(replacement.publisher)), scene.theme.bad)
+                Span::styled(format!("replaced by {}", short_name(replacement.publisher)), scene.theme.active)
             } else {
                 let origin = format_record_origin(record.origin(), record.sender().map(short_name).as_deref());
                 Span::styled(origin, record_style(scene, record))
             };
             line::truncate(origin.into(), width)
         })
-        .with(Column::text("publisher").width(10).up_to(12).only_if(!has_detail), |record, _| {
-            record.publisher.map(short_name)
+        .with(Column::text("publisher").width(10).up_to(12 + claims_width).only_if(!has_detail), |record, width| {
+            record.publisher.map(|peer| Label::short(scene, &peer).fit(width))
         })
         .with(Column::text("rank").width(10).up_to(11).only_if(!has_detail), |record, _| {
             neighbors.format_rank(&record.identity.key)
@@ -327,8 +329,7 @@ fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
             replaced_by =
                 state.records.replacement_for(removed).map(|arrival| arrival.sender.unwrap_or(state.session.peer));
         }
-        let replaced_by = replaced_by
-            .map(|peer| if peer == state.session.peer { "you".to_owned() } else { names::short(scene, &peer) });
+        let replaced_by = replaced_by.map(|peer| names::short_or_you(scene, &peer));
         let description = format_removal(
             &subject,
             removed.reason,

@@ -1,47 +1,124 @@
 //! The names of peers on the screen.
 
+use std::fmt;
+
+use super::text;
 use crate::view::Scene;
 use kadscope_engine::{
     dht::{PeerId, short_id},
-    format::{format_peer_count, list_names},
+    format::{Message, format_peer_count, list_names},
     state::Query,
 };
 
 /// A sentence lists at most this many peers by name, and otherwise gives their number.
 pub(crate) const MAX_NAMED: usize = 4;
+/// A claimed name is left out rather than cut to fewer columns than this.
+const MIN_CLAIM_WIDTH: usize = 4;
+/// A long name takes no more than this from the other columns of a table.
+const MAX_CLAIMS_WIDTH: usize = 11;
+/// A column gets its width from the names of this many peers, so that a frame costs the same in any network.
+const MAX_MEASURED_PEERS: usize = 256;
 
-/// Returns a peer's demo node name, if any, and the end of its peer ID. The local node is marked as such.
-pub(crate) fn full(scene: &Scene, peer: &PeerId) -> String {
-    let name = full_unmarked(scene, peer);
-    if *peer == scene.state.session.peer { format!("{name} (this node)") } else { name }
+/// What the screen calls a peer, such as `n7`, `YAFq56` or `YAFq56 (carol)`.
+///
+/// Any peer can claim any name, so the ID comes first and is never cut off.
+#[derive(Clone, Debug)]
+pub(crate) struct Label {
+    pub(crate) id: String,
+    pub(crate) claim: Option<String>,
 }
 
-/// Returns a peer's demo node name, if any, and the end of its peer ID.
-pub(crate) fn full_unmarked(scene: &Scene, peer: &PeerId) -> String {
-    match scene.demo.label(peer) {
-        Some(name) => format!("{name} {}", short_id(peer)),
-        None => short_id(peer),
+impl Label {
+    /// Identifies a peer by its [`id`].
+    pub(crate) fn short(scene: &Scene, peer: &PeerId) -> Self {
+        Self { id: id(scene, peer), claim: claim(scene, peer).map(str::to_owned) }
+    }
+
+    /// Like [`Self::short`], but calls this node "you".
+    pub(crate) fn short_or_you(scene: &Scene, peer: &PeerId) -> Self {
+        if *peer == scene.state.session.peer {
+            return Self { id: "you".to_owned(), claim: None };
+        }
+        Self::short(scene, peer)
+    }
+
+    /// Identifies a peer by the name of its demo node, if any, and the end of its peer ID.
+    pub(crate) fn full_unmarked(scene: &Scene, peer: &PeerId) -> Self {
+        let id = match scene.demo.label(peer) {
+            Some(name) => format!("{name} {}", short_id(peer)),
+            None => short_id(peer),
+        };
+        Self { id, claim: claim(scene, peer).map(str::to_owned) }
+    }
+
+    /// Like [`Self::full_unmarked`], but marks this node as such.
+    pub(crate) fn full(scene: &Scene, peer: &PeerId) -> Self {
+        let label = Self::full_unmarked(scene, peer);
+        if *peer == scene.state.session.peer {
+            return Self { id: format!("{} (this node)", label.id), claim: None };
+        }
+        label
+    }
+
+    pub(crate) fn width(&self) -> usize {
+        text::width(&self.id) + self.claim.as_deref().map_or(0, claim_width)
+    }
+
+    /// Returns the ID with as much of the claimed name as fits into `width` columns.
+    pub(crate) fn fit(&self, width: usize) -> String {
+        let room = width.saturating_sub(text::width(&self.id) + claim_width(""));
+        match &self.claim {
+            Some(claim) if room >= text::width(claim).min(MIN_CLAIM_WIDTH) => {
+                format!("{} ({})", self.id, text::truncate(claim, room))
+            }
+            _ => self.id.clone(),
+        }
     }
 }
 
-/// Returns the shortest name of a peer: that of its demo node, or else the end of its peer ID.
-pub(crate) fn short(scene: &Scene, peer: &PeerId) -> String {
+impl fmt::Display for Label {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.fit(usize::MAX))
+    }
+}
+
+/// Returns the name that a peer has given itself with `--name`.
+fn claim<'a>(scene: &Scene<'a>, peer: &PeerId) -> Option<&'a str> {
+    if *peer == scene.state.session.peer {
+        return scene.state.name.as_deref();
+    }
+    let as_peer = scene.state.peers.get(peer).and_then(|peer| peer.name.as_deref());
+    as_peer.or_else(|| scene.demo.guests.get(peer)?.name.as_deref())
+}
+
+fn claim_width(claim: &str) -> usize {
+    text::width(claim) + " ()".len()
+}
+
+/// Returns how much wider a column of peers has to be to show their claimed names.
+pub(crate) fn claims_width(scene: &Scene) -> usize {
+    let peers = scene.state.peers.iter().take(MAX_MEASURED_PEERS);
+    peers.filter_map(|peer| peer.name.as_deref()).map(claim_width).max().unwrap_or(0).min(MAX_CLAIMS_WIDTH)
+}
+
+/// Returns what a command calls a peer: the name of its demo node, or else the end of its peer ID.
+pub(crate) fn id(scene: &Scene, peer: &PeerId) -> String {
     scene.demo.short_name(peer)
 }
 
-/// Returns the short name, followed by the one that the node claims. The ID comes first, so that it is never cut off.
-pub(crate) fn with_claimed(scene: &Scene, peer: &PeerId) -> String {
-    let state = scene.state;
-    let claimed = if *peer == state.session.peer {
-        state.name.as_deref()
-    } else {
-        state.peers.get(peer).and_then(|peer| peer.name.as_deref())
-    };
-    let short = short(scene, peer);
-    match claimed {
-        Some(claimed) => format!("{short} ({claimed})"),
-        None => short,
-    }
+/// Returns the text of [`Label::short`].
+pub(crate) fn short(scene: &Scene, peer: &PeerId) -> String {
+    Label::short(scene, peer).to_string()
+}
+
+/// Returns the text of [`Label::full`].
+pub(crate) fn full(scene: &Scene, peer: &PeerId) -> String {
+    Label::full(scene, peer).to_string()
+}
+
+/// Returns the text of a message, with a label for each peer that it mentions.
+pub(crate) fn render(scene: &Scene, message: &Message) -> String {
+    message.with_names(|peer| Some(short(scene, peer)))
 }
 
 /// Returns the short names of up to `limit` peers, and the number of the others.
@@ -69,10 +146,10 @@ pub(crate) fn demo_name_width(scene: &Scene) -> usize {
 
 /// Returns the short name of a peer, or "you" for this node.
 pub(crate) fn short_or_you(scene: &Scene, peer: &PeerId) -> String {
-    if *peer == scene.state.session.peer { "you".to_owned() } else { short(scene, peer) }
+    Label::short_or_you(scene, peer).to_string()
 }
 
 /// Returns the key or the peer that a query looks for.
 pub(crate) fn target(scene: &Scene, query: &Query) -> String {
-    scene.demo.render(&scene.state.target_label(query))
+    render(scene, &scene.state.target_label(query))
 }

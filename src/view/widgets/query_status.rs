@@ -40,7 +40,7 @@ pub(crate) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
 pub(crate) fn outcome(scene: &Scene, query: &Query) -> String {
     match &query.verdict {
         Some(verdict) => {
-            text::escape(&(scene.demo.render(&verdict.text) + &query.late_responses_suffix())).into_owned()
+            text::escape(&(names::render(scene, &verdict.text) + &query.late_responses_suffix())).into_owned()
         }
         None if query.requests == 0 && query.finished.is_none() => "starting…".to_owned(),
         None => summary(scene, query),
@@ -89,7 +89,7 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
 
 fn short_result(scene: &Scene, query: &Query) -> String {
     let Some(verdict) = &query.verdict else { return "ended".to_owned() };
-    let first_statement = || scene.demo.render(&verdict.text.opening_clause());
+    let first_statement = || names::render(scene, &verdict.text.opening_clause());
     let lacks_quorum = query.kind == Kind::Get && verdict.code == OutcomeCode::QuorumMissed && !query.values.is_empty();
     let has_result = verdict.is_ok() || lacks_quorum;
     if !has_result || query.finished_before_attach() || query.is_partly_observed() {

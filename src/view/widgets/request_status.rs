@@ -6,7 +6,8 @@ use ratatui::text::{Line, Span};
 
 use super::{
     columns::{Column, Columns, KeyText},
-    names, text,
+    names::{self, Label},
+    text,
 };
 use crate::{ui::lists::requests::ListedRequest, view::Scene};
 use kadscope_engine::{
@@ -28,6 +29,7 @@ pub(crate) enum PeerNames {
 /// Returns the columns of a list of requests.
 pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Columns<'a, ListedRequest<'a>> {
     let theme = scene.theme;
+    let max_peer_width = TAIL + 1 + names::claims_width(scene);
     Columns::<ListedRequest>::new()
         .with(Column::text("when").width(11), move |request, _| {
             Line::styled(text::format_ago(request.at(), scene.now), theme.quiet)
@@ -36,9 +38,10 @@ pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Column
             ListedRequest::In(_) => Line::styled("←", theme.accent),
             ListedRequest::Out(_) => Line::styled("→", theme.good),
         })
-        .with(Column::text("peer").width(TAIL).up_to(TAIL + 1).only_if(peer_names == PeerNames::Shown), |request, _| {
-            names::short(scene, request.peer())
-        })
+        .with(
+            Column::text("peer").width(TAIL).up_to(max_peer_width).only_if(peer_names == PeerNames::Shown),
+            |request, width| Label::short(scene, request.peer()).fit(width),
+        )
         .with(Column::text("type").width(13).up_to(14), |request, _| request.kind().word())
         .with(Column::text("key").width(9).up_to(24), |request, _| format_request_key(scene, *request).map(KeyText))
         .with(Column::text("result").width(13).fill(), |request, width| {

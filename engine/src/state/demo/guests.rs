@@ -150,6 +150,10 @@ impl Guests {
         self.by_id.iter()
     }
 
+    pub fn get(&self, peer: &PeerId) -> Option<&Guest> {
+        self.by_id.get(peer)
+    }
+
     pub fn contains(&self, peer: &PeerId) -> bool {
         self.by_id.contains_key(peer)
     }

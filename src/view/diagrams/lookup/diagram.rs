@@ -39,7 +39,8 @@ use crate::{
             canvas::{Canvas, split_top, to_u16},
             columns::sorted_title,
             frame::Legend,
-            names, text,
+            names::{self, Label},
+            text,
         },
     },
 };
@@ -159,6 +160,7 @@ impl<'a> Diagram<'a> {
             } else {
                 TAIL.max(names::demo_name_width(scene))
             },
+            label_width: shown().map(|row| Label::short(scene, &row.id).width()).max().unwrap_or(0),
             result_width: statuses.map(|status| text::width(&status.words)).fold(MIN_RESULT_WIDTH, usize::max),
             hash_groups,
             essential_hash_groups: if guess.is_some() { hash_groups } else { 0 },
@@ -172,7 +174,7 @@ impl<'a> Diagram<'a> {
         };
         let mut layout = Layout::diagram(needs, size.width.into());
         if ui.lookup_view() == LookupView::Timeline {
-            layout = layout.into_timeline(needs.name_width, size.width.into());
+            layout = layout.into_timeline(size.width.into());
         }
 
         let counts_by_cpl =
@@ -344,7 +346,7 @@ impl<'a> Diagram<'a> {
         let is_choice = self.guess.is_some_and(|guess| guess.choices.contains(&row.id));
         let style = if mark == Mark::Unused && is_choice { Style::new() } else { mark.style(theme) };
         let style = if self.rows.path.contains(&row.id) { style.patch(theme.strong) } else { style };
-        let name = names::short(scene, &row.id);
+        let name = Label::short(scene, &row.id).fit(layout.name_width);
         let label = format!("{} {name} ", mark.glyph());
 
         let Some(peer) = row.peer else {
@@ -356,7 +358,7 @@ impl<'a> Diagram<'a> {
             return;
         };
 
-        let referrer = peer.referrer.map(|referrer| names::short(scene, &referrer));
+        let referrer = peer.referrer.map(|referrer| names::id(scene, &referrer));
         let referrer_style = if mark == Mark::Unused { theme.quiet } else { Style::new() };
         let hop = usize::from(peer.depth) + 1;
         match layout.tree {
@@ -376,7 +378,7 @@ impl<'a> Diagram<'a> {
                 Some(mark) => mark.style(theme),
                 None => referrer_style,
             };
-            pen.left(&layout.chain, &names::short(scene, &start), style);
+            pen.left(&layout.chain, &names::id(scene, &start), style);
         }
         if layout.bars.len() > 1 {
             pen.print(layout.bars.start, &self.bars.spans(peer, mark, layout.bars.len() - 1));
@@ -410,7 +412,7 @@ impl<'a> Diagram<'a> {
         let name = match query.kind {
             Kind::Bootstrap if query.lookups.len() > 1 => format!("random key {}", query.lookups.len() - 1),
             Kind::Bootstrap => "this node's ID".to_owned(),
-            _ if query.target_peer.is_some() => scene.demo.render(&query.format_target()),
+            _ if query.target_peer.is_some() => names::render(scene, &query.format_target()),
             _ => format!("“{}”", truncate_chars(&scene.state.key_label(&query.key), MAX_KEY_CHARS)),
         };
         let badge = " ◆ key ";

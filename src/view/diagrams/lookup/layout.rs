@@ -30,6 +30,8 @@ pub(super) struct Needs {
     /// This is 0 if the hops are not worth showing.
     pub(super) hops: usize,
     pub(super) name_width: usize,
+    /// The width of the names together with those that peers claim.
+    pub(super) label_width: usize,
     pub(super) result_width: usize,
     pub(super) hash_groups: usize,
     /// How many of those groups matter more than any other column. In a guess, all of them do.
@@ -42,6 +44,8 @@ pub(super) struct Needs {
 /// The range of each column, including the blank after it. A column that is left out is empty.
 #[derive(Clone, Debug)]
 pub(super) struct Layout {
+    /// The room for the name of a peer, in whichever column it is.
+    pub(super) name_width: usize,
     pub(super) rank: Range<usize>,
     pub(super) hash: Range<usize>,
     pub(super) count: Range<usize>,
@@ -73,11 +77,26 @@ impl Budget {
 }
 
 impl Layout {
+    /// Gives the claimed names as much room as the columns that explain the lookup can spare.
     pub(super) fn diagram(needs: Needs, width: usize) -> Self {
+        let plain = Self::with_name_width(needs, needs.name_width, width);
+        let name_widths = (needs.name_width + 1..=needs.label_width).rev();
+        let mut wider = name_widths.map(|name_width| Self::with_name_width(needs, name_width, width));
+        wider.find(|layout| layout.result.end <= width && layout.explains_as_much_as(&plain)).unwrap_or(plain)
+    }
+
+    fn explains_as_much_as(&self, other: &Self) -> bool {
+        let columns = |layout: &Self| {
+            [layout.tree.is_none(), layout.hash.is_empty(), layout.via.is_empty(), layout.chain.is_empty()]
+        };
+        columns(self) == columns(other) && self.result.len() >= other.result.len()
+    }
+
+    fn with_name_width(needs: Needs, name_width: usize, width: usize) -> Self {
         let via_width = needs.name_width + 1;
         let compact = TreeColumns::compact(needs.hops);
         let room = width.saturating_sub(NARROW_RANK_WIDTH + MIN_RESULT_WIDTH);
-        let name = "● ".chars().count() + via_width;
+        let name = "● ".chars().count() + name_width + 1;
         let has_tree = needs.hops > 0 && name + compact.width() + hashes::MIN_GROUPS * GROUP_WIDTH <= room;
         let hop = if has_tree || needs.hops == 0 { 0 } else { HOP_WIDTH };
         let mut budget = Budget(room.saturating_sub(name + if has_tree { compact.width() } else { hop }));
@@ -90,8 +109,7 @@ impl Layout {
 
         // A tree with names needs no column of names.
         let freed = name + compact.width();
-        let forms =
-            [TreeColumns::named(needs.hops, needs.name_width), TreeColumns::tight(needs.hops, needs.name_width)];
+        let forms = [TreeColumns::named(needs.hops, name_width), TreeColumns::tight(needs.hops, name_width)];
         let named = forms.into_iter().find(|form| has_tree && form.width() <= budget.0 + freed);
         if let Some(named) = named {
             budget.0 = budget.0 + freed - named.width();
@@ -120,6 +138,7 @@ impl Layout {
             end - width..end
         };
         Self {
+            name_width,
             rank: next(rank),
             hash: next(hash),
             count: next(count),
@@ -141,8 +160,8 @@ impl Layout {
     }
 
     /// Replaces the middle columns of a diagram by names and bars.
-    pub(super) fn into_timeline(self, name_width: usize, width: usize) -> Self {
-        let name = self.count.end..self.count.end + name_width + "● ".chars().count() + 1;
+    pub(super) fn into_timeline(self, width: usize) -> Self {
+        let name = self.count.end..self.count.end + self.name_width + "● ".chars().count() + 1;
         let room = width.saturating_sub(name.end + self.result.len());
         let took_width = if room >= 2 * MIN_BARS_WIDTH + TOOK_WIDTH { TOOK_WIDTH } else { 0 };
         let bars = name.end..name.end + room - took_width;

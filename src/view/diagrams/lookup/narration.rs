@@ -109,7 +109,7 @@ fn outcome_sentence(scene: &Scene, query: &Query) -> String {
         return as_sentence(&query_status::outcome(scene, query));
     };
 
-    let as_text = |part: Message| escape(&scene.demo.render(&part)).into_owned();
+    let as_text = |part: Message| escape(&names::render(scene, &part)).into_owned();
     let opening = as_text(verdict.text.opening_clause());
     // A result that starts with a value must keep its case.
     let starts_with_value = query.kind == Kind::Get && !query.values.is_empty() && !query.outcome.unseen;

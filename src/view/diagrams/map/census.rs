@@ -10,7 +10,10 @@ use crate::{
     ui::{ClickTarget, Pane, Row},
     view::{
         Scene,
-        widgets::{frame, names},
+        widgets::{
+            frame,
+            names::{self, Label},
+        },
     },
 };
 use kadscope_engine::{
@@ -257,7 +260,7 @@ impl<'a> Census<'a> {
         };
         let node = Node {
             mark,
-            name: names::short_or_you(scene, &peer),
+            name: Label::short_or_you(scene, &peer),
             prominence,
             is_selected: self.selected_peer() == Some(peer),
             on_click: (!is_this_node).then(|| select(self.pane, peer)),

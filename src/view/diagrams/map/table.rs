@@ -55,7 +55,7 @@ pub(crate) fn draw_remote_table(
     buckets: &Buckets,
 ) -> Legend {
     let source = if scene.demo.exists() { Source::Demo } else { Source::None };
-    let center = Center::Peer(names::short(scene, owner));
+    let center = Center::Peer(names::id(scene, owner));
     let census = Census::new(scene, source, center, Position::from_peer(owner), Pane::Peers);
     draw_tree(canvas, area, scene, &add_entries(scene, census, buckets, Mark::InRemoteTable))
 }

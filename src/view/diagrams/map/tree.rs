@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::mark::Mark;
 use crate::ui::ClickTarget;
+use crate::view::widgets::names::Label;
 use kadscope_engine::dht::{Distance, Position};
 
 /// In a network up to this size, every node has its name on the map.
@@ -55,7 +56,7 @@ pub(super) struct Level {
 #[derive(Clone, Debug)]
 pub(super) struct Node {
     pub(super) mark: Mark,
-    pub(super) name: String,
+    pub(super) name: Label,
     pub(super) prominence: Prominence,
     pub(super) is_selected: bool,
     pub(super) on_click: Option<ClickTarget>,

@@ -26,7 +26,7 @@ pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, id: &PeerId, 
         return Vec::new();
     };
     let width = usize::from(width).saturating_sub(text::width(INDENT));
-    let name = names::short(scene, id);
+    let name = names::id(scene, id);
     let operands = [
         Operand { name: "key", position: lookup.target },
         Operand { name: &name, position: scene.state.peers.position(id) },

@@ -42,7 +42,7 @@ pub(super) fn detail(scene: &Scene, peer: &Peer, width: u16) -> Detail {
     page.answer(&membership::answer(scene, &peer.id));
 
     page.heading("Distance");
-    let name = names::short(scene, &peer.id);
+    let name = names::id(scene, &peer.id);
     let operands =
         [Operand { name: "you", position: scene.state.position }, Operand { name: &name, position: peer.position }];
     page.lines.extend(xor::lines(scene.theme, operands, &format!("so bucket #{}", peer.cpl), page.width));
@@ -66,7 +66,7 @@ pub(super) fn detail(scene: &Scene, peer: &Peer, width: u16) -> Detail {
 fn title(scene: &Scene, peer: &Peer) -> Vec<Part> {
     let theme = scene.theme;
     let mut title = vec![
-        part(0, format!("Peer {}", names::with_claimed(scene, &peer.id)), theme.strong_accent),
+        part(0, format!("Peer {}", names::short(scene, &peer.id)), theme.strong_accent),
         Part { priority: 1, spans: StatusLabel::for_peer(scene, &peer.id).to_line().spans },
     ];
     if !peer.is_foreign_server

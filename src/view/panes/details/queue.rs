@@ -46,7 +46,7 @@ pub(super) fn format_time_left(scene: &Scene, pending: &PendingPeer) -> String {
 fn name_line(scene: &Scene, peer: &PeerId) -> Line<'static> {
     let label = StatusLabel::for_peer(scene, peer);
     let style = if peer_status::status(scene, peer) == PeerStatus::Unreachable { label.style } else { Style::new() };
-    Line::from(vec![label.to_glyph(), Span::styled(format!(" {}", names::short(scene, peer)), style)])
+    Line::from(vec![label.to_glyph(), Span::styled(format!(" {}", names::id(scene, peer)), style)])
 }
 
 pub(super) struct Queue<'a> {
@@ -75,7 +75,7 @@ impl<'a> Queue<'a> {
             // A recording can claim any k.
             slot_count: scene.state.session.k.min(width).max(entries.len()).max(1),
             width,
-            name_width: peers.map(|peer| 2 + names::short(scene, peer).len()).fold(text::width(FREE_SLOT), usize::max),
+            name_width: peers.map(|peer| 2 + names::id(scene, peer).len()).fold(text::width(FREE_SLOT), usize::max),
         }
     }
 

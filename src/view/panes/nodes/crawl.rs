@@ -17,7 +17,8 @@ use crate::{
             frame::{self, Searched},
             line::{Part, part},
             list::Overflow,
-            names, text,
+            names::{self, Label},
+            text,
         },
     },
 };
@@ -92,7 +93,10 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl, craw
         |crawled: &&CrawledPeer| if crawled.reachability.is_reached() { Style::new() } else { scene.theme.quiet };
 
     Columns::<&CrawledPeer>::styled(row_style)
-        .with(Column::text("peer").width(name_width), |crawled, _| names::full_unmarked(scene, &crawled.peer))
+        .with(
+            Column::text("peer").width(name_width).up_to(name_width + names::claims_width(scene)),
+            |crawled, width| Label::full_unmarked(scene, &crawled.peer).fit(width),
+        )
         .with(Column::text("reached").sorts(sort, CrawlColumn::Reachability).width(13), |crawled, _| {
             reach_label(scene, crawl, crawled)
         })

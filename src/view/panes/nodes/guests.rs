@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 use ratatui::text::{Line, Span};
 
 use super::{Scene, are_stats_known};
-use crate::view::widgets::text;
+use crate::view::widgets::{names, text};
 use kadscope_engine::{
-    dht::{PeerId, short_id},
+    dht::PeerId,
     format::{format_omitted, pluralize},
     state::demo::guests::Guest,
 };
@@ -42,7 +42,7 @@ fn guest_line(scene: &Scene, peer: &PeerId, guest: &Guest, width: usize) -> Line
     let peer_agent = scene.state.peers.get(peer).and_then(|peer| peer.agent.as_deref());
     let agent = guest.agent.as_deref().or(peer_agent);
 
-    let mut parts = vec![short_id(peer)];
+    let mut parts = vec![names::short(scene, peer)];
     if !scene.ui.is_presenting() {
         if let Some(agent) = agent {
             parts.push(agent.to_owned());

@@ -201,7 +201,7 @@ fn draw_xor_examples(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let mut lines = Vec::new();
     for bucket in examples.into_iter().filter_map(|index| buckets.get(index)) {
         let Some(entry) = bucket.entries.first() else { continue };
-        let name = names::short(scene, &entry.peer);
+        let name = names::id(scene, &entry.peer);
         let operands = [
             Operand { name: "you", position: state.position },
             Operand { name: &name, position: state.peers.position(&entry.peer) },

@@ -137,7 +137,7 @@ fn activity_line(scene: &Scene, activity: &Activity, width: usize) -> Line<'stat
     let (arrow_style, style) =
         if is_new { (theme.active, theme.active.patch(theme.strong)) } else { (theme.accent, Style::new()) };
 
-    let description = format!("{} {}", names::with_claimed(scene, &activity.peer), activity.predicate);
+    let description = format!("{} {}", names::short(scene, &activity.peer), activity.predicate);
     let mut line = Line::from(vec![Span::styled("← ", arrow_style), Span::styled(description, style)]);
     let age = text::format_ago(activity.at, scene.now);
     if line.width() + 2 + age.len() <= width {

@@ -4,7 +4,7 @@ use ratatui::text::{Line, Span};
 
 use crate::view::{
     Scene,
-    widgets::{frame::Legend, line, names, page_writer::PageWriter, peer_status, text},
+    widgets::{frame::Legend, line, names::Label, page_writer::PageWriter, peer_status, text},
 };
 use kadscope_engine::{
     command::format_key,
@@ -78,8 +78,12 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     mark_lost_copies(scene, query, record, &mut copies);
     let position = key.position();
     copies.sort_by_cached_key(|copy| state.peers.position(&copy.peer).distance(&position));
+    let name_width = copies.iter().map(|copy| Label::short(scene, &copy.peer).width()).max().unwrap_or(0);
+    let name_width = name_width.min(page.width / 2).max(TAIL);
     let cell = |copy: &SeenCopy| {
-        Line::from(vec![copy.status.glyph(scene), Span::raw(format!(" {:TAIL$}", names::short(scene, &copy.peer)))])
+        let name = Label::short(scene, &copy.peer).fit(name_width);
+        let padding = " ".repeat(name_width.saturating_sub(text::width(&name)));
+        Line::from(vec![copy.status.glyph(scene), Span::raw(format!(" {name}{padding}"))])
     };
     if copies.len() <= MAX_ROWS {
         for copy in &copies {
@@ -88,7 +92,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
             page.line(line::truncate(row, page.width));
         }
     } else {
-        page.lines.extend(line::grid(&copies.iter().map(cell).collect::<Vec<_>>(), TAIL + 4, page.width + 2));
+        page.lines.extend(line::grid(&copies.iter().map(cell).collect::<Vec<_>>(), name_width + 4, page.width + 2));
     }
 
     let mut statuses: Vec<Status> = copies.iter().map(|copy| copy.status).collect();

@@ -16,7 +16,8 @@ use crate::view::{
         frame::{self, Emphasis, Legend},
         line::{self, part},
         list::Overflow,
-        names, request_status, text,
+        names::Label,
+        request_status, text,
     },
 };
 use kadscope_engine::{
@@ -168,8 +169,8 @@ pub(super) fn draw_failures(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 pub(super) fn draw_top_senders(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let inside = draw_ranking_panel(canvas, area, scene, "Top senders");
     let senders = scene.state.requests.top_senders(inside.height.into());
-    let bars: Vec<Bar> =
-        senders.iter().map(|(peer, count)| Bar { label: names::short(scene, peer), count: *count as u64 }).collect();
+    let label = |peer| Label::short(scene, peer).fit(usize::from(inside.width) / 2);
+    let bars: Vec<Bar> = senders.iter().map(|(peer, count)| Bar { label: label(peer), count: *count as u64 }).collect();
     draw_bars(canvas, area, inside, scene, &bars, scene.theme.accent);
 }
 

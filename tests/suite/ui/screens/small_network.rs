@@ -84,6 +84,35 @@ fn name_stands_beside_the_id() {
 }
 
 #[test]
+fn result_names_its_peers_and_never_cuts_their_ids() {
+    let mut world = with_peers(3);
+    world.start_query(80.0, 1, Kind::Providers, "film");
+    for (number, name) in [(1, "carol"), (2, "carol"), (3, "東京大学の図書館にある端末その一")] {
+        let agent = format!("kadscope/0.1.0 name={name}");
+        let protocols = vec![PROTOCOL.to_owned()];
+        world.apply(80.0, NodeEvent::Identified { peer: id(number), agent, protocols, addresses: Vec::new() });
+        world.send(80.0, 1, RpcKind::GetProviders, id(number), ASKED);
+        world.send(80.0, 1, RpcKind::GetProviders, id(number), answered(Vec::new()));
+    }
+    world.apply(80.0, NodeEvent::ProviderFound { query: QueryId(1), peer: id(1) });
+    world.finish_query(80.0, 1, 3, 0);
+
+    let [first, second, third] = [1, 2, 3].map(|number| short_id(&id(number)));
+    for (width, height) in [(80, 24), (120, 36)] {
+        let lookup = world.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
+        assert_shows(&lookup, &format!("Provided by {first} (carol)"));
+        assert_shows(&lookup, &format!("{second} (carol)"));
+        assert_shows(&lookup, &format!("{third} (東"));
+    }
+    let printed = world.state.notices.last().expect("the query has a result").kind.message();
+    assert_shows(&printed, &first);
+    assert_hides(&printed, "carol");
+
+    let map = tall(&world.after(Action::ShowView(5))).pane_text(Pane::Nodes);
+    assert_shows(&map, &format!("{first} (carol)"));
+}
+
+#[test]
 fn narrow_bucket_has_one_mark_per_peer() {
     let text = with_peers(12).draw(80, 30, &Theme::color()).pane_text(Pane::Buckets);
     let rows = text.lines().filter(|line| line.contains("/20"));

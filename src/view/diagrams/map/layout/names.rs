@@ -43,13 +43,24 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid) {
     }
 }
 
+/// Returns the room for a label. A name that a peer claims may fill its branch.
+fn max_name_width(grid: &Grid) -> usize {
+    grid.pitch.saturating_sub(text::width("■ ") + 1).max(grid.tree.name_width)
+}
+
 fn label_x(grid: &Grid, index: usize) -> usize {
-    grid.centered(index, text::width("■ ") + grid.tree.name_width)
+    let nodes = grid.branches.get(index).into_iter().flat_map(|branch| &branch.nodes);
+    let widths = nodes.map(|node| text::width(&node.name.fit(max_name_width(grid))));
+    grid.centered(index, text::width("■ ") + widths.fold(grid.tree.name_width, usize::max))
 }
 
 fn label(grid: &Grid, node: &Node) -> Line<'static> {
     let style = if node.is_selected { grid.theme.selected } else { node.mark.style(grid.theme) };
-    Line::from(vec![node.mark.to_span(grid.theme), Span::raw(" "), Span::styled(node.name.clone(), style)])
+    Line::from(vec![
+        node.mark.to_span(grid.theme),
+        Span::raw(" "),
+        Span::styled(node.name.fit(max_name_width(grid)), style),
+    ])
 }
 
 fn put_label(figure: &mut Figure, x: usize, y: usize, label: Line<'static>, node: &Node) {

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use fastrand::Rng;
 
 use super::*;
+use crate::view::widgets::names::Label;
 use crate::{
     ui::{ClickTarget, Pane, Row},
     view::{
@@ -44,7 +45,7 @@ fn random_tree(rng: &mut Rng) -> Tree {
         let distance = position.flipped(cpl).flipped(255 - index).distance(&position);
         let node = Node {
             mark: if index == 0 { Mark::ThisNode } else { MARKS[rng.usize(..MARKS.len())] },
-            name: "n".repeat(tree.name_width),
+            name: Label { id: "n".repeat(tree.name_width), claim: (index % 3 == 1).then(|| "c".repeat(index.into())) },
             prominence: PROMINENCES[rng.usize(..PROMINENCES.len())],
             is_selected: index == 7,
             // The click target tells the tests where the node belongs.
