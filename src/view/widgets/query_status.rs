@@ -112,7 +112,7 @@ fn short_result(scene: &Scene, query: &Query) -> String {
         (Kind::Put | Kind::Republish | Kind::Replicate, _) => {
             let was_discarded = query.stored_at.iter().any(|peer| query.is_attacker(peer));
             let action = if was_discarded { "acknowledged by" } else { "stored on" };
-            format!("{action} {}", format_peer_count(query.stored_at.len()))
+            format!("{action} {}", format_peer_count(query.confirmed_stores().count()))
         }
         (Kind::Provide | Kind::Reprovide, _) => format!("announced to {}", format_peer_count(query.stored_at.len())),
         // Without providers, the query succeeds only if the peers know this node as the provider.

@@ -289,6 +289,15 @@ impl Query {
         !self.outcome.unconfirmed.is_empty() && self.store_checks.is_none() && self.copies.is_none()
     }
 
+    /// Returns the peers that acknowledged a store, except for those that a check or a missing version puts in doubt.
+    pub fn confirmed_stores(&self) -> impl Iterator<Item = &PeerId> {
+        self.stored_at.iter().filter(|peer| match self.store_checks.as_ref().and_then(|checks| checks.get(peer)) {
+            Some(StoreCheck::Same) => true,
+            Some(StoreCheck::Different | StoreCheck::Missing) => false,
+            Some(StoreCheck::Unknown) | None => !self.unchecked.contains(peer),
+        })
+    }
+
     /// Returns whether `filter` equals the query's ID, or occurs in its kind, target or result. `name` names the peers.
     pub fn matches_filter(&self, filter: &str, name: impl Fn(&PeerId) -> Option<String>) -> bool {
         let is_match = |message: Message| matches_filter(filter, &message.with_names(&name));

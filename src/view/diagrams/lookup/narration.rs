@@ -154,7 +154,7 @@ pub(super) fn brief_result(scene: &Scene, query: &Query) -> Option<String> {
         (Kind::Get, [found]) => {
             (format!("Found {}", quote_value(query, &found.value)), found.holders.iter().flatten().collect())
         }
-        (Kind::Put, _) => ("Stored".to_owned(), query.stored_at.iter().collect()),
+        (Kind::Put, _) => ("Stored".to_owned(), query.confirmed_stores().collect()),
         _ => return None,
     };
     let is_intact = holders.iter().all(|peer| !query.is_attacker(peer) && !scene.has_stopped_since(peer, query));
@@ -224,7 +224,7 @@ fn unqueried_publisher(scene: &Scene, query: &Query, found_on: &[PeerId]) -> Str
 }
 
 fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
-    let stored: Vec<PeerId> = query.stored_at.iter().copied().collect();
+    let stored: Vec<PeerId> = query.confirmed_stores().copied().collect();
     let attackers: Vec<Mark> = stored.iter().filter_map(|peer| status::attacker(scene, query, peer)).collect();
     let attacker = if attackers.contains(&Mark::Sybil) { "sybil" } else { "liar" };
     let recipients = recipients_phrase(scene, query, lookup, stored.len());

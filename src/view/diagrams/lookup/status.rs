@@ -233,6 +233,7 @@ fn store_status(query: &Query, peer: &LookupPeer) -> Option<Status> {
             (Mark::Failed, "not stored")
         }
         (_, Some(StoreStatus::Done)) if query.kind.is_provide() => (Mark::Holder, "notified"),
+        (_, Some(StoreStatus::Done)) if query.unchecked.contains(&peer.id) => (Mark::Responded, "unchecked"),
         (_, Some(StoreStatus::Done)) => (Mark::Holder, "stored it"),
         (_, Some(StoreStatus::Pending)) => (Mark::Waiting, "storing"),
         (_, None) if query.kind == Kind::Providers && peer.has_record && !peer.is_late => (Mark::Holder, "has record"),

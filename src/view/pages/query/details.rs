@@ -172,7 +172,7 @@ fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
         page.field("not counted", &format!("{providers} that kad could not query (no address)"));
     }
     if query.store_requests > 0 {
-        page.field("stored on", &format_peers(scene, query.stored_at.iter(), 0));
+        page.field("stored on", &format_peers(scene, query.confirmed_stores(), 0));
     }
     if !query.outcome.closest.is_empty() {
         page.field("closest", &format_peers(scene, query.outcome.closest.iter(), 0));

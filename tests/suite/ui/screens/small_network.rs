@@ -192,3 +192,22 @@ fn id_starts_with_what_a_friend_can_type() {
     let address = format!("/ip4/192.168.1.7/tcp/4001/p2p/{}", id(0));
     assert_eq!(world.press(KeyCode::Char('=')), Some(Effect::Copy(address)));
 }
+
+#[test]
+fn unchecked_holder_is_not_drawn_as_having_stored_the_value() {
+    let mut world = with_peers(2);
+    world.start_query(80.0, 1, Kind::Put, "color");
+    for kind in [RpcKind::FindNode, RpcKind::PutValue] {
+        for phase in [ASKED, answered(Vec::new())] {
+            world.send(80.0, 1, kind, id(1), phase.clone());
+            world.send(80.0, 1, kind, id(2), phase);
+        }
+    }
+    world.apply(80.0, Event::VersionsUnchecked { query: QueryId(1), peers: vec![id(2)] });
+    world.finish_query(80.0, 1, 2, 0);
+
+    let lookup = tall(&world).pane_text(Pane::Queries);
+    assert_shows(line_with(&lookup, "stored it"), "user1");
+    assert_shows(line_with(&lookup, "unchecked"), "user2");
+    assert_shows(&lookup, "stored on 1 peer");
+}
