@@ -85,3 +85,10 @@ fn suggested_command_stores_the_same_bytes() {
         assert_eq!(String::from_utf8_lossy(&output.stdout), words[1..].join(" "), "{script}: {output:?}");
     }
 }
+
+#[test]
+fn start_of_a_peer_id_is_called_incomplete() {
+    for command in ["ping", "dial", "forget"] {
+        assert_contains(&parse_error(&format!("{command} 12D3KooWDJzUArD7k3jZcMxh")), "is an incomplete");
+    }
+}

@@ -92,6 +92,8 @@ impl ArgumentReader<'_> {
         let text = word.unquoted();
         if name::parse_typed_address(text).is_some() {
             self.invalid(word, "has no peer ID; append /p2p/ID")
+        } else if is_cut_off_id(text) {
+            self.invalid(word, "is an incomplete or mistyped peer ID; type all of it, or just its end")
         } else if parse_node_index(text).is_some() {
             self.error(word, format!("node {} does not exist in this session", sanitize_input(text)))
         } else if text.chars().count() < MIN_PEER_SUFFIX_LEN {
@@ -123,6 +125,7 @@ impl ArgumentReader<'_> {
             }
             NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(text, count))),
             NameMatch::Claimed(peers) => Err(self.claimed_name(&word, &peers)),
+            NameMatch::None if is_cut_off_id(text) => Err(self.unknown_peer(&word)),
             NameMatch::None => Err(self.error(&word, invalid_address_message(text, "is neither a known peer nor"))),
         }
     }
@@ -222,4 +225,9 @@ fn parse_name(word: &Word<'_>) -> Option<Name> {
 
 pub(super) fn ambiguous_suffix_message(suffix: &str, count: usize) -> String {
     format!("{count} peer IDs end in {}; type more characters", sanitize_input(suffix))
+}
+
+/// Returns whether a word that is no peer ID starts like that of an Ed25519 key.
+fn is_cut_off_id(word: &str) -> bool {
+    word.starts_with("12D3Koo") && word.chars().all(|c| c.is_ascii_alphanumeric())
 }
