@@ -4,6 +4,7 @@ mod backend;
 mod display;
 mod event_loop;
 pub mod lecture;
+mod review;
 mod source;
 mod transfers;
 

@@ -13,6 +13,7 @@ mod page;
 mod panes;
 pub mod player;
 pub mod prompt;
+pub mod review;
 mod script;
 mod scroll;
 mod source;
@@ -38,7 +39,7 @@ pub use source::Source;
 use std::{mem, ops::ControlFlow};
 
 use crate::ui::lists::sort;
-use action::{Action, AppAction, Effect};
+use action::{Action, AppAction, Effect, ReviewPosition};
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable, interpret},
     dht::Timestamp,
@@ -104,6 +105,7 @@ pub struct Ui {
     /// The last script that was played, such as the guided tour.
     script: Option<Script>,
     stepping: Stepping,
+    review_position: ReviewPosition,
     status: Status,
     source: Source,
     mode: ScreenMode,
@@ -199,6 +201,7 @@ impl Ui {
             AppAction::OpenPage(page) => self.navigation.push_page(page.into()),
             AppAction::ClampScroll { max_scroll } => self.navigation.clamp_scroll(max_scroll),
             AppAction::ClampAreaScroll(limits) => self.navigation.scroll.clamp_to(limits),
+            AppAction::SetReviewPosition(position) => self.review_position = position,
             AppAction::ConfirmCopy => self.confirm_copy(),
             AppAction::ClearPrompt => self.prompt.clear(),
         }
@@ -268,14 +271,7 @@ impl Ui {
             Action::NextPane => self.navigation.focus_next_pane(self.navigation.pane.tab_group().iter()),
             Action::PreviousPane => self.navigation.focus_next_pane(self.navigation.pane.tab_group().iter().rev()),
             Action::Move(rows) => self.move_selection(Movement::By(rows), state, demo),
-            Action::MovePage(pages) if self.is_presenting() && self.navigation.focus.is_at_prompt() => {
-                let direction = if pages > 0 { SeekDirection::Forward } else { SeekDirection::Backward };
-                return self.turn_slide(direction, state, demo);
-            }
-            Action::MovePage(1..) if self.is_presenting() && self.is_guessing() => return self.leave_guess(state),
-            Action::MovePage(pages) => {
-                self.move_selection(Movement::By(pages.saturating_mul(ROWS_PER_PAGE)), state, demo);
-            }
+            Action::MovePage(pages) => return self.move_page(pages, state, demo),
             Action::SelectFirst => self.move_selection(Movement::First, state, demo),
             Action::SelectLast => self.move_selection(Movement::Last, state, demo),
             Action::Open => return self.open_selection(state, demo),
@@ -319,6 +315,21 @@ impl Ui {
                 }
             }
             Action::Quit => return self.request_quit(confirmed, None, demo),
+        }
+        None
+    }
+
+    fn move_page(&mut self, pages: i32, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        if self.is_presenting() && self.navigation.focus.is_at_prompt() {
+            let direction = if pages > 0 { SeekDirection::Forward } else { SeekDirection::Backward };
+            return self.turn_slide(direction, state, demo);
+        }
+        if self.is_presenting() && self.is_guessing() && pages > 0 {
+            return self.leave_guess(state);
+        }
+        // One press too many after retracing a script must not take the focus away from it.
+        if !self.turns_steps() {
+            self.move_selection(Movement::By(pages.saturating_mul(ROWS_PER_PAGE)), state, demo);
         }
         None
     }

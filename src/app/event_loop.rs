@@ -256,7 +256,8 @@ impl<S: Screen> App<'_, S> {
         }
 
         for event in keymap::split_escape_prefix(event, self.ui) {
-            if let Some(action) = keymap::action_for_event(&event, self.ui, self.display.click_target(&event))
+            let ui = self.display.displayed_ui(self.ui);
+            if let Some(action) = keymap::action_for_event(&event, ui, self.display.click_target(&event))
                 && let Some(exit_reason) = self.on_action(action)?
             {
                 return Ok(Some(exit_reason));

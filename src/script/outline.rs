@@ -110,10 +110,6 @@ impl Cue {
     pub fn record_target(&self) -> Option<RecordTarget> {
         record_target(&self.command()?)
     }
-
-    pub fn has_text(&self) -> bool {
-        !self.caption.is_empty() || matches!(self.kind, CueKind::Quiz(..))
-    }
 }
 
 /// How the UI plays a cue.

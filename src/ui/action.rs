@@ -110,6 +110,8 @@ pub enum AppAction {
     ReportTableCommand(CommandId),
     /// Play a script from its start.
     PlayScript(Box<Script>),
+    /// Report which of a script's steps is displayed.
+    SetReviewPosition(ReviewPosition),
     /// Open and focus a page, without selecting any of its rows.
     OpenPage(Page),
     /// Limit how far the top page is scrolled. Only a drawn frame reveals how long the page is.
@@ -138,6 +140,14 @@ impl From<AppAction> for Action {
     fn from(action: AppAction) -> Self {
         Self::App(action)
     }
+}
+
+/// Where the displayed step of a script lies among those that have been shown.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct ReviewPosition {
+    pub has_previous: bool,
+    /// The distance from the present.
+    pub steps_back: usize,
 }
 
 /// Work that the app must do in response to an [`Action`].

@@ -136,9 +136,6 @@ impl Ui {
             script.resume();
             return None;
         }
-        if script.review_next() {
-            return None;
-        }
         if script.is_at_slide() {
             script.advance();
             script.delay_next_lesson(self.now.after(NEXT_LESSON_COOLDOWN));
@@ -196,7 +193,7 @@ impl Ui {
         }
     }
 
-    /// Moves forward or backward in the script or recording. Presentation remotes trigger this.
+    /// Moves forward in the script, or in either direction in a recording. Presentation remotes trigger this.
     pub(super) fn turn_slide(&mut self, direction: SeekDirection, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         if let Some(playback) = self.playback() {
             let command =
@@ -206,9 +203,6 @@ impl Ui {
         }
         if direction == SeekDirection::Forward {
             return self.advance_script(state, demo);
-        }
-        if let Some(script) = &mut self.script {
-            script.review_previous();
         }
         None
     }

@@ -97,11 +97,9 @@ pub struct Script {
     /// Whether the user has paused the tour by typing a command.
     pub(super) is_suspended: bool,
     /// Whether the user has typed a command since the current caption appeared.
-    is_exploring: bool,
+    pub(super) is_exploring: bool,
     /// The name of the lesson.
     name: Option<&'static str>,
-    /// The index of the earlier cue that the user is reviewing.
-    reviewed_cue: Option<usize>,
     /// When the current cooldown ends. No command is suggested before then.
     pub(super) cooldown_until: Option<Timestamp>,
     /// When the current `wait` ends.
@@ -209,18 +207,8 @@ impl Script {
         self.cues.get(self.cue_index)
     }
 
-    /// Returns the index of the cue under review, or else of the current cue.
-    fn displayed_index(&self) -> usize {
-        self.reviewed_cue.unwrap_or(self.cue_index)
-    }
-
-    /// Returns the caption of the displayed cue.
+    /// Returns the caption of the current cue.
     pub fn caption(&self) -> CaptionParts<'_> {
-        if let Some(index) = self.reviewed_cue {
-            let cue = &self.cues[index];
-            return CaptionParts { feedback: "", text: &cue.caption, question: cue.question() };
-        }
-
         let feedback = self.feedback.as_str();
         match self.current_cue() {
             None => CaptionParts { feedback, ..CaptionParts::default() },
@@ -233,10 +221,8 @@ impl Script {
 
     /// Returns the paragraphs of the displayed caption, followed by the quiz question, if any.
     pub fn paragraphs(&self) -> Vec<&str> {
-        let cue = match (self.reviewed_cue, self.current_cue()) {
-            (Some(index), _) => &self.cues[index],
-            (None, Some(cue)) if cue.kind != CueKind::Guess || self.wants_guess() => cue,
-            (None, _) => return Vec::new(),
+        let Some(cue) = self.current_cue().filter(|cue| cue.kind != CueKind::Guess || self.wants_guess()) else {
+            return Vec::new();
         };
 
         let paragraphs = cue.paragraphs.iter().map(String::as_str);
@@ -270,11 +256,11 @@ impl Script {
     pub fn progress(&self, state: &State) -> Progress {
         let total = total_key_presses(&self.cues);
         let done = match &self.active_query {
-            Some(active_query) if !self.is_reviewing() => {
+            Some(active_query) => {
                 let before_query = total_key_presses(&self.cues[..active_query.cue_index]);
                 before_query + self.key_presses_in_query(active_query, state)
             }
-            _ => total_key_presses(&self.cues[..self.displayed_index()]),
+            None => total_key_presses(&self.cues[..self.cue_index]),
         };
         Progress { done: done + 1, total }
     }
@@ -294,7 +280,7 @@ impl Script {
 
     /// Returns the query that the script is stepping through.
     pub fn stepped_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
-        if !self.has_paused || self.is_reviewing() {
+        if !self.has_paused {
             return None;
         }
         self.active_query.as_ref()?.query(state)
@@ -357,11 +343,11 @@ impl Script {
         }
     }
 
-    /// Returns the position of the displayed cue.
+    /// Returns the position of the current cue.
     pub fn position(&self) -> CuePosition {
         // The final cue only marks the end and is not counted.
         let total = self.cues.len() - 1;
-        CuePosition { number: (self.displayed_index() + 1).min(total), total }
+        CuePosition { number: (self.cue_index + 1).min(total), total }
     }
 
     /// Returns whether this is the guided tour and it has not reached its end.
@@ -476,29 +462,13 @@ impl Script {
         self.cue_index = self.cue_index.min(self.cues.len() - 1);
     }
 
-    /// Shows the previous caption without running its command again.
-    pub(super) fn review_previous(&mut self) {
-        let earlier_cues = &self.cues[..self.displayed_index()];
-        if let Some(index) = earlier_cues.iter().rposition(Cue::has_text) {
-            self.reviewed_cue = Some(index);
-        }
-    }
-
-    /// Moves a review forward by one caption. Returns `false` if no review was in progress.
-    pub(super) fn review_next(&mut self) -> bool {
-        let Some(reviewed) = self.reviewed_cue else { return false };
-        self.reviewed_cue = (reviewed + 1..self.cue_index).find(|&index| self.cues[index].has_text());
-        true
-    }
-
     /// Returns whether a quiz is waiting for a query to answer it.
     pub fn has_prediction(&self) -> bool {
         self.prediction.is_some()
     }
 
-    /// Returns whether an earlier caption is shown.
-    pub fn is_reviewing(&self) -> bool {
-        self.reviewed_cue.is_some()
+    pub(super) fn cue_index(&self) -> usize {
+        self.cue_index
     }
 
     /// Marks the query of the current cue as pending.

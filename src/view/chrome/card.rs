@@ -23,6 +23,7 @@ use crate::{
 };
 use kadscope_engine::{
     event::{Caption, CaptionSpan},
+    format::pluralize,
     state::Query,
 };
 
@@ -220,33 +221,55 @@ fn progress_bar(scene: &Scene, progress: Progress, width: u16) -> Span<'static> 
     Span::styled("━".repeat(filled), scene.theme.accent)
 }
 
-/// Returns the keys that continue or leave the script. An audience does not need them.
-fn key_hints(scene: &Scene) -> Part {
+/// Returns the keys that move through the script or leave it, each with its action.
+fn script_keys(scene: &Scene) -> Vec<(&'static str, &'static str)> {
     let ui = scene.ui;
-    let keys: &[(&str, &str)] = match ui.active_script() {
-        None => &[],
-        Some(_) if ui.is_presenting() || ui.is_guessing() => &[],
-        Some(_) if ui.focus() != Focus::Prompt => &[("Esc", "back")],
-        Some(script) if script.handles_enter() && !script.has_ended() => &[("Enter", "next"), ("Esc", "leave")],
-        Some(_) => &[("Esc", "leave")],
+    let Some(script) = ui.active_script() else { return Vec::new() };
+    let position = ui.review_position();
+    let is_in_past = position.steps_back > 0;
+
+    let (forward, exit) = if is_in_past {
+        (Some(("PageDown", "next")), Some(("Esc", "return")))
+    } else if ui.is_presenting() || ui.is_guessing() {
+        // An audience does not need these keys, and a guess explains its own.
+        (None, None)
+    } else if ui.focus() != Focus::Prompt {
+        (None, Some(("Esc", "back")))
+    } else {
+        ((script.handles_enter() && !script.has_ended()).then_some(("Enter", "next")), Some(("Esc", "leave")))
     };
+    let can_go_back = position.has_previous && (is_in_past || ui.turns_steps());
+    [forward, can_go_back.then_some(("PageUp", "previous")), exit].into_iter().flatten().collect()
+}
+
+fn key_hints(scene: &Scene) -> Part {
     let mut spans = Vec::new();
-    for (key, action) in keys {
+    let steps_back = scene.ui.review_position().steps_back;
+    if steps_back > 0 {
+        spans.push(Span::styled(format!("{} back", pluralize(steps_back, "step")), scene.theme.active));
+    }
+    for (key, action) in script_keys(scene) {
         if !spans.is_empty() {
             spans.push(Span::raw("  "));
         }
-        spans.push(Span::styled(*key, scene.theme.strong_accent));
+        spans.push(Span::styled(key, scene.theme.strong_accent));
         spans.push(Span::styled(format!(" {action}"), scene.theme.quiet));
     }
     Part { priority: 0, spans }
 }
 
+/// Returns what the prompt of an earlier step says.
+pub(crate) fn review_hint(scene: &Scene) -> String {
+    match scene.ui.suggested_script_line() {
+        Some(line) => format!("{}   (earlier step: press Enter to go forward)", text::escape(line)),
+        None => "earlier step: press Enter to go forward, or type a command".to_owned(),
+    }
+}
+
 /// Returns what the empty prompt says while a script plays: the next command, or what Enter does.
 pub(crate) fn prompt_hint(scene: &Scene) -> Option<String> {
     let script = scene.ui.active_script()?;
-    let hint = if script.is_reviewing() {
-        "press Enter for the next caption"
-    } else if script.offered_lesson().is_some() {
+    let hint = if script.offered_lesson().is_some() {
         "press Enter to start the next lesson"
     } else if let Some(line) = scene.ui.suggested_script_line() {
         return Some(format!("{}   (press Enter to run it, or type your own)", text::escape(line)));

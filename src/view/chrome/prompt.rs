@@ -152,6 +152,7 @@ fn visible_input<'a>(scene: &Scene, line: &'a str, cursor: usize, width: usize) 
 /// Returns what the typed command expects, or what can be typed, as far as it fits.
 fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
     let message = match (scene.ui.focus(), line.is_empty()) {
+        _ if scene.ui.review_position().steps_back > 0 => card::review_hint(scene),
         (Focus::Filter, true) if scene.ui.top_page().is_some() => "text to find".to_owned(),
         (Focus::Filter, true) => "text to filter rows by".to_owned(),
         (Focus::Filter, false) => return None,

@@ -1,0 +1,59 @@
+//! Divides a script into the steps that the user can go back to. The app stores what each step showed.
+
+use crate::ui::{Focus, Prompt, Script, Ui, action::ReviewPosition, status::Status};
+use kadscope_engine::state::State;
+
+/// Identifies what a script shows between two presses of Enter. The default is the first step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct StepId {
+    cue_index: usize,
+    lookup_step: Option<u16>,
+    is_guessing: bool,
+}
+
+impl Ui {
+    /// Returns the step that the script shows, or `None` while it is paused or on its way to the next one.
+    pub fn script_step(&self, state: &State) -> Option<StepId> {
+        let script = self.active_script().filter(|script| !script.is_suspended)?;
+        if !self.is_live() || self.is_web_page() {
+            return None;
+        }
+
+        let lookup_step = if script.active_query.is_some() {
+            let query = script.stepped_query(state).filter(|query| query.store_requests == 0)?;
+            Some(query.lookup()?.steps.last)
+        } else {
+            None
+        };
+        Some(StepId { cue_index: script.cue_index(), lookup_step, is_guessing: script.is_guessing() })
+    }
+
+    /// Returns whether the screen shows the script's step, rather than something that the user is typing or browsing.
+    pub fn is_following_script(&self) -> bool {
+        self.has_script_focus()
+            && self.prompt.is_empty()
+            && self.active_script().is_some_and(|script| !script.is_exploring)
+    }
+
+    /// Returns whether Page Up and Page Down move through the script's steps instead of through a list or a page.
+    pub fn turns_steps(&self) -> bool {
+        let Some(script) = self.active_script() else { return false };
+        let has_page = self.top_page().is_some() && !self.is_guessing();
+        self.is_live() && self.has_script_focus() && (self.is_presenting() || !(has_page || script.is_suspended))
+    }
+
+    fn has_script_focus(&self) -> bool {
+        self.focus() == Focus::Prompt || self.is_guessing() && self.script().is_some_and(Script::is_guessing)
+    }
+
+    pub fn review_position(&self) -> ReviewPosition {
+        self.review_position
+    }
+
+    /// Returns a copy for showing this step again, without typed text and the messages about it.
+    #[must_use]
+    pub fn for_review(&self) -> Self {
+        let status = Status { message: None, waiting_notice: None, ..self.status.clone() };
+        Self { prompt: Prompt::default(), status, ..self.clone() }
+    }
+}
