@@ -243,6 +243,9 @@ pub fn available_hints(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<Hint> 
 fn has_effect(label: HintLabel, ui: &Ui, state: &State, demo: &DemoNetwork) -> bool {
     match label {
         HintLabel::Step => state.paused.is_some() && !script_handles_enter(ui),
+        HintLabel::Next if ui.review_position().steps_back == 0 => {
+            ui.active_script().is_none_or(|script| script.accepts_enter(state, ui.now()))
+        }
         HintLabel::Back => ui.can_go_back(),
         HintLabel::UseSuggestion => ui.prompt().suggestion().is_some(),
         HintLabel::Open => ui.can_open(state, demo),

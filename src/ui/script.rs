@@ -424,8 +424,7 @@ impl Script {
 
     /// Returns whether the script has pending work that is driven by ticks rather than by input.
     pub fn needs_ticks(&self) -> bool {
-        let is_at_wait = self.current_cue().is_some_and(|cue| matches!(cue.kind, CueKind::Wait(_)));
-        is_at_wait || self.active_query.is_some() || self.has_paused || self.cooldown_until.is_some()
+        self.is_at_wait() || self.active_query.is_some() || self.has_paused || self.cooldown_until.is_some()
     }
 
     /// Returns whether the script's query is paused between two steps and has no responses pending.
@@ -434,6 +433,21 @@ impl Script {
         let lookup =
             query.filter(|query| query.finished.is_none() && query.store_requests == 0).and_then(Query::lookup);
         state.paused.is_some() && lookup.is_some_and(|lookup| lookup.awaited_responses(now) == 0)
+    }
+
+    /// Returns whether Enter would continue the script now, rather than having to wait.
+    pub fn accepts_enter(&self, state: &State, now: Timestamp) -> bool {
+        if self.is_suspended {
+            return true;
+        }
+        if self.active_query.is_some() {
+            return self.is_awaiting_step(state, now);
+        }
+        self.is_ready() && !self.is_at_wait() && !self.has_ended()
+    }
+
+    fn is_at_wait(&self) -> bool {
+        self.current_cue().is_some_and(|cue| matches!(cue.kind, CueKind::Wait(_)))
     }
 
     /// Returns the command to suggest in the prompt.

@@ -502,3 +502,18 @@ fn command_typed_after_escape_leaves_queries_paused() {
     harness.perform(Action::Help);
     assert_eq!(harness.perform(Action::TogglePause), ["resume"], "no letter followed");
 }
+
+#[test]
+fn enter_is_not_offered_during_a_wait_or_a_free_query() {
+    let mut harness = Harness::playing(Script::new(&["wait 1s", "#! no-steps", "get a", "get b"]));
+    let accepts_enter = |harness: &Harness| {
+        harness.ui.active_script().expect("it plays").accepts_enter(&harness.state, harness.now.into())
+    };
+    harness.perform(Action::Tick);
+    assert!(!accepts_enter(&harness));
+    harness.perform(Action::Tick);
+    assert!(accepts_enter(&harness));
+    harness.press_enter();
+    harness.start_query(1, Kind::Get);
+    assert!(!accepts_enter(&harness));
+}

@@ -236,7 +236,7 @@ fn script_keys(scene: &Scene) -> Vec<(&'static str, &'static str)> {
     } else if ui.focus() != Focus::Prompt {
         (None, Some(("Esc", "back")))
     } else {
-        ((script.handles_enter() && !script.has_ended()).then_some(("Enter", "next")), Some(("Esc", "leave")))
+        (script.accepts_enter(scene.state, scene.now).then_some(("Enter", "next")), Some(("Esc", "leave")))
     };
     let can_go_back = position.has_previous && (is_in_past || ui.turns_steps());
     [forward, can_go_back.then_some(("PageUp", "previous")), exit].into_iter().flatten().collect()
