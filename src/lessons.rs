@@ -35,6 +35,21 @@ pub fn script(name: &str) -> Option<&'static str> {
     LESSONS.iter().find(|lesson| lesson.name.eq_ignore_ascii_case(name)).map(|lesson| lesson.script)
 }
 
+/// Returns the name of a lesson in its usual spelling.
+///
+/// # Errors
+/// Returns a message for the user if there is no such lesson.
+pub fn resolve_name(name: &str) -> Result<&'static str, String> {
+    script(name)
+        .and_then(name_for_script)
+        .ok_or_else(|| format!("no such lesson; available lessons: {}", names().join(", ")))
+}
+
+/// Explains how to start a lesson from a session that must keep running.
+pub fn format_shell_hint(name: &str) -> String {
+    format!("a lesson needs a network of its own; run `kadscope learn {name}` in another terminal")
+}
+
 /// Returns the name and the one-line summary of each lesson.
 pub fn summaries() -> impl Iterator<Item = (&'static str, &'static str)> {
     LESSONS.iter().map(|lesson| (lesson.name, lesson.summary()))
@@ -53,6 +68,15 @@ pub fn next_lesson_name(script: &str) -> Option<&'static str> {
 
 /// Formats the list of lessons that `kadscope learn` prints.
 pub fn format_list() -> String {
+    format!("{}\n\nStart one with `kadscope learn NAME`, e.g. kadscope learn distance\n", format_table())
+}
+
+/// Formats the list of lessons for a demo, which can start them itself.
+pub fn format_list_for_demo() -> String {
+    format!("{}\n\nType `learn NAME` to start one. Its network replaces this one.", format_table())
+}
+
+fn format_table() -> String {
     let lines: Vec<String> = summaries().map(|(name, summary)| format!("{name:11}{summary}")).collect();
-    format!("{}\n\nStart one with `kadscope learn NAME`, e.g. kadscope learn distance\n", lines.join("\n"))
+    lines.join("\n")
 }

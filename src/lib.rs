@@ -22,7 +22,7 @@
 //! | `allocator` | | installs jemalloc, if that feature is enabled |
 //! | [`lessons`] | | the lessons of `kadscope learn` |
 //! | [`script`] | | reads and validates scripts, and parses their captions and directives |
-//! | [`report`] | | the commands that list what a node knows |
+//! | [`report`] | lessons | the commands that list what a node knows |
 //! | [`ui`] | lessons script report | interface state as plain data: focus, selections, pages, the command line and running scripts |
 //! | [`keymap`] | ui | the key bindings |
 //! | [`view`] | script report ui keymap | renders the state, including titles, columns and hints |
@@ -37,7 +37,7 @@
 //! | [`check`] | stderr | checks recorded lookups against the Kademlia rules |
 //! | [`lifecycle`] | terminal stderr identity script metrics check | session startup and shutdown, errors and exit statuses |
 //! | [`app`] | ui keymap view terminal stderr history log safeguard script metrics lifecycle | the interactive event loop: wait, update, draw |
-//! | [`headless`] | report ui stderr safeguard script metrics lifecycle | runs commands without the interface, here or on another process's node, and prints results as text or JSON Lines |
+//! | [`headless`] | lessons report ui stderr safeguard script metrics lifecycle | runs commands without the interface, here or on another process's node, and prints results as text or JSON Lines |
 //! | [`serve`] | stderr log certificate metrics lifecycle | runs a long-lived node that logs notices and accepts viewers |
 //! | [`compare`] | view stderr script lifecycle | runs the same commands in several demo networks, and tabulates and plots the results |
 //! | [`cli`] | safeguard identity certificate ui view lessons terminal stderr metrics check lifecycle app headless serve compare | turns command-line arguments into a configuration |

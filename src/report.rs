@@ -7,6 +7,7 @@ pub mod mdns;
 
 use std::time::Duration;
 
+use crate::lessons;
 use kadscope_engine::{
     command::{ChangeFilter, Listing},
     dht::{Direction, PeerId, RpcKind, Timestamp, name::display_key},
@@ -57,6 +58,7 @@ impl SessionView<'_> {
 pub fn list(listing: &Listing, view: SessionView) -> Result<String, String> {
     let text = match listing {
         Listing::Id => format_id(view.state),
+        Listing::Lessons => lessons::format_list().trim_end().to_owned(),
         Listing::Peers => format_peers(view),
         Listing::Buckets => format_buckets(view),
         Listing::Requests => format_requests(view),

@@ -296,6 +296,8 @@ pub enum Listing {
     Requests,
     /// The changes to the routing table.
     Changes(ChangeFilter),
+    /// The built-in lessons.
+    Lessons,
     /// This node's peer ID and addresses.
     Id,
     /// The results of a crawl for the network as a whole, or how crowded the region of a key is.
@@ -306,6 +308,7 @@ impl fmt::Display for Listing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (spec, arguments) = match self {
             Self::Id => (const { table::spec("id") }, None),
+            Self::Lessons => (const { table::spec("learn") }, None),
             Self::Peers => (const { table::spec("peers") }, None),
             Self::Buckets => (const { table::spec("buckets") }, None),
             Self::Queries => (const { table::spec("queries") }, None),
@@ -347,6 +350,8 @@ pub enum ScriptCommand {
     Play(PathBuf),
     /// Play the guided tour.
     Tour,
+    /// Replace the demo network with that of the named lesson, and play the lesson.
+    Lesson(String),
     /// Restart the current script.
     Restart,
     /// Stop the current script.

@@ -29,6 +29,7 @@ use super::{
     script::{ScriptLines, StdinLines},
 };
 use crate::{
+    lessons,
     report::{self, SessionView},
     safeguard,
     script::{
@@ -39,7 +40,10 @@ use crate::{
     ui::status_message::REPLAY_ONLY_MESSAGE,
 };
 use kadscope_engine::{
-    command::{Command, Destination, DirectQuery, NameMatch, NodeCommand, SessionCommand, free_text_warning, parse},
+    command::{
+        Command, Destination, DirectQuery, NameMatch, NodeCommand, ScriptCommand, SessionCommand, free_text_warning,
+        parse,
+    },
     dht::{Key, Kind, PeerId, STEP_TIMEOUT, Timestamp},
     encoding::{LineError, MAX_LINE_BYTES},
     event::{CommandId, CommandReply, IDENTIFY_TIMEOUT, NodeIndex},
@@ -299,6 +303,9 @@ impl Runner {
             SessionCommand::Jump { .. } | SessionCommand::Speed { .. } => Err(REPLAY_ONLY_MESSAGE.to_owned()),
             SessionCommand::Guess { peers } => self.run_guess(&peers).await,
             SessionCommand::Quiz { variable, text } => Ok(self.run_quiz(variable, &text).await),
+            SessionCommand::Script(ScriptCommand::Lesson(name)) => {
+                lessons::resolve_name(&name).and_then(|name| Err(lessons::format_shell_hint(name)))
+            }
             SessionCommand::Script(_) => {
                 Err("this command works only in the explorer; use `kadscope run FILE` instead".to_owned())
             }

@@ -15,7 +15,7 @@ use super::{
     script::{Prediction, QUERY_COOLDOWN, ScriptOrigin},
     status_message::StatusMessage,
 };
-use crate::script::variables;
+use crate::{lessons, script::variables};
 use guess::{Guess, GuessError};
 use kadscope_engine::{
     command::{Command, Listing, NodeCommand, ScriptCommand, SessionCommand, parse},
@@ -268,10 +268,18 @@ impl Ui {
         command: ScriptCommand,
         line: String,
         state: &State,
+        demo: &DemoNetwork,
     ) -> Option<Effect> {
         match (command, self.script.clone()) {
             (command @ ScriptCommand::Play(_), _) => {
                 return Some(Effect::Run { line, command: Command::Session(SessionCommand::Script(command)) });
+            }
+            (ScriptCommand::Lesson(name), _) => {
+                return match lessons::resolve_name(&name) {
+                    Ok(name) if self.is_live() && demo.exists() => Some(Effect::StartLesson(name)),
+                    Ok(name) => self.show_error(lessons::format_shell_hint(name)),
+                    Err(message) => self.show_error(message),
+                };
             }
             (ScriptCommand::Tour, _) => self.play_script(Script::tour(&state.position, state.session.k)),
             (ScriptCommand::Restart, Some(script)) => self.play_script(script.restarted()),

@@ -128,6 +128,7 @@ impl fmt::Display for SessionCommand {
             Self::Quiz { variable, text } => write!(f, "quiz {} {}", variable.word(), quote(text)),
             Self::Script(ScriptCommand::Play(file)) => write!(f, "script {}", format_script_path(file)),
             Self::Script(ScriptCommand::Tour) => f.write_str("tour"),
+            Self::Script(ScriptCommand::Lesson(name)) => write!(f, "learn {}", quote_if_needed(name)),
             Self::Script(ScriptCommand::Restart) => f.write_str("script again"),
             Self::Script(ScriptCommand::Stop) => f.write_str("script off"),
             Self::Jump { target: JumpTarget::At(time) } => write!(f, "jump {}", format_duration(*time)),

@@ -266,6 +266,13 @@ pub const COMMANDS: &[CommandSpec] = &[
     command("tour", Group::Script, Needs::LocalDemo, "start the guided tour of the demo network", |_| {
         Ok(Session(SessionCommand::Script(ScriptCommand::Tour)))
     }),
+    command("learn", Group::Script, Needs::Nothing, "list the lessons, or start one in a new demo network", |args| {
+        Ok(Session(match args.optional_name() {
+            Some(name) => SessionCommand::Script(ScriptCommand::Lesson(name)),
+            None => SessionCommand::Show(Listing::Lessons),
+        }))
+    })
+    .arguments("[distance|lookup|buckets|scale|copies|providers|expiry|churn|attack]", "learn distance"),
     command("script", Group::Script, Needs::Events, "play a script on screen; press Enter to advance", |args| {
         Ok(Session(SessionCommand::Script(args.script()?)))
     })

@@ -5,6 +5,7 @@ use unicode_segmentation::UnicodeSegmentation;
 
 use super::{HistorySearch, MAX_PROMPT_BYTES, Prompt};
 use crate::{
+    lessons,
     report::{self, SessionView},
     ui::{
         Focus, Page, Pane, Script, Ui,
@@ -209,7 +210,7 @@ impl Ui {
                 return Some(self.dispatch(line, Command::Session(command), state, demo));
             }
             SessionCommand::Guess { peers } => return self.start_guess(&peers, state, demo),
-            SessionCommand::Script(command) => return self.execute_script_command(command, line, state),
+            SessionCommand::Script(command) => return self.execute_script_command(command, line, state, demo),
             SessionCommand::Mouse { on } => {
                 let message = if on {
                     "mouse on: to select text, hold Shift and drag, or type `mouse off`"
@@ -244,6 +245,9 @@ impl Ui {
             Listing::Log => self.open_page(Page::Notices, state, demo),
             Listing::Changes(filter) => self.open_page(Page::RoutingChanges(filter), state, demo),
             Listing::Census { key: None } => self.open_page(Page::Census, state, demo),
+            Listing::Lessons if self.is_live() && demo.exists() => {
+                self.open_page(Page::Report { listing, text: lessons::format_list_for_demo() }, state, demo);
+            }
             listing => match report::list(&listing, SessionView { state, demo, now: self.now, history_start: None }) {
                 Ok(text) => self.open_page(Page::Report { listing, text }, state, demo),
                 Err(reason) => return self.show_error(reason),

@@ -517,3 +517,24 @@ fn enter_is_not_offered_during_a_wait_or_a_free_query() {
     harness.start_query(1, Kind::Get);
     assert!(!accepts_enter(&harness));
 }
+
+#[test]
+fn learn_starts_a_lesson_only_in_a_demo() {
+    let mut harness = Harness::new();
+    harness.update(Action::Paste("learn Copies".to_owned()));
+    assert_eq!(harness.update(Action::Submit), Some(Effect::StartLesson("copies")));
+
+    let mut ui = Ui::default();
+    for (line, advice) in [("learn copies", "`kadscope learn copies`"), ("learn more", "no such lesson")] {
+        assert_eq!(submit(&mut ui, &empty_state(), line), None);
+        let message = &ui.status_message().expect("the refusal should be explained").text;
+        assert!(message.contains(advice), "{message}");
+    }
+}
+
+#[test]
+fn learn_completes_every_lesson() {
+    let ui = ui_after([Action::Paste("learn ".to_owned()), Action::Complete]);
+    let words: Vec<&str> = ui.prompt().candidates.iter().map(|candidate| candidate.word.as_str()).collect();
+    assert_eq!(words, crate::lessons::names());
+}

@@ -247,6 +247,7 @@ fn session_commands() -> impl Strategy<Value = SessionCommand> {
             .prop_map(|(figure, text)| SessionCommand::Quiz { variable: figure, text }),
         files().prop_map(|file| SessionCommand::Script(ScriptCommand::Play(file))),
         Just(SessionCommand::Script(ScriptCommand::Tour)),
+        "[a-z]{1,8}".prop_map(|name| SessionCommand::Script(ScriptCommand::Lesson(name))),
         Just(SessionCommand::Script(ScriptCommand::Restart)),
         Just(SessionCommand::Script(ScriptCommand::Stop)),
         moments.prop_map(|to| SessionCommand::Jump { target: to }),

@@ -155,6 +155,6 @@ fn lost_peer_is_unreachable_even_if_the_routing_table_says_connected() {
 
 #[test]
 fn help_offers_the_tour_only_in_a_demo_network() {
-    assert_shows(&demo_network(30).after(Action::Help).screen(120, 36), "tour script");
+    assert_shows(&demo_network(30).after(Action::Help).screen(120, 36), "tour learn script");
     assert_hides(&World::real(true).after(Action::Help).screen(120, 36), "tour");
 }
