@@ -418,7 +418,7 @@ impl Ui {
             Some(Layer::Script) if confirmed == Some(Confirmation::EndScript) => self.close_script(),
             Some(Layer::Script) => {
                 self.status.pending_confirmation = Some(Confirmation::EndScript);
-                let script_kind = self.script.as_ref().map_or("script", |script| script.origin.into());
+                let script_kind = self.script.as_ref().map_or("script", Script::kind);
                 self.show_error(format!("press Esc again to end the {script_kind}"));
             }
             Some(Layer::Search) | None => self.navigation.focus = Focus::Prompt,

@@ -18,7 +18,7 @@ use super::{
 use crate::{lessons, script::variables};
 use guess::{Guess, GuessError};
 use kadscope_engine::{
-    command::{Command, Listing, NodeCommand, ScriptCommand, SessionCommand, parse},
+    command::{Command, DemoCommand, Listing, NodeCommand, NodeSelector, ScriptCommand, SessionCommand, parse},
     dht::Kind,
     event::CommandId,
     replay::{PlayerCommand, SeekDirection},
@@ -53,6 +53,11 @@ impl Ui {
     }
 
     /// Returns the script whose caption is shown.
+    pub fn shown_script(&self) -> Option<&Script> {
+        self.active_script().filter(|script| !script.is_suspended)
+    }
+
+    /// Returns the script that is being played, even if the user has suspended it.
     pub fn active_script(&self) -> Option<&Script> {
         self.script.as_ref().filter(|script| script.current_cue().is_some())
     }
@@ -64,7 +69,7 @@ impl Ui {
 
     /// Returns whether a script has paused the queries in order to step through one.
     pub fn is_script_stepping(&self) -> bool {
-        self.active_script().is_some_and(|script| script.has_paused)
+        self.shown_script().is_some_and(|script| script.has_paused)
     }
 
     /// Returns the panes that the current caption refers to, or `None` if no pane should be dimmed.
@@ -133,8 +138,7 @@ impl Ui {
         let is_presenting = self.is_presenting();
         let script = self.script.as_mut()?;
         if script.is_suspended {
-            script.resume();
-            return None;
+            return self.resume_script(state, demo);
         }
         if script.is_at_slide() {
             script.advance();
@@ -193,6 +197,18 @@ impl Ui {
         }
     }
 
+    /// Returns to a suspended script, and to the node that its captions are about.
+    fn resume_script(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        let script = self.script.as_mut()?;
+        let left_node = script.left_node.filter(|peer| *peer != state.session.peer);
+        script.resume();
+
+        let index = demo.index_of(&left_node?)?;
+        let node = NodeSelector::Range { first: index, last: index };
+        let command = Command::Demo(DemoCommand::Be { node, disjoint_paths: false });
+        self.execute(command.to_string(), command, state, demo)
+    }
+
     /// Moves forward in the script, or in either direction in a recording. Presentation remotes trigger this.
     pub(super) fn turn_slide(&mut self, direction: SeekDirection, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         if let Some(playback) = self.playback() {
@@ -235,6 +251,20 @@ impl Ui {
         self.stepping.guess = Some(guess);
         self.open_page(Page::Query(query_id), state, demo);
         None
+    }
+
+    /// Closes the guess of a suspended script. If it is unanswered, it is asked again afterwards.
+    pub(super) fn postpone_script_guess(&mut self) {
+        let Some(script) = self.script.as_mut().filter(|script| script.is_suspended && script.is_guessing()) else {
+            return;
+        };
+        self.navigation.reveal_queries_pane();
+        if let Some(active_query) = &mut script.active_query
+            && self.stepping.guess.as_ref().is_some_and(Guess::is_incomplete)
+        {
+            active_query.is_guessing = false;
+            self.stepping.guess = None;
+        }
     }
 
     /// Returns whether the script still waits for a guess whose page is no longer open.

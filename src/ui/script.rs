@@ -5,15 +5,18 @@ use std::{mem, sync::Arc, time::Duration};
 use super::{Spotlight, status_message::StatusMessage};
 use crate::{
     lessons,
-    script::{Cue, CueKind, Outline, variables::RecordTarget},
+    script::{
+        Cue, CueKind, Outline,
+        variables::{RecordTarget, expand_variables},
+    },
 };
 use kadscope_engine::{
-    command::{Command, ScriptVariable},
+    command::{Command, DemoCommand, ScriptVariable, SessionCommand},
     dht::{Key, PeerId, Position, QueryId, Timestamp},
     event::{CommandId, CuePosition},
     format::list_names,
     session::CommandOutcome,
-    state::{Query, State},
+    state::{DemoNetwork, Query, State},
 };
 
 /// The guided tour.
@@ -94,10 +97,14 @@ pub struct Script {
     /// Whether the user has paused, stepped or resumed the queries, and so expects to see the results of that.
     pub(super) is_user_stepping: bool,
     pub(super) is_closed: bool,
-    /// Whether the user has paused the tour by typing a command.
+    /// Whether the user has paused the tour or lesson by typing a command.
     pub(super) is_suspended: bool,
     /// Whether the user has typed a command since the current caption appeared.
     pub(super) is_exploring: bool,
+    /// What is shown instead of the current cue, until the script advances.
+    substitute_cue: Option<Cue>,
+    /// The node that the captions are about, if the user has switched to another one.
+    pub(super) left_node: Option<PeerId>,
     /// The name of the lesson.
     name: Option<&'static str>,
     /// When the current cooldown ends. No command is suggested before then.
@@ -204,7 +211,7 @@ impl Script {
         if self.is_closed {
             return None;
         }
-        self.cues.get(self.cue_index)
+        self.substitute_cue.as_ref().or_else(|| self.cues.get(self.cue_index))
     }
 
     /// Returns the caption of the current cue.
@@ -242,6 +249,11 @@ impl Script {
     /// Returns the record of the next command that stores or fetches one.
     pub fn upcoming_record(&self) -> Option<RecordTarget> {
         self.cues[self.cue_index..].iter().find_map(Cue::record_target)
+    }
+
+    /// Returns the noun by which messages refer to the script.
+    pub fn kind(&self) -> &'static str {
+        self.origin.into()
     }
 
     pub fn title(&self) -> String {
@@ -309,14 +321,39 @@ impl Script {
         }
     }
 
+    /// Returns whether this is the tour or a lesson, rather than the user's own script.
+    pub(super) fn is_built_in(&self) -> bool {
+        self.origin != ScriptOrigin::File
+    }
+
     /// Handles a command that the user typed. This stops dimming panes so that its result is readable, and suspends the
-    /// tour.
-    pub(super) fn on_user_command(&mut self) {
+    /// tour or a lesson.
+    pub(super) fn on_user_command(&mut self, command: &Command, state: &State, demo: &DemoNetwork) {
         self.is_exploring = true;
-        self.is_suspended = self.origin == ScriptOrigin::Tour;
+        let needs_caption =
+            matches!(command, Command::Session(SessionCommand::Screen { .. } | SessionCommand::Guess { .. }));
+        if !self.is_built_in() || needs_caption {
+            return;
+        }
+
+        self.is_suspended = true;
+        if matches!(command, Command::Demo(DemoCommand::Be { .. })) && !self.is_at_end() {
+            self.left_node.get_or_insert(state.session.peer);
+        }
+        // The caption's numbers are about the script's query, not about the one that may start now.
+        if self.active_query.is_none() && !demo.is_starting() {
+            let record = self.last_record_target();
+            let fill = |text: &str| expand_variables(text, state, demo, record.as_ref());
+            self.substitute_cue = self.current_cue().map(|cue| Cue {
+                caption: fill(&cue.caption),
+                paragraphs: cue.paragraphs.iter().map(|paragraph| fill(paragraph)).collect(),
+                ..cue.clone()
+            });
+        }
     }
 
     pub(super) fn resume(&mut self) {
+        self.left_node = None;
         self.is_suspended = false;
         self.is_exploring = false;
     }
@@ -378,7 +415,7 @@ impl Script {
 
     /// Returns the message that tells the user what to do after the script has ended.
     pub(super) fn end_message(&self) -> StatusMessage {
-        let script_kind: &str = self.origin.into();
+        let script_kind = self.kind();
         let restart = if self.origin == ScriptOrigin::Tour { "tour" } else { "script again" };
         StatusMessage::error(format!(
             "the {script_kind} has ended: type `{restart}` to start over, or `help` for all commands"
@@ -417,7 +454,7 @@ impl Script {
     /// Returns the variable that the caption asks for, even during a cooldown.
     pub fn displayed_quiz(&self) -> Option<ScriptVariable> {
         match self.current_cue()?.kind {
-            CueKind::Quiz(variable, _) => Some(variable),
+            CueKind::Quiz(variable, _) if !self.is_suspended => Some(variable),
             _ => None,
         }
     }
@@ -464,6 +501,7 @@ impl Script {
     /// Moves to the next cue. Guesses are skipped because they only apply while a query is running.
     pub(super) fn advance(&mut self) {
         self.active_query = None;
+        self.substitute_cue = None;
         self.confirming_reveal = false;
         self.feedback.clear();
         self.wait_deadline = None;
@@ -487,6 +525,7 @@ impl Script {
 
     /// Marks the query of the current cue as pending.
     pub(super) fn begin_query(&mut self) {
+        self.substitute_cue = None;
         self.is_user_stepping = false;
         self.last_query = None;
         self.active_query = Some(ScriptQuery { cue_index: self.cue_index, ..ScriptQuery::default() });

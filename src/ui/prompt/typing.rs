@@ -162,7 +162,8 @@ impl Ui {
         if !command.controls_stepping()
             && let Some(script) = &mut self.script
         {
-            script.on_user_command();
+            script.on_user_command(&command, state, demo);
+            self.postpone_script_guess();
         }
         if self.is_presenting() && matches!(command, Command::Node(_) | Command::Demo(_)) {
             self.navigation.reveal_queries_pane();

@@ -95,6 +95,11 @@ impl Harness {
         self.perform(Action::AdvanceScript)
     }
 
+    fn type_line(&mut self, line: &str) -> Vec<String> {
+        self.perform(Action::Paste(line.to_owned()));
+        self.perform(Action::Submit)
+    }
+
     fn caption(&self) -> Option<&str> {
         Some(self.ui.active_script()?.current_cue()?.caption.as_str())
     }
@@ -537,4 +542,17 @@ fn learn_completes_every_lesson() {
     let ui = ui_after([Action::Paste("learn ".to_owned()), Action::Complete]);
     let words: Vec<&str> = ui.prompt().candidates.iter().map(|candidate| candidate.word.as_str()).collect();
     assert_eq!(words, crate::lessons::names());
+}
+
+#[test]
+fn lesson_resumes_with_its_own_numbers_and_node() {
+    let mut harness = Harness::playing(Script::lesson("# k is {k}.\n#! slide"));
+    harness.state.session.peer = harness.demo.nodes[NodeIndex(1)].peer;
+    harness.state.session.k = 4;
+    harness.type_line("be n3");
+    assert_eq!(harness.ui.shown_script(), None);
+
+    harness.state = State::new(SessionInfo::new(harness.demo.nodes[NodeIndex(3)].peer));
+    assert_eq!(harness.press_enter(), ["be n1"]);
+    assert_eq!(harness.caption(), Some("k is 4."));
 }

@@ -43,7 +43,7 @@ pub fn caption(scene: &Scene) -> String {
     if scene.ui.playback().is_some() {
         return text::escape(&scene.demo.caption.text).into_owned();
     }
-    let Some(script) = scene.ui.active_script() else { return String::new() };
+    let Some(script) = scene.ui.shown_script() else { return String::new() };
     script.position().prefix() + &script_text(scene, script)
 }
 
@@ -52,7 +52,7 @@ pub fn recorded_caption(scene: &Scene) -> Caption {
     if scene.ui.playback().is_some() {
         return scene.demo.caption.clone();
     }
-    let Some(script) = scene.ui.active_script() else { return Caption::default() };
+    let Some(script) = scene.ui.shown_script() else { return Caption::default() };
 
     // Values are filled in after parsing, so that they are never read as markup.
     let held = script.last_record_target();
@@ -149,13 +149,13 @@ fn markup_style(span: &CaptionSpan, theme: &Theme) -> Style {
     style
 }
 
-fn is_suspended(scene: &Scene) -> bool {
-    scene.ui.active_script().is_some_and(Script::is_suspended)
+fn suspended_script<'a>(scene: &Scene<'a>) -> Option<&'a Script> {
+    scene.ui.active_script().filter(|script| script.is_suspended())
 }
 
 /// Returns the number of lines that the card takes in a window, or 0 if there is no card.
 pub(crate) fn height(scene: &Scene, window: Rect) -> u16 {
-    if is_suspended(scene) {
+    if suspended_script(scene).is_some() {
         return 1;
     }
     let Some(card) = Card::new(scene) else { return 0 };
@@ -174,8 +174,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if area.is_empty() {
         return;
     }
-    if is_suspended(scene) {
-        return draw_suspended(canvas, area, scene);
+    if let Some(script) = suspended_script(scene) {
+        return draw_suspended(canvas, area, scene, script);
     }
     let Some(card) = Card::new(scene) else { return };
     let theme = scene.theme;
@@ -201,14 +201,19 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
 }
 
-fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene, script: &Script) {
     let theme = scene.theme;
-    let keys: &[(&str, &str)] = if scene.ui.focus() == Focus::Prompt {
-        &[("Enter", " on an empty line to continue, or "), ("Esc", " twice to leave.")]
-    } else {
+    let keys: &[(&str, &str)] = if scene.ui.focus() != Focus::Prompt {
         &[("Esc", " until you are back at the prompt.")]
+    } else if script.is_at_end() {
+        &[("Enter", " for its last caption, or type "), ("learn", " for lessons.")]
+    } else {
+        &[("Enter", " on an empty line to resume, or "), ("Esc", " twice to leave.")]
     };
-    let mut line = Line::from(vec![Span::styled("Tour paused. ", theme.strong), Span::styled("Press ", theme.quiet)]);
+    let status = if script.is_at_end() { "finished" } else { "paused" };
+    let (initial, rest) = script.kind().split_at(1);
+    let headline = format!("{}{rest} {status}. ", initial.to_uppercase());
+    let mut line = Line::from(vec![Span::styled(headline, theme.strong), Span::styled("Press ", theme.quiet)]);
     for (key, action) in keys {
         line.push_span(Span::styled(*key, theme.strong_accent));
         line.push_span(Span::styled(*action, theme.quiet));
