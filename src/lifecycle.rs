@@ -45,6 +45,8 @@ pub enum ExitReason {
     Checked(Outcome),
     /// The user wants to start this lesson next.
     Lesson(&'static str),
+    /// The user wants to play the tour or the current lesson again, in a fresh network with the same options.
+    StartOver { is_tour: bool },
     /// The node stopped, or no more input can arrive.
     Closed,
     /// A signal interrupted the command.
@@ -56,7 +58,7 @@ pub enum ExitReason {
 impl ExitReason {
     pub fn exit_code(self) -> u8 {
         match self {
-            Self::Done | Self::Lesson(_) | Self::Closed | Self::ServiceStopped(_) => 0,
+            Self::Done | Self::Lesson(_) | Self::StartOver { .. } | Self::Closed | Self::ServiceStopped(_) => 0,
             Self::CommandFailed => 1,
             Self::Checked(outcome) => outcome as u8,
             // Shells use the same code for a process that a signal has killed.

@@ -1,6 +1,6 @@
 //! Parses the arguments, starts the program, and reports errors. Everything else is in the library.
 
-use std::{env, ffi::OsString, io, path::Path, process::ExitCode};
+use std::{env, ffi::OsString, io, path::Path, process::ExitCode, time::Duration};
 
 use kadscope::{
     app, check,
@@ -22,6 +22,9 @@ use tracing_subscriber::EnvFilter;
 /// The environment variable with the filter for the log, such as `debug` or `libp2p_kad=trace`.
 const LOG_FILTER_ENV_VAR: &str = "KADSCOPE_LOG";
 
+/// How long to wait for the tasks of a network to release their ports before it starts over.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
+
 fn main() -> ExitCode {
     if guard::is_guard_process() {
         guard::run();
@@ -29,7 +32,7 @@ fn main() -> ExitCode {
     }
     cli::complete();
 
-    let result = run(parse_or_exit(env::args_os()));
+    let result = run(env::args_os().collect());
     if let Some(warning) = log::take_warning() {
         print_message(&warning);
     }
@@ -52,21 +55,34 @@ fn parse_or_exit(args: impl IntoIterator<Item = OsString>) -> cli::Arguments {
     cli::parse(args, cli::ConfigLocation::from_env().as_ref()).unwrap_or_else(|error| error.exit())
 }
 
-/// Runs the command, and then each lesson that the user starts from the explorer.
-fn run(mut arguments: cli::Arguments) -> Result<ExitReason, Error> {
+/// Runs the command, and then each tour or lesson that the user starts from the explorer.
+fn run(mut args: Vec<OsString>) -> Result<ExitReason, Error> {
+    let mut arguments = parse_or_exit(args.clone());
+    prepare_process(&arguments)?;
+
+    let mut plays_tour = false;
     loop {
         let display_args = arguments.display_args();
-        match run_command(arguments)? {
+        arguments.files_in_use(cli::ConfigLocation::from_env().as_ref()).protect();
+        let mut task = arguments.into_task()?;
+        // The tour may have been started at the prompt rather than by the arguments.
+        if plays_tour && let Task::Explore(config) = &mut task {
+            config.script = Some(app::StartupScript::Tour);
+        }
+
+        match run_task(task)? {
             ExitReason::Lesson(name) => {
-                let args = ["kadscope", "learn", name].map(OsString::from);
-                arguments = parse_or_exit(args.into_iter().chain(display_args));
+                args = ["kadscope", "learn", name].map(OsString::from).into_iter().chain(display_args).collect();
+                plays_tour = false;
             }
+            ExitReason::StartOver { is_tour } => plays_tour = is_tour,
             end => return Ok(end),
         }
+        arguments = parse_or_exit(args.clone());
     }
 }
 
-fn run_command(arguments: cli::Arguments) -> Result<ExitReason, Error> {
+fn prepare_process(arguments: &cli::Arguments) -> Result<(), Error> {
     open_files::raise_limit();
     if arguments.needs_terminal() {
         terminal::ensure_interactive()?;
@@ -74,10 +90,10 @@ fn run_command(arguments: cli::Arguments) -> Result<ExitReason, Error> {
     if let Some(path) = arguments.log_path() {
         init_logging(path)?;
     }
+    Ok(())
+}
 
-    arguments.files_in_use(cli::ConfigLocation::from_env().as_ref()).protect();
-
-    let task = arguments.into_task()?;
+fn run_task(task: Task) -> Result<ExitReason, Error> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let result = match task {
         Task::Explore(config) => runtime.block_on(app::start(config)),
@@ -96,8 +112,12 @@ fn run_command(arguments: cli::Arguments) -> Result<ExitReason, Error> {
         Task::Print(text) => lifecycle::print(&text).map(|()| ExitReason::Done),
     };
 
-    // The remaining tasks have nothing left to report, so the process does not wait for them.
-    runtime.shutdown_background();
+    if matches!(result, Ok(ExitReason::StartOver { .. })) {
+        runtime.shutdown_timeout(RELEASE_TIMEOUT);
+    } else {
+        // The remaining tasks have nothing left to report, so the process does not wait for them.
+        runtime.shutdown_background();
+    }
     result
 }
 

@@ -197,6 +197,11 @@ impl Ui {
             AppAction::SetWaitingNotice(notice) => self.status.waiting_notice = notice,
             AppAction::ReportQueryCommand(command_id) => self.on_query_submitted(command_id),
             AppAction::ReportTableCommand(command_id) => self.navigation.pending_table = Some(command_id),
+            AppAction::ReportDemoCommand(command_id) => {
+                if let Some(script) = &mut self.script {
+                    script.on_demo_command(command_id);
+                }
+            }
             AppAction::PlayScript(script) => self.play_script(*script),
             AppAction::OpenPage(page) => self.navigation.push_page(page.into()),
             AppAction::ClampScroll { max_scroll } => self.navigation.clamp_scroll(max_scroll),
@@ -416,6 +421,7 @@ impl Ui {
             Some(Layer::Zoom) => self.navigation.is_zoomed = false,
             Some(Layer::CommandLine) => self.prompt.clear(),
             Some(Layer::Script) if confirmed == Some(Confirmation::EndScript) => self.close_script(),
+            Some(Layer::Script) if self.shown_script().is_some_and(Script::is_derailed) => self.close_script(),
             Some(Layer::Script) => {
                 self.status.pending_confirmation = Some(Confirmation::EndScript);
                 let script_kind = self.script.as_ref().map_or("script", Script::kind);

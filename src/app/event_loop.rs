@@ -333,6 +333,7 @@ impl<S: Screen> App<'_, S> {
             Effect::Redraw => self.screen.clear()?,
             Effect::Suspend => self.screen.suspend()?,
             Effect::StartLesson(lesson) => return Ok(Some(ExitReason::Lesson(lesson))),
+            Effect::StartOver { is_tour } => return Ok(Some(ExitReason::StartOver { is_tour })),
             Effect::Quit => return Ok(Some(ExitReason::Done)),
         }
         Ok(None)

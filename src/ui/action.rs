@@ -108,6 +108,8 @@ pub enum AppAction {
     ReportQueryCommand(CommandId),
     /// The same for a `table` command whose address does not name its peer.
     ReportTableCommand(CommandId),
+    /// The same for a command of the demo network.
+    ReportDemoCommand(CommandId),
     /// Play a script from its start.
     PlayScript(Box<Script>),
     /// Report which of a script's steps is displayed.
@@ -131,6 +133,7 @@ impl AppAction {
             Command::Node(NodeCommand::Ask { target, query: DirectQuery::Table }) if target.peer().is_none() => {
                 Some(Self::ReportTableCommand(id))
             }
+            Command::Demo(_) => Some(Self::ReportDemoCommand(id)),
             _ => command.starts_query().then_some(Self::ReportQueryCommand(id)),
         }
     }
@@ -178,6 +181,10 @@ pub enum Effect {
     Suspend,
     /// Shut down the current network and start the named lesson in a new one.
     StartLesson(&'static str),
+    /// Shut down the current network, and play the tour or the current lesson in a fresh one.
+    StartOver {
+        is_tour: bool,
+    },
     Quit,
 }
 

@@ -25,8 +25,8 @@ use kadscope_engine::{
     state::{DemoNetwork, Query, State, resolve_peer_name},
 };
 
-/// How long Enter is ignored before it can start the next lesson. This is longer than [`QUERY_COOLDOWN`] because starting a
-/// lesson shuts down the current network.
+/// How long Enter is ignored before it can start the next lesson, or start over. This is longer than
+/// [`QUERY_COOLDOWN`] because both shut down the current network.
 const NEXT_LESSON_COOLDOWN: Duration = Duration::from_secs(2);
 
 /// How the user ran a script's command.
@@ -92,7 +92,10 @@ impl Ui {
 
     /// Plays a script from its start.
     pub(super) fn play_script(&mut self, mut script: Script) {
-        script.has_paused = self.script.take().is_some_and(|previous| previous.has_paused);
+        if let Some(previous) = self.script.take() {
+            script.has_paused = previous.has_paused;
+            script.inherit_deviations(&previous);
+        }
         self.status.message = script.warning();
         self.script = Some(script);
         self.navigation.reveal_queries_pane();
@@ -139,6 +142,9 @@ impl Ui {
         let script = self.script.as_mut()?;
         if script.is_suspended {
             return self.resume_script(state, demo);
+        }
+        if script.offers_fresh_start() {
+            return Some(Effect::StartOver { is_tour: script.origin == ScriptOrigin::Tour });
         }
         if script.is_at_slide() {
             script.advance();
@@ -202,6 +208,11 @@ impl Ui {
         let script = self.script.as_mut()?;
         let left_node = script.left_node.filter(|peer| *peer != state.session.peer);
         script.resume();
+        script.derail();
+        if script.is_derailed() {
+            script.cooldown_until = Some(self.now.after(NEXT_LESSON_COOLDOWN));
+            return None;
+        }
 
         let index = demo.index_of(&left_node?)?;
         let node = NodeSelector::Range { first: index, last: index };
@@ -431,7 +442,8 @@ impl Ui {
             return self.finish_script_guess(demo);
         }
 
-        let script = self.script.as_ref()?;
+        let script = self.script.as_mut()?;
+        script.poll_deviations(state);
         let has_pending_query =
             script.active_query.as_ref().is_some_and(|active_query| active_query.started_at.is_none());
         let is_waiting_for_pause = script.has_paused && state.paused.is_none();

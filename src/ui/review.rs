@@ -14,7 +14,7 @@ pub struct StepId {
 impl Ui {
     /// Returns the step that the script shows, or `None` while it is paused or on its way to the next one.
     pub fn script_step(&self, state: &State) -> Option<StepId> {
-        let script = self.shown_script()?;
+        let script = self.shown_script().filter(|script| !script.is_derailed())?;
         if !self.is_live() || self.is_web_page() {
             return None;
         }

@@ -1,5 +1,7 @@
 //! A script that is being played in the UI: the current cue, and the query that it is running.
 
+mod deviation;
+
 use std::{mem, sync::Arc, time::Duration};
 
 use super::{Spotlight, status_message::StatusMessage};
@@ -10,6 +12,7 @@ use crate::{
         variables::{RecordTarget, expand_variables},
     },
 };
+use deviation::{Deviation, Deviations};
 use kadscope_engine::{
     command::{Command, DemoCommand, ScriptVariable, SessionCommand},
     dht::{Key, PeerId, Position, QueryId, Timestamp},
@@ -105,6 +108,9 @@ pub struct Script {
     substitute_cue: Option<Cue>,
     /// The node that the captions are about, if the user has switched to another one.
     pub(super) left_node: Option<PeerId>,
+    deviations: Deviations,
+    /// Whether the script has stopped because of a deviation, and offers to start over.
+    is_derailed: bool,
     /// The name of the lesson.
     name: Option<&'static str>,
     /// When the current cooldown ends. No command is suggested before then.
@@ -337,6 +343,9 @@ impl Script {
         }
 
         self.is_suspended = true;
+        if let Some(deviation) = self.classify(command) {
+            self.deviations.add(deviation);
+        }
         if matches!(command, Command::Demo(DemoCommand::Be { .. })) && !self.is_at_end() {
             self.left_node.get_or_insert(state.session.peer);
         }
@@ -350,6 +359,80 @@ impl Script {
                 ..cue.clone()
             });
         }
+    }
+
+    /// Returns how a command of the user's would contradict the remaining captions.
+    fn classify(&self, command: &Command) -> Option<Deviation> {
+        if self.is_at_end() {
+            return None;
+        }
+        let played = &self.cues[..self.cue_index + usize::from(self.active_query.is_some())];
+        let deviation = Deviation::from_command(command, played)?;
+
+        // Storing the script's own value again is harmless, unless a lesson has begun to show how it gets lost.
+        let commands = played.iter().rev().filter_map(Cue::command);
+        let mut repeatable = commands.take_while(|played| self.is_tour() || !matches!(played, Command::Demo(_)));
+        let is_harmless = deviation == Deviation::ChangedRecord && repeatable.any(|played| played == *command);
+        (!is_harmless).then_some(deviation)
+    }
+
+    /// Returns what the user has done that the captions do not expect.
+    pub fn deviation(&self) -> Option<Deviation> {
+        self.deviations.first()
+    }
+
+    /// Takes over the deviations of the script that was played before in the same network.
+    pub(super) fn inherit_deviations(&mut self, previous: &Self) {
+        if self.is_built_in() {
+            self.deviations.clone_from(&previous.deviations);
+            self.derail();
+        }
+    }
+
+    pub(super) fn on_demo_command(&mut self, command_id: CommandId) {
+        self.deviations.on_demo_command(command_id);
+    }
+
+    /// Withdraws a deviation whose command has been refused.
+    pub(super) fn poll_deviations(&mut self, state: &State) {
+        self.deviations.poll_outcome(state);
+        if self.is_derailed && self.deviation().is_none() {
+            self.is_derailed = false;
+            self.substitute_cue = None;
+        }
+    }
+
+    /// Replaces the rest of the script with the offer to start over, if the user has deviated from it.
+    pub(super) fn derail(&mut self) {
+        let Some(deviation) = self.deviation() else { return };
+        let caption = format!(
+            "You {deviation}, so the rest of the {} may no longer be true. You can start over in a fresh network, \
+             or keep exploring this one.",
+            self.kind()
+        );
+        self.substitute_cue = Some(Cue { kind: CueKind::End, spotlight: Some(Spotlight::All), ..Cue::slide(&caption) });
+        self.is_derailed = true;
+        if let Some(active_query) = self.active_query.take() {
+            self.cue_index = active_query.cue_index;
+        }
+        self.last_query = None;
+        self.wait_deadline = None;
+        self.feedback.clear();
+    }
+
+    pub fn is_derailed(&self) -> bool {
+        self.is_derailed
+    }
+
+    /// Returns whether pressing Enter would start over in a fresh network now.
+    pub fn offers_fresh_start(&self) -> bool {
+        self.is_derailed && self.is_ready()
+    }
+
+    /// Returns whether a typed command is the suggested one. The tour and the lessons also accept other spellings.
+    pub(super) fn is_suggestion(&self, line: &str, command: &Command) -> bool {
+        let Some(suggested) = self.suggested_command() else { return false };
+        suggested == line || self.is_built_in() && self.current_cue().and_then(Cue::command).as_ref() == Some(command)
     }
 
     pub(super) fn resume(&mut self) {
@@ -400,7 +483,7 @@ impl Script {
 
     /// Returns the lesson that pressing Enter would start now.
     pub fn offered_lesson(&self) -> Option<&'static str> {
-        if self.is_at_end() && self.is_ready() { self.next_lesson } else { None }
+        if self.is_at_end() && self.is_ready() && !self.is_derailed { self.next_lesson } else { None }
     }
 
     /// Returns whether no command is left.
@@ -410,7 +493,7 @@ impl Script {
 
     /// Returns whether the script is finished and has no next lesson to offer.
     pub fn has_ended(&self) -> bool {
-        self.is_at_end() && self.is_ready() && self.next_lesson.is_none()
+        self.is_at_end() && self.is_ready() && self.next_lesson.is_none() && !self.is_derailed
     }
 
     /// Returns the message that tells the user what to do after the script has ended.
@@ -461,7 +544,11 @@ impl Script {
 
     /// Returns whether the script has pending work that is driven by ticks rather than by input.
     pub fn needs_ticks(&self) -> bool {
-        self.is_at_wait() || self.active_query.is_some() || self.has_paused || self.cooldown_until.is_some()
+        self.is_at_wait()
+            || self.active_query.is_some()
+            || self.has_paused
+            || self.cooldown_until.is_some()
+            || self.deviations.is_awaiting_outcome()
     }
 
     /// Returns whether the script's query is paused between two steps and has no responses pending.
@@ -490,7 +577,11 @@ impl Script {
     /// Returns the command to suggest in the prompt.
     pub(super) fn suggested_command(&self) -> Option<&str> {
         let cue = self.current_cue()?;
-        if self.is_ready() && cue.kind == CueKind::Command { Some(&cue.line) } else { None }
+        if self.is_ready() && cue.kind == CueKind::Command && self.deviation().is_none() {
+            Some(&cue.line)
+        } else {
+            None
+        }
     }
 
     /// Returns whether neither a query nor a cooldown is in progress.

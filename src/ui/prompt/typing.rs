@@ -154,7 +154,7 @@ impl Ui {
         };
 
         let line = strip_decorations(&self.prompt.submit()).to_owned();
-        if !self.is_replay() && self.script.as_ref().is_some_and(|script| script.suggested_command() == Some(&*line)) {
+        if !self.is_replay() && self.script.as_ref().is_some_and(|script| script.is_suggestion(&line, &command)) {
             return self.run_cue(line, command, CueTrigger::Typed, state, demo);
         }
 

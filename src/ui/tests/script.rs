@@ -556,3 +556,66 @@ fn lesson_resumes_with_its_own_numbers_and_node() {
     assert_eq!(harness.press_enter(), ["be n1"]);
     assert_eq!(harness.caption(), Some("k is 4."));
 }
+
+const STORING_SCRIPT: &str =
+    "#! no-steps\nput greeting hello\n# Stop two.\nkill closest:2:greeting\n# It survived.\n#! slide";
+
+fn harness_after_put(script: Script) -> Harness {
+    let mut harness = Harness::playing(script);
+    harness.perform(Action::Tick);
+    harness.press_enter();
+    harness.start_query(1, Kind::Put);
+    harness.finish_query(1);
+    harness.perform(Action::Tick);
+    harness
+}
+
+#[test]
+fn unexpected_change_ends_a_lesson_but_not_the_users_script() {
+    for line in ["kill n3", "restart n3", "churn 10", "partition n3", "liars 50", "put greeting bye", "remove greeting"]
+    {
+        let mut lesson = harness_after_put(Script::lesson(STORING_SCRIPT));
+        assert_eq!(lesson.type_line(line), [line]);
+        lesson.press_enter();
+        assert_eq!(lesson.update(Action::AdvanceScript), None, "a stray Enter must not discard the network");
+        lesson.now += Duration::from_secs(2);
+        lesson.perform(Action::Tick);
+        assert_eq!(lesson.update(Action::AdvanceScript), Some(Effect::StartOver { is_tour: false }), "{line}");
+
+        let mut own = harness_after_put(Script::new(&STORING_SCRIPT.lines().collect::<Vec<_>>()));
+        own.type_line(line);
+        assert_eq!(own.press_enter(), ["kill closest:2:greeting"], "{line}");
+    }
+}
+
+#[test]
+fn harmless_commands_let_a_lesson_continue() {
+    let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT));
+    for line in ["put greeting hello", "get greeting", "put name Ada", "heal", "KILL  closest:2:greeting"] {
+        harness.type_line(line);
+    }
+    assert_eq!(harness.caption(), Some("It survived."));
+}
+
+#[test]
+fn refused_command_lets_a_lesson_continue() {
+    let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT));
+    harness.type_line("kill n0");
+    let command_id = CommandId(2);
+    harness.update(AppAction::ReportDemoCommand(command_id).into());
+    harness.apply(&Event::Command { command_id, line: "kill n0".to_owned() });
+    harness.apply(&Event::CommandFinished { command_id, answer: CommandReply::failed("n0 is selected") });
+    harness.press_enter();
+    assert_eq!(harness.caption(), Some("Stop two."));
+}
+
+#[test]
+fn lesson_is_not_replayed_in_a_network_that_has_derailed_it() {
+    let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT));
+    harness.type_line("partition n3");
+    harness.press_enter();
+    harness.perform(Action::Back);
+    assert_eq!(harness.caption(), None);
+    harness.type_line("script again");
+    assert!(harness.ui.shown_script().is_some_and(Script::is_derailed), "{:?}", harness.caption());
+}

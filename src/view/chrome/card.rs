@@ -205,12 +205,18 @@ fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene, script: &Scrip
     let theme = scene.theme;
     let keys: &[(&str, &str)] = if scene.ui.focus() != Focus::Prompt {
         &[("Esc", " until you are back at the prompt.")]
+    } else if script.deviation().is_some() {
+        &[("Enter", " for your options.")]
     } else if script.is_at_end() {
         &[("Enter", " for its last caption, or type "), ("learn", " for lessons.")]
     } else {
         &[("Enter", " on an empty line to resume, or "), ("Esc", " twice to leave.")]
     };
-    let status = if script.is_at_end() { "finished" } else { "paused" };
+    let status = match script.deviation() {
+        Some(deviation) => format!("interrupted: you {deviation}"),
+        None if script.is_at_end() => "finished".to_owned(),
+        None => "paused".to_owned(),
+    };
     let (initial, rest) = script.kind().split_at(1);
     let headline = format!("{}{rest} {status}. ", initial.to_uppercase());
     let mut line = Line::from(vec![Span::styled(headline, theme.strong), Span::styled("Press ", theme.quiet)]);
@@ -235,6 +241,8 @@ fn script_keys(scene: &Scene) -> Vec<(&'static str, &'static str)> {
 
     let (forward, exit) = if is_in_past {
         (Some(("PageDown", "next")), Some(("Esc", "return")))
+    } else if script.is_derailed() && ui.focus() == Focus::Prompt {
+        (script.offers_fresh_start().then_some(("Enter", "start over")), Some(("Esc", "keep exploring")))
     } else if ui.is_presenting() || ui.is_guessing() {
         // An audience does not need these keys, and a guess explains its own.
         (None, None)
@@ -274,7 +282,9 @@ pub(crate) fn review_hint(scene: &Scene) -> String {
 /// Returns what the empty prompt says while a script plays: the next command, or what Enter does.
 pub(crate) fn prompt_hint(scene: &Scene) -> Option<String> {
     let script = scene.ui.active_script()?;
-    let hint = if script.offered_lesson().is_some() {
+    let hint = if script.offers_fresh_start() {
+        "press Enter to start over, or type a command"
+    } else if script.offered_lesson().is_some() {
         "press Enter to start the next lesson"
     } else if let Some(line) = scene.ui.suggested_script_line() {
         return Some(format!("{}   (press Enter to run it, or type your own)", text::escape(line)));
