@@ -168,7 +168,7 @@ impl Ui {
         }
 
         if script.has_query() && script.wants_guess() {
-            return self.start_script_guess(state, demo);
+            return if self.opens_guesses() { None } else { self.start_script_guess(state, demo) };
         }
         if let Some(active_query) = &mut script.active_query
             && active_query.started_at.is_some()
@@ -249,16 +249,42 @@ impl Ui {
         script.feedback = feedback;
     }
 
+    /// Returns whether a guess opens together with its question. A lecturer's own script waits for a key in between,
+    /// and a web page merges the two steps itself.
+    pub fn opens_guesses(&self) -> bool {
+        !self.is_web_page() && self.shown_script().is_some_and(Script::is_built_in)
+    }
+
+    /// Returns whether the next guess can open without a key press, and without interrupting the user.
+    fn is_guess_due(&self, state: &State) -> bool {
+        let Some(script) = self.script.as_ref().filter(|script| script.wants_guess() && !script.is_guessing()) else {
+            return false;
+        };
+        let Some(active_query) = &script.active_query else { return false };
+        let query = active_query.query(state);
+        // The step that the previous guess has triggered may not have begun yet.
+        let has_moved_on =
+            query.and_then(Query::lookup).map(|lookup| lookup.steps.last) > active_query.guessed_after_step;
+        let is_user_idle = self.navigation.focus == Focus::Prompt && self.prompt.is_empty();
+        self.opens_guesses() && is_user_idle && has_moved_on && Guess::new(state, query, self.now).is_ok()
+    }
+
     /// Opens the page on which the user marks the peers of the next step.
     fn start_script_guess(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let active_query = self.script.as_ref()?.active_query.as_ref()?;
-        let query_id = active_query.query(state)?.id;
+        let query = active_query.query(state)?;
+        let query_id = query.id;
         let guess = self.try_create_guess(Some(query_id), state)?;
 
+        let opens_guesses = self.opens_guesses();
         let script = self.script.as_mut()?;
-        script.active_query.as_mut()?.is_guessing = true;
-        // Old feedback would seem to be about the new guess.
-        script.feedback.clear();
+        let active_query = script.active_query.as_mut()?;
+        active_query.is_guessing = true;
+        active_query.guessed_after_step = query.lookup().map(|lookup| lookup.steps.last);
+        // Old feedback would seem to be about the new guess, so it stays only if there was no time to read it.
+        if !opens_guesses {
+            script.feedback.clear();
+        }
         self.stepping.guess = Some(guess);
         self.open_page(Page::Query(query_id), state, demo);
         None
@@ -274,6 +300,7 @@ impl Ui {
             && self.stepping.guess.as_ref().is_some_and(Guess::is_incomplete)
         {
             active_query.is_guessing = false;
+            active_query.guessed_after_step = None;
             self.stepping.guess = None;
         }
     }
@@ -286,6 +313,7 @@ impl Ui {
     /// Shows the result of a guess whose page was closed, and moves on to the next guess. If the guess was incomplete,
     /// the step has not run yet, so this triggers it.
     fn finish_script_guess(&mut self, demo: &DemoNetwork) -> Option<Effect> {
+        let opens_guesses = self.opens_guesses();
         let script = self.script.as_mut()?;
         script.active_query.as_mut()?.is_guessing = false;
         script.advance_to_next_guess();
@@ -293,7 +321,10 @@ impl Ui {
 
         // A command that the user typed in the meantime has discarded the guess.
         let guess = self.stepping.guess.take()?;
-        script.feedback = format!("{}.", guess.summary(demo));
+        // The page of a complete guess has shown its score, which must not stand above the next one.
+        if guess.is_incomplete() || !(opens_guesses && script.wants_guess()) {
+            script.feedback = format!("{}.", guess.summary(demo));
+        }
         guess.is_incomplete().then(|| node_command_effect(NodeCommand::Step { steps: 1 }))
     }
 
@@ -455,6 +486,9 @@ impl Ui {
 
         if let Some(effect) = self.drive_script_query(state, demo) {
             return Some(effect);
+        }
+        if self.is_guess_due(state) {
+            return self.start_script_guess(state, demo);
         }
         self.finish_script_query(state);
 

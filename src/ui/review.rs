@@ -19,6 +19,10 @@ impl Ui {
             return None;
         }
 
+        if self.opens_guesses() && script.wants_guess() && !script.is_guessing() {
+            return None;
+        }
+
         let lookup_step = if script.active_query.is_some() {
             let query = script.stepped_query(state).filter(|query| query.store_requests == 0)?;
             Some(query.lookup()?.steps.last)

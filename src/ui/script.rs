@@ -145,6 +145,8 @@ pub(super) struct ScriptQuery {
     pub(super) should_repeat: bool,
     /// Whether the page for guessing the next step is open.
     pub(super) is_guessing: bool,
+    /// How many steps the lookup had made when the last guess opened.
+    pub(super) guessed_after_step: Option<u16>,
     /// Whether no guesses remain for this query.
     pub(super) is_guessing_done: bool,
 }

@@ -325,7 +325,13 @@ impl Ui {
         }
 
         guess.marked.push(peer);
-        if guess.is_incomplete() { None } else { Some(node_command_effect(NodeCommand::Step { steps: 1 })) }
+        if guess.is_incomplete() {
+            return None;
+        }
+        if let Some(script) = self.script.as_mut().filter(|script| script.is_guessing()) {
+            script.feedback.clear();
+        }
+        Some(node_command_effect(NodeCommand::Step { steps: 1 }))
     }
 
     /// Creates a guess for a query, or tells the user why there is nothing to guess.

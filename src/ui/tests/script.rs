@@ -619,3 +619,16 @@ fn lesson_is_not_replayed_in_a_network_that_has_derailed_it() {
     harness.type_line("script again");
     assert!(harness.ui.shown_script().is_some_and(Script::is_derailed), "{:?}", harness.caption());
 }
+
+#[test]
+fn guess_of_a_lesson_opens_by_itself_once_per_step() {
+    let mut harness = Harness::playing(Script::lesson("closest a\nguess\nguess"));
+    harness.perform(Action::Tick);
+    harness.press_enter();
+    harness.start_query(1, Kind::Closest);
+    harness.perform(Action::Tick);
+    assert!(harness.ui.is_guessing());
+
+    assert_eq!(harness.perform(Action::Back), ["step"]);
+    assert!(!harness.ui.is_guessing(), "the lookup has not sent the requests of that step");
+}

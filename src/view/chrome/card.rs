@@ -299,6 +299,8 @@ pub(crate) fn prompt_hint(scene: &Scene) -> Option<String> {
         let query = scene.ui.followed_query(scene.state).filter(|query| query.store_requests == 0);
         if query.and_then(Query::lookup).is_none_or(|lookup| lookup.awaited_responses(scene.now) > 0) {
             "waiting for responses"
+        } else if script.wants_guess() && scene.ui.opens_guesses() {
+            return None;
         } else if script.wants_guess() {
             "press Enter to guess the next step"
         } else {

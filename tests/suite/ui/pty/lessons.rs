@@ -80,7 +80,7 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
                 let answer = || right_answer(&state.caption(), headless_output, &last_paused_query);
                 feedback.push(answer_quiz(&mut session, &state, viewer, answer));
             }
-            Some(Invitation::Guess) => feedback.extend(guess(&mut session, &state, viewer)),
+            Some(Invitation::Guess) => feedback.push(guess(&mut session, &state, viewer)),
             Some(Invitation::StartNextLesson | Invitation::TypeCommand) => break,
             _ => press_enter(&mut session, &state),
         }
@@ -215,16 +215,7 @@ fn guess_page(screen: &str) -> Option<String> {
 }
 
 /// Guesses the next step: the closest candidates are right, and the farthest are wrong.
-///
-/// Returns `None` if the lookup has just ended, so that nothing is left to guess.
-fn guess(session: &mut Terminal, state: &ScriptState, viewer: Viewer) -> Option<Feedback> {
-    session.type_keys(key::ENTER);
-    session.wait_for_screen("the page of the guess", |screen| {
-        guess_page(screen).is_some() || ScriptState::from_screen(screen).invitation != Some(Invitation::Guess)
-    });
-    if !session.shows(GUESS_PAGE_TITLE) {
-        return None;
-    }
+fn guess(session: &mut Terminal, state: &ScriptState, viewer: Viewer) -> Feedback {
     let closest_first = session.wait_for_value("the candidates", rank_candidates);
     let feedback = match viewer {
         Viewer::AlwaysRight => mark_peers(session, closest_first),
@@ -234,11 +225,14 @@ fn guess(session: &mut Terminal, state: &ScriptState, viewer: Viewer) -> Option<
     session.type_keys(key::ESC);
     session.wait_for_screen("the guessed step", |screen| {
         let current = ScriptState::from_screen(screen);
-        guess_page(screen).is_none()
-            && current.caption().contains(GUESS_RESULT)
-            && current.paused_query != state.paused_query
+        current.invitation.is_some()
+            && current.caption() != state.caption()
+            && !guess_page(screen).is_some_and(|page| page.contains(GUESS_RESULT))
     });
-    Some(feedback)
+    if viewer == Viewer::OnlyPressesEnter {
+        session.wait_for_wrapped(GUESS_RESULT);
+    }
+    feedback
 }
 
 /// Works out the XOR distances from the hashes on the page of a guess. Returns the places of the candidates, counted
@@ -314,7 +308,6 @@ fn lookup_lesson_names_the_bit_that_decided_a_wrong_guess() {
             _ => press_enter(&mut session, &state),
         }
     }
-    session.type_keys(key::ENTER);
     let closest_first = session.wait_for_value("the candidates", rank_candidates);
     assert_eq!(mark_peers(&mut session, closest_first.into_iter().rev()), Feedback::Wrong);
     session.wait_for_wrapped("matches the key and");
@@ -324,8 +317,8 @@ fn lookup_lesson_names_the_bit_that_decided_a_wrong_guess() {
     session.type_keys(key::ENTER);
     session.wait_for_screen("the next guess", |screen| ScriptState::from_screen(screen).caption().ends_with("next?"));
     let caption = wait_for_invitation(&session).caption();
-    assert_contains(&caption, GUESS_RESULT);
-    assert!(!caption.contains("At bit"), "{caption}");
+    assert_eq!(caption, "Which three are next?");
+    session.assert_shows("│ choices");
     session.terminate();
 }
 

@@ -28,7 +28,7 @@ const PROMPT_HINTS: [(&str, Invitation); 7] = [
     ("(press Enter to run it", Invitation::RunCommand),
     (">  press Enter to continue", Invitation::Continue),
     (">  press Enter for the next step", Invitation::Step),
-    (">  press Enter to guess the next step", Invitation::Guess),
+    (">  choose a peer with", Invitation::Guess),
     (">  type a number and press Enter", Invitation::AnswerQuiz),
     (">  press Enter to start the next lesson", Invitation::StartNextLesson),
     (">  put KEY VALUE", Invitation::TypeCommand),
@@ -80,7 +80,7 @@ pub(super) fn wait_for_invitation(session: &Terminal) -> ScriptState {
         let state = ScriptState::from_screen(screen);
         let is_ready = match state.invitation? {
             // The prompt stops waiting for responses after a few seconds, which is too early on a busy machine.
-            Invitation::Step | Invitation::Guess => state.paused_query.is_some() && !state.is_query_busy(),
+            Invitation::Step => state.paused_query.is_some() && !state.is_query_busy(),
             _ => !state.card_title.is_empty(),
         };
         is_ready.then_some(state)
