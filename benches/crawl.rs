@@ -140,7 +140,8 @@ fn measure_frames(label: &str, network: &NodeHarness, ui: &Ui) {
 
     let start = Instant::now();
     for _ in 0..FRAME_COUNT {
-        let scene = Scene { state: &network.state, demo: &demo, ui, theme: &Theme::color(), now: network.now() };
+        let theme = Theme::color();
+        let scene = Scene::new(&network.state, &demo, ui, &theme, network.now());
         terminal.draw(|frame| _ = draw(frame, &scene)).expect("a test backend cannot fail");
     }
     println!("  {label:<34} {:?}", start.elapsed() / FRAME_COUNT);

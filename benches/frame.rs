@@ -132,7 +132,7 @@ impl Fixture {
 
     /// Draws a frame. Returns the time for which the state was needed, which excludes the output to the terminal.
     fn draw(&mut self, ui: &Ui) -> Duration {
-        let scene = Scene { state: &self.state, demo: &self.demo, ui, theme: &self.theme, now: FRAME_TIME };
+        let scene = Scene::new(&self.state, &self.demo, ui, &self.theme, FRAME_TIME);
         let mut elapsed = Duration::ZERO;
         let result = self.terminal.draw(|frame| {
             let start = Instant::now();

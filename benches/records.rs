@@ -101,7 +101,7 @@ fn measure_frames(label: &str, state: &State, mut ui: Ui) {
     let mut draw_times = Vec::new();
     let mut key_times = Vec::new();
     for _ in 0..FRAME_COUNT {
-        let scene = Scene { state, demo: &demo, ui: &ui, theme: &theme, now };
+        let scene = Scene::new(state, &demo, &ui, &theme, now);
         let mut draw_time = Duration::ZERO;
         terminal
             .draw(|frame| {

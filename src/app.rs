@@ -223,7 +223,9 @@ fn initial_theme(settings: &Settings) -> Theme {
 
 /// Renders the screen that the explorer would show, for a session that has no terminal.
 pub fn headless_screenshot(state: &State, demo: &DemoNetwork, now: Timestamp, format: ScreenFormat) -> String {
-    let scene = Scene { state, demo, ui: &Ui::default(), theme: &Theme::plain(), now };
+    let ui = Ui::default();
+    let theme = Theme::plain();
+    let scene = Scene::new(state, demo, &ui, &theme, now);
     view::capture(&scene, format, HEADLESS_WIDTH, HEADLESS_HEIGHT)
 }
 

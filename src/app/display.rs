@@ -42,7 +42,7 @@ struct Snapshot {
 
 impl Snapshot {
     fn scene<'a>(&'a self, ui: &'a Ui, theme: &'a Theme) -> Scene<'a> {
-        Scene { state: &self.state, demo: &self.demo, ui, theme, now: self.at }
+        Scene::new(&self.state, &self.demo, ui, theme, self.at)
     }
 }
 
@@ -161,7 +161,7 @@ impl DisplayState {
         if let Some(snapshot) = frozen {
             return read(&snapshot.scene(ui, theme));
         }
-        read(&Scene { state: &node.borrow(), demo: &demo.borrow(), ui, theme, now: clock() })
+        read(&Scene::new(&node.borrow(), &demo.borrow(), ui, theme, clock()))
     }
 
     /// Returns the click target under the mouse, if this is a mouse event.

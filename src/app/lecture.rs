@@ -129,7 +129,7 @@ pub fn export_recording(recording: &Path, options: &PageOptions) -> Result<ExitR
     let mut page = Page::default();
     let add_step = |stop: LectureStop| {
         let LectureStop { state, demo, now, follows_command } = stop;
-        page.add(&Scene { state, demo, ui: &ui, theme: &theme, now }, follows_command);
+        page.add(&Scene::new(state, demo, &ui, &theme, now), follows_command);
         !page.is_too_long()
     };
     replay::for_each_stop(recording, add_step)

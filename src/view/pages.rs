@@ -120,7 +120,7 @@ fn list_settings(scene: &Scene, page: &Page) -> Vec<Part> {
 }
 
 fn title_with_key(scene: &Scene, key: &str, title: &str) -> Vec<Part> {
-    if scene.ui.is_web_page() {
+    if scene.hides.controls {
         return vec![part(0, title, scene.theme.strong)];
     }
     let mut first = part(0, format!("{key} "), scene.theme.strong_accent);

@@ -37,7 +37,7 @@ pub(super) fn draw_all(canvas: &mut Canvas, body: Rect, scene: &Scene) -> PaneAr
     let areas = PaneAreas::new(body, peers::preferred_rows(scene), table_height);
     let areas = previews::make_room(areas, scene);
     previews::draw(canvas, &areas, scene);
-    let spotlight = scene.ui.spotlight(scene.state).unwrap_or(Spotlight::All);
+    let spotlight = scene.spotlight.unwrap_or(Spotlight::All);
     for (pane, area) in [(Pane::Peers, areas.peers), (Pane::Buckets, areas.buckets), (Pane::Queries, areas.queries)] {
         draw(canvas, area, scene, pane);
         if !spotlight.includes(pane) {

@@ -18,7 +18,6 @@ use crate::view::{
     },
 };
 use kadscope_engine::{
-    command::ScriptVariable,
     dht::{Mode, RECORD_TTL, is_reachable_from_outside, short_id},
     event::{Quorum, Reachability},
     format::pluralize,
@@ -94,7 +93,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
 /// Returns the name of this node and the facts about it. The log page has all of them in full.
 fn facts(scene: &Scene) -> Vec<Part> {
-    let Scene { state, demo, ui, theme, now } = *scene;
+    let Scene { state, demo, ui, theme, now, .. } = *scene;
     let session = &state.session;
     let quiet = |priority: u8, text: String| part(priority, text, theme.quiet);
 
@@ -109,7 +108,7 @@ fn facts(scene: &Scene) -> Vec<Part> {
     // A tapped program does not report its network or its parameters.
     if session.program.is_none() {
         facts.push(quiet(1, network_name(scene)));
-        if scene.quiz() != Some(ScriptVariable::K) {
+        if !scene.hides.k {
             facts.push(quiet(2, format!("k {}", session.k)));
         }
         facts.push(quiet(3, format!("α {}", session.alpha)));
@@ -133,7 +132,7 @@ fn facts(scene: &Scene) -> Vec<Part> {
         // This gets a badge.
         Some(Reachability::NotReachable) | None => {}
     }
-    if !ui.is_presenting() {
+    if !scene.hides.technical_data {
         facts.push(quiet(6, text::escape(&session.protocol).into_owned()));
     }
     if let Some(uptime) = text::format_uptime(now) {
@@ -153,7 +152,7 @@ fn network_name(scene: &Scene) -> String {
     }
 
     let running = demo.count(LifecycleState::Running);
-    if scene.quiz() == Some(ScriptVariable::Nodes) {
+    if scene.hides.network_size {
         "demo".to_owned()
     } else if demo.nodes.len() < session.nodes {
         // A recording has not listed all of its nodes yet.
@@ -166,7 +165,7 @@ fn network_name(scene: &Scene) -> String {
 }
 
 fn badges(scene: &Scene) -> Vec<Part> {
-    let Scene { state, demo, ui, theme, now } = *scene;
+    let Scene { state, demo, ui, theme, now, .. } = *scene;
     let mut badges = Vec::new();
     let mut add = |priority: u8, text: &str, color: Style| {
         badges.push(part(priority, format!(" {text} "), theme.badge.patch(color)));
@@ -185,7 +184,7 @@ fn badges(scene: &Scene) -> Vec<Part> {
         add(0, "FROZEN", theme.active);
     }
     // A script pauses queries for every lookup that it steps through, and its card says so.
-    if state.paused.is_some() && !ui.is_script_stepping() {
+    if state.paused.is_some() && !scene.hides.pause_badge {
         add(0, "PAUSED", theme.active);
     }
     if ui.is_recording() {

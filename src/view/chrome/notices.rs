@@ -92,7 +92,7 @@ pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     let mut lines = feedback(scene, width, max_lines);
     // The tour's card explains the results.
     if lines.is_empty()
-        && !scene.ui.is_in_tour()
+        && !scene.hides.narration
         && let Some((message, tone)) = messages(scene).next()
     {
         lines = fit_notice(scene, &message, tone, width, max_lines);
@@ -105,7 +105,7 @@ pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
 pub(crate) fn height_below_picture(scene: &Scene, width: u16) -> u16 {
     const MAX_LINES: u16 = 2;
 
-    if scene.ui.active_script().is_some_and(|script| script.is_at_slide() || script.has_query()) {
+    if scene.hides.last_result {
         return to_u16(feedback(scene, width.into(), MAX_LINES.into()).len());
     }
     newest_height(scene, width, MAX_LINES)

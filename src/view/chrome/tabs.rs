@@ -60,7 +60,7 @@ pub(crate) fn draw_tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         }
         let title = if !has_room_for_counts {
             short_name(pane).to_owned()
-        } else if scene.quiz().is_some() {
+        } else if scene.hides.details {
             format!(" {} ", name(pane))
         } else {
             format!(" {} {} ", name(pane), item_count(scene, pane))

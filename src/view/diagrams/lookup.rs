@@ -28,7 +28,6 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    command::ScriptVariable,
     dht::MAX_K,
     format::format_peer_count,
     state::{
@@ -58,7 +57,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
     canvas.add_click_target(area, ClickTarget::Lookup(query.id, None));
 
     let is_enlarged = picture::enlarged_pane(scene, canvas.frame.area()).is_some();
-    let is_told_elsewhere = scene.ui.is_in_tour() || is_enlarged && is_described_by_caption(scene, query);
+    let is_told_elsewhere = scene.hides.narration || is_enlarged && is_described_by_caption(scene, query);
     let area = if is_told_elsewhere { area } else { draw_sentences(canvas, area, scene, query, lookup) };
     draw_diagram(canvas, padded(area), scene, query, counts)
 }
@@ -69,8 +68,7 @@ fn is_described_by_caption(scene: &Scene, query: &Query) -> bool {
         // The rows show who has the records, but not who the providers are.
         return query.providers.is_empty();
     }
-    let has_feedback = scene.ui.active_script().is_some_and(|script| !script.caption().feedback.is_empty());
-    has_feedback && !scene.hides_next_step()
+    scene.hides.step_narration
 }
 
 /// Draws only the diagram, and returns its legend.
@@ -123,7 +121,7 @@ pub(crate) fn sentence_lines(
     max_lines: u16,
 ) -> Vec<Line<'static>> {
     // Nearly every sentence mentions k.
-    if scene.quiz() == Some(ScriptVariable::K) {
+    if scene.hides.k {
         return Vec::new();
     }
 

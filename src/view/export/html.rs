@@ -236,7 +236,7 @@ fn narrate(scene: &Scene) -> String {
 
     let mut narration = format!("{} {}", query.kind.word(), names::target(scene, query));
     // The sentences have numbers that a quiz may be asking for.
-    if scene.quiz().is_none()
+    if !scene.hides.details
         && let Some(lookup) = query.lookup()
     {
         for (index, sentence) in narration::sentences(scene, query, lookup).into_iter().enumerate() {

@@ -89,10 +89,10 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
         });
     }
     page.blank_line();
-    if !scene.ui.is_web_page() {
+    if !scene.hides.controls {
         page.row(Row::Query(last.query), vec![Line::raw("  Open the lookup that found these peers (Enter)")]);
     }
-    if rounds.summaries.len() == 1 && !scene.ui.is_replay() && !scene.ui.is_web_page() {
+    if rounds.summaries.len() == 1 && !scene.ui.is_replay() && !scene.hides.controls {
         let providers = if kind == RecordKind::Provider { "--providers " } else { "" };
         let key = text::truncate(&format_key(key), MAX_KEY_WIDTH).into_owned();
         page.paragraph(&format!(

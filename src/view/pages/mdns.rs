@@ -52,7 +52,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
 fn announcement_lines(page: &PageWriter, scene: &Scene, announced: &AnnouncedPeer) -> Vec<Line<'static>> {
     let glyph = if announced.has_expired { "◇" } else { "◆" };
     let known_agent = scene.state.peers.get(&announced.peer).and_then(|peer| peer.agent.as_deref());
-    let agent = if scene.ui.is_presenting() { "" } else { known_agent.unwrap_or_default() };
+    let agent = if scene.hides.technical_data { "" } else { known_agent.unwrap_or_default() };
     let description = format!("{}  {}  {agent}", names::full(scene, &announced.peer), announced.text);
     let lines = text::wrap_escaped(&description, page.width.saturating_sub(4));
     line::hanging_indent(&format!("  {glyph} "), 4, scene.theme.active, lines)

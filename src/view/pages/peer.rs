@@ -91,7 +91,7 @@ fn write_actions(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     }
     if id == state.session.peer {
         page.paragraph("This is the selected node: your commands run on it.");
-    } else if !actions.is_empty() && !ui.is_replay() && !ui.is_web_page() {
+    } else if !actions.is_empty() && !ui.is_replay() && !scene.hides.controls {
         page.line(Line::styled(
             format!("  To query it for a key, type `ask {} KEY`.", names::id(scene, &id)),
             theme.quiet,

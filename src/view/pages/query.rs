@@ -65,7 +65,7 @@ pub(crate) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene
     };
     query_status::animate_if_running(canvas, scene, query);
     // The details would give away a guess, or the answer to a quiz.
-    if ui.is_guessing() || scene.quiz().is_some() || scene.hides_next_step() && query.finished.is_none() {
+    if ui.is_guessing() || scene.hides.details || scene.hides.next_step && query.finished.is_none() {
         let legend = lookup::draw(canvas, inside, scene, query, lookup::NodeCounts::Shown);
         return frame::draw_legend(canvas, frame, scene, &legend, Overflow::default());
     }

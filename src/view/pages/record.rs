@@ -61,7 +61,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, id: RecordId) {
     if state.records.get(id).is_some() {
         write_schedule(page, scene, record);
     }
-    if scene.quiz().is_none() {
+    if !scene.hides.details {
         copies::write(page, scene, record);
     }
     write_history(page, scene, record);

@@ -178,7 +178,7 @@ fn entry_line(scene: &Scene, cpl: u16, entry: &RemoteEntry, is_new: bool, width:
     if is_new {
         spans.push(Span::styled("new  ", scene.theme.active));
     }
-    if !scene.ui.is_presenting() {
+    if !scene.hides.technical_data {
         let addresses = entry.addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
         let address_width = width.saturating_sub(NAME_WIDTH + STATUS_WIDTH + 8);
         spans.push(Span::styled(text::escape_truncated(&addresses, address_width), scene.theme.quiet));

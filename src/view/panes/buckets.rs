@@ -92,7 +92,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 fn title(scene: &Scene) -> Vec<Part> {
     let Scene { state, theme, .. } = *scene;
     let mut title = vec![part(0, "Routing table", theme.strong)];
-    if !scene.hides_peer_counts() && state.buckets.entry_count() > 0 {
+    if !scene.hides.peer_counts && state.buckets.entry_count() > 0 {
         title.push(part(1, pluralize(state.buckets.entry_count(), "peer"), theme.quiet));
     }
     title
@@ -102,7 +102,7 @@ fn title(scene: &Scene) -> Vec<Part> {
 fn legend(scene: &Scene, skipped: usize) -> Legend {
     let Scene { state, theme, .. } = *scene;
     let mut legend = Legend::default();
-    if state.buckets.entry_count() == 0 || scene.hides_peer_counts() {
+    if state.buckets.entry_count() == 0 || scene.hides.peer_counts {
         return legend;
     }
     if skipped > 0 {
@@ -140,7 +140,7 @@ fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let closest_bucket = state.buckets.iter().last().map(|bucket| bucket.cpl);
     if let Some(cpl) = ui.selected_bucket(state).or(closest_bucket)
         && members.height >= 3
-        && !scene.hides_peer_counts()
+        && !scene.hides.peer_counts
     {
         draw_members(canvas, members, scene, cpl);
     }
@@ -177,7 +177,7 @@ impl TableLayout {
         let prefix = (bits::width(depth) + 1).max("bucket, prefix ".len() - number - 1);
         if prefix + slots <= room {
             let has_extra_columns =
-                scene.ui.is_zoomed() && !scene.ui.is_presenting() && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
+                scene.ui.is_zoomed() && !scene.hides.technical_data && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
             let slots = if has_extra_columns { slots } else { peers_width(scene, room - prefix) };
             let spare = if has_extra_columns { 0 } else { (room - prefix - slots).min(2) };
             Self { number, prefix: prefix + spare, slots, count, has_extra_columns }
@@ -286,7 +286,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
     }
     let mut legend = legend(scene, skipped.len());
     let has_slots = |cpl: &u16| state.buckets.get(*cpl).is_none_or(|bucket| !shows_names(scene, bucket, layout.slots));
-    if layout.slots >= state.session.k && window.rows.iter().any(has_slots) && !scene.hides_peer_counts() {
+    if layout.slots >= state.session.k && window.rows.iter().any(has_slots) && !scene.hides.peer_counts {
         legend.push("·", theme.frame, "free");
     }
     (legend, Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow })
@@ -312,7 +312,7 @@ fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line<'static> {
         line.push_span(" ".repeat(padding));
     }
 
-    if scene.hides_peer_counts() {
+    if scene.hides.peer_counts {
         line.push_span(Span::styled("?", theme.quiet));
         return line;
     }

@@ -18,7 +18,7 @@ pub(super) fn for_selection(scene: &Scene, width: u16) -> Option<Detail> {
     let Scene { state, demo, ui, .. } = *scene;
     let pane = ui.pane();
     // An explanation could give away the answer to a quiz.
-    if !matches!(pane, Pane::Peers | Pane::Buckets) || !frame::has_focus(scene, pane) || scene.quiz().is_some() {
+    if !matches!(pane, Pane::Peers | Pane::Buckets) || !frame::has_focus(scene, pane) || scene.hides.details {
         return None;
     }
 

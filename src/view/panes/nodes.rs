@@ -91,7 +91,7 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
     let target = node_list.target.as_ref();
     let mut title = vec![part(0, "Network", theme.strong), center_part(scene, 2, target)];
 
-    if !scene.hides_peer_counts() {
+    if !scene.hides.peer_counts {
         if node_list.len() < demo.nodes.len() {
             title.push(part(1, format!("{} of {} match", node_list.len(), demo.nodes.len()), theme.quiet));
         }
@@ -113,7 +113,7 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
     }
 
     if let Some(target) = target
-        && !scene.hides_holders()
+        && !scene.hides.holders
     {
         let expired = format_expired(scene, node_list, target);
         if are_holders_known(scene, target) {
@@ -199,9 +199,8 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
     let closest = demo.closest(origin, state.session.k, target.is_none().then_some(&state.session.peer));
 
     let name_width = names::demo_name_width(scene).max(5);
-    let shows_holders =
-        target.as_ref().is_some_and(|target| are_holders_known(scene, target)) && !scene.hides_holders();
-    let shows_stats = are_stats_known(scene) && scene.quiz().is_none();
+    let shows_holders = target.as_ref().is_some_and(|target| are_holders_known(scene, target)) && !scene.hides.holders;
+    let shows_stats = are_stats_known(scene) && !scene.hides.details;
 
     let node = |index: &NodeIndex| &demo.nodes[*index];
     let is_this_node = |index: &NodeIndex| node(index).peer == state.session.peer;

@@ -69,7 +69,7 @@ pub(super) fn full_height(scene: &Scene, peer_rows: u16, width: u16) -> u16 {
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = *scene;
     let inside = frame::draw(canvas, area, scene, Pane::Peers, title(scene));
-    if scene.hides_peer_counts() {
+    if scene.hides.peer_counts {
         frame::draw_message(canvas, inside, scene.theme.quiet, "Hidden until you answer.");
         return;
     }
@@ -148,7 +148,7 @@ fn title(scene: &Scene) -> Vec<Part> {
     let Scene { state, theme, .. } = *scene;
     let peers = &state.peers;
     let mut title = vec![part(0, "Peers", theme.strong)];
-    if scene.hides_peer_counts() || peers.is_empty() {
+    if scene.hides.peer_counts || peers.is_empty() {
         return title;
     }
 
@@ -173,7 +173,7 @@ fn title(scene: &Scene) -> Vec<Part> {
 
 /// Shows this node's address for other machines, if there are spare lines at the bottom of `area`.
 fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let Scene { state, ui, theme, .. } = *scene;
+    let Scene { state, theme, .. } = *scene;
     let (label, address) = match (state.reachable_address(), state.outward_listen_address()) {
         (Some(address), _) => ("Others can reach you at", address),
         (None, Some(address)) => ("Listening on", address),
@@ -183,7 +183,7 @@ fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let mut lines = vec![Line::styled(label, theme.quiet)];
     lines.extend(wrap_address(address, area.width.into()));
     let height = to_u16(lines.len());
-    if area.height > height && !ui.is_presenting() {
+    if area.height > height && !scene.hides.technical_data {
         canvas.write_lines(split_top(area, area.height - height).1, lines);
     }
 }
@@ -222,13 +222,13 @@ impl<'a> PeerRow<'a> {
 
 /// Draws peers as a table. A wider area gets more columns.
 pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, PeerRow)>) {
-    let Scene { state, demo, ui, theme, now } = *scene;
+    let Scene { state, demo, ui, theme, now, .. } = *scene;
     let is_demo = demo.exists();
     let is_detailed = area.width >= MIN_DETAILED_WIDTH;
 
     let name_width = if is_demo && demo.guests.iter().len() == 0 { demo_name_width(scene) } else { TAIL };
     let status_width = if is_detailed { "× unreachable".chars().count() } else { 1 };
-    let has_addresses = !ui.is_presenting() && (!is_demo || is_detailed);
+    let has_addresses = !scene.hides.technical_data && (!is_demo || is_detailed);
     let has_announcements = is_detailed && !state.mdns.announcements.is_empty();
     let active_peers = incoming::recent_senders(scene);
 
@@ -313,7 +313,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             pulse::ping_chart(scene, row.peer?, PING_CHART_WIDTH)
         })
         .with(
-            Column::text("agent").width(12).up_to(widest(agent)).only_if(is_detailed && !ui.is_presenting()),
+            Column::text("agent").width(12).up_to(widest(agent)).only_if(is_detailed && !scene.hides.technical_data),
             |row, _| row.peer.map(|peer| agent(scene, peer)),
         )
         .with(Column::number("since").width(6).only_if(is_detailed), |row, _| {

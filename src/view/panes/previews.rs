@@ -36,9 +36,8 @@ const MAX_REQUESTS_WIDTH: u16 = 84;
 
 /// Gives the previews the rows that the main panes cannot fill in a network of this size.
 pub(super) fn make_room(areas: PaneAreas, scene: &Scene) -> PaneAreas {
-    let Scene { state, demo, ui, .. } = *scene;
-    let has_caption = ui.active_script().is_some() || !demo.caption.is_empty();
-    if has_caption || ui.is_presenting() || demo.is_starting() {
+    let Scene { state, demo, .. } = *scene;
+    if scene.hides.previews || demo.is_starting() {
         return areas;
     }
     // This leaves a row for the temporary peer of a direct request.

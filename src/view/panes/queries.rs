@@ -110,9 +110,8 @@ fn view_name(scene: &Scene) -> Option<&'static str> {
 /// Draws everything inside the frame. Returns the legend, and whether queries are hidden.
 pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
     let Scene { state, ui, .. } = *scene;
-    let has_charts = !ui.is_presenting()
-        && ui.active_script().is_none()
-        && (ui.is_zoomed() && area.height >= 24 || area.height >= MIN_HEIGHT_FOR_CHARTS);
+    let has_charts =
+        !scene.hides.extras && (ui.is_zoomed() && area.height >= 24 || area.height >= MIN_HEIGHT_FOR_CHARTS);
     let (charts, area) = split_top(area, has_charts.into());
     if has_charts {
         pulse::draw(canvas, charts, scene);
@@ -189,7 +188,7 @@ fn shows_table(scene: &Scene) -> bool {
 /// Returns whether a script or a presenter is explaining the lookup, which then gets nearly all the room.
 fn is_narrated(scene: &Scene) -> bool {
     let is_browsed = frame::has_focus(scene, Pane::Queries) || frame::filter(scene, Pane::Queries).is_some();
-    !is_browsed && (scene.ui.is_presenting() || scene.ui.spotlight(scene.state).is_some())
+    !is_browsed && scene.hides.other_queries
 }
 
 /// Returns the lines that the list of queries may take from a diagram.

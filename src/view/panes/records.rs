@@ -126,10 +126,9 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 /// Returns whether the pane explains a record. An audience sees the explanation only of one that is selected.
 fn has_detail(scene: &Scene, inside: Rect) -> bool {
     let ui = scene.ui;
-    let is_for_audience = ui.is_presenting() || ui.active_script().is_some();
     inside.height >= MIN_HEIGHT_FOR_DETAIL
-        && scene.quiz().is_none()
-        && (!is_for_audience || frame::has_focus(scene, Pane::Records) && ui.selected_row(Pane::Records).is_some())
+        && !scene.hides.details
+        && (!scene.hides.extras || frame::has_focus(scene, Pane::Records) && ui.selected_row(Pane::Records).is_some())
 }
 
 /// Draws the store of the node in `scene` within the frame of a page. Also sets how far the page can be scrolled.

@@ -27,10 +27,7 @@ use crate::{
         },
     },
 };
-use kadscope_engine::{
-    command::ScriptVariable,
-    dht::{Direction, Mode, RpcKind},
-};
+use kadscope_engine::dht::{Direction, Mode, RpcKind};
 
 /// The maximum number of requests on a demo node's page.
 const MAX_LISTED_REQUESTS: usize = 12;
@@ -47,7 +44,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     use Constraint::{Fill, Length};
 
     canvas.add_click_target(area, ClickTarget::Pane(Pane::Requests));
-    if matches!(scene.quiz(), Some(ScriptVariable::Asked | ScriptVariable::Holders)) {
+    if scene.hides.requests_pane {
         let inside = frame::draw(canvas, area, scene, Pane::Requests, vec![part(0, "Requests", scene.theme.strong)]);
         frame::draw_message(canvas, inside, scene.theme.quiet, "Hidden until the question is answered.");
         return;

@@ -153,7 +153,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, m
     }
     canvas.add_click_target(area, ClickTarget::Pane(pane));
 
-    let view = (1..).zip(FUNCTION_KEY_VIEWS).find(|(_, other)| *other == Some(pane) && !scene.ui.is_web_page());
+    let view = (1..).zip(FUNCTION_KEY_VIEWS).find(|(_, other)| *other == Some(pane) && !scene.hides.controls);
     if let (Some((view, _)), Some(name)) = (view, title.first_mut()) {
         name.spans.insert(0, Span::styled(format!("F{} ", view + 1), scene.theme.strong_accent));
         if is_framed(canvas, area) {
@@ -227,7 +227,7 @@ pub(crate) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend
     }
     let border = padded(area);
     let y = area.bottom() - 1;
-    let hint = if scene.ui.is_web_page() { overflow.omission_note() } else { overflow.hint() };
+    let hint = if scene.hides.controls { overflow.omission_note() } else { overflow.hint() };
     let hint = hint.map(|hint| format!(" {hint} ")).unwrap_or_default();
     let hint_x = border.right().saturating_sub(to_u16(text::width(&hint)));
 

@@ -21,7 +21,7 @@ pub(crate) fn enlarged_pane(scene: &Scene, window: Rect) -> Option<Pane> {
     if ui.is_guessing() {
         return Some(Pane::Queries);
     }
-    match ui.spotlight(scene.state)? {
+    match scene.spotlight? {
         // The tour opens with the screen that the user will work with.
         Spotlight::Keyspace
             if script.is_tour()

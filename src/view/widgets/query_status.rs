@@ -3,7 +3,6 @@
 use super::{canvas::Canvas, names, text};
 use crate::view::Scene;
 use kadscope_engine::{
-    command::ScriptVariable,
     dht::{Kind, PeerId, SignedValue, describe_record_value},
     event::verdict::OutcomeCode,
     format::{format_peer_count, pluralize},
@@ -49,7 +48,7 @@ pub(crate) fn outcome(scene: &Scene, query: &Query) -> String {
 
 /// Returns a query's progress or result in a few words.
 pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
-    if matches!(scene.quiz(), Some(ScriptVariable::Holders | ScriptVariable::Asked | ScriptVariable::K)) {
+    if scene.hides.query_summaries {
         return String::new();
     }
     let counts = query.counts(scene.now);
@@ -137,7 +136,7 @@ pub(crate) fn animate_if_running(canvas: &mut Canvas, scene: &Scene, query: &Que
 ///
 /// They are unknown with disjoint paths, and until all responses of the last step have arrived.
 pub(crate) fn next_peers(scene: &Scene, query: &Query) -> Vec<PeerId> {
-    let is_predictable = !scene.state.session.disjoint_paths && !scene.hides_next_step();
+    let is_predictable = !scene.state.session.disjoint_paths && !scene.hides.next_step;
     let is_paused = scene.state.paused.is_some() && query.finished.is_none();
     let has_all_responses = query.lookup().is_some_and(|lookup| lookup.awaited_responses(scene.now) == 0);
     if is_predictable && is_paused && has_all_responses { query.next_recipients(scene.now) } else { Vec::new() }

@@ -69,7 +69,7 @@ impl Scrolled {
         canvas.drawn.max_scroll = to_u16(self.max_first_line - self.anchor);
 
         let area = scrollbar_area.intersection(canvas.frame.area());
-        if self.max_first_line > 0 && !area.is_empty() && !scene.ui.is_web_page() {
+        if self.max_first_line > 0 && !area.is_empty() && !scene.hides.controls {
             let scrollbar = Scrollbar::new(ScrollbarOrientation::VerticalRight)
                 .begin_symbol(None)
                 .end_symbol(None)

@@ -66,7 +66,7 @@ fn render_pane(state: &State, now: Timestamp, pane: Pane) -> Buffer {
     ui.update(Action::Click(ClickTarget::Pane(pane)), state, &demo, now);
     let theme = Theme::color();
     let mut terminal = Terminal::new(TestBackend::new(120, 40)).expect("a test backend cannot fail");
-    let scene = Scene { state, demo: &demo, ui: &ui, theme: &theme, now };
+    let scene = Scene::new(state, &demo, &ui, &theme, now);
 
     terminal.draw(|frame| _ = draw(frame, &scene)).expect("a test backend cannot fail");
     terminal.backend().buffer().clone()

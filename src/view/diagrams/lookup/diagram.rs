@@ -136,7 +136,7 @@ impl<'a> Diagram<'a> {
         counts: NodeCounts,
     ) -> Self {
         let Scene { state, demo, ui, .. } = *scene;
-        let guess = ui.guess().filter(|guess| guess.query == query.id);
+        let guess = scene.guess(query);
         if size.height < MIN_HEIGHT_FOR_DIVIDER && guess.is_none() {
             rows.remove_divider();
         }
@@ -166,11 +166,11 @@ impl<'a> Diagram<'a> {
             essential_hash_groups: if guess.is_some() { hash_groups } else { 0 },
             has_counts: counts == NodeCounts::Shown
                 && demo.exists()
-                && ui.active_script().is_none()
-                && !scene.hides_peer_counts()
+                && !scene.hides.lookup_node_counts
+                && !scene.hides.peer_counts
                 && guess.is_none(),
             has_chains: state.session.disjoint_paths && hops > 1,
-            has_times: query.requests > 0 && !ui.is_presenting() && ui.active_script().is_none(),
+            has_times: query.requests > 0 && !scene.hides.extras,
         };
         let mut layout = Layout::diagram(needs, size.width.into());
         if ui.lookup_view() == LookupView::Timeline {

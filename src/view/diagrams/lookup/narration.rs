@@ -41,7 +41,7 @@ pub(crate) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Sp
 
 fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<'static>> {
     let Scene { ui, theme, .. } = *scene;
-    if let Some(guess) = ui.guess().filter(|guess| guess.query == query.id) {
+    if let Some(guess) = scene.guess(query) {
         let ending = if !guess.is_incomplete() {
             "."
         } else if ui.is_presenting() {
@@ -54,7 +54,7 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
         return vec![Span::styled(guess.status_text(scene.demo) + ending, theme.strong)];
     }
 
-    if scene.hides_holders() {
+    if scene.hides.holders {
         return vec![progress(scene, query, lookup)];
     }
     let has_failed = query.finished.is_some() && !is_successful(query);
@@ -147,7 +147,7 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
 
 /// Returns a short headline for a `get` or `put` that had no surprises. The diagram names the nodes.
 pub(super) fn brief_result(scene: &Scene, query: &Query) -> Option<String> {
-    if !is_successful(query) || query.is_partly_observed() || scene.hides_holders() || breaks_rule(scene, query) {
+    if !is_successful(query) || query.is_partly_observed() || scene.hides.holders || breaks_rule(scene, query) {
         return None;
     }
     let (action, holders): (String, Vec<&PeerId>) = match (query.kind, &query.values[..]) {
@@ -353,7 +353,7 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         return format!("Waiting for {}…", pluralize(awaited, "response"));
     }
     let next = query.next_recipients(now);
-    if scene.hides_next_step() && !next.is_empty() {
+    if scene.hides.next_step && !next.is_empty() {
         return "The candidates appear when you start to guess.".to_owned();
     }
     explain_next_step(scene, query, lookup, &next)

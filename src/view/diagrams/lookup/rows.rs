@@ -15,7 +15,6 @@ use crate::{
     view::{Scene, widgets::query_status::next_peers},
 };
 use kadscope_engine::{
-    command::ScriptVariable,
     dht::{Distance, Kind, PeerId},
     state::{
         Lookup, Query,
@@ -73,11 +72,11 @@ impl<'a> Rows<'a> {
         let mut records = status::record_statuses(scene, query, lookup);
         let own_status = records.remove(&scene.state.session.peer);
         let next = next_peers(scene, query);
-        let is_guessed = scene.hides_next_step() && query.finished.is_none();
+        let is_guessed = scene.hides.next_step && query.finished.is_none();
         let path = highlighted_path(scene, query);
 
         let is_search_over = lookup.ended.is_some() || lookup.end_condition(scene.now).is_some();
-        let hides_ranks = is_guessed || scene.quiz() == Some(ScriptVariable::K);
+        let hides_ranks = is_guessed || scene.hides.k;
         let ranked = if hides_ranks { Vec::new() } else { closest_peers(scene, lookup, is_search_over) };
         let boundary = ranked.get(lookup.num_results.saturating_sub(1)).copied();
 
@@ -123,7 +122,7 @@ impl<'a> Rows<'a> {
             }
         }
         rows.sort(scene, lookup);
-        if let Some(guess) = scene.ui.guess().filter(|guess| guess.query == query.id) {
+        if let Some(guess) = scene.guess(query) {
             rows.add_guess(scene, guess);
         }
         rows
@@ -171,7 +170,7 @@ impl<'a> Rows<'a> {
         distance_to: impl Fn(&PeerId) -> Distance,
         boundary: Option<Distance>,
     ) {
-        if scene.hides_holders() {
+        if scene.hides.holders {
             return;
         }
         let Some(truth) = &query.truth else { return };
@@ -313,7 +312,7 @@ fn divider_labels(count: usize, is_search_over: bool) -> [String; 2] {
 /// Returns the chain of referrals to the selected peer, or else to the closest one that has the record, has responded
 /// or is next. A guess has no path.
 pub(crate) fn highlighted_path(scene: &Scene, query: &Query) -> Vec<PeerId> {
-    if scene.hides_next_step() && query.finished.is_none() {
+    if scene.hides.next_step && query.finished.is_none() {
         return Vec::new();
     }
     let Some(lookup) = query.lookup() else { return Vec::new() };

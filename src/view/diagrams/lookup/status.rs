@@ -118,7 +118,7 @@ impl Status {
     }
 
     fn for_response(scene: &Scene, query: &Query, peer: &LookupPeer) -> Self {
-        let is_empty = !peer.has_record && !scene.hides_holders();
+        let is_empty = !peer.has_record && !scene.hides.holders;
         match (attacker(scene, query, &peer.id), query.kind) {
             (Some(Mark::Sybil), _) => Self::new(Mark::Sybil, "sybil°"),
             (Some(mark), _) => Self::new(mark, "liar°"),
@@ -179,7 +179,7 @@ pub(super) fn attacker(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Ma
 /// Returns the status of each node that has the record or was sent it, including this node.
 pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
     let mut statuses = HashMap::new();
-    if scene.hides_holders() {
+    if scene.hides.holders {
         return statuses;
     }
 

@@ -297,7 +297,7 @@ impl<'a> Census<'a> {
             }
         }
 
-        self.tree.hides_counts = scene.hides_peer_counts();
+        self.tree.hides_counts = scene.hides.peer_counts;
         self.tree.scope = self.format_scope();
         let mut tree = self.tree;
         let has_demo_names = scene.demo.exists() && self.added_count == 0;

@@ -67,7 +67,7 @@ impl<'a> Copies<'a> {
 
         // A recording reports the holders only at the end of a query.
         let is_reported = demo.has_reported_holders(target.kind, &target.key) && !is_storing;
-        if scene.hides_holders() {
+        if scene.hides.holders {
             copies.evidence = Evidence::Hidden;
         } else if demo.exists() && (ui.is_live() || is_reported) {
             // Only queries can tell what a guest holds.

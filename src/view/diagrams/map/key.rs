@@ -20,7 +20,6 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    command::ScriptVariable,
     dht::PeerId,
     state::{
         Query,
@@ -72,11 +71,8 @@ impl<'a> KeyMap<'a> {
         let mut census = Census::new(scene, source, Center::Key(name.clone()), self.target.position, source.pane());
         let copies = Copies::new(scene, &self.target, &census, self.query);
         // The closest nodes are the answer to the last guesses of a lookup.
-        let is_guessed = scene.hides_next_step() && self.query.is_some_and(|query| query.finished.is_none());
-        let shown_query = match scene.quiz() {
-            Some(ScriptVariable::Asked | ScriptVariable::Hops) => None,
-            _ => self.query,
-        };
+        let is_guessed = scene.hides.next_step && self.query.is_some_and(|query| query.finished.is_none());
+        let shown_query = if scene.hides.route { None } else { self.query };
         let requests = shown_query.map_or_else(Vec::new, |query| request_marks(scene, query));
 
         census.mark(state.session.peer, Mark::ThisNode, Prominence::Marked);

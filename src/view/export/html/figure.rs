@@ -42,7 +42,7 @@ impl Choice {
     pub(super) fn from_scene(scene: &Scene, caption: &Caption) -> Option<Self> {
         // A recording does not say what the script has chosen.
         scene.ui.active_script()?;
-        match scene.ui.spotlight(scene.state) {
+        match scene.spotlight {
             None if caption.slide => Some(Self::Nothing),
             Some(Spotlight::Peers) => Some(Self::Pane(Pane::Peers)),
             Some(Spotlight::Buckets) => Some(Self::Pane(Pane::Buckets)),
@@ -66,9 +66,8 @@ pub(super) fn render(scene: &Scene) -> String {
     let Scene { state, ui, .. } = *scene;
     let figure = render_forms(|columns| draw_current(scene, columns));
     // Without a lookup, the map already shows the routing table. The tour refers to the panes only in the terminal.
-    let adds_table = ui.spotlight(state) == Some(Spotlight::BucketsAndQueries)
-        && ui.followed_query(state).is_some()
-        && !ui.is_in_tour();
+    let adds_table =
+        scene.spotlight == Some(Spotlight::BucketsAndQueries) && ui.followed_query(state).is_some() && !ui.is_in_tour();
     if adds_table { render_choice(scene, Choice::Pane(Pane::Buckets)) + &figure } else { figure }
 }
 
@@ -97,7 +96,7 @@ pub(super) fn shows_page_or_pane(scene: &Scene) -> bool {
     let ui = scene.ui;
     match ui.top_page() {
         // Unlike the panes, pages do not hide the answer of a quiz.
-        Some(_) => !ui.is_guessing() && scene.quiz().is_none(),
+        Some(_) => !ui.is_guessing() && !scene.hides.details,
         None => is_body_covered(ui) && ui.pane() != Pane::Queries,
     }
 }

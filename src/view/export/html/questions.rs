@@ -132,7 +132,8 @@ fn guess_answer(scene: &Scene, guess: &Guess, number: usize) -> String {
     let subsets = (0..1_usize << count).map(|mask| (0..count).filter(|index| mask & (1 << index) != 0).collect());
     let replies: Vec<Feedback> =
         subsets.filter(|indices: &Vec<usize>| indices.len() == guess.required_marks).map(feedback).collect();
-    let sorted_choices = figure::render(&Scene { ui: &scene.ui.with_solved_guess(), ..*scene });
+    let sorted_choices =
+        figure::render(&Scene::new(scene.state, scene.demo, &scene.ui.with_solved_guess(), scene.theme, scene.now));
     render_answer(number, &guess.feedback(scene.demo), &sorted_choices, &replies)
 }
 

@@ -33,7 +33,7 @@ const MAX_NAMED_MISSES: usize = 6;
 pub(crate) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -> Vec<Line<'static>> {
     let mut page = PageWriter::new(scene, width);
     page.heading("Details");
-    if !scene.hides_holders() {
+    if !scene.hides.holders {
         page.field("result", &query_status::outcome(scene, query));
         write_records(&mut page, scene, query);
     }
@@ -41,7 +41,7 @@ pub(crate) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -
     write_counts(&mut page, scene, query);
     page.field("hops", &format_hops(scene, lookup));
     page.optional_field("wider round", format_stalls(lookup));
-    if !scene.hides_holders()
+    if !scene.hides.holders
         && let Some(score) = score_query(query, scene.state)
     {
         write_truth(&mut page, scene, query, &score);

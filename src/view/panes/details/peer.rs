@@ -74,14 +74,14 @@ fn title(scene: &Scene, peer: &Peer) -> Vec<Part> {
     {
         title.push(part(2, if is_server { "server" } else { "client" }, theme.quiet));
     }
-    if let Some(agent) = peer.agent.as_deref().filter(|agent| !agent.is_empty() && !scene.ui.is_presenting()) {
+    if let Some(agent) = peer.agent.as_deref().filter(|agent| !agent.is_empty() && !scene.hides.technical_data) {
         title.push(part(3, text::escape(agent), theme.quiet));
     }
     title
 }
 
 fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
-    let Scene { ui, theme, now, .. } = *scene;
+    let Scene { theme, now, .. } = *scene;
     let when = |time| text::format_ago(time, now);
     let status = match (peer.status, &peer.last_failure, peer.connected_at) {
         (PeerStatus::Connected, _, Some(at)) if peer.direction == Some(Direction::In) => {
@@ -97,7 +97,7 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     };
     page.field_line("status", status);
 
-    if !ui.is_presenting() {
+    if !scene.hides.technical_data {
         let addresses = scene.state.all_addresses(&peer.id);
         let listed = &addresses[..addresses.len().min(MAX_LISTED_ADDRESSES)];
         if listed.is_empty() {

@@ -43,7 +43,7 @@ fn guest_line(scene: &Scene, peer: &PeerId, guest: &Guest, width: usize) -> Line
     let agent = guest.agent.as_deref().or(peer_agent);
 
     let mut parts = vec![names::short(scene, peer)];
-    if !scene.ui.is_presenting() {
+    if !scene.hides.technical_data {
         if let Some(agent) = agent {
             parts.push(agent.to_owned());
         } else if are_stats_known(scene) {

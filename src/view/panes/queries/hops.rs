@@ -24,7 +24,6 @@ use crate::view::{
     },
 };
 use kadscope_engine::{
-    command::ScriptVariable,
     dht::{KEY_BITS, PeerId, Position},
     format::{count_to_f64, inflect, pluralize},
     state::{Lookup, Query, demo::LifecycleState, queries::lookup::PeerStage},
@@ -98,7 +97,7 @@ fn rows(scene: &Scene, lookup: &Lookup) -> Vec<HopRow> {
 fn answer(scene: &Scene, query: &Query, candidates: usize) -> Answer {
     let headline = format!("{} {} left.", pluralize(candidates, "candidate"), inflect(candidates, "is", "are"));
     let requests = pluralize(query.requests as usize, "request");
-    let explanation = if scene.quiz() == Some(ScriptVariable::Asked) {
+    let explanation = if scene.hides.request_count {
         String::new()
     } else if query.finished.is_some() {
         format!("The lookup ended after {requests}.")

@@ -44,11 +44,11 @@ pub(super) fn has_map(scene: &Scene) -> bool {
 
 /// Draws a hint and the map, and returns the legend.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
-    let Scene { demo, ui, .. } = *scene;
+    let Scene { demo, .. } = *scene;
     let has_map = has_map(scene);
     let hint = if demo.is_starting() {
         text::format_startup_progress(demo)
-    } else if ui.active_script().is_some() || !demo.caption.is_empty() {
+    } else if scene.hides.idle_hint {
         String::new()
     } else {
         hint(scene)
@@ -116,18 +116,18 @@ impl LessonFigure {
         if demo.is_starting() {
             return None;
         }
-        match ui.spotlight(state)? {
+        match scene.spotlight? {
             Spotlight::Keyspace if demo.exists() && map::fits(area) => {
                 Some(Self::Keyspace(ui.active_script()?.upcoming_record()?.into()))
             }
             Spotlight::Xor => Some(Self::Xor),
             Spotlight::Map if map::fits(area) => Some(Self::Map),
             // This would give away the answer to most quizzes.
-            Spotlight::Bucket(cpl) if scene.quiz().is_none() => Some(Self::Bucket(cpl)),
+            Spotlight::Bucket(cpl) if !scene.hides.details => Some(Self::Bucket(cpl)),
             Spotlight::Copies if demo.exists() => {
                 let record = ui.active_script()?.current_record()?;
                 let counts_down = record.kind == RecordKind::Value && state.session.record_ttl <= MAX_SHOWN_TTL;
-                if counts_down && !scene.hides_holders() {
+                if counts_down && !scene.hides.holders {
                     Some(Self::Countdown(record.key))
                 } else {
                     map::fits(area).then(|| Self::Copies(record.into()))

@@ -66,7 +66,7 @@ pub(crate) fn recent_senders(scene: &Scene) -> Vec<PeerId> {
 /// Returns the number of rows that would list everything in a pane of this size.
 pub(super) fn count(scene: &Scene, area: Rect) -> u16 {
     // A script is about this node's own queries.
-    if scene.ui.spotlight(scene.state).is_some() || area.height < 8 {
+    if scene.hides.incoming_requests || area.height < 8 {
         0
     } else if is_busy(scene) {
         1

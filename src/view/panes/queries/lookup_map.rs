@@ -35,7 +35,7 @@ const MIN_USUAL_HOPS: usize = 3;
 pub(super) fn lookup_height(scene: &Scene, area: Rect, window: Rect) -> u16 {
     let needed = lookup::full_height(usual_peer_count(scene)).saturating_add(LIST_HEIGHT);
     let room = window.height.saturating_sub(CHROME_HEIGHT).min(area.height + SQUEEZE_HEIGHT);
-    if scene.ui.is_presenting() || room.saturating_sub(needed) < MIN_HEIGHT || !map::fits(padded(area)) {
+    if scene.hides.map_below_lookup || room.saturating_sub(needed) < MIN_HEIGHT || !map::fits(padded(area)) {
         return area.height;
     }
     needed.max(room.saturating_sub(MAX_HEIGHT))

@@ -64,7 +64,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     let mut sightings = about_key.map(|query| (query, seen_copies(query, record)));
     let Some((query, mut copies)) = sightings.find(|(_, copies)| !copies.is_empty()) else {
         let option = if record.identity.provider().is_some() { "--providers " } else { "" };
-        let can_check = !ui.is_replay() && !ui.is_web_page() && state.session.program.is_none();
+        let can_check = !ui.is_replay() && !scene.hides.controls && state.session.program.is_none();
         let advice = format!(" Type `copies {option}{}` to check.", text::truncate(&format_key(key), 40));
         page.note(&format!("No query has seen any.{}", if can_check { &advice } else { "" }));
         return Legend::default();

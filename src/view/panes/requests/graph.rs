@@ -44,7 +44,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         if samples.len() < 60 { format!("{} s", samples.len()) } else { format!("{} min", samples.len() / 60) };
 
     let mut name = part(0, "Requests", theme.strong);
-    if !scene.ui.is_web_page() {
+    if !scene.hides.controls {
         name.spans.insert(0, Span::styled("F8 ", theme.strong_accent));
     }
     let title = vec![name, part(1, format!("per second, last {period}"), theme.quiet)];

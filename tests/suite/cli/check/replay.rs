@@ -33,7 +33,7 @@ fn screen_of_put(log: &str) -> String {
     let open_page = Action::App(AppAction::OpenPage(Page::Query(QueryId(1))));
     ui.update(open_page, state, player.state().demo(), player.position().time);
     let theme = Theme::color();
-    let scene = Scene { state, demo: player.state().demo(), ui: &ui, theme: &theme, now: player.position().time };
+    let scene = Scene::new(state, player.state().demo(), &ui, &theme, player.position().time);
 
     let mut terminal = Terminal::new(TestBackend::new(160, 48)).expect("a test backend does not fail");
     terminal

@@ -146,7 +146,7 @@ fn present(state: &State, demo: &DemoNetwork, now: Timestamp, rng: &mut Rng) {
         let mut ui = Ui::default();
         for action in tour {
             ui.update(action, state, demo, now);
-            let scene = Scene { state, demo, ui: &ui, theme: &theme, now };
+            let scene = Scene::new(state, demo, &ui, &theme, now);
             terminal.draw(|frame| _ = draw(frame, &scene)).expect("a test backend cannot fail");
         }
     }

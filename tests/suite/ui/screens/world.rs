@@ -257,7 +257,7 @@ impl World {
     }
 
     pub(super) fn scene<'a>(&'a self, theme: &'a Theme) -> Scene<'a> {
-        Scene { state: &self.state, demo: &self.demo, ui: &self.ui, theme, now: self.now }
+        Scene::new(&self.state, &self.demo, &self.ui, theme, self.now)
     }
 
     pub(super) fn draw(&self, width: u16, height: u16, theme: &Theme) -> Frame {

@@ -1,0 +1,90 @@
+//! Decides what a frame leaves out for the sake of a question, a caption or an audience.
+
+use crate::ui::{Script, Ui};
+use kadscope_engine::{
+    command::ScriptVariable,
+    state::{DemoNetwork, State},
+};
+
+/// The parts of the screen that a frame leaves out.
+#[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "each part is hidden independently")]
+pub(crate) struct Hidden {
+    // These would give away the answer to a quiz or a guess.
+    pub(crate) k: bool,
+    pub(crate) network_size: bool,
+    /// The numbers of nodes and peers in the panes and the map.
+    pub(crate) peer_counts: bool,
+    pub(crate) holders: bool,
+    pub(crate) request_count: bool,
+    pub(crate) requests_pane: bool,
+    pub(crate) query_summaries: bool,
+    /// The marks and arrows of a lookup on the map.
+    pub(crate) route: bool,
+    /// Explanations and statistics, which could contain any number.
+    pub(crate) details: bool,
+    pub(crate) next_step: bool,
+
+    // These would distract from a caption, or repeat it.
+    /// Timelines, charts, and the details of a record that nobody has selected.
+    pub(crate) extras: bool,
+    pub(crate) lookup_node_counts: bool,
+    pub(crate) previews: bool,
+    pub(crate) idle_hint: bool,
+    pub(crate) incoming_requests: bool,
+    pub(crate) other_queries: bool,
+    /// The sentences about a query's progress and result.
+    pub(crate) narration: bool,
+    /// The sentences about the last step, where a picture needs the room.
+    pub(crate) step_narration: bool,
+    /// The last result, where a picture needs the room.
+    pub(crate) last_result: bool,
+    pub(crate) pause_badge: bool,
+
+    // These are of no use to an audience.
+    /// Addresses, agents, protocols and indexes.
+    pub(crate) technical_data: bool,
+    pub(crate) map_below_lookup: bool,
+    /// Scroll bars, and hints about keys and commands.
+    pub(crate) controls: bool,
+}
+
+impl Hidden {
+    pub(super) fn new(state: &State, demo: &DemoNetwork, ui: &Ui) -> Self {
+        use ScriptVariable::{Asked, Far, FarPeers, Holders, Hops, K, Nodes, Peers};
+
+        let quiz = ui.quiz(demo);
+        let script: Option<&Script> = ui.active_script();
+        let has_caption = script.is_some() || !demo.caption.is_empty();
+        let has_spotlight = ui.spotlight(state).is_some();
+        let has_audience = ui.is_presenting();
+        let next_step = ui.hides_next_step() || ui.playback().is_some() && demo.caption.guess;
+        Self {
+            k: quiz == Some(K),
+            network_size: quiz == Some(Nodes),
+            peer_counts: matches!(quiz, Some(Nodes | K | Peers | Far | FarPeers)),
+            holders: quiz == Some(Holders),
+            request_count: quiz == Some(Asked),
+            requests_pane: matches!(quiz, Some(Asked | Holders)),
+            query_summaries: matches!(quiz, Some(Asked | Holders | K)),
+            route: matches!(quiz, Some(Asked | Hops)),
+            details: quiz.is_some(),
+            next_step,
+
+            extras: has_audience || script.is_some(),
+            lookup_node_counts: script.is_some(),
+            previews: has_audience || has_caption,
+            idle_hint: has_caption,
+            incoming_requests: has_spotlight,
+            other_queries: has_audience || has_spotlight,
+            narration: ui.is_in_tour(),
+            step_narration: !next_step && script.is_some_and(|script| !script.caption().feedback.is_empty()),
+            last_result: script.is_some_and(|script| script.is_at_slide() || script.has_query()),
+            pause_badge: ui.is_script_stepping(),
+
+            technical_data: has_audience,
+            map_below_lookup: has_audience,
+            controls: ui.is_web_page(),
+        }
+    }
+}
