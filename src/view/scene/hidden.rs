@@ -54,7 +54,7 @@ impl Hidden {
         use ScriptVariable::{Asked, Far, FarPeers, Holders, Hops, K, Nodes, Peers};
 
         let quiz = ui.quiz(demo);
-        let script: Option<&Script> = ui.active_script();
+        let script: Option<&Script> = ui.shown_script();
         let has_caption = script.is_some() || !demo.caption.is_empty();
         let has_spotlight = ui.spotlight(state).is_some();
         let has_audience = ui.is_presenting();

@@ -13,7 +13,7 @@ const MIN_WIDTH_FOR_OPENING: u16 = 96;
 /// Returns the pane that a script's caption is about, if the window is so small that it replaces the others.
 pub(crate) fn enlarged_pane(scene: &Scene, window: Rect) -> Option<Pane> {
     let ui = scene.ui;
-    let script = ui.active_script()?;
+    let script = ui.shown_script()?;
     let has_room = window.width >= MIN_SIZE_FOR_SHARING.width && window.height >= MIN_SIZE_FOR_SHARING.height;
     if has_room || !(ui.focus().is_at_prompt() || ui.is_guessing()) {
         return None;

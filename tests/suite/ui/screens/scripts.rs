@@ -290,3 +290,18 @@ fn click_on_keyspace_figure_opens_no_page() {
     world.perform(Action::Click(target));
     assert_eq!(world.ui.top_page(), None);
 }
+
+#[test]
+fn paused_lesson_shows_the_normal_screen() {
+    let script = Some(Script::lesson("# Look.\nquiz holders How many?"));
+    let lesson = lookups::scored().with_options(UiOptions { script, ..UiOptions::default() });
+    let playing = lesson.screen(200, 40);
+    let paused = lesson.after(Action::Paste("closest tea".to_owned())).after(Action::Submit).screen(200, 40);
+
+    assert_shows(&paused, "Lesson paused.");
+    assert_hides(&paused, "How many?");
+    for text in ["took result", "stored on 20 peers"] {
+        assert_hides(&playing, text);
+        assert_shows(&paused, text);
+    }
+}
