@@ -55,6 +55,11 @@ impl Ui {
                 }
             }
             ClickTarget::Page => self.navigation.focus = Focus::Pane,
+            ClickTarget::PageRow(row @ Row::Peer(peer), line) if self.is_awaiting_mark() => {
+                self.navigation.focus = Focus::Pane;
+                self.select_page_row(row, line, state, demo);
+                return self.toggle_mark(peer, state);
+            }
             ClickTarget::PageRow(row, _) if had_focus && self.selected_page_row() == Some(row) => {
                 return self.open_selection(state, demo);
             }

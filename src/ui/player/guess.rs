@@ -286,6 +286,10 @@ impl Ui {
         self.stepping.guess.as_ref().is_some_and(|guess| self.top_page() == Some(&Page::Query(guess.query)))
     }
 
+    pub fn is_awaiting_mark(&self) -> bool {
+        self.is_guessing() && self.guess().is_some_and(Guess::is_incomplete)
+    }
+
     /// Closes the page of a guess. An incomplete guess still triggers the step, unless a script will do that itself.
     pub(in crate::ui) fn leave_guess(&mut self, state: &State) -> Option<Effect> {
         let is_incomplete = self.guess().is_some_and(Guess::is_incomplete);

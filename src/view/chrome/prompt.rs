@@ -12,7 +12,7 @@ use unicode_segmentation::UnicodeSegmentation;
 
 use super::card;
 use crate::{
-    ui::{Focus, Script, player::guess::Guess, prompt::key_names::describe_command},
+    ui::{Focus, Script, prompt::key_names::describe_command},
     view::{
         Scene,
         widgets::{
@@ -167,9 +167,7 @@ fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
         (_, true) if scene.ui.is_guessing() && scene.ui.is_script_guess_complete() => {
             "press Enter to continue".to_owned()
         }
-        (_, true) if scene.ui.is_guessing() && scene.ui.guess().is_some_and(Guess::is_incomplete) => {
-            "choose a peer with ↑ and ↓".to_owned()
-        }
+        (_, true) if scene.ui.is_awaiting_mark() => "choose a peer with ↑ and ↓".to_owned(),
         (_, true) if scene.state.session.program.is_some() => "type ? for help".to_owned(),
         (_, true) if scene.ui.is_replay() => "type a command, e.g. jump 1m30s".to_owned(),
         (_, true) if scene.state.session.mode == Mode::Client => "type a command, e.g. closest greeting".to_owned(),

@@ -174,7 +174,7 @@ fn guess_lists_choices_by_name_and_sorts_them_after_the_answer() {
     assert!(listed(&world).is_sorted_by_key(number_of));
 
     for peer in guess.choices.iter().filter(|peer| guess.is_correct(peer)) {
-        world = world.with_page_selection(Row::Peer(*peer)).after(Action::Open);
+        world.perform(Action::Click(ClickTarget::PageRow(Row::Peer(*peer), None)));
     }
     let target = lookup(&world).target;
     assert!(listed(&world).iter().rev().is_sorted_by_key(|peer| Position::from_peer(peer).distance(&target)));
