@@ -1,6 +1,10 @@
 //! Scripts on the screen: what they offer and run, when, and what ends them.
 
 use super::*;
+use crate::{
+    lessons,
+    script::{CueKind, Outline},
+};
 use kadscope_engine::event::{CommandId, CommandReply};
 
 const LECTURE: &str = "\
@@ -541,7 +545,7 @@ fn learn_starts_a_lesson_only_in_a_demo() {
 fn learn_completes_every_lesson() {
     let ui = ui_after([Action::Paste("learn ".to_owned()), Action::Complete]);
     let words: Vec<&str> = ui.prompt().candidates.iter().map(|candidate| candidate.word.as_str()).collect();
-    assert_eq!(words, crate::lessons::names());
+    assert_eq!(words, lessons::names());
 }
 
 #[test]
@@ -631,4 +635,16 @@ fn guess_of_a_lesson_opens_by_itself_once_per_step() {
 
     assert_eq!(harness.perform(Action::Back), ["step"]);
     assert!(!harness.ui.is_guessing(), "the lookup has not sent the requests of that step");
+}
+
+#[test]
+fn lessons_explain_nothing_during_a_wait() {
+    const MAX_WORDS: usize = 10;
+
+    for text in lessons::names().into_iter().filter_map(lessons::script) {
+        let outline = Outline::parse(&text.lines().collect::<Vec<_>>());
+        for cue in outline.cues.iter().filter(|cue| matches!(cue.kind, CueKind::Wait(_))) {
+            assert!(cue.caption.split(' ').count() <= MAX_WORDS, "{}", cue.caption);
+        }
+    }
 }
