@@ -58,6 +58,10 @@ const SETTLE_TICKS: u32 = 12;
 /// A node reports its routing table at most twice per second, so a change can take this long to appear.
 const TABLE_REPORT_DELAY: Duration = Duration::from_millis(500);
 
+/// In the terminal, the tour ends with things to try, which the reader of a page cannot do.
+const TOUR_CLOSING_CAPTION: &str = "That was the tour. You have stored a value, found it from another node, and seen \
+    it outlive two of its holders. Nine short lessons explain each part, starting with what \"close\" means.";
+
 /// The web page to write.
 #[derive(Debug)]
 pub struct PageOptions {
@@ -190,7 +194,8 @@ async fn export_page(
             }
             Script::from(outline)
         }
-        built_in => built_in.load(&session)?,
+        tour @ StartupScript::Tour => tour.load(&session)?.with_closing_caption(TOUR_CLOSING_CAPTION),
+        lesson @ StartupScript::Lesson(_) => lesson.load(&session)?,
     };
 
     let (Session { mut task, observed, demo, commands }, progress) =

@@ -207,6 +207,14 @@ impl Script {
         Self { origin: ScriptOrigin::Tour, next_lesson: lessons::names().first().copied(), ..tour }
     }
 
+    #[must_use]
+    pub fn with_closing_caption(mut self, caption: &str) -> Self {
+        if let Some(end) = Arc::make_mut(&mut self.cues).last_mut() {
+            *end = Cue { kind: CueKind::End, spotlight: end.spotlight, ..Cue::slide(caption) };
+        }
+        self
+    }
+
     /// Returns the script rewound to its start. Queries that it has paused stay paused for now.
     #[must_use]
     pub(super) fn restarted(self) -> Self {
