@@ -648,3 +648,14 @@ fn lessons_explain_nothing_during_a_wait() {
         }
     }
 }
+
+#[test]
+fn page_keys_only_retrace_and_only_at_the_prompt() {
+    let mut harness = Harness::new();
+    assert_eq!(harness.perform(Action::MovePage(1)), NO_COMMANDS);
+    assert!(harness.ui.turns_steps());
+    for action in [Action::NextPane, Action::Help, Action::FocusPrompt] {
+        harness.perform(action.clone());
+        assert!(!harness.ui.turns_steps(), "{action:?}");
+    }
+}

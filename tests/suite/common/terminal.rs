@@ -42,6 +42,7 @@ pub(crate) mod key {
     pub(crate) const HOME: &str = "\x1b[H";
     pub(crate) const LEFT: &str = "\x1b[D";
     pub(crate) const PAGE_DOWN: &str = "\x1b[6~";
+    pub(crate) const PAGE_UP: &str = "\x1b[5~";
     pub(crate) const RIGHT: &str = "\x1b[C";
     pub(crate) const UP: &str = "\x1b[A";
 }

@@ -130,7 +130,7 @@ fn start_lesson(lesson: &str, options: &[&str]) -> Terminal {
 }
 
 /// Advances a lesson until it waits at a caption that contains `text`.
-fn play_until(session: &mut Terminal, text: &str) {
+pub(super) fn play_until(session: &mut Terminal, text: &str) {
     let deadline = Deadline::after(SESSION_TIMEOUT);
     loop {
         deadline.check(|| session.contents());

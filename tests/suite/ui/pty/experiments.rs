@@ -1,0 +1,79 @@
+//! Commands that the tour and the lessons did not suggest.
+
+use super::{
+    lessons::{move_on, play_until},
+    path_in,
+    playback::{Invitation, wait_for_invitation},
+    tour::FIRST_CAPTION,
+};
+use crate::common::{
+    temp_dir,
+    terminal::{Terminal, key},
+};
+
+/// Stops the nodes that hold the value or are about to, and checks that the next caption says so.
+fn stop_holders(session: &mut Terminal) {
+    session.run("kill closest:4:greeting", "interrupted: you stopped nodes");
+    // This adds the publisher, unless it is the selected node.
+    session.type_line("kill holders:all:greeting");
+    session.run("", "press Enter to start over");
+    session.wait_for_wrapped("You stopped nodes, so the rest of the");
+}
+
+#[test]
+fn tour_starts_over_in_a_fresh_network_with_the_same_options() {
+    let folder = temp_dir();
+    let log = path_in(&folder, "log.txt");
+    let mut session = Terminal::start(&["demo", "60", "--seed", "7", "--latency", "0", "--expert", "--log", &log]);
+    session.wait_for("demo, 60 nodes");
+    session.type_line("tour");
+    play_until(&mut session, "stop two of the nodes");
+    stop_holders(&mut session);
+    session.type_keys(key::ENTER);
+    session.wait_for_wrapped(FIRST_CAPTION);
+    session.wait_for("n0 · demo, 60 nodes");
+    session.quit();
+}
+
+#[test]
+fn demo_lists_the_lessons_and_starts_one() {
+    let mut session = Terminal::start_small_demo();
+    session.run("learn", "Type `learn NAME`");
+    session.run("learn cop\t", "Lesson: copies");
+    session.quit();
+}
+
+mod slow {
+    use super::*;
+
+    fn stop_holders_at_each_step(arguments: &[&str]) {
+        const MAX_STEPS: usize = 30;
+
+        let mut session = Terminal::start(&[arguments, &["--latency", "0"]].concat());
+        for step in 0..MAX_STEPS {
+            let mut state = wait_for_invitation(&session);
+            for _ in 0..step {
+                move_on(&mut session, &state);
+                state = wait_for_invitation(&session);
+                if state.invitation == Some(Invitation::StartNextLesson) {
+                    return session.quit();
+                }
+            }
+            stop_holders(&mut session);
+            session.run("", "put greeting hello   (press Enter");
+        }
+        panic!("the script has more than {MAX_STEPS} steps");
+    }
+
+    #[test]
+    #[ignore = "takes a minute: cargo test -- --ignored slow::"]
+    fn tour_claims_no_success_after_its_holders_were_stopped() {
+        stop_holders_at_each_step(&["demo", "--k", "4", "--seed", "43"]);
+    }
+
+    #[test]
+    #[ignore = "takes a minute: cargo test -- --ignored slow::"]
+    fn lesson_claims_no_success_after_its_holders_were_stopped() {
+        stop_holders_at_each_step(&["learn", "copies"]);
+    }
+}
