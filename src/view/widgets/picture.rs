@@ -7,8 +7,6 @@ use crate::{script::Spotlight, ui::Pane, view::Scene};
 
 /// The smallest window in which a picture has enough room beside the other panes.
 const MIN_SIZE_FOR_SHARING: Size = Size::new(110, 30);
-/// In a narrower window, the labels of the tour's first tree would run together beside the other panes.
-const MIN_WIDTH_FOR_OPENING: u16 = 96;
 
 /// Returns the pane that a script's caption is about, if the window is so small that it replaces the others.
 pub(crate) fn enlarged_pane(scene: &Scene, window: Rect) -> Option<Pane> {
@@ -24,10 +22,7 @@ pub(crate) fn enlarged_pane(scene: &Scene, window: Rect) -> Option<Pane> {
     match scene.spotlight? {
         // The tour opens with the screen that the user will work with.
         Spotlight::Keyspace
-            if script.is_tour()
-                && script.position().number == 1
-                && window.height >= MIN_SIZE_FOR_ALL_PANES.height
-                && window.width >= MIN_WIDTH_FOR_OPENING =>
+            if script.is_tour() && script.position().number == 1 && window.height >= MIN_SIZE_FOR_ALL_PANES.height =>
         {
             None
         }

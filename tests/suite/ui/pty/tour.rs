@@ -101,7 +101,7 @@ fn pause_tour(session: &mut Terminal, key: &str) {
 
 #[test]
 fn first_screen_shows_all_four_panes() {
-    for window in [pty_size(24, 96), pty_size(36, 120)] {
+    for window in [pty_size(24, 80), pty_size(36, 120)] {
         let session = Terminal::start_with_size(window, KADSCOPE_BIN, &["demo", "--seed", "7"], &[]);
         session.wait_for("demo, 200 nodes");
         session.wait_for_wrapped(FIRST_CAPTION);
