@@ -194,8 +194,13 @@ pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     for peer in lookup.peers.values() {
         statuses.extend(store_status(query, peer).map(|status| (peer.id, status)));
     }
+    let best_copy = query.copies.as_ref().and_then(|copies| copies.best_value(&query.key, query.wall_clock_start));
     for copy in query.copies.iter().flat_map(|copies| &copies.closest).filter(|copy| copy.failure.is_none()) {
-        let (mark, words) = if copy.has_record { (Mark::Holder, "has a copy") } else { (Mark::Responded, "no copy") };
+        let (mark, words) = match (copy.value.as_deref(), best_copy) {
+            (Some(value), Some(best)) if value != best => (Mark::OtherValue, "other value"),
+            _ if copy.has_record => (Mark::Holder, "has a copy"),
+            _ => (Mark::Responded, "no copy"),
+        };
         statuses.insert(copy.peer, Status::new(mark, words));
     }
     let has_own_copy = query.copies.as_ref().is_some_and(|copies| copies.is_stored_locally)

@@ -1,6 +1,6 @@
 //! Where the copies of a record are, and the sentence that says whether it is safe.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{cmp::Reverse, collections::BTreeMap, mem};
 
 use super::{census::Census, mark::Mark, tree::Bracket};
 use crate::{
@@ -70,14 +70,18 @@ impl<'a> Copies<'a> {
         if scene.hides.holders {
             copies.evidence = Evidence::Hidden;
         } else if demo.exists() && (ui.is_live() || is_reported) {
-            // Only queries can tell what a guest holds.
+            // Only queries can tell what a guest holds, and which value a demo node has.
+            copies.add_sightings();
+            let mut seen = mem::take(&mut copies.holdings);
+            for peer in demo.holders(target.kind, &target.key).map(|index| demo.nodes[index].peer) {
+                let other_value = seen.remove(&peer).filter(|holding| *holding == Holding::OtherValue);
+                copies.holdings.insert(peer, other_value.unwrap_or(Holding::Copy));
+            }
             if demo.guests.present().next().is_some() {
-                copies.add_sightings();
-                copies.holdings.retain(|peer, _| demo.index_of(peer).is_none() && census.fault(peer).is_none());
+                seen.retain(|peer, _| demo.index_of(peer).is_none() && census.fault(peer).is_none());
+                copies.holdings.extend(seen);
             }
             copies.evidence = Evidence::Complete;
-            let holders = demo.holders(target.kind, &target.key);
-            copies.holdings.extend(holders.map(|index| (demo.nodes[index].peer, Holding::Copy)));
         } else {
             copies.add_sightings();
             copies.holdings.retain(|peer, _| census.fault(peer).is_none_or(|fault| fault == Mark::CutOff));
@@ -331,6 +335,7 @@ fn sightings(scene: &Scene, query: &Query) -> BTreeMap<PeerId, Holding> {
             status::Mark::Holder => Holding::Copy,
             status::Mark::OtherValue => Holding::OtherValue,
             status::Mark::Waiting => continue,
+            _ if query.unchecked.contains(&peer) => continue,
             _ => Holding::Nothing,
         };
         holdings.insert(peer, holding);

@@ -203,3 +203,15 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
         ("glossary-copies", copies_page(real_network(), 1).with_page(Page::Glossary(Topic::Copies))),
     ]
 }
+
+#[test]
+fn map_does_not_count_another_value_as_a_copy() {
+    let mut world = World::real(false);
+    add_copies_round(&mut world, 20.0, 1, RecordKind::Value, |rank, copy| {
+        if rank == 0 {
+            copy.value = Some(b"outdated".to_vec());
+        }
+    });
+    let map = world.after(Action::ShowView(5)).draw(160, 48, &Theme::color()).pane_text(Pane::Nodes);
+    assert_shows(&map, "≠");
+}
