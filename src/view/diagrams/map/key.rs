@@ -16,11 +16,11 @@ use crate::{
     view::{
         Scene,
         diagrams::lookup::{self, status},
-        widgets::{canvas::Canvas, frame::Legend, names, query_status::next_peers, text},
+        widgets::{canvas::Canvas, frame::Legend, names, page_writer::Answer, query_status::next_peers, text},
     },
 };
 use kadscope_engine::{
-    dht::PeerId,
+    dht::{Kind, PeerId},
     state::{
         Query,
         demo::DistanceOrder,
@@ -104,7 +104,12 @@ impl<'a> KeyMap<'a> {
             let path = iter::once(&state.session.peer).chain(&hops);
             tree.path = Some(path.map(|peer| state.peers.position(peer).distance(&tree.position)).collect());
         }
-        let rest = draw_answer(canvas, area, scene, &copies.answer(&name, &closer_faults));
+        let answer = if self.query.is_some_and(|query| query.kind == Kind::Closest && query.target_peer.is_some()) {
+            Answer::new(format!("The network around the peer {name}."), "")
+        } else {
+            copies.answer(&name, &closer_faults)
+        };
+        let rest = draw_answer(canvas, area, scene, &answer);
         draw_tree(canvas, rest, scene, &tree)
     }
 
