@@ -15,6 +15,8 @@ use super::{
 
 /// Any result fits into this many columns, except for a value.
 pub(super) const MIN_RESULT_WIDTH: usize = 11;
+/// With less room than this, no claimed name would be shown.
+const MIN_CLAIM_ROOM: usize = " (name)".len();
 const NARROW_RANK_WIDTH: usize = 3;
 const RANK_WIDTH: usize = "rank ".len();
 const HOP_WIDTH: usize = "hop ".len();
@@ -80,7 +82,8 @@ impl Layout {
     /// Gives the claimed names as much room as the columns that explain the lookup can spare.
     pub(super) fn diagram(needs: Needs, width: usize) -> Self {
         let plain = Self::with_name_width(needs, needs.name_width, width);
-        let name_widths = (needs.name_width + 1..=needs.label_width).rev();
+        let narrowest = needs.label_width.min(needs.name_width + MIN_CLAIM_ROOM).max(needs.name_width + 1);
+        let name_widths = (narrowest..=needs.label_width).rev();
         let mut wider = name_widths.map(|name_width| Self::with_name_width(needs, name_width, width));
         wider.find(|layout| layout.result.end <= width && layout.explains_as_much_as(&plain)).unwrap_or(plain)
     }
