@@ -82,8 +82,11 @@ impl fmt::Display for Label {
     }
 }
 
-/// Returns the name that a peer has given itself with `--name`.
+/// Returns the name that a peer has given itself with `--name`. Web pages get published, so they have only IDs.
 fn claim<'a>(scene: &Scene<'a>, peer: &PeerId) -> Option<&'a str> {
+    if scene.ui.is_web_page() {
+        return None;
+    }
     if *peer == scene.state.session.peer {
         return scene.state.name.as_deref();
     }
