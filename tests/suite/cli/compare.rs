@@ -209,22 +209,6 @@ fn script_waits_for_region_put_to_finish() {
 }
 
 #[test]
-fn crawl_and_census_detect_sybils_around_a_key() {
-    // The crawler and all nodes share one process. On a busy machine, too many handshakes at once would time out.
-    let commands = ["sybils coffee 25", "get coffee", "crawl --parallel 8", "census coffee", "census tea"];
-
-    let stdout = run_line("run --demo 200 --seed 8", &commands).stdout;
-
-    let line_containing = |text: &str| {
-        stdout.lines().find(|line| line.contains(text)).unwrap_or_else(|| panic!("{text:?} is not in:\n{stdout}"))
-    };
-    assert_ends_with(line_containing(". At coffee, "), "possibly a Sybil attack");
-    assert_ends_with(line_containing("census coffee:"), "possibly a Sybil attack");
-    assert_contains(line_containing("census tea:"), "normal density");
-    assert_contains(&stdout, "224 peers, counted");
-}
-
-#[test]
 fn region_put_sends_more_requests_than_plain_put() {
     let count_requests = |put_command| {
         let output = run_line("compare --demo 200 --runs 1 --json", &["sybils coffee", put_command]);
@@ -294,4 +278,25 @@ fn bootstrapped_nodes_are_reachable_again_after_unreachable_off() {
     assert!(output.stdout.contains("Stored on the 4 closest"), "{output:?}");
     assert_not_contains(&output.stdout, "identified");
     assert_not_contains(&output.stderr, "identified");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    #[ignore = "keeps a core busy for long: cargo test -- --ignored slow::"]
+    fn crawl_and_census_detect_sybils_around_a_key() {
+        // The crawler and all nodes share one process. On a busy machine, too many handshakes at once would time out.
+        let commands = ["sybils coffee 25", "get coffee", "crawl --parallel 8", "census coffee", "census tea"];
+
+        let stdout = run_line("run --demo 200 --seed 8", &commands).stdout;
+
+        let line_containing = |text: &str| {
+            stdout.lines().find(|line| line.contains(text)).unwrap_or_else(|| panic!("{text:?} is not in:\n{stdout}"))
+        };
+        assert_ends_with(line_containing(". At coffee, "), "possibly a Sybil attack");
+        assert_ends_with(line_containing("census coffee:"), "possibly a Sybil attack");
+        assert_contains(line_containing("census tea:"), "normal density");
+        assert_contains(&stdout, "224 peers, counted");
+    }
 }

@@ -437,63 +437,6 @@ fn verified_position(player: &Player<NoticeLog>) -> u64 {
 }
 
 #[test]
-fn player_seeks_to_any_event_time_or_milestone() {
-    // The player thins out its checkpoints after about 65,000 events.
-    const EVENT_COUNT: u64 = 70_000;
-
-    let dir = tempfile::tempdir().expect("failed to create temp dir");
-    let path = dir.path().join("numbers.jsonl");
-    write_notices(&path, EVENT_COUNT);
-    let mut player = Player::open(&path, NoticeLog::default()).expect("failed to open recording");
-
-    let mut rng = Rng::with_seed(1);
-    for iteration in 0..60 {
-        let before = verified_position(&player);
-        match rng.u8(..6) {
-            0 => {
-                let target = rng.u64(..75_000);
-                player.seek_to_event(target);
-                assert_eq!(verified_position(&player), target.min(EVENT_COUNT));
-            }
-            1 => {
-                let target = rng.u64(..75_000);
-                player.seek_to_time(Timestamp(target * 1_000 + 500));
-                assert_eq!(verified_position(&player), target.min(EVENT_COUNT));
-            }
-            2 => {
-                let found = player.seek_next(|milestone| milestone.query_started);
-                let next_query = (before / 1_000 + 1) * 1_000;
-                assert_eq!(found, next_query <= EVENT_COUNT, "iteration {iteration}");
-                assert_eq!(verified_position(&player), next_query.min(EVENT_COUNT), "iteration {iteration}");
-            }
-            3 => {
-                let found = player.seek_previous(|milestone| milestone.query_started);
-                let previous_query = before.saturating_sub(1) / 1_000 * 1_000;
-                assert_eq!(found, previous_query > 0, "iteration {iteration}");
-                let expected = if found { previous_query } else { before };
-                assert_eq!(verified_position(&player), expected, "iteration {iteration}");
-            }
-            4 => {
-                player.seek_previous(|milestone| milestone.round_ended);
-            }
-            _ => {
-                player.step();
-            }
-        }
-    }
-    player.seek_to_end();
-    assert_eq!(verified_position(&player), EVENT_COUNT);
-
-    // The overview is built in the background.
-    wait_until(|| player.overview().is_complete, || "the overview is incomplete".to_owned());
-    let overview = player.overview();
-    assert_eq!(overview.event_count, EVENT_COUNT);
-    assert_eq!(overview.end, Timestamp(EVENT_COUNT * 1_000));
-    assert!(overview.marks.len() <= 512, "{} marks", overview.marks.len());
-    assert!(overview.marks.contains(&TimelineMark::Failure), "{:?}", overview.marks);
-}
-
-#[test]
 fn gzipped_recording_plays_even_if_truncated() {
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let plain = dir.path().join("plain");
@@ -1241,5 +1184,63 @@ mod slow {
     #[ignore = "replays a long session: cargo test -- --ignored slow::"]
     async fn every_query_kind_pause_and_switch_is_replayed() {
         assert_script_replays(ALL_QUERY_KINDS_SCRIPT, 0).await;
+    }
+
+    #[test]
+    #[ignore = "keeps a core busy for long: cargo test -- --ignored slow::"]
+    fn player_seeks_to_any_event_time_or_milestone() {
+        // The player thins out its checkpoints after about 65,000 events.
+        const EVENT_COUNT: u64 = 70_000;
+
+        let dir = tempfile::tempdir().expect("failed to create temp dir");
+        let path = dir.path().join("numbers.jsonl");
+        write_notices(&path, EVENT_COUNT);
+        let mut player = Player::open(&path, NoticeLog::default()).expect("failed to open recording");
+
+        let mut rng = Rng::with_seed(1);
+        for iteration in 0..60 {
+            let before = verified_position(&player);
+            match rng.u8(..6) {
+                0 => {
+                    let target = rng.u64(..75_000);
+                    player.seek_to_event(target);
+                    assert_eq!(verified_position(&player), target.min(EVENT_COUNT));
+                }
+                1 => {
+                    let target = rng.u64(..75_000);
+                    player.seek_to_time(Timestamp(target * 1_000 + 500));
+                    assert_eq!(verified_position(&player), target.min(EVENT_COUNT));
+                }
+                2 => {
+                    let found = player.seek_next(|milestone| milestone.query_started);
+                    let next_query = (before / 1_000 + 1) * 1_000;
+                    assert_eq!(found, next_query <= EVENT_COUNT, "iteration {iteration}");
+                    assert_eq!(verified_position(&player), next_query.min(EVENT_COUNT), "iteration {iteration}");
+                }
+                3 => {
+                    let found = player.seek_previous(|milestone| milestone.query_started);
+                    let previous_query = before.saturating_sub(1) / 1_000 * 1_000;
+                    assert_eq!(found, previous_query > 0, "iteration {iteration}");
+                    let expected = if found { previous_query } else { before };
+                    assert_eq!(verified_position(&player), expected, "iteration {iteration}");
+                }
+                4 => {
+                    player.seek_previous(|milestone| milestone.round_ended);
+                }
+                _ => {
+                    player.step();
+                }
+            }
+        }
+        player.seek_to_end();
+        assert_eq!(verified_position(&player), EVENT_COUNT);
+
+        // The overview is built in the background.
+        wait_until(|| player.overview().is_complete, || "the overview is incomplete".to_owned());
+        let overview = player.overview();
+        assert_eq!(overview.event_count, EVENT_COUNT);
+        assert_eq!(overview.end, Timestamp(EVENT_COUNT * 1_000));
+        assert!(overview.marks.len() <= 512, "{} marks", overview.marks.len());
+        assert!(overview.marks.contains(&TimelineMark::Failure), "{:?}", overview.marks);
     }
 }

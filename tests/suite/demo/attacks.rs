@@ -329,25 +329,6 @@ async fn start_joined_node(node_count: usize) -> NodeHarness {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn joined_node_estimates_network_size_from_other_lookups() {
-    let mut network = start_joined_node(200).await;
-    for key in ["a", "b", "c", "d", "e"] {
-        let result = network.run_ok(&format!("closest {key}")).await;
-        assert_not_contains(&result, "Sybil");
-    }
-
-    network.assert_succeeds("sybils coffee", "started").await;
-    network.assert_succeeds("closest coffee", "possibly a Sybil attack").await;
-
-    let query = network.state.queries.iter().find(|query| query.is_from_command()).expect("`closest` has run");
-    let nodes = query.size_estimate.and_then(|estimate| estimate.nodes).expect("there should be an estimate");
-    assert!((120..330).contains(&nodes), "{nodes}");
-    let census = network.state.format_key_census(&key("coffee")).expect("`coffee` was looked up");
-    assert_starts_with(&census[1], &format!("Network size: {nodes} peers, estimated from "));
-    assert_ends_with(&census[1], " other lookups");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn joined_node_keeps_sampling_after_a_restart_with_disjoint_paths() {
     let mut network = start_joined_node(60).await;
     network.run_ok("be n0").await;
@@ -434,4 +415,28 @@ async fn enabling_disjoint_paths_on_one_node_keeps_its_routing_table() {
 
     network.wait_for_state(|state| state.session.disjoint_paths && state.buckets.entry_count() == table_size).await;
     network.assert_succeeds("closest tea", "found the 4 closest").await;
+}
+
+mod slow {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "keeps a core busy for long: cargo test -- --ignored slow::"]
+    async fn joined_node_estimates_network_size_from_other_lookups() {
+        let mut network = start_joined_node(200).await;
+        for key in ["a", "b", "c", "d", "e"] {
+            let result = network.run_ok(&format!("closest {key}")).await;
+            assert_not_contains(&result, "Sybil");
+        }
+
+        network.assert_succeeds("sybils coffee", "started").await;
+        network.assert_succeeds("closest coffee", "possibly a Sybil attack").await;
+
+        let query = network.state.queries.iter().find(|query| query.is_from_command()).expect("`closest` has run");
+        let nodes = query.size_estimate.and_then(|estimate| estimate.nodes).expect("there should be an estimate");
+        assert!((120..330).contains(&nodes), "{nodes}");
+        let census = network.state.format_key_census(&key("coffee")).expect("`coffee` was looked up");
+        assert_starts_with(&census[1], &format!("Network size: {nodes} peers, estimated from "));
+        assert_ends_with(&census[1], " other lookups");
+    }
 }

@@ -108,39 +108,6 @@ async fn real_nodes_hold_acknowledged_records() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn demo_nodes_hold_acknowledged_records() {
-    let mut network = NodeHarness::demo(60, |_| {}).await;
-    for index in 0..3 {
-        for (line, holding) in
-            [(format!("put v{index} x"), RecordKind::Value), (format!("provide p{index}"), RecordKind::Provider)]
-        {
-            let output = network.run_ok(&line).await;
-            let query = last_query(&network).clone();
-            assert!(!query.stored_at.is_empty(), "{output}");
-
-            // Provider announcements are not acknowledged, so they may still be in flight.
-            let holders = |network: &NodeHarness| -> BTreeSet<PeerId> {
-                let demo = network.demo.borrow();
-                demo.holders(holding, &query.key).map(|node_index| demo.nodes[node_index].peer).collect()
-            };
-            within_deadline("the holders", async {
-                while !query.stored_at.is_subset(&holders(&network)) {
-                    network.demo.changed().await.expect("the network should be running");
-                }
-            })
-            .await;
-        }
-
-        let output = network.run_ok(&format!("closest place{index}")).await;
-        let query = last_query(&network);
-        let truth = query.truth.as_ref().expect("a demo network knows the true closest peers");
-        let found = truth.closest.iter().filter(|peer| query.outcome.closest.contains(peer)).count();
-        let share = if found == 20 { String::new() } else { format!("{found} of ") };
-        assert!(output.contains(&format!("Ground truth: found {share}the 20 closest")), "{output}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn provide_fails_without_external_address() {
     let external: Multiaddr = "/ip4/127.0.0.1/tcp/1".parse().expect("valid multiaddr");
     for external_addresses in [Vec::new(), vec![external.clone()]] {
@@ -341,5 +308,43 @@ async fn ecdsa_identity_triggers_warning() {
         let node = NodeHarness::start_isolated(|config| config.identity = identity).await;
         let is_warning = |event: &Event| matches!(event, Event::Notice { warning: Warning::EcdsaIdentity });
         assert_eq!(node.events.iter().any(is_warning), expects_warning);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "keeps a core busy for long: cargo test -- --ignored slow::"]
+    async fn demo_nodes_hold_acknowledged_records() {
+        let mut network = NodeHarness::demo(60, |_| {}).await;
+        for index in 0..3 {
+            for (line, holding) in
+                [(format!("put v{index} x"), RecordKind::Value), (format!("provide p{index}"), RecordKind::Provider)]
+            {
+                let output = network.run_ok(&line).await;
+                let query = last_query(&network).clone();
+                assert!(!query.stored_at.is_empty(), "{output}");
+
+                // Provider announcements are not acknowledged, so they may still be in flight.
+                let holders = |network: &NodeHarness| -> BTreeSet<PeerId> {
+                    let demo = network.demo.borrow();
+                    demo.holders(holding, &query.key).map(|node_index| demo.nodes[node_index].peer).collect()
+                };
+                within_deadline("the holders", async {
+                    while !query.stored_at.is_subset(&holders(&network)) {
+                        network.demo.changed().await.expect("the network should be running");
+                    }
+                })
+                .await;
+            }
+
+            let output = network.run_ok(&format!("closest place{index}")).await;
+            let query = last_query(&network);
+            let truth = query.truth.as_ref().expect("a demo network knows the true closest peers");
+            let found = truth.closest.iter().filter(|peer| query.outcome.closest.contains(peer)).count();
+            let share = if found == 20 { String::new() } else { format!("{found} of ") };
+            assert!(output.contains(&format!("Ground truth: found {share}the 20 closest")), "{output}");
+        }
     }
 }

@@ -177,36 +177,6 @@ proptest! {
     }
 }
 
-#[test]
-fn history_of_queries_keys_and_notices_is_bounded() {
-    let mut state = State::new(session_info());
-    for number in 0..3_000u64 {
-        let query = QueryId(number);
-        let now = Timestamp(number);
-        let started = NodeEvent::QueryStarted {
-            query,
-            kind: Kind::Get,
-            key: Key::new(number.to_string()),
-            cause: Cause::Command(number),
-            known: Vec::new(),
-        };
-        state.apply(&Event::Node(started), now);
-
-        for value in 0..50u8 {
-            state.apply(&Event::Node(NodeEvent::RecordFound { query, peer: None, value: vec![value] }), now);
-        }
-
-        let finished =
-            NodeEvent::QueryFinished { query, asked: 0, answered: 0, failed: 0, outcome: Outcome::default() };
-        state.apply(&Event::Node(finished), now);
-    }
-
-    assert_eq!(state.queries.len(), 500);
-    assert_eq!(state.known_keys.len(), 500);
-    assert_eq!(state.notices.newest_first().count(), 500);
-    assert!(state.queries.iter().all(|query| query.values.len() <= 20));
-}
-
 mod slow {
     use super::*;
 
@@ -218,5 +188,36 @@ mod slow {
         fn many_random_events_keep_state_and_screen_consistent(events in vec(any_event(), 1..60)) {
             check_state_and_screen(events)?;
         }
+    }
+
+    #[test]
+    #[ignore = "keeps a core busy for long: cargo test -- --ignored slow::"]
+    fn history_of_queries_keys_and_notices_is_bounded() {
+        let mut state = State::new(session_info());
+        for number in 0..3_000u64 {
+            let query = QueryId(number);
+            let now = Timestamp(number);
+            let started = NodeEvent::QueryStarted {
+                query,
+                kind: Kind::Get,
+                key: Key::new(number.to_string()),
+                cause: Cause::Command(number),
+                known: Vec::new(),
+            };
+            state.apply(&Event::Node(started), now);
+
+            for value in 0..50u8 {
+                state.apply(&Event::Node(NodeEvent::RecordFound { query, peer: None, value: vec![value] }), now);
+            }
+
+            let finished =
+                NodeEvent::QueryFinished { query, asked: 0, answered: 0, failed: 0, outcome: Outcome::default() };
+            state.apply(&Event::Node(finished), now);
+        }
+
+        assert_eq!(state.queries.len(), 500);
+        assert_eq!(state.known_keys.len(), 500);
+        assert_eq!(state.notices.newest_first().count(), 500);
+        assert!(state.queries.iter().all(|query| query.values.len() <= 20));
     }
 }

@@ -221,13 +221,6 @@ fn check_total_attempts(world: &World) {
     assert_shows(&dashboard, &format!("of {attempted} attempted"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn screen_agrees_with_itself_in_random_sessions() {
-    for seed in 0..3 {
-        run_session(seed, 10, Timeouts::Avoided).await;
-    }
-}
-
 /// Runs commands in a network with k = 4, whether they succeed or not.
 async fn network_after(commands: &[&str]) -> NodeHarness {
     let mut network = NodeHarness::demo(NODE_COUNT, |config| config.k = 4).await;
@@ -338,5 +331,13 @@ mod slow {
     #[ignore = "waits for silent peers: cargo test -- --ignored slow::"]
     async fn screen_agrees_with_itself_with_silent_peers_and_partitions() {
         futures::future::join_all((10..14).map(|seed| run_session(seed, 14, Timeouts::Included))).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "keeps a core busy for long: cargo test -- --ignored slow::"]
+    async fn screen_agrees_with_itself_in_random_sessions() {
+        for seed in 0..3 {
+            run_session(seed, 10, Timeouts::Avoided).await;
+        }
     }
 }
