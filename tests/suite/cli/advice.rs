@@ -27,7 +27,10 @@ fn familiar_words_lead_to_their_commands() {
     assert_eq!(parse("FIND_VALUE a", &|_| NameMatch::None).map(|command| command.to_string()), Ok("get a".to_owned()));
     assert_contains(&parse_error("whoami"), "use `id`");
     assert_contains(&parse_error("bootstrap laptop:4001"), "use `dial ADDRESS`");
-    assert_contains(&free_text_warning("put code 1234 --ttl 10s").unwrap(), "`--ttl` is treated as part of the value");
+    assert_contains(
+        &free_text_warning("put code 1234 --ttl 10s").expect("a warning"),
+        "`--ttl` is treated as part of the value",
+    );
     assert_eq!(
         free_text_warning("put --ttl 10s code 1234").as_deref(),
         Some("put: `--ttl` is treated as the key; to set the TTL, start kadscope with --record-ttl")
