@@ -96,6 +96,9 @@ impl Ui {
             script.has_paused = previous.has_paused;
             script.inherit_deviations(&previous);
         }
+        if script.is_derailed() {
+            script.cooldown_until = Some(self.now.after(NEXT_LESSON_COOLDOWN));
+        }
         self.status.message = script.warning();
         self.script = Some(script);
         self.navigation.reveal_queries_pane();

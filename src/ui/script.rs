@@ -356,7 +356,7 @@ impl Script {
         if let Some(deviation) = self.classify(command) {
             self.deviations.add(deviation);
         }
-        if matches!(command, Command::Demo(DemoCommand::Be { .. })) && !self.is_at_end() {
+        if matches!(command, Command::Demo(DemoCommand::Be { .. })) && !self.is_at_end() && !self.is_closed {
             self.left_node.get_or_insert(state.session.peer);
         }
         // The caption's numbers are about the script's query, not about the one that may start now.
@@ -436,7 +436,7 @@ impl Script {
 
     /// Returns whether pressing Enter would start over in a fresh network now.
     pub fn offers_fresh_start(&self) -> bool {
-        self.is_derailed && self.is_ready()
+        self.is_derailed && !self.is_closed && self.is_ready()
     }
 
     /// Returns whether a typed command is the suggested one. The tour and the lessons also accept other spellings.

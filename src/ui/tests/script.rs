@@ -620,8 +620,13 @@ fn lesson_is_not_replayed_in_a_network_that_has_derailed_it() {
     harness.press_enter();
     harness.perform(Action::Back);
     assert_eq!(harness.caption(), None);
+    harness.now += Duration::from_secs(2);
+    harness.perform(Action::Tick);
+    assert_eq!(harness.update(Action::AdvanceScript), None, "the user chose to keep exploring");
+
     harness.type_line("script again");
     assert!(harness.ui.shown_script().is_some_and(Script::is_derailed), "{:?}", harness.caption());
+    assert_eq!(harness.update(Action::AdvanceScript), None, "a stray Enter must not discard the network");
 }
 
 #[test]
