@@ -348,7 +348,13 @@ impl Script {
         self.is_exploring = true;
         let needs_caption =
             matches!(command, Command::Session(SessionCommand::Screen { .. } | SessionCommand::Guess { .. }));
-        if !self.is_built_in() || needs_caption {
+        let is_setting = matches!(
+            command,
+            Command::Session(
+                SessionCommand::Record { .. } | SessionCommand::Theme { .. } | SessionCommand::Mouse { .. }
+            )
+        );
+        if !self.is_built_in() || needs_caption || is_setting && !self.is_tour() {
             return;
         }
 
@@ -537,6 +543,14 @@ impl Script {
     /// Returns whether the page for guessing the next step is open.
     pub fn is_guessing(&self) -> bool {
         self.active_query.as_ref().is_some_and(|active_query| active_query.is_guessing)
+    }
+
+    /// Resumes at a quiz that the user has left only to look something up.
+    pub(super) fn resume_quiz(&mut self) {
+        let is_at_quiz = self.current_cue().is_some_and(|cue| matches!(cue.kind, CueKind::Quiz(..)));
+        if self.is_suspended && is_at_quiz && self.deviation().is_none() && self.left_node.is_none() {
+            self.resume();
+        }
     }
 
     /// Returns the variable that the current quiz asks for, once it accepts an answer.

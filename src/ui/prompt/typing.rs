@@ -128,6 +128,11 @@ impl Ui {
     /// Parses and runs the command line, or treats it as the answer to a quiz.
     fn run_command_line(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let input = self.prompt.line();
+        if let Some(script) = &mut self.script
+            && input.trim().parse::<usize>().is_ok()
+        {
+            script.resume_quiz();
+        }
         if self.is_quiz_active()
             && let Ok(number) = input.trim().parse()
         {

@@ -664,3 +664,15 @@ fn page_keys_only_retrace_and_only_at_the_prompt() {
         assert!(!harness.ui.turns_steps(), "{action:?}");
     }
 }
+
+#[test]
+fn quiz_of_a_lesson_outlasts_other_commands() {
+    let mut harness = Harness::playing(Script::lesson("quiz peers How many?\nput a b"));
+    harness.perform(Action::Paste("mouse off".to_owned()));
+    harness.update(Action::Submit);
+    assert!(harness.ui.shown_script().is_some());
+
+    harness.type_line("heal");
+    harness.type_line("0");
+    assert_eq!(harness.ui.suggested_script_line(), Some("put a b"));
+}
