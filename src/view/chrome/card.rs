@@ -204,7 +204,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene, script: &Script) {
     let theme = scene.theme;
     let keys: &[(&str, &str)] = if scene.ui.focus() != Focus::Prompt {
-        &[("Esc", " until you are back at the prompt.")]
+        &[("Esc", " to reach the prompt.")]
     } else if script.deviation().is_some() {
         &[("Enter", " for your options.")]
     } else if script.is_at_end() {
