@@ -35,7 +35,7 @@ const MAX_ANIMATION_BYTES: usize = 400_000;
 const KEYSTROKE_TIME: Duration = Duration::from_millis(55);
 /// How long the animation takes for a lookup. The real duration depends on the machine's load.
 const LOOKUP_TIME: Duration = Duration::from_secs(3);
-const FRAMES_PER_LOOKUP: u32 = 10;
+const FRAMES_PER_LOOKUP: u32 = 6;
 
 /// kadscope in a terminal with all colors.
 struct Explorer {
@@ -152,7 +152,7 @@ fn write_asset(name: &str, content: &str) {
 #[test]
 #[ignore = "writes to assets/"]
 fn readme_animation() {
-    let mut demo = Explorer::start_demo("200 --k 4 --latency 120ms", 140, 53);
+    let mut demo = Explorer::start_demo("200 --k 4 --latency 120ms", 130, 53);
     let mut animation = Animation::default();
     animation.push(demo.settled_screenshot(), Duration::from_millis(900));
 
