@@ -10,7 +10,8 @@
 //!   0xf3, length, position, end of name     the position was reported in a `position` event
 //! ```
 //!
-//! These cannot be confused with a real ID, whose digest is a public key and starts with 0x08.
+//! These cannot be confused with a real ID, whose digest is a public key and starts with 0x08. A random ID, such as the
+//! target of a bucket refresh, can start with any byte. It is told apart by not ending in enough valid text.
 
 use std::{
     collections::HashMap,
@@ -31,6 +32,10 @@ const TAG_CUSTOM_POSITION: u8 = 0xf3;
 const IDENTITY_HASH_CODE: u64 = 0;
 /// The longest digest that fits in a peer ID, in bytes. This is `MAX_INLINE_KEY_LENGTH` in libp2p-identity.
 const MAX_DIGEST_LEN: usize = 42;
+/// The length of the digest of [`PeerId::random`], in bytes.
+const RANDOM_DIGEST_LEN: usize = 32;
+/// Fewer than one in 100 million random IDs decode with a name of at least this many bytes.
+const MIN_UNLIKELY_NAME_LEN: usize = 10;
 /// The longest name that is accepted, in bytes.
 const MAX_NAME_LEN: usize = 1_000;
 /// The limit on registered positions. No class runs more nodes than this.
@@ -82,6 +87,10 @@ fn is_valid_name(text: &str) -> bool {
     !text.trim().is_empty() && !text.chars().any(is_unsafe_char)
 }
 
+fn could_be_random(digest_len: usize, name: &str) -> bool {
+    digest_len == RANDOM_DIGEST_LEN && name.len() < MIN_UNLIKELY_NAME_LEN
+}
+
 /// Registers the position of the peer called `name`, and returns the peer's ID.
 ///
 /// `previous_id` is the ID that the peer was given if an earlier line already mentioned it. An ID cannot change.
@@ -92,7 +101,10 @@ pub(crate) fn register_position(
 ) -> Result<PeerId, &'static str> {
     // Trailing zeros are dropped to leave more room for the name.
     let bytes = position.bytes();
-    let significant_len = bytes.iter().rposition(|byte| *byte != 0).map_or(1, |last| last + 1);
+    let mut significant_len = bytes.iter().rposition(|byte| *byte != 0).map_or(1, |last| last + 1);
+    if could_be_random(2 + significant_len + name.len(), name) {
+        significant_len += 1;
+    }
     let mut header = vec![TAG_CUSTOM_POSITION, u8::try_from(significant_len).unwrap_or(u8::MAX)];
     header.extend_from_slice(&bytes[..significant_len]);
 
@@ -156,7 +168,7 @@ impl<'a> SyntheticId<'a> {
         };
 
         let name = std::str::from_utf8(name).ok()?;
-        if !is_valid_name(name) || position.len() > 32 {
+        if !is_valid_name(name) || position.len() > 32 || could_be_random(multihash.digest().len(), name) {
             return None;
         }
         Some(Self { tag, position, name })
@@ -214,6 +226,27 @@ mod tests {
         let real_peer = PeerId::random();
         assert_eq!(parse_peer(&real_peer.to_base58()), Some(real_peer));
         assert_eq!(own_name(&real_peer), None);
+    }
+
+    #[test]
+    fn random_id_that_starts_with_a_tag_has_no_name() {
+        parse_peer("node0").expect("the name should be valid");
+        let mut digest = [b'a'; RANDOM_DIGEST_LEN];
+        digest[..2].copy_from_slice(&[TAG_CUSTOM_POSITION, 29]);
+        let multihash = Multihash::wrap(IDENTITY_HASH_CODE, &digest).expect("the digest should fit");
+        let peer = PeerId::from_multihash(multihash).expect("the ID should be valid");
+
+        assert_eq!(own_name(&peer), None);
+        assert_eq!(Position::from_peer(&peer), Position::from_preimage(&peer.to_bytes()));
+    }
+
+    #[test]
+    fn short_name_is_preserved_with_position_of_any_length() {
+        for len in 1..=32 {
+            let position = Position::from_prefix(&[0xff; 32][..len]);
+            let peer = register_position("short", &position, None).expect("the position should be accepted");
+            assert_eq!((own_name(&peer), Position::from_peer(&peer)), (Some("short"), position));
+        }
     }
 
     #[test]
