@@ -302,7 +302,10 @@ pub fn format_short_address(address: &Multiaddr) -> String {
 pub fn explain_invalid_peer_id(word: &str) -> Option<String> {
     let (address, id) = word.trim_end_matches('/').rsplit_once("/p2p")?;
     let is_last_part = id.is_empty() || id.rfind('/') == Some(0);
-    let address = parse_typed_address(address).filter(|_| word.len() <= MAX_WORD_LEN && is_last_part)?;
+    if !is_last_part || word.len() > MAX_WORD_LEN {
+        return None;
+    }
+    let address = parse_typed_address(address)?;
     Some(format!("the peer ID after /p2p/ is incomplete or mistyped; copy the whole address, or use just {address}"))
 }
 

@@ -186,7 +186,9 @@ fn listen_on(ctx: &mut Context, addresses: Vec<Multiaddr>) -> Result<Vec<Multiad
     }
 
     let (missing, present): (Vec<_>, Vec<_>) = addresses.into_iter().partition(transport::is_ip_unavailable);
-    if let Some(address) = missing.first().filter(|_| !ctx.config.policy.awaits_addresses) {
+    if let Some(address) = missing.first()
+        && !ctx.config.policy.awaits_addresses
+    {
         let reason = ListenFailure::MissingAddress { any: to_wildcard(address) };
         return Err(Error::Listen { address: address.clone(), reason });
     }

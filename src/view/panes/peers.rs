@@ -450,7 +450,7 @@ fn diagnose(scene: &Scene) -> Option<String> {
     let state = scene.state;
     let firewall = state.firewall_diagnosis().map(|diagnosis| diagnosis.to_string());
     firewall
-        .or_else(|| state.explain_own_loopback().filter(|_| !state.peers.is_empty()))
+        .or_else(|| if state.peers.is_empty() { None } else { state.explain_own_loopback() })
         .or_else(|| state.explain_loopback_peer().map(|message| names::render(scene, &message)))
 }
 

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use crate::node::exchanges::{self, Exchanges};
 
-const TIMEOUT: Duration = Duration::from_secs(5);
+const ECHO_TIMEOUT: Duration = Duration::from_secs(5);
 
 type Payload = [u8; 32];
 
@@ -22,7 +22,7 @@ pub(super) type Behaviour = Exchanges<Codec>;
 pub(super) type Event = exchanges::Event<Payload, Echo>;
 
 pub(super) fn behaviour() -> Behaviour {
-    Exchanges::new(ping::PROTOCOL_NAME, ProtocolSupport::Full, TIMEOUT)
+    Exchanges::new(ping::PROTOCOL_NAME, ProtocolSupport::Full, ECHO_TIMEOUT)
 }
 
 pub(super) fn new_payload() -> Payload {

@@ -431,7 +431,7 @@ mod slow {
 
     #[test]
     #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
-    fn expiry_lesson_shows_copies_being_renewed_and_running_out() {
+    fn expiry_lesson_shows_copies_being_republished_and_running_out() {
         play_expiry("7");
     }
 

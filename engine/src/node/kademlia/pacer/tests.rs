@@ -12,7 +12,7 @@ use Ending::{Complete, LeftBehindAt};
 const SENT: Phase = Phase::Asked { after_dial: false };
 const RESPONDED: Phase = Phase::Answered { closer: Vec::new(), unroutable: 0 };
 /// The response time of a peer that is asleep, in milliseconds.
-const NEVER: u64 = 60_000;
+const NO_RESPONSE: u64 = 60_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Ending {
@@ -72,7 +72,7 @@ impl Scenario {
         let started_at = self.now;
         self.start(&[], first_phase);
         let actions = self.next_actions(started_at + Duration::from_millis(response_millis));
-        if response_millis != NEVER {
+        if response_millis != NO_RESPONSE {
             self.pacer.on_heard(&peer(1));
         }
         if actions.is_empty() {
@@ -90,13 +90,18 @@ fn lookup_waits_as_long_as_the_round_trip_of_its_peer_requires() {
     for (name, pings, first_phase, lookups) in [
         ("near", &[1][..], SENT, &[(2, Complete), (900, Complete)][..]),
         ("distant", &[600], SENT, &[(1_200, Complete), (2_300, Complete)]),
-        ("distant, with a dial", &[600], Phase::Dialing, &[(3_600, Complete), (NEVER, LeftBehindAt(4_800))]),
-        ("sleeping", &[1], SENT, &[(NEVER, LeftBehindAt(1_000)), (NEVER, LeftBehindAt(200))]),
-        ("waking", &[1, 9_000], SENT, &[(9_000, LeftBehindAt(1_000)), (900, Complete), (NEVER, LeftBehindAt(1_000))]),
-        ("distant sleeper", &[600], SENT, &[(NEVER, LeftBehindAt(2_400)), (NEVER, LeftBehindAt(200))]),
+        ("distant, with a dial", &[600], Phase::Dialing, &[(3_600, Complete), (NO_RESPONSE, LeftBehindAt(4_800))]),
+        ("sleeping", &[1], SENT, &[(NO_RESPONSE, LeftBehindAt(1_000)), (NO_RESPONSE, LeftBehindAt(200))]),
+        (
+            "waking",
+            &[1, 9_000],
+            SENT,
+            &[(9_000, LeftBehindAt(1_000)), (900, Complete), (NO_RESPONSE, LeftBehindAt(1_000))],
+        ),
+        ("distant sleeper", &[600], SENT, &[(NO_RESPONSE, LeftBehindAt(2_400)), (NO_RESPONSE, LeftBehindAt(200))]),
         ("distant, waking", &[600, 9_000], SENT, &[(9_000, LeftBehindAt(2_400)), (1_200, Complete)]),
         ("first contact", &[], Phase::Dialing, &[(3_600, LeftBehindAt(1_000))]),
-        ("delays its pings", &[19_000], SENT, &[(NEVER, LeftBehindAt(8_000))]),
+        ("delays its pings", &[19_000], SENT, &[(NO_RESPONSE, LeftBehindAt(8_000))]),
     ] {
         let mut scenario = Scenario::new(SlowAfter::Auto, 3, pings);
         for &(response_millis, expected) in lookups {

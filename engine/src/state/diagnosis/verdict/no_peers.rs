@@ -55,7 +55,9 @@ pub(super) fn explain_empty_table(state: &State) -> String {
         return format!("No peers to query. {hint}");
     }
 
-    if let Some(hint) = state.explain_own_loopback().filter(|_| state.peers.is_empty()) {
+    if state.peers.is_empty()
+        && let Some(hint) = state.explain_own_loopback()
+    {
         return format!("No peers to query. {hint}");
     }
 
