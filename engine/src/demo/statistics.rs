@@ -216,13 +216,11 @@ fn apply_store_event(
     match event {
         NodeEvent::RecordStored(record) => {
             let is_publisher = record.publisher == Some(demo.nodes[node_index].peer);
-            demo.set_holder(node_index, RecordKind::Value, &record.key, true);
+            demo.on_value_stored(node_index, record, collector.clock.now());
             if !is_publisher && demo.publishers(&record.key).contains(&node_index) {
                 demo.on_value_overwritten(node_index, &record.key);
             }
             demo.set_publisher(node_index, &record.key, is_publisher);
-            let expires_at = record.expires_in.map(|remaining| collector.clock.now().after(remaining));
-            demo.set_value_expiry(node_index, &record.key, expires_at);
             update_expiry(&record.key, None, record.expires_in);
         }
         NodeEvent::RecordExpired { key, why } if *why != Some(RemovalReason::Replaced) => {

@@ -11,6 +11,7 @@ pub use position_index::{DistanceOrder, Halves, PositionIndex};
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
+    hash::{BuildHasher, BuildHasherDefault, DefaultHasher},
     mem,
     ops::{Range, RangeInclusive},
     sync::Arc,
@@ -20,7 +21,7 @@ use std::{
 use super::{State, filter::matches_filter};
 use crate::{
     command::parse_node_index,
-    dht::{Key, PeerId, Position, Timestamp, short_id},
+    dht::{Key, PeerId, Position, StoredRecord, Timestamp, short_id},
     event::{Caption, GroundTruth, NetworkFaults, NodeIndex, NodeRoles, RecordKind},
     format::Message,
 };
@@ -73,10 +74,18 @@ pub struct DemoNetwork {
 /// The nodes that hold a value or a provider record for one key.
 #[derive(Clone, Debug)]
 struct Holders {
-    /// The nodes, each with the time at which its copy of a value expires, if that is known.
-    nodes: BTreeMap<NodeIndex, Option<Timestamp>>,
+    nodes: BTreeMap<NodeIndex, HeldCopy>,
     /// The logical time at which the first of the nodes received the record.
     first_stored_at: u64,
+}
+
+/// What is known about one node's copy of a value.
+#[derive(Clone, Copy, Debug, Default)]
+struct HeldCopy {
+    expires_at: Option<Timestamp>,
+    fingerprint: Option<u64>,
+    /// The logical time at which the value came from its publisher.
+    published_at: u64,
 }
 
 /// One node of the demo network.
@@ -379,9 +388,10 @@ impl DemoNetwork {
                 self.logical_clock += 1;
                 Holders { nodes: BTreeMap::new(), first_stored_at: self.logical_clock }
             });
-            if holders.nodes.insert(node_index, None).is_none() {
+            holders.nodes.entry(node_index).or_insert_with(|| {
                 node.record_count += 1;
-            }
+                HeldCopy::default()
+            });
         } else if let Some(holders) = self.holders.get_mut(&record) {
             if holders.nodes.remove(&node_index).is_some() {
                 node.record_count -= 1;
@@ -392,18 +402,38 @@ impl DemoNetwork {
         }
     }
 
-    /// Sets when a node's copy of a value expires. This does nothing unless the node holds the value.
-    pub fn set_value_expiry(&mut self, node_index: NodeIndex, key: &Key, expires_at: Option<Timestamp>) {
-        if let Some(holders) = self.holders.get_mut(&(RecordKind::Value, key.clone()))
-            && let Some(expiry) = holders.nodes.get_mut(&node_index)
-        {
-            *expiry = expires_at;
+    /// Records that a node has stored a value.
+    pub fn on_value_stored(&mut self, node_index: NodeIndex, record: &StoredRecord, now: Timestamp) {
+        self.set_holder(node_index, RecordKind::Value, &record.key, true);
+        let Some(holders) = self.holders.get_mut(&(RecordKind::Value, record.key.clone())) else { return };
+
+        // A large value is reported only by its size.
+        let fingerprint = Some(BuildHasherDefault::<DefaultHasher>::new().hash_one((record.size, &record.value)));
+        let sender = record.from.unwrap_or(self.nodes[node_index].peer);
+        let published_at = if record.publisher.is_none_or(|publisher| publisher == sender) {
+            self.logical_clock += 1;
+            self.logical_clock
+        } else {
+            let alike = holders.nodes.values().filter(|copy| copy.fingerprint == fingerprint);
+            alike.map(|copy| copy.published_at).max().unwrap_or(0)
+        };
+        if let Some(copy) = holders.nodes.get_mut(&node_index) {
+            let expires_at = record.expires_in.map(|remaining| now.after(remaining));
+            *copy = HeldCopy { expires_at, fingerprint, published_at };
         }
+    }
+
+    /// Returns the [holders](Self::holders) whose value differs from the most recently published one among them.
+    pub fn outdated_holders(&self, kind: RecordKind, key: &Key) -> BTreeSet<NodeIndex> {
+        let Some(Holders { nodes, .. }) = self.holders.get(&(kind, key.clone())) else { return BTreeSet::new() };
+        let latest = self.holders(kind, key).map(|index| nodes[&index]).max_by_key(|copy| copy.published_at);
+        let fingerprint = latest.and_then(|copy| copy.fingerprint);
+        self.holders(kind, key).filter(|index| nodes[index].fingerprint != fingerprint).collect()
     }
 
     /// Returns when a node's copy of a value expires. The publisher's copy never does, and recordings do not say.
     pub fn value_expiry(&self, node_index: NodeIndex, key: &Key) -> Option<Timestamp> {
-        *self.holders.get(&(RecordKind::Value, key.clone()))?.nodes.get(&node_index)?
+        self.holders.get(&(RecordKind::Value, key.clone()))?.nodes.get(&node_index)?.expires_at
     }
 
     /// Sets whether a node holds the record of one particular provider of a key.
@@ -810,6 +840,29 @@ mod tests {
         demo.set_state(NodeIndex::FIRST, LifecycleState::Stopped);
         assert!(demo.publishers(&key).is_empty());
         assert!(demo.is_lost(RecordKind::Value, &key));
+    }
+
+    #[test]
+    fn last_value_from_a_publisher_outdates_the_others() {
+        let mut demo = running_network(4);
+        let key = Key::new("a");
+        let guest = peer(9);
+        // The last two are replicas, which say nothing about the order of the values.
+        for (index, value, publisher, from) in [
+            (0, "first", peer(0), None),
+            (1, "second", peer(1), None),
+            (2, "third", guest, Some(guest)),
+            (2, "third", guest, Some(peer(8))),
+            (3, "first", peer(0), Some(peer(8))),
+        ] {
+            let record = StoredRecord::new(key.clone(), value.len());
+            let record = StoredRecord { value: Some(value.into()), publisher: Some(publisher), from, ..record };
+            demo.on_value_stored(NodeIndex(index), &record, Timestamp(0));
+        }
+        assert_eq!(demo.outdated_holders(RecordKind::Value, &key), [0, 1, 3].map(NodeIndex).into());
+
+        demo.set_state(NodeIndex(2), LifecycleState::Stopped);
+        assert_eq!(demo.outdated_holders(RecordKind::Value, &key), [0, 3].map(NodeIndex).into());
     }
 
     #[test]

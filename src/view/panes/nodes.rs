@@ -120,6 +120,10 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
             // The expired copies already imply how many are left.
             let priority = if expired.is_some() { 3 } else { 1 };
             title.push(part(priority, format_holders(scene, node_list, target), theme.mark));
+            let outdated = demo.outdated_holders(target.kind, &target.key).len();
+            if outdated > 0 {
+                title.push(part(priority, format!("{outdated} outdated"), theme.bad));
+            }
             let is_cut_off =
                 |index: &&NodeIndex| demo.are_partitioned(&demo.nodes[**index].peer, &scene.state.session.peer);
             let cut_off = node_list.holders.iter().filter(is_cut_off).count();
@@ -213,8 +217,11 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
         if node(index).state == LifecycleState::Running { count.to_string() } else { "–".to_owned() }
     };
 
+    let outdated = target.as_ref().map(|target| demo.outdated_holders(target.kind, &target.key)).unwrap_or_default();
     let holding = |index: &NodeIndex| {
-        if node_list.is_holder(*index) {
+        if outdated.contains(index) {
+            Line::styled("≠ other", theme.bad)
+        } else if node_list.is_holder(*index) {
             Line::styled("■ holds", theme.mark)
         } else if closest.contains(index) && !node_list.holders.is_empty() {
             Line::styled("□ lacks", theme.active)

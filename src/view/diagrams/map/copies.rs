@@ -70,12 +70,18 @@ impl<'a> Copies<'a> {
         if scene.hides.holders {
             copies.evidence = Evidence::Hidden;
         } else if demo.exists() && (ui.is_live() || is_reported) {
-            // Only queries can tell what a guest holds, and which value a demo node has.
+            // Only queries can tell what a guest holds, and in a recording, which value a demo node has.
             copies.add_sightings();
             let mut seen = mem::take(&mut copies.holdings);
-            for peer in demo.holders(target.kind, &target.key).map(|index| demo.nodes[index].peer) {
-                let other_value = seen.remove(&peer).filter(|holding| *holding == Holding::OtherValue);
-                copies.holdings.insert(peer, other_value.unwrap_or(Holding::Copy));
+            let outdated = demo.outdated_holders(target.kind, &target.key);
+            for index in demo.holders(target.kind, &target.key) {
+                let peer = demo.nodes[index].peer;
+                let differs = if ui.is_live() {
+                    outdated.contains(&index)
+                } else {
+                    seen.get(&peer) == Some(&Holding::OtherValue)
+                };
+                copies.holdings.insert(peer, if differs { Holding::OtherValue } else { Holding::Copy });
             }
             if demo.guests.present().next().is_some() {
                 seen.retain(|peer, _| demo.index_of(peer).is_none() && census.fault(peer).is_none());
@@ -263,8 +269,9 @@ impl<'a> Copies<'a> {
             Evidence::Seen(_) | Evidence::None => format!("{subject} is not known to be stored anywhere."),
         };
 
-        let mut remarks: Vec<String> =
-            self.describe_newcomers().into_iter().chain(describe_faults(closer_faults)).collect();
+        let mut remarks: Vec<String> = self.describe_other_values().into_iter().collect();
+        remarks.extend(self.describe_newcomers());
+        remarks.extend(describe_faults(closer_faults));
         let unchecked = self.count_closest(|peer| !self.is_checked(peer));
         if unchecked > 0 && self.evidence != Evidence::Hidden && !self.is_storing {
             let verb = inflect(unchecked, "was", "were");
@@ -273,12 +280,18 @@ impl<'a> Copies<'a> {
         Answer::new(headline, remarks.join(" "))
     }
 
+    fn describe_other_values(&self) -> Option<String> {
+        let count = self.holdings.values().filter(|holding| **holding == Holding::OtherValue).count();
+        let verb = if self.evidence == Evidence::Complete { inflect(count, "has", "have") } else { "had" };
+        (count > 0).then(|| format!("{} {verb} a different value.", pluralize(count, "node")))
+    }
+
     /// Names the closest nodes that lack the record because they started after it was stored.
     fn describe_newcomers(&self) -> Option<String> {
         let demo = self.scene.demo;
         let is_newcomer = |index| demo.started_after_record(index, self.target.kind, &self.target.key);
-        let missing =
-            self.closest.iter().filter(|peer| !self.has_copy(peer) && self.vacancy_mark(peer) == Mark::Missing);
+        let is_empty = |peer: &PeerId| self.holdings.get(peer).is_none_or(|holding| *holding == Holding::Nothing);
+        let missing = self.closest.iter().filter(|peer| is_empty(peer) && self.vacancy_mark(peer) == Mark::Missing);
         let newcomers: Vec<PeerId> =
             missing.filter(|peer| demo.index_of(peer).is_some_and(is_newcomer)).copied().collect();
         (!newcomers.is_empty()).then(|| format!("{} joined later.", names::in_sentence(self.scene, &newcomers)))

@@ -1,6 +1,7 @@
 //! The map: around this node in the zoomed routing table, and around a key on `F6`.
 
 use kadscope::ui::{action::AppAction, lists::node_list::NodesView};
+use kadscope_engine::{dht::StoredRecord, event::NodeIndex};
 
 use super::{panes::lan, simulation::Simulation, *};
 
@@ -168,6 +169,25 @@ fn first_sentence_says_whether_value_is_safe() {
         world.demo.set_state(index, LifecycleState::Stopped);
     }
     assert_shows(&world.screen(80, 24), "“greeting” is lost");
+}
+
+#[test]
+fn old_value_in_demo_is_not_counted_as_copy() {
+    let mut world = network_map(small_put());
+    let key = Key::new("greeting");
+    let closest = world.demo.closest(&key.position(), 4, None);
+    for (value, holders) in [("old", &closest[..]), ("new", &closest[..3])] {
+        let record =
+            StoredRecord { publisher: Some(id(0)), value: Some(value.into()), ..StoredRecord::new(key.clone(), 3) };
+        for index in [NodeIndex::FIRST].iter().chain(holders) {
+            world.demo.on_value_stored(*index, &record, world.now);
+        }
+    }
+
+    let screen = world.screen(120, 36);
+    assert_shows(&screen, "“greeting” is on only 3 of its 4 closest nodes");
+    assert_shows(&screen, "1 node has a different value.");
+    assert_shows(&screen, &format!("≠ {}", closest[3]));
 }
 
 #[test]

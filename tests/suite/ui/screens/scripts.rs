@@ -1,7 +1,7 @@
 //! The tour, lessons and scripts: their card, their directives, and what they hide.
 
 use kadscope::{ui::action::Effect, view::Colors};
-use kadscope_engine::{command::ScriptVariable, replay::LinkState};
+use kadscope_engine::{command::ScriptVariable, dht::StoredRecord, replay::LinkState};
 
 use super::{
     simulation::{NODE_COUNT, Simulation, lookup, number_of},
@@ -26,7 +26,9 @@ fn showing_figure(name: &str) -> World {
     let key = Key::new("greeting");
     world.state.session.record_ttl = Duration::from_secs(30);
     for (index, seconds) in world.demo.closest(&key.position(), 20, None).into_iter().zip(1..) {
-        world.demo.set_value_expiry(index, &key, Some(world.now.after(Duration::from_secs(seconds))));
+        let record =
+            StoredRecord { expires_in: Some(Duration::from_secs(seconds)), ..StoredRecord::new(key.clone(), 5) };
+        world.demo.on_value_stored(index, &record, world.now);
     }
     world.with_script(&["# Look.", &format!("#! show {name}"), "get greeting"])
 }
