@@ -21,7 +21,7 @@ use std::{
 use super::{State, filter::matches_filter};
 use crate::{
     command::parse_node_index,
-    dht::{Key, PeerId, Position, StoredRecord, Timestamp, short_id},
+    dht::{KEY_BITS, Key, PeerId, Position, StoredRecord, Timestamp, short_id},
     event::{Caption, GroundTruth, NetworkFaults, NodeIndex, NodeRoles, RecordKind},
     format::Message,
 };
@@ -702,6 +702,15 @@ impl DemoNetwork {
         let involved: BTreeSet<PeerId> = truth.holders.iter().chain(&truth.closest).copied().chain(queried).collect();
         truth.cut_off = involved.into_iter().filter(|peer| self.are_partitioned(peer, local_peer)).collect();
         truth.loss_percent = self.faults().map_or(0, |faults| faults.loss_percent);
+    }
+
+    /// Counts the running honest nodes outside one side of a partition, by their common prefix length with `center`.
+    pub fn count_cut_off(&self, side: u32, center: &Position) -> Vec<usize> {
+        let mut counts = vec![0; usize::from(KEY_BITS) + 1];
+        for (_, node) in self.running_nodes().filter(|(_, node)| node.role == NodeRole::Honest) {
+            counts[usize::from(node.position.common_prefix(center))] += usize::from(node.partition != side);
+        }
+        counts
     }
 
     /// Returns whether a partition separates two peers. Peers outside the demo network are never separated.

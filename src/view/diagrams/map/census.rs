@@ -21,7 +21,7 @@ use kadscope_engine::{
     format::pluralize,
     state::{
         crawl::{Crawl, Reachability},
-        demo::{DemoNode, DistanceOrder, LifecycleState},
+        demo::{DistanceOrder, LifecycleState, NodeRole},
         peers::MAX_FILTERED_PEERS,
     },
 };
@@ -154,20 +154,29 @@ impl<'a> Census<'a> {
         }
     }
 
-    /// Counts the attackers and the cut-off nodes. Only a partition makes it necessary to visit every node.
+    /// Counts the nodes that have a role or are cut off. Only a partition makes it necessary to visit every node.
     fn count_running_faults(&mut self) {
         let demo = self.scene.demo;
         let roles = demo.roles();
-        let suspects: Box<dyn Iterator<Item = &DemoNode>> = if self.own_side.is_some() {
-            Box::new(demo.nodes.iter())
-        } else {
-            Box::new(roles.liars.iter().chain(&roles.sybils).filter_map(|index| demo.nodes.get(*index)))
-        };
-        for node in suspects.filter(|node| node.state == LifecycleState::Running) {
-            if let Some(fault) = Mark::for_demo_fault(node, self.own_side)
-                && let Some(cpl) = self.level_of(&node.position)
-            {
-                *self.tree.level_mut(cpl).tallies.entry(fault).or_default() += 1;
+        for (role, indices) in [
+            (NodeRole::Liar, &roles.liars),
+            (NodeRole::Sybil, &roles.sybils),
+            (NodeRole::Unreachable, &roles.unreachable),
+        ] {
+            for node in indices.iter().filter_map(|index| demo.nodes.get(*index)) {
+                if node.state == LifecycleState::Running
+                    && node.role == role
+                    && let Some(fault) = Mark::for_demo_fault(node, None)
+                    && let Some(cpl) = self.level_of(&node.position)
+                {
+                    *self.tree.level_mut(cpl).tallies.entry(fault).or_default() += 1;
+                }
+            }
+        }
+        if let Some(side) = self.own_side {
+            let counts = demo.count_cut_off(side, &self.tree.position);
+            for (level, count) in self.tree.levels.iter_mut().zip(counts) {
+                level.tallies.insert(Mark::CutOff, count);
             }
         }
     }

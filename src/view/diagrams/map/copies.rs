@@ -222,6 +222,8 @@ impl<'a> Copies<'a> {
             " known"
         } else if closer_faults.iter().any(|fault| matches!(fault, Mark::Sybil | Mark::Liar)) {
             " honest"
+        } else if closer_faults.contains(&Mark::Unreachable) {
+            " reachable"
         } else if closer_faults.iter().any(|fault| matches!(fault, Mark::Stopped | Mark::Silent)) {
             " running"
         } else {
@@ -362,6 +364,7 @@ fn describe_faults(faults: &[Mark]) -> Vec<String> {
         (Mark::Liar, "is a liar", "are liars"),
         (Mark::Stopped, "has stopped", "have stopped"),
         (Mark::Silent, "is silent", "are silent"),
+        (Mark::Unreachable, "is unreachable", "are unreachable"),
     ];
     let describe = |(mark, singular, plural)| {
         let count = faults.iter().filter(|fault| **fault == mark).count();

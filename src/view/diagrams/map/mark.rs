@@ -51,7 +51,10 @@ impl Mark {
             (LifecycleState::Waiting, _) => None,
             (LifecycleState::Running, NodeRole::Sybil) => Some(Self::Sybil),
             (LifecycleState::Running, NodeRole::Liar) => Some(Self::Liar),
-            (LifecycleState::Running, _) => own_side.filter(|side| *side != node.partition).map(|_| Self::CutOff),
+            (LifecycleState::Running, NodeRole::Unreachable) => Some(Self::Unreachable),
+            (LifecycleState::Running, NodeRole::Honest) => {
+                own_side.filter(|side| *side != node.partition).map(|_| Self::CutOff)
+            }
         }
     }
 

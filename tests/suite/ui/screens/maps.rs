@@ -1,7 +1,10 @@
 //! The map: around this node in the zoomed routing table, and around a key on `F6`.
 
 use kadscope::ui::{action::AppAction, lists::node_list::NodesView};
-use kadscope_engine::{dht::StoredRecord, event::NodeIndex};
+use kadscope_engine::{
+    dht::StoredRecord,
+    event::{NodeIndex, NodeRoles},
+};
 
 use super::{panes::lan, simulation::Simulation, *};
 
@@ -188,6 +191,19 @@ fn old_value_in_demo_is_not_counted_as_copy() {
     assert_shows(&screen, "“greeting” is on only 3 of its 4 closest nodes");
     assert_shows(&screen, "1 node has a different value.");
     assert_shows(&screen, &format!("≠ {}", closest[3]));
+}
+
+#[test]
+fn unreachable_node_is_marked_and_not_among_closest() {
+    let mut world = network_map(small_put());
+    let key = Key::new("greeting");
+    let closest = world.demo.closest(&key.position(), 1, None)[0];
+    world.demo.set_holder(closest, RecordKind::Value, &key, false);
+    world.demo.set_roles(&NodeRoles { unreachable: vec![closest], ..NodeRoles::default() }.into());
+
+    let screen = world.screen(120, 36);
+    assert_shows(&screen, "is on only 3 of its 4 closest reachable nodes");
+    assert_shows(&screen, &format!("× {closest}"));
 }
 
 #[test]
