@@ -1,6 +1,10 @@
-//! The marked nodes at the foot of a pile. Those that do not fit are counted by kind.
+//! The marked nodes at the foot of a pile. Those that do not fit stay in the pile, and are counted by kind
+//! unless the pile can show their marks.
 
-use std::collections::BTreeSet;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    iter,
+};
 
 use ratatui::text::{Line, Span};
 
@@ -25,18 +29,52 @@ use crate::{
 pub(super) struct Item {
     pub(super) line: Line<'static>,
     pub(super) mark: Mark,
-    pub(super) count: usize,
+    /// How many nodes the item takes out of the pile.
+    count: usize,
+    is_selected: bool,
     pub(super) is_closest: bool,
     pub(super) on_click: Option<ClickTarget>,
 }
 
+impl Item {
+    /// Returns whether this is "@ you", which explains itself.
+    pub(super) fn is_labeled(&self) -> bool {
+        self.mark == Mark::ThisNode && self.line.width() > 1
+    }
+}
+
+/// A node in a pile.
+#[derive(Clone, Copy)]
+pub(super) struct Dot<'a> {
+    pub(super) mark: Mark,
+    pub(super) node: Option<&'a Node>,
+}
+
+/// Returns the nodes that a foot leaves in the pile, from the bottom up.
+pub(super) fn remaining_dots<'a>(branch: &Branch<'a>, foot: &[Vec<Item>]) -> Vec<Dot<'a>> {
+    let marked = branch.nodes.iter().map(|node| Dot { mark: node.mark, node: Some(*node) });
+    let tallied = branch.tallies.iter().flat_map(|(mark, count)| iter::repeat_n(*mark, *count));
+    let others = tallied.chain(iter::repeat(Mark::Plain)).map(|mark| Dot { mark, node: None });
+    let mut dots: Vec<Dot> = marked.chain(others).take(branch.count).collect();
+    for item in foot.iter().flatten() {
+        let is_shown =
+            |dot: &mut Dot| dot.mark == item.mark && dot.node.is_some_and(|node| node.is_selected) == item.is_selected;
+        dots.extract_if(.., is_shown).take(item.count).for_each(drop);
+    }
+    // On top, faults cannot be mistaken for those of the closest nodes.
+    dots.sort_by_key(|dot| dot.node.is_none().then_some((dot.mark != Mark::InTable, dot.mark != Mark::Plain)));
+    dots
+}
+
 /// Returns the rows of a foot from the ground up, each from right to left.
 ///
-/// Kinds are counted until the foot and its dots are no higher than `preferred`, and left out until they fit into `room`.
+/// Kinds go back into the pile until the branch is no higher than `preferred`. Their numbers are left out until it fits
+/// into `room`.
 pub(super) fn arrange(grid: &Grid, branch: &Branch, preferred: usize, room: usize) -> Vec<Vec<Item>> {
+    let width = grid.marks_width(grid.scale);
     let height = |items: &[Item]| {
         let shown: usize = items.iter().map(|item| item.count).sum();
-        wrap(items, grid.foot_width()).len() + grid.scale.dot_rows(branch.count.saturating_sub(shown))
+        wrap(items, width).len().max(1) + grid.scale.dot_rows(branch.count.saturating_sub(shown))
     };
     let kinds: BTreeSet<Mark> =
         branch.nodes.iter().map(|node| node.mark).chain(branch.tallies.keys().copied()).collect();
@@ -56,34 +94,29 @@ pub(super) fn arrange(grid: &Grid, branch: &Branch, preferred: usize, room: usiz
     while height(&items) > room
         && let Some(least_important) = items.iter().map(|item| item.mark).max()
     {
-        // These nodes go back into the pile.
         items.retain(|item| item.mark != least_important);
     }
 
     // In a bucket, two rows of two look tidier than three and one.
-    let rows = wrap(&items, grid.foot_width());
-    let narrower = wrap(&items, grid.foot_width() - 2);
+    let rows = wrap(&items, width);
+    let narrower = wrap(&items, width - 2);
     let rows = if narrower.len() == rows.len() && !grid.tree.is_around_key() { narrower } else { rows };
     rows.into_iter().map(<[Item]>::to_vec).collect()
 }
 
 /// Returns the items of a branch, closest first. A count takes the place of the closest node of its kind.
 fn list_items(grid: &Grid, branch: &Branch, counted: &BTreeSet<Mark>) -> Vec<Item> {
-    let mut tallies = branch.tallies.clone();
-    if matches!(grid.scale, Scale::Dots { .. }) {
-        // The pile can show them itself.
-        tallies.clear();
-    }
-
+    let has_numbers = !matches!(grid.scale, Scale::Dots { .. });
+    let mut tallies = if has_numbers { branch.tallies.clone() } else { BTreeMap::new() };
     let mut items = Vec::new();
     let mut finished = BTreeSet::new();
     for node in &branch.nodes {
         if node.is_selected || node.mark == Mark::ThisNode || !counted.contains(&node.mark) {
             items.push(single(grid, node, counted.contains(&node.mark)));
-        } else if finished.insert(node.mark) {
+        } else if has_numbers && finished.insert(node.mark) {
             let alike = branch.nodes.iter().filter(|other| other.mark == node.mark && !other.is_selected);
             let count = alike.count() + tallies.remove(&node.mark).unwrap_or(0);
-            items.push(Item { line: tally(grid, node.mark, count), count, ..single(grid, node, true) });
+            items.push(tally(grid, node.mark, count, Some(node)));
         }
     }
     for (mark, count) in tallies {
@@ -92,8 +125,12 @@ fn list_items(grid: &Grid, branch: &Branch, counted: &BTreeSet<Mark>) -> Vec<Ite
             items.extend(runs(grid, mark, count));
             continue;
         }
-        items.push(Item { line: tally(grid, mark, count), mark, count, is_closest: false, on_click: None });
+        items.push(tally(grid, mark, count, None));
     }
+
+    // "@ you" has a row of its own. It stands on the ground, unless the bracket is there.
+    let has_closest = items.iter().any(|item| item.is_closest);
+    items.sort_by_key(|item| item.is_labeled() == has_closest);
     items
 }
 
@@ -116,6 +153,7 @@ fn single(grid: &Grid, node: &Node, is_cramped: bool) -> Item {
         line,
         mark: node.mark,
         count: 1,
+        is_selected: node.is_selected,
         is_closest: node.prominence == Prominence::Closest,
         on_click: node.on_click,
     }
@@ -126,11 +164,24 @@ fn runs(grid: &Grid, mark: Mark, total: usize) -> impl Iterator<Item = Item> {
     (0..total).step_by(grid.foot_width()).map(move |before| {
         let count = (total - before).min(grid.foot_width());
         let line = Span::styled(mark.glyph().repeat(count), mark.style(grid.theme)).into();
-        Item { line, mark, count, is_closest: false, on_click: None }
+        Item { line, mark, count, is_selected: false, is_closest: false, on_click: None }
     })
 }
 
-fn tally(grid: &Grid, mark: Mark, count: usize) -> Line<'static> {
+/// Returns the number of nodes of one kind. They keep their dots, or the branch would look smaller than it is.
+fn tally(grid: &Grid, mark: Mark, count: usize, first: Option<&Node>) -> Item {
+    let is_closest = first.is_some_and(|node| node.prominence == Prominence::Closest);
+    Item {
+        line: format_tally(grid, mark, count),
+        mark,
+        count: usize::from(count == 1),
+        is_selected: false,
+        is_closest,
+        on_click: first.and_then(|node| node.on_click),
+    }
+}
+
+fn format_tally(grid: &Grid, mark: Mark, count: usize) -> Line<'static> {
     if count == 1 {
         return mark.to_span(grid.theme).into();
     }
@@ -145,7 +196,8 @@ fn wrap(mut items: &[Item], width: usize) -> Vec<&[Item]> {
     let mut rows = Vec::new();
     while !items.is_empty() {
         let ends = items.iter().scan(0, |end, item| {
-            *end += item.line.width() + 1;
+            // A mark beside "@ you" would be taken for this node's own.
+            *end += if item.is_labeled() { width } else { item.line.width() } + 1;
             Some(*end - 1)
         });
         let (row, rest) = items.split_at(ends.take_while(|end| *end <= width).count().max(1));

@@ -149,9 +149,14 @@ impl<'a> Grid<'a> {
 
         // A bar stands above the first row of marks, and leaves a row for its stem if it can.
         let bar_rows = |index: usize| (rows - index * max_step).saturating_sub(3).max(1);
-        let with_bar = self.branches.iter().enumerate().filter(|(_, branch)| branch.has_pile());
+        let with_bar = self.branches.iter().enumerate().filter(|(_, branch)| self.needs_bar(branch));
         let piles: Vec<_> = with_bar.map(|(index, branch)| (branch.count, bar_rows(index))).collect();
         (Scale::bars(&piles), max_step)
+    }
+
+    /// Returns whether a branch needs a bar. Its marks are enough if it has no other nodes, and no smaller branch has any.
+    pub(super) fn needs_bar(&self, branch: &Branch) -> bool {
+        self.branches.iter().any(|other| other.has_pile() && other.count <= branch.count)
     }
 
     /// Returns the rows that a branch needs below its fork.
@@ -166,12 +171,13 @@ impl<'a> Grid<'a> {
             if matches!(scale, Scale::Dots { .. }) { 0 } else { branch.tallies.iter().map(rows_for).sum() };
         let mark_rows = match allowance {
             Allowance::EveryNode => {
-                own_rows + (lasting.len() - own_rows).div_ceil(self.foot_width().div_ceil(2)) + tally_rows
+                own_rows + (lasting.len() - own_rows).div_ceil(self.marks_width(scale).div_ceil(2)) + tally_rows
             }
             Allowance::EveryKind => lasting.iter().map(|node| node.mark).collect::<BTreeSet<_>>().len() + tally_rows,
             Allowance::OneRow => 1,
         };
-        (mark_rows + scale.dot_rows(branch.count - lasting.len())).max(1 + scale.dot_rows(branch.count))
+        let single_count = if matches!(allowance, Allowance::EveryNode) { lasting.len() } else { 0 };
+        (mark_rows + scale.dot_rows(branch.count - single_count)).max(1 + scale.dot_rows(branch.count))
     }
 
     /// Returns the width of a pile. It is odd, so that the stem meets its middle.
@@ -183,6 +189,14 @@ impl<'a> Grid<'a> {
     /// Returns the width of a row of marks. They are a blank apart, so those of two branches need two between them.
     pub(super) fn foot_width(&self) -> usize {
         self.pile_width().min(self.pitch - 2)
+    }
+
+    /// Limits a row of marks to as many nodes as a row of dots has, so that marks never make a pile lower.
+    pub(super) fn marks_width(&self, scale: Scale) -> usize {
+        match scale {
+            Scale::Dots { per_row, .. } => self.foot_width().min(2 * per_row),
+            _ => self.foot_width(),
+        }
     }
 
     pub(super) fn columns(&self, index: usize) -> Range<usize> {

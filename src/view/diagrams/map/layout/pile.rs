@@ -1,13 +1,13 @@
 //! Draws the nodes of one branch: its marks, and above them the dots or the bar.
 
-use std::{cmp::Reverse, iter};
+use std::cmp::Reverse;
 
 use ratatui::text::{Line, Span};
 
 use super::{
     branches::Branch,
     figure::Figure,
-    foot::{self, Item},
+    foot::{self, Dot, Item},
     grid::Grid,
     scale::{STEPS_PER_CELL, Scale},
 };
@@ -47,7 +47,7 @@ fn draw(figure: &mut Figure, grid: &Grid, index: usize, max_height: usize) -> us
     }
 
     let room = grid.ground - fork_y - 1;
-    let has_bar = matches!(grid.scale, Scale::Bars { .. }) && branch.has_pile();
+    let has_bar = matches!(grid.scale, Scale::Bars { .. }) && grid.needs_bar(branch);
     let has_closest = branch.nodes.iter().any(|node| node.prominence == Prominence::Closest);
     // Bars are easiest to compare above a single row of marks, but the closest nodes may cover all but the top of one.
     let preferred = match (has_bar, has_closest) {
@@ -56,20 +56,20 @@ fn draw(figure: &mut Figure, grid: &Grid, index: usize, max_height: usize) -> us
         (false, _) => max_height,
     };
     let foot = foot::arrange(grid, branch, preferred, room);
-    let rest = branch.count.saturating_sub(foot.iter().flatten().map(|item| item.count).sum());
     // The first row is kept for marks, so that a pile does not jump when a lookup reaches it.
     let foot_height = foot.len().max(1);
+    let dots = if matches!(grid.scale, Scale::Bars { .. }) { Vec::new() } else { foot::remaining_dots(branch, &foot) };
     let rows = match grid.scale {
-        Scale::Dots { per_row, stride } => {
-            figure.marks.extend(branch.tallies.keys());
-            dot_rows(grid, branch, rest, per_row, stride)
+        Scale::Dots { per_row, stride } => dots.chunks(per_row).map(|row| dot_row(grid, row, stride)).collect(),
+        Scale::Braille { width } => {
+            dots.chunks(width * STEPS_PER_CELL).map(|row| braille_row(grid, row, width)).collect()
         }
-        Scale::Braille { width } => braille_rows(grid, rest, width),
-        // Above a branch whose nodes are all marked, a bar would suggest more of them.
-        Scale::Bars { .. } if !has_bar || branch.nodes.len() == branch.count => Vec::new(),
-        Scale::Bars { .. } => bar_rows(grid, branch.count).skip(foot_height - 1).collect(),
+        Scale::Bars { .. } if has_bar => bar_rows(grid, branch).skip(foot_height - 1).collect(),
+        Scale::Bars { .. } => Vec::new(),
     };
-    if !rows.is_empty() {
+    if matches!(grid.scale, Scale::Dots { .. }) {
+        figure.marks.extend(dots.iter().map(|dot| dot.mark));
+    } else if !rows.is_empty() {
         figure.marks.insert(Mark::Plain);
     }
 
@@ -77,8 +77,16 @@ fn draw(figure: &mut Figure, grid: &Grid, index: usize, max_height: usize) -> us
     let top = base - rows.len();
     let closest = branch.levels.iter().rev().find_map(|level| level.on_pile_click);
     figure.on_click(grid.columns(index), top, rows.len(), closest);
-    for (y, row) in (top..base).rev().zip(rows) {
-        figure.put(grid.centered(index, row.width()), y, row);
+    for (row_index, row) in rows.into_iter().enumerate() {
+        let x = grid.centered(index, row.width());
+        let y = base - 1 - row_index;
+        if let Scale::Dots { per_row, stride } = grid.scale {
+            let columns = (x..x + row.width()).step_by(stride).rev();
+            for (x, dot) in columns.zip(&dots[row_index * per_row..]) {
+                register_dot(figure, x, y, *dot);
+            }
+        }
+        figure.put(x, y, row);
     }
     for (y, row) in (base..grid.ground).rev().zip(foot) {
         draw_marks(figure, grid, index, y, row);
@@ -94,8 +102,7 @@ fn draw_marks(figure: &mut Figure, grid: &Grid, index: usize, y: usize, items: V
         if item.is_closest {
             figure.extend_bracket(x..end);
         }
-        // "@ you" explains itself.
-        if item.mark != Mark::ThisNode || end == x + 1 {
+        if !item.is_labeled() {
             figure.marks.insert(item.mark);
         }
         figure.on_click(x..end, y, 1, item.on_click);
@@ -104,33 +111,36 @@ fn draw_marks(figure: &mut Figure, grid: &Grid, index: usize, y: usize, items: V
     }
 }
 
-/// Returns the rows of a pile from the bottom up. A fault replaces the dot of its node.
-fn dot_rows(grid: &Grid, branch: &Branch, count: usize, per_row: usize, stride: usize) -> Vec<Line<'static>> {
-    let tallied = branch.tallies.iter().flat_map(|(mark, count)| iter::repeat_n(*mark, *count));
-    let mut dots: Vec<Mark> = tallied.chain(iter::repeat(Mark::Plain)).take(count).collect();
-    // On top, faults cannot be mistaken for those of the closest nodes.
-    dots.sort_by_key(|dot| (*dot != Mark::InTable, *dot != Mark::Plain));
-    let to_line = |row: &[Mark]| {
-        let cells = row.iter().flat_map(|dot| [Span::raw(" ".repeat(stride - 1)), dot.to_span(grid.theme)]);
-        cells.skip(1).collect()
-    };
-    dots.chunks(per_row).map(to_line).collect()
+/// Makes a marked node in a pile clickable, and spans the bracket over it if it is among the closest.
+fn register_dot(figure: &mut Figure, x: usize, y: usize, dot: Dot) {
+    let Some(node) = dot.node else { return };
+    let end = x + 1;
+    figure.on_click(x..end, y, 1, node.on_click);
+    if node.prominence == Prominence::Closest {
+        figure.extend_bracket(x..end);
+    }
 }
 
-fn braille_rows(grid: &Grid, count: usize, width: usize) -> Vec<Line<'static>> {
-    let per_row = width * STEPS_PER_CELL;
-    let per_layer = 2 * width;
-    let to_line = |below: usize| {
-        let dots = (count - below).min(per_row);
-        let in_cell = |cell: usize| 2 * (dots / per_layer) + (dots % per_layer).saturating_sub(2 * cell).min(2);
-        let cells: String = (0..width).map(|cell| BRAILLE[in_cell(cell)]).collect();
-        Line::from(Span::styled(cells.trim_end().to_owned(), grid.theme.quiet))
-    };
-    (0..count).step_by(per_row).map(to_line).collect()
+/// Returns one glyph per node, from right to left.
+fn dot_row(grid: &Grid, dots: &[Dot], stride: usize) -> Line<'static> {
+    let cells = dots.iter().rev().flat_map(|dot| [Span::raw(" ".repeat(stride - 1)), dot.mark.to_span(grid.theme)]);
+    cells.skip(1).collect()
 }
 
-fn bar_rows(grid: &Grid, count: usize) -> impl Iterator<Item = Line<'static>> {
-    let steps = grid.scale.bar_steps(count);
+/// Returns one Braille dot per node. A cell has only one color, which is that of its middle node.
+fn braille_row(grid: &Grid, mut dots: &[Dot], width: usize) -> Line<'static> {
+    let full_layers = dots.len() / (2 * width);
+    let rest = dots.len() % (2 * width);
+    let cells = (0..width).map_while(|cell| {
+        let count = 2 * full_layers + rest.saturating_sub(2 * cell).min(2);
+        let middle = dots.split_off(..count)?.get(count / 2)?;
+        Some(Span::styled(BRAILLE[count], middle.mark.style(grid.theme)))
+    });
+    cells.collect()
+}
+
+fn bar_rows(grid: &Grid, branch: &Branch) -> impl Iterator<Item = Line<'static>> {
+    let steps = grid.scale.bar_steps(branch.count);
     let width = (grid.pile_width() / 2) | 1;
     (0..steps).step_by(STEPS_PER_CELL).map(move |below| {
         let block = BLOCKS[(steps - below).min(STEPS_PER_CELL) - 1];

@@ -75,19 +75,17 @@ fn for_each_layout(check: impl Fn(u64, &Grid, &Figure)) {
     }
 }
 
-/// Counts the nodes of a branch as a reader would: its dots, its marks, and the numbers beside marks.
+/// Counts the dots and the single marks of a branch.
 fn drawn_count(grid: &Grid, figure: &Figure, index: usize) -> usize {
     let nodes_in = |glyph: char| match glyph {
         '\u{2800}'..='\u{28ff}' => (u32::from(glyph) & 0xff).count_ones() as usize,
-        _ => usize::from("•■□▲●○×".contains(glyph)),
+        _ => usize::from("@•■□▲●○×".contains(glyph)),
     };
     let rows = grid.fork_y(index) + 1..grid.ground;
     let pieces = figure.pieces.iter().filter(|piece| rows.contains(&piece.y) && grid.columns(index).contains(&piece.x));
-    let counts = pieces.map(|piece| piece.line.to_string()).map(|text| {
-        let number = text.split_once(' ').and_then(|(_, number)| number.parse().ok());
-        if text.starts_with('@') { 1 } else { number.unwrap_or_else(|| text.chars().map(nodes_in).sum()) }
-    });
-    counts.sum()
+    let texts = pieces.map(|piece| piece.line.to_string().replace("(■)", ""));
+    let glyphs: String = texts.filter(|text| !text.contains(char::is_numeric)).collect();
+    glyphs.chars().map(nodes_in).sum()
 }
 
 #[test]
@@ -146,6 +144,18 @@ fn larger_branch_is_never_drawn_smaller() {
         let mut piles: Vec<_> = plain.branches.iter().map(|branch| branch.count).zip(heights).collect();
         piles.sort_unstable();
         assert!(piles.is_sorted_by_key(|(_, height)| height), "seed {seed}: {piles:?}");
+    });
+}
+
+#[test]
+fn marks_never_make_a_branch_lower_than_its_dots_or_its_bar() {
+    for_each_layout(|seed, grid, _| {
+        for (branch, top) in grid.branches.iter().zip(pile::draw_all(&mut Figure::default(), grid)) {
+            let smaller = grid.branches.iter().filter(|other| other.has_pile() && other.count <= branch.count);
+            let bar_steps = smaller.map(|other| grid.scale.bar_steps(other.count)).max().unwrap_or(0);
+            let rows = grid.scale.dot_rows(branch.count) + bar_steps.div_ceil(scale::STEPS_PER_CELL);
+            assert!(grid.ground - top >= rows, "seed {seed}: {:?} needs {rows} rows", branch.cpls);
+        }
     });
 }
 
