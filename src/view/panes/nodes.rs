@@ -259,7 +259,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
             Column::number("served").sorts(*sort, NodeColumn::RequestsServed).width(7).only_if(shows_stats),
             |index, _| node(index).requests_served.to_string(),
         )
-        .hide_first(&["served", "conns", "keys", "table", "ID", "shared", "rank", "side", "key", "marks", "state"])
+        .hide_first(&["served", "conns", "keys", "table", "ID", "rank", "shared", "side", "key", "marks", "state"])
         .draw(canvas, area, scene, Pane::Nodes, rows);
 }
 
@@ -270,13 +270,11 @@ fn status(scene: &Scene, node: &DemoNode) -> Line<'static> {
         LifecycleState::Running if node.role == NodeRole::Sybil => ("▲", theme.bad),
         LifecycleState::Running if node.role == NodeRole::Liar => ("△", theme.bad),
         _ if node.role_label().is_some() => ("○", theme.quiet),
-        LifecycleState::Running => ("●", theme.good),
+        LifecycleState::Running => ("•", theme.quiet),
         LifecycleState::Silent => ("∅", theme.bad),
         LifecycleState::Stopped => ("×", theme.bad),
         LifecycleState::Waiting => ("…", theme.active),
     };
-    // A column of green words would draw the eye away from the faults.
-    let word_style = if style == theme.good { theme.quiet } else { style };
     let word = node.role_label().unwrap_or(node.state.text());
-    Line::from(vec![Span::styled(glyph, style), Span::styled(format!(" {word}"), word_style)])
+    Span::styled(format!("{glyph} {word}"), style).into()
 }

@@ -30,7 +30,7 @@ const TERMINAL_PALETTES: [(&str, u32, u32); 10] = [
 /// Texts that start in the color of a role, except in a selected row, a dimmed pane or an explanation.
 const TEXTS_BY_ROLE: [(&str, &[&str]); 7] = [
     ("accent", &["@ you", "F2 Peers", "F6 Network", "─ path of referrals"]),
-    ("good", &["✓", "● connected", "● running"]),
+    ("good", &["✓", "● connected"]),
     ("active", &["1 in flight", "◐ n", "query next", "□ no copy", "+ pending"]),
     ("mark", &["◆ key", "◂ hash of “", "own copy", "■ holds", "around “"]),
     ("bad", &["✗", "× unreachable", "× stopped", "≠ another  ", "Not found: "]),

@@ -242,7 +242,7 @@ fn click_on_pile_selects_its_closest_node() {
     let closest = far_half.min_by_key(|node| node.position.distance(&key)).expect("the half should have nodes");
 
     let frame = world.draw(120, 40, &Theme::color());
-    let top = frame.find_all("•")[0];
+    let top = frame.find_all("••")[0];
     let expected = ClickTarget::Row(Pane::Nodes, Row::Peer(closest.peer), None);
     assert_eq!(frame.drawn.click_target_at(top.x, top.y), Some(&expected), "{}", frame.text());
 }
