@@ -80,7 +80,7 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
     }
 
     let in_flight = state.queries.running_count();
-    if state.queries.is_empty() {
+    if state.queries.is_empty() && !idle::has_map(scene) {
         title.push(part(4, "none yet", theme.quiet));
     }
     if in_flight > 0 {

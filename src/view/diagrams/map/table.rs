@@ -98,5 +98,5 @@ fn answer(scene: &Scene, tree: &Tree) -> Answer {
         1 | 2 => format!("Your routing table has the {others}."),
         _ => format!("Your routing table has all {others}."),
     };
-    Answer::new(headline, format!("Each branch is a bucket with {}.", pluralize(tree.k, "slot")))
+    Answer::new(headline, format!("Each bucket has {}.", pluralize(tree.k, "slot")))
 }

@@ -191,7 +191,7 @@ fn result_that_does_not_fit_starts_with_its_warning() {
 
 #[test]
 fn title_names_bucket_map_until_first_query() {
-    assert_shows(&panes::demo_network(40).screen(120, 36), "F4 Queries · bucket map · none yet");
+    assert_shows(&panes::demo_network(40).screen(120, 36), "F4 Queries · bucket map ─");
     assert_shows(&lookups::done().at_prompt().screen(120, 36), "F4 Queries · lookup");
 }
 

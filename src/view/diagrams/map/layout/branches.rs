@@ -46,7 +46,7 @@ pub(super) fn merge(tree: &Tree, preferred: usize, limit: usize) -> Vec<Branch<'
     while ranges.len() > preferred.min(limit) {
         let costs = ranges.windows(2).map(|pair| match count(pair[0].start..pair[1].end) {
             nodes if nodes <= (tree.k / 2).max(MAX_TWIG_SIZE) => Cost::Nodes(nodes),
-            _ if pair[0].start < limit / 3 => Cost::OuterLevel,
+            _ if pair[0].start < limit / 2 => Cost::OuterLevel,
             _ => Cost::Levels(pair[1].end - pair[0].start),
         });
         let Some((index, cost)) = costs.enumerate().min_by_key(|(index, cost)| (*cost, Reverse(*index))) else { break };

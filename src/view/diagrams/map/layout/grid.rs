@@ -44,6 +44,7 @@ const SLIM_DOTS_PER_ROW: usize = 5;
 const MIN_BRAILLE_WIDTH: usize = 3;
 const MIN_HEIGHT_FOR_HEADING: usize = 8;
 const MIN_HEIGHT_FOR_ALL_LABELS: usize = 11;
+const MIN_HEIGHT_FOR_BLANK_ROW: usize = 24;
 const MIN_HEIGHT_FOR_BUCKET_PREFIXES: usize = 26;
 
 /// A row of text below the ground.
@@ -53,6 +54,8 @@ pub(super) enum LabelRow {
     Prefix,
     Count,
     Entries,
+    /// Sets the path of a lookup apart from the labels.
+    Blank,
 }
 
 /// How much room is planned for the marks at the foot of a pile.
@@ -248,9 +251,10 @@ fn fits_names(tree: &Tree, pitch: usize) -> bool {
 }
 
 fn label_rows(tree: &Tree, width: usize, height: usize) -> Vec<LabelRow> {
-    use LabelRow::{Bucket, Count, Entries, Prefix};
+    use LabelRow::{Blank, Bucket, Count, Entries, Prefix};
     match (tree.is_around_key(), height) {
         (true, ..MIN_HEIGHT_FOR_HEADING) => vec![Prefix],
+        (true, MIN_HEIGHT_FOR_BLANK_ROW..) if tree.path.is_some() => vec![Prefix, Count, Blank],
         (true, _) => vec![Prefix, Count],
         (false, ..MIN_HEIGHT_FOR_HEADING) => vec![Bucket],
         (false, MIN_HEIGHT_FOR_BUCKET_PREFIXES..) if tree.levels.len() < width / tree.levels.len() => {

@@ -118,6 +118,7 @@ fn wordings(grid: &Grid, row: LabelRow) -> Vec<Wording> {
     let entry_count = |branch: &Branch| branch.levels.iter().map(|level| level.entry_count).sum::<usize>();
 
     match row {
+        LabelRow::Blank => Vec::new(),
         LabelRow::Bucket => vec![
             wording(&[], theme.accent, &|branch| format!("bucket #{}", format_cpls(branch))),
             wording(&["bucket"], theme.accent, &|branch| format!("#{}", format_cpls(branch))),

@@ -175,7 +175,7 @@ fn format_note(grid: &Grid, stops: &[Stop], index: usize, starts_row: bool) -> S
 fn arrow(grid: &Grid, first: usize, last: usize, width: usize) -> Option<Line<'static>> {
     let style = grid.theme.accent;
     let number = if first == last { last.to_string() } else { format!("{first}–{last}") };
-    let head = Span::styled(if width > text::width(&number) + 2 { "▶ " } else { "▶" }, style);
+    let head = Span::styled(if width > text::width(&number) + 3 { "▶ " } else { "▶" }, style);
     let shaft_width = width.checked_sub(head.width())?;
     let wordings = [format!(" hop {number} "), format!("hop {number}"), number, last.to_string()];
     let label = wordings.into_iter().find(|wording| text::width(wording) <= shaft_width)?;

@@ -87,10 +87,17 @@ fn draw_heading(figure: &mut Figure, grid: &Grid) {
         Center::ThisNode => "closer to you (XOR) →".to_owned(),
         Center::Peer(name) => format!("closer to {name} (XOR) →"),
     };
+    let [long, short] = if tree.node_count() <= 1 {
+        ["", ""]
+    } else if tree.is_around_key() || grid.branches.len() < tree.levels.len() {
+        [", split by each bit of their hashes", ", split by hash bits"]
+    } else {
+        [", split by hash bits: each branch is a bucket", "; each branch is a bucket"]
+    };
     let wordings = [
-        (format!("{scope}, split by each bit of their hashes"), direction.as_str()),
-        (format!("{scope}, split by hash bits"), &direction),
-        (format!("{scope}, split by hash bits"), "closer →"),
+        (format!("{scope}{long}"), direction.as_str()),
+        (format!("{scope}{short}"), &direction),
+        (format!("{scope}{short}"), "closer →"),
         (scope.clone(), "closer →"),
     ];
     match wordings.into_iter().find(|(left, right)| text::width(left) + TEXT_MARGIN + text::width(right) <= width) {
