@@ -152,7 +152,8 @@ impl DemoNode {
     pub fn matches_filter(&self, node_index: NodeIndex, filter: &str) -> bool {
         let name = node_index.to_string();
         let role = self.role_label().unwrap_or_default();
-        [&self.base58_id, &name, self.state.text(), self.state.word(), role]
+        let reach = if self.role == NodeRole::Unreachable { "unreachable" } else { "" };
+        [&self.base58_id, &name, self.state.text(), self.state.word(), role, reach]
             .into_iter()
             .any(|text| matches_filter(filter, text))
     }
@@ -704,13 +705,20 @@ impl DemoNetwork {
         truth.loss_percent = self.faults().map_or(0, |faults| faults.loss_percent);
     }
 
+    /// Counts the running nodes with a role, by their common prefix length with `center`.
+    pub fn count_with_role(&self, role: NodeRole, center: &Position) -> Vec<usize> {
+        let indices = match role {
+            NodeRole::Honest => return count_by_cpl(self.nodes.iter(), role, center),
+            NodeRole::Liar => &self.roles.liars,
+            NodeRole::Sybil => &self.roles.sybils,
+            NodeRole::Unreachable => &self.roles.unreachable,
+        };
+        count_by_cpl(indices.iter().filter_map(|index| self.nodes.get(*index)), role, center)
+    }
+
     /// Counts the running honest nodes outside one side of a partition, by their common prefix length with `center`.
     pub fn count_cut_off(&self, side: u32, center: &Position) -> Vec<usize> {
-        let mut counts = vec![0; usize::from(KEY_BITS) + 1];
-        for (_, node) in self.running_nodes().filter(|(_, node)| node.role == NodeRole::Honest) {
-            counts[usize::from(node.position.common_prefix(center))] += usize::from(node.partition != side);
-        }
-        counts
+        count_by_cpl(self.nodes.iter().filter(|node| node.partition != side), NodeRole::Honest, center)
     }
 
     /// Returns whether a partition separates two peers. Peers outside the demo network are never separated.
@@ -741,6 +749,14 @@ impl DemoNetwork {
     pub fn is_starting(&self) -> bool {
         self.started_count < self.initial_size
     }
+}
+
+fn count_by_cpl<'a>(nodes: impl Iterator<Item = &'a DemoNode>, role: NodeRole, center: &Position) -> Vec<usize> {
+    let mut counts = vec![0; usize::from(KEY_BITS) + 1];
+    for node in nodes.filter(|node| node.state == LifecycleState::Running && node.role == role) {
+        counts[usize::from(node.position.common_prefix(center))] += 1;
+    }
+    counts
 }
 
 #[cfg(test)]

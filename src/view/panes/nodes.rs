@@ -269,6 +269,7 @@ fn status(scene: &Scene, node: &DemoNode) -> Line<'static> {
     let (glyph, style) = match node.state {
         LifecycleState::Running if node.role == NodeRole::Sybil => ("▲", theme.bad),
         LifecycleState::Running if node.role == NodeRole::Liar => ("△", theme.bad),
+        LifecycleState::Running if node.role == NodeRole::Unreachable => ("×", theme.bad),
         _ if node.role_label().is_some() => ("○", theme.quiet),
         LifecycleState::Running => ("•", theme.quiet),
         LifecycleState::Silent => ("∅", theme.bad),

@@ -157,26 +157,14 @@ impl<'a> Census<'a> {
     /// Counts the nodes that have a role or are cut off. Only a partition makes it necessary to visit every node.
     fn count_running_faults(&mut self) {
         let demo = self.scene.demo;
-        let roles = demo.roles();
-        for (role, indices) in [
-            (NodeRole::Liar, &roles.liars),
-            (NodeRole::Sybil, &roles.sybils),
-            (NodeRole::Unreachable, &roles.unreachable),
-        ] {
-            for node in indices.iter().filter_map(|index| demo.nodes.get(*index)) {
-                if node.state == LifecycleState::Running
-                    && node.role == role
-                    && let Some(fault) = Mark::for_demo_fault(node, None)
-                    && let Some(cpl) = self.level_of(&node.position)
-                {
-                    *self.tree.level_mut(cpl).tallies.entry(fault).or_default() += 1;
-                }
-            }
-        }
-        if let Some(side) = self.own_side {
-            let counts = demo.count_cut_off(side, &self.tree.position);
+        let center = self.tree.position;
+        let roles =
+            [(Mark::Liar, NodeRole::Liar), (Mark::Sybil, NodeRole::Sybil), (Mark::Unreachable, NodeRole::Unreachable)];
+        let with_role = roles.map(|(mark, role)| (mark, demo.count_with_role(role, &center)));
+        let cut_off = self.own_side.map(|side| (Mark::CutOff, demo.count_cut_off(side, &center)));
+        for (mark, counts) in with_role.into_iter().chain(cut_off) {
             for (level, count) in self.tree.levels.iter_mut().zip(counts) {
-                level.tallies.insert(Mark::CutOff, count);
+                level.tallies.insert(mark, count);
             }
         }
     }

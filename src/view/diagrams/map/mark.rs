@@ -170,6 +170,7 @@ pub(crate) fn fault_legend(scene: &Scene) -> Legend {
         (Mark::Liar, !demo.roles().liars.is_empty()),
         (Mark::Silent, demo.count(LifecycleState::Silent) > 0),
         (Mark::Stopped, demo.count(LifecycleState::Stopped) > 0),
+        (Mark::Unreachable, !demo.roles().unreachable.is_empty()),
     ];
     let marks: Vec<Mark> = faults.into_iter().filter_map(|(mark, exists)| exists.then_some(mark)).collect();
     legend(&marks, scene.theme)
