@@ -225,6 +225,13 @@ fn real_node_does_not_call_unchecked_copy_missing() {
 }
 
 #[test]
+fn search_for_peer_says_nothing_about_copies() {
+    let key = Key::new(id(5).to_bytes());
+    let world = Simulation::start(panes::demo_network_with_k(200, 4), Kind::Closest, key, 20).world;
+    assert_shows(&network_map(world).screen(80, 24), "The network around the peer “n5”.");
+}
+
+#[test]
 fn quiz_about_holders_keeps_tree_but_hides_copies() {
     let world = with_stopped_holders().with_script(&["#! show copies", "quiz holders How many?", "get greeting"]);
     let map = world.draw(120, 36, &Theme::color()).pane_text(Pane::Queries);
