@@ -285,30 +285,6 @@ async fn uncontacted_nodes_count_as_running() {
     assert_ends_with(&network.run_err("be n1000").await, "run `restart n1000` first");
 }
 
-/// An idle node may be put to sleep, but users must not notice that.
-#[tokio::test(flavor = "multi_thread")]
-async fn idle_nodes_keep_request_counts_and_routing_tables() {
-    let mut config = demo_config(300);
-    // On a busy machine, a shorter timeout would close connections before their first request.
-    config.node.policy.idle_timeout = Duration::from_secs(6);
-    let mut network = NodeHarness::start_demo_with_config(config).await;
-    let sizes_before = table_sizes(&network);
-
-    network.run_ok("closest a").await;
-    network.wait_for_demo(|demo| demo.nodes.iter().all(|node| node.connection_count == 0)).await;
-    network.process_events_for(Duration::from_secs(4)).await;
-
-    assert_ends_with(&network.run_ok("put a 1").await, "Stored on the 20 closest nodes");
-    assert_eq!(table_sizes(&network), sizes_before);
-    assert_eq!(network.demo.borrow().count(LifecycleState::Running), 300);
-
-    let served: Vec<u64> = network.demo.borrow().nodes.iter().map(|node| node.requests_served).collect();
-    let busiest = (0..served.len()).max_by_key(|index| served[*index]).expect("the network is not empty");
-    network.select_node(NodeIndex(busiest)).await;
-    assert_eq!(network.state.requests.received_count(), served[busiest]);
-    assert_eq!(network.state.buckets.entry_count(), table_sizes(&network)[busiest]);
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn spawned_nodes_join_the_network() {
     let mut network = NodeHarness::start_demo_with_config(demo_config(60)).await;
@@ -769,5 +745,30 @@ mod slow {
         let result = network.run_ok("provide talk").await;
         assert_contains(&result, "told 13 peers");
         assert_eq!(last_query_truth(&network).holders.len(), 14, "each of them should have the record, like n0");
+    }
+
+    /// An idle node may be put to sleep, but users must not notice that.
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "waits for real timeouts: cargo test -- --ignored slow::"]
+    async fn idle_nodes_keep_request_counts_and_routing_tables() {
+        let mut config = demo_config(300);
+        // On a busy machine, a shorter timeout would close connections before their first request.
+        config.node.policy.idle_timeout = Duration::from_secs(6);
+        let mut network = NodeHarness::start_demo_with_config(config).await;
+        let sizes_before = table_sizes(&network);
+
+        network.run_ok("closest a").await;
+        network.wait_for_demo(|demo| demo.nodes.iter().all(|node| node.connection_count == 0)).await;
+        network.process_events_for(Duration::from_secs(4)).await;
+
+        assert_ends_with(&network.run_ok("put a 1").await, "Stored on the 20 closest nodes");
+        assert_eq!(table_sizes(&network), sizes_before);
+        assert_eq!(network.demo.borrow().count(LifecycleState::Running), 300);
+
+        let served: Vec<u64> = network.demo.borrow().nodes.iter().map(|node| node.requests_served).collect();
+        let busiest = (0..served.len()).max_by_key(|index| served[*index]).expect("the network is not empty");
+        network.select_node(NodeIndex(busiest)).await;
+        assert_eq!(network.state.requests.received_count(), served[busiest]);
+        assert_eq!(network.state.buckets.entry_count(), table_sizes(&network)[busiest]);
     }
 }

@@ -16,30 +16,6 @@ async fn start_network() -> NodeHarness {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn provide_reports_when_all_peers_are_at_their_provider_limit() {
-    let mut network = start_network().await;
-
-    let mut results = Vec::new();
-    let mut accepted = 0;
-    for node_index in NodeIndex::range(0..12) {
-        if node_index != NodeIndex::FIRST {
-            network.select_node(node_index).await;
-        }
-        let (succeeded, result) = network.run("provide film").await;
-        if succeeded {
-            accepted += 1;
-        }
-        results.push(result);
-    }
-
-    assert_contains(&results[11], "but all of them discarded the record (limit of 4 providers per key reached)");
-    assert!((4..8).contains(&accepted), "each of the closest peers should accept four providers: {results:#?}");
-
-    network.select_node(NodeIndex(20)).await;
-    network.assert_succeeds("providers film", "There may be more").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn competing_publishers_of_a_key_are_reported() {
     let mut network = start_network().await;
     network.select_node(NodeIndex(14)).await;
@@ -137,4 +113,33 @@ async fn stopped_providers_are_reported() {
 
     network.run_ok("kill n1").await;
     network.assert_succeeds("providers film", "All of these providers have stopped").await;
+}
+
+mod slow {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "keeps a core busy for long: cargo test -- --ignored slow::"]
+    async fn provide_reports_when_all_peers_are_at_their_provider_limit() {
+        let mut network = start_network().await;
+
+        let mut results = Vec::new();
+        let mut accepted = 0;
+        for node_index in NodeIndex::range(0..12) {
+            if node_index != NodeIndex::FIRST {
+                network.select_node(node_index).await;
+            }
+            let (succeeded, result) = network.run("provide film").await;
+            if succeeded {
+                accepted += 1;
+            }
+            results.push(result);
+        }
+
+        assert_contains(&results[11], "but all of them discarded the record (limit of 4 providers per key reached)");
+        assert!((4..8).contains(&accepted), "each of the closest peers should accept four providers: {results:#?}");
+
+        network.select_node(NodeIndex(20)).await;
+        network.assert_succeeds("providers film", "There may be more").await;
+    }
 }

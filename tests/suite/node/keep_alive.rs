@@ -100,10 +100,15 @@ async fn assert_redials_without_backoff(mode: ModeChoice) {
     }
 }
 
-#[tokio::test]
-async fn named_peer_that_closes_idle_connections_is_redialed_at_once() {
-    tokio::join!(
-        Box::pin(assert_redials_without_backoff(ModeChoice::Server)),
-        Box::pin(assert_redials_without_backoff(ModeChoice::Client)),
-    );
+mod slow {
+    use super::*;
+
+    #[tokio::test]
+    #[ignore = "waits for real timeouts: cargo test -- --ignored slow::"]
+    async fn named_peer_that_closes_idle_connections_is_redialed_at_once() {
+        tokio::join!(
+            Box::pin(assert_redials_without_backoff(ModeChoice::Server)),
+            Box::pin(assert_redials_without_backoff(ModeChoice::Client)),
+        );
+    }
 }

@@ -293,13 +293,6 @@ async fn unconfirmed_store_is_checked_with_get() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn silent_peer_counts_as_timed_out() {
-    let mut network = network_with_peer("mute/1", None, None).await;
-    let (_, output) = put_and_check(&mut network).await;
-    assert_eq!(output, "put k: acknowledged by 3 of 4 peers, 1 failed (timed out)");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn put_fails_if_all_peers_refuse_it() {
     let answer = |kind, _| match kind {
         PUT_VALUE => ScriptedResponse::Bytes(Vec::new()),
@@ -520,4 +513,16 @@ async fn put_fails_if_all_stores_are_full() {
     let (verdict, output) = put_and_check(&mut network).await;
     assert_eq!(verdict.code, OutcomeCode::Refused, "{output}");
     assert!(output.starts_with("put k: acknowledged by 0 of 2 peers, 2 did not store it"), "{output}");
+}
+
+mod slow {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "waits for real timeouts: cargo test -- --ignored slow::"]
+    async fn silent_peer_counts_as_timed_out() {
+        let mut network = network_with_peer("mute/1", None, None).await;
+        let (_, output) = put_and_check(&mut network).await;
+        assert_eq!(output, "put k: acknowledged by 3 of 4 peers, 1 failed (timed out)");
+    }
 }

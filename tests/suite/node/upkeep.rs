@@ -229,26 +229,6 @@ async fn expired_provider_records_make_room() {
     assert!(matches!(server.wait_for_event(is_answer).await, Event::Node(NodeEvent::ProviderAdded(_))));
 }
 
-#[tokio::test]
-async fn upkeep_leaves_the_queries_of_commands_in_the_list() {
-    let (mut publisher, mut holder) = (start_node().await, start_node().await);
-    connect(&mut publisher, &mut holder).await;
-    for index in 0..30 {
-        publisher.run_ok(&format!("put key{index} value")).await;
-    }
-    // Only a peer without versions needs a query for each value.
-    let mut newcomer = start_other_program().await;
-    connect(&mut newcomer, &mut publisher).await;
-    publisher.wait_for_state(|state| state.records.iter().any(|(_, record)| !record.transfers.is_empty())).await;
-    newcomer.wait_for_state(|state| state.records.len() == 30).await;
-    publisher.run_ok("get key0").await;
-
-    let finished = || publisher.state.queries.iter().filter(|query| query.finished.is_some());
-    assert_eq!(finished().filter(|query| query.kind == Kind::Put).count(), 30);
-    assert!(finished().filter(|query| query.is_upkeep).count() <= 6);
-    assert!(publisher.state.queries.iter().all(|query| query.violations.is_empty()));
-}
-
 /// Starts a node that stores values as libp2p-kad does.
 async fn start_other_program() -> NodeHarness {
     NodeHarness::start_isolated(|config| config.policy = Policy::PLAIN_DEMO).await
@@ -398,4 +378,30 @@ async fn outdated_value_stays_outdated_after_a_restart_until_it_is_put_again() {
     node.run_err("put room old").await;
     machine.stop(node).await;
     machine.start(|_| {}).await.assert_succeeds("get room", "get room: old").await;
+}
+
+mod slow {
+    use super::*;
+
+    #[tokio::test]
+    #[ignore = "keeps a core busy for long: cargo test -- --ignored slow::"]
+    async fn upkeep_leaves_the_queries_of_commands_in_the_list() {
+        let mut publisher = start_node().await;
+        let mut holder = start_node().await;
+        connect(&mut publisher, &mut holder).await;
+        for index in 0..30 {
+            publisher.run_ok(&format!("put key{index} value")).await;
+        }
+        // Only a peer without versions needs a query for each value.
+        let mut newcomer = start_other_program().await;
+        connect(&mut newcomer, &mut publisher).await;
+        publisher.wait_for_state(|state| state.records.iter().any(|(_, record)| !record.transfers.is_empty())).await;
+        newcomer.wait_for_state(|state| state.records.len() == 30).await;
+        publisher.run_ok("get key0").await;
+
+        let finished = || publisher.state.queries.iter().filter(|query| query.finished.is_some());
+        assert_eq!(finished().filter(|query| query.kind == Kind::Put).count(), 30);
+        assert!(finished().filter(|query| query.is_upkeep).count() <= 6);
+        assert!(publisher.state.queries.iter().all(|query| query.violations.is_empty()));
+    }
 }

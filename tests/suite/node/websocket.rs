@@ -268,31 +268,6 @@ fn spawn_js_node() -> Option<(ChildGuard, String)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn js_node_on_websocket_can_be_found_crawled_and_queried() {
-    let Some((_js_node, address)) = spawn_js_node() else { return };
-    let peer = address.rsplit('/').next().expect("the address should end with a peer ID");
-
-    // The node under test learns about the js-libp2p node only through the bridge.
-    let mut bridge = NodeHarness::start_isolated(|_| {}).await;
-    bridge.run_ok(&format!("dial {address}")).await;
-    bridge.wait_for_table_size(1).await;
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
-    node.run_ok(&format!("dial {}", bridge.address())).await;
-    node.wait_for_table_size(1).await;
-
-    let output = node.run_ok(&format!("closest {peer}")).await;
-    assert!(output.contains("Target peer found at /ip4/127.0.0.1/tcp/"), "{output}");
-
-    let output = node.run_ok("crawl").await;
-    let recent_events: Vec<_> = node.events.iter().rev().take(9).collect();
-    assert!(output.contains("2 reached"), "{output}: {recent_events:?}");
-
-    node.run_ok(&format!("ping {peer}")).await;
-    node.run_ok(&format!("table {peer}")).await;
-    node.run_ok(&format!("ask {peer} greeting")).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn http_path_is_requested() {
     let mut node = NodeHarness::start_isolated(|_| {}).await;
     for path in ["dht%2Fnode1", "%2Fdht%2Fnode1"] {
@@ -318,5 +293,35 @@ fn secure_address_may_have_an_http_path() {
 
     for suffix in ["/wss/http-path/dht", "/tls/ws/http-path/dht"] {
         assert_contains(&dial_localhost(&address.replace("/wss", suffix), &chain), "ok: connected to");
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "starts Node.js: cargo test -- --ignored slow::"]
+    async fn js_node_on_websocket_can_be_found_crawled_and_queried() {
+        let Some((_js_node, address)) = spawn_js_node() else { return };
+        let peer = address.rsplit('/').next().expect("the address should end with a peer ID");
+
+        // The node under test learns about the js-libp2p node only through the bridge.
+        let mut bridge = NodeHarness::start_isolated(|_| {}).await;
+        bridge.run_ok(&format!("dial {address}")).await;
+        bridge.wait_for_table_size(1).await;
+        let mut node = NodeHarness::start_isolated(|_| {}).await;
+        node.run_ok(&format!("dial {}", bridge.address())).await;
+        node.wait_for_table_size(1).await;
+
+        let output = node.run_ok(&format!("closest {peer}")).await;
+        assert!(output.contains("Target peer found at /ip4/127.0.0.1/tcp/"), "{output}");
+
+        let output = node.run_ok("crawl").await;
+        let recent_events: Vec<_> = node.events.iter().rev().take(9).collect();
+        assert!(output.contains("2 reached"), "{output}: {recent_events:?}");
+
+        node.run_ok(&format!("ping {peer}")).await;
+        node.run_ok(&format!("table {peer}")).await;
+        node.run_ok(&format!("ask {peer} greeting")).await;
     }
 }

@@ -124,38 +124,43 @@ pub(super) fn answer_on_all_devices(browser: &mut Browser, quiz_page: &Path, gue
     }
 }
 
-#[test]
-fn questions_can_be_answered_in_a_browser() {
-    let lecture = Lecture::new(SCRIPT);
-    let Some(mut browser) = Browser::start(lecture.dir.path()) else { return };
-    lecture.export_script();
-    let page = lecture.dir.path().join("lecture.html");
+mod slow {
+    use super::*;
 
-    answer_on_all_devices(&mut browser, &page, &page);
+    #[test]
+    #[ignore = "starts a browser: cargo test -- --ignored slow::"]
+    fn questions_can_be_answered_in_a_browser() {
+        let lecture = Lecture::new(SCRIPT);
+        let Some(mut browser) = Browser::start(lecture.dir.path()) else { return };
+        lecture.export_script();
+        let page = lecture.dir.path().join("lecture.html");
 
-    // A prediction gets its feedback only after the lookup.
-    browser.emulate(LAPTOP);
-    browser.open(&page);
-    browser.answer_quiz(57, Input::Keyboard);
-    browser.assert_feedback("close", "Close! The answer is 60");
-    browser.answer_quiz(40, Input::Keyboard);
-    assert_lacks(&browser.text(STEP), "lookup took");
+        answer_on_all_devices(&mut browser, &page, &page);
 
-    // An incomplete guess is not accepted.
-    browser.answer_guess(&[0], Input::Pointer);
-    assert_contains(&browser.text(STEP), "1 of 3 marked");
+        // A prediction gets its feedback only after the lookup.
+        browser.emulate(LAPTOP);
+        browser.open(&page);
+        browser.answer_quiz(57, Input::Keyboard);
+        browser.assert_feedback("close", "Close! The answer is 60");
+        browser.answer_quiz(40, Input::Keyboard);
+        assert_lacks(&browser.text(STEP), "lookup took");
 
-    browser.evaluate("show(steps.length)");
-    browser.assert_feedback("wrong", "No, the lookup took");
-    assert_contains(&browser.text(STEP), "Your answer: 40");
+        // An incomplete guess is not accepted.
+        browser.answer_guess(&[0], Input::Pointer);
+        assert_contains(&browser.text(STEP), "1 of 3 marked");
 
-    browser.disable_scripts();
-    browser.open(&page);
-    let text = browser.text("main");
-    assert_contains(&text, "The end.");
-    assert_lacks(&text, "The answer is");
-    assert_lacks(&text, "The lookup queried");
-    browser.save_screenshot("no-script");
-    browser.point_at("summary");
-    assert_contains(&browser.text("main"), "The answer is 60");
+        browser.evaluate("show(steps.length)");
+        browser.assert_feedback("wrong", "No, the lookup took");
+        assert_contains(&browser.text(STEP), "Your answer: 40");
+
+        browser.disable_scripts();
+        browser.open(&page);
+        let text = browser.text("main");
+        assert_contains(&text, "The end.");
+        assert_lacks(&text, "The answer is");
+        assert_lacks(&text, "The lookup queried");
+        browser.save_screenshot("no-script");
+        browser.point_at("summary");
+        assert_contains(&browser.text("main"), "The answer is 60");
+    }
 }

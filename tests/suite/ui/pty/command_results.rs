@@ -53,17 +53,6 @@ fn step_ends_when_another_client_resumes() {
 }
 
 #[test]
-fn download_saves_the_value_that_its_own_lookup_found() {
-    let mut session = Terminal::start(&["demo", "12", "--expert", "--seed", "1", "--latency", "300ms"]);
-    session.wait_for("demo, 12 nodes");
-    for line in ["put k old", "get k", "put k new", "get --output out.txt k"] {
-        session.type_line(line);
-    }
-    wait_for_file_text(&session.home, "out.txt", "new");
-    session.quit();
-}
-
-#[test]
 fn viewer_saves_the_value_that_its_own_lookup_found() {
     let (server, _peer) = start_pair(&[]);
     let mut viewer = server.attach();
@@ -138,5 +127,21 @@ fn random_commands_of_two_clients_each_get_one_result() {
                 scope.spawn(move || assert_each_line_gets_its_result(server, &lines));
             }
         });
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    #[ignore = "waits for a distant network: cargo test -- --ignored slow::"]
+    fn download_saves_the_value_that_its_own_lookup_found() {
+        let mut session = Terminal::start(&["demo", "12", "--expert", "--seed", "1", "--latency", "300ms"]);
+        session.wait_for("demo, 12 nodes");
+        for line in ["put k old", "get k", "put k new", "get --output out.txt k"] {
+            session.type_line(line);
+        }
+        wait_for_file_text(&session.home, "out.txt", "new");
+        session.quit();
     }
 }

@@ -125,31 +125,6 @@ fn lecture_and_its_recording_advance_with_presenter_keys_and_show_results() {
     }
 }
 
-/// A teacher may show the recording of a rehearsal, and the class should still get to answer and to guess.
-#[test]
-fn recording_of_lecture_shows_answers_but_no_next_step_to_guess() {
-    let folder = temp_dir();
-    let recording = path_in(&folder, "lecture.jsonl");
-    let questions = "quiz holders How many nodes have it?\n# Now look for it.\nclosest tea\n# Which are next?\nguess\n";
-    let script = LECTURE.replace("# Now half of them stop.\n", questions);
-    let mut live = start_lecture(&folder, &script, &["--record", &recording]);
-    for text in ["How many nodes have it?", "). Now look for it.", GUESS_QUESTION, "The end."] {
-        press_until(&mut live, FORWARD, text);
-    }
-    // The last caption is recorded only once the last command has started.
-    live.wait_for("✓ stopped n");
-    live.quit();
-
-    let mut replay = replay_lecture(&recording);
-    for text in ["How many nodes have it?", "). Now look for it.", "Which are next?"] {
-        press_until(&mut replay, FORWARD, text);
-    }
-    wait_for_paused_query(&replay, "closest tea");
-    replay.assert_hides("▸n");
-    press_until(&mut replay, FORWARD, "The end.");
-    replay.quit();
-}
-
 /// A remote has no Esc key.
 #[test]
 fn page_opened_during_lecture_fills_screen_and_presenter_key_closes_it() {
@@ -181,4 +156,35 @@ fn presenter_key_leaves_guess_and_makes_step() {
         press_until(&mut session, FORWARD, text);
     }
     session.quit();
+}
+
+mod slow {
+    use super::*;
+
+    /// A teacher may show the recording of a rehearsal, and the class should still get to answer and to guess.
+    #[test]
+    #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
+    fn recording_of_lecture_shows_answers_but_no_next_step_to_guess() {
+        let folder = temp_dir();
+        let recording = path_in(&folder, "lecture.jsonl");
+        let questions =
+            "quiz holders How many nodes have it?\n# Now look for it.\nclosest tea\n# Which are next?\nguess\n";
+        let script = LECTURE.replace("# Now half of them stop.\n", questions);
+        let mut live = start_lecture(&folder, &script, &["--record", &recording]);
+        for text in ["How many nodes have it?", "). Now look for it.", GUESS_QUESTION, "The end."] {
+            press_until(&mut live, FORWARD, text);
+        }
+        // The last caption is recorded only once the last command has started.
+        live.wait_for("✓ stopped n");
+        live.quit();
+
+        let mut replay = replay_lecture(&recording);
+        for text in ["How many nodes have it?", "). Now look for it.", "Which are next?"] {
+            press_until(&mut replay, FORWARD, text);
+        }
+        wait_for_paused_query(&replay, "closest tea");
+        replay.assert_hides("▸n");
+        press_until(&mut replay, FORWARD, "The end.");
+        replay.quit();
+    }
 }

@@ -210,11 +210,6 @@ fn every_number_may_be_at_its_minimum() {
     check_recording(Odds { largest: 0.0, smallest: 1.0 }, 0);
 }
 
-#[test]
-fn extreme_and_ordinary_numbers_may_be_mixed() {
-    check_recording(MIXED, 0);
-}
-
 mod slow {
     use super::*;
 
@@ -224,5 +219,11 @@ mod slow {
         for seed in 1..=8 {
             check_recording(MIXED, seed);
         }
+    }
+
+    #[test]
+    #[ignore = "keeps a core busy for long: cargo test -- --ignored slow::"]
+    fn extreme_and_ordinary_numbers_may_be_mixed() {
+        check_recording(MIXED, 0);
     }
 }

@@ -84,35 +84,6 @@ fn is_decoration(cell: &Cell, colors: &Colors) -> bool {
     cell.fg == colors.frame() && cell.symbol().starts_with(|symbol| matches!(symbol, '\u{2500}'..='\u{259f}' | '·'))
 }
 
-/// The worlds include scripts that dim some panes.
-#[test]
-fn every_text_has_enough_contrast() {
-    for theme_name in Themes::default().names().into_iter().filter(|name| name != "terminal") {
-        let colors = built_in(&theme_name);
-        let mut checked = HashSet::new();
-        for Fixture { name, world, snapshot_size: (width, height) } in FIXTURES.iter() {
-            let frame = world.draw(*width, *height, &Theme::new(&colors));
-            for cell in visible_cells(&frame.buffer) {
-                assert!(!cell.modifier.contains(Modifier::DIM), "{theme_name}, {name}: {cell:?}");
-                let is_decoration = is_decoration(cell, &colors);
-                if !checked.insert((cell.fg, cell.bg, is_decoration)) {
-                    continue;
-                }
-
-                let required = if theme_name.starts_with("high-contrast") {
-                    MIN_HIGH_CONTRAST
-                } else if is_decoration {
-                    MIN_FRAME_CONTRAST
-                } else {
-                    MIN_TEXT_CONTRAST
-                };
-                let contrast = contrast(cell.fg, cell.bg);
-                assert!(contrast >= required, "{theme_name}, {name}: {cell:?} has {contrast:.1}");
-            }
-        }
-    }
-}
-
 #[test]
 fn default_colors_can_be_told_apart_in_popular_palettes() {
     let colors = Colors::TERMINAL;
@@ -223,6 +194,40 @@ fn example_theme_is_readable_with_few_colors() {
         for cell in visible_cells(&busy().draw(80, 24, &theme).buffer) {
             assert!(!matches!(cell.fg, Color::Rgb(..)), "{color_count} colors: {cell:?}");
             assert_ne!(cell.fg, cell.bg, "{color_count} colors");
+        }
+    }
+}
+
+mod slow {
+    use super::*;
+
+    /// The worlds include scripts that dim some panes.
+    #[test]
+    #[ignore = "keeps a core busy for long: cargo test -- --ignored slow::"]
+    fn every_text_has_enough_contrast() {
+        for theme_name in Themes::default().names().into_iter().filter(|name| name != "terminal") {
+            let colors = built_in(&theme_name);
+            let mut checked = HashSet::new();
+            for Fixture { name, world, snapshot_size: (width, height) } in FIXTURES.iter() {
+                let frame = world.draw(*width, *height, &Theme::new(&colors));
+                for cell in visible_cells(&frame.buffer) {
+                    assert!(!cell.modifier.contains(Modifier::DIM), "{theme_name}, {name}: {cell:?}");
+                    let is_decoration = is_decoration(cell, &colors);
+                    if !checked.insert((cell.fg, cell.bg, is_decoration)) {
+                        continue;
+                    }
+
+                    let required = if theme_name.starts_with("high-contrast") {
+                        MIN_HIGH_CONTRAST
+                    } else if is_decoration {
+                        MIN_FRAME_CONTRAST
+                    } else {
+                        MIN_TEXT_CONTRAST
+                    };
+                    let contrast = contrast(cell.fg, cell.bg);
+                    assert!(contrast >= required, "{theme_name}, {name}: {cell:?} has {contrast:.1}");
+                }
+            }
         }
     }
 }
