@@ -322,10 +322,14 @@ pub(crate) fn highlighted_path(scene: &Scene, query: &Query) -> Vec<PeerId> {
         Some(Row::Peer(peer)) => lookup.peer(&peer),
         _ => None,
     };
-    let has_record = |peer: &&LookupPeer| records.get(&peer.id).is_some_and(|status| status.mark == Mark::Holder);
+    let had_record = |peer: &&LookupPeer| {
+        records.get(&peer.id).is_some_and(|status| {
+            status.mark == Mark::Holder || status.mark == Mark::Failed && scene.has_stopped_since(&peer.id, query)
+        })
+    };
     let responder = closest_responder(lookup).map(|peer| peer.id);
     let end = selected
-        .or_else(|| lookup.peers.values().find(has_record))
+        .or_else(|| lookup.peers.values().find(had_record))
         .or_else(|| lookup.peers.values().find(|peer| Some(peer.id) == responder || next.contains(&peer.id)));
     end.map_or_else(Vec::new, |end| referral_path(lookup, end).iter().map(|peer| peer.id).collect())
 }

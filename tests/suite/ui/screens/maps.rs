@@ -163,6 +163,17 @@ fn lookup_changes_marks_but_moves_no_fork() {
 }
 
 #[test]
+fn path_of_finished_lookup_stays_when_its_holder_stops() {
+    let [before, after] = [small_put(), with_stopped_holders()].map(|world| {
+        let screen = network_map(world).screen(119, 40);
+        let path = screen.lines().find(|line| line.contains("hop 1")).expect("the map should have a path");
+        path.split_whitespace().filter(|word| word.starts_with('n')).collect::<Vec<_>>().join(" ")
+    });
+    assert!(!before.is_empty());
+    assert_eq!(after, before);
+}
+
+#[test]
 fn first_sentence_says_whether_value_is_safe() {
     assert_shows(&network_map(small_put()).screen(80, 24), "“greeting” is on all 4 of its closest nodes.");
 
