@@ -17,6 +17,9 @@ use super::{
 use crate::view::widgets::{bits, canvas::to_u16, line, text};
 use kadscope_engine::format::pluralize;
 
+/// To hold its label, a bracket may start this many columns early, unless it would span other marks.
+const MAX_BRACKET_OVERHANG: usize = 3;
+
 /// One way to write a row of labels.
 struct Wording {
     labels: Vec<Line<'static>>,
@@ -45,6 +48,12 @@ fn draw_bracket(figure: &mut Figure, grid: &Grid) -> Option<Range<usize>> {
     let marks = figure.closest_columns.clone()?;
     let style = if bracket.is_warning { grid.theme.active } else { grid.theme.mark };
     let mut x = marks.start.saturating_sub(1);
+    let roomy_x = marks.end.saturating_sub(text::width(&bracket.subjects[1]) + text::width("╰  "));
+    if (roomy_x..=roomy_x + MAX_BRACKET_OVERHANG).contains(&x)
+        && figure.is_free(&(roomy_x..marks.start), grid.ground - 1)
+    {
+        x = roomy_x;
+    }
     let inner_width = marks.end - x - 1;
     let outcome = bracket.outcome.as_deref().unwrap_or_default();
     let separator = if outcome.is_empty() { "" } else { ": " };
@@ -55,9 +64,8 @@ fn draw_bracket(figure: &mut Figure, grid: &Grid) -> Option<Range<usize>> {
     let mut line = Line::default();
     let (inside, after) = if let Some(wording) = fitting(&wordings, inner_width) {
         (Some(wording), None)
-    } else if let Some(subject) = fitting(&bracket.subjects, inner_width)
+    } else if let Some(subject) = fitting(&bracket.subjects, inner_width + 2)
         && outcome.len() + 2 <= room_after
-        && !bracket.is_warning
     {
         (Some(subject), bracket.outcome.clone())
     } else if let Some(wording) = fitting(&wordings, x) {
@@ -67,7 +75,8 @@ fn draw_bracket(figure: &mut Figure, grid: &Grid) -> Option<Range<usize>> {
     } else {
         (None, fitting(&wordings, room_after))
     };
-    let inside = inside.map(|label| format!(" {label} ")).unwrap_or_default();
+    let pad = |label: String| if text::width(&label) + 2 <= inner_width { format!(" {label} ") } else { label };
+    let inside = inside.map(pad).unwrap_or_default();
     line.push_span(Span::styled("╰", style));
     line.extend(trunk::edge(Span::styled(inside, style), inner_width, style));
     line.push_span(Span::styled("╯", style));
@@ -84,9 +93,7 @@ fn draw_row(figure: &mut Figure, grid: &Grid, y: usize, mut wordings: Vec<Wordin
         let is_apart = |index: usize| {
             grid.centered(index - 1, widths[index - 1]) + widths[index - 1] + 2 <= grid.centered(index, widths[index])
         };
-        // The bold start of a prefix sets it apart, so one blank is enough.
-        let are_prefixes = wording.labels.iter().all(|label| label.spans.len() > 1);
-        widths.iter().all(|width| *width < grid.pitch) && (are_prefixes || (1..widths.len()).all(is_apart))
+        widths.iter().all(|width| *width < grid.pitch) && (1..widths.len()).all(is_apart)
     };
     if let Some(index) = wordings.iter().position(fits) {
         wordings.truncate(index + 1);
@@ -125,7 +132,7 @@ fn wordings(grid: &Grid, row: LabelRow) -> Vec<Wording> {
             wording(&["bucket"], theme.accent, &format_cpls),
         ],
         LabelRow::Prefix => {
-            vec![prefixes("…"), prefixes(""), wording(&["shared bits", "shared"], Style::new(), &format_cpls)]
+            vec![prefixes("…"), prefixes(""), wording(&["shared bits", "bits"], Style::new(), &format_cpls)]
         }
         LabelRow::Count | LabelRow::Entries if tree.hides_counts => Vec::new(),
         LabelRow::Count if grid.labels.contains(&LabelRow::Entries) => vec![
