@@ -15,7 +15,7 @@ use kadscope_engine::{
     dht::{Key, Kind, PeerId, Timestamp},
     event::RecordKind,
     format::{inflect, pluralize},
-    state::{Query, queries::lookup::PeerStage, records::RecordIdentity},
+    state::{Query, demo::NodeRole, queries::lookup::PeerStage, records::RecordIdentity},
 };
 
 /// Keeps the cost of a frame bounded if a key is queried again and again.
@@ -172,7 +172,10 @@ impl<'a> Copies<'a> {
     }
 
     fn is_cut_off(&self, peer: &PeerId) -> bool {
-        self.scene.demo.are_partitioned(peer, &self.scene.state.session.peer)
+        let Scene { state, demo, .. } = *self.scene;
+        let role = demo.index_at(&state.peers.position(peer)).map(|index| demo.nodes[index].role);
+        *peer != state.session.peer
+            && (role == Some(NodeRole::Unreachable) || demo.are_partitioned(peer, &state.session.peer))
     }
 
     fn is_lost(&self) -> bool {

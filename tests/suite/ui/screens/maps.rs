@@ -215,6 +215,9 @@ fn unreachable_node_is_marked_and_not_among_closest() {
     let screen = world.screen(120, 36);
     assert_shows(&screen, "is on only 3 of its 4 closest reachable nodes");
     assert_shows(&screen, &format!("× {closest}"));
+
+    world.demo.set_holder(closest, RecordKind::Value, &key, true);
+    assert_shows(&world.screen(160, 48), "but 1 copy is cut off");
 }
 
 #[test]
