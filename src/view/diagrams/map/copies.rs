@@ -65,23 +65,17 @@ impl<'a> Copies<'a> {
             is_storing,
         };
 
-        // A recording reports the holders only at the end of a query.
-        let is_reported = demo.has_reported_holders(target.kind, &target.key) && !is_storing;
+        copies.add_sightings();
         if scene.hides.holders {
+            copies.holdings.clear();
             copies.evidence = Evidence::Hidden;
-        } else if demo.exists() && (ui.is_live() || is_reported) {
-            // Only queries can tell what a guest holds, and in a recording, which value a demo node has.
-            copies.add_sightings();
+        } else if demo.exists() && (ui.is_live() || copies.is_recorded_in_full()) {
+            // Only queries can tell what a guest holds.
             let mut seen = mem::take(&mut copies.holdings);
             let outdated = demo.outdated_holders(target.kind, &target.key);
             for index in demo.holders(target.kind, &target.key) {
-                let peer = demo.nodes[index].peer;
-                let differs = if ui.is_live() {
-                    outdated.contains(&index)
-                } else {
-                    seen.get(&peer) == Some(&Holding::OtherValue)
-                };
-                copies.holdings.insert(peer, if differs { Holding::OtherValue } else { Holding::Copy });
+                let holding = if outdated.contains(&index) { Holding::OtherValue } else { Holding::Copy };
+                copies.holdings.insert(demo.nodes[index].peer, holding);
             }
             if demo.guests.present().next().is_some() {
                 seen.retain(|peer, _| demo.index_of(peer).is_none() && census.fault(peer).is_none());
@@ -89,11 +83,24 @@ impl<'a> Copies<'a> {
             }
             copies.evidence = Evidence::Complete;
         } else {
-            copies.add_sightings();
             copies.holdings.retain(|peer, _| census.fault(peer).is_none_or(|fault| fault == Mark::CutOff));
         }
         copies.closest = if demo.exists() { copies.closest_demo_nodes() } else { copies.closest_peers(census, query) };
         copies
+    }
+
+    /// Returns whether a recording knows all copies. It reports the holders at the end of a query, but not their values.
+    fn is_recorded_in_full(&self) -> bool {
+        let Scene { state, demo, .. } = *self.scene;
+        let SortTarget { key, kind, .. } = self.target;
+        let was_put = state.queries.iter().any(|query| query.key == *key && query.kind == Kind::Put);
+        let may_differ = *kind == RecordKind::Value && (was_put || self.other_value_count() > 0);
+        let is_doubtful = may_differ && demo.holders(*kind, key).any(|index| !self.has_copy(&demo.nodes[index].peer));
+        demo.has_reported_holders(*kind, key) && !self.is_storing && !is_doubtful
+    }
+
+    fn other_value_count(&self) -> usize {
+        self.holdings.values().filter(|holding| **holding == Holding::OtherValue).count()
     }
 
     /// Adds the latest news about each peer, back to the query that last stored the record.
@@ -286,7 +293,7 @@ impl<'a> Copies<'a> {
     }
 
     fn describe_other_values(&self) -> Option<String> {
-        let count = self.holdings.values().filter(|holding| **holding == Holding::OtherValue).count();
+        let count = self.other_value_count();
         let verb = if self.evidence == Evidence::Complete { inflect(count, "has", "have") } else { "had" };
         (count > 0).then(|| format!("{} {verb} a different value.", pluralize(count, "node")))
     }

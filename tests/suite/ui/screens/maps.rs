@@ -205,6 +205,24 @@ fn old_value_in_demo_is_not_counted_as_copy() {
 }
 
 #[test]
+fn replay_does_not_vouch_for_holder_that_the_put_missed() {
+    let mut world = network_map(small_put()).in_replay();
+    let key = Key::new("greeting");
+    let put = world.ui.followed_query(&world.state).expect("there should be a query");
+    let receivers = put.lookup_peers().filter(|peer| peer.store_status.is_some());
+    let mut holders: Vec<PeerId> = receivers.map(|peer| peer.id).collect();
+    world.demo.set_reported_holders(RecordKind::Value, &key, &holders);
+    assert_shows(&world.screen(160, 48), "“greeting” is on only 2 of its 4 closest nodes");
+
+    let missed = world.demo.closest(&key.position(), 1, None)[0];
+    holders.push(world.demo.nodes[missed].peer);
+    world.demo.set_reported_holders(RecordKind::Value, &key, &holders);
+    let screen = world.screen(160, 48);
+    assert_shows(&screen, "“greeting” was seen 20 s ago on 2 of its 4 closest nodes");
+    assert_shows(&screen, &format!("? {missed}"));
+}
+
+#[test]
 fn unreachable_node_is_marked_and_not_among_closest() {
     let mut world = network_map(small_put());
     let key = Key::new("greeting");
