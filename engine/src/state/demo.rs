@@ -75,6 +75,8 @@ pub struct DemoNetwork {
 #[derive(Clone, Debug)]
 struct Holders {
     nodes: BTreeMap<NodeIndex, HeldCopy>,
+    /// The fingerprint of the value that was published last.
+    latest_value: Option<u64>,
     /// The logical time at which the first of the nodes received the record.
     first_stored_at: u64,
 }
@@ -387,7 +389,7 @@ impl DemoNetwork {
             self.lost_records.remove(&record);
             let holders = self.holders.entry(record).or_insert_with(|| {
                 self.logical_clock += 1;
-                Holders { nodes: BTreeMap::new(), first_stored_at: self.logical_clock }
+                Holders { nodes: BTreeMap::new(), latest_value: None, first_stored_at: self.logical_clock }
             });
             holders.nodes.entry(node_index).or_insert_with(|| {
                 node.record_count += 1;
@@ -412,6 +414,7 @@ impl DemoNetwork {
         let fingerprint = Some(BuildHasherDefault::<DefaultHasher>::new().hash_one((record.size, &record.value)));
         let sender = record.from.unwrap_or(self.nodes[node_index].peer);
         let published_at = if record.publisher.is_none_or(|publisher| publisher == sender) {
+            holders.latest_value = fingerprint;
             self.logical_clock += 1;
             self.logical_clock
         } else {
@@ -430,6 +433,13 @@ impl DemoNetwork {
         let latest = self.holders(kind, key).map(|index| nodes[&index]).max_by_key(|copy| copy.published_at);
         let fingerprint = latest.and_then(|copy| copy.fingerprint);
         self.holders(kind, key).filter(|index| nodes[index].fingerprint != fingerprint).collect()
+    }
+
+    /// Returns whether the [holders](Self::holders) of a key have only values that a later one should have replaced.
+    pub fn is_update_lost(&self, key: &Key) -> bool {
+        let Some(holders) = self.holders.get(&(RecordKind::Value, key.clone())) else { return false };
+        let mut values = self.holders(RecordKind::Value, key).map(|index| holders.nodes[&index].fingerprint).peekable();
+        holders.latest_value.is_some() && values.peek().is_some() && values.all(|value| value != holders.latest_value)
     }
 
     /// Returns when a node's copy of a value expires. The publisher's copy never does, and recordings do not say.

@@ -170,7 +170,15 @@ impl<'a> Copies<'a> {
         self.holdings.get(peer) == Some(&Holding::Copy)
     }
 
-    pub(super) fn has_own_copy(&self) -> bool {
+    pub(super) fn own_mark(&self) -> Option<Mark> {
+        match self.holdings.get(&self.scene.state.session.peer)? {
+            Holding::Copy => Some(Mark::Holder),
+            Holding::OtherValue => Some(Mark::OtherValue),
+            Holding::Nothing => None,
+        }
+    }
+
+    fn has_own_copy(&self) -> bool {
         self.has_copy(&self.scene.state.session.peer)
     }
 
@@ -266,6 +274,10 @@ impl<'a> Copies<'a> {
     /// Says whether the record is safe. `name` is the quoted key.
     pub(super) fn answer(&self, name: &str, closer_faults: &[Mark]) -> Answer {
         let subject = match self.target.kind {
+            RecordKind::Value if self.scene.demo.is_update_lost(&self.target.key) => format!("An old value of {name}"),
+            RecordKind::Value if self.evidence == Evidence::Complete && self.other_value_count() > 0 => {
+                format!("The latest {name}")
+            }
             RecordKind::Value => name.to_owned(),
             RecordKind::Provider => format!("The provider record of {name}"),
         };

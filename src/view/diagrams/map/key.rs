@@ -95,7 +95,7 @@ impl<'a> KeyMap<'a> {
         }
 
         let mut tree = census.finish();
-        tree.has_own_copy = copies.has_own_copy();
+        tree.own_copy = copies.own_mark();
         tree.bracket = Some(copies.bracket(&closer_faults));
         if self.is_preview || tree.hides_counts {
             return draw_tree(canvas, area, scene, &tree);

@@ -27,7 +27,7 @@ pub(super) struct Tree {
     /// This node, and then the peer of each hop. This is `None` if the map is not about a lookup.
     pub(super) path: Option<Vec<Distance>>,
     pub(super) bracket: Option<Bracket>,
-    pub(super) has_own_copy: bool,
+    pub(super) own_copy: Option<Mark>,
     pub(super) selected_level: Option<usize>,
     /// Whether a quiz forbids showing how many nodes there are.
     pub(super) hides_counts: bool,
@@ -95,7 +95,7 @@ impl Tree {
             name_width: 0,
             path: None,
             bracket: None,
-            has_own_copy: false,
+            own_copy: None,
             selected_level: None,
             hides_counts: false,
         }

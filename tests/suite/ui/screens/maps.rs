@@ -199,9 +199,14 @@ fn old_value_in_demo_is_not_counted_as_copy() {
     }
 
     let screen = world.screen(120, 36);
-    assert_shows(&screen, "“greeting” is on only 3 of its 4 closest nodes");
+    assert_shows(&screen, "The latest “greeting” is on only 3 of its 4 closest nodes");
     assert_shows(&screen, "1 node has a different value.");
     assert_shows(&screen, &format!("≠ {}", closest[3]));
+
+    world.demo.on_value_stored(closest[0], &StoredRecord::new(key, 9), world.now);
+    assert_shows(&world.screen(200, 55), "@ you (≠)");
+    world.demo.set_state(closest[0], LifecycleState::Stopped);
+    assert_shows(&world.screen(200, 55), "An old value of “greeting” is on");
 }
 
 #[test]

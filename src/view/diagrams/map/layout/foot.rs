@@ -144,8 +144,10 @@ fn single(grid: &Grid, node: &Node, is_cramped: bool) -> Item {
     if node.mark == Mark::ThisNode && !is_cramped {
         line.push_span(Span::styled(" you", style));
         // Without the parentheses, the copy would look like another node.
-        let copy = Span::styled(" (■)", theme.mark);
-        if grid.tree.has_own_copy && line.width() + copy.width() <= grid.pile_width() {
+        let copy = grid.tree.own_copy.map(|mark| Span::styled(format!(" ({})", mark.glyph()), mark.style(theme)));
+        if let Some(copy) = copy
+            && line.width() + copy.width() <= grid.pile_width()
+        {
             line.push_span(copy);
         }
     }

@@ -27,7 +27,7 @@ fn random_tree(rng: &mut Rng) -> Tree {
     let mut tree = Tree::new(centers[rng.usize(..centers.len())].clone(), position, rng.usize(1..=20));
     tree.scope = "all nodes".to_owned();
     tree.name_width = rng.usize(4..8);
-    tree.has_own_copy = rng.bool();
+    tree.own_copy = rng.bool().then_some(Mark::Holder);
 
     let depth = if rng.bool() { rng.u16(..8) } else { rng.u16(..20) };
     for cpl in 0..=depth {
