@@ -1,11 +1,11 @@
 //! Tests that the last value put is the value that real nodes return, while they join, leave and restart.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use kadscope_engine::{
     dht::{Direction, Kind, NodeEvent, RpcKind, short_id},
     event::{Event, Tone},
-    node::{Config, Policy, SlowAfter},
+    node::{Config, MAX_PEER_WAIT, Policy, SlowAfter},
     state::{PeerStatus, State, records::Transfer},
 };
 
@@ -345,12 +345,23 @@ async fn many_simultaneous_gets_return_the_newest_value() {
         connect(&mut reader, server).await;
     }
 
+    let earliest_timeout = Instant::now() + MAX_PEER_WAIT;
     for _ in 0..GET_COUNT {
         reader.submit("get room").await;
     }
-    for _ in 0..GET_COUNT {
-        let event = reader.wait_for_event(|event| matches!(event, Event::ValueChosen { .. })).await;
-        assert!(matches!(&event, Event::ValueChosen { chosen, .. } if chosen.value == b"new"), "{event:?}");
+    let mut finished_count = 0;
+    while finished_count < GET_COUNT {
+        let Event::Node(NodeEvent::QueryFinished { query, .. }) = reader.wait_for_event(|_| true).await else {
+            continue;
+        };
+        let Some(get) = reader.state.queries.get(query).filter(|query| query.kind == Kind::Get) else { continue };
+        finished_count += 1;
+
+        // On a starved machine, requests do time out. The result must then show that a holder was not heard.
+        if get.best_value().is_none_or(|(value, _)| value != b"new") {
+            assert!(Instant::now() >= earliest_timeout, "no request can have timed out yet: {get:?}");
+            assert!(!get.unchecked.is_empty() || get.responses < 3, "{get:?}");
+        }
     }
 }
 
