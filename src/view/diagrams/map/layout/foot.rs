@@ -61,15 +61,15 @@ pub(super) fn remaining_dots<'a>(branch: &Branch<'a>, foot: &[Vec<Item>]) -> Vec
             |dot: &mut Dot| dot.mark == item.mark && dot.node.is_some_and(|node| node.is_selected) == item.is_selected;
         dots.extract_if(.., is_shown).take(item.count).for_each(drop);
     }
-    // On top, faults cannot be mistaken for those of the closest nodes.
+    // Marked nodes come first, then table entries and plain nodes. Faults go on top, away from the closest nodes.
     dots.sort_by_key(|dot| dot.node.is_none().then_some((dot.mark != Mark::InTable, dot.mark != Mark::Plain)));
     dots
 }
 
 /// Returns the rows of a foot from the ground up, each from right to left.
 ///
-/// Kinds go back into the pile until the branch is no higher than `preferred`. Their numbers are left out until it fits
-/// into `room`.
+/// The least important marks move into the pile until the branch is no higher than `preferred`. If it is still higher
+/// than `room`, their counts are dropped too.
 pub(super) fn arrange(grid: &Grid, branch: &Branch, preferred: usize, room: usize) -> Vec<Vec<Item>> {
     let width = grid.marks_width(grid.scale);
     let height = |items: &[Item]| {
@@ -170,7 +170,7 @@ fn runs(grid: &Grid, mark: Mark, total: usize) -> impl Iterator<Item = Item> {
     })
 }
 
-/// Returns the number of nodes of one kind. They keep their dots, or the branch would look smaller than it is.
+/// Returns a count such as `■ 12`. The counted nodes keep their dots, so that the branch does not shrink.
 fn tally(grid: &Grid, mark: Mark, count: usize, first: Option<&Node>) -> Item {
     let is_closest = first.is_some_and(|node| node.prominence == Prominence::Closest);
     Item {
