@@ -13,7 +13,7 @@ use kadscope_engine::{
 
 /// The interfaces that mDNS uses, and the messages that it has received.
 pub struct MdnsList {
-    /// Why there are no interfaces.
+    /// Why no other machine can be discovered.
     pub problem: Option<String>,
     pub interfaces: Vec<Entry>,
     pub announcements: Vec<AnnouncedPeer>,
@@ -38,11 +38,14 @@ impl MdnsList {
             return None;
         }
 
-        let problem = state.mdns.interfaces.is_empty().then(|| match state.explain_ipv6_only() {
-            Some(hint) => format!("mDNS is not active on any interface. {hint}."),
-            None => MDNS_INACTIVE_MESSAGE.to_owned(),
-        });
-        let interfaces = state.mdns.interfaces.iter().map(|interface| Entry {
+        let problem = if let Some(hint) = state.explain_ipv6_only().filter(|_| state.mdns.interfaces.is_empty()) {
+            Some(format!("mDNS is not active on any network. {hint}."))
+        } else if let Some(hint) = state.explain_offline() {
+            Some(format!("{hint}."))
+        } else {
+            state.mdns.interfaces.is_empty().then(|| MDNS_INACTIVE_MESSAGE.to_owned())
+        };
+        let interfaces = state.mdns.interfaces.iter().chain(&state.mdns.loopback).map(|interface| Entry {
             label: format!("{}/{}", interface.address, interface.prefix),
             text: format_mdns_counts(interface),
         });

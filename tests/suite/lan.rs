@@ -21,6 +21,7 @@ mod listen_addresses;
 mod name_server;
 mod names;
 pub(crate) mod net;
+mod offline;
 mod private_network;
 mod router;
 mod shared_address;

@@ -19,6 +19,9 @@ pub struct MdnsReport {
     /// The interfaces that the node listens on, with the totals of each.
     #[serde(default)]
     pub interfaces: Vec<MdnsInterface>,
+    /// The loopback interface, which is used while the machine has no IPv4 network. It is not among `interfaces`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loopback: Option<MdnsInterface>,
     /// The peers that announced themselves since the last report, each once.
     #[serde(default)]
     pub announcements: Vec<Announcement>,

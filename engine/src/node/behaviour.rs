@@ -29,7 +29,7 @@ pub(super) use keep_alive::KeepReason;
 
 /// How often mDNS queries for peers once it has found one. With the default of five minutes, a program that starts
 /// later could go unnoticed for that long, because its own query does not announce it.
-const MDNS_QUERY_INTERVAL: Duration = Duration::from_secs(15);
+pub(super) const MDNS_QUERY_INTERVAL: Duration = Duration::from_secs(15);
 /// Allows for one simultaneous dial from each side, plus two spare connections.
 pub(super) const MAX_CONNECTIONS_PER_PEER: u32 = 4;
 /// A busy server on the public network holds about this many connections. They use a few hundred MB at most.

@@ -26,6 +26,7 @@ use tokio::time::Instant;
 use super::{
     Config, Error, ListenFailure,
     context::Context,
+    host::interfaces,
     timing::{await_if_some, sleep_until_some},
     transport,
 };
@@ -121,11 +122,20 @@ impl Listeners {
         self.interfaces.as_ref().is_some_and(|interfaces| interfaces.has_or_had(ip))
     }
 
-    /// Returns whether `address` is on another machine while all local interfaces are down. A dial would fail, and kad
-    /// would drop the address as a result.
-    pub(super) fn is_unreachable_offline(&self, address: &Multiaddr) -> bool {
+    /// Returns whether it is known that no IPv4 interface has a carrier, apart from loopback.
+    pub(super) fn lacks_ipv4_network(&self) -> bool {
+        self.interfaces.as_ref().is_some_and(|interfaces| !interfaces.has_ipv4())
+    }
+
+    /// Returns whether the peer at `addresses` is on another machine while all local interfaces are down. A dial would
+    /// fail, and kad would drop the addresses as a result.
+    ///
+    /// Sharing one address with this machine proves nothing, because every machine with Docker has 172.17.0.1.
+    pub(super) fn is_unreachable_offline(&self, addresses: &[Multiaddr]) -> bool {
+        let needs_no_network = |address: &Multiaddr| transport::is_loopback(address) || transport::is_memory(address);
+        let is_here = |address: &Multiaddr| transport::ip_address(address).is_some_and(interfaces::has_address);
         let is_offline = self.interfaces.as_ref().is_some_and(InterfaceMonitor::is_offline);
-        is_offline && !transport::is_loopback(address) && !transport::is_memory(address)
+        is_offline && !addresses.iter().any(needs_no_network) && !addresses.iter().all(is_here)
     }
 
     /// Starts listening on all configured addresses.

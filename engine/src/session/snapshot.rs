@@ -47,7 +47,7 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
     for (peer, addresses) in state.address_log.iter() {
         events.push(Event::PeerAddresses { peer, addresses: addresses.to_vec() });
     }
-    if !state.mdns.interfaces.is_empty() {
+    if !state.mdns.interfaces.is_empty() || state.mdns.loopback.is_some() {
         events.push(Event::Mdns(state.mdns.to_report(now)));
     }
     push_remote_table_events(state, &mut events);

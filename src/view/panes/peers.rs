@@ -475,6 +475,8 @@ fn why_empty(scene: &Scene) -> String {
         format!("No peers found. {hint}.")
     } else if let Some(hint) = state.explain_own_loopback() {
         format!("{hint}.")
+    } else if let Some(hint) = state.explain_offline() {
+        format!("{hint}. Start a second kadscope, or run `kadscope demo`.")
     } else if session.mdns && has_no_ipv4 {
         "mDNS needs IPv4, but this node has only a loopback address. Use `dial` or --peer.".to_owned()
     } else if state.notices.has_warning(&Warning::InWsl) {

@@ -95,6 +95,12 @@ impl Lan {
         ip(&["-n", self.namespace(host), "link", "set", "lan", "down"]).expect("the host has a LAN interface");
     }
 
+    /// Plugs or unplugs a host's cable at the bridge. The host's interface stays up, and keeps its address.
+    pub(super) fn set_carrier(&self, host: usize, has_carrier: bool) {
+        let state = if has_carrier { "up" } else { "down" };
+        ip(&["-n", &self.namespaces[0], "link", "set", &format!("port{host}"), state]).expect("the host has a port");
+    }
+
     /// Returns a command that runs a program on a host.
     pub(super) fn command(&self, host: usize, program: &str) -> Command {
         let mut command = clean_command("ip");

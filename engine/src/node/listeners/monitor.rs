@@ -55,6 +55,10 @@ impl InterfaceMonitor {
         self.up.is_empty()
     }
 
+    pub(super) fn has_ipv4(&self) -> bool {
+        self.up.keys().any(IpAddr::is_ipv4)
+    }
+
     /// Returns whether this machine has an address, or had it a few minutes ago.
     pub(super) fn has_or_had(&self, address: IpAddr) -> bool {
         self.up.contains_key(&address) || self.former.get(&address).is_some_and(|at| at.elapsed() < FORMER_ADDRESS_TTL)

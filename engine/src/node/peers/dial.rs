@@ -19,7 +19,7 @@ use crate::{
     format::Message,
     node::{
         context::Context,
-        listeners::{has_reached_itself, is_own_address},
+        listeners::{Listeners, has_reached_itself, is_own_address},
         log_target,
         routing::Routing,
         statistics::Statistic,
@@ -104,6 +104,7 @@ impl Peers {
     pub(in crate::node) fn on_dial_failed(
         &mut self,
         ctx: &mut Context,
+        listeners: &Listeners,
         routing: &mut Routing,
         id: ConnectionId,
         peer: Option<PeerId>,
@@ -155,7 +156,7 @@ impl Peers {
                 ctx.report_statistic(|| Statistic::DialFailed { peer, failure: failure.clone() });
             }
             ctx.emit(NodeEvent::DialFailed { peer, failure: failure.clone() });
-            self.evict_if_dead(ctx, routing, peer, error, &failure);
+            self.evict_if_dead(ctx, listeners, routing, peer, error, &failure);
         }
     }
 

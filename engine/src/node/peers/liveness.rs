@@ -21,6 +21,7 @@ use crate::{
     dht::{Change, ChangeCause, Failure, Multiaddr, peer_id_from_address, strip_peer_id},
     node::{
         context::Context,
+        listeners::Listeners,
         log_target,
         routing::{Routing, table},
     },
@@ -103,6 +104,7 @@ impl Peers {
     pub(super) fn evict_if_dead(
         &mut self,
         ctx: &mut Context,
+        listeners: &Listeners,
         routing: &mut Routing,
         peer: PeerId,
         error: &DialError,
@@ -125,7 +127,8 @@ impl Peers {
         let remaining = table::addresses(ctx, &peer).unwrap_or_default();
         let all_tried =
             !remaining.is_empty() && remaining.into_iter().all(|address| tried.contains(&strip_peer_id(address)));
-        if all_tried && self.liveness.on_dial_failed(peer, failure) {
+        // Another node on this machine responds even while it is offline.
+        if all_tried && !listeners.is_unreachable_offline(&tried) && self.liveness.on_dial_failed(peer, failure) {
             self.evict_dead_peer(ctx, routing, peer);
         }
     }

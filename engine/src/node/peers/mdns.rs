@@ -5,15 +5,19 @@
 //! when its announcement expires. Implementations from before 2022 do not understand its responses, so this module
 //! also sends a response in the legacy format.
 //!
+//! libp2p-mdns skips loopback. While the machine has no IPv4 network, this module queries and responds there itself, so
+//! that two terminals find each other. It must not do so beside a network: on Linux, libp2p-mdns would hear those
+//! queries, and respond to each on the LAN.
+//!
 //! ```text
 //!   socket (port 5353) ─► packet (parses messages) ─► Mdns (announced peers, expiry) ─► the node
 //!      ▲                                               │
-//!      └────────────────── legacy ◄────────────────────┘
+//!      └───────────────── response ◄───────────────────┘
 //! ```
 
 mod events;
-mod legacy;
 mod packet;
+mod response;
 mod socket;
 #[cfg(test)]
 mod tests;
@@ -32,7 +36,7 @@ use tokio::{sync::mpsc, time::Instant};
 use crate::{
     dht::{Multiaddr, PeerId},
     event::{Announcement, IgnoredResponse, MDNS_GRACE_PERIOD, MdnsInterface, MdnsReport, UnusableReason},
-    node::{message_size::MAX_REPORTED_ADDRESSES, timing::sleep_until_some, transport},
+    node::{message_size::MAX_REPORTED_ADDRESSES, timing::sleep_until_some},
 };
 use packet::{Packet, PeerRecord};
 use socket::{Datagram, SocketEvent, SocketHandle};
@@ -56,6 +60,9 @@ pub(super) struct Mdns {
     socket_rx: mpsc::Receiver<SocketEvent>,
     /// Sends responses to the socket. This is `None` in most tests.
     response_tx: Option<mpsc::Sender<Datagram>>,
+    /// Tells the socket about changes of `uses_loopback`. This is `None` in tests.
+    loopback_tx: Option<mpsc::UnboundedSender<bool>>,
+    uses_loopback: bool,
     /// When the last response was sent, by interface address.
     last_response_at: HashMap<Ipv4Addr, Instant>,
     interfaces: Vec<ActiveInterface>,
@@ -128,8 +135,12 @@ pub fn fuzz_mdns_packet(bytes: &[u8]) {
 impl Mdns {
     /// Opens the mDNS socket and starts listening.
     pub(super) fn new(local_peer_id: PeerId) -> io::Result<Self> {
-        let SocketHandle { event_rx, response_tx } = socket::spawn()?;
-        Ok(Self { response_tx: Some(response_tx), ..Self::from_receiver(local_peer_id, event_rx) })
+        let SocketHandle { event_rx, response_tx, loopback_tx } = socket::spawn()?;
+        Ok(Self {
+            response_tx: Some(response_tx),
+            loopback_tx: Some(loopback_tx),
+            ..Self::from_receiver(local_peer_id, event_rx)
+        })
     }
 
     fn from_receiver(local_peer_id: PeerId, socket_rx: mpsc::Receiver<SocketEvent>) -> Self {
@@ -138,6 +149,8 @@ impl Mdns {
             listen_addresses: Vec::new(),
             socket_rx,
             response_tx: None,
+            loopback_tx: None,
+            uses_loopback: false,
             last_response_at: HashMap::new(),
             interfaces: Vec::new(),
             peers: HashMap::new(),
@@ -149,10 +162,19 @@ impl Mdns {
         }
     }
 
-    /// Sets the node's listen addresses. They are sent in legacy responses, and distinguish the node's own responses
+    /// Sets the node's listen addresses. They are sent in responses, and distinguish the node's own responses
     /// from those of another process with the same identity.
     pub(super) fn set_listen_addresses(&mut self, addresses: Vec<Multiaddr>) {
         self.listen_addresses = addresses;
+    }
+
+    pub(super) fn set_uses_loopback(&mut self, uses_loopback: bool) {
+        if uses_loopback != self.uses_loopback
+            && let Some(loopback_tx) = &self.loopback_tx
+        {
+            self.uses_loopback = uses_loopback;
+            let _ = loopback_tx.send(uses_loopback);
+        }
     }
 
     /// Waits for the next event.
@@ -179,11 +201,17 @@ impl Mdns {
     fn full_report(&self) -> MdnsReport {
         let now = Instant::now();
         let announcements = self.live_peers().map(|(peer, announced)| announced.to_announcement(*peer, now)).collect();
-        MdnsReport { interfaces: self.interface_stats(), announcements, ignored: Vec::new() }
+        MdnsReport { announcements, ..self.interface_report() }
     }
 
-    fn interface_stats(&self) -> Vec<MdnsInterface> {
-        self.interfaces.iter().map(|interface| interface.stats).collect()
+    /// Returns a report of only the interfaces. Loopback counts once a query has arrived, which shows that it works.
+    fn interface_report(&self) -> MdnsReport {
+        let stats = self.interfaces.iter().map(|interface| interface.stats);
+        MdnsReport {
+            interfaces: stats.clone().filter(|stats| !stats.address.is_loopback()).collect(),
+            loopback: stats.clone().find(|stats| stats.address.is_loopback() && stats.local_queries > 0),
+            ..MdnsReport::default()
+        }
     }
 
     /// Returns the next time at which a peer expires or is forgotten, or a report is due.
@@ -237,19 +265,21 @@ impl Mdns {
         }
 
         let interface_address = interface.network.addr();
-        self.send_legacy_response(interface_address, now);
+        // Until this report, the screen says that mDNS cannot work.
+        if interface_address.is_loopback() && interface.stats.local_queries == 1 {
+            self.next_report_at = Some(now);
+        }
+        self.respond(interface_address, now);
     }
 
-    /// Sends a response in the legacy format, unless one was sent on the same interface too recently.
-    fn send_legacy_response(&mut self, interface: Ipv4Addr, now: Instant) {
+    /// Sends a response, unless one was sent on the same interface too recently.
+    fn respond(&mut self, interface: Ipv4Addr, now: Instant) {
         let Some(response_tx) = &self.response_tx else { return };
         if self.last_response_at.get(&interface).is_some_and(|last| now.duration_since(*last) < MIN_RESPONSE_INTERVAL) {
             return;
         }
 
-        let addresses =
-            self.listen_addresses.iter().filter(|address| transport::ip_address(address) == Some(interface.into()));
-        if let Some(payload) = legacy::encode_response(&self.local_peer_id, addresses) {
+        if let Some(payload) = response::encode(&self.local_peer_id, &self.listen_addresses, interface) {
             // Dropping the response is harmless, because the peer will query again.
             let _ = response_tx.try_send(Datagram { interface, payload });
             self.last_response_at.insert(interface, now);
@@ -388,7 +418,7 @@ impl Mdns {
             .filter_map(|peer| Some(self.peers.get(&peer)?.to_announcement(peer, now)))
             .collect();
         let ignored = std::mem::take(&mut self.ignored);
-        let report = MdnsReport { interfaces: self.interface_stats(), announcements, ignored };
+        let report = MdnsReport { announcements, ignored, ..self.interface_report() };
         self.pending_events.push_back(MdnsEvent::Report(report));
     }
 
@@ -409,7 +439,7 @@ impl Mdns {
 
     /// Returns whether `address` belongs to this machine.
     fn is_local_address(&self, address: Ipv4Addr) -> bool {
-        self.interfaces.iter().any(|interface| interface.network.addr() == address)
+        address.is_loopback() || self.interfaces.iter().any(|interface| interface.network.addr() == address)
     }
 
     /// Returns the interface with the most specific network that contains `sender`.

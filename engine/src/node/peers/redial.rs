@@ -330,7 +330,7 @@ impl Peers {
             return;
         }
         let is_first_attempt = self.redials.entries.get(target).is_some_and(|redial| redial.reported_failure.is_none());
-        if !is_first_attempt && listeners.is_unreachable_offline(address) {
+        if !is_first_attempt && listeners.is_unreachable_offline(std::slice::from_ref(address)) {
             self.redials.on_dial_failed(target);
             return;
         }
@@ -433,7 +433,7 @@ impl Peers {
     /// Dials a routing table peer whose connection broke, or a peer announced by mDNS.
     fn dial_lost_peer(&mut self, ctx: &mut Context, listeners: &Listeners, target: &Target, peer: PeerId) {
         let addresses = self.redials.entries.get(target).map(|redial| redial.addresses.clone()).unwrap_or_default();
-        if addresses.iter().all(|address| listeners.is_unreachable_offline(address)) {
+        if addresses.is_empty() || listeners.is_unreachable_offline(&addresses) {
             self.redials.on_dial_failed(target);
             return;
         }

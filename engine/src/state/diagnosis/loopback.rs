@@ -1,4 +1,4 @@
-//! Recognizes nodes that other machines cannot reach, because they listen only on loopback.
+//! Recognizes nodes that other machines cannot reach, because they listen only on loopback or have no network.
 
 use libp2p::multiaddr::Protocol;
 
@@ -10,6 +10,11 @@ use crate::{
 };
 
 impl State {
+    /// Explains that mDNS finds only the nodes of this machine.
+    pub fn explain_offline(&self) -> Option<&'static str> {
+        self.mdns.loopback.map(|_| "No IPv4 network is connected, so only terminals on this machine can join")
+    }
+
     /// Explains that this node listens only on loopback, although mDNS has found a network.
     pub fn explain_own_loopback(&self) -> Option<String> {
         let is_loopback = |address: &Multiaddr| AddressScope::from_address(address) == Some(AddressScope::Machine);

@@ -23,6 +23,8 @@ const MAX_IGNORED: usize = 20;
 pub struct MdnsState {
     /// The interfaces on which mDNS is listening.
     pub interfaces: Vec<MdnsInterface>,
+    /// The loopback interface, while mDNS works there for lack of an IPv4 network.
+    pub loopback: Option<MdnsInterface>,
     /// The latest announcement of each peer, including announcements that expired recently.
     pub announcements: BTreeMap<PeerId, ReceivedAnnouncement>,
     /// The ignored messages and when each last arrived, newest first.
@@ -47,6 +49,7 @@ impl MdnsState {
     pub(in crate::state) fn apply_report(&mut self, report: &MdnsReport, now: Timestamp) {
         self.reported_at = now;
         self.interfaces.clone_from(&report.interfaces);
+        self.loopback = report.loopback;
 
         for announcement in &report.announcements {
             let received = ReceivedAnnouncement {
@@ -76,6 +79,7 @@ impl MdnsState {
         });
         MdnsReport {
             interfaces: self.interfaces.clone(),
+            loopback: self.loopback,
             announcements: announcements.collect(),
             ignored: self.ignored.iter().rev().map(|(message, _)| message.clone()).collect(),
         }
@@ -110,7 +114,7 @@ mod tests {
             &Event::Node(NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: Vec::new() }),
             Timestamp(5_000_000),
         );
-        let report = MdnsReport { interfaces: Vec::new(), announcements, ignored };
+        let report = MdnsReport { announcements, ignored, ..MdnsReport::default() };
         state.apply(&Event::Mdns(report), Timestamp(6_000_000));
         (state, peer)
     }

@@ -160,6 +160,7 @@ fn mdns_report() -> MdnsReport {
         unusable,
     };
     MdnsReport {
+        loopback: None,
         interfaces: vec![MdnsInterface {
             address: host(0),
             prefix: 24,

@@ -2,11 +2,13 @@
 //! routing table once identify shows that it is a server. A peer that does not support identify enters as soon as a
 //! connection has proved its ID.
 
+use std::net::Ipv4Addr;
+
 use super::{AnnouncedPeer, Mdns, MdnsEvent};
 use crate::{
     dht::{ChangeCause, Multiaddr, NodeEvent, PeerId, Via, plain_error_message},
     event::{Event, Warning},
-    node::{context::Context, peers::Peers, routing::Routing},
+    node::{context::Context, listeners::Listeners, peers::Peers, routing::Routing, transport},
 };
 
 impl Peers {
@@ -47,11 +49,17 @@ impl Peers {
         !self.announced_addresses(peer).is_empty()
     }
 
-    /// Passes the current listen addresses to mDNS, which includes them in its responses.
-    pub(in crate::node) fn update_mdns_addresses(&mut self, ctx: &Context) {
-        if let Some(mdns) = &mut self.mdns {
-            mdns.set_listen_addresses(ctx.swarm.listeners().cloned().collect());
-        }
+    /// Passes the current listen addresses to mDNS, and decides whether it uses loopback.
+    ///
+    /// A node that listens only on 127.0.0.1 stays out, because people build test networks by hand there.
+    pub(in crate::node) fn update_mdns(&mut self, ctx: &Context, listeners: &Listeners) {
+        let Some(mdns) = &mut self.mdns else { return };
+        let has_ip = |address: &Multiaddr, ip: Ipv4Addr| transport::ip_address(address) == Some(ip.into());
+        let listens_everywhere = ctx.config.listen.iter().any(|address| has_ip(address, Ipv4Addr::UNSPECIFIED));
+        let can_respond = ctx.swarm.listeners().any(|address| has_ip(address, Ipv4Addr::LOCALHOST));
+
+        mdns.set_listen_addresses(ctx.swarm.listeners().cloned().collect());
+        mdns.set_uses_loopback(listens_everywhere && can_respond && listeners.lacks_ipv4_network());
     }
 
     /// Emits the current mDNS state for a new observer.

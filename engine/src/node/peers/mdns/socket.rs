@@ -1,4 +1,5 @@
-//! The mDNS socket, which receives messages on every IPv4 interface and sends responses.
+//! The mDNS socket, which receives messages on every IPv4 interface and sends responses. On loopback, which libp2p-mdns
+//! skips, it also sends the queries.
 
 use std::{
     io,
@@ -9,17 +10,25 @@ use std::{
 use futures::StreamExt as _;
 use if_watch::{IfEvent, IpNet, Ipv4Net, tokio::IfWatcher};
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
-use tokio::{sync::mpsc, time::sleep};
+use tokio::{
+    sync::mpsc,
+    time::{Instant, sleep},
+};
 
-use super::packet::{self, Packet};
+use super::{
+    MIN_RESPONSE_INTERVAL,
+    packet::{self, Packet},
+};
 use crate::{
     dht::{Failure, plain_error_message},
     event::LOCAL_NETWORK_HINT,
+    node::{behaviour::MDNS_QUERY_INTERVAL, timing::sleep_until_some},
 };
 
 /// The mDNS multicast group (RFC 6762, section 3).
 const MULTICAST_GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
 const MDNS_PORT: u16 = 5353;
+const LOOPBACK: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::LOCALHOST, 8);
 /// The maximum size of a message in bytes (RFC 6762, section 17).
 const MAX_PACKET_SIZE: usize = 9_000;
 /// How long to wait after a receive error.
@@ -54,6 +63,8 @@ pub(super) enum SocketEvent {
 pub(super) struct SocketHandle {
     pub(super) event_rx: mpsc::Receiver<SocketEvent>,
     pub(super) response_tx: mpsc::Sender<Datagram>,
+    /// Starts and stops the use of loopback.
+    pub(super) loopback_tx: mpsc::UnboundedSender<bool>,
 }
 
 /// Opens the socket, and spawns a task that serves it.
@@ -62,9 +73,11 @@ pub(super) fn spawn() -> io::Result<SocketHandle> {
     let interface_watcher = IfWatcher::new()?;
     let (event_tx, event_rx) = mpsc::channel(EVENT_QUEUE_SIZE);
     let (response_tx, response_rx) = mpsc::channel(RESPONSE_QUEUE_SIZE);
+    let (loopback_tx, loopback_rx) = mpsc::unbounded_channel();
 
-    tokio::spawn(SocketTask { socket, interface_watcher, event_tx, response_rx }.run());
-    Ok(SocketHandle { event_rx, response_tx })
+    let task = SocketTask { socket, interface_watcher, event_tx, response_rx, loopback_rx, loopback_query: None };
+    tokio::spawn(task.run());
+    Ok(SocketHandle { event_rx, response_tx, loopback_tx })
 }
 
 /// Binds the mDNS port in a way that lets other mDNS programs use it too.
@@ -80,6 +93,9 @@ fn bind_shared() -> io::Result<tokio::net::UdpSocket> {
 
 async fn send(datagram: Datagram) -> io::Result<()> {
     let socket = tokio::net::UdpSocket::bind((datagram.interface, 0)).await?;
+    if datagram.interface.is_loopback() {
+        SockRef::from(&socket).set_multicast_if_v4(&datagram.interface)?;
+    }
     socket.send_to(&datagram.payload, (MULTICAST_GROUP, MDNS_PORT)).await?;
     Ok(())
 }
@@ -100,6 +116,16 @@ struct SocketTask {
     interface_watcher: IfWatcher,
     event_tx: mpsc::Sender<SocketEvent>,
     response_rx: mpsc::Receiver<Datagram>,
+    loopback_rx: mpsc::UnboundedReceiver<bool>,
+    /// The next query on loopback, or `None` while that interface is not used.
+    loopback_query: Option<ScheduledQuery>,
+}
+
+#[derive(Clone, Copy)]
+struct ScheduledQuery {
+    due: Instant,
+    /// The pause before the query after this one.
+    pause: Duration,
 }
 
 impl SocketTask {
@@ -119,7 +145,7 @@ impl SocketTask {
                 },
                 received = self.socket.recv_from(&mut buffer) => {
                     if let Ok((len, sender)) = received {
-                        parse_datagram(&buffer[..len], sender)
+                        self.parse_datagram(&buffer[..len], sender)
                     } else {
                         // An interface went down, and may come back.
                         sleep(RETRY_DELAY).await;
@@ -131,11 +157,16 @@ impl SocketTask {
                     let _ = send(response).await;
                     None
                 }
+                Some(is_used) = self.loopback_rx.recv() => if is_used { self.join_loopback() } else { Some(self.leave_loopback()) },
+                () = sleep_until_some(self.loopback_query.map(|query| query.due)) => {
+                    self.query_loopback().await;
+                    None
+                }
                 () = self.event_tx.closed() => return,
             };
 
             let permission_failure = match event {
-                Some(SocketEvent::InterfaceUp(network)) if cfg!(target_os = "macos") => {
+                Some(SocketEvent::InterfaceUp(network)) if cfg!(target_os = "macos") && network != LOOPBACK => {
                     check_local_network_permission(network).await
                 }
                 _ => None,
@@ -165,9 +196,37 @@ impl SocketTask {
             _ => SocketEvent::InterfaceUp(network),
         }
     }
-}
 
-fn parse_datagram(bytes: &[u8], sender: SocketAddr) -> Option<SocketEvent> {
-    let IpAddr::V4(sender) = sender.ip() else { return None };
-    packet::parse(bytes).map(|packet| SocketEvent::Packet(sender, packet))
+    /// Not every system has multicast on loopback, so a failure is not worth a warning.
+    fn join_loopback(&mut self) -> Option<SocketEvent> {
+        self.socket.join_multicast_v4(MULTICAST_GROUP, LOOPBACK.addr()).ok()?;
+        // A peer that has just responded skips the first query, so the second one follows as soon as it can respond.
+        self.loopback_query = Some(ScheduledQuery { due: Instant::now(), pause: MIN_RESPONSE_INTERVAL });
+        Some(SocketEvent::InterfaceUp(LOOPBACK))
+    }
+
+    fn leave_loopback(&mut self) -> SocketEvent {
+        let _ = self.socket.leave_multicast_v4(MULTICAST_GROUP, LOOPBACK.addr());
+        self.loopback_query = None;
+        SocketEvent::InterfaceDown(LOOPBACK.addr())
+    }
+
+    async fn query_loopback(&mut self) {
+        if let Some(query) = &mut self.loopback_query
+            && let Some(payload) = packet::encode_query()
+        {
+            query.due = Instant::now() + query.pause;
+            query.pause = MDNS_QUERY_INTERVAL.min(query.pause * 2);
+            let _ = send(Datagram { interface: LOOPBACK.addr(), payload }).await;
+        }
+    }
+
+    fn parse_datagram(&self, bytes: &[u8], sender: SocketAddr) -> Option<SocketEvent> {
+        let IpAddr::V4(sender) = sender.ip() else { return None };
+        // Linux delivers the messages of every interface on which any socket has joined the group.
+        if sender.is_loopback() && self.loopback_query.is_none() {
+            return None;
+        }
+        packet::parse(bytes).map(|packet| SocketEvent::Packet(sender, packet))
+    }
 }

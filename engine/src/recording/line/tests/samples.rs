@@ -133,6 +133,16 @@ fn last_events() -> Vec<Event> {
     let truth = GroundTruth { cut_off: vec![peer(2)], loss_percent: 10, ..GroundTruth::default() };
     events.push(Event::Truth { query: QUERY_ID, truth });
     events.push(Event::VersionsUnchecked { query: QUERY_ID, peers: vec![peer(2)] });
+
+    let loopback = MdnsInterface {
+        address: [127, 0, 0, 1].into(),
+        prefix: 8,
+        local_queries: 3,
+        remote_queries: 0,
+        own_responses: 2,
+        peer_responses: 1,
+    };
+    events.push(Event::Mdns(MdnsReport { loopback: Some(loopback), ..MdnsReport::default() }));
     events
 }
 
@@ -480,6 +490,7 @@ fn mdns_events() -> Vec<Event> {
     vec![
         Event::Mdns(MdnsReport::default()),
         Event::Mdns(MdnsReport {
+            loopback: None,
             interfaces: vec![MdnsInterface {
                 address: LOCAL_IP,
                 prefix: 24,

@@ -1,5 +1,7 @@
-//! Encodes responses for implementations that use libp2p-mdns before 0.34 (2021). They expect the announced name to be
-//! the peer ID in base32, and ignore the random names that libp2p-mdns uses today.
+//! Encodes the responses that libp2p-mdns does not send: those on loopback, and those for its versions before 0.34
+//! (2021). These expect the announced name to be the peer ID in base32, and ignore the random names of today.
+
+use std::net::Ipv4Addr;
 
 use data_encoding::BASE32_DNSCURVE;
 use hickory_proto::{
@@ -12,21 +14,26 @@ use hickory_proto::{
 use libp2p::multiaddr::Protocol;
 
 use super::packet::{ADDRESS_PREFIX, SERVICE_NAME};
-use crate::dht::{Multiaddr, PeerId};
+use crate::{
+    dht::{Multiaddr, PeerId},
+    node::transport,
+};
 
 /// The same TTL as libp2p-mdns uses.
 const TTL_SECS: u32 = 360;
 
-/// Encodes the response of a peer that listens on `addresses`.
+/// Encodes the response on `interface` of a peer that listens on `addresses`, or returns `None` if it has none to offer.
 ///
-/// Legacy implementations only support TCP, so this returns `None` if there is no TCP address.
-pub(super) fn encode_response<'a>(peer: &PeerId, addresses: impl Iterator<Item = &'a Multiaddr>) -> Option<Vec<u8>> {
+/// On a network, that is only TCP, because the old versions support nothing else.
+pub(super) fn encode(peer: &PeerId, addresses: &[Multiaddr], interface: Ipv4Addr) -> Option<Vec<u8>> {
     let service = Name::from_ascii(SERVICE_NAME).ok()?;
     let label = BASE32_DNSCURVE.encode(&peer.to_bytes());
     let peer_name = Name::from_ascii(format!("{label}.{SERVICE_NAME}")).ok()?;
 
     let txt_records: Vec<_> = addresses
-        .filter(|address| is_tcp(address))
+        .iter()
+        .filter(|address| transport::ip_address(address) == Some(interface.into()))
+        .filter(|address| interface.is_loopback() || is_tcp(address))
         .filter_map(|address| txt_record(&peer_name, peer, address))
         .collect();
     if txt_records.is_empty() {
@@ -71,13 +78,14 @@ mod tests {
         let peer = libp2p::identity::Keypair::generate_ed25519().public().to_peer_id();
         let addresses =
             ["/ip4/10.0.0.2/tcp/4001", "/ip4/10.0.0.2/udp/4001/quic-v1"].map(|text| text.parse().expect(text));
+        let interface = Ipv4Addr::new(10, 0, 0, 2);
 
-        let bytes = encode_response(&peer, addresses.iter()).expect("the peer has a TCP address");
+        let bytes = encode(&peer, &addresses, interface).expect("the peer has a TCP address");
         let (decoded_peer, texts) = decode_legacy_response(&bytes).expect("the response should be valid");
         assert_eq!(decoded_peer, peer);
         assert_eq!(texts.len(), 1);
         assert!(texts[0].contains(&format!("dnsaddr=/ip4/10.0.0.2/tcp/4001/p2p/{peer}")), "{texts:?}");
 
-        assert_eq!(encode_response(&peer, addresses[1..].iter()), None);
+        assert_eq!(encode(&peer, &addresses[1..], interface), None);
     }
 }

@@ -1,0 +1,117 @@
+//! Several terminals on a machine without a network.
+
+use super::{create_lan, laptop::Laptop, net::Lan, start_tui};
+use crate::common::terminal::Terminal;
+
+const OFFLINE_HINT: &str = "No IPv4 network is connected, so only terminals";
+const ONLY_QUIC: [&str; 2] = ["--listen", "/ip4/0.0.0.0/udp/0/quic-v1"];
+
+/// Creates one machine that has only loopback.
+fn machine_with_only_loopback() -> Option<Lan> {
+    let lan = create_lan(1)?;
+    lan.run_ip(1, &["link", "del", "lan"]);
+    Some(lan)
+}
+
+fn wait_for_peers(terminals: &[Terminal]) {
+    let peer_count = terminals.len() - 1;
+    for terminal in terminals {
+        terminal.wait_for(&format!("{peer_count} by mDNS"));
+        terminal.wait_for(&format!("Routing table · {peer_count} peer"));
+    }
+}
+
+/// Follows "Connect two nodes" of the README, with a third node that has these options.
+fn assert_three_nodes_share_values(lan: &Lan, options: &[&str]) {
+    let first = start_tui(lan, 1, &[]);
+    first.wait_for(OFFLINE_HINT);
+    let mut terminals = [first, start_tui(lan, 1, &[]), start_tui(lan, 1, options)];
+    wait_for_peers(&terminals);
+
+    let [first, others @ ..] = &mut terminals;
+    first.run("PUT foo bar", "acknowledged by 2 of 2 peers");
+    first.run("PUT_PROVIDER film", "told 2 peers");
+    for other in others {
+        other.run("GET foo", "get foo: bar (found here and at 2 peers)");
+        other.run("GET_PROVIDERS film", "providers film: 1 peer");
+    }
+}
+
+#[test]
+fn terminals_meet_with_only_loopback() {
+    let Some(lan) = machine_with_only_loopback() else { return };
+    assert_three_nodes_share_values(&lan, &[]);
+}
+
+#[test]
+fn terminals_meet_if_one_has_only_quic() {
+    let Some(lan) = machine_with_only_loopback() else { return };
+    assert_three_nodes_share_values(&lan, &ONLY_QUIC);
+}
+
+#[test]
+fn terminals_meet_if_the_interface_is_down() {
+    let Some(lan) = create_lan(1) else { return };
+    lan.unplug(1);
+    assert_three_nodes_share_values(&lan, &[]);
+}
+
+#[test]
+fn terminals_meet_if_an_address_has_no_carrier() {
+    let Some(lan) = create_lan(1) else { return };
+    lan.set_carrier(1, false);
+    assert_three_nodes_share_values(&lan, &ONLY_QUIC);
+}
+
+#[test]
+fn nodes_that_listen_on_an_address_without_carrier_meet() {
+    let Some(lan) = create_lan(1) else { return };
+    lan.set_carrier(1, false);
+    wait_for_peers(&[(); 2].map(|()| start_tui(&lan, 1, &["--listen", "/ip4/10.99.0.1/tcp/0"])));
+}
+
+#[test]
+fn nodes_on_127_0_0_1_or_without_mdns_stay_apart() {
+    let Some(lan) = machine_with_only_loopback() else { return };
+    let mut by_hand = Laptop::start(&lan, 1, &["--listen", "/ip4/127.0.0.1/tcp/0"]);
+    let mut isolated = Laptop::start(&lan, 1, &["--no-mdns"]);
+    by_hand.wait_for("listening");
+    isolated.wait_for("listening");
+
+    let mut terminals = [(); 2].map(|()| start_tui(&lan, 1, &[]));
+    wait_for_peers(&terminals);
+    terminals[0].run("put foo bar", "acknowledged by 1 of 1 peer");
+    by_hand.expect("get foo", "No peers to query. Start another node");
+    isolated.expect("get foo", "No peers to query. Connect to one");
+}
+
+#[test]
+fn loopback_is_used_only_while_the_network_is_gone() {
+    let Some(lan) = create_lan(2) else { return };
+    let first = start_tui(&lan, 1, &[]);
+    first.wait_for("No peers found yet");
+    lan.set_carrier(1, false);
+    first.wait_for(OFFLINE_HINT);
+    lan.set_carrier(1, true);
+    first.wait_for("No peers found yet");
+
+    let mut terminals = [first, start_tui(&lan, 1, &[]), start_tui(&lan, 2, &[]), start_tui(&lan, 2, &[])];
+    wait_for_peers(&terminals);
+    terminals[0].run("mdns", "10.99.0.1/24");
+    terminals[0].assert_hides("127.0.0.1/8");
+    lan.set_carrier(1, false);
+    terminals[0].wait_for("127.0.0.1/8");
+}
+
+#[test]
+fn peers_elsewhere_keep_their_slots_while_the_machine_is_offline() {
+    let Some(lan) = create_lan(2) else { return };
+    let mut terminals = [start_tui(&lan, 1, &[]), start_tui(&lan, 2, &[])];
+    wait_for_peers(&terminals);
+
+    lan.unplug(1);
+    terminals[0].wait_for("lan is down");
+    terminals[0].run("closest a", "✗ closest a");
+    let _neighbor = start_tui(&lan, 1, &[]);
+    terminals[0].wait_for("Routing table · 2 peers");
+}
