@@ -16,6 +16,7 @@ mod returned;
 mod warnings;
 
 pub(super) use connected_peer::{ConnectedPeer, ConnectionStatus, IdentifyInfo};
+pub(super) use connections::close_excess_idle_connections;
 pub(super) use dial::dial_failure_answer;
 #[cfg(feature = "fuzzing")]
 pub use mdns::fuzz_mdns_packet;
@@ -45,7 +46,7 @@ use crate::{
     format::Message,
 };
 use addresses::AddressBook;
-use connections::{Connections, close_excess_idle_connections};
+use connections::Connections;
 use kept_peers::{DialedPeers, release_peer};
 use liveness::LivenessTracker;
 use mdns::{Mdns, MdnsEvent};
@@ -153,7 +154,6 @@ impl Peers {
         self.remembered.on_connected(id);
         self.keep_if_wanted(ctx, peer);
         self.on_peer_responded(ctx, routing, peer);
-        close_excess_idle_connections(ctx);
 
         if is_first {
             let direction = if endpoint.is_dialer() { Direction::Out } else { Direction::In };

@@ -10,7 +10,7 @@ use std::{
 
 use crate::common::{
     pipe::read_pipe,
-    process::{KADSCOPE_BIN, RunToEnd as _, clean_command, wait_for_exit},
+    process::{KADSCOPE_BIN, RunToEnd as _, clean_command, stdout_text, wait_for_exit},
     report_skipped,
     tools::runs,
 };
@@ -80,6 +80,18 @@ fn assert_crawl_reaches_every_peer(node_count: &str, ulimit: &str, crawl: &str) 
 #[test]
 fn crawl_reaches_every_peer_under_low_file_limit() {
     assert_crawl_reaches_every_peer("70", "-n 64", "crawl");
+}
+
+/// The `put` overlaps the automatic bootstrap, and together they want more connections than there are files.
+#[test]
+fn simultaneous_lookups_wait_for_free_files() {
+    let network = DemoProcess::start("50");
+    let options = ["--no-mdns", "--mode", "client", "--listen", "/ip4/127.0.0.1/tcp/0", "--alpha", "20"];
+    let output = kadscope_with_ulimit("-n 32", &options)
+        .args(["--slow-after", "off", "--peer", &network.address, "-c", "put greeting hello"])
+        .run_to_end()
+        .expect("failed to start the process");
+    assert_eq!(stdout_text(&output), "ok: put greeting: acknowledged by 20 of 20 peers\n");
 }
 
 #[test]

@@ -132,13 +132,17 @@ impl Peers {
     }
 }
 
-/// Closes the oldest idle connections while connections use more than half of the open file limit.
-pub(super) fn close_excess_idle_connections(ctx: &mut Context) {
+/// Closes the oldest idle connections while connections and dials use more than half of the open file limit.
+///
+/// This runs after every event, because a dial may be waiting for the file of a connection that has just become idle.
+pub(in crate::node) fn close_excess_idle_connections(ctx: &mut Context) {
     if !ctx.config.policy.limits_connections {
         return;
     }
-    let established = ctx.swarm.network_info().connection_counters().num_established() as usize;
-    let excess = established.saturating_sub(open_files::connection_budget(2, usize::MAX));
+    let network = ctx.swarm.network_info();
+    let counters = network.connection_counters();
+    let in_use = (counters.num_established() + counters.num_pending_outgoing()) as usize;
+    let excess = in_use.saturating_sub(open_files::connection_budget(2, usize::MAX));
     if excess == 0 {
         return;
     }

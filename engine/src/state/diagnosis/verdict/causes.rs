@@ -2,10 +2,15 @@
 
 use std::time::Duration;
 
-use super::{append_sentence, failures::describe_undialable_peer, into_warning, no_peers::advise_on_joining};
+use super::{
+    append_sentence,
+    failures::{describe_local_fault, describe_undialable_peer},
+    into_warning,
+    no_peers::advise_on_joining,
+};
 use crate::{
     dht::{Kind, MAX_K, RegionPutSummary},
-    event::Verdict,
+    event::{Verdict, verdict::OutcomeCode},
     format::{Message, format_short_duration, inflect, pluralize},
     state::{Query, State, diagnosis::program::ExpiryReport, queries::lookup::LookupCounts},
 };
@@ -23,8 +28,10 @@ pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State)
         describe_expired_copy(query, state).map(Message::from)
     };
     let sybil_warning = state.density_from_query(query).and_then(|density| density.sybil_warning());
+    let names_local_fault = query.responses == 0 && verdict.code == OutcomeCode::OpenFiles;
 
     let text = &mut verdict.text;
+    append_sentence(text, describe_local_fault(query).filter(|_| !names_local_fault));
     append_sentence(text, describe_region_store(query));
     append_sentence(text, describe_stale_entries(query, state));
     append_sentence(text, main_cause);

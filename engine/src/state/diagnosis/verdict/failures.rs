@@ -1,13 +1,13 @@
 //! Summarizes the failed requests of a query, and explains why no peer responded.
 
-use std::{fmt::Write as _, iter};
+use std::{collections::HashMap, fmt::Write as _, iter};
 
 use super::{
     Explanation,
     no_peers::{self, timeout_suffix},
 };
 use crate::{
-    dht::Failure,
+    dht::{Failure, PeerId},
     event::verdict::OutcomeCode,
     format::{Message, format_peer_count, inflect, pluralize, to_clause},
     state::{
@@ -96,10 +96,10 @@ impl FailureSummary {
     }
 
     /// Returns a sentence to append that names the most frequent failure. The text is empty if no failure is known, or
-    /// if [`Self::format_reason`] covers it.
+    /// if [`Self::format_reason`] or [`describe_local_fault`] covers it.
     pub(super) fn cause_suffix(&self) -> String {
         let Some(failure) = &self.main_failure else { return String::new() };
-        if self.has_brief_cause() {
+        if self.has_brief_cause() || is_local_fault(failure) {
             return String::new();
         }
         let message = failure.to_string();
@@ -124,6 +124,21 @@ impl FailureSummary {
                 )
             )
     }
+}
+
+/// Returns whether a failure says nothing about the peer, because this node ran into one of its own limits.
+fn is_local_fault(failure: &Failure) -> bool {
+    matches!(failure, Failure::OpenFiles(_) | Failure::Denied)
+}
+
+/// Says how many peers a limit of this node has cost the query.
+pub(super) fn describe_local_fault(query: &Query) -> Option<String> {
+    let faults: HashMap<PeerId, &Failure> = query
+        .lookup_peers()
+        .filter_map(|peer| Some((peer.id, peer.failure.as_ref().filter(|failure| is_local_fault(failure))?)))
+        .collect();
+    let (fault, count) = rank_by_count(faults.values().map(|fault| (*fault, 1))).into_iter().next()?;
+    Some(format!("This node could not dial {}: {fault}", format_peer_count(count)))
 }
 
 /// Explains why no peer responded, and what to do about it.

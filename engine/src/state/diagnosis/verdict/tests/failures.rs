@@ -193,3 +193,17 @@ fn late_response_is_mentioned_but_does_not_count() {
     let scenario = start_get().find_value([1], "v").request(RpcKind::GetValue, [2]).finish();
     scenario.late_rpcs(RpcKind::GetValue, [2], &response).assert_success("get k: v (found at 1 peer)");
 }
+
+#[test]
+fn successful_query_names_the_local_fault_that_cost_it_peers() {
+    Scenario::new()
+        .start(Kind::Put, "k", 1..=5)
+        .fail_dial(RpcKind::FindNode, 3..=5, Failure::OpenFiles(64))
+        .respond(RpcKind::FindNode, 1..=2)
+        .respond(RpcKind::PutValue, 1..=2)
+        .finish()
+        .assert_success(
+            "put k: acknowledged by 2 of 2 peers. This node could not dial 3 peers: open file limit of 64 reached \
+             (`ulimit -n`); each connection uses one file",
+        );
+}
