@@ -78,6 +78,8 @@ pub enum Error {
     Data(#[from] data::Error),
     #[error(transparent)]
     Metrics(#[from] BindError),
+    #[error("cannot find an address that other machines can reach; specify one, such as --tcp=127.0.0.1")]
+    NoLocalAddress,
     #[error("cannot listen on {}: {}", (.0).display(), plain_error_message(.1))]
     BindSocket(PathBuf, io::Error),
     #[error("cannot write the log file {}: {}", (.0).display(), describe_io_error(.1))]

@@ -6,7 +6,7 @@ use libp2p::multiaddr::Protocol;
 
 use super::{
     Arguments, DEFAULT_NODE_COUNT, Demo, Inspect, Learn, Run, Subcommands,
-    options::{DemoOptions, Options, is_quic, local_ip},
+    options::{DemoOptions, Options, is_quic},
     peers::PeerList,
 };
 use kadscope_engine::{
@@ -93,10 +93,6 @@ impl Arguments {
         };
         let is_demo = self.demo_node_count().is_some();
 
-        let needs_local_ip = self.demo_options().is_some_and(|demo| demo.tcp == Some(None));
-        if needs_local_ip && local_ip().is_none() {
-            return Some("cannot find an address that other machines can reach; specify one with --tcp=ADDR");
-        }
         if inspect.is_some_and(|inspect| inspect.address.is_empty()) && options.network.is_none() {
             return Some(
                 "no network to inspect; pass a node's address (ADDR), a file of addresses (@FILE) or --network NAME",

@@ -334,7 +334,7 @@ impl Options {
         };
 
         if let Some(setup) = demo {
-            return Ok(session::Config::Demo(self.into_demo_config(keypair, setup)));
+            return Ok(session::Config::Demo(self.into_demo_config(keypair, setup)?));
         }
 
         let mut node = self.into_node_config(keypair);
@@ -378,7 +378,7 @@ impl Options {
         self.k.unwrap_or(MAX_K)
     }
 
-    fn into_demo_config(self, identity: Keypair, setup: DemoSetup) -> demo::Config {
+    fn into_demo_config(self, identity: Keypair, setup: DemoSetup) -> Result<demo::Config, Error> {
         let DemoSetup { node_count, options, default_latency } = setup;
 
         // Unlike a single node, a demo node has no default listen addresses.
@@ -398,13 +398,13 @@ impl Options {
             has_user_seed: options.seed.is_some(),
             join: options.join,
             latency: options.latency.unwrap_or(default_latency),
-            tcp_ip: options.tcp.and_then(|address| address.or_else(local_ip)),
+            tcp_ip: options.tcp.map(|address| address.or_else(local_ip).ok_or(Error::NoLocalAddress)).transpose()?,
             ..demo::Config::new(node_count, seed, node)
         };
         if options.plain {
             config.node.policy = node::Policy::PLAIN_DEMO;
         }
-        config
+        Ok(config)
     }
 
     fn into_node_config(self, identity: Keypair) -> node::Config {
@@ -503,7 +503,7 @@ pub(super) fn parse_static_addresses(addresses: &[&'static str]) -> Vec<Multiadd
 }
 
 /// Returns this machine's address as other machines on the local network see it, or `None` if it has none.
-pub(super) fn local_ip() -> Option<IpAddr> {
+fn local_ip() -> Option<IpAddr> {
     lan_address(default_route_ip())
 }
 

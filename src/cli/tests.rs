@@ -180,7 +180,7 @@ fn demo_network_can_be_started_again() {
     assert_eq!(rerun_command(&line), line, "an explicit seed is not changed");
 
     let without_digits = |line: &str| rerun_command(line).replace(char::is_numeric, "");
-    assert_eq!(without_digits("kadscope demo --record a.jsonl --tcp"), "kadscope demo --tcp --seed ");
+    assert_eq!(without_digits("kadscope demo --record a.jsonl --join"), "kadscope demo --join --seed ");
     assert_eq!(
         without_digits("kadscope demo --record=a.jsonl --protocol=/it's;kad"),
         r"kadscope demo '--protocol=/it'\''s;kad' --seed "
