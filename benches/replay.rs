@@ -95,7 +95,8 @@ fn measure_check(path: &Path) {
         json: false,
         quiet: true,
     };
-    let outcome = check::run(&config, io::stdout()).expect("failed to write to stdout");
+    let outcome =
+        check::run(&config, io::stdout(), kadscope::stderr::print_message).expect("failed to write to stdout");
     let check_time = start.elapsed();
     let added_mb = resident_memory_kb().saturating_sub(memory_before) / 1024;
 

@@ -15,7 +15,6 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::stderr;
 use file::FileChecker;
 use judgment::FileOutcome;
 use kadscope_engine::{
@@ -54,21 +53,21 @@ pub enum Outcome {
     NotChecked = 2,
 }
 
-/// Checks all files and prints the results to `out`.
+/// Checks all files and prints the results to `out`. Problems with the files themselves are passed to `warn`.
 ///
 /// If the reader closes `out` early, the remaining files are still checked, so that the outcome is correct.
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails for any other reason.
-pub fn run(config: &Config, out: impl Write) -> io::Result<Outcome> {
+pub fn run(config: &Config, out: impl Write, warn: fn(&str)) -> io::Result<Outcome> {
     let mut printer = Printer::new(config.clone(), out);
     let mut worst = FileOutcome::Passed;
 
     for path in &config.files {
         let outcome = match open_recording(path) {
-            Ok(entries) => FileChecker::new(config, &mut printer, path).run(entries)?,
+            Ok(entries) => FileChecker::new(config, &mut printer, path, warn).run(entries)?,
             Err(error) => {
-                warn(&display_name(path), &error.to_string());
+                warn(&format_warning(&display_name(path), &error.to_string()));
                 FileOutcome::NotChecked
             }
         };
@@ -85,8 +84,8 @@ fn display_name(path: &Path) -> String {
     if is_stdin(path) { "standard input".to_owned() } else { path.display().to_string() }
 }
 
-fn warn(file_name: &str, message: &str) {
-    stderr::print_message(&escape_unsafe_chars(&format!("{file_name}: {message}")));
+fn format_warning(file_name: &str, message: &str) -> String {
+    escape_unsafe_chars(&format!("{file_name}: {message}"))
 }
 
 fn open_recording(path: &Path) -> Result<impl Iterator<Item = StreamEntry>, OpenError> {

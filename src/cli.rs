@@ -36,7 +36,6 @@ use crate::{
     lifecycle::Error,
     metrics::{BindError, Listener},
     serve,
-    stderr::print_message,
 };
 pub use complete::complete;
 pub use config::ConfigLocation;
@@ -512,6 +511,12 @@ impl Arguments {
         }
     }
 
+    /// Returns a warning if the configuration file was named explicitly, but is empty.
+    pub fn config_warning(&self) -> Option<String> {
+        let path = self.config_file.empty_file.as_ref()?;
+        Some(format!("{} is empty; using the default settings", path.display()))
+    }
+
     /// Returns whether `--network` was passed without a name, which lists the known networks.
     fn lists_networks(&self) -> bool {
         self.options.network == Some(None)
@@ -551,10 +556,6 @@ impl Arguments {
         if self.lists_networks() {
             return Ok(Task::Print(networks::format_list(&self.config_file.networks)));
         }
-        if let Some(path) = &self.config_file.empty_file {
-            print_message(&format!("{} is empty; using the default settings", path.display()));
-        }
-
         let record =
             self.options.record.clone().map(|file| RecordingOptions { path: file, max_bytes: self.options.record_max });
         let metrics = self.bind_metrics()?;

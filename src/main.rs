@@ -87,6 +87,9 @@ fn prepare_process(arguments: &cli::Arguments) -> Result<(), Error> {
     if arguments.needs_terminal() {
         terminal::ensure_interactive()?;
     }
+    if let Some(warning) = arguments.config_warning() {
+        print_message(&warning);
+    }
     if let Some(path) = arguments.log_path() {
         init_logging(path)?;
     }
@@ -106,7 +109,7 @@ fn run_task(task: Task) -> Result<ExitReason, Error> {
         Task::Run(config) => runtime.block_on(headless::run(config)),
         Task::Compare(config) => runtime.block_on(compare::run(config)),
         Task::Serve(config) => runtime.block_on(serve::run(config)).map(ExitReason::ServiceStopped),
-        Task::Check(config) => check::run(&config, io::stdout())
+        Task::Check(config) => check::run(&config, io::stdout(), print_message)
             .map(ExitReason::Checked)
             .map_err(|error| Error::Stdout(plain_error_message(&error))),
         Task::Print(text) => lifecycle::print(&text).map(|()| ExitReason::Done),

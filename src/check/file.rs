@@ -7,11 +7,10 @@ use std::{
 };
 
 use super::{
-    Config, display_name, is_stdin,
+    Config, display_name, format_warning, is_stdin,
     judgment::{AppliedRules, CheckedLookup, FileOutcome, Judgment, Totals},
     lines::LookupLines,
     print::Printer,
-    warn,
 };
 use kadscope_engine::{
     dht::{Cause, Direction, NodeEvent, QueryId, Rpc, SessionInfo, Timestamp, truncate_chars},
@@ -31,6 +30,7 @@ const MAX_PENDING_COMMANDS: usize = 1_000;
 pub(super) struct FileChecker<'a, W> {
     config: &'a Config,
     printer: &'a mut Printer<W>,
+    warn: fn(&str),
     file_name: String,
     is_stdin: bool,
     replay: ReplayModel,
@@ -51,10 +51,11 @@ pub(super) struct FileChecker<'a, W> {
 }
 
 impl<'a, W: Write> FileChecker<'a, W> {
-    pub(super) fn new(config: &'a Config, printer: &'a mut Printer<W>, path: &Path) -> Self {
+    pub(super) fn new(config: &'a Config, printer: &'a mut Printer<W>, path: &Path, warn: fn(&str)) -> Self {
         Self {
             config,
             printer,
+            warn,
             file_name: display_name(path),
             is_stdin: is_stdin(path),
             replay: ReplayModel::with_rule_set(config.rules),
@@ -118,7 +119,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
     }
 
     fn warn(&self, message: &str) {
-        warn(&self.file_name, message);
+        (self.warn)(&format_warning(&self.file_name, message));
     }
 
     fn on_problem(&mut self, problem: &Problem) {

@@ -84,6 +84,12 @@ pub(crate) fn report_skipped(reason: &str) {
     let _ = writeln!(io::stderr(), "SKIPPED: {reason}");
 }
 
+/// Prints a line that the test runner shows only if the test fails.
+#[expect(clippy::print_stderr, reason = "only this macro is captured")]
+pub(crate) fn print_captured(line: &str) {
+    eprintln!("{line}");
+}
+
 /// Runs a command, and asserts that it has the expected status and that its result contains `expected`.
 pub(crate) async fn assert_command_result(network: &mut NodeHarness, line: &str, should_succeed: bool, expected: &str) {
     if should_succeed {

@@ -24,7 +24,7 @@ use serde_json::{Value, json};
 
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_starts_with},
-    file_not_found_message, fixed_peer_id,
+    file_not_found_message, fixed_peer_id, print_captured,
     process::{collect_output, kadscope, stderr_text, stdout_text},
 };
 
@@ -190,7 +190,7 @@ fn check_logs_with(logs: &[&str], configure: impl FnOnce(&mut Config)) -> CheckR
     let mut config = default_config(files);
     configure(&mut config);
     let mut output = Vec::new();
-    let outcome = check::run(&config, &mut output).expect("writing to a Vec cannot fail");
+    let outcome = check::run(&config, &mut output, print_captured).expect("writing to a Vec cannot fail");
 
     let output = String::from_utf8(output).expect("the output should be UTF-8");
     let dir_prefix = format!("{}{MAIN_SEPARATOR}", dir.path().display());
@@ -543,7 +543,8 @@ fn closed_output_does_not_change_the_outcome() {
     let path = dir.path().join("hand-in.jsonl");
     fs::write(&path, correct_put().finish() + &farthest_first_lookup().finish()).expect("failed to write the log");
 
-    let outcome = check::run(&default_config(vec![path]), ClosedPipe).expect("a closed pipe should not be an error");
+    let outcome = check::run(&default_config(vec![path]), ClosedPipe, print_captured)
+        .expect("a closed pipe should not be an error");
 
     assert_eq!(outcome, Outcome::Failed);
 }

@@ -3,7 +3,7 @@
 use std::{
     env,
     ffi::OsStr,
-    io::{self, Read},
+    io::{self, BufRead as _, BufReader, Read},
     iter,
     path::Path,
     process::{Child, Command, ExitStatus, Output, Stdio},
@@ -11,7 +11,7 @@ use std::{
 };
 
 use super::{
-    SESSION_TIMEOUT, TEST_TIMEOUT, temp_dir,
+    SESSION_TIMEOUT, TEST_TIMEOUT, print_captured, temp_dir,
     wait::{poll_for, time_out, wait_until},
 };
 
@@ -47,17 +47,32 @@ pub(crate) fn clean_command(program: impl AsRef<OsStr>) -> Command {
     let bin_dir = Path::new(KADSCOPE_BIN).parent().expect("the binary should be in a directory");
     let inherited_path = env::var_os("PATH").unwrap_or_default();
     let search_path = env::join_paths(iter::once(bin_dir.to_owned()).chain(env::split_paths(&inherited_path)));
+    let search_path = search_path.expect("the directory of the binary should be valid in PATH");
+    // To search a changed `PATH`, the standard library would fork this large process, which is slow.
+    let found = env::split_paths(&search_path).map(|dir| dir.join(program.as_ref())).find(|path| path.is_file());
 
-    let mut command = Command::new(program);
+    let mut command = Command::new(found.as_deref().map_or(program.as_ref(), Path::as_os_str));
     command
         .stdin(Stdio::null())
+        .stderr(captured_output())
         .env_clear()
         .envs(INHERITED_VARIABLES.into_iter().filter_map(|name| Some((name, env::var_os(name)?))))
-        .env("PATH", search_path.expect("the directory of the binary should be valid in PATH"))
+        .env("PATH", search_path)
         .env("TERM", "xterm-256color")
         .env("LC_ALL", "C.UTF-8");
     set_home(&mut command, temp_dir().path());
     command
+}
+
+/// Returns an output for a child process, which is shown only if the test fails.
+pub(crate) fn captured_output() -> Stdio {
+    let (reader, writer) = io::pipe().expect("failed to create a pipe");
+    thread::spawn(move || {
+        for line in BufReader::new(reader).split(b'\n').map_while(Result::ok) {
+            print_captured(&String::from_utf8_lossy(&line));
+        }
+    });
+    writer.into()
 }
 
 /// Sets the home directory of a [`clean_command`]. The XDG variables are unset, so their directories are inside it.
@@ -120,7 +135,7 @@ pub(crate) fn send_signal(pid: u32, name: &str) {
 
 /// Sends a signal to a process that may have exited. Returns whether it was delivered.
 pub(crate) fn try_send_signal(pid: u32, name: &str) -> bool {
-    let status = Command::new("kill").arg(format!("-{name}")).arg(pid.to_string()).status();
+    let status = Command::new("kill").arg(format!("-{name}")).arg(pid.to_string()).stderr(captured_output()).status();
     status.expect("failed to run kill").success()
 }
 

@@ -8,7 +8,10 @@ use super::{
     default_config,
     simulation::{Detection, Scenario},
 };
-use crate::common::process::{RunToEnd as _, command_args, kadscope};
+use crate::common::{
+    print_captured,
+    process::{RunToEnd as _, command_args, kadscope},
+};
 
 const SEED_COUNT: u64 = 20;
 /// A mistake may happen to have no effect in one file.
@@ -66,7 +69,8 @@ fn record_and_check(args: &str, setup_command: Option<&str>, lookup_count: usize
         .expect("failed to run kadscope");
 
     let mut output = Vec::new();
-    let outcome = check::run(&default_config(vec![recording]), &mut output).expect("writing to a Vec cannot fail");
+    let outcome = check::run(&default_config(vec![recording]), &mut output, print_captured)
+        .expect("writing to a Vec cannot fail");
     let output = String::from_utf8(output).expect("the output should be UTF-8");
     assert_eq!(outcome, Outcome::Passed, "{args}:\n{output}");
 
