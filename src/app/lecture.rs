@@ -53,8 +53,10 @@ use kadscope_engine::{
 /// A lesson mostly waits for the simulated latency, so several can play at once without slowing each other down.
 const CONCURRENT_LESSONS: usize = 5;
 const TICK_INTERVAL: Duration = Duration::from_millis(10);
-/// A step must stay complete for this many ticks, because demo nodes report their records with a short delay.
-const SETTLE_TICKS: u32 = 12;
+/// A step must stay complete for this many ticks, because a script may need a tick to react to an event.
+const SETTLE_TICKS: u32 = 2;
+/// The same after a command has ended, because demo nodes report their records with a short delay.
+const SETTLE_TICKS_AFTER_COMMAND: u32 = 12;
 /// A node reports its routing table at most twice per second, so a change can take this long to appear.
 const TABLE_REPORT_DELAY: Duration = Duration::from_millis(500);
 
@@ -211,6 +213,7 @@ async fn export_page(
         pending: HashMap::new(),
         downloads: Downloads::default(),
         selected_node: None,
+        settle_ticks: SETTLE_TICKS_AFTER_COMMAND,
     };
 
     let result = select! {
@@ -250,6 +253,8 @@ struct Presenter {
     downloads: Downloads,
     /// The node that `be` last selected.
     selected_node: Option<PeerId>,
+    /// For how many ticks the current step must stay complete.
+    settle_ticks: u32,
 }
 
 impl Presenter {
@@ -291,7 +296,7 @@ impl Presenter {
     ) -> Result<(), StepTimeout> {
         let start = Instant::now();
         let mut complete_ticks = 0;
-        while complete_ticks < SETTLE_TICKS {
+        while complete_ticks < self.settle_ticks {
             self.receive_updates().await;
             // A `wait` must not end before its step has been saved, however long that takes.
             if self.wait_position().is_none() {
@@ -306,6 +311,7 @@ impl Presenter {
                 complete_ticks = 0;
             }
         }
+        self.settle_ticks = SETTLE_TICKS;
         Ok(())
     }
 
@@ -338,6 +344,10 @@ impl Presenter {
                 }
                 Progress::Ended(ended) => {
                     self.pending.remove(&ended.command_id);
+                    // While a query is pending, the command that has ended is only one of its steps.
+                    if self.pending.is_empty() {
+                        self.settle_ticks = SETTLE_TICKS_AFTER_COMMAND;
+                    }
                     if let NoticeKind::CommandResult(CommandReply {
                         detail: Some(ReplyDetail::NodeSelected(index)),
                         ..
