@@ -183,7 +183,7 @@ mod slow {
             press_until(&mut replay, FORWARD, text);
         }
         wait_for_paused_query(&replay, "closest tea");
-        replay.assert_hides("▸n");
+        replay.assert_hides("▸ n");
         press_until(&mut replay, FORWARD, "The end.");
         replay.quit();
     }

@@ -1,6 +1,9 @@
 //! The tour, lessons and scripts: their card, their directives, and what they hide.
 
-use kadscope::{ui::action::Effect, view::Colors};
+use kadscope::{
+    ui::{action::Effect, lists::node_list::NodesView},
+    view::Colors,
+};
 use kadscope_engine::{command::ScriptVariable, dht::StoredRecord, replay::LinkState};
 
 use super::{
@@ -108,6 +111,25 @@ fn quiz_hides_its_answer_as_soon_as_it_appears() {
     let screen = world.after(Action::Tick).screen(80, 24);
     assert_shows(&screen, "How many?");
     assert_hides(&screen, "10 nodes");
+}
+
+#[test]
+fn quiz_about_hops_hides_the_route_of_a_running_query() {
+    let mut world = lookups::running().at_prompt().in_replay();
+    let map = |world: &World| world.clone().with_zoomed(Pane::Nodes).with_nodes_view(NodesView::Map).screen(160, 48);
+    assert_shows(&map(&world), "hop 1");
+
+    world.demo.caption.quiz = Some(ScriptVariable::Hops.word().to_owned());
+    assert_hides(&map(&world), "hop 1");
+}
+
+#[test]
+fn recorded_guess_hides_the_next_peers() {
+    let mut world = lookups::paused().at_prompt().in_replay();
+    assert_shows(&world.screen(120, 36), "▸ n");
+
+    world.demo.caption.guess = true;
+    assert_hides(&world.screen(120, 36), "▸ n");
 }
 
 #[test]
