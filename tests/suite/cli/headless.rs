@@ -227,7 +227,7 @@ fn recording_is_identical_to_json_output() {
          kill n5\nspawn\nrestart n5\nwait 300ms\nexpect b\nclosest n5\nbe n0\nbootstrap\n",
     );
 
-    let output = run_kadscope(&["--demo=16", "--seed=7", "--json", "--record", &recording, &script], &[]);
+    let output = run_kadscope(&["--demo=16", "--k=4", "--seed=7", "--json", "--record", &recording, &script], &[]);
 
     assert_eq!(stderr_text(&output), "");
     let printed = stdout_text(&output);
@@ -1005,7 +1005,7 @@ fn failed_query_points_out_lookalike_key() {
         "expect cafe\u{301}",
     ];
 
-    let results = result_lines(&run_kadscope(&["--demo=30", "--seed=7"], &commands));
+    let results = result_lines(&run_kadscope(&["--demo=30", "--k=4", "--seed=7"], &commands));
 
     let hint = "This node knows a lookalike key with é (U+00E9) instead of e (U+0065): 0x636166c3a9";
     for result in &results[1..5] {
@@ -1040,7 +1040,7 @@ fn shebang_line_provides_default_network_options() {
 
 #[test]
 fn switching_to_a_new_node_waits_until_it_has_joined() {
-    let output = run_kadscope(&["--demo=30", "--seed=7"], &["spawn 5", "be n34", "put a b", "records"]);
+    let output = run_kadscope(&["--demo=30", "--k=4", "--seed=7"], &["spawn 5", "be n34", "put a b", "records"]);
 
     assert_eq!(result_lines(&output)[1], "ok: switched to n34");
     assert_exit_code(&output, 0);

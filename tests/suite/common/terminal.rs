@@ -2,6 +2,7 @@
 
 use std::{
     io::{Read as _, Write},
+    mem,
     num::NonZeroU16,
     process::Command,
     sync::{Arc, Mutex, MutexGuard},
@@ -196,7 +197,12 @@ impl Terminal {
     /// Waits until `extract` finds something on the screen, and returns it.
     #[track_caller]
     pub(crate) fn wait_for_value<T>(&self, description: &str, extract: impl Fn(&str) -> Option<T>) -> T {
-        let Some(value) = poll_for(TEST_TIMEOUT, || extract(&self.contents())) else {
+        let mut seen_bytes = None;
+        let extract_if_changed = || {
+            let processed = Some(lock(&self.output).processed);
+            if mem::replace(&mut seen_bytes, processed) == processed { None } else { extract(&self.contents()) }
+        };
+        let Some(value) = poll_for(TEST_TIMEOUT, extract_if_changed) else {
             time_out(format!("waited for {description}:\n{}", self.contents()));
         };
         value

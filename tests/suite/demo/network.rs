@@ -28,6 +28,13 @@ fn demo_config(node_count: usize) -> demo::Config {
     demo::Config::new(node_count, 7, default_node_config())
 }
 
+/// Returns the configuration for a test that does not depend on k. Each query then needs far fewer handshakes.
+fn demo_config_with_small_k(node_count: usize) -> demo::Config {
+    let mut config = demo_config(node_count);
+    config.node.k = 4;
+    config
+}
+
 fn tcp_demo_config(node_count: usize) -> demo::Config {
     demo::Config { tcp_ip: Some([127, 0, 0, 1].into()), ..demo_config(node_count) }
 }
@@ -64,11 +71,11 @@ fn table_sizes(network: &NodeHarness) -> Vec<usize> {
     network.demo.borrow().nodes.iter().map(|node| node.table_size).collect()
 }
 
-/// Returns whether every node knows at least k = 20 peers.
 fn all_nodes_know_each_other(demo: &DemoNetwork) -> bool {
     demo.nodes.iter().all(|node| node.table_size == demo.nodes.len() - 1)
 }
 
+/// Returns whether every node knows at least k = 20 peers.
 fn all_nodes_know_k_peers(demo: &DemoNetwork) -> bool {
     demo.nodes.iter().all(|node| node.table_size >= 20)
 }
@@ -120,7 +127,7 @@ async fn invalid_demo_commands_fail_with_reason() {
 #[tokio::test(flavor = "multi_thread")]
 async fn switching_back_to_a_node_restores_its_state() {
     let Session { task, mut observed, mut demo, mut commands } =
-        common::start_session(session::Config::Demo(demo_config(60)));
+        common::start_session(session::Config::Demo(demo_config_with_small_k(60)));
     let resolve_peer = |name: &str| name.parse().map_or(NameMatch::None, NameMatch::One);
     let mut submit = |line: &str| {
         let command = parse(line, &resolve_peer).expect("the command should be valid");
@@ -287,14 +294,14 @@ async fn uncontacted_nodes_count_as_running() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn spawned_nodes_join_the_network() {
-    let mut network = NodeHarness::start_demo_with_config(demo_config(60)).await;
+    let mut network = NodeHarness::start_demo_with_config(demo_config_with_small_k(60)).await;
 
     assert_eq!(
         network.run_ok("spawn 2").await,
         "starting n60-n61, which join by bootstrapping at a rate of 50 per second"
     );
     network
-        .wait_for_demo(|demo| NodeIndex::range(60..62).all(|node_index| demo.nodes[node_index].table_size >= 20))
+        .wait_for_demo(|demo| NodeIndex::range(60..62).all(|node_index| demo.nodes[node_index].table_size >= 4))
         .await;
 
     network.run_ok("be n61").await;
@@ -303,10 +310,10 @@ async fn spawned_nodes_join_the_network() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn paused_node_joins_only_on_command() {
-    let mut network = NodeHarness::start_demo_with_config(demo_config(60)).await;
-    assert_starts_with(&network.run_ok("spawn --paused").await, "starting n60 without bootstrapping");
-    network.wait_for_demo(|demo| demo.nodes.len() == 61 && demo.nodes[NodeIndex(60)].table_size == 3).await;
-    network.select_node(NodeIndex(60)).await;
+    let mut network = NodeHarness::start_demo_with_config(demo_config(30)).await;
+    assert_starts_with(&network.run_ok("spawn --paused").await, "starting n30 without bootstrapping");
+    network.wait_for_demo(|demo| demo.nodes.len() == 31 && demo.nodes[NodeIndex(30)].table_size == 3).await;
+    network.select_node(NodeIndex(30)).await;
 
     // libp2p-kad would bootstrap after half a second.
     assert!(network.starts_no_query_for(Duration::from_secs(2)).await, "the node bootstrapped by itself");
@@ -358,7 +365,7 @@ async fn bootstrap_that_began_before_its_node_was_selected_is_listed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn network_forms_by_bootstrapping() {
-    let mut network = NodeHarness::start_demo_with_config(demo::Config { join: true, ..demo_config(12) }).await;
+    let mut network = NodeHarness::start_demo_with_config(demo::Config { join: true, ..demo_config(8) }).await;
 
     network.wait_for_demo(|demo| !demo.is_starting() && all_nodes_know_each_other(demo)).await;
 
@@ -393,8 +400,8 @@ async fn partitioned_node_finds_nothing_until_healed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn networks_with_same_seed_are_isolated_from_each_other() {
-    let mut first = NodeHarness::start_demo_with_config(demo_config(40)).await;
-    let mut second = NodeHarness::start_demo_with_config(demo_config(40)).await;
+    let mut first = NodeHarness::start_demo_with_config(demo_config_with_small_k(40)).await;
+    let mut second = NodeHarness::start_demo_with_config(demo_config_with_small_k(40)).await;
 
     first.run_ok("put secret x").await;
     second.assert_fails("get secret", "not found").await;
@@ -448,7 +455,7 @@ async fn holders_selector_uses_key_of_last_query() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn half_closest_and_far_selectors_pick_expected_nodes() {
-    let mut network = NodeHarness::start_demo_with_config(demo_config(60)).await;
+    let mut network = NodeHarness::start_demo_with_config(demo_config_with_small_k(60)).await;
     let local_peer = network.state.session.peer;
     let target = Position::from_preimage(b"greeting");
     network.run_ok("put greeting hello").await;
@@ -481,7 +488,7 @@ async fn half_closest_and_far_selectors_pick_expected_nodes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn churn_is_reproducible_and_keeps_node_count() {
     let stopped_by_churn = async || {
-        let mut network = NodeHarness::start_demo_with_config(demo_config(60)).await;
+        let mut network = NodeHarness::start_demo_with_config(demo_config_with_small_k(60)).await;
         network.run_ok("churn 600").await;
 
         let mut stopped = Vec::new();

@@ -271,7 +271,7 @@ async fn rpc_events_add_up_to_query_counts() {
 
 #[tokio::test]
 async fn largest_value_is_stored_and_larger_one_refused() {
-    let mut network = NodeHarness::demo(30, |_| {}).await;
+    let mut network = NodeHarness::demo(10, |config| config.k = 4).await;
 
     // Find the largest accepted size by bisection.
     let mut largest_accepted = 1;
@@ -288,7 +288,7 @@ async fn largest_value_is_stored_and_larger_one_refused() {
 
     let (ok, output) = network.run(&format!("put k {}", "x".repeat(largest_accepted))).await;
     assert!(ok, "{largest_accepted} bytes: {output}");
-    assert!(output.contains("acknowledged by 20 of 20"), "{largest_accepted} bytes: {output}");
+    assert!(output.contains("acknowledged by 4 of 4"), "{largest_accepted} bytes: {output}");
 
     let output = network.run_err(&format!("put other {}", "x".repeat(largest_accepted + 100))).await;
     assert!(output.contains("peers accept at most 16384"), "{output}");
@@ -440,7 +440,7 @@ async fn bootstrap_reports_final_routing_table_size() {
 
 #[tokio::test]
 async fn queued_bootstraps_run_once_each() {
-    let mut network = NodeHarness::demo(40, |_| {}).await;
+    let mut network = NodeHarness::demo(40, |config| config.k = 4).await;
     network.run("pause").await;
     network.submit("bootstrap").await;
     network.submit("bootstrap").await;

@@ -408,7 +408,10 @@ fn crawl_is_exported_and_replayed() {
 /// Crawl results belong to the whole network, so whichever node is selected sees the latest crawl.
 #[test]
 fn crawl_results_are_shared_between_demo_nodes() {
-    let output = run_kadscope(&["--demo", "30"], &["crawl", "be n5", "census", "kill n3", "crawl", "be n0", "census"]);
+    let output = run_kadscope(
+        &["--demo", "30", "--k", "4"],
+        &["crawl", "be n5", "census", "kill n3", "crawl", "be n0", "census"],
+    );
 
     let stdout = stdout_text(&output);
     assert!(output.status.success(), "{stdout}");

@@ -14,7 +14,7 @@ use crate::common::{
 
 #[tokio::test(flavor = "multi_thread")]
 async fn wait_fails_at_its_deadline_while_events_keep_arriving() {
-    let mut network = NodeHarness::demo(10, |_| {}).await;
+    let mut network = NodeHarness::demo(3, |_| {}).await;
     network.run_ok("churn 1200").await;
     let earlier_events = network.events.len();
     network.timeout = Duration::from_secs(3);

@@ -120,7 +120,7 @@ impl Reader {
                 ("toml", Some(name)) => self.assert_succeeds(&format!("kadscope run --config {name} --demo 2 -c id")),
                 ("kadscope", None) => {
                     fs::write(self.path("example.kad"), block.text()).expect("failed to write the script");
-                    self.assert_succeeds("kadscope run --demo 30 --seed 7 example.kad");
+                    self.assert_succeeds("kadscope run --demo 30 --k 4 --seed 7 example.kad");
                 }
                 _ => {}
             }

@@ -97,12 +97,12 @@ fn pasted_lines_run_one_by_one() {
 
 #[test]
 fn pasted_lines_about_same_key_run_one_after_another() {
-    let mut session = Terminal::start(&["demo", "30", "--expert", "--seed", "7", "--latency", "100ms"]);
+    let mut session = Terminal::start(&["demo", "30", "--k", "4", "--expert", "--seed", "7", "--latency", "100ms"]);
     session.wait_for("demo, 30 nodes");
     session.paste("# my homework\nput a b\n```\nkill holders:2:a\nget a\n");
     session.type_keys(&key::ENTER.repeat(3));
     session.wait_for_in_any_frame("`get a` will run after `kill holders:2:a` finishes");
-    session.wait_for("get a: b (found here and at 18 ");
+    session.wait_for("get a: b (found here and at 2 ");
     session.wait_until_hidden("will run after");
     session.type_line("# a note");
     session.quit();

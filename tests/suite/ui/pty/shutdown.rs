@@ -59,7 +59,7 @@ fn signals_and_closed_terminal_end_explorer_cleanly() {
 
 #[test]
 fn signals_and_closed_terminal_end_run_cleanly() {
-    assert_recording_is_always_complete(&["run", "--demo=12", "-c", "put a b", "-c", "wait 1h"], "acknowledged by");
+    assert_recording_is_always_complete(&["run", "--demo=4", "-c", "put a b", "-c", "wait 1h"], "acknowledged by");
 }
 
 #[test]

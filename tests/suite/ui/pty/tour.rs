@@ -41,7 +41,7 @@ fn start_tour(nodes: &str, seed: &str) -> Terminal {
     let session = Terminal::start_with_size(
         pty_size(36, 120),
         KADSCOPE_BIN,
-        &["demo", nodes, "--seed", seed, "--latency", "0"],
+        &["demo", nodes, "--k", "4", "--seed", seed, "--latency", "0"],
         &[],
     );
     session.wait_for(&format!("demo, {nodes} nodes"));
