@@ -20,6 +20,12 @@ const BASELINE_OFFSET: usize = 14;
 /// The space around the screen in a standalone image.
 const IMAGE_MARGIN: usize = 9;
 
+const BRAILLE_BLANK: u32 = 0x2800;
+/// Where the dots of a Braille character are in its cell, in the order of their bits.
+const BRAILLE_OFFSETS: [(usize, usize); 8] = [(2, 2), (2, 7), (2, 11), (7, 2), (7, 7), (7, 11), (2, 16), (7, 16)];
+/// Turns a line into one dot per cell. `assets/page.html` has the same for every path.
+const DOT_STROKE: &str = r#"stroke-width="3" stroke-linecap="round" stroke-dasharray="0 9""#;
+
 /// The class names that `assets/page.html` defines in place of colors. Each is one letter, because a page has thousands.
 const CLASSES: Palette = Palette {
     background: "v",
@@ -165,6 +171,19 @@ impl Run {
         }
     }
 
+    /// Returns the path of a run of Braille characters, which few fonts have. Each of their dots becomes a dashed line.
+    fn braille_path(&self, x: usize, y: usize) -> Option<String> {
+        let dots = u32::from(self.text.chars().next()?).checked_sub(BRAILLE_BLANK).filter(|dots| *dots <= 0xff)?;
+        let length = (self.width - 1) * CELL_WIDTH + 1;
+        let mut path = String::new();
+        for (bit, (dx, dy)) in BRAILLE_OFFSETS.into_iter().enumerate() {
+            if dots & (1 << bit) != 0 {
+                let _ = write!(path, "M{} {}h{length}", x + dx, y + dy);
+            }
+        }
+        Some(path)
+    }
+
     fn write(&self, svg: &mut String, palette: &Palette) {
         let x = IMAGE_MARGIN + self.column * CELL_WIDTH;
         let y = IMAGE_MARGIN + self.row * CELL_HEIGHT;
@@ -175,6 +194,11 @@ impl Run {
             fill = palette.background;
         }
         if self.text.trim().is_empty() {
+            return;
+        }
+
+        if let Some(dots) = self.braille_path(x, y) {
+            let _ = writeln!(svg, r#"<path d="{dots}" stroke="{fill}" {DOT_STROKE}/>"#);
             return;
         }
 
@@ -199,6 +223,10 @@ impl Run {
         if self.has(Modifier::REVERSED) {
             let _ = write!(svg, r#"<rect x={x} y={y} width={width} height={CELL_HEIGHT} class="{class}"/>"#);
             CLASSES.background.clone_into(&mut class);
+        }
+        if let Some(dots) = self.braille_path(x, y) {
+            let _ = write!(svg, r#"<path d="{dots}" class="{class}"/>"#);
+            return;
         }
         if self.has(Modifier::BOLD) {
             class.push(BOLD_CLASS);
@@ -279,6 +307,14 @@ mod tests {
         assert_has_text(&svg, "──", 36, 18);
         assert_has_text(&svg, "漢", 54, 18);
         assert_has_text(&svg, "x", 72, 9);
+    }
+
+    #[test]
+    fn braille_is_drawn_without_a_font() {
+        let svg = render_line("⣀⣀⡀", Style::new());
+        assert!(svg.contains(r#"<path d="M11 25h10M16 25h10""#), "{svg}");
+        assert!(svg.contains(r#"<path d="M29 25h1""#), "{svg}");
+        assert!(!svg.contains("<text"), "{svg}");
     }
 
     #[test]

@@ -139,7 +139,8 @@ impl Drawing {
         let mut html = format!("<div>{}</div><figcaption>", svg::render_inline(&self.buffer));
         for (glyph, meaning) in self.legend.entries() {
             let class = svg::color_class(glyph.style);
-            let glyph = svg::escape(&glyph.content);
+            // The figure draws Braille as dots, because few fonts have it.
+            let glyph = svg::escape(&glyph.content.replace('⣿', "::"));
             let _ = write!(html, "<span><b class=\"{class}\">{glyph}</b> {}</span> ", svg::escape(meaning));
         }
         html + "</figcaption>"
