@@ -61,6 +61,9 @@ use widgets::{
 const MIN_OVERLAY_HEIGHT: u16 = 7;
 /// A lower pane cannot show the peers that a step of a lookup queries.
 const MIN_PICTURE_HEIGHT: u16 = 10;
+/// The lines that few results exceed, without and with a script's caption above them.
+const LONG_NOTICE: u16 = 4;
+const LONG_NOTICE_BELOW_CAPTION: u16 = 2;
 
 /// Draws the whole screen.
 pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {
@@ -91,12 +94,14 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
         notice: notices::newest_height(scene, window.width.saturating_sub(4), window.height),
     };
     let enlarged_pane = picture::enlarged_pane(scene, window);
-    let areas = if enlarged_pane.is_some() && layout::shows_all_panes(window) {
-        let notice = notices::height_below_picture(scene, window.width.saturating_sub(2));
-        Areas::for_picture(window, Heights { notice, ..heights })
-    } else {
-        Areas::new(window, heights)
-    };
+    let is_picture = enlarged_pane.is_some() && layout::shows_all_panes(window);
+    let divide = |heights| if is_picture { Areas::for_picture(window, heights) } else { Areas::new(window, heights) };
+    let notice =
+        if is_picture { notices::height_below_picture(scene, window.width.saturating_sub(2)) } else { heights.notice };
+    let areas = divide(Heights { notice, ..heights });
+    let long_notice = if heights.card > 1 { LONG_NOTICE_BELOW_CAPTION } else { LONG_NOTICE };
+    canvas.borrowed_rows =
+        areas.body.height.saturating_sub(divide(Heights { notice: long_notice, ..heights }).body.height);
     let shows_all_panes = layout::shows_all_panes(window) && enlarged_pane.is_none();
 
     header::draw(canvas, areas.header, scene);

@@ -9,7 +9,7 @@ pub(super) mod stepping;
 use std::{mem, time::Duration};
 
 use super::{
-    Focus, Page, Script, Spotlight, Ui,
+    Focus, Page, Pane, Script, Spotlight, Ui,
     action::Effect,
     node_command_effect,
     script::{Prediction, QUERY_COOLDOWN, ScriptOrigin},
@@ -79,6 +79,12 @@ impl Ui {
             return None;
         }
         self.active_script()?.spotlight(state)
+    }
+
+    /// Returns the figure that takes the place of the lookup, unless the user is browsing the queries.
+    pub fn figure(&self, state: &State) -> Option<Spotlight> {
+        let is_browsing = !self.navigation.focus.is_at_prompt() && self.navigation.pane == Pane::Queries;
+        self.active_script()?.figure(state).filter(|_| !is_browsing)
     }
 
     /// Returns the query that the caption of the tour or a lesson describes, even if the user has run others since.

@@ -104,6 +104,8 @@ pub struct Script {
     pub(super) is_suspended: bool,
     /// Whether the user has typed a command since the current caption appeared.
     pub(super) is_exploring: bool,
+    /// Whether one of those commands has started a query.
+    has_user_query: bool,
     /// What is shown instead of the current cue, until the script advances.
     substitute_cue: Option<Cue>,
     /// The node that the captions are about, if the user has switched to another one.
@@ -314,6 +316,26 @@ impl Script {
         self.active_query.as_ref()?.query(state)
     }
 
+    /// Returns the figure of the current caption. Unlike the spotlight, it outlasts the user's commands, until one of
+    /// them starts a query.
+    pub(super) fn figure(&self, state: &State) -> Option<Spotlight> {
+        let spotlight = if self.is_suspended || self.is_exploring {
+            self.current_cue()?.spotlight.filter(|_| !self.has_user_query && self.active_query.is_none())
+        } else {
+            self.spotlight(state)
+        };
+        spotlight.filter(|spotlight| spotlight.is_figure())
+    }
+
+    /// Returns the record whose tree the current caption shows.
+    pub fn figure_record(&self, state: &State) -> Option<RecordTarget> {
+        match self.figure(state)? {
+            Spotlight::Keyspace => self.upcoming_record().or_else(|| self.last_record_target()),
+            Spotlight::Copies => self.current_record(),
+            _ => None,
+        }
+    }
+
     /// Returns the panes that the current caption refers to, or `None` if no pane should be dimmed.
     pub(super) fn spotlight(&self, state: &State) -> Option<Spotlight> {
         if self.is_suspended || self.is_exploring {
@@ -345,6 +367,7 @@ impl Script {
     /// Handles a command that the user typed. This stops dimming panes so that its result is readable, and suspends the
     /// tour or a lesson.
     pub(super) fn on_user_command(&mut self, command: &Command, state: &State, demo: &DemoNetwork) {
+        self.has_user_query = self.is_exploring && self.has_user_query || command.starts_query();
         self.is_exploring = true;
         let needs_caption =
             matches!(command, Command::Session(SessionCommand::Screen { .. } | SessionCommand::Guess { .. }));

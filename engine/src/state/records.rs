@@ -37,6 +37,8 @@ const MAX_RECORDS_WITH_LARGE_VALUES: usize = 2_048;
 const MAX_HISTORY_LEN: usize = 32;
 /// The number of arrivals, and of transfers, to retain per record.
 const MAX_ARRIVALS: usize = 8;
+/// The number of handovers to retain, for all records together.
+const MAX_HANDOVERS: usize = 1_000;
 /// Expiry times that differ by at most this much count as equal, because reports arrive with a small delay.
 const EXPIRY_TOLERANCE: Duration = Duration::from_millis(500);
 /// How long a record is highlighted after it arrives.
@@ -142,6 +144,14 @@ impl Transfer {
     }
 }
 
+/// A value that a peer has confirmed after this node sent it outside a query.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Handover {
+    key: Key,
+    pub peer: PeerId,
+    pub at: Timestamp,
+}
+
 /// A record that is no longer in the store.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RemovedRecord {
@@ -177,6 +187,8 @@ pub struct Records {
     pub removed: VecDeque<RemovedRecord>,
     /// The latest refused records, oldest first.
     pub refused: VecDeque<RefusedRecord>,
+    /// The latest values that this node has handed over, oldest first. A record's own list is too short for a classroom.
+    handovers: VecDeque<Handover>,
     /// The number of stored records beyond [`MAX_RECORDS`].
     pub unlisted_count: usize,
     pub schedule: ResendSchedule,
@@ -416,7 +428,18 @@ impl Records {
     }
 
     /// Adds a transfer to the history of a value. Returns whether the value is listed.
+    /// Returns the recent handovers of the value that is stored under `key` now, newest first.
+    pub fn recent_handovers(&self, key: &Key) -> impl Iterator<Item = &Handover> {
+        let record = self.find_value(key);
+        let is_current =
+            move |handover: &&Handover| record.is_some_and(|record| record.changed_at <= Some(handover.at));
+        self.handovers.iter().rev().filter(move |handover| handover.key == *key).filter(is_current)
+    }
+
     pub(super) fn add_transfer(&mut self, key: &Key, transfer: Transfer, now: Timestamp) -> bool {
+        if let Transfer::HandedTo(peer) = transfer {
+            push_bounded(&mut self.handovers, Handover { key: key.clone(), peer, at: now }, MAX_HANDOVERS);
+        }
         let id = self.ids.get(&RecordIdentity::new(key.clone(), None));
         let Some(record) = id.and_then(|id| self.by_id.get_mut(id)) else { return false };
         record.transfers.retain(|(_, earlier)| *earlier != transfer);

@@ -13,7 +13,7 @@ use crate::{
     ui::{Pane, Row, RowAnchor, Rows, Sort, Ui},
 };
 use kadscope_engine::{
-    dht::{Key, Kind, Position, QueryId, Timestamp},
+    dht::{Key, Kind, PeerId, Position, QueryId, Timestamp},
     event::{NodeIndex, RecordKind},
     state::{
         DemoNetwork, Queries, Query, State, crawl::Crawl, demo::DistanceOrder, filter::matches_filter,
@@ -109,18 +109,13 @@ pub struct SortTarget {
     pub key: Key,
     pub position: Position,
     pub kind: RecordKind,
-}
-
-impl From<&Query> for SortTarget {
-    fn from(query: &Query) -> Self {
-        let position = query.lookup().map_or_else(|| query.key.position(), |lookup| lookup.target);
-        Self { key: query.key.clone(), position, kind: RecordKind::for_query(query.kind) }
-    }
+    /// The peer that the key stands for. A search for a peer is not about any record.
+    pub peer: Option<PeerId>,
 }
 
 impl From<RecordTarget> for SortTarget {
     fn from(RecordTarget { kind, key }: RecordTarget) -> Self {
-        Self { position: key.position(), key, kind }
+        Self { position: key.position(), key, kind, peer: None }
     }
 }
 
@@ -160,11 +155,24 @@ impl NodeListState {
     /// It comes from the selected query, or else from the latest query that a command started, or else from the
     /// previously selected node. `None` means that nodes are compared to this node, for example while a bootstrap query
     /// is selected.
-    fn target(&self, selected: Option<QueryId>, queries: &Queries) -> Option<SortTarget> {
+    pub(in crate::ui) fn target(&self, selected: Option<QueryId>, queries: &Queries) -> Option<SortTarget> {
         let is_keyed_command = |query: &&Query| query.is_from_command() && query.kind != Kind::Bootstrap;
         let query = selected.and_then(|id| queries.get(id)).or_else(|| queries.iter().find(is_keyed_command));
         let Some(query) = query else { return self.target.clone() };
-        (query.kind != Kind::Bootstrap).then(|| query.into())
+        (query.kind != Kind::Bootstrap).then(|| self.target_of(query, queries))
+    }
+
+    /// A `closest` says nothing about the kind of record, so it keeps that of the last command about its key.
+    fn target_of(&self, query: &Query, queries: &Queries) -> SortTarget {
+        let is_closest = query.kind == Kind::Closest;
+        let earlier = queries.iter().find(|other| other.key == query.key && other.kind != Kind::Closest);
+        let kind = match (earlier, &self.target) {
+            (Some(earlier), _) if is_closest => RecordKind::for_query(earlier.kind),
+            (None, Some(previous)) if previous.key == query.key => previous.kind,
+            _ => RecordKind::for_query(query.kind),
+        };
+        let position = query.lookup().map_or_else(|| query.key.position(), |lookup| lookup.target);
+        SortTarget { key: query.key.clone(), position, kind, peer: query.target_peer.filter(|_| is_closest) }
     }
 }
 
@@ -176,9 +184,15 @@ impl Ui {
         is_shown.then_some(state.crawls.latest.as_deref())
     }
 
-    /// Returns the key that nodes are compared to, if any.
+    /// Returns the key that nodes are compared to, if any. While a script shows a key's tree, it is that key.
     pub fn sort_target(&self, state: &State) -> Option<SortTarget> {
-        self.navigation.nodes.target(self.selected_query(), &state.queries)
+        let in_figure = self.active_script().and_then(|script| script.figure_record(state));
+        let in_figure = in_figure.filter(|_| self.selected_query().is_none()).map(SortTarget::from);
+        in_figure.or_else(|| self.navigation.nodes.target(self.selected_query(), &state.queries))
+    }
+
+    pub fn target_of(&self, query: &Query, state: &State) -> SortTarget {
+        self.navigation.nodes.target_of(query, &state.queries)
     }
 
     /// Sorts the list of nodes by the next column, or reverses its order.

@@ -88,7 +88,7 @@ impl Ui {
 
     /// Moves the list of nodes back to its top, where the closest nodes are, when the map gets a new key.
     pub(in crate::ui) fn follow_key(&mut self, state: &State, demo: &DemoNetwork) {
-        let target = self.sort_target(state);
+        let target = self.navigation.nodes.target(self.selected_query(), &state.queries);
         let previous = self.navigation.nodes.target.as_ref().map(|previous| previous.position);
         let is_new = target.as_ref().is_some_and(|target| Some(target.position) != previous);
         self.navigation.nodes.target = target;

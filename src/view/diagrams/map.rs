@@ -1,17 +1,18 @@
 //! The map: the network as Kademlia's binary tree, around a key or a node.
 //!
 //! ```text
-//!   ╭─1─┴───0───╮
-//!   │       ╭─1─┴───0───╮
-//! •••••     │       ╭─0─┴─1─╮
-//! •••••    •••      │       │
-//! @ you    ● ■     ■ ■    ◆ key
-//! ─────     ╰─3 closest╯
-//!  1…      01…     000…
+//!   ╭1─┴───0───╮
+//!  11     ╭─1──┴────0────╮
+//! •••••   4        ╭─0──┴1─╮
+//! •••••  •●••   ╭1┴0╮      ╎
+//!               ■   ■      ╎
+//! @ you        n7  n13   ◆ key
+//!             ╰2 closest╯
 //! ```
 //!
-//! The trunk spells the bits of the center. At each bit, a branch leaves it with the nodes that first differ there, so a
-//! branch is a bucket, and right is closer.
+//! The trunk spells the bits of the center. At every fork, the half that matches the center's bit goes right, so the
+//! nodes stand in the order of their XOR distance. A *leaf* is one node with its name, and a *pile* a longer run of
+//! them. Around a node, each branch off the trunk is a bucket.
 //!
 //! `key` and `table` describe a scene as a `Tree`, and `layout` arranges that without looking at the scene.
 
@@ -57,8 +58,8 @@ pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Le
     }
 }
 
-/// Writes the sentence above a tree, with its explanation if that fits. Returns the area below it.
-fn draw_answer(canvas: &mut Canvas, area: Rect, scene: &Scene, answer: &Answer) -> Rect {
+/// Draws a tree below its sentence, which has its explanation if that fits. Returns the legend.
+fn draw_answer_and_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, answer: &Answer, tree: &Tree) -> Legend {
     let width = usize::from(area.width);
     let needs_two_lines = text::width(&answer.headline) > width && fits(split_top(area, 1).1);
     let height = if needs_two_lines || area.height >= MIN_HEIGHT_FOR_LONG_ANSWER { 2 } else { 1 };
@@ -73,14 +74,26 @@ fn draw_answer(canvas: &mut Canvas, area: Rect, scene: &Scene, answer: &Answer) 
     }
     let (top, rest) = split_top(area, to_u16(height));
     canvas.write_lines(top, lines);
-    rest
+    draw_figure(canvas, rest, scene, tree, least_height(canvas, area))
 }
 
 /// Draws a tree, and returns its legend.
 fn draw_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, tree: &Tree) -> Legend {
-    let figure = layout::arrange(tree, area.as_size(), scene.theme);
+    draw_figure(canvas, area, scene, tree, least_height(canvas, area))
+}
+
+/// Returns the rows of `area` that a tree can count on. One is set aside for a sentence even if there is none.
+fn least_height(canvas: &Canvas, area: Rect) -> u16 {
+    area.height.saturating_sub(canvas.borrowed_rows + 1)
+}
+
+fn draw_figure(canvas: &mut Canvas, area: Rect, scene: &Scene, tree: &Tree, least_height: u16) -> Legend {
+    let room = layout::Room { size: area.as_size(), least_height };
+    let figure = layout::arrange(tree, room, scene.theme);
     for piece in &figure.pieces {
-        canvas.print(area, area.x + to_u16(piece.x), area.y + to_u16(piece.y), &piece.line.spans);
+        let spans: Vec<Span> =
+            piece.line.iter().map(|span| Span::styled(&*span.content, piece.line.style.patch(span.style))).collect();
+        canvas.print(area, area.x + to_u16(piece.x), area.y + to_u16(piece.y), &spans);
     }
     for (target_area, target) in &figure.click_targets {
         let on_screen = Rect { x: area.x + target_area.x, y: area.y + target_area.y, ..*target_area };

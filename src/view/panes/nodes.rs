@@ -18,7 +18,7 @@ use crate::{
         Scene,
         diagrams::map,
         widgets::{
-            canvas::{Canvas, padded, split_left},
+            canvas::{Canvas, padded, split_left, to_u16},
             columns::{Column, Columns},
             frame::{self, Legend, Searched},
             line::{Part, part},
@@ -38,6 +38,8 @@ use kadscope_engine::{
 const MAX_KEY_WIDTH: usize = 24;
 /// From this width on, the list stands beside the map. It is the inside of a window of 120 columns.
 const MIN_WIDTH_FOR_BOTH: u16 = 118;
+/// The room for the state of a node, and for whether it holds the key.
+const MIN_LIST_WIDTH_AFTER_NAME: u16 = 24;
 /// The list has all of its columns at this width.
 const MAX_LIST_WIDTH: u16 = 86;
 
@@ -77,7 +79,9 @@ fn draw_map_and_list(
 ) -> (Legend, Overflow) {
     let wants_map = scene.ui.nodes_view() == NodesView::Map && map::fits(padded(area));
     if wants_map && area.width >= MIN_WIDTH_FOR_BOTH {
-        let (map_area, list_area) = split_left(area, area.width - (area.width / 3).min(MAX_LIST_WIDTH));
+        let min_list_width = to_u16(names::demo_name_width(scene).max(TAIL)) + MIN_LIST_WIDTH_AFTER_NAME;
+        let list_width = (area.width / 4).max(min_list_width).min(MAX_LIST_WIDTH);
+        let (map_area, list_area) = split_left(area, area.width - list_width);
         (map::draw_network(canvas, padded(map_area), scene), draw_list(canvas, list_area))
     } else if wants_map && frame::filter(scene, Pane::Nodes).is_none() {
         (map::draw_network(canvas, padded(area), scene), Overflow::default())
@@ -112,7 +116,7 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
         title.push(part(2, pluralize(guests, "guest"), theme.active));
     }
 
-    if let Some(target) = target
+    if let Some(target) = target.filter(|target| target.peer.is_none())
         && !scene.hides.holders
     {
         let expired = format_expired(scene, node_list, target);
@@ -141,6 +145,9 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
 /// Returns the part of the title that says what distances are measured from.
 fn center_part(scene: &Scene, priority: u8, target: Option<&SortTarget>) -> Part {
     match target {
+        Some(SortTarget { peer: Some(peer), .. }) => {
+            part(priority, format!("around {}", names::short(scene, peer)), scene.theme.mark)
+        }
         Some(target) => {
             let key = text::escape_key(&scene.state.key_label(&target.key), MAX_KEY_WIDTH);
             part(priority, format!("around “{key}”"), scene.theme.mark)

@@ -38,11 +38,13 @@ impl FrameInfo {
 pub(crate) struct Canvas<'a, 'b> {
     pub(crate) frame: &'a mut Frame<'b>,
     pub(crate) drawn: FrameInfo,
+    /// The rows of the panes that a longer caption or result would take away.
+    pub(crate) borrowed_rows: u16,
 }
 
 impl<'a, 'b> Canvas<'a, 'b> {
     pub(crate) fn new(frame: &'a mut Frame<'b>) -> Self {
-        Self { frame, drawn: FrameInfo::default() }
+        Self { frame, drawn: FrameInfo::default(), borrowed_rows: 0 }
     }
 
     pub(crate) fn render_widget(&mut self, widget: impl Widget, area: Rect) {

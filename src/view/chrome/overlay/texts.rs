@@ -1,15 +1,22 @@
 //! What the overlay says about each pane and page. The glossary has the remaining terms.
 
-use ratatui::style::Style;
+use ratatui::{layout::Rect, style::Style};
 
 use crate::{
-    ui::{LookupView, Page, Pane, Topic},
+    ui::{LookupView, Page, Pane, Topic, lists::node_list::NodesView},
     view::{
         Scene,
         diagrams::map,
+        panes::queries::idle::LessonFigure,
         widgets::{frame::Legend, page_writer::Answer},
     },
 };
+
+/// An area that has room for every figure.
+const ANY_AREA: Rect = Rect::new(0, 0, 80, 24);
+
+const PILES_NOTE: &str =
+    "A name stands for one node. Where names do not fit, nodes form a pile, with their number on top.";
 
 pub(super) struct Explanation {
     pub(super) title: &'static str,
@@ -27,17 +34,29 @@ pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
         Some(Page::Query(id)) => state.queries.get(*id),
         _ => ui.followed_query(state),
     };
+    let figure = LessonFigure::new(scene, ANY_AREA).filter(|_| ui.top_page().is_none());
     match topic {
         Topic::Screen if ui.pane().is_full_screen() || ui.is_zoomed() => explain(scene, Topic::Pane(ui.pane())),
-        Topic::Screen | Topic::Lookup | Topic::Pane(Pane::Queries) => match (query, ui.lookup_view()) {
-            (None, _) => bucket_map(scene),
-            (Some(_), LookupView::Timeline) => timeline(scene),
-            (Some(_), LookupView::QueryTable) if ui.top_page().is_none() => query_table(scene),
-            (Some(_), _) => lookup(scene),
+        Topic::Screen | Topic::Lookup | Topic::Pane(Pane::Queries) => match (figure, query, ui.lookup_view()) {
+            (_, Some(_), LookupView::QueryTable) if ui.top_page().is_none() => query_table(scene),
+            (Some(LessonFigure::Keyspace(_) | LessonFigure::Copies(_)), ..) => key_map(scene),
+            (Some(LessonFigure::Xor | LessonFigure::Bucket(_)), ..) => routing_table(scene),
+            (Some(LessonFigure::Countdown(_)), ..) => countdown(scene),
+            (Some(LessonFigure::Hops(_)), ..) => hops(),
+            (Some(LessonFigure::Map), ..) | (None, None, _) => bucket_map(scene),
+            (None, Some(_), LookupView::Timeline) => timeline(scene),
+            (None, Some(_), _) => lookup(scene),
         },
         Topic::Pane(Pane::Peers) => peers(scene),
+        Topic::Pane(Pane::Buckets) if ui.is_zoomed() && ui.open_bucket().is_none() => bucket_map(scene),
         Topic::Pane(Pane::Buckets) => routing_table(scene),
-        Topic::Pane(Pane::Nodes) if ui.visible_crawl(state, scene.demo).flatten().is_none() => network(scene),
+        Topic::Pane(Pane::Nodes) if ui.nodes_view() != NodesView::Crawl => {
+            if ui.sort_target(state).is_some() {
+                key_map(scene)
+            } else {
+                bucket_map(scene)
+            }
+        }
         Topic::Pane(Pane::Nodes) | Topic::Crawl => crawl(),
         Topic::Pane(Pane::Records) => records(scene),
         Topic::Pane(Pane::Requests) => requests(scene),
@@ -112,13 +131,17 @@ fn peer_glyphs(scene: &Scene) -> Legend {
 
 fn bucket_map(scene: &Scene) -> Explanation {
     Explanation {
-        title: "Reading the map",
+        title: "Reading the tree of your buckets",
         answer: Answer::new(
-            "Each branch is one bucket.",
-            "The trunk spells your hash. At each bit, a branch leaves it with the nodes that first differ there, so right is closer.",
+            "The trunk spells your hash, and each branch off it is one bucket.",
+            "At each fork, the nodes whose next bit matches yours go right, so right is closer to you.",
         ),
-        glyphs: peer_glyphs(scene).with("@", scene.theme.strong_accent, "your node"),
-        notes: &["One dot is one node.", "Once you run a query, its lookup appears here."],
+        glyphs: Legend::default()
+            .with("○", Style::new(), "in your table")
+            .with("●", scene.theme.good, "connected")
+            .with("•", scene.theme.quiet, "other node")
+            .merged(map::fault_legend(scene)),
+        notes: &[PILES_NOTE, "Outside a demo network, the tree has only the peers that your node knows."],
         keys: &[],
     }
 }
@@ -163,22 +186,47 @@ fn routing_table(scene: &Scene) -> Explanation {
     }
 }
 
-fn network(scene: &Scene) -> Explanation {
+fn key_map(scene: &Scene) -> Explanation {
     let theme = scene.theme;
     Explanation {
-        title: "Reading the network",
+        title: "Reading the tree of a key",
         answer: Answer::new(
-            "The trunk spells the hash of the last key, or else yours.",
-            "At each bit, a branch leaves it with the nodes that first differ there, so right is closer.",
+            "The trunk spells the key's hash, and right is closer to the key.",
+            "At each fork, the nodes whose next bit matches the key's go right. That sorts them by XOR distance.",
         ),
         glyphs: Legend::default()
-            .with("■", theme.mark, "holds the key")
-            .with("□", theme.active, "close, but no copy")
-            .with("×", theme.bad, "stopped")
+            .with("■", theme.mark, "has a copy")
+            .with("□", theme.mark, "close, without a copy")
+            .with("●", theme.good, "responded")
+            .with("○", Style::new(), "in your table")
             .merged(map::fault_legend(scene)),
         notes: &[
-            "Arrows trace the path of the lookup. Only a demo network can show the true state of every node. Elsewhere, type `crawl` to find more peers.",
+            PILES_NOTE,
+            "Only a demo network knows all nodes. Elsewhere, the tree has the known peers, and `crawl` finds more.",
         ],
+        keys: &[],
+    }
+}
+
+fn countdown(scene: &Scene) -> Explanation {
+    Explanation {
+        title: "Reading the copies",
+        answer: Answer::new("Each row is a node that has the value, or ought to.", "Rank 1 is the closest to the key."),
+        glyphs: Legend::default().with("━", scene.theme.active, "time until the copy expires"),
+        notes: &[],
+        keys: &[],
+    }
+}
+
+fn hops() -> Explanation {
+    Explanation {
+        title: "Reading the hops",
+        answer: Answer::new(
+            "Each row has the closest peer after one more hop.",
+            "The candidates are all nodes that share at least as many leading bits with the key.",
+        ),
+        glyphs: Legend::default(),
+        notes: &[],
         keys: &[],
     }
 }

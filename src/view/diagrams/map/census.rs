@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use super::{
     mark::Mark,
-    tree::{Center, MAX_NAMED_NODES, Node, Prominence, Tree},
+    tree::{Center, Node, Tree},
 };
 use crate::{
     ui::{ClickTarget, Pane, Row},
@@ -13,6 +13,7 @@ use crate::{
         widgets::{
             frame,
             names::{self, Label},
+            text,
         },
     },
 };
@@ -25,6 +26,11 @@ use kadscope_engine::{
         peers::MAX_FILTERED_PEERS,
     },
 };
+
+/// So many of the closest nodes are known one by one, which is more than any window has room for as leaves.
+const MIN_LISTED_NODES: usize = 48;
+/// The limit if the k closest are behind many faulty nodes. It keeps the cost of a frame bounded.
+const MAX_LISTED_NODES: usize = 512;
 
 /// Which nodes a map has, besides the marked ones.
 #[derive(Clone, Copy)]
@@ -74,6 +80,7 @@ pub(super) struct Census<'a> {
     /// The known peers that were counted. Walking all of a long list would slow every frame down.
     counted_peers: HashSet<Position>,
     closest_servers: BTreeMap<Distance, PeerId>,
+    closest_members: BTreeMap<Distance, PeerId>,
     /// The number of marked peers that the source does not have.
     added_count: usize,
 }
@@ -92,10 +99,11 @@ impl<'a> Census<'a> {
             scene,
             source,
             pane,
-            tree: Tree::new(center, position, state.session.k),
+            tree: Tree::new(center, position),
             own_side: own_index.map(|index| demo.nodes[index].partition),
             counted_peers: HashSet::new(),
             closest_servers: BTreeMap::new(),
+            closest_members: BTreeMap::new(),
             added_count: 0,
         };
         match source {
@@ -172,7 +180,7 @@ impl<'a> Census<'a> {
     /// Finds the counts and the closest peers in a single pass, because a crawl can have 100,000 peers.
     fn count_members(&mut self, members: impl Iterator<Item = Member<'a>>) {
         let mut closest_by_level: Vec<Option<Distance>> = vec![None; usize::from(KEY_BITS) + 1];
-        let mut boundary: Option<Distance> = None;
+        let k = self.scene.state.session.k;
         for member in members.filter(|member| *member.position != self.scene.state.position) {
             let distance = member.position.distance(&self.tree.position);
             let cpl = distance.leading_zeros();
@@ -186,12 +194,10 @@ impl<'a> Census<'a> {
             }
             if let Some(fault) = member.fault {
                 *level.tallies.entry(fault).or_default() += 1;
-            } else if !member.is_client && boundary.is_none_or(|boundary| distance < boundary) {
-                self.closest_servers.insert(distance, *member.peer);
-                if self.closest_servers.len() > self.tree.k {
-                    boundary = self.closest_servers.pop_last().map(|(distance, _)| distance);
-                }
+            } else if !member.is_client {
+                keep_closest(&mut self.closest_servers, k, distance, member.peer);
             }
+            keep_closest(&mut self.closest_members, MAX_LISTED_NODES + 1, distance, member.peer);
         }
     }
 
@@ -229,16 +235,15 @@ impl<'a> Census<'a> {
         }
     }
 
-    /// Takes a node out of its pile. A node keeps its first mark and its highest prominence.
+    /// Makes a node known by itself. A node keeps its first mark.
     ///
     /// The marks of a plain node and of an idle table entry yield to a fault that the source knows.
-    pub(super) fn mark(&mut self, peer: PeerId, mark: Mark, prominence: Prominence) {
+    pub(super) fn mark(&mut self, peer: PeerId, mark: Mark) {
         let scene = self.scene;
         let position = scene.state.peers.position(&peer);
         let Some(cpl) = self.level_of(&position) else { return };
         let distance = position.distance(&self.tree.position);
-        if let Some(node) = self.tree.nodes.get_mut(&distance) {
-            node.prominence = node.prominence.max(prominence);
+        if self.tree.nodes.contains_key(&distance) {
             return;
         }
 
@@ -252,27 +257,41 @@ impl<'a> Census<'a> {
         }
         let mark = match (mark, fault) {
             _ if is_this_node => Mark::ThisNode,
-            (Mark::Plain | Mark::InTable, Some(fault)) if fault != Mark::NotCrawled => fault,
+            _ if scene.hides.peer_counts => Mark::Plain,
+            (Mark::Plain, Some(fault)) => fault,
+            (Mark::InTable, Some(fault)) if fault != Mark::NotCrawled => fault,
             _ => mark,
         };
         let node = Node {
             mark,
             name: Label::short_or_you(scene, &peer),
-            prominence,
             is_selected: self.selected_peer() == Some(peer),
             on_click: (!is_this_node).then(|| select(self.pane, peer)),
         };
         self.tree.nodes.insert(distance, node);
     }
 
-    /// Replaces the dot of a node, unless the node has a mark or a fault. It cannot be marked afterward.
-    pub(super) fn tally(&mut self, peer: &PeerId, mark: Mark) {
-        let position = self.scene.state.peers.position(peer);
-        let distance = position.distance(&self.tree.position);
-        let is_plain = !self.tree.nodes.contains_key(&distance) && self.counted_fault(peer, &position).is_none();
-        if is_plain && self.is_counted(peer, &position) {
-            *self.tree.level_mut(distance.leading_zeros()).tallies.entry(mark).or_default() += 1;
+    /// Lists the closest nodes without a gap: enough for any window, and at least one more than the k closest.
+    fn list_closest(&mut self) {
+        let demo = self.scene.demo;
+        let center = self.tree.position;
+        let members = std::mem::take(&mut self.closest_members);
+        let in_demo =
+            matches!(self.source, Source::Demo).then(|| demo.by_distance(center, DistanceOrder::ClosestFirst, None));
+        let demo_nodes = in_demo.into_iter().flatten().map(|index| &demo.nodes[index]);
+        let candidates = demo_nodes.map(|node| (node.position.distance(&center), node.peer)).chain(members);
+
+        let mut last = None;
+        for (count, (distance, peer)) in candidates.enumerate() {
+            let is_past_closest = last > self.tree.closest.last().copied();
+            if count == MAX_LISTED_NODES || count >= MIN_LISTED_NODES && is_past_closest {
+                self.tree.listed_until = last;
+                return;
+            }
+            self.mark(peer, Mark::Plain);
+            last = Some(distance);
         }
+        self.tree.listed_until = self.tree.nodes.keys().next_back().copied();
     }
 
     fn selected_peer(&self) -> Option<PeerId> {
@@ -282,23 +301,28 @@ impl<'a> Census<'a> {
         }
     }
 
-    /// Marks the selected node and names the peers of a small network, and returns the tree.
-    pub(super) fn finish(mut self) -> Tree {
+    /// Returns the tree. `closest` are the k closest nodes to a key.
+    pub(super) fn finish(mut self, closest: &[PeerId]) -> Tree {
         let scene = self.scene;
         if let Some(peer) = self.selected_peer() {
-            self.mark(peer, Mark::Plain, Prominence::Transient);
+            self.mark(peer, Mark::Plain);
         }
-        if self.tree.node_count() <= MAX_NAMED_NODES && matches!(self.source, Source::KnownPeers) {
-            for peer in scene.state.peers.filter_candidates().filter(|peer| !peer.is_temporary()) {
-                self.mark(peer.id, Mark::Plain, Prominence::Named);
-            }
-        }
-
         self.tree.hides_counts = scene.hides.peer_counts;
+        if !self.tree.hides_counts {
+            let center = self.tree.position;
+            self.tree.closest = closest.iter().map(|peer| scene.state.peers.position(peer).distance(&center)).collect();
+        }
+        self.list_closest();
+
         self.tree.scope = self.format_scope();
+        self.tree.unit = match self.source {
+            Source::Demo => "nodes",
+            Source::Crawl(_) | Source::KnownPeers | Source::None => "known",
+        };
         let mut tree = self.tree;
         let has_demo_names = scene.demo.exists() && self.added_count == 0;
-        tree.name_width = names::demo_name_width(scene).max(if has_demo_names { 0 } else { TAIL });
+        tree.id_width = names::demo_name_width(scene).max(if has_demo_names { 0 } else { TAIL });
+        tree.id_width = tree.nodes.values().map(|node| text::width(&node.name.id)).fold(tree.id_width, usize::max);
         // Even a lone node has the first fork.
         tree.level_mut(0);
         tree
@@ -322,6 +346,16 @@ impl<'a> Census<'a> {
             Source::None => pluralize(peer_count, "returned peer"),
         };
         if has_key { format!("you and {peers}") } else { peers }
+    }
+}
+
+/// Adds a peer to the `limit` closest ones, if it is among them.
+fn keep_closest(closest: &mut BTreeMap<Distance, PeerId>, limit: usize, distance: Distance, peer: &PeerId) {
+    if closest.len() < limit || closest.last_key_value().is_some_and(|(farthest, _)| distance < *farthest) {
+        closest.insert(distance, *peer);
+        if closest.len() > limit {
+            closest.pop_last();
+        }
     }
 }
 

@@ -15,7 +15,12 @@ use kadscope_engine::{
     dht::{Key, Kind, PeerId, Timestamp},
     event::RecordKind,
     format::{inflect, pluralize},
-    state::{Query, demo::NodeRole, queries::lookup::PeerStage, records::RecordIdentity},
+    state::{
+        Query,
+        demo::NodeRole,
+        queries::lookup::PeerStage,
+        records::{Handover, RecordIdentity},
+    },
 };
 
 /// Keeps the cost of a frame bounded if a key is queried again and again.
@@ -112,8 +117,12 @@ impl<'a> Copies<'a> {
         queries.sort_by_key(|query| Reverse(query.id));
 
         let known = state.known_copies(key);
+        let mut handovers = state.records.recent_handovers(key).filter(|_| *kind == RecordKind::Value).peekable();
         for query in queries.into_iter().take(MAX_CONSULTED_QUERIES) {
             let seen_at = query.finished.unwrap_or(now);
+            while let Some(handover) = handovers.next_if(|handover| handover.at >= query.started) {
+                self.add_handover(handover);
+            }
             for (peer, holding) in sightings(self.scene, query) {
                 let has_expired =
                     *kind == RecordKind::Value && known.is_expired(&peer, now) && !known.is_expired(&peer, seen_at);
@@ -127,6 +136,10 @@ impl<'a> Copies<'a> {
             }
         }
 
+        for handover in handovers {
+            self.add_handover(handover);
+        }
+
         let provider = (*kind == RecordKind::Provider).then_some(state.session.peer);
         let own_record = state.records.find(&RecordIdentity::new(Key::new(key.bytes()), provider));
         if own_record.is_some_and(|record| !record.is_expired(now)) {
@@ -136,9 +149,16 @@ impl<'a> Copies<'a> {
         }
     }
 
+    fn add_handover(&mut self, handover: &Handover) {
+        self.holdings.entry(handover.peer).or_insert(Holding::Copy);
+        if self.evidence == Evidence::None {
+            self.evidence = Evidence::Seen(handover.at);
+        }
+    }
+
     fn closest_demo_nodes(&self) -> Vec<PeerId> {
         let Scene { state, demo, .. } = *self.scene;
-        let SortTarget { key, kind, position } = self.target;
+        let SortTarget { key, kind, position, .. } = self.target;
         let own_index = demo.index_at(&state.position);
         // A node sends its record to the k closest nodes other than itself.
         let is_sender = self.is_storing
@@ -155,6 +175,7 @@ impl<'a> Copies<'a> {
         let responders =
             query.into_iter().flat_map(Query::lookup_peers).filter(|peer| peer.stage == PeerStage::Responded);
         let mut peers: Vec<PeerId> = census.closest_servers().chain(responders.map(|peer| peer.id)).collect();
+        peers.extend(self.holdings.keys().filter(|peer| **peer != state.session.peer));
         peers.retain(|peer| census.fault(peer).is_none() && progress(peer) != Some(PeerStage::Failed));
         peers.sort_by_cached_key(|peer| state.peers.position(peer).distance(&self.target.position));
         peers.dedup();
@@ -252,10 +273,10 @@ impl<'a> Copies<'a> {
     pub(super) fn bracket(&self, closer_faults: &[Mark]) -> Bracket {
         let total = self.closest.len();
         let held = self.count_closest(|peer| self.has_copy(peer));
-        let subjects = [format!("{total} closest{}", self.qualifier(closer_faults)), format!("{total} closest")];
+        let subject = format!("{total} closest{}", self.qualifier(closer_faults));
         let unchecked = self.count_closest(|peer| !self.is_checked(peer));
         if held == 0 && (!self.is_expected() || unchecked > 0) {
-            return Bracket { subjects, outcome: None, is_warning: false };
+            return Bracket { subject, outcome: None, is_warning: false };
         }
 
         let verb = if self.evidence == Evidence::Complete { inflect(held, "has", "have") } else { "had" };
@@ -265,7 +286,7 @@ impl<'a> Copies<'a> {
             _ => held.to_string(),
         };
         Bracket {
-            subjects,
+            subject,
             outcome: Some(format!("{share} {verb} it")),
             is_warning: self.is_expected() && held + unchecked < total,
         }

@@ -1,15 +1,13 @@
 //! The map around a key: who holds it, who should, and how a lookup got there.
 
-use std::iter;
-
 use ratatui::layout::Rect;
 
 use super::{
     census::{Census, Source},
     copies::Copies,
-    draw_answer, draw_tree,
+    draw_answer_and_tree, draw_tree,
     mark::Mark,
-    tree::{Center, Prominence},
+    tree::{Bracket, Center, Tree},
 };
 use crate::{
     ui::lists::node_list::SortTarget,
@@ -20,7 +18,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Kind, PeerId},
+    dht::PeerId,
     state::{
         Query,
         demo::DistanceOrder,
@@ -42,7 +40,7 @@ pub(crate) struct KeyMap<'a> {
 
 impl<'a> KeyMap<'a> {
     pub(crate) fn for_query(scene: &'a Scene<'a>, query: &'a Query) -> Self {
-        Self { scene, target: SortTarget::from(query), query: Some(query), is_preview: false }
+        Self { scene, target: scene.ui.target_of(query, scene.state), query: Some(query), is_preview: false }
     }
 
     pub(crate) fn with_last_lookup(scene: &'a Scene<'a>, target: SortTarget) -> Self {
@@ -52,7 +50,7 @@ impl<'a> KeyMap<'a> {
         Self { scene, target, query, is_preview: false }
     }
 
-    /// Leaves out a lookup that has ended, which makes room for the names of the holders.
+    /// Leaves out a lookup that has ended, so that only the copies stand out.
     pub(crate) fn for_copies(scene: &'a Scene<'a>, target: SortTarget) -> Self {
         let map = Self::with_last_lookup(scene, target);
         Self { query: map.query.filter(|query| query.finished.is_none()), ..map }
@@ -75,46 +73,47 @@ impl<'a> KeyMap<'a> {
         let shown_query = if scene.hides.route { None } else { self.query };
         let requests = shown_query.map_or_else(Vec::new, |query| request_marks(scene, query));
 
-        census.mark(state.session.peer, Mark::ThisNode, Prominence::Marked);
+        census.mark(state.session.peer, Mark::ThisNode);
         let mut closer_faults = Vec::new();
         if !is_guessed {
             mark_copies(&mut census, &copies, &requests);
             closer_faults = self.mark_closer_faults(&mut census, copies.closest().last());
         }
         for (peer, mark) in requests {
-            census.mark(peer, census.fault(&peer).unwrap_or(mark), Prominence::Transient);
+            census.mark(peer, census.fault(&peer).unwrap_or(mark));
         }
         if self.is_preview {
             for entry in state.buckets.iter().flat_map(|bucket| &bucket.entries) {
-                census.tally(&entry.peer, Mark::InTable);
+                census.mark(entry.peer, Mark::InTable);
             }
         }
         let hops = shown_query.map_or_else(Vec::new, |query| lookup::highlighted_path(scene, query));
         for peer in &hops {
-            census.mark(*peer, Mark::Plain, Prominence::Transient);
+            census.mark(*peer, Mark::Plain);
         }
 
-        let mut tree = census.finish();
+        let mut tree = census.finish(copies.closest());
         tree.own_copy = copies.own_mark();
-        tree.bracket = Some(copies.bracket(&closer_faults));
+        tree.hides_names = is_guessed;
+        if !is_guessed && !tree.hides_counts {
+            add_bracket(&mut tree, copies.bracket(&closer_faults), state.session.k);
+        }
         if self.is_preview || tree.hides_counts {
             return draw_tree(canvas, area, scene, &tree);
         }
         if self.query.is_some() {
-            let path = iter::once(&state.session.peer).chain(&hops);
-            tree.path = Some(path.map(|peer| state.peers.position(peer).distance(&tree.position)).collect());
+            tree.route = Some(hops.iter().map(|peer| state.peers.position(peer).distance(&tree.position)).collect());
         }
-        let answer = if self.query.is_some_and(|query| query.kind == Kind::Closest && query.target_peer.is_some()) {
+        let answer = if self.target.peer.is_some() {
             Answer::new(format!("The network around the peer {name}."), "")
         } else {
             copies.answer(&name, &closer_faults)
         };
-        let rest = draw_answer(canvas, area, scene, &answer);
-        draw_tree(canvas, rest, scene, &tree)
+        draw_answer_and_tree(canvas, area, scene, &answer, &tree)
     }
 
     fn format_key(&self) -> String {
-        let label = match self.query.and_then(|query| query.target_peer) {
+        let label = match self.target.peer {
             Some(peer) => names::short(self.scene, &peer),
             None => self.scene.state.key_label(&self.target.key),
         };
@@ -129,7 +128,7 @@ impl<'a> KeyMap<'a> {
         let mut faults = Vec::new();
         for node in closer.take(MAX_MARKS_PER_KIND) {
             if let Some(fault) = Mark::for_demo_fault(node, None) {
-                census.mark(node.peer, fault, Prominence::Named);
+                census.mark(node.peer, fault);
                 faults.push(fault);
             }
         }
@@ -137,10 +136,22 @@ impl<'a> KeyMap<'a> {
     }
 }
 
+/// Adds the bracket, unless it would span all peers. Every other node inside it gets a mark that sets it apart.
+fn add_bracket(tree: &mut Tree, bracket: Bracket, k: usize) {
+    let Some((nearest, farthest)) = tree.closest.first().zip(tree.closest.last()) else { return };
+    if tree.node_count() <= k + 1 {
+        return;
+    }
+    for (_, node) in tree.nodes.range_mut(nearest..=farthest).filter(|(_, node)| node.mark == Mark::Plain) {
+        node.mark = Mark::NoServer;
+    }
+    tree.bracket = Some(bracket);
+}
+
 /// Marks the holders and the closest nodes. Until a copy is expected, the latter show the progress of the lookup.
 fn mark_copies(census: &mut Census, copies: &Copies, requests: &[(PeerId, Mark)]) {
     for (peer, mark) in copies.holder_marks().take(MAX_MARKS_PER_KIND) {
-        census.mark(peer, mark, Prominence::Named);
+        census.mark(peer, mark);
     }
     for peer in copies.closest() {
         let request = requests.iter().find(|(other, _)| other == peer).map(|(_, mark)| *mark);
@@ -148,7 +159,7 @@ fn mark_copies(census: &mut Census, copies: &Copies, requests: &[(PeerId, Mark)]
             (Mark::Closest, Some(mark)) | (_, Some(mark @ (Mark::Next | Mark::Waiting))) => mark,
             (vacancy, _) => vacancy,
         };
-        census.mark(*peer, census.fault(peer).unwrap_or(mark), Prominence::Closest);
+        census.mark(*peer, census.fault(peer).unwrap_or(mark));
     }
 }
 

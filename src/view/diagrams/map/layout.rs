@@ -1,14 +1,15 @@
-//! Arranges a tree in an area. The result depends only on the tree, the size and the theme.
+//! Arranges a tree in an area. The result depends only on the tree, the room and the theme.
+//!
+//! `columns` divides the nodes into runs, `grid` places those, and the other modules draw one part each.
 
-mod branches;
+mod columns;
 mod figure;
-mod foot;
+mod forks;
 mod grid;
 mod labels;
-mod names;
+mod leaf;
 mod pile;
 mod scale;
-mod trunk;
 
 use ratatui::layout::Size;
 
@@ -16,50 +17,55 @@ use super::{
     mark::{self, Mark},
     tree::Tree,
 };
-use crate::view::{Charset, Theme, widgets::frame::Legend};
+use crate::view::{Theme, widgets::frame::Legend};
+use columns::Shape;
 use figure::Figure;
 use grid::Grid;
 use scale::Scale;
 
-/// The room for two branches with one line of labels.
+/// The room for two piles beside the center.
 pub(super) const MIN_SIZE: Size = Size::new(24, 6);
 
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Room {
+    pub(super) size: Size,
+    /// The height that remains when captions and results are long. The columns fit into that, so they stay in place.
+    pub(super) least_height: u16,
+}
+
 /// Returns the figure of a tree, which is empty below [`MIN_SIZE`].
-pub(super) fn arrange(tree: &Tree, size: Size, theme: &Theme) -> Figure {
+pub(super) fn arrange(tree: &Tree, room: Room, theme: &Theme) -> Figure {
     let mut figure = Figure::default();
-    if size.width < MIN_SIZE.width || size.height < MIN_SIZE.height {
+    if room.size.width < MIN_SIZE.width || room.size.height < MIN_SIZE.height {
         return figure;
     }
 
-    let grid = Grid::new(tree, size, theme);
-    for (index, top) in pile::draw_all(&mut figure, &grid).into_iter().enumerate() {
-        trunk::draw_fork(&mut figure, &grid, index, top);
+    let grid = Grid::new(tree, room, theme);
+    let bracket = labels::plan_bracket(&grid);
+    let mut tops = Vec::new();
+    for (index, column) in grid.columns.iter().enumerate() {
+        tops.push(match column.shape {
+            Shape::Pile => pile::draw(&mut figure, &grid, index, labels::note_rows(&grid, index, bracket.as_ref())),
+            Shape::Leaf | Shape::Empty | Shape::Center => leaf::draw(&mut figure, &grid, index),
+        });
     }
-    trunk::draw_center(&mut figure, &grid);
-    labels::draw(&mut figure, &grid);
-    if !tree.hides_counts {
-        names::draw(&mut figure, &grid);
-    }
+    forks::draw(&mut figure, &grid, &tops);
+    labels::draw(&mut figure, &grid, bracket);
     figure.legend = legend(&figure, &grid);
     figure
 }
 
 fn legend(figure: &Figure, grid: &Grid) -> Legend {
     let theme = grid.theme;
-    let marks: Vec<Mark> = figure.marks.iter().copied().filter(|mark| *mark != Mark::Plain).collect();
+    let marks: Vec<Mark> = figure.marks.iter().copied().collect();
     let mut legend = mark::legend(&marks, theme);
-    let bar = if theme.charset == Charset::Unicode { "▆" } else { pile::PLAIN_BAR };
     match grid.scale {
-        _ if !figure.marks.contains(&Mark::Plain) => {}
-        Scale::Dots { .. } => legend.push_either("•", theme.quiet, Mark::Plain.meanings()),
+        Scale::Glyphs { .. } => {}
         Scale::Braille { .. } => legend.push_either("⣿", theme.quiet, ["one dot per node", "nodes"]),
-        Scale::Bars { is_logarithmic: false, .. } => legend.push(bar, theme.frame, "nodes"),
-        Scale::Bars { is_logarithmic: true, .. } => {
-            legend.push_either(bar, theme.frame, ["nodes, on a log scale", "log scale"]);
-        }
+        Scale::Bars { .. } => legend.push(scale::bar_glyph(theme), theme.frame, "nodes"),
     }
-    if figure.has_arrows {
-        legend.push_either("─▶", theme.accent, ["led to (you queried each)", "you queried each"]);
+    if grid.tree.is_around_key() {
+        legend.push_either("◆", theme.mark, ["the key's place, not a node", "key, not a node"]);
     }
     legend
 }

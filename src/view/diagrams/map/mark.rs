@@ -39,6 +39,8 @@ pub(super) enum Mark {
     InRemoteTable,
     Connected,
     NotCrawled,
+    /// A node among the k closest that cannot store records, such as a client.
+    NoServer,
     Plain,
 }
 
@@ -86,7 +88,7 @@ impl Mark {
             Self::CutOff => "◌",
             Self::Responded | Self::Connected => "●",
             Self::InTable | Self::InRemoteTable => "○",
-            Self::NotCrawled => "·",
+            Self::NotCrawled | Self::NoServer => "·",
             Self::Plain => "•",
         }
     }
@@ -106,7 +108,7 @@ impl Mark {
             | Self::Liar => theme.bad,
             Self::Responded | Self::Connected => theme.good,
             Self::InTable | Self::InRemoteTable => Style::new(),
-            Self::Left | Self::NotCrawled | Self::Plain => theme.quiet,
+            Self::Left | Self::NotCrawled | Self::NoServer | Self::Plain => theme.quiet,
         }
     }
 
@@ -141,7 +143,20 @@ impl Mark {
             Self::InRemoteTable => ["in its table"; 2],
             Self::Connected => ["connected"; 2],
             Self::NotCrawled => ["not queried"; 2],
+            Self::NoServer => ["not a server"; 2],
             Self::Plain => ["other node", "others"],
+        }
+    }
+
+    /// Returns the word that follows the number of such nodes below a pile.
+    pub(super) fn tally_word(self) -> &'static str {
+        match self {
+            Self::Stopped => "down",
+            Self::InTable | Self::InRemoteTable => "known",
+            Self::Holder | Self::ProviderHolder => "have it",
+            Self::Sybil => "sybils",
+            Self::Liar => "liars",
+            _ => self.meanings()[1],
         }
     }
 }
@@ -149,7 +164,7 @@ impl Mark {
 /// Explains some marks. Those that share a glyph share an entry.
 pub(super) fn legend(marks: &[Mark], theme: &Theme) -> Legend {
     let mut legend = Legend::default();
-    for mark in marks {
+    for mark in marks.iter().filter(|mark| **mark != Mark::ThisNode) {
         let [long, short] = [0, 1].map(|length| {
             let alike = marks.iter().filter(|other| other.glyph() == mark.glyph());
             let mut meanings: Vec<&str> = alike.map(|other| other.meanings()[length]).collect();

@@ -4,9 +4,9 @@ use ratatui::layout::Rect;
 
 use super::{
     census::{Census, Source},
-    draw_answer, draw_tree,
+    draw_answer_and_tree, draw_tree,
     mark::Mark,
-    tree::{Center, MAX_NAMED_NODES, Prominence, Tree},
+    tree::{Center, Tree},
 };
 use crate::{
     ui::{ClickTarget, Pane, Row},
@@ -16,13 +16,10 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{KEY_BITS, PeerId, Position},
+    dht::{PeerId, Position},
     format::pluralize,
     state::{Buckets, PeerStatus},
 };
-
-/// The names of a larger bucket would not fit below its branch.
-const MAX_NAMED_BUCKET_SIZE: usize = 5;
 
 /// Draws the map of this node's routing table, and returns its legend. A click on a peer selects it in `pane`.
 pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) -> Legend {
@@ -30,7 +27,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
     let source = if demo.exists() { Source::Demo } else { Source::KnownPeers };
     let mut tree = own_tree(scene, source, pane);
     if pane == Pane::Buckets {
-        tree.selected_level = ui.selected_bucket(state).map(usize::from);
+        tree.selected_level = ui.selected_bucket(state);
         for (cpl, level) in (0..state.buckets.depth()).zip(&mut tree.levels) {
             level.on_branch_click = Some(ClickTarget::Row(pane, Row::Bucket(cpl), None));
         }
@@ -42,8 +39,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
 pub(super) fn draw_in_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let source = Source::widest(scene);
     let tree = own_tree(scene, source, source.pane());
-    let rest = draw_answer(canvas, area, scene, &answer(scene, &tree));
-    draw_tree(canvas, rest, scene, &tree)
+    draw_answer_and_tree(canvas, area, scene, &answer(scene, &tree), &tree)
 }
 
 /// Draws the map of the routing table that another peer returned, and returns its legend.
@@ -68,23 +64,13 @@ fn own_tree(scene: &Scene, source: Source, pane: Pane) -> Tree {
 /// Marks the entries of a table. Those that are neither connected nor faulty get the `idle` mark.
 fn add_entries(scene: &Scene, mut census: Census, buckets: &Buckets, idle: Mark) -> Tree {
     let state = scene.state;
-    let has_names = state.session.k <= MAX_NAMED_BUCKET_SIZE || buckets.entry_count() < MAX_NAMED_NODES;
-    let prominence = if has_names { Prominence::Named } else { Prominence::Marked };
     for entry in buckets.iter().flat_map(|bucket| &bucket.entries) {
         let peer = state.peers.get(&entry.peer);
         let is_connected = peer.is_some_and(|peer| peer.status == PeerStatus::Connected);
         let fault = census.fault(&entry.peer).or_else(|| peer.and_then(Mark::for_peer_fault));
-        census.mark(entry.peer, fault.unwrap_or(if is_connected { Mark::Connected } else { idle }), prominence);
+        census.mark(entry.peer, fault.unwrap_or(if is_connected { Mark::Connected } else { idle }));
     }
-
-    let mut tree = census.finish();
-    for bucket in buckets.iter().filter(|bucket| bucket.cpl < KEY_BITS) {
-        tree.level_mut(bucket.cpl).entry_count = bucket.entries.len();
-    }
-    if !has_names {
-        tree.name_width = 0;
-    }
-    tree
+    census.finish(&[])
 }
 
 fn answer(scene: &Scene, tree: &Tree) -> Answer {
@@ -98,5 +84,5 @@ fn answer(scene: &Scene, tree: &Tree) -> Answer {
         1 | 2 => format!("Your routing table has the {others}."),
         _ => format!("Your routing table has all {others}."),
     };
-    Answer::new(headline, format!("Each bucket has {}.", pluralize(tree.k, "slot")))
+    Answer::new(headline, format!("Each bucket has {}.", pluralize(scene.state.session.k, "slot")))
 }

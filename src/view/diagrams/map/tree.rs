@@ -1,36 +1,40 @@
 //! Everything that a map shows, independent of its size.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::mark::Mark;
-use crate::ui::ClickTarget;
-use crate::view::widgets::names::Label;
-use kadscope_engine::dht::{Distance, Position};
-
-/// In a network up to this size, every node has its name on the map.
-pub(super) const MAX_NAMED_NODES: usize = 13;
+use crate::{ui::ClickTarget, view::widgets::names::Label};
+use kadscope_engine::dht::{Distance, KEY_BITS, Position};
 
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
     pub(super) center: Center,
     pub(super) position: Position,
+    /// The number of bits in an ID.
+    pub(super) id_bits: u16,
     /// Says which nodes are counted, as in "all 200 nodes".
     pub(super) scope: String,
+    /// The word for the same after a number, as in "72 known".
+    pub(super) unit: &'static str,
     /// The nodes by the length of the prefix that they share with the center. A central node is in no level.
     pub(super) levels: Vec<Level>,
-    /// The nodes that stand out, by their distance to the center. The levels count them too.
+    /// The nodes that are known one by one, by their distance to the center. The levels count them too.
     pub(super) nodes: BTreeMap<Distance, Node>,
-    /// The bucket size.
-    pub(super) k: usize,
-    /// The width of the longest name, or 0 if the map has no names.
-    pub(super) name_width: usize,
-    /// This node, and then the peer of each hop. This is `None` if the map is not about a lookup.
-    pub(super) path: Option<Vec<Distance>>,
+    /// Up to this distance, `nodes` has every node. Only those can be leaves.
+    pub(super) listed_until: Option<Distance>,
+    /// The k closest nodes, if the center is a key.
+    pub(super) closest: BTreeSet<Distance>,
     pub(super) bracket: Option<Bracket>,
+    /// The width of the longest ID.
+    pub(super) id_width: usize,
+    /// The peer of each hop. This is `None` if the map is not about a lookup.
+    pub(super) route: Option<Vec<Distance>>,
     pub(super) own_copy: Option<Mark>,
-    pub(super) selected_level: Option<usize>,
+    pub(super) selected_level: Option<u16>,
     /// Whether a quiz forbids showing how many nodes there are.
     pub(super) hides_counts: bool,
+    /// Whether a guess forbids naming the nodes that have no mark.
+    pub(super) hides_names: bool,
 }
 
 /// What the trunk leads to. Names are already escaped.
@@ -43,12 +47,11 @@ pub(super) enum Center {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Level {
-    /// The number of nodes, including marked and stopped ones.
+    /// The number of nodes, including stopped ones.
     pub(super) count: usize,
-    /// How many of the nodes in the pile have each mark, such as a fault, in place of their dot.
+    /// How many of the nodes that are not in [`Tree::nodes`] have each fault.
     pub(super) tallies: BTreeMap<Mark, usize>,
-    /// How many of the nodes are in the routing table of a central node.
-    pub(super) entry_count: usize,
+    /// Selects the closest node of the level.
     pub(super) on_pile_click: Option<ClickTarget>,
     pub(super) on_branch_click: Option<ClickTarget>,
 }
@@ -57,47 +60,38 @@ pub(super) struct Level {
 pub(super) struct Node {
     pub(super) mark: Mark,
     pub(super) name: Label,
-    pub(super) prominence: Prominence,
     pub(super) is_selected: bool,
     pub(super) on_click: Option<ClickTarget>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Prominence {
-    /// The mark comes and goes with a lookup or the selection, so it must not affect the shape of the tree.
-    Transient,
-    Marked,
-    /// The name is listed below the branch.
-    Named,
-    /// The node is named, and the bracket spans it.
-    Closest,
 }
 
 /// The label of the k closest nodes.
 #[derive(Clone, Debug)]
 pub(super) struct Bracket {
-    /// The long and the short wording.
-    pub(super) subjects: [String; 2],
+    pub(super) subject: String,
     /// How many of them have the record, if any should.
     pub(super) outcome: Option<String>,
     pub(super) is_warning: bool,
 }
 
 impl Tree {
-    pub(super) fn new(center: Center, position: Position, k: usize) -> Self {
+    pub(super) fn new(center: Center, position: Position) -> Self {
         Self {
             center,
             position,
+            id_bits: KEY_BITS,
             scope: String::new(),
+            unit: "nodes",
             levels: Vec::new(),
             nodes: BTreeMap::new(),
-            k,
-            name_width: 0,
-            path: None,
+            listed_until: None,
+            closest: BTreeSet::new(),
             bracket: None,
+            id_width: 0,
+            route: None,
             own_copy: None,
             selected_level: None,
             hides_counts: false,
+            hides_names: false,
         }
     }
 
@@ -116,5 +110,10 @@ impl Tree {
             self.levels.resize_with(index + 1, Level::default);
         }
         &mut self.levels[index]
+    }
+
+    /// Returns the mark that is drawn for a node. This node shows its copy, because its name already says who it is.
+    pub(super) fn drawn_mark(&self, node: &Node) -> Mark {
+        self.own_copy.filter(|_| node.mark == Mark::ThisNode).unwrap_or(node.mark)
     }
 }

@@ -116,16 +116,15 @@ impl LessonFigure {
         if demo.is_starting() {
             return None;
         }
-        match scene.spotlight? {
-            Spotlight::Keyspace if demo.exists() && map::fits(area) => {
-                Some(Self::Keyspace(ui.active_script()?.upcoming_record()?.into()))
-            }
+        let record = ui.active_script()?.figure_record(state);
+        match ui.figure(state)? {
+            Spotlight::Keyspace if demo.exists() && map::fits(area) => Some(Self::Keyspace(record?.into())),
             Spotlight::Xor => Some(Self::Xor),
             Spotlight::Map if map::fits(area) => Some(Self::Map),
             // This would give away the answer to most quizzes.
             Spotlight::Bucket(cpl) if !scene.hides.details => Some(Self::Bucket(cpl)),
             Spotlight::Copies if demo.exists() => {
-                let record = ui.active_script()?.current_record()?;
+                let record = record?;
                 let counts_down = record.kind == RecordKind::Value && state.session.record_ttl <= MAX_SHOWN_TTL;
                 if counts_down && !scene.hides.holders {
                     Some(Self::Countdown(record.key))

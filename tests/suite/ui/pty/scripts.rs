@@ -19,7 +19,7 @@ use crate::common::{
 
 /// Each pair is a command that opens a page or a pane, and a text that appears only there.
 const PAGES: [(&str, &str); 11] = [
-    ("buckets", "closer to you"),
+    ("buckets", "your hash: "),
     ("peers", "found by"),
     ("queries", "stored it"),
     ("network", "60 running"),

@@ -15,8 +15,8 @@ use crate::common::{
 /// A part of each caption of the tour, in order.
 const CAPTIONS: [&str; 9] = [
     FIRST_CAPTION,
-    "the closest nodes now hold the value",
-    "Can a different node find the value?",
+    "without any central server",
+    "Can a different node find it?",
     "You are now a different node",
     "it ended at the same nodes",
     "stop two of the nodes",
@@ -196,7 +196,7 @@ fn readme_commands_show_every_holder_by_name_in_a_small_window() {
     let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["demo"], &[]);
     session.wait_for("You know only 25");
     session.type_keys("put greeting hello\r");
-    session.wait_for("Done: ");
+    session.wait_for("Done, without");
     session.type_keys("get greeting\r");
     session.wait_for("Live copies");
     session.wait_for_screen("four holders in a tree with names", |screen| {

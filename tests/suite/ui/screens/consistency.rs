@@ -266,9 +266,8 @@ async fn keyspace_figure_marks_every_running_liar() {
     let liars = world.demo.roles().liars.iter().map(|index| &world.demo.nodes[*index]);
     let running = liars.filter(|node| node.state == LifecycleState::Running).count();
 
-    let screen = world.with_script(&["# Look.", "#! show keyspace", "get a"]).screen(80, 24);
-    assert_shows(&screen, "△ liar");
-    let (piles, _) = screen.split_once("prefix").expect("the branches should have labels");
+    let screen = world.with_script(&["# Look.", "#! show keyspace", "get a"]).screen(120, 36);
+    let (piles, _) = screen.split_once("△ liar").expect("the legend should explain liars");
     assert_eq!(piles.matches('△').count(), running, "{screen}");
 }
 

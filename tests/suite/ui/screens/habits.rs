@@ -146,11 +146,8 @@ fn lost_peer_is_unreachable_even_if_the_routing_table_says_connected() {
 
     let screen = world.screen(120, 36);
     assert_shows(line_with(&screen, "1/20"), "× R1qcrM");
-    assert_eq!(
-        screen.matches(&format!("× {}", world.name(&id(1)))).count(),
-        3,
-        "in the list, the bucket and the map\n{screen}"
-    );
+    assert_eq!(screen.matches("× R1qcrM").count(), 2, "in the list and the bucket\n{screen}");
+    assert_eq!(world.draw(120, 36, &Theme::color()).leaf_mark("R1qcrM"), "×");
 }
 
 #[test]

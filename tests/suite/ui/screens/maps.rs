@@ -38,12 +38,11 @@ fn network_map(world: World) -> World {
     world.with_nodes_view(NodesView::Map)
 }
 
-/// Returns the numbers below the first branch of the routing table's map: its entries, and all of its nodes.
+/// Returns the numbers in the first branch of the routing table's map, from the top down.
 fn first_bucket_counts(frame: &Frame) -> Vec<usize> {
     let target = ClickTarget::Row(Pane::Buckets, Row::Bucket(0), None);
     let (area, _) = frame.drawn.click_targets.iter().find(|(_, other)| *other == target).expect("a branch #0");
-    let labels = frame.text_in(Rect { y: area.bottom() - 2, height: 2, ..*area });
-    labels.split_whitespace().filter_map(|word| word.parse().ok()).collect()
+    frame.text_in(*area).split_whitespace().filter_map(|word| word.parse().ok()).collect()
 }
 
 /// Returns a demo network with small buckets, in which the closest nodes have received a value.
@@ -87,7 +86,7 @@ fn each_peer_is_drawn_in_branch_of_its_bucket() {
             assert!(area.contains(nodes[&entry.peer].as_position()), "{}\n{}", world.name(&entry.peer), frame.text());
         }
         let far_nodes = (1..60).filter(|number| world.cpl(&id(*number)) == 0).count();
-        assert_eq!(first_bucket_counts(&frame), [20, far_nodes], "{}", frame.text());
+        assert_eq!(first_bucket_counts(&frame), [far_nodes], "{}", frame.text());
     }
 }
 
@@ -116,7 +115,7 @@ fn map_of_crawl_tells_reached_from_unreached_peers() {
     let frame = world.draw(100, 40, &Theme::color());
 
     let inside = frame.text_in(frame.pane_area(Pane::Nodes).inner(ratatui::layout::Margin::new(1, 1)));
-    let (piles, _) = inside.split_once("bucket #0").expect("the branches should have labels");
+    let (_, piles) = inside.split_once("closer →").expect("the map should have a heading");
     assert_eq!(piles.matches(['•', '○', '●', '∅']).count(), crawl.counts.reachable, "{inside}");
     assert_eq!(piles.matches('×').count(), crawl.counts.unreachable, "{inside}");
 }
@@ -134,11 +133,11 @@ fn large_network_has_bars_and_keeps_nodes_that_matter() {
     let far_nodes = world.demo.count_running_with_cpl(&world.state.position, 0);
 
     for (width, height) in [(80, 24), (250, 70)] {
-        assert_shows(&table_map(world.clone()).screen(width, height), "log scale");
-        assert_shows(&network_map(world.clone()).screen(width, height), "all have it");
+        assert_shows(&table_map(world.clone()).screen(width, height), "█ nodes");
+        assert_shows(&network_map(world.clone()).screen(width, height), "20 closest");
     }
 
-    assert_eq!(first_bucket_counts(&table_map(world.clone()).draw(250, 70, &Theme::color())), [20, far_nodes]);
+    assert_eq!(first_bucket_counts(&table_map(world.clone()).draw(250, 70, &Theme::color())), [far_nodes, 20]);
     let network = network_map(world.clone()).draw(250, 70, &Theme::color());
     let nodes = node_areas(&network);
     for index in &holders {
@@ -166,7 +165,7 @@ fn lookup_changes_marks_but_moves_no_fork() {
 fn path_of_finished_lookup_stays_when_its_holder_stops() {
     let [before, after] = [small_put(), with_stopped_holders()].map(|world| {
         let screen = network_map(world).screen(119, 40);
-        let path = screen.lines().find(|line| line.contains("hop 1")).expect("the map should have a path");
+        let path = screen.lines().find(|line| line.contains("You knew")).expect("the map should have a path");
         path.split_whitespace().filter(|word| word.starts_with('n')).collect::<Vec<_>>().join(" ")
     });
     assert!(!before.is_empty());
@@ -201,10 +200,10 @@ fn old_value_in_demo_is_not_counted_as_copy() {
     let screen = world.screen(120, 36);
     assert_shows(&screen, "The latest “greeting” is on only 3 of its 4 closest nodes");
     assert_shows(&screen, "1 node has a different value.");
-    assert_shows(&screen, &format!("≠ {}", closest[3]));
+    assert_eq!(world.draw(120, 36, &Theme::color()).leaf_mark(&closest[3].to_string()), "≠");
 
     world.demo.on_value_stored(closest[0], &StoredRecord::new(key, 9), world.now);
-    assert_shows(&world.screen(200, 55), "@ you (≠)");
+    assert_shows(&world.screen(200, 55), "≠ you");
     world.demo.set_state(closest[0], LifecycleState::Stopped);
     assert_shows(&world.screen(200, 55), "An old value of “greeting” is on");
 }
@@ -224,7 +223,7 @@ fn replay_does_not_vouch_for_holder_that_the_put_missed() {
     world.demo.set_reported_holders(RecordKind::Value, &key, &holders);
     let screen = world.screen(160, 48);
     assert_shows(&screen, "“greeting” was seen 20 s ago on 2 of its 4 closest nodes");
-    assert_shows(&screen, &format!("? {missed}"));
+    assert_eq!(world.draw(160, 48, &Theme::color()).leaf_mark(&missed.to_string()), "?");
 }
 
 #[test]
@@ -237,7 +236,7 @@ fn unreachable_node_is_marked_and_not_among_closest() {
 
     let screen = world.screen(120, 36);
     assert_shows(&screen, "is on only 3 of its 4 closest reachable nodes");
-    assert_shows(&screen, &format!("× {closest}"));
+    assert_eq!(world.draw(120, 36, &Theme::color()).leaf_mark(&closest.to_string()), "×");
 
     world.demo.set_holder(closest, RecordKind::Value, &key, true);
     assert_shows(&world.screen(160, 48), "but 1 copy is cut off");
@@ -263,9 +262,68 @@ fn real_node_does_not_call_unchecked_copy_missing() {
 
 #[test]
 fn search_for_peer_says_nothing_about_copies() {
-    let key = Key::new(id(5).to_bytes());
-    let world = Simulation::start(panes::demo_network_with_k(200, 4), Kind::Closest, key, 20).world;
-    assert_shows(&network_map(world).screen(80, 24), "The network around the peer “n5”.");
+    let search = |key| network_map(Simulation::start(panes::demo_network_with_k(200, 4), Kind::Closest, key, 20).world);
+    let for_key = search(Key::new("greeting")).screen(120, 36);
+    let for_peer = search(Key::new(id(5).to_bytes())).screen(120, 36);
+
+    assert_shows(&for_peer, "The network around the peer “n5”.");
+    for about_copies in ["held by no node", "not stored on any"] {
+        assert_shows(&for_key, about_copies);
+        assert_hides(&for_peer, about_copies);
+    }
+}
+
+#[test]
+fn closest_keeps_the_kind_of_record_of_its_key() {
+    let mut world = network_map(panes::demo_network_with_k(200, 4));
+    let key = Key::new("film");
+    for index in world.demo.closest(&key.position(), 4, None) {
+        world.demo.set_holder(index, RecordKind::Provider, &key, true);
+    }
+    for (number, kind) in [(1, Kind::Provide), (2, Kind::Closest)] {
+        world.start_query(70.0, number, kind, "film");
+        world.finish_query(70.0, number, 4, 0);
+    }
+
+    let screen = world.screen(120, 36);
+    assert_shows(&screen, "provider record held by 4 nodes");
+    assert_shows(&screen, "The provider record of “film” is on all 4");
+}
+
+#[test]
+fn peers_that_got_a_value_after_the_put_are_holders() {
+    let mut world = lan(1..=11);
+    let key = Key::new("color");
+    world.apply(70.0, NodeEvent::RecordStored(StoredRecord::new(key.clone(), 3).into()));
+    world.start_query(70.0, 1, Kind::Put, "color");
+    world.finish_query(70.0, 1, 0, 0);
+    for number in 1..=11 {
+        world.apply(80.0, Event::RecordHandedOver { key: key.clone(), peer: id(number) });
+    }
+    assert_shows(&network_map(world).screen(120, 36), "on all 11 known peers");
+}
+
+#[test]
+fn first_screen_and_its_click_lead_to_the_same_tree() {
+    let world = panes::demo_network_with_k(200, 4).with_script(&["# Look.", "#! show keyspace", "put greeting hello"]);
+    assert_shows(&world.clone().after(Action::Explain).screen(120, 36), "The trunk spells the key's hash");
+
+    let frame = world.draw(120, 36, &Theme::color());
+    let pile = frame.find_all("••")[0];
+    let target = frame.drawn.click_target_at(pile.x, pile.y).expect("a pile should be clickable");
+    let screen = world.after(Action::Click(*target)).screen(120, 36);
+    assert_shows(&screen, "F6 Network · around “greeting”");
+    assert_shows(&screen, "◂ hash of “greeting”");
+}
+
+#[test]
+fn figure_of_a_lesson_stays_until_the_user_starts_a_query() {
+    let mut world = small_put().with_script(&["# Look.", "#! show copies", "get greeting"]);
+    for (line, title) in [("kill n5", "F4 Queries · copies"), ("closest tea", "F4 Queries · lookup")] {
+        world.perform(Action::Paste(line.to_owned()));
+        world.perform(Action::Submit);
+        assert_shows(&world.screen(120, 36), title);
+    }
 }
 
 #[test]
@@ -273,7 +331,9 @@ fn quiz_about_holders_keeps_tree_but_hides_copies() {
     let world = with_stopped_holders().with_script(&["#! show copies", "quiz holders How many?", "get greeting"]);
     let map = world.draw(120, 36, &Theme::color()).pane_text(Pane::Queries);
     assert_shows(&map, "◂ hash of “greeting”");
-    for answer in ["■", "□", "2 have it"] {
+    let open = with_stopped_holders().with_script(&["# Look.", "#! show copies", "get greeting"]).screen(120, 36);
+    for answer in ["■", "□", "is on only 2"] {
+        assert_shows(&open, answer);
         assert_hides(&map, answer);
     }
 }
@@ -347,9 +407,9 @@ fn close_nodes_without_copy_stand_out() {
     // The three closest nodes of this world have no copy.
     let closest = world.demo.closest(&Key::new("greeting").position(), 20, Some(&id(0)));
     for (rank, index) in closest.into_iter().enumerate() {
-        let glyph = frame.buffer[nodes[&world.demo.nodes[index].peer].as_position()].symbol();
+        let glyph = frame.text_in(Rect { height: 1, ..nodes[&world.demo.nodes[index].peer] });
         let holder = if world.demo.nodes[index].partition == 0 { "■" } else { "▨" };
-        assert_eq!(glyph, if rank < 3 { "□" } else { holder }, "{index}\n{}", frame.text());
+        assert_eq!(glyph.trim(), if rank < 3 { "□" } else { holder }, "{index}\n{}", frame.text());
     }
 }
 

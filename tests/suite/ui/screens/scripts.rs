@@ -64,7 +64,7 @@ fn all_views(world: &World) -> String {
         views.push(world.clone().with_zoomed(pane));
     }
     let mut screens: Vec<String> = views.iter().map(|view| view.screen(160, 48)).collect();
-    screens.push(world.screen(60, 15));
+    screens.extend([world.screen(60, 15), world.clone().with_zoomed(Pane::Nodes).screen(250, 70)]);
     screens.join("\n")
 }
 
@@ -117,10 +117,10 @@ fn quiz_hides_its_answer_as_soon_as_it_appears() {
 fn quiz_about_hops_hides_the_route_of_a_running_query() {
     let mut world = lookups::running().at_prompt().in_replay();
     let map = |world: &World| world.clone().with_zoomed(Pane::Nodes).with_nodes_view(NodesView::Map).screen(160, 48);
-    assert_shows(&map(&world), "hop 1");
+    assert_shows(&map(&world), "You knew n");
 
     world.demo.caption.quiz = Some(ScriptVariable::Hops.word().to_owned());
-    assert_hides(&map(&world), "hop 1");
+    assert_hides(&map(&world), "You knew n");
 }
 
 #[test]

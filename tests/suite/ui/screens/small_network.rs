@@ -135,9 +135,9 @@ fn clean_exit_is_one_handover_and_no_error() {
     assert_shows(&frame.pane_text(Pane::Buckets), "left.");
     assert_eq!(world.state.notices.last().map(|notice| notice.kind.tone()), Some(Tone::Success));
 
-    let map = tall(&world.after(Action::ShowView(5))).text();
-    assert_shows(&map, "× left");
-    assert_shows(line_with(&map, &short_id(&id(1))), "×");
+    let map = tall(&world.after(Action::ShowView(5)));
+    assert_shows(&map.text(), "× left");
+    assert_eq!(map.leaf_mark("user1"), "×");
 }
 
 #[test]

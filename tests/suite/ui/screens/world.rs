@@ -319,6 +319,18 @@ impl Frame {
         let matches = windows.filter(|(_, cells)| cells.iter().map(Cell::symbol).eq(&symbols));
         matches.map(|(index, _)| self.buffer.pos_of(index).into()).collect()
     }
+
+    /// Returns the mark of the leaf with this name on the map.
+    #[track_caller]
+    pub(super) fn leaf_mark(&self, name: &str) -> &str {
+        let to_stem =
+            |at: ScreenPosition| (at.x + u16::try_from(name.len().div_ceil(2)).expect("a name is short"), at.y);
+        let stems = self.find_all(&format!(" {name} ")).into_iter().map(to_stem).filter(|(_, y)| *y >= 2);
+        let mut cells = stems.flat_map(|(x, y)| [(x, y), (x + 1, y)]);
+        let leaf = cells.find(|(x, y)| ["│", "╭", "╮"].contains(&self.buffer[(*x, y - 2)].symbol()));
+        let (x, y) = leaf.unwrap_or_else(|| panic!("{name} has no leaf in\n{}", self.text()));
+        self.buffer[(x, y - 1)].symbol()
+    }
 }
 
 /// The phase of a request that was sent over an existing connection.

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, ops::Range};
 
 use ratatui::{layout::Rect, text::Line};
 
+use super::grid::Grid;
 use crate::{
     ui::ClickTarget,
     view::{
@@ -27,9 +28,6 @@ pub(in crate::view::diagrams::map) struct Figure {
     pub(crate) legend: Legend,
     /// The marks that the legend has to explain.
     pub(super) marks: BTreeSet<Mark>,
-    pub(super) has_arrows: bool,
-    /// The columns from the first to the last of the k closest nodes.
-    pub(super) closest_columns: Option<Range<usize>>,
 }
 
 impl Figure {
@@ -37,23 +35,43 @@ impl Figure {
         self.pieces.push(Piece { x, y, line: line.into() });
     }
 
-    pub(super) fn is_free(&self, columns: &Range<usize>, y: usize) -> bool {
-        let mut row = self.pieces.iter().filter(|piece| piece.y == y);
-        row.all(|piece| columns.end <= piece.x || piece.x + piece.line.width() <= columns.start)
+    /// Centers a line on a column, and returns its cells.
+    pub(super) fn put_centered(
+        &mut self,
+        grid: &Grid,
+        index: usize,
+        y: usize,
+        line: impl Into<Line<'static>>,
+    ) -> Range<usize> {
+        let line = line.into();
+        let x = grid.centered(index, line.width());
+        let cells = x..x + line.width();
+        self.put(x, y, line);
+        cells
     }
 
-    pub(super) fn on_click(&mut self, columns: Range<usize>, y: usize, height: usize, target: Option<ClickTarget>) {
-        let area = Rect::new(to_u16(columns.start), to_u16(y), to_u16(columns.len()), to_u16(height));
-        if let Some(target) = target
-            && !area.is_empty()
-        {
-            self.click_targets.push((area, target));
+    pub(super) fn is_free(&self, cells: &Range<usize>, y: usize) -> bool {
+        let mut row = self.pieces.iter().filter(|piece| piece.y == y);
+        row.all(|piece| cells.end <= piece.x || piece.x + piece.line.width() <= cells.start)
+    }
+
+    /// Returns the first cell after everything in a row.
+    pub(super) fn end_of_row(&self, y: usize) -> usize {
+        let row = self.pieces.iter().filter(|piece| piece.y == y);
+        row.map(|piece| piece.x + piece.line.width()).max().unwrap_or(0)
+    }
+
+    pub(super) fn on_click(&mut self, cells: Range<usize>, rows: Range<usize>, target: Option<ClickTarget>) {
+        self.click_targets.extend(target.map(|target| (to_rect(cells, rows), target)));
+    }
+
+    pub(super) fn on_click_behind(&mut self, cells: Range<usize>, rows: Range<usize>, target: Option<ClickTarget>) {
+        if let Some(target) = target {
+            self.click_targets.insert(0, (to_rect(cells, rows), target));
         }
     }
+}
 
-    pub(super) fn extend_bracket(&mut self, columns: Range<usize>) {
-        let spanned = self.closest_columns.get_or_insert(columns.clone());
-        spanned.start = spanned.start.min(columns.start);
-        spanned.end = spanned.end.max(columns.end);
-    }
+fn to_rect(cells: Range<usize>, rows: Range<usize>) -> Rect {
+    Rect::new(to_u16(cells.start), to_u16(rows.start), to_u16(cells.len()), to_u16(rows.len()))
 }

@@ -1,235 +1,221 @@
-//! Divides the area of a map into rows and columns, and chooses the scale of the piles.
+//! Places the columns of a map, divides its rows, and chooses the scale of the piles.
 //!
 //! ```text
 //! all 16 nodes          closer →    the heading
-//!   ╭─1─┴───0───╮                   `top`, the row of the first fork
-//! •••••     ╭─1─┴─0─╮               each further fork is `step` rows lower
-//! •••••    •••      │
-//! @ you    ● ■    ◆ key
-//! ─────   ─────                     `ground`
-//!  11       5     nodes             labels
-//!         ■ n13                     names
+//!   ╭1─┴───0──╮                     `top`, the row of the first fork
+//!  11    ╭─1─┴─0─╮                  each further fork is `step` rows lower
+//! •••••  ■       ╎
+//! @ you  n13   ◆ key                `ground`, the first of the label rows
+//!       ╰───╯                       the bracket
+//! You knew n13.                     the route
 //! ```
 
-use std::{collections::BTreeSet, ops::Range};
+use std::ops::Range;
 
-use ratatui::{layout::Size, style::Style};
+use ratatui::style::Style;
 
 use super::{
-    branches::{self, Branch},
+    MIN_SIZE, Room,
+    columns::{self, Column, Fork, Shape},
     scale::Scale,
 };
 use crate::view::{
     Charset, Theme,
     diagrams::map::{
         mark::Mark,
-        tree::{Center, MAX_NAMED_NODES, Prominence, Tree},
+        tree::{Center, Node, Tree},
     },
-    widgets::text,
 };
 
-/// The columns from one branch to the next. The minimum leaves room for a fork with its two bits.
-const MIN_PITCH: usize = 6;
-const PREFERRED_PITCH: usize = 10;
-const MAX_PITCH: usize = 26;
-/// The columns for the center and the titles of the labels, in a narrow map and in one of at least [`MIN_WIDE_WIDTH`].
-const CENTER_WIDTHS: [usize; 2] = [8, 11];
-const MIN_WIDE_WIDTH: usize = 74;
-/// The rows below the last fork: one for marks, and one for a pile.
-const MIN_ROOM: usize = 2;
-const MAX_STEP: usize = 4;
-const MAX_NAME_ROWS: usize = 5;
+/// The rows below the ground that every map has: the names and the bracket.
+const MIN_FOOT_HEIGHT: usize = 2;
+const MAX_STEP: usize = 3;
+const MAX_LEAF_WIDTH: usize = 12;
+const MAX_PILE_WIDTH: usize = 17;
 /// Slim piles are tried first, because their heights are easier to compare.
-const SLIM_DOTS_PER_ROW: usize = 5;
+const SLIM_GLYPHS_PER_ROW: usize = 5;
 const MIN_BRAILLE_WIDTH: usize = 3;
-const MIN_HEIGHT_FOR_HEADING: usize = 8;
-const MIN_HEIGHT_FOR_ALL_LABELS: usize = 11;
-const MIN_HEIGHT_FOR_BLANK_ROW: usize = 24;
-const MIN_HEIGHT_FOR_BUCKET_PREFIXES: usize = 26;
+/// With a pile larger than this, labels get only a part of the spare rows.
+const MAX_LOW_PILE: usize = 24;
+const SPARE_ROWS_PER_LABEL: usize = 4;
+/// Fewer bits would not look like the start of a hash.
+const MIN_SHOWN_BITS: usize = 4;
 
-/// A row of text below the ground.
+/// A row of text below the leaves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum LabelRow {
-    Bucket,
-    Prefix,
-    Count,
-    Entries,
-    /// Sets the path of a lookup apart from the labels.
-    Blank,
-}
-
-/// How much room is planned for the marks at the foot of a pile.
-#[derive(Clone, Copy)]
-enum Allowance {
-    EveryNode,
-    EveryKind,
-    OneRow,
+pub(super) enum LeafRow {
+    /// The name that a peer has given itself. Any peer can claim any name, so its ID always follows.
+    Claim,
+    Id,
+    /// So many leading bits of the hash.
+    Bits(usize),
+    /// So many leading bits of the distance to the center.
+    Xor(usize),
 }
 
 pub(super) struct Grid<'a> {
     pub(super) tree: &'a Tree,
     pub(super) theme: &'a Theme,
-    pub(super) branches: Vec<Branch<'a>>,
-    pub(super) labels: Vec<LabelRow>,
-    pub(super) scale: Scale,
     pub(super) width: usize,
-    pub(super) height: usize,
-    pub(super) pitch: usize,
+    pub(super) columns: Vec<Column>,
+    pub(super) forks: Vec<Fork>,
+    /// The cells that each column takes from left to right.
+    pub(super) spans: Vec<Range<usize>>,
+    pub(super) scale: Scale,
     pub(super) top: usize,
     pub(super) ground: usize,
+    /// What stands below a leaf, from top to bottom.
+    pub(super) leaf_rows: Vec<LeafRow>,
+    /// The rows from the ground to the bracket, at most.
+    pub(super) label_rows: usize,
+    pub(super) has_route: bool,
+    /// The column that has this node, unless that is the center.
+    own_column: Option<usize>,
+    depths: Vec<usize>,
     step: usize,
 }
 
 impl<'a> Grid<'a> {
-    pub(super) fn new(tree: &'a Tree, size: Size, theme: &'a Theme) -> Self {
-        let width = usize::from(size.width);
-        let height = usize::from(size.height);
-        let center_width = CENTER_WIDTHS[usize::from(width >= MIN_WIDE_WIDTH)].max(text::width(&badge(tree)));
-        let branches_width = width - center_width;
-        let top = usize::from(height >= MIN_HEIGHT_FOR_HEADING);
-        let labels = label_rows(tree, branches_width, height);
+    pub(super) fn new(tree: &'a Tree, room: Room, theme: &'a Theme) -> Self {
+        let width = usize::from(room.size.width);
+        let height = usize::from(room.size.height);
+        let least_height = usize::from(room.least_height.clamp(MIN_SIZE.height, room.size.height));
+        let columns = columns::choose(tree, width, least_height - MIN_FOOT_HEIGHT);
+        let forks = columns::find_forks(&columns);
 
-        let is_small = tree.node_count() <= MAX_NAMED_NODES;
-        // The buckets of a large table matter more than the names in them.
-        let prefers_names = tree.is_around_key() || is_small;
-        let preferred = branches_width / if prefers_names { PREFERRED_PITCH } else { MIN_PITCH };
-        let rows = height - top - 1 - labels.len();
-        let merge = |name_rows: usize| {
-            branches::merge(tree, preferred, (branches_width / MIN_PITCH).min(rows - name_rows - MIN_ROOM))
+        let mut spare = (height - MIN_FOOT_HEIGHT).saturating_sub(columns::min_height(tree, &columns));
+        let top = usize::from(spare > 0);
+        spare -= top;
+        let has_route = tree.route.is_some() && spare > 0;
+        spare -= usize::from(has_route);
+        let has_tall_pile = columns.iter().any(|column| column.count > MAX_LOW_PILE);
+        let max_label_rows = 1 + if has_tall_pile { spare.div_ceil(SPARE_ROWS_PER_LABEL) } else { spare };
+
+        let has_this_node = |column: &Column| column.nodes(tree).iter().any(|(_, node)| node.mark == Mark::ThisNode);
+        let mut grid = Self {
+            own_column: columns.iter().position(has_this_node),
+            tree,
+            theme,
+            width,
+            spans: place(tree, &columns, width),
+            depths: columns::fork_depths(&forks),
+            columns,
+            forks,
+            scale: Scale::Bars { per_row: 1 },
+            top,
+            ground: 0,
+            leaf_rows: Vec::new(),
+            label_rows: 0,
+            has_route,
+            step: 1,
         };
-
-        let widest = merge(0);
-        let branch_count = widest.len();
-        let longest_list = widest.iter().map(Branch::named_count).max().unwrap_or(0).max(1);
-        // A small network has no piles that need the room.
-        let spare_rows = if is_small { rows - branch_count - MIN_ROOM } else { 0 };
-        let share = if tree.is_around_key() && tree.path.is_none() { rows / 3 } else { rows.saturating_sub(3) / 3 };
-        let max_name_rows = share.min(MAX_NAME_ROWS).max(spare_rows);
-        let wanted_rows = (longest_list + usize::from(tree.path.is_some())).min(max_name_rows);
-        let name_rows = match (fits_names(tree, branches_width / branch_count), &tree.path) {
-            (true, _) if prefers_names => wanted_rows,
-            (true, _) if rows >= branch_count + MIN_ROOM + 2 * longest_list => longest_list,
-            (false, Some(_)) => wanted_rows.min(2),
-            _ => 0,
-        };
-        let branches = merge(name_rows);
-        let pitch = (branches_width / branches.len()).min(MAX_PITCH);
-
-        // A small tree does not stretch to the bottom of a tall area.
-        let largest = branches.iter().map(|branch| branch.count).max().unwrap_or(0);
-        let ground = top + (rows - name_rows).min((branches.len() * MAX_STEP).max(largest / 2) + MIN_ROOM);
-        let scale = Scale::Braille { width: 1 };
-        let mut grid = Self { tree, theme, branches, labels, scale, width, height, pitch, top, ground, step: 1 };
-        (grid.scale, grid.step) = grid.choose_scale();
+        grid.leaf_rows = grid.choose_leaf_rows(max_label_rows);
+        let rows = height - top - usize::from(has_route) - 1;
+        grid.divide_rows(rows, grid.leaf_rows.len());
+        if !grid.scale.has_glyphs() {
+            // Without a glyph per node, piles need rows that say which of their nodes are marked.
+            let has_faults = tree.levels.iter().flat_map(|level| level.tallies.values()).any(|count| *count > 0);
+            let note_rows = 1 + usize::from(tree.route.is_some()) + usize::from(has_faults);
+            grid.divide_rows(rows, grid.leaf_rows.len().max(max_label_rows.min(note_rows)));
+        }
         grid
     }
 
+    /// Returns at most `limit` rows, from top to bottom.
+    fn choose_leaf_rows(&self, limit: usize) -> Vec<LeafRow> {
+        let tree = self.tree;
+        let leaves = || (0..self.columns.len()).filter(|index| self.columns[*index].shape == Shape::Leaf);
+        let has_claim = |index: usize| self.node_of(index).is_some_and(|node| node.name.claim.is_some());
+        let mut rows =
+            if limit > 1 && leaves().any(has_claim) { vec![LeafRow::Claim, LeafRow::Id] } else { vec![LeafRow::Id] };
+
+        let width = leaves().map(|index| self.spans[index].len()).min().unwrap_or(0);
+        let deepest_fork = (1..self.columns.len()).map(|cut| usize::from(columns::cut_depth(&self.columns, cut))).max();
+        let needed = (deepest_fork.unwrap_or(0) + 1).max(MIN_SHOWN_BITS).min(tree.id_bits.into());
+        // One column is for the ellipsis. Bits that end before the last branch would only say that all are alike.
+        let shown = needed.min(width.saturating_sub(1));
+        if shown >= tree.levels.len().max(MIN_SHOWN_BITS).min(needed) && !tree.hides_names {
+            rows.extend([LeafRow::Bits(shown), LeafRow::Xor(shown)]);
+        }
+        rows.truncate(limit);
+        rows
+    }
+
+    /// Divides the rows between the first fork and the bracket. A small tree does not stretch to fill them.
+    fn divide_rows(&mut self, rows: usize, label_rows: usize) {
+        self.label_rows = label_rows;
+        (self.scale, self.step) = self.choose_scale(rows - label_rows);
+        let with_stems = self.needed_rows(self.scale, self.step) + self.step - 1;
+        self.ground = self.top + with_stems.min(rows - label_rows);
+    }
+
     /// Returns the most detailed scale at which all piles fit, and the steepest trunk that leaves room for them.
-    fn choose_scale(&self) -> (Scale, usize) {
-        let width = self.pile_width();
-        let rows = self.ground - self.top;
-        let max_step = ((rows - MIN_ROOM) / self.branches.len()).clamp(1, MAX_STEP);
-        let mut scales = vec![
-            Scale::Dots { per_row: self.foot_width().div_ceil(2).min(SLIM_DOTS_PER_ROW), stride: 2 },
-            Scale::Dots { per_row: self.foot_width().div_ceil(2), stride: 2 },
-            Scale::Dots { per_row: self.foot_width().min(3 * SLIM_DOTS_PER_ROW), stride: 1 },
-            Scale::Dots { per_row: width, stride: 1 },
-        ];
+    fn choose_scale(&self, rows: usize) -> (Scale, usize) {
+        let width = self.piles().map(|index| self.spans[index].len()).min().unwrap_or(MAX_PILE_WIDTH);
+        let most_spaced = width.div_ceil(2);
+        let spaced =
+            (SLIM_GLYPHS_PER_ROW.min(most_spaced)..=most_spaced).map(|per_row| Scale::Glyphs { per_row, stride: 2 });
+        let tight = (SLIM_GLYPHS_PER_ROW..=width).map(|per_row| Scale::Glyphs { per_row, stride: 1 });
+        let mut kinds: Vec<Vec<Scale>> = vec![spaced.chain(tight).collect()];
         if self.theme.charset == Charset::Unicode {
-            scales.extend((MIN_BRAILLE_WIDTH..=width).step_by(2).map(|width| Scale::Braille { width }));
+            kinds.push((MIN_BRAILLE_WIDTH..=width).map(|width| Scale::Braille { width }).collect());
         }
 
-        for allowance in [Allowance::EveryNode, Allowance::EveryKind, Allowance::OneRow] {
-            for scale in &scales {
-                let needs: Vec<usize> =
-                    self.branches.iter().map(|branch| self.need(branch, *scale, allowance)).collect();
-                let fits = |step: &usize| needs.iter().enumerate().all(|(index, need)| index * step + need < rows);
-                if let Some(step) = (1..=max_step).rev().find(fits) {
+        for scales in kinds {
+            for step in (1..=MAX_STEP).rev() {
+                if let Some(scale) = scales.iter().find(|scale| self.needed_rows(**scale, step) <= rows) {
                     return (*scale, step);
                 }
             }
         }
 
-        // A bar stands above the first row of marks, and leaves a row for its stem if it can.
-        let bar_rows = |index: usize| (rows - index * max_step).saturating_sub(3).max(1);
-        let with_bar = self.branches.iter().enumerate().filter(|(_, branch)| self.needs_bar(branch));
-        let piles: Vec<_> = with_bar.map(|(index, branch)| (branch.count, bar_rows(index))).collect();
-        (Scale::bars(&piles), max_step)
+        let flat = Scale::Bars { per_row: usize::MAX };
+        let step = if self.needed_rows(flat, 2) <= rows { 2 } else { 1 };
+        let per_row = |index: usize| self.columns[index].count.div_ceil(rows - self.depths[index] * step - 2);
+        (Scale::Bars { per_row: self.piles().map(per_row).max().unwrap_or(1) }, step)
     }
 
-    /// Returns whether a branch needs a bar. Its marks are enough if it has no other nodes, and no smaller branch has any.
-    pub(super) fn needs_bar(&self, branch: &Branch) -> bool {
-        self.branches.iter().any(|other| other.has_pile() && other.count <= branch.count)
-    }
-
-    /// Returns the rows that a branch needs below its fork.
-    fn need(&self, branch: &Branch, scale: Scale, allowance: Allowance) -> usize {
-        let lasting: Vec<_> = branch.nodes.iter().filter(|node| node.prominence > Prominence::Transient).collect();
-        let own_rows = usize::from(lasting.iter().any(|node| node.mark == Mark::ThisNode));
-        let rows_for = |(mark, count): (&Mark, &usize)| match (mark, allowance) {
-            (Mark::InTable, Allowance::EveryNode) => count.div_ceil(self.foot_width()),
+    fn needed_rows(&self, scale: Scale, step: usize) -> usize {
+        let below_fork = |index: usize| match self.columns[index].shape {
+            // No mark may stand directly above "you", which can cost a row.
+            Shape::Pile if scale.has_glyphs() && self.own_column == Some(index) => {
+                2 + scale.rows(self.columns[index].count - 1)
+            }
+            Shape::Pile => {
+                let column = &self.columns[index];
+                let marks = column.rows_of_marks(self.tree, self.spans[index].len()).filter(|_| !scale.has_glyphs());
+                1 + marks.unwrap_or(scale.rows(column.count))
+            }
             _ => 1,
         };
-        let tally_rows =
-            if matches!(scale, Scale::Dots { .. }) { 0 } else { branch.tallies.iter().map(rows_for).sum() };
-        let mark_rows = match allowance {
-            Allowance::EveryNode => {
-                own_rows + (lasting.len() - own_rows).div_ceil(self.marks_width(scale).div_ceil(2)) + tally_rows
-            }
-            Allowance::EveryKind => lasting.iter().map(|node| node.mark).collect::<BTreeSet<_>>().len() + tally_rows,
-            Allowance::OneRow => 1,
-        };
-        let single_count = if matches!(allowance, Allowance::EveryNode) { lasting.len() } else { 0 };
-        (mark_rows + scale.dot_rows(branch.count - single_count)).max(1 + scale.dot_rows(branch.count))
+        (0..self.columns.len()).map(|index| self.depths[index] * step + 1 + below_fork(index)).max().unwrap_or(0)
     }
 
-    /// Returns the width of a pile. It is odd, so that the stem meets its middle.
-    pub(super) fn pile_width(&self) -> usize {
-        let gap = if self.pitch > PREFERRED_PITCH { 2 } else { 1 };
-        (self.pitch - gap - 1) | 1
+    /// Returns the nearest node of a column that is known by name.
+    pub(super) fn node_of(&self, index: usize) -> Option<&'a Node> {
+        self.tree.nodes.get(self.columns[index].nearest_listed()?)
     }
 
-    /// Returns the width of a row of marks. They are a blank apart, so those of two branches need two between them.
-    pub(super) fn foot_width(&self) -> usize {
-        self.pile_width().min(self.pitch - 2)
-    }
-
-    /// Limits a row of marks to as many nodes as a row of dots has, so that marks never make a pile lower.
-    pub(super) fn marks_width(&self, scale: Scale) -> usize {
-        match scale {
-            Scale::Dots { per_row, .. } => self.foot_width().min(2 * per_row),
-            _ => self.foot_width(),
-        }
-    }
-
-    pub(super) fn columns(&self, index: usize) -> Range<usize> {
-        index * self.pitch..index * self.pitch + self.pile_width()
+    pub(super) fn piles(&self) -> impl Iterator<Item = usize> {
+        (0..self.columns.len()).filter(|index| self.columns[*index].shape == Shape::Pile)
     }
 
     pub(super) fn stem_x(&self, index: usize) -> usize {
-        index * self.pitch + self.pile_width() / 2
+        self.spans[index].start + (self.spans[index].len() - 1) / 2
     }
 
-    /// Returns where something of this width starts if it is centered on a branch.
+    /// Returns where something of this width starts if it is centered on a column.
     pub(super) fn centered(&self, index: usize, width: usize) -> usize {
-        index * self.pitch + (self.pile_width() + 1).saturating_sub(width) / 2
+        self.spans[index].start + self.spans[index].len().saturating_sub(width) / 2
     }
 
-    /// Returns the first column after the branches.
-    pub(super) fn center_x(&self) -> usize {
-        self.branches.len() * self.pitch
+    pub(super) fn fork_y(&self, depth: usize) -> usize {
+        self.top + depth * self.step
     }
 
-    pub(super) fn fork_y(&self, index: usize) -> usize {
-        self.top + index * self.step
-    }
-
-    pub(super) fn name_rows(&self) -> Range<usize> {
-        self.ground + 1 + self.labels.len()..self.height
-    }
-
-    pub(super) fn has_names(&self) -> bool {
-        fits_names(self.tree, self.pitch)
+    /// Returns the row of the lowest fork above a column.
+    pub(super) fn fork_y_of(&self, index: usize) -> usize {
+        self.fork_y(self.depths[index])
     }
 
     pub(super) fn trunk_style(&self) -> Style {
@@ -237,30 +223,32 @@ impl<'a> Grid<'a> {
     }
 }
 
-/// Returns the text at the end of the trunk.
-pub(super) fn badge(tree: &Tree) -> String {
-    match &tree.center {
-        Center::Key(_) => " ◆ key ".to_owned(),
-        Center::ThisNode => " @ you ".to_owned(),
-        Center::Peer(name) => format!(" ◆ {name} "),
-    }
-}
-
-fn fits_names(tree: &Tree, pitch: usize) -> bool {
-    tree.name_width > 0 && text::width("■ ") + tree.name_width < pitch
-}
-
-fn label_rows(tree: &Tree, width: usize, height: usize) -> Vec<LabelRow> {
-    use LabelRow::{Blank, Bucket, Count, Entries, Prefix};
-    match (tree.is_around_key(), height) {
-        (true, ..MIN_HEIGHT_FOR_HEADING) => vec![Prefix],
-        (true, MIN_HEIGHT_FOR_BLANK_ROW..) if tree.path.is_some() => vec![Prefix, Count, Blank],
-        (true, _) => vec![Prefix, Count],
-        (false, ..MIN_HEIGHT_FOR_HEADING) => vec![Bucket],
-        (false, MIN_HEIGHT_FOR_BUCKET_PREFIXES..) if tree.levels.len() < width / tree.levels.len() => {
-            vec![Bucket, Prefix, Entries, Count]
+/// Returns the cells of each column. Spare width goes to the piles twice as fast as to the others.
+fn place(tree: &Tree, columns: &[Column], width: usize) -> Vec<Range<usize>> {
+    let mut widths: Vec<usize> = columns.iter().map(|column| column.min_width(tree)).collect();
+    let mut spare = (width + 1).saturating_sub(widths.iter().map(|width| width + 1).sum());
+    let turns = [
+        (Shape::Pile, MAX_PILE_WIDTH),
+        (Shape::Leaf, MAX_LEAF_WIDTH),
+        (Shape::Pile, MAX_PILE_WIDTH),
+        (Shape::Center, MAX_LEAF_WIDTH),
+    ];
+    for (shape, limit) in turns.repeat(MAX_PILE_WIDTH) {
+        let growing: Vec<usize> =
+            (0..columns.len()).filter(|index| columns[*index].shape == shape && widths[*index] < limit).collect();
+        if growing.len() <= spare {
+            spare -= growing.len();
+            for index in growing {
+                widths[index] += 1;
+            }
         }
-        (false, MIN_HEIGHT_FOR_ALL_LABELS..) => vec![Bucket, Entries, Count],
-        (false, _) => vec![Bucket, Count],
     }
+
+    let mut spans = Vec::new();
+    let mut x = spare / 2;
+    for width in widths {
+        spans.push(x..x + width);
+        x += width + 1;
+    }
+    spans
 }

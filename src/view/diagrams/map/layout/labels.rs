@@ -1,4 +1,4 @@
-//! Draws the ground with the bracket of the closest nodes, and the labels of the branches below it.
+//! Draws the words around the tree: the heading, the brackets below the columns, and the route.
 
 use std::ops::Range;
 
@@ -7,166 +7,176 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{
-    branches::Branch,
-    figure::Figure,
-    grid::{Grid, LabelRow},
-    scale::format_compact,
-    trunk,
+use super::{columns::Shape, figure::Figure, grid::Grid};
+use crate::view::{
+    diagrams::map::tree::Center,
+    widgets::{bits, line, text},
 };
-use crate::view::widgets::{bits, canvas::to_u16, line, text};
-use kadscope_engine::format::pluralize;
 
-/// To hold its label, a bracket may start this many columns early, unless it would span other marks.
-const MAX_BRACKET_OVERHANG: usize = 3;
+/// The label of the trunk has at least this many bits, and at most twice as many.
+const MIN_TRUNK_BITS: u16 = 8;
+/// The corners of a bracket, and a blank on both sides of its label.
+const BRACKET_MARGIN: usize = 4;
 
-/// One way to write a row of labels.
-struct Wording {
-    labels: Vec<Line<'static>>,
-    /// What the labels leave unsaid, longest first. It stands at the end of the row.
-    titles: &'static [&'static str],
+/// The bracket of the k closest nodes, before it has a row.
+pub(super) struct PlannedBracket {
+    x: usize,
+    line: Line<'static>,
 }
 
-pub(super) fn draw(figure: &mut Figure, grid: &Grid) {
-    let taken = draw_bracket(figure, grid).unwrap_or(0..0);
-    for index in 0..grid.branches.len() {
-        let Range { start, end } = grid.columns(index);
-        for part in [start..end.min(taken.start.saturating_sub(1)), start.max(taken.end)..end] {
-            if part.len() > 1 {
-                figure.put(part.start, grid.ground, Span::styled("─".repeat(part.len()), grid.theme.frame));
-            }
-        }
-    }
-    for (y, row) in (grid.ground + 1..).zip(&grid.labels) {
-        draw_row(figure, grid, y, wordings(grid, *row));
+impl PlannedBracket {
+    fn cells(&self) -> Range<usize> {
+        self.x..self.x + self.line.width()
     }
 }
 
-/// Draws the bracket with its label inside, or else beside it. Returns the columns of both.
-fn draw_bracket(figure: &mut Figure, grid: &Grid) -> Option<Range<usize>> {
-    let bracket = grid.tree.bracket.as_ref()?;
-    let marks = figure.closest_columns.clone()?;
-    let style = if bracket.is_warning { grid.theme.active } else { grid.theme.mark };
-    let mut x = marks.start.saturating_sub(1);
-    let roomy_x = marks.end.saturating_sub(text::width(&bracket.subjects[1]) + text::width("╰  "));
-    if (roomy_x..=roomy_x + MAX_BRACKET_OVERHANG).contains(&x)
-        && figure.is_free(&(roomy_x..marks.start), grid.ground - 1)
-    {
-        x = roomy_x;
-    }
-    let inner_width = marks.end - x - 1;
-    let outcome = bracket.outcome.as_deref().unwrap_or_default();
-    let separator = if outcome.is_empty() { "" } else { ": " };
-    let wordings = bracket.subjects.each_ref().map(|subject| format!("{subject}{separator}{outcome}"));
-    let fitting = |texts: &[String], room: usize| texts.iter().find(|text| text::width(text) + 2 <= room).cloned();
-    let room_after = grid.width - marks.end;
+pub(super) fn plan_bracket(grid: &Grid) -> Option<PlannedBracket> {
+    let Grid { tree, theme, .. } = *grid;
+    let bracket = tree.bracket.as_ref()?;
+    let first = grid.columns.iter().position(|column| column.has_any_closest(tree))?;
+    let last = grid.columns.iter().rposition(|column| column.has_any_closest(tree))?;
+    let cells = grid.spans[first].start..grid.spans[last].end;
+    let style = if bracket.is_warning { theme.active } else { theme.mark };
 
-    let mut line = Line::default();
-    let (inside, after) = if let Some(wording) = fitting(&wordings, inner_width) {
-        (Some(wording), None)
-    } else if let Some(subject) = fitting(&bracket.subjects, inner_width + 2)
-        && outcome.len() + 2 <= room_after
-    {
-        (Some(subject), bracket.outcome.clone())
-    } else if let Some(wording) = fitting(&wordings, x) {
-        x -= text::width(&wording) + 1;
-        line.push_span(Span::styled(wording + " ", style));
-        (None, None)
+    let with_outcome = bracket.outcome.iter().map(|outcome| format!("{}: {outcome}", bracket.subject));
+    let mut wordings = with_outcome.chain([bracket.subject.clone()]);
+    if let Some(label) = wordings.find(|label| text::width(label) + BRACKET_MARGIN <= cells.len()) {
+        return Some(PlannedBracket { x: cells.start, line: Line::styled(format_bracket(&label, cells.len()), style) });
+    }
+
+    // The label must keep its qualifier, so it moves to the side that has more room.
+    let bare = format_bracket("", cells.len());
+    let (x, text) = if cells.start >= grid.width - cells.end {
+        let label = text::truncate(&bracket.subject, cells.start.saturating_sub(1));
+        (cells.start.saturating_sub(text::width(&label) + 1), format!("{label} {bare}").trim_start().to_owned())
     } else {
-        (None, fitting(&wordings, room_after))
+        (cells.start, format!("{bare} {}", text::truncate(&bracket.subject, grid.width - cells.end - 1)))
     };
-    let pad = |label: String| if text::width(&label) + 2 <= inner_width { format!(" {label} ") } else { label };
-    let inside = inside.map(pad).unwrap_or_default();
-    line.push_span(Span::styled("╰", style));
-    line.extend(trunk::edge(Span::styled(inside, style), inner_width, style));
-    line.push_span(Span::styled("╯", style));
-    line.extend(after.map(|label| Span::styled(format!(" {label}"), style)));
-    let end = x + line.width();
-    figure.put(x, grid.ground, line);
-    Some(x..end + 1)
+    Some(PlannedBracket { x, line: Line::styled(text, style) })
 }
 
-/// Draws the first wording in which no two labels run together, or else the last one.
-fn draw_row(figure: &mut Figure, grid: &Grid, y: usize, mut wordings: Vec<Wording>) {
-    let fits = |wording: &Wording| {
-        let widths: Vec<usize> = wording.labels.iter().map(Line::width).collect();
-        let is_apart = |index: usize| {
-            grid.centered(index - 1, widths[index - 1]) + widths[index - 1] + 2 <= grid.centered(index, widths[index])
-        };
-        widths.iter().all(|width| *width < grid.pitch) && (1..widths.len()).all(is_apart)
-    };
-    if let Some(index) = wordings.iter().position(fits) {
-        wordings.truncate(index + 1);
-    }
-    let Some(Wording { labels, titles }) = wordings.pop() else { return };
+fn format_bracket(label: &str, width: usize) -> String {
+    let label = if label.is_empty() { String::new() } else { format!(" {label} ") };
+    format!("╰{label:─^inside$}╯", inside = width - 2)
+}
 
-    for (index, label) in labels.into_iter().enumerate() {
-        let label = line::truncate(label, grid.pitch - 1);
-        figure.put(grid.centered(index, label.width()), y, label);
+/// Returns the rows that a pile has below the ground. It can use that of the bracket if nothing else does.
+pub(super) fn note_rows(grid: &Grid, index: usize, bracket: Option<&PlannedBracket>) -> usize {
+    let span = &grid.spans[index];
+    let is_beside = |bracket: &PlannedBracket| span.end < bracket.x || bracket.cells().end < span.start;
+    grid.label_rows + usize::from(grid.tree.is_around_key() && bracket.is_none_or(is_beside))
+}
+
+pub(super) fn draw(figure: &mut Figure, grid: &Grid, bracket: Option<PlannedBracket>) {
+    if grid.top > 0 {
+        draw_heading(figure, grid);
     }
-    if let Some(title) = titles.iter().find(|title| grid.center_x() + title.len() <= grid.width) {
-        figure.put(grid.center_x(), y, Span::styled(*title, grid.theme.quiet));
+    draw_trunk_label(figure, grid);
+
+    let first_free_row = |figure: &Figure, cells: Range<usize>| {
+        let last = grid.ground + grid.label_rows;
+        (grid.ground + 1..=last).rev().take_while(|y| figure.is_free(&cells, *y)).last().unwrap_or(last)
+    };
+    if let Some(bracket) = bracket {
+        figure.put(bracket.x, first_free_row(figure, bracket.cells()), bracket.line);
+    } else if !grid.tree.is_around_key() {
+        draw_buckets(figure, grid, first_free_row(figure, 0..grid.width));
+    }
+    if grid.has_route {
+        figure.put(0, grid.ground + grid.label_rows + 1, format_route(grid));
     }
 }
 
-fn wordings(grid: &Grid, row: LabelRow) -> Vec<Wording> {
+fn draw_heading(figure: &mut Figure, grid: &Grid) {
+    let Grid { tree, theme, width, .. } = *grid;
+    let whose = if tree.center == Center::ThisNode {
+        "yours"
+    } else if tree.is_around_key() {
+        "the key's"
+    } else {
+        "its own"
+    };
+    let scope = &tree.scope;
+    let wordings = [
+        (format!("{scope}, split by hash bits"), format!("the bit that matches {whose} goes right: closer →")),
+        (format!("{scope}, split by hash bits"), "matching bit goes right: closer →".to_owned()),
+        (scope.clone(), "matching bit goes right: closer →".to_owned()),
+        (format!("{scope}, split by hash bits"), "closer →".to_owned()),
+        (scope.clone(), "closer →".to_owned()),
+    ];
+    let fits = |(left, right): &(String, String)| text::width(left) + text::width(right) + 3 <= width;
+    let (left, right) = wordings.into_iter().find(fits).unwrap_or((scope.clone(), String::new()));
+    figure.put(0, 0, Span::styled(text::truncate(&left, width).into_owned(), theme.quiet));
+    figure.put(width - text::width(&right), 0, Span::styled(right, theme.quiet));
+}
+
+/// Writes the hash of the center beside the first fork, if there is room.
+fn draw_trunk_label(figure: &mut Figure, grid: &Grid) {
     let Grid { tree, theme, .. } = *grid;
-    let wording = |titles, style: Style, format: &dyn Fn(&Branch) -> String| {
-        let label = |branch| {
-            let is_selected = row == LabelRow::Bucket && Branch::is_selected(branch, tree);
-            Span::styled(format(branch), if is_selected { theme.selected } else { style }).into()
-        };
-        Wording { labels: grid.branches.iter().map(label).collect(), titles }
+    let depth = u16::try_from(tree.levels.len()).unwrap_or(u16::MAX).next_multiple_of(4);
+    let count = depth.clamp(MIN_TRUNK_BITS, 2 * MIN_TRUNK_BITS);
+    let hash = bits::format_bits(tree.position.bytes(), count) + "…";
+    let wordings = match &tree.center {
+        Center::Key(name) | Center::Peer(name) => [format!("◂ hash of {name}: "), format!("◂ {name}: ")],
+        Center::ThisNode => ["◂ your hash: ".to_owned(), "◂ you: ".to_owned()],
     };
-    let prefixes = |ending| Wording {
-        labels: grid.branches.iter().map(|branch| prefix(grid, branch, ending)).collect(),
-        titles: &["hash prefix", "prefix"],
-    };
-    let entry_count = |branch: &Branch| branch.levels.iter().map(|level| level.entry_count).sum::<usize>();
 
-    match row {
-        LabelRow::Blank => Vec::new(),
-        LabelRow::Bucket => vec![
-            wording(&[], theme.accent, &|branch| format!("bucket #{}", format_cpls(branch))),
-            wording(&["bucket"], theme.accent, &|branch| format!("#{}", format_cpls(branch))),
-            wording(&["bucket"], theme.accent, &format_cpls),
-        ],
-        LabelRow::Prefix => {
-            vec![prefixes("…"), prefixes(""), wording(&["shared bits", "bits"], Style::new(), &format_cpls)]
+    let x = figure.end_of_row(grid.top) + 1;
+    if let Some(label) = wordings.into_iter().find(|label| x + text::width(label) + text::width(&hash) <= grid.width) {
+        figure.put(x, grid.top, vec![Span::styled(label, grid.trunk_style()), Span::styled(hash, theme.strong)]);
+    }
+}
+
+/// Names the bucket below each run of columns that belong to the same one.
+fn draw_buckets(figure: &mut Figure, grid: &Grid, y: usize) {
+    let Grid { tree, theme, .. } = *grid;
+    let mut first = 0;
+    for run in grid.columns.chunk_by(|column, next| column.cpls.end() == next.cpls.start()) {
+        let last = first + run.len() - 1;
+        let cells = grid.spans[first].start..grid.spans[last].end;
+        let cpls = *run[0].cpls.start()..=*run[run.len() - 1].cpls.end();
+        let top = (first..=last).map(|index| grid.fork_y_of(index)).min().unwrap_or(0);
+        first = last + 1;
+        if run[0].shape == Shape::Center {
+            continue;
         }
-        LabelRow::Count | LabelRow::Entries if tree.hides_counts => Vec::new(),
-        LabelRow::Count if grid.labels.contains(&LabelRow::Entries) => vec![
-            wording(&[], theme.quiet, &|branch| format!("of {}", pluralize(branch.count, "node"))),
-            wording(&["nodes"], theme.quiet, &|branch| format!("of {}", branch.count)),
-            wording(&["nodes"], theme.quiet, &|branch| format!("of {}", format_compact(branch.count))),
-            wording(&["nodes"], theme.quiet, &|branch| format_compact(branch.count)),
-        ],
-        LabelRow::Count => vec![
-            wording(&[], theme.quiet, &|branch| pluralize(branch.count, "node")),
-            wording(&["nodes"], theme.quiet, &|branch| branch.count.to_string()),
-            wording(&["nodes"], theme.quiet, &|branch| format_compact(branch.count)),
-        ],
-        LabelRow::Entries => vec![
-            wording(&[], Style::new(), &|branch| format!("{} in table", entry_count(branch))),
-            wording(&["in table"], Style::new(), &|branch| entry_count(branch).to_string()),
-        ],
+
+        let (noun, number) = if cpls.start() == cpls.end() {
+            ("bucket", format!("#{}", cpls.start()))
+        } else {
+            ("buckets", format!("#{}–{}", cpls.start(), cpls.end()))
+        };
+        let wordings = [format!("{noun} {number}"), number.clone()];
+        let label = match wordings.iter().find(|label| text::width(label) + BRACKET_MARGIN <= cells.len()) {
+            Some(label) => format_bracket(label, cells.len()),
+            None => text::truncate(&number, cells.len()).into_owned(),
+        };
+        let is_selected = tree.selected_level.is_some_and(|cpl| cpls.contains(&cpl));
+        let x = cells.start + (cells.len() - text::width(&label)) / 2;
+        figure.put(x, y, Span::styled(label, if is_selected { theme.selected } else { theme.accent }));
+        figure.on_click_behind(cells, top..y + 1, tree.levels[usize::from(*cpls.start())].on_branch_click);
     }
 }
 
-fn format_cpls(branch: &Branch) -> String {
-    let Range { start, end } = branch.cpls;
-    if branch.cpls.len() == 1 { start.to_string() } else { format!("{start}–{}", end - 1) }
-}
-
-/// Returns the bits that set a branch's nodes apart. Those that they share with the center are bold.
-fn prefix(grid: &Grid, branch: &Branch, ending: &str) -> Line<'static> {
-    let Grid { tree, theme, .. } = *grid;
-    let Range { start, end } = branch.cpls;
-    let differing = match branch.cpls.len() {
-        1 => bits::format_range(&tree.position.flipped(to_u16(start)), start..end),
-        _ if end == tree.levels.len() && start > 0 => String::new(),
-        _ => return Span::styled(format!("{} bits", format_cpls(branch)), theme.quiet).into(),
+/// Says who referred this node to whom, in the longest wording that fits.
+fn format_route(grid: &Grid) -> Line<'static> {
+    let Grid { tree, theme, width, .. } = *grid;
+    let hops: Vec<_> = tree.route.iter().flatten().filter_map(|hop| tree.nodes.get(hop)).collect();
+    let join = |start: &'static str, separator: &'static str, end: &'static str| {
+        let mut line = Line::default();
+        for (index, node) in hops.iter().enumerate() {
+            line.push_span(Span::styled(if index == 0 { start } else { separator }, Style::new()));
+            line.push_span(Span::styled(node.name.to_string(), node.mark.style(theme)));
+        }
+        line.push_span(end);
+        line
     };
-    let shared = bits::format_range(&tree.position, 0..start);
-    Line::from(vec![Span::styled(shared, theme.strong), Span::styled(differing + ending, theme.quiet)])
+
+    let wordings = match hops.len() {
+        0 => return Line::default(),
+        1 => vec![join("You knew ", "", " from your routing table.")],
+        _ => vec![join("You knew ", ", which referred you to ", "."), join("You knew ", ", which led to ", ".")],
+    };
+    let fitting = wordings.into_iter().find(|line| line.width() <= width);
+    fitting.unwrap_or_else(|| line::truncate(join("Referrals: ", " → ", ""), width))
 }

@@ -1,150 +1,260 @@
-//! Draws the nodes of one branch: its marks, and above them the dots or the bar.
+//! Draws a pile: its count, its nodes, and below the ground what its dots cannot show.
 
-use std::cmp::Reverse;
+use std::{collections::BTreeMap, iter};
 
 use ratatui::text::{Line, Span};
 
 use super::{
-    branches::Branch,
     figure::Figure,
-    foot::{self, Dot, Item},
     grid::Grid,
-    scale::{STEPS_PER_CELL, Scale},
+    leaf::name_style,
+    scale::{self, STEPS_PER_CELL, Scale, format_compact},
 };
-use crate::view::{
-    Charset,
-    diagrams::map::{mark::Mark, tree::Prominence},
+use crate::{
+    ui::ClickTarget,
+    view::{
+        Charset,
+        diagrams::map::{mark::Mark, tree::Node},
+        widgets::text,
+    },
 };
+use kadscope_engine::dht::Distance;
 
-/// Replaces the blocks if they would become the same ASCII character as a holder.
-pub(super) const PLAIN_BAR: &str = "▒";
-const BLOCKS: [&str; STEPS_PER_CELL] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"];
-/// Braille characters with no dot up to eight, filled from the bottom.
-const BRAILLE: [&str; STEPS_PER_CELL + 1] = [" ", "⡀", "⣀", "⣄", "⣤", "⣦", "⣶", "⣷", "⣿"];
+/// The dots of a Braille character from the bottom up, left before right.
+const BRAILLE_DOTS: [u32; STEPS_PER_CELL] = [0x40, 0x80, 0x04, 0x20, 0x02, 0x10, 0x01, 0x08];
+const BRAILLE_BLANK: u32 = 0x2800;
+const BAR_TOPS: [&str; STEPS_PER_CELL - 1] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
+const MAX_BAR_WIDTH: usize = 9;
 
-/// Draws the nodes of all branches, and returns the highest row of each pile.
-pub(super) fn draw_all(figure: &mut Figure, grid: &Grid) -> Vec<usize> {
-    let mut largest_first: Vec<usize> = (0..grid.branches.len()).collect();
-    largest_first.sort_by_key(|index| Reverse(grid.branches[*index].count));
-
-    let mut tops = vec![0; largest_first.len()];
-    // A mark is larger than a dot, so marks could make a branch tower over a larger one.
-    let mut max_height = usize::MAX;
-    for index in largest_first {
-        tops[index] = draw(figure, grid, index, max_height);
-        max_height = grid.ground - tops[index];
-    }
-    tops
+/// One node of a pile.
+#[derive(Clone, Copy)]
+struct Glyph {
+    mark: Mark,
+    on_click: Option<ClickTarget>,
 }
 
-fn draw(figure: &mut Figure, grid: &Grid, index: usize, max_height: usize) -> usize {
-    let branch = &grid.branches[index];
-    let fork_y = grid.fork_y(index);
-    figure.on_click(grid.columns(index), fork_y, grid.name_rows().start - fork_y, branch.levels[0].on_branch_click);
-    if grid.tree.hides_counts {
-        figure.put(grid.stem_x(index), grid.ground - 1, Span::styled("?", grid.theme.strong));
-        return grid.ground - 1;
+/// The nodes of a pile that have not been drawn yet.
+struct Pile<'a> {
+    grid: &'a Grid<'a>,
+    index: usize,
+    count: usize,
+    /// Those that are known one by one, nearest first.
+    nodes: Vec<(&'a Distance, &'a Node)>,
+    /// The faults of the others.
+    tallies: BTreeMap<Mark, usize>,
+    /// The next free row below the ground, and the first one that is not for notes.
+    note_y: usize,
+    note_end: usize,
+}
+
+/// Draws a pile with at most `note_rows` rows below the ground, and returns the row at which its stem ends.
+pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, note_rows: usize) -> usize {
+    let column = &grid.columns[index];
+    let tree = grid.tree;
+    let mut pile = Pile {
+        grid,
+        index,
+        count: column.count,
+        nodes: column.nodes(tree),
+        tallies: column.tallies(tree),
+        note_y: grid.ground,
+        note_end: grid.ground + note_rows,
+    };
+
+    let level = &tree.levels[usize::from(*column.cpls.end())];
+    let nearest = column.nearest_listed().and_then(|distance| tree.nodes[distance].on_click);
+    let on_click = nearest.or(level.on_pile_click).filter(|_| level.on_branch_click.is_none() && !tree.hides_names);
+    figure.on_click(grid.spans[index].clone(), grid.fork_y_of(index) + 1..grid.ground, on_click);
+
+    let is_above_you = pile.draw_names(figure);
+    let height = if let Some((per_row, stride)) = pile.glyph_layout(is_above_you) {
+        pile.draw_glyphs(figure, per_row, stride, is_above_you)
+    } else {
+        pile.draw_notes(figure);
+        pile.draw_mass(figure)
+    };
+
+    if tree.hides_counts {
+        return grid.ground - height;
+    }
+    figure.put_centered(
+        grid,
+        index,
+        grid.ground - height - 1,
+        Span::styled(format_count(grid, index), grid.theme.quiet),
+    );
+    grid.ground - height - 1
+}
+
+/// Formats the size of a pile. All piles name their unit if there is room, or else only the first.
+fn format_count(grid: &Grid, index: usize) -> String {
+    let count = grid.columns[index].count;
+    let with_unit = |index: usize| format!("{} {}", grid.columns[index].count, grid.tree.unit);
+    let fits = |index: usize| with_unit(index).len() <= grid.spans[index].len();
+    if count > 1 && (grid.piles().all(fits) || grid.piles().next() == Some(index) && fits(index)) {
+        with_unit(index)
+    } else if count.to_string().len() <= grid.spans[index].len() {
+        count.to_string()
+    } else {
+        format_compact(count)
+    }
+}
+
+impl Pile<'_> {
+    fn width(&self) -> usize {
+        self.grid.spans[self.index].len()
     }
 
-    let room = grid.ground - fork_y - 1;
-    let has_bar = matches!(grid.scale, Scale::Bars { .. }) && grid.needs_bar(branch);
-    let has_closest = branch.nodes.iter().any(|node| node.prominence == Prominence::Closest);
-    // Bars are easiest to compare above a single row of marks, but the closest nodes may cover all but the top of one.
-    let preferred = match (has_bar, has_closest) {
-        (true, false) => 1,
-        (true, true) => grid.scale.bar_steps(branch.count).div_ceil(STEPS_PER_CELL),
-        (false, _) => max_height,
-    };
-    let foot = foot::arrange(grid, branch, preferred, room);
-    // The first row is kept for marks, so that a pile does not jump when a lookup reaches it.
-    let foot_height = foot.len().max(1);
-    let dots = if matches!(grid.scale, Scale::Bars { .. }) { Vec::new() } else { foot::remaining_dots(branch, &foot) };
-    let rows = match grid.scale {
-        Scale::Dots { per_row, stride } => dots.chunks(per_row).map(|row| dot_row(grid, row, stride)).collect(),
-        Scale::Braille { width } => {
-            dots.chunks(width * STEPS_PER_CELL).map(|row| braille_row(grid, row, width)).collect()
+    /// Moves this node, the selected one and those of the route below the ground. Returns whether this node is first.
+    fn draw_names(&mut self, figure: &mut Figure) -> bool {
+        let tree = self.grid.tree;
+        let is_on_route = |distance: &Distance| tree.route.iter().flatten().any(|hop| hop == distance);
+        let mut has_this_node = false;
+        while self.note_y < self.note_end && self.count > 1 {
+            let own = self.nodes.iter().position(|(_, node)| node.mark == Mark::ThisNode);
+            let selected = || self.nodes.iter().position(|(_, node)| node.is_selected);
+            // The marks of the other nodes matter more than the route, which has its own sentence.
+            let is_row_spare = self.note_y + 1 < self.note_end || self.glyph_layout(has_this_node).is_some();
+            let hop = || self.nodes.iter().position(|(distance, _)| is_row_spare && is_on_route(distance));
+            let Some(place) = own.or_else(selected).or_else(hop) else { break };
+
+            let (_, node) = self.nodes.remove(place);
+            self.count -= 1;
+            has_this_node |= own.is_some();
+            let mark = tree.drawn_mark(node);
+            figure.marks.insert(mark);
+            let blank = if text::width(&node.name.id) + 2 <= self.width() { " " } else { "" };
+            let name = Span::styled(node.name.fit(self.width() - 2), name_style(self.grid, node));
+            let line = Line::from(vec![mark.to_span(self.grid.theme), Span::raw(blank), name]);
+            let cells = figure.put_centered(self.grid, self.index, self.note_y, line);
+            figure.on_click(cells, self.note_y..self.note_y + 1, node.on_click);
+            self.note_y += 1;
         }
-        Scale::Bars { .. } if has_bar => bar_rows(grid, branch).skip(foot_height - 1).collect(),
-        Scale::Bars { .. } => Vec::new(),
-    };
-    if matches!(grid.scale, Scale::Dots { .. }) {
-        figure.marks.extend(dots.iter().map(|dot| dot.mark));
-    } else if !rows.is_empty() {
-        figure.marks.insert(Mark::Plain);
+        has_this_node
     }
 
-    let base = grid.ground - foot_height;
-    let top = base - rows.len();
-    let closest = branch.levels.iter().rev().find_map(|level| level.on_pile_click);
-    figure.on_click(grid.columns(index), top, rows.len(), closest);
-    for (row_index, row) in rows.into_iter().enumerate() {
-        let x = grid.centered(index, row.width());
-        let y = base - 1 - row_index;
-        if let Scale::Dots { per_row, stride } = grid.scale {
-            let columns = (x..x + row.width()).step_by(stride).rev();
-            for (x, dot) in columns.zip(&dots[row_index * per_row..]) {
-                register_dot(figure, x, y, *dot);
+    /// Returns the glyphs per row and their stride, if each node gets a glyph. A small pile does at any scale.
+    fn glyph_layout(&self, is_above_you: bool) -> Option<(usize, usize)> {
+        if let Scale::Glyphs { per_row, stride } = self.grid.scale {
+            return Some((per_row, stride));
+        }
+        let room = self.grid.ground - self.grid.fork_y_of(self.index) - 2 - usize::from(is_above_you);
+        let max_rows = self.grid.columns[self.index].rows_of_marks(self.grid.tree, self.width()).unwrap_or(1);
+        let layouts = [(self.width().div_ceil(2), 2), (self.width(), 1)];
+        layouts.into_iter().find(|(per_row, _)| self.count <= per_row * max_rows.min(room))
+    }
+
+    /// Draws a glyph for each node, with the marks on top. Returns the height.
+    fn draw_glyphs(&self, figure: &mut Figure, per_row: usize, stride: usize, is_above_you: bool) -> usize {
+        let known = self.nodes.iter().map(|(_, node)| Glyph { mark: node.mark, on_click: node.on_click });
+        let tallied = self.tallies.iter().flat_map(|(mark, count)| iter::repeat_n(*mark, *count));
+        let others = tallied.chain(iter::repeat(Mark::Plain)).map(|mark| Glyph { mark, on_click: None });
+        let mut glyphs: Vec<Glyph> = known.chain(others).take(self.count).collect();
+        glyphs.sort_by_key(|glyph| std::cmp::Reverse(glyph.mark));
+
+        // A mark directly above "you" would seem to be this node's.
+        let plain_count = glyphs.iter().filter(|glyph| glyph.mark == Mark::Plain).count();
+        let first_row_len = if is_above_you { plain_count } else { glyphs.len() }.min(per_row);
+        let (first_row, rest) = glyphs.split_at(first_row_len);
+        let rows: Vec<&[Glyph]> = iter::once(first_row).chain(rest.chunks(per_row)).collect();
+
+        let widest = rows.iter().map(|row| row.len()).max().unwrap_or(1);
+        let left = self.grid.centered(self.index, (widest - 1) * stride + 1);
+        for (height, row) in (1..).zip(&rows) {
+            self.draw_row(figure, row, left, self.grid.ground - height, stride);
+        }
+        rows.len()
+    }
+
+    fn draw_row(&self, figure: &mut Figure, glyphs: &[Glyph], left: usize, y: usize, stride: usize) {
+        for (x, glyph) in (left..).step_by(stride).zip(glyphs) {
+            figure.marks.insert(glyph.mark);
+            figure.put(x, y, glyph.mark.to_span(self.grid.theme));
+            if glyph.mark != Mark::Plain {
+                figure.on_click(x..x + 1, y..y + 1, glyph.on_click);
             }
         }
-        figure.put(x, y, row);
     }
-    for (y, row) in (base..grid.ground).rev().zip(foot) {
-        draw_marks(figure, grid, index, y, row);
-    }
-    top
-}
 
-fn draw_marks(figure: &mut Figure, grid: &Grid, index: usize, y: usize, items: Vec<Item>) {
-    let width = items.iter().map(|item| item.line.width() + 1).sum::<usize>() - 1;
-    let mut x = grid.centered(index, width);
-    for item in items.into_iter().rev() {
-        let end = x + item.line.width();
-        if item.is_closest {
-            figure.extend_bracket(x..end);
+    /// Shows the marks of a pile of dots or a bar: a row of single nodes, and a count for each kind that is too many.
+    fn draw_notes(&mut self, figure: &mut Figure) {
+        let mut counts = self.tallies.clone();
+        let mut singles: Vec<Glyph> = Vec::new();
+        for (_, node) in self.nodes.iter().filter(|(_, node)| node.mark != Mark::Plain) {
+            // A bucket is counted as a whole, whichever of its peers are connected.
+            let mark = if node.mark == Mark::Connected { Mark::InTable } else { node.mark };
+            *counts.entry(mark).or_default() += 1;
+            singles.push(Glyph { mark, on_click: node.on_click });
         }
-        if !item.is_labeled() {
-            figure.marks.insert(item.mark);
+
+        let mut row: Vec<Glyph> = Vec::new();
+        let room = if self.note_y < self.note_end { self.width().min(self.count - 1) } else { 0 };
+        counts.retain(|mark, count| {
+            let is_single = row.len() + *count <= room && !self.tallies.contains_key(mark);
+            if is_single {
+                row.extend(singles.iter().filter(|glyph| glyph.mark == *mark));
+            }
+            !is_single
+        });
+        if !row.is_empty() {
+            let stride = if 2 * row.len() <= self.width() { 2 } else { 1 };
+            let left = self.grid.centered(self.index, (row.len() - 1) * stride + 1);
+            self.draw_row(figure, &row, left, self.note_y, stride);
+            self.note_y += 1;
+            self.count -= row.len();
         }
-        figure.on_click(x..end, y, 1, item.on_click);
-        figure.put(x, y, item.line);
-        x = end + 1;
+        for (mark, count) in counts {
+            self.draw_tally(figure, mark, count);
+        }
+    }
+
+    fn draw_tally(&mut self, figure: &mut Figure, mark: Mark, count: usize) {
+        let count = format_compact(count);
+        let word = mark.tally_word();
+        let mut wordings = vec![vec![format!("{count} {word}")], vec![count.clone(), word.to_owned()]];
+        // A row of "13k ×" and "6k ×" would read as a product.
+        if mark.glyph() == Mark::Stopped.glyph() {
+            wordings.push(vec![format!("{count}({})", mark.glyph())]);
+        } else {
+            wordings.insert(1, vec![format!("{count} {}", mark.glyph())]);
+        }
+        let fits = |lines: &Vec<String>| {
+            lines.len() <= self.note_end - self.note_y && lines.iter().all(|line| text::width(line) <= self.width())
+        };
+        for line in wordings.into_iter().find(fits).unwrap_or_default() {
+            if line.contains(mark.glyph()) {
+                figure.marks.insert(mark);
+            }
+            figure.put_centered(self.grid, self.index, self.note_y, Span::styled(line, mark.style(self.grid.theme)));
+            self.note_y += 1;
+        }
+    }
+
+    /// Draws the nodes as Braille dots or as a bar. Returns the height.
+    fn draw_mass(&self, figure: &mut Figure) -> usize {
+        let Grid { scale, theme, ground, .. } = *self.grid;
+        let per_row = scale.nodes_per_row();
+        for row in 0..scale.rows(self.count) {
+            let count = (self.count - row * per_row).min(per_row);
+            let span = if let Scale::Braille { width } = scale {
+                Span::styled((0..width).map(|cell| braille_cell(count, cell, width)).collect::<String>(), theme.quiet)
+            } else {
+                let glyph = match (count * STEPS_PER_CELL).div_ceil(per_row) {
+                    steps @ ..STEPS_PER_CELL if theme.charset == Charset::Unicode => BAR_TOPS[steps - 1],
+                    steps if steps <= STEPS_PER_CELL / 2 => BAR_TOPS[0],
+                    _ => scale::bar_glyph(theme),
+                };
+                Span::styled(glyph.repeat((self.width() - 2).min(MAX_BAR_WIDTH)), theme.frame)
+            };
+            figure.put_centered(self.grid, self.index, ground - 1 - row, span);
+        }
+        scale.rows(self.count)
     }
 }
 
-/// Makes a marked node in a pile clickable, and spans the bracket over it if it is among the closest.
-fn register_dot(figure: &mut Figure, x: usize, y: usize, dot: Dot) {
-    let Some(node) = dot.node else { return };
-    let end = x + 1;
-    figure.on_click(x..end, y, 1, node.on_click);
-    if node.prominence == Prominence::Closest {
-        figure.extend_bracket(x..end);
-    }
-}
-
-/// Returns one glyph per node, from right to left.
-fn dot_row(grid: &Grid, dots: &[Dot], stride: usize) -> Line<'static> {
-    let cells = dots.iter().rev().flat_map(|dot| [Span::raw(" ".repeat(stride - 1)), dot.mark.to_span(grid.theme)]);
-    cells.skip(1).collect()
-}
-
-/// Returns one Braille dot per node. A cell has only one color, which is that of its middle node.
-fn braille_row(grid: &Grid, mut dots: &[Dot], width: usize) -> Line<'static> {
-    let full_layers = dots.len() / (2 * width);
-    let rest = dots.len() % (2 * width);
-    let cells = (0..width).map_while(|cell| {
-        let count = 2 * full_layers + rest.saturating_sub(2 * cell).min(2);
-        let middle = dots.split_off(..count)?.get(count / 2)?;
-        Some(Span::styled(BRAILLE[count], middle.mark.style(grid.theme)))
-    });
-    cells.collect()
-}
-
-fn bar_rows(grid: &Grid, branch: &Branch) -> impl Iterator<Item = Line<'static>> {
-    let steps = grid.scale.bar_steps(branch.count);
-    let width = (grid.pile_width() / 2) | 1;
-    (0..steps).step_by(STEPS_PER_CELL).map(move |below| {
-        let block = BLOCKS[(steps - below).min(STEPS_PER_CELL) - 1];
-        let glyph = if grid.theme.charset == Charset::Unicode { block } else { PLAIN_BAR };
-        Span::styled(glyph.repeat(width), grid.theme.frame).into()
-    })
+/// Returns one character of a row of `count` dots, which fill it from the bottom up.
+fn braille_cell(count: usize, cell: usize, width: usize) -> char {
+    let is_set = |dot: usize| dot / 2 * 2 * width + 2 * cell + dot % 2 < count;
+    let dots: u32 = (0..STEPS_PER_CELL).filter(|dot| is_set(*dot)).map(|dot| BRAILLE_DOTS[dot]).sum();
+    char::from_u32(BRAILLE_BLANK + dots).filter(|_| dots > 0).unwrap_or(' ')
 }

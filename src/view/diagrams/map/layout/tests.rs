@@ -1,101 +1,127 @@
 //! Properties of the layout, for random trees in random areas.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use fastrand::Rng;
 
-use super::*;
-use crate::view::widgets::names::Label;
-use crate::{
-    ui::{ClickTarget, Pane, Row},
-    view::{
-        diagrams::map::tree::{Bracket, Center, Node, Prominence},
-        widgets::canvas::to_u16,
-    },
+use super::{columns::Column, *};
+use crate::view::{
+    Charset,
+    diagrams::map::tree::{Bracket, Center, Node},
+    widgets::{bits, names::Label},
 };
-use kadscope_engine::dht::Position;
+use kadscope_engine::dht::{Distance, Position};
 
-const CASE_COUNT: u64 = 600;
+const CASE_COUNT: u64 = 500;
+const LISTED_COUNT: usize = 48;
 const MARKS: [Mark; 5] = [Mark::Holder, Mark::Missing, Mark::Sybil, Mark::Responded, Mark::InTable];
-const PROMINENCES: [Prominence; 4] =
-    [Prominence::Transient, Prominence::Marked, Prominence::Named, Prominence::Closest];
 
-/// Returns a tree of up to a million nodes. Some are far down the trunk, as attackers would be.
-fn random_tree(rng: &mut Rng) -> Tree {
-    let centers = [Center::Key("“漢字 key”".to_owned()), Center::ThisNode, Center::Peer("n12345".to_owned())];
-    let position = Position::from_preimage(&rng.u64(..).to_be_bytes());
-    let mut tree = Tree::new(centers[rng.usize(..centers.len())].clone(), position, rng.usize(1..=20));
-    tree.scope = "all nodes".to_owned();
-    tree.name_width = rng.usize(4..8);
-    tree.own_copy = rng.bool().then_some(Mark::Holder);
-
-    let depth = if rng.bool() { rng.u16(..8) } else { rng.u16(..20) };
-    for cpl in 0..=depth {
-        let level = tree.level_mut(cpl);
-        level.count = rng.usize(..=1 << (depth - cpl));
-        if rng.u8(..4) == 0 {
-            level
-                .tallies
-                .insert(if rng.bool() { Mark::Stopped } else { Mark::InTable }, rng.usize(..=level.count.min(900)));
-        }
-    }
-    let mut path = Vec::new();
-    for index in 0..rng.u16(..40) {
-        let cpl = if rng.u8(..20) == 0 { rng.u16(..200) } else { rng.u16(..=depth) };
-        let distance = position.flipped(cpl).flipped(255 - index).distance(&position);
-        let node = Node {
-            mark: if index == 0 { Mark::ThisNode } else { MARKS[rng.usize(..MARKS.len())] },
-            name: Label { id: "n".repeat(tree.name_width), claim: (index % 3 == 1).then(|| "c".repeat(index.into())) },
-            prominence: PROMINENCES[rng.usize(..PROMINENCES.len())],
-            is_selected: index == 7,
-            // The click target tells the tests where the node belongs.
-            on_click: Some(ClickTarget::Row(Pane::Buckets, Row::Bucket(cpl), None)),
-        };
-        tree.level_mut(cpl).count += 1;
-        tree.nodes.insert(distance, node);
-        path.push(distance);
-    }
-    path.truncate(rng.usize(..14));
-    if tree.is_around_key() {
-        tree.path = Some(path);
-        let subjects = ["20 closest running", "20 closest"].map(str::to_owned);
-        tree.bracket = Some(Bracket { subjects, outcome: Some("all have it".to_owned()), is_warning: false });
-    }
-    tree
+struct Case {
+    seed: u64,
+    tree: Tree,
+    /// The distances of all nodes that exist one by one, nearest first. A large tree has more, which are only counted.
+    distances: Vec<Distance>,
+    room: Room,
+    theme: Theme,
 }
 
-fn for_each_layout(check: impl Fn(u64, &Grid, &Figure)) {
-    for seed in 0..CASE_COUNT {
+impl Case {
+    /// Returns a tree of up to a million nodes. Some are far down the trunk, as attackers would be.
+    fn new(seed: u64) -> Self {
         let mut rng = Rng::with_seed(seed);
-        let tree = random_tree(&mut rng);
-        let limit = if rng.bool() { Size::new(60, 14) } else { Size::new(250, 70) };
+        let mut random_position = || Position::from_preimage(&rng.u64(..).to_be_bytes());
+        let position = random_position();
+        let mut positions: Vec<Position> = (0..300).map(|_| random_position()).collect();
+        positions.truncate([rng.usize(..4), rng.usize(..12), rng.usize(..40), rng.usize(..300)][rng.usize(..4)]);
+
+        let centers = [Center::Key("“漢字 key”".to_owned()), Center::ThisNode, Center::Peer("n12345".to_owned())];
+        let mut tree = Tree::new(centers[rng.usize(..4) % centers.len()].clone(), position);
+        tree.scope = "all nodes".to_owned();
+        tree.id_width = rng.usize(4..8);
+        tree.own_copy = rng.bool().then_some(Mark::Holder);
+        tree.level_mut(0);
+
+        // Moving all nodes down the trunk makes room for levels that are only counted.
+        let counted_levels = if positions.len() > LISTED_COUNT && rng.bool() { rng.u16(..12) } else { 0 };
+        let mut distances: Vec<Distance> = Vec::new();
+        for mut other in positions {
+            let shared = if rng.u8(..30) == 0 { rng.u16(counted_levels..200) } else { counted_levels };
+            while other.common_prefix(&position) < shared {
+                other = other.flipped(other.common_prefix(&position));
+            }
+            distances.push(other.distance(&position));
+            tree.level_mut(other.common_prefix(&position)).count += 1;
+        }
+        for cpl in 0..counted_levels {
+            let level = tree.level_mut(cpl);
+            level.count = distances.len() << (counted_levels - cpl);
+            level.tallies.insert(Mark::Stopped, rng.usize(..2) * rng.usize(..level.count));
+        }
+        distances.sort_unstable();
+        add_nodes(&mut tree, &distances, &mut rng);
+
+        let limit = if rng.bool() { Size::new(80, 16) } else { Size::new(250, 70) };
         let size = Size::new(rng.u16(MIN_SIZE.width..limit.width), rng.u16(MIN_SIZE.height..limit.height));
+        let room = Room { size, least_height: size.height - rng.u16(..4) };
         let theme = Theme::color().with_charset(if rng.bool() { Charset::Unicode } else { Charset::Ascii });
-        check(seed, &Grid::new(&tree, size, &theme), &arrange(&tree, size, &theme));
+        Self { seed, tree, distances, room, theme }
     }
 }
 
-/// Counts the dots and the single marks of a branch.
-fn drawn_count(grid: &Grid, figure: &Figure, index: usize) -> usize {
+fn add_nodes(tree: &mut Tree, distances: &[Distance], rng: &mut Rng) {
+    let own_rank = rng.usize(..=distances.len());
+    for (rank, distance) in distances.iter().enumerate() {
+        let mark = match rng.usize(..12) {
+            _ if rank == own_rank && tree.is_around_key() => Mark::ThisNode,
+            index if index < MARKS.len() => MARKS[index],
+            _ if rank < LISTED_COUNT => Mark::Plain,
+            _ => continue,
+        };
+        let name = Label { id: "n".repeat(tree.id_width), claim: (rank % 3 == 1).then(|| "c".repeat(rank)) };
+        tree.nodes.insert(*distance, Node { mark, name, is_selected: rank == 7, on_click: None });
+    }
+    tree.listed_until = distances.iter().take(LISTED_COUNT).next_back().copied();
+
+    if tree.is_around_key() {
+        tree.closest = distances.iter().skip(rng.usize(..3) * 2).take(rng.usize(1..=20)).copied().collect();
+        tree.route = Some(tree.nodes.keys().rev().step_by(9).take(rng.usize(..8)).copied().collect());
+        let outcome = Some("all have it".to_owned());
+        tree.bracket = Some(Bracket { subject: "20 closest running".to_owned(), outcome, is_warning: false });
+    }
+}
+
+fn for_each_layout(check: impl Fn(&Case, &Grid, &Figure)) {
+    for case in (0..CASE_COUNT).map(Case::new) {
+        check(&case, &Grid::new(&case.tree, case.room, &case.theme), &arrange(&case.tree, case.room, &case.theme));
+    }
+}
+
+fn distances_in(column: &Column, tree: &Tree) -> Vec<Distance> {
+    column.nodes(tree).into_iter().map(|(distance, _)| *distance).collect()
+}
+
+/// Returns the texts in some rows of a column, from the top down.
+fn texts_in(grid: &Grid, figure: &Figure, index: usize, rows: std::ops::Range<usize>) -> Vec<(usize, String)> {
+    let pieces = figure.pieces.iter().filter(|piece| rows.contains(&piece.y) && grid.spans[index].contains(&piece.x));
+    pieces.map(|piece| (piece.y, piece.line.to_string())).collect()
+}
+
+fn count_nodes(text: &str) -> usize {
     let nodes_in = |glyph: char| match glyph {
         '\u{2800}'..='\u{28ff}' => (u32::from(glyph) & 0xff).count_ones() as usize,
         _ => usize::from("@•■□▲●○×".contains(glyph)),
     };
-    let rows = grid.fork_y(index) + 1..grid.ground;
-    let pieces = figure.pieces.iter().filter(|piece| rows.contains(&piece.y) && grid.columns(index).contains(&piece.x));
-    let texts = pieces.map(|piece| piece.line.to_string().replace("(■)", ""));
-    let glyphs: String = texts.filter(|text| !text.contains(char::is_numeric)).collect();
-    glyphs.chars().map(nodes_in).sum()
+    if text.contains(char::is_numeric) { 0 } else { text.chars().map(nodes_in).sum() }
 }
 
 #[test]
 fn nothing_overlaps_or_leaves_the_area() {
-    for_each_layout(|seed, grid, figure| {
+    for_each_layout(|Case { seed, room, .. }, _, figure| {
         let mut cells = HashSet::new();
         for piece in &figure.pieces {
             let end = piece.x + piece.line.width();
-            assert!(end <= grid.width, "seed {seed}: {piece:?} is too wide");
-            assert!(piece.y < grid.height, "seed {seed}: {piece:?} is too low");
+            assert!(end <= room.size.width.into(), "seed {seed}: {piece:?} is too wide");
+            assert!(piece.y < room.size.height.into(), "seed {seed}: {piece:?} is too low");
             for x in piece.x..end {
                 assert!(cells.insert((x, piece.y)), "seed {seed}: {piece:?} overlaps");
             }
@@ -104,67 +130,109 @@ fn nothing_overlaps_or_leaves_the_area() {
 }
 
 #[test]
-fn every_node_is_in_the_branch_of_its_shared_prefix() {
-    for_each_layout(|seed, grid, figure| {
-        for (area, target) in &figure.click_targets {
-            let ClickTarget::Row(_, Row::Bucket(cpl), _) = *target else { panic!("seed {seed}: {target:?}") };
-            let cpls = &grid.branches[usize::from(area.x) / grid.pitch].cpls;
-            assert!(cpls.contains(&cpl.into()), "seed {seed}: level {cpl} is drawn in {cpls:?}");
-        }
+fn every_node_is_in_one_column_and_columns_are_in_xor_order() {
+    for_each_layout(|Case { seed, tree, .. }, grid, _| {
+        let total: usize = grid.columns.iter().map(|column| column.count).sum();
+        assert_eq!(total, tree.node_count(), "seed {seed}");
+
+        let from_the_right: Vec<Distance> =
+            grid.columns.iter().rev().flat_map(|column| distances_in(column, tree)).collect();
+        assert_eq!(from_the_right, tree.nodes.keys().copied().collect::<Vec<_>>(), "seed {seed}");
+        assert!(grid.spans.is_sorted_by(|left, right| left.end < right.start), "seed {seed}");
     });
 }
 
 #[test]
-fn counts_add_up_and_one_dot_is_one_node() {
-    for_each_layout(|seed, grid, figure| {
-        let cpls: Vec<usize> = grid.branches.iter().flat_map(|branch| branch.cpls.clone()).collect();
-        assert_eq!(cpls, (0..grid.tree.levels.len()).collect::<Vec<_>>(), "seed {seed}");
-        let total: usize = grid.branches.iter().map(|branch| branch.count).sum();
-        assert_eq!(total, grid.tree.node_count(), "seed {seed}");
-
-        if !matches!(grid.scale, Scale::Bars { .. }) {
-            for (index, branch) in grid.branches.iter().enumerate() {
-                assert_eq!(drawn_count(grid, figure, index), branch.count, "seed {seed}, branch {index}");
+fn every_node_is_drawn_once_unless_its_pile_is_a_bar() {
+    for_each_layout(|Case { seed, .. }, grid, figure| {
+        for (index, column) in grid.columns.iter().enumerate().filter(|(_, column)| column.shape != Shape::Center) {
+            let texts = texts_in(grid, figure, index, grid.fork_y_of(index) + 1..grid.ground + grid.label_rows + 1);
+            if texts.iter().all(|(_, text)| !text.contains(|glyph| ('▁'..='▒').contains(&glyph))) {
+                let drawn: usize = texts.iter().map(|(_, text)| count_nodes(text)).sum();
+                assert_eq!(drawn, column.count, "seed {seed}, column {index}: {texts:?}");
             }
         }
     });
 }
 
-/// A mark is wider than a dot, so the piles are compared without marks.
 #[test]
-fn larger_branch_is_never_drawn_smaller() {
-    for_each_layout(|seed, grid, _| {
-        let mut tree = grid.tree.clone();
-        tree.nodes.clear();
-        for level in &mut tree.levels {
-            level.tallies.clear();
-        }
-        let plain = Grid::new(&tree, Size::new(to_u16(grid.width), to_u16(grid.height)), grid.theme);
-        let heights = pile::draw_all(&mut Figure::default(), &plain).into_iter().map(|top| plain.ground - top);
-        let mut piles: Vec<_> = plain.branches.iter().map(|branch| branch.count).zip(heights).collect();
-        piles.sort_unstable();
-        assert!(piles.is_sorted_by_key(|(_, height)| height), "seed {seed}: {piles:?}");
-    });
-}
+fn bits_on_the_way_to_a_column_are_those_of_all_its_nodes() {
+    for_each_layout(|Case { seed, tree, distances, .. }, grid, _| {
+        let mut remaining = distances.iter().map(|distance| tree.position.at_distance(distance));
+        for (index, column) in grid.columns.iter().enumerate().rev() {
+            let mut path = String::new();
+            for fork in grid.forks.iter().filter(|fork| fork.columns.contains(&index)) {
+                let side =
+                    if index < fork.split { fork.columns.start..fork.split } else { fork.split..fork.columns.end };
+                path += forks::edge_label(grid, fork, &side).trim_end_matches('…');
+            }
 
-#[test]
-fn marks_never_make_a_branch_lower_than_its_dots_or_its_bar() {
-    for_each_layout(|seed, grid, _| {
-        for (branch, top) in grid.branches.iter().zip(pile::draw_all(&mut Figure::default(), grid)) {
-            let smaller = grid.branches.iter().filter(|other| other.has_pile() && other.count <= branch.count);
-            let bar_steps = smaller.map(|other| grid.scale.bar_steps(other.count)).max().unwrap_or(0);
-            let rows = grid.scale.dot_rows(branch.count) + bar_steps.div_ceil(scale::STEPS_PER_CELL);
-            assert!(grid.ground - top >= rows, "seed {seed}: {:?} needs {rows} rows", branch.cpls);
+            let center = (column.shape == Shape::Center).then_some(tree.position);
+            for position in remaining.by_ref().take(column.count).chain(center) {
+                assert_eq!(bits::format_range(&position, 0..path.len()), path, "seed {seed}, column {index}");
+            }
         }
     });
 }
 
+/// The piles of the closest nodes are exempt, because each of their nodes keeps its mark at any scale.
 #[test]
-fn empty_levels_merge_before_any_others() {
-    let mut tree = Tree::new(Center::ThisNode, Position::from_preimage(b"node"), 4);
-    for (cpl, count) in [(0, 40), (1, 20), (2, 10), (30, 5)] {
-        tree.level_mut(cpl).count = count;
-    }
-    let cpls: Vec<_> = branches::merge(&tree, 5, 5).into_iter().map(|branch| branch.cpls).collect();
-    assert_eq!(cpls, [0..1, 1..2, 2..3, 3..30, 30..31]);
+fn heights_follow_one_scale_and_no_pile_is_blank() {
+    for_each_layout(|Case { seed, tree, .. }, grid, figure| {
+        for index in grid.piles() {
+            let column = &grid.columns[index];
+            let texts = texts_in(grid, figure, index, grid.fork_y_of(index) + 1..grid.ground);
+            let count_y = texts.iter().find(|(_, text)| text.contains(char::is_numeric)).expect("a pile has a count").0;
+            let height = grid.ground - count_y - 1;
+            assert!(texts.iter().any(|(y, text)| *y > count_y && !text.trim().is_empty()), "seed {seed}: {texts:?}");
+
+            if column.rows_of_marks(tree, grid.spans[index].len()).is_none() {
+                let expected = grid.scale.rows(column.count);
+                assert!(height.abs_diff(expected) <= 1, "seed {seed}: {} nodes are {height} rows high", column.count);
+            }
+        }
+    });
+}
+
+#[test]
+fn bracket_runs_from_the_farthest_to_the_nearest_of_the_closest() {
+    for_each_layout(|Case { seed, tree, room, .. }, grid, figure| {
+        let Some((nearest, farthest)) = tree.closest.first().zip(tree.closest.last()) else { return };
+        let is_bracket = |text: &str| text.contains('╰');
+        let piece = figure.pieces.iter().find(|piece| is_bracket(&piece.line.to_string())).expect("there is a bracket");
+        let text: Vec<char> = piece.line.to_string().chars().collect();
+        let [start, end] =
+            ['╰', '╯'].map(|corner| piece.x + text.iter().position(|glyph| *glyph == corner).expect("a corner"));
+
+        let inside =
+            grid.columns.iter().zip(&grid.spans).filter(|(_, span)| start <= span.start && span.end <= end + 1);
+        let spanned: BTreeSet<Distance> = inside.flat_map(|(column, _)| distances_in(column, tree)).collect();
+        assert!(spanned.is_superset(&tree.closest), "seed {seed}");
+        if room.size.width >= 46 && room.least_height >= 10 {
+            assert_eq!((spanned.first(), spanned.last()), (Some(nearest), Some(farthest)), "seed {seed}");
+            assert!(piece.line.to_string().contains("closest running"), "seed {seed}: {piece:?}");
+        }
+    });
+}
+
+#[test]
+fn marks_and_spare_rows_change_no_column() {
+    for_each_layout(|Case { seed, tree, room, theme, .. }, grid, _| {
+        let mut plain = Tree { route: None, own_copy: None, bracket: None, ..tree.clone() };
+        plain.nodes.retain(|distance, _| Some(*distance) <= tree.listed_until);
+        for node in plain.nodes.values_mut() {
+            node.mark = Mark::Plain;
+        }
+        let taller = Room { size: Size::new(room.size.width, room.size.height + 3), ..*room };
+        assert_eq!(Grid::new(&plain, taller, theme).spans, grid.spans, "seed {seed}");
+    });
+}
+
+#[test]
+fn small_network_has_a_leaf_for_every_node() {
+    for_each_layout(|Case { seed, tree, room, .. }, grid, _| {
+        if tree.node_count() <= 7 && room.size.width >= 100 && room.least_height >= 14 {
+            assert_eq!(grid.piles().count(), 0, "seed {seed}");
+        }
+    });
 }

@@ -1,0 +1,321 @@
+//! Divides the nodes into as many columns as there is room for. A column is a run of nodes in XOR order.
+//!
+//! Every place where two columns could meet is a *cut*. The cuts are made in the order of their importance, as long as
+//! the tree still fits.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::{Range, RangeInclusive},
+};
+
+use crate::view::{
+    diagrams::map::{
+        mark::Mark,
+        tree::{Center, Node, Tree},
+    },
+    widgets::text,
+};
+use kadscope_engine::dht::{Distance, KEY_BITS, Position};
+
+/// So many of the outermost levels are cut first, because they show the halving.
+const OUTER_LEVELS: usize = 5;
+/// A narrower column has no room for the bit above it.
+const MIN_WIDTH: usize = 3;
+const LONG_NAME_WIDTH: usize = 6;
+const EMPTY_WIDTH: usize = "empty".len();
+/// Leaves beyond the k closest must leave this width to each pile, so that its nodes can still be told apart.
+const COMFORTABLE_PILE_WIDTH: usize = 8;
+/// A pile of the closest nodes keeps a glyph for each up to this height, whatever the scale.
+const MAX_ROWS_OF_MARKS: usize = 4;
+
+/// The leading bits that some nodes have in common.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Prefix {
+    /// A position that starts with them.
+    pub(super) sample: Position,
+    pub(super) len: u16,
+}
+
+impl Prefix {
+    pub(super) fn shared_with(self, other: Self) -> Self {
+        Self { len: self.sample.common_prefix(&other.sample).min(self.len).min(other.len), ..self }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Shape {
+    Leaf,
+    Pile,
+    /// Levels without a node.
+    Empty,
+    /// The end of the trunk.
+    Center,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Column {
+    pub(super) shape: Shape,
+    pub(super) count: usize,
+    /// The lengths of the prefixes that its nodes share with the center.
+    pub(super) cpls: RangeInclusive<u16>,
+    /// What is known of its farthest and its nearest node.
+    pub(super) far: Prefix,
+    pub(super) near: Prefix,
+    /// The distances of its nodes that are listed, nearest first.
+    listed: Vec<Distance>,
+    /// The levels whose other nodes are in it.
+    unlisted: Vec<u16>,
+}
+
+/// A fork of the tree. The columns before `split` are to its left.
+#[derive(Debug)]
+pub(super) struct Fork {
+    pub(super) columns: Range<usize>,
+    pub(super) split: usize,
+    /// The number of forks above it.
+    pub(super) depth: usize,
+}
+
+impl Column {
+    fn new(shape: Shape, count: usize, cpls: RangeInclusive<u16>, prefix: Prefix) -> Self {
+        Self { shape, count, cpls, far: prefix, near: prefix, listed: Vec::new(), unlisted: Vec::new() }
+    }
+
+    fn leaf(tree: &Tree, distance: Distance) -> Self {
+        let cpl = distance.leading_zeros();
+        let prefix = Prefix { sample: tree.position.at_distance(&distance), len: KEY_BITS };
+        Self { listed: vec![distance], ..Self::new(Shape::Leaf, 1, cpl..=cpl, prefix) }
+    }
+
+    fn unlisted_part(tree: &Tree, cpl: u16, count: usize) -> Self {
+        Self { unlisted: vec![cpl], ..Self::new(Shape::Pile, count, cpl..=cpl, branch_prefix(tree, cpl)) }
+    }
+
+    fn empty(tree: &Tree, cpls: RangeInclusive<u16>) -> Self {
+        let near = branch_prefix(tree, *cpls.end());
+        Self { near, ..Self::new(Shape::Empty, 0, cpls.clone(), branch_prefix(tree, *cpls.start())) }
+    }
+
+    /// Joins neighbors, given from the farthest to the nearest.
+    fn join(parts: &[Self]) -> Self {
+        let [first, .., last] = parts else { return parts[0].clone() };
+        Self {
+            shape: Shape::Pile,
+            count: parts.iter().map(|part| part.count).sum(),
+            cpls: *first.cpls.start()..=*last.cpls.end(),
+            far: first.far,
+            near: last.near,
+            listed: parts.iter().rev().flat_map(|part| part.listed.iter().copied()).collect(),
+            unlisted: parts.iter().flat_map(|part| part.unlisted.iter().copied()).collect(),
+        }
+    }
+
+    /// Returns its nodes that are known one by one, nearest first.
+    pub(super) fn nodes<'a>(&self, tree: &'a Tree) -> Vec<(&'a Distance, &'a Node)> {
+        let is_inside = |distance: &Distance| {
+            if Some(*distance) <= tree.listed_until {
+                self.listed.binary_search(distance).is_ok()
+            } else {
+                self.unlisted.contains(&distance.leading_zeros())
+            }
+        };
+        tree.nodes.iter().filter(|(distance, _)| is_inside(distance)).collect()
+    }
+
+    /// Counts the faults of its other nodes.
+    pub(super) fn tallies(&self, tree: &Tree) -> BTreeMap<Mark, usize> {
+        let mut tallies = BTreeMap::new();
+        let counts = self.unlisted.iter().flat_map(|cpl| &tree.levels[usize::from(*cpl)].tallies);
+        for (mark, count) in counts.filter(|(_, count)| **count > 0) {
+            *tallies.entry(*mark).or_default() += count;
+        }
+        tallies
+    }
+
+    pub(super) fn nearest_listed(&self) -> Option<&Distance> {
+        self.listed.first()
+    }
+
+    pub(super) fn has_any_closest(&self, tree: &Tree) -> bool {
+        self.listed.iter().any(|distance| tree.closest.contains(distance))
+            || tree.closest.iter().any(|distance| {
+                Some(*distance) > tree.listed_until && self.unlisted.contains(&distance.leading_zeros())
+            })
+    }
+
+    pub(super) fn min_width(&self, tree: &Tree) -> usize {
+        let leaf_width = tree.id_width.max(MIN_WIDTH);
+        match (self.shape, &tree.center) {
+            (Shape::Leaf, _) => leaf_width,
+            // A pile names a node after its glyph. Long names come with large counts, which need the blank's room too.
+            (Shape::Pile, _) if leaf_width >= LONG_NAME_WIDTH => leaf_width + 2,
+            (Shape::Pile, _) => (leaf_width + 1).max(EMPTY_WIDTH),
+            (Shape::Center, Center::Peer(name)) => text::width("◆ ") + text::width(name),
+            (Shape::Empty | Shape::Center, _) => EMPTY_WIDTH,
+        }
+    }
+
+    /// Returns the height of a pile of marks, which has only nodes that are at least as close as the k closest.
+    pub(super) fn rows_of_marks(&self, tree: &Tree, width: usize) -> Option<usize> {
+        let is_close = self.unlisted.is_empty() && self.listed.last() <= tree.closest.last();
+        Some(self.count.div_ceil(width)).filter(|rows| is_close && *rows <= MAX_ROWS_OF_MARKS)
+    }
+
+    /// Returns the rows that it needs between its fork and its name. A pile has its count on top.
+    fn min_height(&self, tree: &Tree) -> usize {
+        match self.shape {
+            Shape::Pile => 1 + self.rows_of_marks(tree, self.min_width(tree)).unwrap_or(1),
+            Shape::Leaf | Shape::Empty | Shape::Center => 1,
+        }
+    }
+}
+
+/// Returns the prefix of the branch that leaves the trunk after `cpl` bits.
+fn branch_prefix(tree: &Tree, cpl: u16) -> Prefix {
+    Prefix { sample: tree.position.flipped(cpl), len: KEY_BITS.min(cpl + 1) }
+}
+
+/// Returns the number of bits that the nodes on both sides of the left edge of a column share.
+pub(super) fn cut_depth(columns: &[Column], index: usize) -> u16 {
+    columns[index - 1].near.shared_with(columns[index].far).len
+}
+
+/// Returns the forks that lead to the columns, each before those below it.
+pub(super) fn find_forks(columns: &[Column]) -> Vec<Fork> {
+    let depths: Vec<u16> = (1..columns.len()).map(|index| cut_depth(columns, index)).collect();
+    let mut forks = Vec::new();
+    let mut pending = vec![(0..columns.len(), 0)];
+    while let Some((range, depth)) = pending.pop() {
+        if let Some(split) = (range.start + 1..range.end).min_by_key(|index| depths[index - 1]) {
+            pending.extend([(range.start..split, depth + 1), (split..range.end, depth + 1)]);
+            forks.push(Fork { columns: range, split, depth });
+        }
+    }
+    forks
+}
+
+/// Returns the depth of the lowest fork above each column.
+pub(super) fn fork_depths(forks: &[Fork]) -> Vec<usize> {
+    let mut depths = vec![0; forks.len() + 1];
+    for fork in forks {
+        depths[fork.columns.clone()].fill(fork.depth);
+    }
+    depths
+}
+
+/// Returns the rows from the first fork to the ground, if each fork is one row below the last.
+pub(super) fn min_height(tree: &Tree, columns: &[Column]) -> usize {
+    let depths = fork_depths(&find_forks(columns));
+    columns.iter().zip(depths).map(|(column, depth)| depth + 1 + column.min_height(tree)).max().unwrap_or(0)
+}
+
+/// Returns the columns for a width and a height above the ground, from the farthest to the center.
+pub(super) fn choose(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
+    let mut plan = Plan { tree, parts: smallest_parts(tree), cuts: BTreeSet::new(), shows_gaps: false, width, height };
+    let parts = plan.parts.clone();
+    let branch_cuts: Vec<usize> = (1..parts.len()).filter(|cut| parts[cut - 1].cpls != parts[*cut].cpls).collect();
+    let closest: Vec<usize> = (0..parts.len()).filter(|index| parts[*index].has_any_closest(tree)).collect();
+    let first_near = closest.first().copied().unwrap_or(parts.len().saturating_sub(1));
+
+    let (far_cuts, near_cuts): (Vec<usize>, Vec<usize>) = branch_cuts.iter().partition(|cut| **cut < first_near);
+    let (outer_cuts, middle_cuts) = far_cuts.split_at(far_cuts.len().min(OUTER_LEVELS - 1));
+    let bracket_cuts = closest.first().copied().into_iter().chain(closest.last().map(|last| last + 1));
+    for cut in bracket_cuts.chain(outer_cuts.iter().copied()) {
+        plan.try_cuts([cut], 0);
+    }
+    // The closest nodes come before the levels just outside of them, which are the first to share a column.
+    let end_of_farthest = near_cuts.iter().filter(|cut| **cut > first_near).take(1);
+    for cut in end_of_farthest.chain(near_cuts.iter().rev()) {
+        plan.try_cuts([*cut], 0);
+    }
+    for cut in middle_cuts {
+        plan.try_cuts([*cut], 0);
+    }
+
+    plan.shows_gaps = !tree.is_around_key();
+    plan.shows_gaps &= plan.fits(0);
+    let has_closest_leaves = closest.iter().rev().all(|index| plan.try_cuts([*index, index + 1], 0));
+
+    // Other leaves come a whole branch at a time, so that no pile is mistaken for one.
+    let mut end = parts.len();
+    for start in branch_cuts.into_iter().rev().chain([0]) {
+        let is_listed = parts[start..end].iter().all(|part| part.shape == Shape::Leaf);
+        if !(has_closest_leaves && is_listed && plan.try_cuts(start..=end, COMFORTABLE_PILE_WIDTH)) {
+            break;
+        }
+        end = start;
+    }
+    plan.columns()
+}
+
+/// Returns a leaf for each listed node, and a pile for the other nodes of each level. The farthest comes first.
+fn smallest_parts(tree: &Tree) -> Vec<Column> {
+    let listed = tree.nodes.keys().rev().filter(|distance| Some(**distance) <= tree.listed_until);
+    let mut leaves = listed.map(|distance| Column::leaf(tree, *distance)).peekable();
+    let mut parts = Vec::new();
+    for (cpl, level) in (0..).zip(&tree.levels) {
+        let start = parts.len();
+        parts.extend(std::iter::from_fn(|| leaves.next_if(|leaf| *leaf.cpls.start() == cpl)));
+        let unlisted_count = level.count.saturating_sub(parts.len() - start);
+        if unlisted_count > 0 {
+            parts.insert(start, Column::unlisted_part(tree, cpl, unlisted_count));
+        }
+    }
+    parts
+}
+
+struct Plan<'a> {
+    tree: &'a Tree,
+    parts: Vec<Column>,
+    /// The parts that start a column, apart from the first.
+    cuts: BTreeSet<usize>,
+    /// Whether empty levels between the columns have a column too.
+    shows_gaps: bool,
+    width: usize,
+    height: usize,
+}
+
+impl Plan<'_> {
+    /// Makes some cuts if the tree fits with all of them, and with piles of at least this width.
+    fn try_cuts(&mut self, cuts: impl IntoIterator<Item = usize>, pile_width: usize) -> bool {
+        let before = self.cuts.clone();
+        self.cuts.extend(cuts.into_iter().filter(|cut| (1..self.parts.len()).contains(cut)));
+        let fits = self.cuts == before || self.fits(pile_width);
+        if !fits {
+            self.cuts = before;
+        }
+        fits
+    }
+
+    fn fits(&self, pile_width: usize) -> bool {
+        let columns = self.columns();
+        let width = |column: &Column| {
+            let least = if column.shape == Shape::Pile { pile_width } else { 0 };
+            column.min_width(self.tree).max(least)
+        };
+        let gaps = columns.len() - 1;
+        columns.iter().map(width).sum::<usize>() + gaps <= self.width && min_height(self.tree, &columns) <= self.height
+    }
+
+    fn columns(&self) -> Vec<Column> {
+        let mut columns = Vec::new();
+        let mut start = 0;
+        let mut next_cpl = 0;
+        for end in self.cuts.iter().copied().chain([self.parts.len()]).filter(|end| *end > 0) {
+            let column = Column::join(&self.parts[start..end]);
+            // The first fork must be that of the first bit, even if all nodes are on one side of it.
+            if *column.cpls.start() > next_cpl && (self.shows_gaps || start == 0) {
+                columns.push(Column::empty(self.tree, next_cpl..=column.cpls.start() - 1));
+            }
+            start = end;
+            next_cpl = column.cpls.end() + 1;
+            columns.push(column);
+        }
+        if columns.is_empty() {
+            columns.push(Column::empty(self.tree, 0..=0));
+        }
+        let center = Prefix { sample: self.tree.position, len: KEY_BITS };
+        columns.push(Column::new(Shape::Center, 0, KEY_BITS..=KEY_BITS, center));
+        columns
+    }
+}

@@ -1,0 +1,93 @@
+//! Draws the lines of the tree, with the bits that lead to each column.
+
+use std::ops::Range;
+
+use ratatui::{style::Style, text::Span};
+
+use super::{
+    columns::{Fork, Prefix, Shape, cut_depth},
+    figure::Figure,
+    grid::Grid,
+};
+use crate::view::widgets::{bits, text};
+
+/// Draws every fork. `tops` has the first row of each column, where its stem ends.
+pub(super) fn draw(figure: &mut Figure, grid: &Grid, tops: &[usize]) {
+    for fork in &grid.forks {
+        let y = grid.fork_y(fork.depth);
+        let x = fork_x(grid, fork);
+        figure.put(x, y, Span::styled("┴", line_style(grid, &fork.columns)));
+
+        for (side, corner) in [(fork.columns.start..fork.split, "╭"), (fork.split..fork.columns.end, "╮")] {
+            let style = line_style(grid, &side);
+            let (end_x, end_y) = match grid.forks.iter().find(|other| other.columns == side) {
+                Some(next) => (fork_x(grid, next), grid.fork_y(next.depth)),
+                None => (grid.stem_x(side.start), tops[side.start]),
+            };
+            let cells = x.min(end_x) + 1..x.max(end_x);
+            draw_edge(figure, grid, fork, &side, cells, y);
+            figure.put(end_x, y, Span::styled(corner, style));
+
+            // A key is only a place, so no solid line leads to it.
+            let is_key = grid.columns[side.start].shape == Shape::Center && grid.tree.is_around_key();
+            let is_place = is_key || side.len() == 1 && grid.columns[side.start].shape == Shape::Empty;
+            for stem_y in y + 1..end_y {
+                figure.put(end_x, stem_y, Span::styled(if is_place { "╎" } else { "│" }, style));
+            }
+        }
+    }
+}
+
+/// A fork stands in the gap between its two sides, so no lines cross.
+pub(super) fn fork_x(grid: &Grid, fork: &Fork) -> usize {
+    grid.spans[fork.split].start - 1
+}
+
+fn line_style(grid: &Grid, columns: &Range<usize>) -> Style {
+    let is_selected =
+        |index: usize| grid.tree.selected_level.is_some_and(|cpl| grid.columns[index].cpls.contains(&cpl));
+    if columns.end == grid.columns.len() {
+        grid.trunk_style()
+    } else if columns.clone().all(is_selected) {
+        grid.theme.strong
+    } else {
+        grid.theme.frame
+    }
+}
+
+/// Draws the horizontal line from a fork to one of its sides.
+fn draw_edge(figure: &mut Figure, grid: &Grid, fork: &Fork, side: &Range<usize>, cells: Range<usize>, y: usize) {
+    let label = edge_label(grid, fork, side);
+    // Dots between the bits show that the line passes several levels.
+    let dotted = label.chars().map(String::from).collect::<Vec<_>>().join("·");
+    let is_roomy = text::width(&dotted) <= cells.len() && !label.ends_with('…');
+    let label = text::truncate(if is_roomy { &dotted } else { &label }, cells.len());
+    let line_style = line_style(grid, side);
+    // The bit that matches the center decides which side is closer.
+    let bit_style = if side.start == fork.split { grid.theme.strong } else { grid.theme.quiet };
+
+    let text = format!("{label:─^width$}", width = cells.len());
+    let to_span = |glyph: char| Span::styled(glyph.to_string(), if glyph == '─' { line_style } else { bit_style });
+    figure.put(cells.start, y, text.chars().map(to_span).collect::<Vec<_>>());
+}
+
+/// Returns the bits that all nodes on one side of a fork have next. An ellipsis stands for forks that are not drawn.
+pub(super) fn edge_label(grid: &Grid, fork: &Fork, side: &Range<usize>) -> String {
+    let id_bits = grid.tree.id_bits;
+    let start = common_prefix(grid, &fork.columns).len;
+    let prefix = common_prefix(grid, side);
+    if start >= id_bits {
+        return "=".to_owned();
+    }
+
+    let cuts = [side.start, side.end].into_iter().filter(|cut| (1..grid.columns.len()).contains(cut));
+    let last_fork = cuts.map(|cut| cut_depth(&grid.columns, cut)).max().unwrap_or(0);
+    let wanted = if side.len() == 1 { last_fork + 1 } else { prefix.len.max(start + 1) }.min(id_bits);
+    let end = wanted.min(prefix.len);
+    let bits = bits::format_range(&prefix.sample, usize::from(start)..usize::from(end));
+    if end < wanted { bits + "…" } else { bits }
+}
+
+fn common_prefix(grid: &Grid, columns: &Range<usize>) -> Prefix {
+    grid.columns[columns.start].far.shared_with(grid.columns[columns.end - 1].near)
+}

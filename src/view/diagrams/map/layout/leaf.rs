@@ -1,0 +1,101 @@
+//! Draws the columns that are not piles: a single node, the center, or levels without a node.
+
+use ratatui::{
+    style::Style,
+    text::{Line, Span},
+};
+
+use super::{
+    columns::Shape,
+    figure::Figure,
+    grid::{Grid, LeafRow},
+};
+use crate::view::{
+    diagrams::map::{
+        mark::Mark,
+        tree::{Center, Node},
+    },
+    widgets::{bits, text},
+};
+use kadscope_engine::dht::{KEY_BITS, Position};
+
+/// Draws a column, and returns the row at which its stem ends.
+pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize) -> usize {
+    if let Some(node) = grid.node_of(index) {
+        draw_node(figure, grid, index, node);
+        return grid.ground - 1;
+    }
+    if grid.columns[index].shape == Shape::Center {
+        draw_center(figure, grid, index);
+    } else if !grid.tree.hides_counts {
+        figure.put_centered(grid, index, grid.ground, Span::styled("empty", grid.theme.quiet));
+    }
+    grid.ground
+}
+
+fn draw_node(figure: &mut Figure, grid: &Grid, index: usize, node: &Node) {
+    let Grid { tree, theme, .. } = *grid;
+    let mark = tree.drawn_mark(node);
+    figure.marks.insert(mark);
+    figure.put(grid.stem_x(index), grid.ground - 1, mark.to_span(theme));
+    if tree.hides_names && node.mark == Mark::Plain {
+        return;
+    }
+
+    let position = grid.columns[index].near.sample;
+    let has_claim = node.name.claim.is_some() && grid.leaf_rows.contains(&LeafRow::Claim);
+    for (y, row) in (grid.ground..).zip(&grid.leaf_rows) {
+        let line = match row {
+            LeafRow::Claim => {
+                let name = node.name.claim.as_ref().unwrap_or(&node.name.id);
+                Line::styled(text::truncate(name, grid.spans[index].len()).into_owned(), name_style(grid, node))
+            }
+            LeafRow::Id if has_claim => Line::styled(node.name.id.clone(), theme.quiet),
+            LeafRow::Id if y == grid.ground => Line::styled(node.name.id.clone(), name_style(grid, node)),
+            LeafRow::Id => continue,
+            LeafRow::Bits(count) => format_bits(grid, &position, *count),
+            LeafRow::Xor(count) => {
+                let distance = position.distance(&tree.position).bytes();
+                let digits = bits::format_bits(&distance, KEY_BITS).replace(' ', "");
+                Line::styled(format!("{}…", &digits[..*count]), theme.quiet)
+            }
+        };
+        figure.put_centered(grid, index, y, line);
+    }
+    figure.on_click(grid.spans[index].clone(), grid.ground - 1..grid.ground + grid.leaf_rows.len(), node.on_click);
+}
+
+pub(super) fn name_style(grid: &Grid, node: &Node) -> Style {
+    if node.is_selected { grid.theme.selected } else { node.mark.style(grid.theme) }
+}
+
+fn draw_center(figure: &mut Figure, grid: &Grid, index: usize) {
+    let Grid { tree, theme, .. } = *grid;
+    let width = grid.spans[index].len();
+    let badge = match &tree.center {
+        Center::Key(_) => "◆ key".to_owned(),
+        Center::ThisNode => "@ you".to_owned(),
+        Center::Peer(name) => format!("◆ {name}"),
+    };
+    let badge = if text::width(&badge) + 2 <= width { format!(" {badge} ") } else { badge };
+    figure.put_centered(grid, index, grid.ground, Span::styled(badge, grid.trunk_style().patch(theme.badge)));
+
+    for (y, row) in (grid.ground..).zip(&grid.leaf_rows).skip(1) {
+        let line = match (row, &tree.center) {
+            (LeafRow::Bits(count), _) if *count < width => format_bits(grid, &tree.position, *count),
+            (LeafRow::Xor(_), _) => Line::styled("◂ XOR", theme.quiet),
+            (LeafRow::Id, Center::Key(name)) => Line::styled(text::truncate(name, width).into_owned(), theme.quiet),
+            _ => continue,
+        };
+        figure.put_centered(grid, index, y, line);
+    }
+}
+
+/// Returns the start of a hash. The bits that it shares with the center are bold.
+fn format_bits(grid: &Grid, position: &Position, count: usize) -> Line<'static> {
+    let shared = usize::from(position.common_prefix(&grid.tree.position)).min(count);
+    Line::from(vec![
+        Span::styled(bits::format_range(position, 0..shared), grid.theme.strong),
+        Span::styled(bits::format_range(position, shared..count) + "…", grid.theme.quiet),
+    ])
+}
