@@ -17,6 +17,7 @@ use kadscope::cli;
 use kadscope_engine::{
     command::{NameMatch, parse},
     dht::PeerId,
+    glossary,
 };
 use kadscope_tap::{Key, Position};
 
@@ -124,6 +125,13 @@ impl Page {
         })
     }
 
+    /// Returns the terms in italics, which is how the manual introduces them.
+    fn defined_terms(&self) -> impl Iterator<Item = &str> {
+        let prose = self.text.split('`').step_by(2);
+        let italics = prose.flat_map(|text| text.split("**")).flat_map(|text| text.split('*').skip(1).step_by(2));
+        italics.filter(|text| text.starts_with(char::is_lowercase))
+    }
+
     fn has_anchor(&self, anchor: &str) -> bool {
         self.text.lines().filter(|line| line.starts_with('#')).any(|heading| heading_anchor(heading) == anchor)
     }
@@ -191,6 +199,18 @@ fn links_point_to_existing_files_and_headings() {
     }
 
     assert_no_errors(&errors);
+}
+
+#[test]
+fn every_term_that_the_manual_defines_has_help() {
+    // These pages specify formats, and their terms are notation.
+    let is_specification = |page: &Page| ["events.md", "versions.md"].contains(&page.name().as_str());
+    let pages = load_pages();
+    let terms: Vec<&str> = pages.iter().filter(|page| !is_specification(page)).flat_map(Page::defined_terms).collect();
+    assert!(terms.contains(&"holder"), "{terms:?}");
+
+    let unknown: Vec<&str> = terms.into_iter().filter(|term| !glossary::has_term(term)).collect();
+    assert!(unknown.is_empty(), "add these terms to glossary.txt: {unknown:?}");
 }
 
 #[test]
