@@ -84,11 +84,19 @@ pub struct Config {
     pub metrics: Option<metrics::Listener>,
 }
 
+/// How the explorer has ended, and the choices of the user that outlast its network.
+pub struct Ending {
+    pub reason: ExitReason,
+    pub settings: Settings,
+    /// The recording that was running, if it can be continued.
+    pub record: Option<RecordingOptions>,
+}
+
 /// Starts the configured session and shows it until the user quits, a signal arrives or the node stops.
 ///
 /// # Errors
 /// Returns an error if the session, the recording or the terminal fails.
-pub async fn start(config: Config) -> Result<ExitReason, Error> {
+pub async fn start(mut config: Config) -> Result<Ending, Error> {
     let shutdown = shutdown_signal()?;
     let script = config.script.map(|script| script.load(&config.session)).transpose()?;
 
@@ -104,7 +112,9 @@ pub async fn start(config: Config) -> Result<ExitReason, Error> {
     let hub = commands.hub.clone();
     let state = observed.current();
     let feed = Feed { observed, demo, backend: Backend::Live(commands), playback: None, saves_records };
-    let loop_result = run_in_terminal(config.settings, script, feed, shutdown).await;
+    let loop_result = run_in_terminal(&mut config.settings, script, feed, shutdown).await;
+    // The reader of a pipe leaves when the pipe is closed.
+    let record = hub.recording_options().filter(|options| options.path.is_file());
     let session_result = lifecycle::finish_session(task, &hub).await;
     // The screen has shown all other warnings.
     for notice in state.borrow().notices.newest_first() {
@@ -119,14 +129,14 @@ pub async fn start(config: Config) -> Result<ExitReason, Error> {
     {
         stderr::print_message(&format!("to start the same network again: {command_line}"));
     }
-    Ok(exit_reason)
+    Ok(Ending { reason: exit_reason, settings: config.settings, record })
 }
 
 /// Plays a recording, or attaches to a node in another process, until the user quits or a signal arrives.
 ///
 /// # Errors
 /// Returns an error if the source cannot be opened, or if the terminal fails.
-pub async fn replay(settings: Settings, source: EventSource) -> Result<ExitReason, Error> {
+pub async fn replay(mut settings: Settings, source: EventSource) -> Result<ExitReason, Error> {
     let mut shutdown = pin!(shutdown_signal()?);
     let ReplaySession { task, observed, demo, controls, playback } = select! {
         biased;
@@ -137,7 +147,7 @@ pub async fn replay(settings: Settings, source: EventSource) -> Result<ExitReaso
     let remote = controls.remote().cloned();
     let feed =
         Feed { observed, demo, backend: Backend::Replay(controls), playback: Some(playback), saves_records: false };
-    let loop_result = run_in_terminal(settings, None, feed, shutdown).await;
+    let loop_result = run_in_terminal(&mut settings, None, feed, shutdown).await;
     if let Some(warning) = remote.and_then(|remote| remote.close()) {
         stderr::print_message(&warning);
     }
@@ -162,7 +172,7 @@ struct Feed {
 ///
 /// Printing is safe once this returns. The node or the player is stopping by then, because its backend was dropped.
 async fn run_in_terminal(
-    settings: Settings,
+    settings: &mut Settings,
     script: Option<Script>,
     Feed { observed, demo, backend, playback: replay, saves_records }: Feed,
     shutdown: impl Future<Output = Result<ExitReason, Error>>,
@@ -178,10 +188,10 @@ async fn run_in_terminal(
 
     let has_mouse = settings.mouse.unwrap_or_else(terminal::has_usable_mouse);
     let mut tty = Tty::enter(if has_mouse { MouseCapture::Enabled } else { MouseCapture::Disabled })?;
-    let theme = initial_theme(&settings);
+    let theme = initial_theme(settings);
     let events = terminal::spawn_event_reader()?;
-    let channels = Channels { events, observed, demo, backend, replay, history, theme, themes: settings.themes };
-    run(&mut tty, &mut ui, channels, shutdown).await
+    let channels = Channels { events, observed, demo, backend, replay, history, theme };
+    run(&mut tty, &mut ui, channels, settings, shutdown).await
 }
 
 /// Returns the explorer's result, given those of its event loop and of the node or player behind it.

@@ -522,24 +522,6 @@ impl Arguments {
         self.options.network == Some(None)
     }
 
-    /// Returns the arguments that affect colors and symbols, so that they can be passed on to the next lesson.
-    pub fn display_args(&self) -> Vec<OsString> {
-        let mut args = Vec::new();
-        if self.present {
-            args.push("--present".into());
-        }
-        if self.ascii {
-            args.push("--ascii".into());
-        }
-        if let Some(theme) = &self.theme {
-            args.extend(["--theme".into(), theme.into()]);
-        }
-        if let Some(path) = &self.config {
-            args.extend(["--config".into(), path.into()]);
-        }
-        args
-    }
-
     /// Returns the file for the log, if any.
     pub fn log_path(&self) -> Option<&Path> {
         self.options.log.as_deref()

@@ -17,6 +17,7 @@ use kadscope_engine::{
     node::host::open_files,
     remote::{self, AttachTarget},
 };
+use tokio::runtime::Runtime;
 use tracing_subscriber::EnvFilter;
 
 /// The environment variable with the filter for the log, such as `debug` or `libp2p_kad=trace`.
@@ -51,35 +52,52 @@ fn main() -> ExitCode {
     }
 }
 
-fn parse_or_exit(args: impl IntoIterator<Item = OsString>) -> cli::Arguments {
-    cli::parse(args, cli::ConfigLocation::from_env().as_ref()).unwrap_or_else(|error| error.exit())
+fn parse_or_exit(args: &[OsString], config: Option<&cli::ConfigLocation>) -> cli::Arguments {
+    cli::parse(args, config).unwrap_or_else(|error| error.exit())
 }
 
 /// Runs the command, and then each tour or lesson that the user starts from the explorer.
 fn run(mut args: Vec<OsString>) -> Result<ExitReason, Error> {
-    let mut arguments = parse_or_exit(args.clone());
+    let mut config_location = cli::ConfigLocation::from_env();
+    let arguments = parse_or_exit(&args, config_location.as_ref());
     prepare_process(&arguments)?;
+    arguments.files_in_use(config_location.as_ref()).protect();
 
-    let mut plays_tour = false;
+    let mut config = match arguments.into_task()? {
+        Task::Explore(config) => config,
+        task => return run_task(task),
+    };
     loop {
-        let display_args = arguments.display_args();
-        arguments.files_in_use(cli::ConfigLocation::from_env().as_ref()).protect();
-        let mut task = arguments.into_task()?;
-        // The tour may have been started at the prompt rather than by the arguments.
-        if plays_tour && let Task::Explore(config) = &mut task {
-            config.script = Some(app::StartupScript::Tour);
-        }
-
-        match run_task(task)? {
+        let app::Ending { reason, settings, record } = explore(config)?;
+        match reason {
             ExitReason::Lesson(name) => {
-                args = ["kadscope", "learn", name].map(OsString::from).into_iter().chain(display_args).collect();
-                plays_tour = false;
+                args = ["kadscope", "learn", name].map(OsString::from).to_vec();
+                config_location = None;
             }
-            ExitReason::StartOver { is_tour } => plays_tour = is_tour,
+            ExitReason::StartOver { .. } => {}
             end => return Ok(end),
         }
-        arguments = parse_or_exit(args.clone());
+
+        let Task::Explore(next) = parse_or_exit(&args, config_location.as_ref()).into_task()? else {
+            unreachable!("these arguments have opened the explorer before, or name a lesson");
+        };
+        config = app::Config { settings, record, ..next };
+        // The tour may have been started at the prompt rather than by the arguments.
+        if reason == (ExitReason::StartOver { is_tour: true }) {
+            config.script = Some(app::StartupScript::Tour);
+        }
     }
+}
+
+fn explore(config: app::Config) -> Result<app::Ending, Error> {
+    let runtime = Runtime::new()?;
+    let result = runtime.block_on(app::start(config));
+    if matches!(result, Ok(app::Ending { reason: ExitReason::StartOver { .. }, .. })) {
+        runtime.shutdown_timeout(RELEASE_TIMEOUT);
+    } else {
+        runtime.shutdown_background();
+    }
+    result
 }
 
 fn prepare_process(arguments: &cli::Arguments) -> Result<(), Error> {
@@ -97,9 +115,9 @@ fn prepare_process(arguments: &cli::Arguments) -> Result<(), Error> {
 }
 
 fn run_task(task: Task) -> Result<ExitReason, Error> {
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+    let runtime = Runtime::new()?;
     let result = match task {
-        Task::Explore(config) => runtime.block_on(app::start(config)),
+        Task::Explore(config) => runtime.block_on(app::start(config)).map(|ending| ending.reason),
         Task::Show { settings, shown } => runtime.block_on(app::replay(settings, shown)),
         Task::ExportScript(config) => runtime.block_on(app::lecture::export_script(config)),
         Task::ExportCourse(config) => runtime.block_on(app::lecture::export_course(config)),
@@ -115,12 +133,8 @@ fn run_task(task: Task) -> Result<ExitReason, Error> {
         Task::Print(text) => lifecycle::print(&text).map(|()| ExitReason::Done),
     };
 
-    if matches!(result, Ok(ExitReason::StartOver { .. })) {
-        runtime.shutdown_timeout(RELEASE_TIMEOUT);
-    } else {
-        // The remaining tasks have nothing left to report, so the process does not wait for them.
-        runtime.shutdown_background();
-    }
+    // The remaining tasks have nothing left to report, so the process does not wait for them.
+    runtime.shutdown_background();
     result
 }
 

@@ -14,7 +14,7 @@ use tokio::{
 };
 
 use super::{
-    Backend,
+    Backend, Settings,
     display::DisplayState,
     transfers::{self, Downloads},
 };
@@ -29,7 +29,7 @@ use crate::{
         action::{Action, AppAction, Effect},
         status_message::StatusMessage,
     },
-    view::{self, Theme, Themes, scene::Scene},
+    view::{self, Theme, scene::Scene},
 };
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand},
@@ -63,14 +63,13 @@ pub struct Channels {
     pub replay: Option<watch::Receiver<PlaybackState>>,
     pub history: History,
     pub theme: Theme,
-    /// The themes that the `theme` command offers.
-    pub themes: Themes,
 }
 
 /// Runs the event loop until the user quits, `shutdown` completes or the node stops.
 ///
 /// The loop never waits for the network: a command that does not fit into the node's inbox is refused with a message.
 /// A frame that is due has priority but is rate-limited, so drawing, input and state changes cannot starve each other.
+/// The commands `theme` and `mouse` update `settings`.
 ///
 /// # Errors
 /// Returns an error if writing to the terminal fails.
@@ -78,9 +77,10 @@ pub async fn run(
     screen: &mut impl Screen,
     ui: &mut Ui,
     channels: Channels,
+    settings: &mut Settings,
     shutdown: impl Future<Output = Result<ExitReason, Error>>,
 ) -> Result<ExitReason, Error> {
-    let Channels { mut events, mut observed, demo, backend, mut replay, history, theme, themes } = channels;
+    let Channels { mut events, mut observed, demo, backend, mut replay, history, theme } = channels;
     let node = observed.current();
     let mut app = App {
         screen,
@@ -88,7 +88,7 @@ pub async fn run(
         display: DisplayState::new(node, demo, theme, backend.clock()),
         backend,
         history,
-        themes,
+        settings,
         downloads: Downloads::default(),
         unreported: Vec::new(),
         recorded_caption: Caption::default(),
@@ -152,7 +152,7 @@ struct App<'a, S> {
     display: DisplayState,
     backend: Backend,
     history: History,
-    themes: Themes,
+    settings: &'a mut Settings,
     downloads: Downloads,
     /// The commands whose IDs the UI has yet to learn.
     unreported: Vec<(Command, CommandTicket)>,
@@ -328,8 +328,8 @@ impl<S: Screen> App<'_, S> {
                 }
                 self.desktop_copy = self.screen.copy_to_desktop(&text);
             }
-            Effect::CaptureMouse => self.screen.set_mouse(MouseCapture::Enabled)?,
-            Effect::ReleaseMouse => self.screen.set_mouse(MouseCapture::Disabled)?,
+            Effect::CaptureMouse => self.set_mouse(MouseCapture::Enabled)?,
+            Effect::ReleaseMouse => self.set_mouse(MouseCapture::Disabled)?,
             Effect::Redraw => self.screen.clear()?,
             Effect::Suspend => self.screen.suspend()?,
             Effect::StartLesson(lesson) => return Ok(Some(ExitReason::Lesson(lesson))),
@@ -361,14 +361,20 @@ impl<S: Screen> App<'_, S> {
         Ok(())
     }
 
+    fn set_mouse(&mut self, capture: MouseCapture) -> io::Result<()> {
+        self.settings.mouse = Some(capture == MouseCapture::Enabled);
+        self.screen.set_mouse(capture)
+    }
+
     /// Switches to a theme, or lists the themes if no name is given. Returns the message for the user.
     fn change_theme(&mut self, name: Option<String>) -> Result<String, String> {
-        let available = self.themes.names().join(", ");
+        let available = self.settings.themes.names().join(", ");
         let Some(name) = name else { return Ok(format!("themes: {available}")) };
-        let Some(colors) = self.themes.get(&name) else {
+        let Some(colors) = self.settings.themes.get(&name) else {
             return Err(format!("unknown theme {name}. Available: {available}"));
         };
 
+        self.settings.theme = Some(colors);
         terminal::force_color();
         self.display.theme = self.display.theme.with_colors(&colors.limited(terminal::color_count()));
         Ok(format!("theme {name}"))

@@ -284,7 +284,7 @@ impl Hub {
         }
 
         let mut stall_warning = None;
-        if let Some(Recording { path, writer }) = recording
+        if let Some(Recording { path, writer, .. }) = recording
             && writer.close(STALL_TIMEOUT).is_none()
         {
             stall_warning = Some(Warning::Incomplete { file: path.display().to_string() });

@@ -16,7 +16,7 @@ use kadscope::{
     lifecycle::ExitReason,
     terminal::{MouseCapture, Screen},
     ui::{Ui, action::Action},
-    view::{Theme, Themes},
+    view::Theme,
 };
 use kadscope_engine::{
     dht::{self, Cause, Kind, PeerId, QueryId, SessionInfo, Timestamp},
@@ -186,11 +186,12 @@ async fn run_explorer<F: Future<Output = Controls>>(
         replay: None,
         history: History::default(),
         theme: Theme::plain(),
-        themes: Themes::default(),
     };
     let controls = Controls { keys: keys_tx, node: state_tx, demo: demo_tx, inbox: orders_rx, log, started };
 
-    let (result, controls) = join!(app::run(&mut screen, &mut ui, channels, pending()), script(controls));
+    let mut settings = app::Settings::default();
+    let (result, controls) =
+        join!(app::run(&mut screen, &mut ui, channels, &mut settings, pending()), script(controls));
     (result.expect("the event loop failed"), controls)
 }
 

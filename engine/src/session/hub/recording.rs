@@ -35,6 +35,7 @@ pub struct RecordingOptions {
 /// A recording in progress.
 pub(super) struct Recording {
     pub(super) path: PathBuf,
+    max_bytes: Option<u64>,
     pub(super) writer: RecordingWriter,
 }
 
@@ -77,7 +78,7 @@ impl Hub {
         let since = period.map(|period| self.now().before(period));
         let (mut subscribers, beginning) = self.lock_with_beginning(since);
         let writer = RecordingWriter::new(RecordingOutput::File(file), beginning, on_error).map_err(describe_error)?;
-        subscribers.recording = Some(Recording { path: path.to_owned(), writer });
+        subscribers.recording = Some(Recording { path: path.to_owned(), max_bytes, writer });
         Ok(())
     }
 
@@ -169,6 +170,13 @@ impl Hub {
         self.subscribers().recording.as_ref().map(|recording| recording.path.clone())
     }
 
+    /// Returns the options with which another session can continue the current recording.
+    pub fn recording_options(&self) -> Option<RecordingOptions> {
+        let subscribers = self.subscribers();
+        let Recording { path, max_bytes, .. } = subscribers.recording.as_ref()?;
+        Some(RecordingOptions { path: path.clone(), max_bytes: *max_bytes })
+    }
+
     /// Stops the recording. Another thread calls `on_closed` with the result once everything is written.
     ///
     /// # Errors
@@ -178,7 +186,7 @@ impl Hub {
         on_closed: impl FnOnce(Result<String, String>) + Send + 'static,
     ) -> Result<(), String> {
         let mut subscribers = self.subscribers();
-        let Some(Recording { path, writer }) = subscribers.recording.take() else {
+        let Some(Recording { path, writer, .. }) = subscribers.recording.take() else {
             return Err(NOT_RECORDING_MESSAGE.to_owned());
         };
         // The result passed to `on_closed` reports any missing events.
