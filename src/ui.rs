@@ -41,7 +41,7 @@ use std::{mem, ops::ControlFlow};
 use crate::ui::lists::sort;
 use action::{Action, AppAction, Effect, ReviewPosition};
 use kadscope_engine::{
-    command::{Command, NodeCommand, ScriptVariable, interpret},
+    command::{Command, DirectQuery, NodeCommand, ScriptVariable, command_for_line, interpret},
     dht::Timestamp,
     replay::SeekDirection,
     state::{DemoNetwork, State, resolve_peer_name},
@@ -49,6 +49,7 @@ use kadscope_engine::{
 use lists::{movement::Movement, sort::SortChange};
 use navigation::Navigation;
 use player::stepping::Stepping;
+use script::deviation::Deviations;
 use status::{Confirmation, Status};
 
 /// How many rows Page Up and Page Down move. In a large window every pane shows more rows, so none is skipped.
@@ -104,6 +105,7 @@ pub struct Ui {
     prompt: Prompt,
     /// The last script that was played, such as the guided tour.
     script: Option<Script>,
+    deviations: Deviations,
     stepping: Stepping,
     review_position: ReviewPosition,
     status: Status,
@@ -143,7 +145,7 @@ impl Ui {
     pub fn update(&mut self, action: Action, state: &State, demo: &DemoNetwork, now: Timestamp) -> Vec<Effect> {
         // The app sends some of these for every frame, so they skip the work below.
         if let Action::App(action) = action {
-            self.apply_app_action(action);
+            self.apply_app_action(action, state);
             self.follow_newest_request(state);
             self.follow_key(state, demo);
             return Vec::new();
@@ -189,18 +191,19 @@ impl Ui {
         self.now
     }
 
-    fn apply_app_action(&mut self, action: AppAction) {
+    fn apply_app_action(&mut self, action: AppAction, state: &State) {
         match action {
             AppAction::SetStatus(message) => self.status.message = message,
             AppAction::SetSource(source) => self.set_source(source),
             AppAction::SetRecording { is_recording } => self.status.is_recording = is_recording,
             AppAction::SetWaitingNotice(notice) => self.status.waiting_notice = notice,
-            AppAction::ReportQueryCommand(command_id) => self.on_query_submitted(command_id),
-            AppAction::ReportTableCommand(command_id) => self.navigation.pending_table = Some(command_id),
-            AppAction::ReportDemoCommand(command_id) => {
-                if let Some(script) = &mut self.script {
-                    script.on_demo_command(command_id);
+            AppAction::ReportCommand(command, command_id) => {
+                if let Command::Node(NodeCommand::Ask { target, query: DirectQuery::Table }) = &*command
+                    && target.peer().is_none()
+                {
+                    self.navigation.pending_table = Some(command_id);
                 }
+                self.on_command_submitted(&command, command_id, state);
             }
             AppAction::PlayScript(script) => self.play_script(*script),
             AppAction::OpenPage(page) => self.navigation.push_page(page.into()),
@@ -354,6 +357,7 @@ impl Ui {
         self.navigation.pending_table.is_some()
             || self.navigation.nodes.cached_order.is_some()
             || self.stepping.resumes_at.is_some()
+            || self.deviations.has_pending()
             || self.script.as_ref().is_some_and(Script::needs_ticks)
     }
 
@@ -414,7 +418,12 @@ impl Ui {
                 self.navigation.focus = Focus::Pane;
             }
             Some(Layer::PageFilter) => self.navigation.active_filter_mut().clear(),
-            Some(Layer::Page) => self.navigation.close_page(),
+            Some(Layer::Page) => {
+                if self.is_typing_quit_on_page() {
+                    self.prompt.clear();
+                }
+                self.navigation.close_page();
+            }
             Some(Layer::Bucket) => self.navigation.close_bucket(),
             Some(Layer::Filter) => self.navigation.filter.clear(),
             Some(Layer::FullScreenPane) => self.navigation.close_full_screen_pane(),
@@ -429,6 +438,11 @@ impl Ui {
             }
             Some(Layer::Search) | None => self.navigation.focus = Focus::Prompt,
         }
+    }
+
+    /// Returns whether the user may have typed `q` only to close a page, as in a pager.
+    pub fn is_typing_quit_on_page(&self) -> bool {
+        self.top_page().is_some() && command_for_line(self.prompt.line()).is_some_and(|spec| spec.name == "quit")
     }
 
     /// Returns the layer that Esc would close.

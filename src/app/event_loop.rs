@@ -203,11 +203,7 @@ impl<S: Screen> App<'_, S> {
         for (command, mut ticket) in mem::take(&mut self.unreported) {
             ticket.refresh();
             match ticket {
-                CommandTicket::Assigned(id) => {
-                    if let Some(action) = AppAction::report_command(&command, id) {
-                        self.apply(action);
-                    }
-                }
+                CommandTicket::Assigned(id) => self.apply(AppAction::ReportCommand(Box::new(command), id)),
                 CommandTicket::Awaited(_) => self.unreported.push((command, ticket)),
                 CommandTicket::Lost => {}
             }

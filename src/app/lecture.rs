@@ -385,9 +385,8 @@ impl Presenter {
             Ok(resolved) => {
                 let Ok(command_id) = self.commands.submit(line, resolved.command.clone()) else { return };
                 self.pending.insert(command_id, CommandStage::Submitted);
-                if let Some(action) = AppAction::report_command(&resolved.command, command_id) {
-                    self.display.apply(&mut self.ui, action);
-                }
+                self.display
+                    .apply(&mut self.ui, AppAction::ReportCommand(Box::new(resolved.command.clone()), command_id));
                 self.downloads.on_submitted(resolved, CommandTicket::Assigned(command_id), &self.display);
             }
             Err(reason) => {

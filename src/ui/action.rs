@@ -5,7 +5,7 @@ use tui_input::InputRequest;
 
 use super::{Page, Pane, Row, Script, ScrollOffsets, Source, status_message::StatusMessage};
 use kadscope_engine::{
-    command::{Command, DirectQuery, NodeCommand},
+    command::Command,
     dht::{PeerId, QueryId, Timestamp},
     event::CommandId,
     replay::PlayerCommand,
@@ -104,12 +104,8 @@ pub enum AppAction {
     SetRecording { is_recording: bool },
     /// Report which command waits for an earlier one, if any.
     SetWaitingNotice(Option<String>),
-    /// Report the ID of the query command that has just been submitted.
-    ReportQueryCommand(CommandId),
-    /// The same for a `table` command whose address does not name its peer.
-    ReportTableCommand(CommandId),
-    /// The same for a command of the demo network.
-    ReportDemoCommand(CommandId),
+    /// Report the ID of a command that has just been submitted.
+    ReportCommand(Box<Command>, CommandId),
     /// Play a script from its start.
     PlayScript(Box<Script>),
     /// Report which of a script's steps is displayed.
@@ -124,19 +120,6 @@ pub enum AppAction {
     ConfirmCopy,
     /// Discard the command line.
     ClearPrompt,
-}
-
-impl AppAction {
-    /// Returns the action that reports the ID of a command, if the UI waits for its outcome.
-    pub fn report_command(command: &Command, id: CommandId) -> Option<Self> {
-        match command {
-            Command::Node(NodeCommand::Ask { target, query: DirectQuery::Table }) if target.peer().is_none() => {
-                Some(Self::ReportTableCommand(id))
-            }
-            Command::Demo(_) => Some(Self::ReportDemoCommand(id)),
-            _ => command.starts_query().then_some(Self::ReportQueryCommand(id)),
-        }
-    }
 }
 
 impl From<AppAction> for Action {

@@ -12,7 +12,7 @@ use super::{
     Focus, Page, Pane, Script, Spotlight, Ui,
     action::Effect,
     node_command_effect,
-    script::{Prediction, QUERY_COOLDOWN, ScriptOrigin},
+    script::{Prediction, QUERY_COOLDOWN, ScriptOrigin, deviation::Deviation},
     status_message::StatusMessage,
 };
 use crate::{lessons, script::variables};
@@ -54,7 +54,7 @@ impl Ui {
 
     /// Returns the script whose caption is shown.
     pub fn shown_script(&self) -> Option<&Script> {
-        self.active_script().filter(|script| !script.is_suspended)
+        self.active_script().filter(|script| !script.is_suspended())
     }
 
     /// Returns the script that is being played, even if the user has suspended it.
@@ -64,7 +64,7 @@ impl Ui {
 
     /// Returns whether the guided tour is running and the user has not suspended it by typing a command.
     pub fn is_in_tour(&self) -> bool {
-        self.script.as_ref().is_some_and(|script| script.is_tour() && !script.is_suspended)
+        self.script.as_ref().is_some_and(|script| script.is_tour() && !script.is_suspended())
     }
 
     /// Returns whether a script has paused the queries in order to step through one.
@@ -100,11 +100,8 @@ impl Ui {
     pub(super) fn play_script(&mut self, mut script: Script) {
         if let Some(previous) = self.script.take() {
             script.has_paused = previous.has_paused;
-            script.inherit_deviations(&previous);
         }
-        if script.is_derailed() {
-            script.cooldown_until = Some(self.now.after(NEXT_LESSON_COOLDOWN));
-        }
+        script.check_deviations(self.deviations.made(), self.now.after(NEXT_LESSON_COOLDOWN));
         self.status.message = script.warning();
         self.script = Some(script);
         self.navigation.reveal_queries_pane();
@@ -149,7 +146,7 @@ impl Ui {
 
         let is_presenting = self.is_presenting();
         let script = self.script.as_mut()?;
-        if script.is_suspended {
+        if script.is_suspended() {
             return self.resume_script(state, demo);
         }
         if script.offers_fresh_start() {
@@ -165,11 +162,10 @@ impl Ui {
         }
 
         if script.quiz().is_some() {
-            if is_presenting || script.confirming_reveal {
+            // A second Enter is needed, because the first may have been meant for the preceding lookup.
+            if is_presenting || script.confirm_reveal() {
                 self.answer_quiz(None, state, demo);
             } else {
-                // Ask for a second Enter, because the first may have been meant for the preceding lookup.
-                script.confirming_reveal = true;
                 self.status.message =
                     Some(StatusMessage::success("type a number, or press Enter again to see the answer"));
             }
@@ -215,15 +211,9 @@ impl Ui {
     /// Returns to a suspended script, and to the node that its captions are about.
     fn resume_script(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let script = self.script.as_mut()?;
-        let left_node = script.left_node.filter(|peer| *peer != state.session.peer);
-        script.resume();
-        script.derail();
-        if script.is_derailed() {
-            script.cooldown_until = Some(self.now.after(NEXT_LESSON_COOLDOWN));
-            return None;
-        }
-
-        let index = demo.index_of(&left_node?)?;
+        let left_node =
+            script.resume(self.now.after(NEXT_LESSON_COOLDOWN)).filter(|peer| *peer != state.session.peer)?;
+        let index = demo.index_of(&left_node)?;
         let node = NodeSelector::Range { first: index, last: index };
         let command = Command::Demo(DemoCommand::Be { node, disjoint_paths: false });
         self.execute(command.to_string(), command, state, demo)
@@ -301,7 +291,7 @@ impl Ui {
 
     /// Closes the guess of a suspended script. If it is unanswered, it is asked again afterwards.
     pub(super) fn postpone_script_guess(&mut self) {
-        let Some(script) = self.script.as_mut().filter(|script| script.is_suspended && script.is_guessing()) else {
+        let Some(script) = self.script.as_mut().filter(|script| script.is_suspended() && script.is_guessing()) else {
             return;
         };
         self.navigation.reveal_queries_pane();
@@ -363,6 +353,11 @@ impl Ui {
                 };
             }
             (ScriptCommand::Tour, _) => self.play_script(Script::tour(&state.position, state.session.k)),
+            (ScriptCommand::Restart, Some(script))
+                if script.has_spent_its_network() && !script.is_affected_by(self.deviations.made()) =>
+            {
+                return Some(Effect::StartOver { is_tour: false });
+            }
             (ScriptCommand::Restart, Some(script)) => self.play_script(script.restarted()),
             (ScriptCommand::Restart | ScriptCommand::Stop, None) => {
                 return self.show_error("no script was played in this session; start one with `script FILE` or `tour`");
@@ -376,8 +371,7 @@ impl Ui {
     pub(super) fn close_script(&mut self) {
         if let Some(script) = &mut self.script {
             self.status.message = Some(script.end_message());
-            script.active_query = None;
-            script.is_closed = true;
+            script.close();
         }
     }
 
@@ -394,7 +388,10 @@ impl Ui {
         demo: &DemoNetwork,
     ) -> Option<Effect> {
         let script = self.script.as_mut()?;
-        script.resume();
+        script.resume(self.now.after(NEXT_LESSON_COOLDOWN));
+        if script.is_built_in() {
+            self.deviations.expect(command.clone());
+        }
 
         let is_steppable = match &command {
             Command::Node(command) => command.is_query() && !matches!(command, NodeCommand::Copies { .. }),
@@ -446,11 +443,25 @@ impl Ui {
         self.execute_for_audience(line, command, state, demo)
     }
 
-    /// Takes note of the ID of the script's query, if that is the command which has just been submitted.
-    pub(super) fn on_query_submitted(&mut self, command_id: CommandId) {
+    /// Takes note of a command that has just been submitted. It is the script's query, or perhaps a deviation.
+    pub(super) fn on_command_submitted(&mut self, command: &Command, command_id: CommandId, state: &State) {
         let active_query = self.script.as_mut().and_then(|script| script.active_query.as_mut());
-        if let Some(active_query) = active_query.filter(|active_query| active_query.started_at.is_some()) {
+        if let Some(active_query) = active_query.filter(|query| query.started_at.is_some() && command.starts_query()) {
             active_query.command_id.get_or_insert(command_id);
+        }
+
+        let deviation = match self.script.as_ref().filter(|script| script.is_built_in()) {
+            Some(script) => script.classify(command),
+            None => Deviation::from_command(command, &[]),
+        };
+        self.deviations.on_submitted(command, command_id, deviation, state);
+        self.check_deviations(state);
+    }
+
+    fn check_deviations(&mut self, state: &State) {
+        self.deviations.poll_outcomes(state);
+        if let Some(script) = &mut self.script {
+            script.check_deviations(self.deviations.made(), self.now.after(NEXT_LESSON_COOLDOWN));
         }
     }
 
@@ -482,8 +493,8 @@ impl Ui {
             return self.finish_script_guess(demo);
         }
 
+        self.check_deviations(state);
         let script = self.script.as_mut()?;
-        script.poll_deviations(state);
         let has_pending_query =
             script.active_query.as_ref().is_some_and(|active_query| active_query.started_at.is_none());
         let is_waiting_for_pause = script.has_paused && state.paused.is_none();

@@ -36,14 +36,14 @@ impl Ui {
     pub fn is_following_script(&self) -> bool {
         self.has_script_focus()
             && self.prompt.is_empty()
-            && self.active_script().is_some_and(|script| !script.is_exploring)
+            && self.active_script().is_some_and(|script| !script.is_exploring())
     }
 
     /// Returns whether Page Up and Page Down move through the script's steps instead of through a list or a page.
     pub fn turns_steps(&self) -> bool {
         let Some(script) = self.active_script() else { return false };
         let has_page = self.top_page().is_some() && !self.is_guessing();
-        self.is_live() && self.has_script_focus() && (self.is_presenting() || !(has_page || script.is_suspended))
+        self.is_live() && self.has_script_focus() && (self.is_presenting() || !(has_page || script.is_suspended()))
     }
 
     fn has_script_focus(&self) -> bool {

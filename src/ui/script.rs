@@ -1,6 +1,6 @@
 //! A script that is being played in the UI: the current cue, and the query that it is running.
 
-mod deviation;
+pub(super) mod deviation;
 
 use std::{mem, sync::Arc, time::Duration};
 
@@ -12,7 +12,7 @@ use crate::{
         variables::{RecordTarget, expand_variables},
     },
 };
-use deviation::{Deviation, Deviations};
+use deviation::Deviation;
 use kadscope_engine::{
     command::{Command, DemoCommand, ScriptVariable, SessionCommand},
     dht::{Key, PeerId, Position, QueryId, Timestamp},
@@ -78,19 +78,41 @@ pub(super) enum ScriptOrigin {
     Tour,
 }
 
+/// Who has the screen: the script or the user.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum Phase {
+    #[default]
+    Playing,
+    /// The user has pressed Enter without answering the quiz. Another Enter reveals the answer.
+    ConfirmingReveal,
+    /// The user has typed a command since the current caption appeared. The caption stays, but no pane is dimmed.
+    Exploring(Detour),
+    /// The user has paused the tour or a lesson by typing a command.
+    Suspended(Detour),
+    /// The script has stopped because of a deviation, and offers to start over.
+    Derailed,
+    Closed,
+}
+
+/// What the user's own commands have done since the current caption appeared.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+struct Detour {
+    has_query: bool,
+    /// The node that the captions are about, if the user has switched to another one.
+    left_node: Option<PeerId>,
+}
+
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Script {
     cues: Arc<[Cue]>,
     warnings: Arc<[String]>,
     cue_index: usize,
     pub(super) origin: ScriptOrigin,
+    phase: Phase,
     /// Feedback on the user's last guess or quiz answer.
     pub(super) feedback: String,
     /// The quiz that the next query answers.
     pub(super) prediction: Option<Prediction>,
-    /// Whether the user pressed Enter without answering the quiz. Another Enter reveals the answer.
-    pub(super) confirming_reveal: bool,
     /// The query that the script is running.
     pub(super) active_query: Option<ScriptQuery>,
     /// The script's latest query, once it has ended.
@@ -99,20 +121,10 @@ pub struct Script {
     pub(super) has_paused: bool,
     /// Whether the user has paused, stepped or resumed the queries, and so expects to see the results of that.
     pub(super) is_user_stepping: bool,
-    pub(super) is_closed: bool,
-    /// Whether the user has paused the tour or lesson by typing a command.
-    pub(super) is_suspended: bool,
-    /// Whether the user has typed a command since the current caption appeared.
-    pub(super) is_exploring: bool,
-    /// Whether one of those commands has started a query.
-    has_user_query: bool,
     /// What is shown instead of the current cue, until the script advances.
     substitute_cue: Option<Cue>,
-    /// The node that the captions are about, if the user has switched to another one.
-    pub(super) left_node: Option<PeerId>,
-    deviations: Deviations,
-    /// Whether the script has stopped because of a deviation, and offers to start over.
-    is_derailed: bool,
+    /// The first change by the user that the captions do not expect.
+    deviation: Option<Deviation>,
     /// The name of the lesson.
     name: Option<&'static str>,
     /// When the current cooldown ends. No command is suggested before then.
@@ -226,7 +238,7 @@ impl Script {
 
     /// Returns the current cue, or `None` if the script is closed.
     pub fn current_cue(&self) -> Option<&Cue> {
-        if self.is_closed {
+        if self.phase == Phase::Closed {
             return None;
         }
         self.substitute_cue.as_ref().or_else(|| self.cues.get(self.cue_index))
@@ -319,10 +331,9 @@ impl Script {
     /// Returns the figure of the current caption. Unlike the spotlight, it outlasts the user's commands, until one of
     /// them starts a query.
     pub(super) fn figure(&self, state: &State) -> Option<Spotlight> {
-        let spotlight = if self.is_suspended || self.is_exploring {
-            self.current_cue()?.spotlight.filter(|_| !self.has_user_query && self.active_query.is_none())
-        } else {
-            self.spotlight(state)
+        let spotlight = match self.detour() {
+            Some(detour) => self.current_cue()?.spotlight.filter(|_| !detour.has_query && self.active_query.is_none()),
+            None => self.spotlight(state),
         };
         spotlight.filter(|spotlight| spotlight.is_figure())
     }
@@ -338,7 +349,7 @@ impl Script {
 
     /// Returns the panes that the current caption refers to, or `None` if no pane should be dimmed.
     pub(super) fn spotlight(&self, state: &State) -> Option<Spotlight> {
-        if self.is_suspended || self.is_exploring {
+        if self.is_exploring() {
             return None;
         }
 
@@ -367,8 +378,16 @@ impl Script {
     /// Handles a command that the user typed. This stops dimming panes so that its result is readable, and suspends the
     /// tour or a lesson.
     pub(super) fn on_user_command(&mut self, command: &Command, state: &State, demo: &DemoNetwork) {
-        self.has_user_query = self.is_exploring && self.has_user_query || command.starts_query();
-        self.is_exploring = true;
+        if self.phase == Phase::Closed {
+            return;
+        }
+
+        let mut detour = self.detour().unwrap_or_default();
+        detour.has_query |= command.starts_query();
+        if matches!(command, Command::Demo(DemoCommand::Be { .. })) && !self.is_at_end() {
+            detour.left_node.get_or_insert(state.session.peer);
+        }
+
         let needs_caption =
             matches!(command, Command::Session(SessionCommand::Screen { .. } | SessionCommand::Guess { .. }));
         let is_setting = matches!(
@@ -378,16 +397,14 @@ impl Script {
             )
         );
         if !self.is_built_in() || needs_caption || is_setting && !self.is_tour() {
+            match self.phase {
+                Phase::Suspended(_) | Phase::Derailed => {}
+                _ => self.phase = Phase::Exploring(detour),
+            }
             return;
         }
 
-        self.is_suspended = true;
-        if let Some(deviation) = self.classify(command) {
-            self.deviations.add(deviation);
-        }
-        if matches!(command, Command::Demo(DemoCommand::Be { .. })) && !self.is_at_end() && !self.is_closed {
-            self.left_node.get_or_insert(state.session.peer);
-        }
+        self.phase = Phase::Suspended(detour);
         // The caption's numbers are about the script's query, not about the one that may start now.
         if self.active_query.is_none() && !demo.is_starting() {
             let record = self.last_record_target();
@@ -400,57 +417,72 @@ impl Script {
         }
     }
 
-    /// Returns how a command of the user's would contradict the remaining captions.
-    fn classify(&self, command: &Command) -> Option<Deviation> {
-        if self.is_at_end() {
-            return None;
+    fn detour(&self) -> Option<Detour> {
+        match self.phase {
+            Phase::Exploring(detour) | Phase::Suspended(detour) => Some(detour),
+            Phase::Playing | Phase::ConfirmingReveal | Phase::Derailed | Phase::Closed => None,
         }
-        let played = &self.cues[..self.cue_index + usize::from(self.active_query.is_some())];
-        let deviation = Deviation::from_command(command, played)?;
+    }
+
+    /// Returns whether the user has typed a command since the current caption appeared.
+    pub(super) fn is_exploring(&self) -> bool {
+        self.detour().is_some()
+    }
+
+    fn played_cues(&self) -> &[Cue] {
+        &self.cues[..self.cue_index + usize::from(self.active_query.is_some())]
+    }
+
+    /// Returns how a command of the user's would contradict the captions.
+    pub(super) fn classify(&self, command: &Command) -> Option<Deviation> {
+        let deviation = Deviation::from_command(command, self.played_cues())?;
 
         // Storing the script's own value again is harmless, unless a lesson has begun to show how it gets lost.
-        let commands = played.iter().rev().filter_map(Cue::command);
-        let mut repeatable = commands.take_while(|played| self.is_tour() || !matches!(played, Command::Demo(_)));
+        let commands = self.played_cues().iter().rev().filter_map(Cue::command);
+        let is_tour = self.origin == ScriptOrigin::Tour;
+        let mut repeatable = commands.take_while(|played| is_tour || !matches!(played, Command::Demo(_)));
         let is_harmless = deviation == Deviation::ChangedRecord && repeatable.any(|played| played == *command);
         (!is_harmless).then_some(deviation)
     }
 
+    /// Returns whether this is a lesson that has changed its own network, and so cannot be played in it again.
+    pub(super) fn has_spent_its_network(&self) -> bool {
+        let mut commands = self.played_cues().iter().filter_map(Cue::command);
+        self.origin == ScriptOrigin::Lesson && commands.any(|command| !command.controls_stepping())
+    }
+
     /// Returns what the user has done that the captions do not expect.
     pub fn deviation(&self) -> Option<Deviation> {
-        self.deviations.first()
+        self.deviation
     }
 
-    /// Takes over the deviations of the script that was played before in the same network.
-    pub(super) fn inherit_deviations(&mut self, previous: &Self) {
-        if self.is_built_in() {
-            self.deviations.clone_from(&previous.deviations);
-            self.derail();
+    pub(super) fn is_affected_by(&self, made: &[Deviation]) -> bool {
+        made.iter().any(|deviation| deviation.affects(&self.cues))
+    }
+
+    /// Stops the tour or a lesson if one of the user's changes contradicts its remaining captions.
+    pub(super) fn check_deviations(&mut self, made: &[Deviation], until: Timestamp) {
+        if !self.is_built_in() || self.is_at_end() || self.phase == Phase::Closed || self.deviation.is_some() {
+            return;
+        }
+        self.deviation = made.iter().copied().find(|deviation| deviation.affects(&self.cues));
+        if !self.is_suspended() {
+            self.derail(until);
         }
     }
 
-    pub(super) fn on_demo_command(&mut self, command_id: CommandId) {
-        self.deviations.on_demo_command(command_id);
-    }
-
-    /// Withdraws a deviation whose command has been refused.
-    pub(super) fn poll_deviations(&mut self, state: &State) {
-        self.deviations.poll_outcome(state);
-        if self.is_derailed && self.deviation().is_none() {
-            self.is_derailed = false;
-            self.substitute_cue = None;
-        }
-    }
-
-    /// Replaces the rest of the script with the offer to start over, if the user has deviated from it.
-    pub(super) fn derail(&mut self) {
-        let Some(deviation) = self.deviation() else { return };
+    /// Replaces the rest of the script with the offer to start over, if the user has deviated from it. Enter is ignored
+    /// `until` then, because starting over shuts down the network.
+    fn derail(&mut self, until: Timestamp) {
+        let Some(deviation) = self.deviation else { return };
         let caption = format!(
             "You {deviation}, so the rest of the {} may no longer be true. You can start over in a fresh network, \
              or keep exploring this one.",
             self.kind()
         );
         self.substitute_cue = Some(Cue { kind: CueKind::End, spotlight: Some(Spotlight::All), ..Cue::slide(&caption) });
-        self.is_derailed = true;
+        self.phase = Phase::Derailed;
+        self.cooldown_until = Some(until);
         if let Some(active_query) = self.active_query.take() {
             self.cue_index = active_query.cue_index;
         }
@@ -460,12 +492,12 @@ impl Script {
     }
 
     pub fn is_derailed(&self) -> bool {
-        self.is_derailed
+        self.phase == Phase::Derailed
     }
 
     /// Returns whether pressing Enter would start over in a fresh network now.
     pub fn offers_fresh_start(&self) -> bool {
-        self.is_derailed && !self.is_closed && self.is_ready()
+        self.is_derailed() && self.is_ready()
     }
 
     /// Returns whether a typed command is the suggested one. The tour and the lessons also accept other spellings.
@@ -474,14 +506,27 @@ impl Script {
         suggested == line || self.is_built_in() && self.current_cue().and_then(Cue::command).as_ref() == Some(command)
     }
 
-    pub(super) fn resume(&mut self) {
-        self.left_node = None;
-        self.is_suspended = false;
-        self.is_exploring = false;
+    /// Returns to the captions, and tells to which node the user must switch back for them.
+    pub(super) fn resume(&mut self, until: Timestamp) -> Option<PeerId> {
+        let left_node = self.detour().and_then(|detour| detour.left_node);
+        self.phase = Phase::Playing;
+        self.derail(until);
+        left_node.filter(|_| !self.is_derailed())
     }
 
     pub fn is_suspended(&self) -> bool {
-        self.is_suspended
+        matches!(self.phase, Phase::Suspended(_))
+    }
+
+    /// Closes the script. It can still be restarted.
+    pub(super) fn close(&mut self) {
+        self.active_query = None;
+        self.phase = Phase::Closed;
+    }
+
+    /// Handles Enter at a quiz, and returns whether this press has confirmed an earlier one.
+    pub(super) fn confirm_reveal(&mut self) -> bool {
+        mem::replace(&mut self.phase, Phase::ConfirmingReveal) == Phase::ConfirmingReveal
     }
 
     /// Returns whether the current cue is a slide that is waiting for Enter.
@@ -491,7 +536,7 @@ impl Script {
 
     /// Returns whether the prompt should say what Enter does, instead of suggesting commands.
     pub fn is_waiting_for_user(&self) -> bool {
-        self.handles_enter() && !self.is_suspended && !self.has_ended()
+        self.handles_enter() && !self.is_suspended() && !self.has_ended()
     }
 
     /// Delays offering the next lesson if the script is at its end, because a stray Enter would shut down the current
@@ -522,7 +567,7 @@ impl Script {
 
     /// Returns the lesson that pressing Enter would start now.
     pub fn offered_lesson(&self) -> Option<&'static str> {
-        if self.is_at_end() && self.is_ready() && !self.is_derailed { self.next_lesson } else { None }
+        if self.is_at_end() && self.is_ready() && self.deviation.is_none() { self.next_lesson } else { None }
     }
 
     /// Returns whether no command is left.
@@ -532,7 +577,7 @@ impl Script {
 
     /// Returns whether the script is finished and has no next lesson to offer.
     pub fn has_ended(&self) -> bool {
-        self.is_at_end() && self.is_ready() && self.next_lesson.is_none() && !self.is_derailed
+        self.is_at_end() && self.is_ready() && self.next_lesson.is_none() && self.deviation.is_none()
     }
 
     /// Returns the message that tells the user what to do after the script has ended.
@@ -546,7 +591,7 @@ impl Script {
 
     /// Returns whether the script has started a query, which may be running or paused.
     pub fn has_query(&self) -> bool {
-        !self.is_closed && self.active_query.as_ref().is_some_and(|active_query| active_query.started_at.is_some())
+        self.active_query.as_ref().is_some_and(|active_query| active_query.started_at.is_some())
     }
 
     /// Returns whether the script has run a command whose query has not appeared in `state` yet.
@@ -571,8 +616,11 @@ impl Script {
     /// Resumes at a quiz that the user has left only to look something up.
     pub(super) fn resume_quiz(&mut self) {
         let is_at_quiz = self.current_cue().is_some_and(|cue| matches!(cue.kind, CueKind::Quiz(..)));
-        if self.is_suspended && is_at_quiz && self.deviation().is_none() && self.left_node.is_none() {
-            self.resume();
+        if is_at_quiz
+            && self.deviation.is_none()
+            && matches!(self.phase, Phase::Suspended(Detour { left_node: None, .. }))
+        {
+            self.phase = Phase::Playing;
         }
     }
 
@@ -584,18 +632,14 @@ impl Script {
     /// Returns the variable that the caption asks for, even during a cooldown.
     pub fn displayed_quiz(&self) -> Option<ScriptVariable> {
         match self.current_cue()?.kind {
-            CueKind::Quiz(variable, _) if !self.is_suspended => Some(variable),
+            CueKind::Quiz(variable, _) if !self.is_suspended() => Some(variable),
             _ => None,
         }
     }
 
     /// Returns whether the script has pending work that is driven by ticks rather than by input.
     pub fn needs_ticks(&self) -> bool {
-        self.is_at_wait()
-            || self.active_query.is_some()
-            || self.has_paused
-            || self.cooldown_until.is_some()
-            || self.deviations.is_awaiting_outcome()
+        self.is_at_wait() || self.active_query.is_some() || self.has_paused || self.cooldown_until.is_some()
     }
 
     /// Returns whether the script's query is paused between two steps and has no responses pending.
@@ -608,7 +652,7 @@ impl Script {
 
     /// Returns whether Enter would continue the script now, rather than having to wait.
     pub fn accepts_enter(&self, state: &State, now: Timestamp) -> bool {
-        if self.is_suspended {
+        if self.is_suspended() {
             return true;
         }
         if self.active_query.is_some() {
@@ -640,10 +684,11 @@ impl Script {
     pub(super) fn advance(&mut self) {
         self.active_query = None;
         self.substitute_cue = None;
-        self.confirming_reveal = false;
         self.feedback.clear();
         self.wait_deadline = None;
-        self.is_exploring = false;
+        if matches!(self.phase, Phase::ConfirmingReveal | Phase::Exploring(_)) {
+            self.phase = Phase::Playing;
+        }
 
         self.cue_index += 1;
         while self.cues.get(self.cue_index).is_some_and(|cue| cue.kind == CueKind::Guess) {

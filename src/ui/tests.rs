@@ -16,9 +16,9 @@ use super::{
     *,
 };
 use kadscope_engine::{
-    command::{NameMatch, NodeCommand},
+    command::{NameMatch, NodeCommand, parse},
     dht::{Bucket, Cause, Direction, Entry, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Via},
-    event::{Event, NodeIndex},
+    event::{CommandId, Event, NodeIndex},
     replay::PlaybackState,
     state::{Query, demo::LifecycleState, resolve_peer_name},
     testing::peer,
@@ -468,4 +468,10 @@ fn clear_hides_only_earlier_notices() {
     assert_eq!(ui.prompt().line(), "");
     warn(&mut state, 2_000_000);
     assert_eq!(ui.visible_notices(&state, &DemoNetwork::default()).count(), 1);
+}
+
+/// Returns the action with which the app reports that it has submitted a line.
+fn report(line: &str, id: u64) -> Action {
+    let command = parse(line, &|_| NameMatch::None).expect("the line should be valid");
+    AppAction::ReportCommand(Box::new(command), CommandId(id)).into()
 }

@@ -2,16 +2,18 @@
 
 use crate::script::Cue;
 use kadscope_engine::{
-    command::{Command, DemoCommand, NodeCommand, SessionCommand},
-    dht::Key,
+    command::{Command, DemoCommand, NodeCommand},
+    dht::{Key, PeerId},
     event::{CommandId, verdict::OutcomeCode},
     session::CommandOutcome,
     state::State,
 };
 
-/// A change that the script does not expect. Its text follows "you".
+/// A change that a script does not expect. Its text follows "you".
 #[derive(Clone, Copy, PartialEq, Eq, Debug, strum::Display)]
 pub enum Deviation {
+    #[strum(to_string = "started nodes")]
+    StartedNodes,
     #[strum(to_string = "stopped nodes")]
     StoppedNodes,
     #[strum(to_string = "cut off nodes")]
@@ -22,15 +24,18 @@ pub enum Deviation {
     ChangedAttackers,
     #[strum(to_string = "changed the record")]
     ChangedRecord,
+    /// Any contact with a peer can fill a bucket or reorder it.
+    #[strum(to_string = "changed a routing table")]
+    ChangedTable,
 }
 
 impl Deviation {
-    /// Classifies a command that the user has typed after the cues that were `played`.
-    pub(super) fn from_command(command: &Command, played: &[Cue]) -> Option<Self> {
-        let Command::Demo(command) = command else {
-            let key = written_key(command)?;
-            let is_script_key = played.iter().filter_map(Cue::record_target).any(|record| record.key == *key);
-            return is_script_key.then_some(Self::ChangedRecord);
+    /// Classifies a command that the user has run after the cues that were `played`.
+    pub(in crate::ui) fn from_command(command: &Command, played: &[Cue]) -> Option<Self> {
+        let command = match command {
+            Command::Demo(command) => command,
+            Command::Node(command) => return Self::from_node_command(command, played),
+            Command::Session(_) => return None,
         };
 
         let has_attackers = played
@@ -38,6 +43,7 @@ impl Deviation {
             .filter_map(Cue::command)
             .any(|command| matches!(command, Command::Demo(DemoCommand::Sybils { .. } | DemoCommand::Liars { .. })));
         match command {
+            DemoCommand::Spawn { .. } => Some(Self::StartedNodes),
             DemoCommand::Kill { .. } | DemoCommand::Restart { .. } | DemoCommand::Churn { per_minute: Some(_) } => {
                 Some(Self::StoppedNodes)
             }
@@ -46,7 +52,6 @@ impl Deviation {
             DemoCommand::Sybils { .. } | DemoCommand::Liars { percent: 1.. } => Some(Self::ChangedAttackers),
             DemoCommand::StopSybils | DemoCommand::Liars { .. } => has_attackers.then_some(Self::ChangedAttackers),
             DemoCommand::Be { .. }
-            | DemoCommand::Spawn { .. }
             | DemoCommand::Churn { .. }
             | DemoCommand::Latency { .. }
             | DemoCommand::Loss { .. }
@@ -54,63 +59,101 @@ impl Deviation {
             | DemoCommand::Unreachable { .. } => None,
         }
     }
+
+    fn from_node_command(command: &NodeCommand, played: &[Cue]) -> Option<Self> {
+        let mut records = played.iter().filter_map(Cue::record_target);
+        if written_key(command).is_some_and(|key| records.any(|record| record.key == *key)) {
+            return Some(Self::ChangedRecord);
+        }
+        let edits_table =
+            matches!(command, NodeCommand::Dial(_) | NodeCommand::Add { .. } | NodeCommand::Forget { .. });
+        (edits_table || command.is_query()).then_some(Self::ChangedTable)
+    }
+
+    /// Routing tables change with every query, which matters only to a script that shows how they are built.
+    pub(super) fn affects(self, cues: &[Cue]) -> bool {
+        let mut commands = cues.iter().filter_map(Cue::command);
+        self != Self::ChangedTable || commands.any(|command| command == Command::Node(NodeCommand::Bootstrap))
+    }
 }
 
-fn written_key(command: &Command) -> Option<&Key> {
+fn written_key(command: &NodeCommand) -> Option<&Key> {
     match command {
-        Command::Node(
-            NodeCommand::Put { key, .. }
-            | NodeCommand::Provide { key, .. }
-            | NodeCommand::Remove { key }
-            | NodeCommand::Unprovide { key },
-        )
-        | Command::Session(SessionCommand::PutFile { key, .. }) => Some(key),
+        NodeCommand::Put { key, .. }
+        | NodeCommand::Provide { key, .. }
+        | NodeCommand::Remove { key }
+        | NodeCommand::Unprovide { key } => Some(key),
         _ => None,
     }
 }
 
-/// The user's deviations. Each counts from the moment it is typed, so that no caption gets ahead of it, and is
-/// withdrawn if the demo network refuses its command.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct Deviations {
-    confirmed: Option<Deviation>,
-    unconfirmed: Option<Deviation>,
-    /// The command of the unconfirmed deviation.
-    command_id: Option<CommandId>,
+/// How the user has changed this network, whether or not a script was playing at the time.
+#[derive(Clone, Debug, Default)]
+pub(in crate::ui) struct Deviations {
+    /// In the order in which they first happened.
+    made: Vec<Deviation>,
+    pending: Vec<Pending>,
+    /// The commands of the tour or a lesson that are on their way to the network.
+    scripted: Vec<Command>,
+}
+
+/// A command that the demo network may still refuse.
+#[derive(Clone, Copy, Debug)]
+struct Pending {
+    deviation: Deviation,
+    command_id: CommandId,
+    node: PeerId,
 }
 
 impl Deviations {
-    pub(super) fn first(&self) -> Option<Deviation> {
-        self.confirmed.or(self.unconfirmed)
+    pub(in crate::ui) fn made(&self) -> &[Deviation] {
+        &self.made
     }
 
-    pub(super) fn add(&mut self, deviation: Deviation) {
-        self.confirmed = self.first();
-        self.command_id = None;
-        if deviation == Deviation::ChangedRecord {
-            // Even a `put` that fails has changed this node's copy.
-            self.confirmed.get_or_insert(deviation);
+    pub(in crate::ui) fn has_pending(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
+    /// Announces a command that does not come from the user.
+    pub(in crate::ui) fn expect(&mut self, command: Command) {
+        self.scripted.push(command);
+    }
+
+    /// Takes note of a command that has reached the network, and of what it changes if it succeeds.
+    pub(in crate::ui) fn on_submitted(
+        &mut self,
+        command: &Command,
+        command_id: CommandId,
+        deviation: Option<Deviation>,
+        state: &State,
+    ) {
+        if let Some(index) = self.scripted.iter().position(|scripted| scripted == command) {
+            self.scripted.remove(index);
+            return;
+        }
+        let Some(deviation) = deviation else { return };
+        if matches!(command, Command::Demo(_)) {
+            self.pending.push(Pending { deviation, command_id, node: state.session.peer });
         } else {
-            self.unconfirmed = Some(deviation);
+            // Even a query that fails has contacted peers, and a `put` has changed this node's copy.
+            self.add(deviation);
         }
     }
 
-    pub(super) fn on_demo_command(&mut self, command_id: CommandId) {
-        if self.unconfirmed.is_some() {
-            self.command_id.get_or_insert(command_id);
+    pub(in crate::ui) fn poll_outcomes(&mut self, state: &State) {
+        for pending in std::mem::take(&mut self.pending) {
+            match CommandOutcome::find(state, pending.command_id) {
+                Some(outcome) if outcome.code != OutcomeCode::Ok => {}
+                None if pending.node == state.session.peer => self.pending.push(pending),
+                // After a `be`, the outcome is out of sight.
+                Some(_) | None => self.add(pending.deviation),
+            }
         }
     }
 
-    pub(super) fn is_awaiting_outcome(&self) -> bool {
-        self.command_id.is_some()
-    }
-
-    pub(super) fn poll_outcome(&mut self, state: &State) {
-        let Some(outcome) = self.command_id.and_then(|id| CommandOutcome::find(state, id)) else { return };
-        if outcome.code == OutcomeCode::Ok {
-            self.confirmed = self.first();
+    fn add(&mut self, deviation: Deviation) {
+        if !self.made.contains(&deviation) {
+            self.made.push(deviation);
         }
-        self.unconfirmed = None;
-        self.command_id = None;
     }
 }

@@ -203,7 +203,7 @@ fn table_of_unreachable_address_is_not_awaited() {
     let mut state = sample_state();
     let now = Timestamp::from(Duration::from_secs(3));
     submit(&mut ui, &state, "table /ip4/10.0.0.1/tcp/4001");
-    perform(&mut ui, &state, [AppAction::ReportTableCommand(CommandId(8)).into()]);
+    perform(&mut ui, &state, [report("table /ip4/10.0.0.1/tcp/4001", 8)]);
     state.apply(&Event::Command { command_id: CommandId(8), line: "table /ip4/10.0.0.1/tcp/4001".to_owned() }, now);
     let answer =
         CommandReply { detail: Some(ReplyDetail::Unreachable(None)), ..CommandReply::failed("could not connect") };
@@ -224,7 +224,7 @@ fn table_of_address_is_shown_once_read() {
     // The result of an earlier command must not open the page.
     state.apply(&read(7), now);
     assert!(submit(&mut ui, &state, "table /ip4/10.0.0.1/tcp/4001").is_some());
-    perform(&mut ui, &state, [AppAction::ReportTableCommand(CommandId(8)).into()]);
+    perform(&mut ui, &state, [report("table /ip4/10.0.0.1/tcp/4001", 8)]);
     assert!(ui.needs_ticks());
     assert!(perform(&mut ui, &state, [Action::Tick]).is_none());
     assert!(ui.top_page().is_none());

@@ -39,6 +39,7 @@ struct Harness {
     state: State,
     demo: DemoNetwork,
     now: Duration,
+    command_count: u64,
 }
 
 impl Harness {
@@ -57,7 +58,7 @@ impl Harness {
     fn with_options(options: UiOptions) -> Self {
         let mut demo = demo_network(5);
         demo.started_count = 5;
-        Self { ui: Ui::new(options), state: empty_state(), demo, now: Duration::from_secs(1) }
+        Self { ui: Ui::new(options), state: empty_state(), demo, now: Duration::from_secs(1), command_count: 0 }
     }
 
     /// Applies an action, and returns its last effect other than saving the history.
@@ -104,6 +105,21 @@ impl Harness {
         self.perform(Action::Submit)
     }
 
+    /// Types a line, and lets the network respond to it.
+    fn run(&mut self, line: &str, answer: CommandReply) {
+        assert_eq!(self.type_line(line), [line]);
+        self.command_count += 1;
+        let command_id = CommandId(100 + self.command_count);
+        self.update(report(line, command_id.0));
+        self.apply(&Event::Command { command_id, line: line.to_owned() });
+        self.apply(&Event::CommandFinished { command_id, answer });
+        self.perform(Action::Tick);
+    }
+
+    fn is_derailed(&self) -> bool {
+        self.ui.shown_script().is_some_and(Script::is_derailed)
+    }
+
     fn caption(&self) -> Option<&str> {
         Some(self.ui.active_script()?.current_cue()?.caption.as_str())
     }
@@ -115,7 +131,7 @@ impl Harness {
     fn start_query(&mut self, id: u64, kind: Kind) {
         let query = QueryId(id);
         let cause = Cause::Command(id);
-        self.update(AppAction::ReportQueryCommand(CommandId(id)).into());
+        self.update(report("get greeting", id));
         let key = Key::new("greeting");
         self.apply(&Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known: vec![peer(1), peer(2)] }));
     }
@@ -579,7 +595,7 @@ fn unexpected_change_ends_a_lesson_but_not_the_users_script() {
     for line in ["kill n3", "restart n3", "churn 10", "partition n3", "liars 50", "put greeting bye", "remove greeting"]
     {
         let mut lesson = harness_after_put(Script::lesson(STORING_SCRIPT));
-        assert_eq!(lesson.type_line(line), [line]);
+        lesson.run(line, CommandReply::ok("done"));
         lesson.press_enter();
         assert_eq!(lesson.update(Action::AdvanceScript), None, "a stray Enter must not discard the network");
         lesson.now += Duration::from_secs(2);
@@ -587,7 +603,7 @@ fn unexpected_change_ends_a_lesson_but_not_the_users_script() {
         assert_eq!(lesson.update(Action::AdvanceScript), Some(Effect::StartOver { is_tour: false }), "{line}");
 
         let mut own = harness_after_put(Script::new(&STORING_SCRIPT.lines().collect::<Vec<_>>()));
-        own.type_line(line);
+        own.run(line, CommandReply::ok("done"));
         assert_eq!(own.press_enter(), ["kill closest:2:greeting"], "{line}");
     }
 }
@@ -595,20 +611,18 @@ fn unexpected_change_ends_a_lesson_but_not_the_users_script() {
 #[test]
 fn harmless_commands_let_a_lesson_continue() {
     let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT));
-    for line in ["put greeting hello", "get greeting", "put name Ada", "heal", "KILL  closest:2:greeting"] {
-        harness.type_line(line);
+    for line in ["put greeting hello", "get greeting", "put name Ada", "heal", "bootstrap", "KILL  closest:2:greeting"]
+    {
+        harness.run(line, CommandReply::ok("done"));
     }
     assert_eq!(harness.caption(), Some("It survived."));
 }
 
 #[test]
-fn refused_command_lets_a_lesson_continue() {
+fn refused_commands_let_a_lesson_continue() {
     let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT));
-    harness.type_line("kill n0");
-    let command_id = CommandId(2);
-    harness.update(AppAction::ReportDemoCommand(command_id).into());
-    harness.apply(&Event::Command { command_id, line: "kill n0".to_owned() });
-    harness.apply(&Event::CommandFinished { command_id, answer: CommandReply::failed("n0 is selected") });
+    harness.run("kill n0", CommandReply::failed("n0 is selected"));
+    harness.run("kill n99", CommandReply::failed("no such node"));
     harness.press_enter();
     assert_eq!(harness.caption(), Some("Stop two."));
 }
@@ -616,7 +630,7 @@ fn refused_command_lets_a_lesson_continue() {
 #[test]
 fn lesson_is_not_replayed_in_a_network_that_has_derailed_it() {
     let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT));
-    harness.type_line("partition n3");
+    harness.run("partition n3", CommandReply::ok("done"));
     harness.press_enter();
     harness.perform(Action::Back);
     assert_eq!(harness.caption(), None);
@@ -625,8 +639,42 @@ fn lesson_is_not_replayed_in_a_network_that_has_derailed_it() {
     assert_eq!(harness.update(Action::AdvanceScript), None, "the user chose to keep exploring");
 
     harness.type_line("script again");
-    assert!(harness.ui.shown_script().is_some_and(Script::is_derailed), "{:?}", harness.caption());
+    assert!(harness.is_derailed(), "{:?}", harness.caption());
     assert_eq!(harness.update(Action::AdvanceScript), None, "a stray Enter must not discard the network");
+}
+
+#[test]
+fn changes_before_the_tour_and_after_its_end_are_noticed() {
+    for script in [None, Some(Script::lesson("# The end."))] {
+        let mut harness = Harness::with_options(UiOptions { script, ..UiOptions::default() });
+        harness.run("put name Ada", CommandReply::ok("done"));
+        harness.run("kill n0", CommandReply::failed("n0 is selected"));
+        harness.type_line("tour");
+        assert!(harness.ui.is_in_tour(), "{:?}", harness.caption());
+
+        harness.type_line("script off");
+        harness.run("kill random:90%", CommandReply::ok("done"));
+        harness.type_line("tour");
+        assert!(harness.is_derailed(), "{:?}", harness.caption());
+    }
+}
+
+#[test]
+fn early_bootstrap_ends_a_lesson_about_routing_tables() {
+    let mut harness = Harness::playing(Script::lesson("# The table is nearly empty.\n#! slide\nbootstrap"));
+    harness.run("bootstrap", CommandReply::ok("done"));
+    harness.press_enter();
+    assert!(harness.is_derailed(), "{:?}", harness.caption());
+}
+
+#[test]
+fn lesson_that_has_changed_its_own_network_restarts_in_a_fresh_one() {
+    let mut harness = Harness::playing(Script::lesson("kill n3\n# n3 has stopped.\n#! slide"));
+    harness.perform(Action::Tick);
+    assert_eq!(harness.press_enter(), ["kill n3"]);
+    harness.update(report("kill n3", 1));
+    harness.update(Action::Paste("script again".to_owned()));
+    assert_eq!(harness.update(Action::Submit), Some(Effect::StartOver { is_tour: false }));
 }
 
 #[test]

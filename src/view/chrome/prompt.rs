@@ -172,6 +172,7 @@ fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
         (_, true) if scene.ui.is_replay() => "type a command, e.g. jump 1m30s".to_owned(),
         (_, true) if scene.state.session.mode == Mode::Client => "type a command, e.g. closest greeting".to_owned(),
         (_, true) => "put KEY VALUE, get KEY, provide KEY, providers KEY, help".to_owned(),
+        (_, false) if scene.ui.is_typing_quit_on_page() => "  Enter quits kadscope; Esc closes this page".to_owned(),
         (_, false) => match scene.ui.prompt().interpretation() {
             Some(meaning) => format!("  {meaning}"),
             None => command::command_for_line(line)

@@ -36,11 +36,39 @@ fn tour_starts_over_in_a_fresh_network_with_the_same_options() {
 }
 
 #[test]
+fn q_on_a_page_says_that_it_quits_and_how_to_close_the_page() {
+    let mut session = Terminal::start_small_demo();
+    session.type_keys(key::F5);
+    session.type_keys("q");
+    session.wait_for("Enter quits kadscope; Esc closes this page");
+    session.type_keys(key::ESC);
+    session.wait_for(">  put KEY VALUE");
+    session.type_line("q");
+    session.assert_succeeds();
+}
+
+#[test]
 fn demo_lists_the_lessons_and_starts_one() {
     let mut session = Terminal::start_small_demo();
     session.run("learn", "Type `learn NAME`");
     session.run("learn cop\t", "Lesson: copies");
     session.quit();
+}
+
+#[test]
+fn next_lesson_keeps_the_recording_and_the_mouse_setting() {
+    let folder = temp_dir();
+    let recording = path_in(&folder, "session.jsonl");
+    let mut session = Terminal::start_small_demo();
+    session.run(&format!("record {recording}"), "recording to");
+    session.run("mouse off", "mouse off:");
+    session.run("learn copies", "Lesson: copies");
+    session.wait_for(" REC ");
+    assert_eq!(session.mouse_mode(), vt100::MouseProtocolMode::None);
+    session.quit();
+
+    let events = std::fs::read_to_string(&recording).expect("failed to read the recording");
+    assert!(events.contains("finds the 4 nodes closest to the key"));
 }
 
 mod slow {

@@ -2,8 +2,6 @@
 
 use std::collections::VecDeque;
 
-use kadscope::ui::action::AppAction;
-
 use kadscope_engine::state::{Lookup, Query};
 
 use super::*;
@@ -54,7 +52,7 @@ impl Simulation {
     pub(super) fn start_query(&mut self, kind: Kind, key: Key, initial_peers: u16) {
         let known = (1..=initial_peers).map(id).collect();
         let started = NodeEvent::QueryStarted { query: QUERY, kind, key: key.clone(), cause: Cause::Command(1), known };
-        self.world.perform(AppAction::ReportQueryCommand(CommandId(1)));
+        self.world.report_query(1, key.clone());
         self.world
             .apply(self.seconds, Event::Command { command_id: CommandId(1), line: format!("{} {key}", kind.word()) });
         self.world.apply(self.seconds, started);

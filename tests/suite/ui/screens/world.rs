@@ -15,7 +15,10 @@ use kadscope::{
 use ratatui::{layout::Position as ScreenPosition, text::Span};
 
 use super::*;
-use kadscope_engine::event::{CommandId, NodeIndex};
+use kadscope_engine::{
+    command::{Command, NodeCommand},
+    event::{CommandId, NodeIndex},
+};
 
 /// Deriving a peer ID from a key pair is slow without optimizations, so all worlds share one list.
 static PEER_IDS: LazyLock<Vec<PeerId>> = LazyLock::new(|| (0..320).map(crate::common::fixed_peer_id).collect());
@@ -71,7 +74,13 @@ impl World {
         };
         self.apply(seconds, Event::Command { command_id: CommandId(number), line: format!("{} {key}", kind.word()) });
         self.apply(seconds, started);
-        self.perform(AppAction::ReportQueryCommand(CommandId(number)));
+        self.report_query(number, Key::new(key));
+    }
+
+    /// Tells the UI the ID of the command that has started a query.
+    pub(super) fn report_query(&mut self, number: u64, key: Key) {
+        let command = Command::Node(NodeCommand::Closest { key });
+        self.perform(AppAction::ReportCommand(Box::new(command), CommandId(number)));
     }
 
     /// Reports one phase of a request that a query sends.
