@@ -8,7 +8,12 @@ mod review;
 mod source;
 mod transfers;
 
-use std::{future::Future, io, path::PathBuf, pin::pin};
+use std::{
+    future::Future,
+    io,
+    path::{Path, PathBuf},
+    pin::pin,
+};
 
 use tokio::{select, sync::watch, time::timeout};
 
@@ -54,10 +59,14 @@ impl StartupScript {
                 let SessionInfo { peer, k, .. } = session.session_info();
                 Script::tour(&Position::from_peer(&peer), k)
             }
-            Self::Lesson(text) => Script::lesson(text),
-            Self::File(path) => script::load(path, &|name| session.peer_by_name(name))?.into(),
+            Self::Lesson(text) => Script::lesson(text, session.ids()),
+            Self::File(path) => load_file(path, session)?.into(),
         })
     }
+}
+
+fn load_file(path: &Path, session: &session::Config) -> Result<script::Outline, script::ScriptError> {
+    script::load(path, script::Network { find_node: &|name| session.peer_by_name(name), ids: session.ids() })
 }
 
 /// Options that affect only how the screen looks and behaves.

@@ -386,6 +386,7 @@ fn parse_with_config(args: &[OsString], default_config: Option<&ConfigLocation>)
 
     if arguments.config_section() == Some(SectionName::Demo)
         && let Some(Subcommands::Demo(demo)) = &mut arguments.subcommand
+        && demo.setup.ids.is_none()
     {
         demo.nodes = demo.nodes.or(config_file.demo_node_count());
     }
@@ -397,6 +398,12 @@ fn parse_args(args: &[OsString]) -> Result<Arguments, clap::Error> {
     let matches = help::shorten(Arguments::command()).try_get_matches_from(values::join_tcp_address(args))?;
     let mut arguments = Arguments::from_arg_matches(&matches)?;
     arguments.subcommand = arguments.subcommand.map(Subcommands::expand_lesson);
+
+    if let Some(Subcommands::Run(run)) = &mut arguments.subcommand
+        && run.setup.ids.is_some()
+    {
+        run.demo.get_or_insert(DEFAULT_NODE_COUNT);
+    }
 
     if let Some(options) = arguments.subcommand.as_mut().and_then(Subcommands::options_mut) {
         arguments.options = arguments.options.merge(std::mem::take(options));
@@ -624,9 +631,14 @@ struct DemoSession {
 }
 
 impl Demo {
+    fn node_count(&self) -> usize {
+        self.setup.implied_node_count().or(self.nodes).unwrap_or(DEFAULT_NODE_COUNT)
+    }
+
     fn into_session(self, mut options: Options, user: &LockOwner, raw_args: &[String]) -> Result<DemoSession, Error> {
+        let node_count = self.node_count();
         let opening = match self.script {
-            None if !self.expert => Some(StartupScript::Tour),
+            None if !self.expert && self.setup.ids.is_none() => Some(StartupScript::Tour),
             script => script,
         };
         let uses_tour_k = opening == Some(StartupScript::Tour) && options.allows_tour_k(&self.setup);
@@ -634,11 +646,7 @@ impl Demo {
             options.k = Some(options::TOUR_K);
         }
 
-        let setup = DemoSetup {
-            node_count: self.nodes.unwrap_or(DEFAULT_NODE_COUNT),
-            options: self.setup,
-            default_latency: DEFAULT_DEMO_LATENCY,
-        };
+        let setup = DemoSetup { node_count, options: self.setup, default_latency: DEFAULT_DEMO_LATENCY };
         let mut session = options.into_session(user, Some(setup))?;
         if uses_tour_k && let session::Config::Demo(demo) = &mut session {
             demo.seed = options::TOUR_SEED;

@@ -111,7 +111,7 @@ fn check_commands(templates: &[String], conditions: &[Condition]) -> Result<(), 
     for condition in conditions {
         for template in templates {
             let command = condition.fill(template, 1);
-            script::check_line(&command, &resolve_node)
+            script::check_line(&command, script::Network { find_node: &resolve_node, ids: None })
                 .map_err(|error| Error::Compare(format!("invalid command `{}`: {error}", sanitize_input(&command))))?;
         }
     }

@@ -186,7 +186,7 @@ fn format_network(view: SessionView) -> String {
         let status = node.state.text();
         let peers = pluralize(node.table_size, "peer");
         let keys = pluralize(node.record_count, "key");
-        lines.push(format!("{node_index}: {status}, {peers} in its routing table, {keys} stored"));
+        lines.push(format!("{}: {status}, {peers} in its routing table, {keys} stored", demo.node_name(node_index)));
     }
     lines.join("\n")
 }

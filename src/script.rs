@@ -5,6 +5,6 @@ mod outline;
 mod spotlight;
 pub mod variables;
 
-pub use load::{InvalidLine, ScriptError, check_line, load, read, read_with_captions};
+pub use load::{InvalidLine, Network, ScriptError, check_line, load, read, read_with_captions};
 pub use outline::{Cue, CueKind, Outline, ScriptLine};
 pub use spotlight::Spotlight;

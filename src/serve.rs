@@ -22,7 +22,7 @@ use crate::{
 };
 use certificate::CertificateMonitor;
 use kadscope_engine::{
-    command::{Command, NodeCommand, parse},
+    command::{Command, NodeCommand},
     dht::plain_error_message,
     event::{CommandReply, Event, Warning},
     format::escape_unsafe_chars,
@@ -30,7 +30,7 @@ use kadscope_engine::{
     state::{
         DemoNetwork, State,
         notices::{Notice, NoticeKind},
-        resolve_peer_name,
+        parse_command,
     },
     time_of_day,
 };
@@ -192,7 +192,7 @@ impl Controller {
 
     /// Submits a command from a viewer. Returns whether it was a `pause` that the node accepted.
     fn submit(&mut self, line: String, demo: &DemoNetwork) -> bool {
-        let command = self.observed.read(|state| parse(&line, &|word| resolve_peer_name(state, demo, word)));
+        let command = self.observed.read(|state| parse_command(&line, state, demo));
         match command {
             Ok(_) if self.read_only => {
                 self.reject(line, "this node takes no commands because it was started with --read-only".to_owned());

@@ -12,6 +12,7 @@ mod attack;
 mod churn;
 mod commands;
 mod expiry;
+mod ids;
 mod inspect;
 mod keys;
 mod memory;
@@ -26,6 +27,7 @@ mod supervisor;
 mod tables;
 mod unreachable;
 
+pub use ids::{ChosenIds, IdsError};
 pub use memory::max_parallel_networks;
 pub use tables::SettledTables;
 
@@ -36,6 +38,7 @@ use std::{
     time::Duration,
 };
 
+use libp2p::identity::Keypair;
 use tokio::{
     sync::{mpsc, watch},
     time::{Instant, sleep_until, timeout_at},
@@ -43,7 +46,7 @@ use tokio::{
 
 use crate::{
     command::{DemoCommand, ModeChoice},
-    dht::{PeerId, Position, SessionInfo, Timestamp},
+    dht::{IdSpace, PeerId, Position, SessionInfo, Timestamp},
     event::{CommandId, Event, NodeIndex, Warning},
     format::describe_io_error,
     node::{self, LiarSet, Observer, Policy, SubmittedCommand},
@@ -83,6 +86,8 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
 pub struct Config {
     /// The number of nodes, including n0. Must be at least 1.
     pub node_count: usize,
+    /// The IDs of the initial nodes, one for each, if the user has chosen them.
+    pub ids: Option<ChosenIds>,
     /// The seed that determines all keys, routing tables and random choices.
     pub seed: u64,
     /// Whether the user chose the seed, in which case others may know it.
@@ -102,7 +107,16 @@ impl Config {
     /// Creates the configuration of a network without latency whose nodes start with full routing tables.
     pub fn new(nodes: usize, seed: u64, node: node::Config) -> Self {
         let node = node::Config { policy: Policy::DEMO, record_rules: node::RecordRules::Any, ..node };
-        Self { node_count: nodes, seed, has_user_seed: false, join: false, latency: Duration::ZERO, tcp_ip: None, node }
+        Self {
+            node_count: nodes,
+            ids: None,
+            seed,
+            has_user_seed: false,
+            join: false,
+            latency: Duration::ZERO,
+            tcp_ip: None,
+            node,
+        }
     }
 
     /// Returns whether nodes join one after another, instead of starting with full routing tables.
@@ -120,20 +134,27 @@ impl Config {
     }
 
     /// Returns whether nodes start only when they are needed. That is impossible if they join by bootstrapping, or if
-    /// other processes can dial them over TCP.
+    /// other processes can dial them over TCP, and needless for the few nodes with chosen IDs.
     fn may_sleep(&self) -> bool {
-        !self.forms_by_bootstrap() && self.tcp_ip.is_none()
+        !self.forms_by_bootstrap() && self.tcp_ip.is_none() && self.ids.is_none()
     }
 
     /// Returns the session that n0 will report at its start.
     pub fn session_info(&self) -> SessionInfo {
-        let identity = keys::identity(self.seed, NodeIndex::FIRST);
+        let identity = self.identity(self.ids.as_ref().map_or(0, |chosen| chosen.ids()[0]));
         node::Config { identity, demo_node_count: self.node_count, ..self.node.clone() }.session_info()
     }
 
-    /// Returns the peer ID of a node, which need not exist yet.
-    pub fn peer_id(&self, node_index: NodeIndex) -> PeerId {
-        keys::identity(self.seed, node_index).public().to_peer_id()
+    pub fn id_space(&self) -> Option<IdSpace> {
+        self.ids.as_ref().map(ChosenIds::space)
+    }
+
+    /// Returns the identity of the node with this [number](DemoNetwork::node_number), which need not exist yet.
+    pub fn identity(&self, number: usize) -> Keypair {
+        match self.id_space() {
+            Some(ids) => keys::identity_with_id(self.seed, ids, number),
+            None => keys::identity(self.seed, NodeIndex(number)),
+        }
     }
 }
 
@@ -244,7 +265,7 @@ impl PendingSwitch {
     }
 }
 
-/// The state of a running demo network. Nodes are identified by their index, which is the number in names like `n7`.
+/// The state of a running demo network. Nodes are identified by their index, in the order of their addition.
 struct Network {
     plan: Plan,
     demo: watch::Sender<DemoNetwork>,
@@ -355,8 +376,9 @@ impl Network {
     /// Adds the nodes of a network in which none sleeps, without starting them, and applies the configured latency.
     fn add_initial_nodes(&mut self, node_count: usize, footprint: Footprint) -> Result<(), Error> {
         self.check_resources(node_count, footprint, MAX_RUNNING_NODES).map_err(Error::TooLarge)?;
-        for _ in 0..node_count {
-            self.add_node().map_err(Error::Port)?;
+        for index in 0..node_count {
+            let number = self.plan.config.ids.as_ref().map_or(index, |chosen| chosen.ids()[index]);
+            self.add_node(number).map_err(Error::Port)?;
         }
         self.set_latency(self.plan.config.latency);
         Ok(())
@@ -371,9 +393,25 @@ impl Network {
         Ok(())
     }
 
+    /// Returns the numbers for up to `count` new nodes. There are fewer only if the IDs run out.
+    fn unused_numbers(&mut self, count: usize) -> Vec<usize> {
+        let Some(ids) = self.plan.config.id_space() else {
+            return (self.plan.len()..self.plan.len() + count).collect();
+        };
+        let demo = self.demo.borrow();
+        let mut unused: Vec<usize> = (0..ids.size()).filter(|id| demo.node_by_number(*id).is_none()).collect();
+        self.rng.shuffle(&mut unused);
+        unused.truncate(count);
+        unused
+    }
+
+    fn name(&self, node_index: NodeIndex) -> String {
+        self.demo.borrow().node_name(node_index)
+    }
+
     /// Adds a node without starting it, and returns its index.
-    fn add_node(&mut self) -> io::Result<NodeIndex> {
-        let node_index = self.plan.add_node()?;
+    fn add_node(&mut self, number: usize) -> io::Result<NodeIndex> {
+        let node_index = self.plan.add_node(number)?;
         self.demo.send_if_modified(|demo| {
             demo.push(self.plan.peer(node_index));
             // A waiting node does not change the screen.
@@ -427,7 +465,8 @@ impl Network {
 
     async fn on_node_failure(&mut self, failure: NodeFailure) {
         let NodeFailure { node_index, reason } = failure;
-        self.emit(Event::Notice { warning: Warning::NodeFailed { number: node_index.0, reason } });
+        let number = self.demo.borrow().node_number(node_index);
+        self.emit(Event::Notice { warning: Warning::NodeFailed { number, reason } });
         self.stop_node(node_index, LifecycleState::Stopped).await;
     }
 }

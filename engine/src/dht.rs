@@ -6,6 +6,7 @@
 mod address;
 pub mod agent;
 mod defaults;
+pub mod id_space;
 pub mod name;
 mod network_size;
 pub mod newest;
@@ -21,6 +22,7 @@ pub use defaults::{
     LAN_PROTOCOL, LISTEN_TIMEOUT, MAX_REPORTED_VALUE, PEER_TIMEOUT, REPLICATION_INTERVAL, REPROVIDE_INTERVAL,
     STEP_TIMEOUT,
 };
+pub use id_space::IdSpace;
 pub use kadscope_tap::{
     ALPHA, Bucket, Cause, Change, ChangeCause, Direction, Distance, EarlierChange, Entry, Failure, KEY_BITS, Key, Kind,
     MAX_K, MAX_LAST, MAX_SHOWN, Mode, Multiaddr, NodeEvent, Obstacle, Outcome, PROTOCOL, PeerId, Phase, Position,

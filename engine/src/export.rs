@@ -133,7 +133,7 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
         "queries": state.queries.iter().map(query_json).collect::<Vec<_>>(),
         "keys": state.known_keys.iter().collect::<Vec<_>>(),
         "network": demo.nodes.enumerate().map(|(node_index, node)| json!({
-            "name": node_index.to_string(),
+            "name": demo.node_name(node_index),
             "peer": peer_id_string(&node.peer),
             "life": node.state.word(),
             "connections": node.connection_count,

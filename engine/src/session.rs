@@ -43,9 +43,9 @@ use tokio::{
 };
 
 use crate::{
-    command::parse_node_index,
+    command::parse_node_number,
     demo::{self, ObserverFactory as _},
-    dht::{NodeEvent, PeerId, SessionInfo, Timestamp},
+    dht::{IdSpace, NodeEvent, PeerId, SessionInfo, Timestamp},
     event::Event,
     node,
     state::DemoNetwork,
@@ -76,10 +76,17 @@ impl Config {
 
     /// Returns the peer ID of the demo node with this name, even before it starts.
     pub fn peer_by_name(&self, name: &str) -> Option<PeerId> {
-        let node_index = parse_node_index(name).filter(|node_index| node_index.0 < demo::MAX_NODES)?;
+        let Self::Demo(config) = self else { return None };
+        let limit = self.ids().map_or(demo::MAX_NODES, IdSpace::size);
+        let number = parse_node_number(name, self.ids()).filter(|number| *number < limit)?;
+        Some(config.identity(number).public().to_peer_id())
+    }
+
+    /// Returns the space of the IDs, if the user has chosen them.
+    pub fn ids(&self) -> Option<IdSpace> {
         match self {
             Self::Node(_) => None,
-            Self::Demo(config) => Some(config.peer_id(node_index)),
+            Self::Demo(config) => config.id_space(),
         }
     }
 }
@@ -119,6 +126,7 @@ pub fn start<T, E>(
     let mut initial_demo = DemoNetwork::default();
     if let Config::Demo(config) = &config {
         initial_demo = DemoNetwork::new(config.node_count);
+        initial_demo.ids = config.id_space();
         initial_demo.has_user_seed = config.has_user_seed;
     }
     let (demo_tx, demo) = watch::channel(initial_demo);

@@ -21,7 +21,7 @@ pub mod time_series;
 pub use apply::address_sort_key;
 pub use demo::DemoNetwork;
 pub use diagnosis::{firewall::FirewallDiagnosis, program::ProgramReport};
-pub use find::resolve_peer_name;
+pub use find::{parse_command, resolve_peer_name};
 pub use notices::{Notice, Notices};
 pub use peers::{Peer, PeerStatus, Peers, buckets::Buckets, mdns::MdnsState};
 pub use queries::{
@@ -36,7 +36,7 @@ pub use requests::RequestLog;
 use std::{hash::Hash, num::NonZeroUsize, time::SystemTime};
 
 use crate::{
-    dht::{Multiaddr, PeerId, Position, QueryId, SessionInfo, Timestamp},
+    dht::{IdSpace, KEY_BITS, Multiaddr, PeerId, Position, QueryId, SessionInfo, Timestamp},
     event::{AddressCheck, Quorum},
 };
 use crawl::CrawlHistory;
@@ -60,6 +60,8 @@ pub struct State {
     pub wall_clock_anchor: Option<(Timestamp, SystemTime)>,
     /// This node's position in the keyspace.
     pub position: Position,
+    /// How many leading bits of a position matter. This is less than [`KEY_BITS`] if the session has short IDs.
+    pub id_bits: u16,
     pub listen_addresses: Vec<Multiaddr>,
     /// The latest verdicts on whether peers can dial this node's public addresses.
     pub reachability: Vec<AddressCheck>,
@@ -123,6 +125,7 @@ impl State {
         let position = Position::from_peer(&session.peer);
         Self {
             position,
+            id_bits: KEY_BITS,
             wall_clock_anchor: None,
             listen_addresses: Vec::new(),
             reachability: Vec::new(),
@@ -158,6 +161,16 @@ impl State {
             program: ProgramReport::default(),
             session,
         }
+    }
+
+    /// Returns the space of the IDs if they are short enough to calculate with by hand.
+    pub fn short_ids(&self) -> Option<IdSpace> {
+        IdSpace::new(self.id_bits)
+    }
+
+    /// Returns how many buckets are worth listing: all of them if IDs are short, or else up to the closest peer.
+    pub fn bucket_count(&self) -> u16 {
+        self.buckets.depth().max(self.short_ids().map_or(0, IdSpace::bits))
     }
 
     /// Converts a session timestamp to wall-clock time, if the wall-clock time is known.

@@ -24,7 +24,6 @@ use super::{
 };
 use crate::{
     lifecycle::{self, Error, ExitReason},
-    script,
     stderr::{ProgressLine, print_message},
     ui::{
         Pane, ScreenMode, Script, Source, Ui, UiOptions,
@@ -190,7 +189,7 @@ async fn export_page(
             return Err(options.error("the script must be a file, not standard input"));
         }
         StartupScript::File(path) => {
-            let outline = script::load(&path, &|name| session.peer_by_name(name))?;
+            let outline = super::load_file(&path, &session)?;
             for warning in &outline.warnings {
                 print_message(warning);
             }

@@ -177,7 +177,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
 
         self.on_event(event, at, line_number)?;
         if let Some(details) = details {
-            self.replay.apply_lookup_details(details);
+            self.replay.apply_details(details);
         }
         Ok(())
     }

@@ -41,7 +41,8 @@ const CONFIG_ENV_VAR: &str = "KADSCOPE_CONFIG";
 const TOP_LEVEL_SETTINGS: [&str; 4] = ["theme", "mouse", "ascii", "present"];
 
 /// The options that a section cannot set, because they are top-level settings or select what the program does.
-const EXCLUDED_OPTIONS: [&str; 8] = ["help", "version", "lang", "config", "theme", "ascii", "present", "script"];
+const EXCLUDED_OPTIONS: [&str; 10] =
+    ["help", "version", "lang", "config", "theme", "ascii", "present", "script", "ids", "bits"];
 
 /// The options that describe a network. `--network` on the command line overrides all of them.
 const NETWORK_OPTIONS: [&str; 6] = ["network", "protocol", "bootstrap", "mode", "peer", "swarm-key"];

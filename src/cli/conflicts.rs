@@ -13,7 +13,7 @@ use kadscope_engine::{
     command::ModeChoice,
     demo::{MAX_PLAIN_NODES, MAX_RUNNING_NODES},
     dht::Multiaddr,
-    format::escape_unsafe_chars,
+    format::{escape_unsafe_chars, pluralize},
 };
 
 impl Arguments {
@@ -41,12 +41,34 @@ impl Arguments {
             return None;
         }
 
-        self.find_out_of_range_value()
+        self.find_ids_conflict()
+            .or_else(|| self.find_out_of_range_value())
             .or_else(|| self.find_incompatible_options().map(str::to_owned))
             .or_else(|| self.find_unreachable_peer())
             .or_else(|| self.find_quic_with_swarm_key())
             .or_else(|| self.find_quic_only_network())
             .or_else(|| find_shared_port(&self.options.listen))
+    }
+
+    fn find_ids_conflict(&self) -> Option<String> {
+        let demo = self.demo_options()?;
+        let count = match demo.chosen_ids() {
+            Ok(chosen) => chosen?.ids().len(),
+            Err(error) => return Some(format!("--ids: {error}")),
+        };
+        if demo.tcp.is_some() || !self.options.listen.is_empty() {
+            let message =
+                "--ids cannot be used with --tcp or --listen, because a guest could have the ID of a demo node";
+            return Some(message.to_owned());
+        }
+        let requested = match &self.subcommand {
+            Some(Subcommands::Demo(demo)) => demo.nodes,
+            // A bare `--demo` cannot be told from its default.
+            Some(Subcommands::Run(run)) => run.demo.filter(|requested| *requested != DEFAULT_NODE_COUNT),
+            _ => None,
+        };
+        let requested = requested.filter(|requested| *requested != count)?;
+        Some(format!("--ids lists {}, not {requested}; leave out the number of nodes", pluralize(count, "node")))
     }
 
     /// Finds a value that is out of range, given the other options.
@@ -215,7 +237,7 @@ impl Arguments {
     /// Returns the size of the demo network, or `None` if the command does not start one.
     fn demo_node_count(&self) -> Option<usize> {
         match &self.subcommand {
-            Some(Subcommands::Demo(demo)) => Some(demo.nodes.unwrap_or(DEFAULT_NODE_COUNT)),
+            Some(Subcommands::Demo(demo)) => Some(demo.node_count()),
             Some(Subcommands::Run(run)) => run.demo,
             _ => None,
         }

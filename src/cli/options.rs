@@ -31,7 +31,7 @@ use crate::{certificate::CertificateFiles, identity, lifecycle::Error, stderr::p
 use kadscope_engine::{
     command::ModeChoice,
     data::{DataDir, LockOwner},
-    demo,
+    demo::{self, ChosenIds, IdsError},
     dht::{MAX_K, Multiaddr, agent},
     event::Warning,
     format::{escape_unsafe_chars, find_similar},
@@ -49,6 +49,8 @@ pub(super) const DEFAULT_LISTEN_IPV6: [&str; 2] = ["/ip6/::/tcp/0", "/ip6/::/udp
 pub(super) const TOUR_K: usize = 4;
 /// In the network with this seed, each lookup of the tour takes three hops that get closer to the key.
 pub(super) const TOUR_SEED: u64 = 43;
+/// The default seed with `--ids`, so that a whole class sees the same routing tables.
+const IDS_SEED: u64 = 1;
 
 /// The value of alpha on the built-in public networks, which is that of the specification and of Kubo. Many of their
 /// peers are unreachable, and each takes up one of a lookup's slots for ten seconds.
@@ -176,7 +178,13 @@ pub(super) struct Options {
 /// How a demo network is made.
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct DemoOptions {
-    /// Random seed, for a reproducible network; the tour then uses k = 20, not 4
+    /// Start one node for each of these IDs of 2 to 8 bits, such as 0001,0100,0111. You are the first
+    #[arg(long, value_name = "ID,…", help_heading = help::DEMO_NETWORK)]
+    pub(super) ids: Option<String>,
+    /// Width of the IDs, so that --ids can be decimal
+    #[arg(long, value_name = "N", requires = "ids", help_heading = help::DEMO_NETWORK)]
+    pub(super) bits: Option<u16>,
+    /// Random seed, for a reproducible network. With a seed, the tour no longer lowers k to 4; pass --k 4 for that
     #[arg(long, value_name = "N", help_heading = help::DEMO_NETWORK)]
     pub(super) seed: Option<u64>,
     /// One-way latency between nodes [default: 150ms for demo, 0 for run]
@@ -209,14 +217,30 @@ pub(super) struct DemoSetup {
 }
 
 impl DemoOptions {
-    /// Returns whether any option is set. `--mdns` needs no check, because it requires `--tcp`.
+    /// Returns whether any option is set. `--mdns` and `--bits` need no check, because they require others.
     pub(super) fn is_any_set(&self) -> bool {
-        self.seed.is_some() || self.latency.is_some() || self.join || self.plain || self.tcp.is_some()
+        self.ids.is_some()
+            || self.seed.is_some()
+            || self.latency.is_some()
+            || self.join
+            || self.plain
+            || self.tcp.is_some()
+    }
+
+    pub(super) fn chosen_ids(&self) -> Result<Option<ChosenIds>, IdsError> {
+        self.ids.as_deref().map(|list| ChosenIds::parse(list, self.bits)).transpose()
+    }
+
+    /// Returns the size of the network that `--ids` implies, if that option is valid.
+    pub(super) fn implied_node_count(&self) -> Option<usize> {
+        Some(self.chosen_ids().ok()??.ids().len())
     }
 
     /// Merges two sets of options. Values in `overrides` take precedence.
     pub(super) fn merge(self, overrides: &Self) -> Self {
         Self {
+            bits: if overrides.ids.is_some() { overrides.bits } else { self.bits },
+            ids: overrides.ids.clone().or(self.ids),
             seed: overrides.seed.or(self.seed),
             latency: overrides.latency.or(self.latency),
             join: overrides.join || self.join,
@@ -379,7 +403,12 @@ impl Options {
     }
 
     fn into_demo_config(self, identity: Keypair, setup: DemoSetup) -> Result<demo::Config, Error> {
-        let DemoSetup { node_count, options, default_latency } = setup;
+        let DemoSetup { node_count, mut options, default_latency } = setup;
+        let ids = options.chosen_ids().expect("the IDs were checked together with the other arguments");
+        let node_count = ids.as_ref().map_or(node_count, |chosen| chosen.ids().len());
+        if ids.is_some() {
+            options.seed.get_or_insert(IDS_SEED);
+        }
 
         // Unlike a single node, a demo node has no default listen addresses.
         let listen = self.listen.clone();
@@ -395,6 +424,7 @@ impl Options {
 
         let seed = options.seed.unwrap_or_else(|| fastrand::u64(..));
         let mut config = demo::Config {
+            ids,
             has_user_seed: options.seed.is_some(),
             join: options.join,
             latency: options.latency.unwrap_or(default_latency),

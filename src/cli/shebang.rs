@@ -122,7 +122,9 @@ impl Arguments {
         let Shebang { run: defaults, options, .. } = shebang.clone();
         match &mut self.subcommand {
             Some(Subcommands::Demo(demo)) if demo.script.is_some() => {
-                demo.nodes = demo.nodes.or(defaults.demo);
+                if demo.setup.ids.is_none() && defaults.setup.ids.is_none() {
+                    demo.nodes = demo.nodes.or(defaults.demo);
+                }
                 demo.setup = defaults.setup.merge(&demo.setup);
             }
             Some(Subcommands::Run(run)) => {

@@ -15,6 +15,9 @@ use kadscope_engine::{
 pub(super) fn format_peers(outcome: &CommandOutcome, SessionView { state, demo, .. }: SessionView) -> Vec<String> {
     match &outcome.notice {
         NoticeKind::QueryFinished { query, kind, .. } if kind.asks_each() => format_copies(state, demo, *query),
+        NoticeKind::QueryFinished { .. } | NoticeKind::CommandResult(_) if demo.ids.is_some() => {
+            outcome.peers.iter().map(|(peer, _)| format!("  {}", demo.short_name(peer))).collect()
+        }
         NoticeKind::QueryFinished { query, .. } => {
             let mut lines: Vec<String> =
                 outcome.peers.iter().flat_map(|(peer, addresses)| format_found_peer(state, peer, addresses)).collect();

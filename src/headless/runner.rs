@@ -53,7 +53,7 @@ use kadscope_engine::{
         CommandSender, ObservedState, Progress, run_file_command,
         value_files::{self, ResolvedCommand},
     },
-    state::{DemoNetwork, Peer, PeerStatus, Query, State, resolve_peer_name},
+    state::{DemoNetwork, Peer, PeerStatus, Query, State, parse_command},
 };
 
 /// How long a crawl may take to stop after it has timed out.
@@ -246,7 +246,7 @@ impl Runner {
     }
 
     fn parse(&self, line: &str) -> Result<Command, String> {
-        let parsed = self.with_state(|state| parse(line, &|word| resolve_peer_name(state, &self.demo.borrow(), word)));
+        let parsed = self.with_state(|state| parse_command(line, state, &self.demo.borrow()));
         match parsed {
             Ok(command) => Ok(command),
             Err(_) if line.trim().is_empty() => Err(NOT_ONE_LINE_MESSAGE.to_owned()),

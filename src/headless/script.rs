@@ -45,13 +45,13 @@ impl ScriptSource {
 
     /// Loads the script, and validates all commands that are known in advance.
     pub(super) fn load(self, session: &session::Config) -> Result<ScriptLines, Error> {
-        let find_peer = |name: &str| session.peer_by_name(name);
+        let network = script::Network { find_node: &|name| session.peer_by_name(name), ids: session.ids() };
 
         let outline = match self {
             Self::Stdin => return Ok(ScriptLines::Stdin(spawn_stdin_reader(has_command)?)),
-            Self::Lecture(path) => script::read_with_captions(&path, &find_peer)?,
+            Self::Lecture(path) => script::read_with_captions(&path, network)?,
             Self::File(path) => {
-                let mut outline = script::read(&path, &find_peer)?;
+                let mut outline = script::read(&path, network)?;
                 outline.lines.retain(|line| matches!(line, ScriptLine::Command(_)));
                 outline
             }
@@ -59,7 +59,7 @@ impl ScriptSource {
                 for (number, command) in (1..).zip(&commands) {
                     warn_if_multiline(command);
                     let location = if commands.len() == 1 { "-c".to_owned() } else { format!("-c option {number}") };
-                    script::check_line(command, &find_peer).map_err(|error| ScriptError::Line(location, error))?;
+                    script::check_line(command, network).map_err(|error| ScriptError::Line(location, error))?;
                 }
                 commands.retain(|line| has_command(line));
                 return Ok(ScriptLines::from_commands(commands));

@@ -6,10 +6,10 @@ use super::Outline;
 use crate::script::variables::find_misspelled_variable;
 use kadscope_engine::{
     command::{
-        Command, DemoCommand, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, command_for_line, has_command, parse,
-        parse_node_index, strip_decorations,
+        Command, DemoCommand, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, command_for_line, has_command,
+        parse_node_index, parse_with_ids, strip_decorations,
     },
-    dht::{PeerId, name::parse_typed_address, peer_id_from_address},
+    dht::{IdSpace, PeerId, id_space::is_number, name::parse_typed_address, peer_id_from_address},
     encoding::{LineError, Lines},
     format::sanitize_input,
     recording::is_recording_file,
@@ -49,29 +49,34 @@ pub enum InvalidLine {
     UnknownVariable { name: String, suggestion: &'static str },
 }
 
-/// Resolves the name of a demo node to its peer ID.
-type NodeResolver<'a> = dyn Fn(&str) -> Option<PeerId> + 'a;
+/// The network in which a script is going to run.
+#[derive(Clone, Copy)]
+pub struct Network<'a> {
+    /// Resolves the name of a demo node to its peer ID.
+    pub find_node: &'a dyn Fn(&str) -> Option<PeerId>,
+    pub ids: Option<IdSpace>,
+}
 
 /// Loads a script for playback in the UI.
 ///
 /// # Errors
 /// Fails if the path is not a regular file, or if the file is too large, unreadable or invalid.
-pub fn load(path: &Path, resolve_node: &NodeResolver) -> Result<Outline, ScriptError> {
+pub fn load(path: &Path, network: Network) -> Result<Outline, ScriptError> {
     if let Ok(metadata) = path.metadata()
         && (!metadata.is_file() || metadata.len() > MAX_PLAYABLE_BYTES)
     {
         return Err(ScriptError::NotPlayable(path.to_owned()));
     }
 
-    read_with_captions(path, resolve_node)
+    read_with_captions(path, network)
 }
 
 /// Reads a script whose comments are shown as captions, and checks the variables in its captions and questions.
 ///
 /// # Errors
 /// Fails if the file cannot be read, or if a line has an invalid command or a misspelled variable.
-pub fn read_with_captions(path: &Path, resolve_node: &NodeResolver) -> Result<Outline, ScriptError> {
-    let lines = read_checked_lines(path, resolve_node)?;
+pub fn read_with_captions(path: &Path, network: Network) -> Result<Outline, ScriptError> {
+    let lines = read_checked_lines(path, network)?;
     for (line_number, line) in (1..).zip(&lines) {
         let is_displayed = !has_command(line) || command_for_line(line).is_some_and(|spec| spec.name == "quiz");
         if is_displayed && let Some(typo) = find_misspelled_variable(line) {
@@ -79,40 +84,40 @@ pub fn read_with_captions(path: &Path, resolve_node: &NodeResolver) -> Result<Ou
             return Err(ScriptError::at_line(path, line_number, error));
         }
     }
-    Ok(parse_outline(path, &lines))
+    Ok(parse_outline(path, &lines, network))
 }
 
 /// Reads a script whose captions are not shown.
 ///
 /// # Errors
 /// Fails if the file cannot be read, or at the first line that is not a valid command.
-pub fn read(path: &Path, resolve_node: &NodeResolver) -> Result<Outline, ScriptError> {
-    Ok(parse_outline(path, &read_checked_lines(path, resolve_node)?))
+pub fn read(path: &Path, network: Network) -> Result<Outline, ScriptError> {
+    Ok(parse_outline(path, &read_checked_lines(path, network)?, network))
 }
 
 /// Parses a script, and adds the name of its file to the warnings.
-fn parse_outline(path: &Path, lines: &[String]) -> Outline {
-    let mut outline = Outline::parse(lines);
+fn parse_outline(path: &Path, lines: &[String], network: Network) -> Outline {
+    let mut outline = Outline::parse(lines).with_ids(network.ids);
     for warning in &mut outline.warnings {
         *warning = format!("{} {warning}", path.display());
     }
     outline
 }
 
-fn read_checked_lines(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, ScriptError> {
-    match read_lines(path, resolve_node) {
+fn read_checked_lines(path: &Path, network: Network) -> Result<Vec<String>, ScriptError> {
+    match read_lines(path, network) {
         Err(_) if is_recording_file(path) => Err(ScriptError::IsRecording(path.to_owned())),
         result => result,
     }
 }
 
-fn read_lines(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, ScriptError> {
+fn read_lines(path: &Path, network: Network) -> Result<Vec<String>, ScriptError> {
     let read_error = |error| ScriptError::Unreadable(path.to_owned(), error);
 
     let mut lines = Vec::new();
     for line in Lines::open(path).map_err(read_error)? {
         let (line_number, line) = line.map_err(read_error)?;
-        check_line(&line, resolve_node).map_err(|error| ScriptError::at_line(path, line_number, error))?;
+        check_line(&line, network).map_err(|error| ScriptError::at_line(path, line_number, error))?;
 
         if has_command(&line) || line.trim_start().starts_with('#') {
             lines.push(strip_decorations(&line).to_owned());
@@ -129,7 +134,7 @@ fn read_lines(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, S
 ///
 /// # Errors
 /// Fails if the line does not parse, or if it needs a demo network and there is none.
-pub fn check_line(line: &str, resolve_node: &NodeResolver) -> Result<(), InvalidLine> {
+pub fn check_line(line: &str, network: Network) -> Result<(), InvalidLine> {
     if !has_command(line) {
         return Ok(());
     }
@@ -137,15 +142,16 @@ pub fn check_line(line: &str, resolve_node: &NodeResolver) -> Result<(), Invalid
     let peer_in_address =
         line.split_whitespace().filter_map(parse_typed_address).find_map(|address| peer_id_from_address(&address));
     let placeholder_peer = peer_in_address.unwrap_or_else(PeerId::random);
-    let find_peer = |word: &str| match resolve_node(word) {
+    let find_peer = |word: &str| match (network.find_node)(word) {
         Some(peer) => NameMatch::One(peer),
         None if word.len() < MIN_PEER_SUFFIX_LEN || parse_node_index(word).is_some() => NameMatch::None,
+        None if network.ids.is_some() && is_number(word) => NameMatch::None,
         None => NameMatch::One(placeholder_peer),
     };
 
-    // Every demo network has a node named n0.
-    let has_demo = resolve_node("n0").is_some();
-    match parse(line, &find_peer) {
+    // Every other demo network has a node named n0.
+    let has_demo = network.ids.is_some() || (network.find_node)("n0").is_some();
+    match parse_with_ids(line, &find_peer, network.ids) {
         Err(error) => Err(InvalidLine::Parse(error)),
         Ok(Command::Demo(command)) if !has_demo => Err(InvalidLine::NeedsDemo(command)),
         Ok(_) => Ok(()),
@@ -163,7 +169,9 @@ mod tests {
         let file = tempfile::NamedTempFile::new().expect("failed to create a temporary file");
         let try_open = |text: &str| {
             fs::write(file.path(), text).expect("failed to write the script");
-            load(file.path(), &|_| None).map(|_| ()).map_err(|error| error.to_string())
+            load(file.path(), Network { find_node: &|_| None, ids: None })
+                .map(|_| ())
+                .map_err(|error| error.to_string())
         };
 
         let error = try_open("# {node} nodes\nget a").expect_err("the typo should be rejected");

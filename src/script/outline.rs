@@ -9,7 +9,9 @@ use super::{
     variables::{RecordTarget, record_target},
 };
 use kadscope_engine::{
-    command::{Command, NameMatch, NodeCommand, ScriptVariable, SessionCommand, parse},
+    command::{Command, NameMatch, NodeCommand, ScriptVariable, SessionCommand, parse, parse_with_ids},
+    dht::IdSpace,
+    event::RecordKind,
     format::{find_similar, sanitize_input},
 };
 
@@ -51,6 +53,8 @@ pub struct Cue {
     pub spotlight: Option<Spotlight>,
     /// Whether the query runs to completion without pausing, as set by `#! no-steps`.
     pub skips_steps: bool,
+    /// The IDs that numbers in the command stand for.
+    pub ids: Option<IdSpace>,
 }
 
 impl Cue {
@@ -62,6 +66,7 @@ impl Cue {
             kind,
             spotlight: None,
             skips_steps: false,
+            ids: None,
         }
     }
 
@@ -91,7 +96,7 @@ impl Cue {
 
     /// Parses this cue's command without resolving node names.
     pub fn command(&self) -> Option<Command> {
-        parse(&self.line, &|_| NameMatch::None).ok()
+        parse_with_ids(&self.line, &|_| NameMatch::None, self.ids).ok()
     }
 
     /// Returns the quiz question, or an empty string if this cue is not a quiz.
@@ -109,6 +114,14 @@ impl Cue {
     /// Returns the record that this cue's command stores or looks up.
     pub fn record_target(&self) -> Option<RecordTarget> {
         record_target(&self.command()?)
+    }
+
+    /// Like [`Self::record_target`], but also returns the key of a `closest`.
+    pub fn key_target(&self) -> Option<RecordTarget> {
+        match self.command()? {
+            Command::Node(NodeCommand::Closest { key }) => Some(RecordTarget { kind: RecordKind::Value, key }),
+            command => record_target(&command),
+        }
     }
 }
 
@@ -167,6 +180,15 @@ impl Outline {
         }
         parser.finish_cue(CueKind::End, "");
         parser.outline
+    }
+
+    /// Reads the commands as those of a network with these IDs.
+    #[must_use]
+    pub fn with_ids(mut self, ids: Option<IdSpace>) -> Self {
+        for cue in &mut self.cues {
+            cue.ids = ids;
+        }
+        self
     }
 }
 

@@ -99,7 +99,7 @@ impl Ui {
         let has_matching_peer =
             |cpl: &u16| self.bucket_peer_rows(*cpl, RowAnchor::Top, state, demo).below.next().is_some();
         let matches_filter = |cpl: &u16| self.filter_for(Pane::Buckets).is_empty() || has_matching_peer(cpl);
-        let cpls = (0..state.buckets.depth()).filter(matches_filter);
+        let cpls = (0..state.bucket_count()).filter(matches_filter);
         Rows::split_at(cpls.map(|cpl| (Row::Bucket(cpl), cpl)), anchor)
     }
 
@@ -228,7 +228,7 @@ impl Ui {
             Some(Row::Bucket(cpl)) => Some(*cpl),
             _ => None,
         };
-        self.navigation.open_bucket.or(selected).filter(|cpl| *cpl < state.buckets.depth())
+        self.navigation.open_bucket.or(selected).filter(|cpl| *cpl < state.bucket_count())
     }
 }
 

@@ -18,11 +18,11 @@ use super::{
 use crate::{lessons, script::variables};
 use guess::{Guess, GuessError};
 use kadscope_engine::{
-    command::{Command, DemoCommand, Listing, NodeCommand, NodeSelector, ScriptCommand, SessionCommand, parse},
+    command::{Command, DemoCommand, Listing, NodeCommand, ScriptCommand, SessionCommand},
     dht::Kind,
     event::CommandId,
     replay::{PlayerCommand, SeekDirection},
-    state::{DemoNetwork, Query, State, resolve_peer_name},
+    state::{DemoNetwork, Query, State, parse_command},
 };
 
 /// How long Enter is ignored before it can start the next lesson, or start over. This is longer than
@@ -194,7 +194,7 @@ impl Ui {
         }
 
         let line = script.suggested_command()?.to_owned();
-        match parse(&line, &|word| resolve_peer_name(state, demo, word)) {
+        match parse_command(&line, state, demo) {
             Ok(command) => {
                 self.prompt.add_to_history(&line);
                 self.run_cue(line, command, CueTrigger::Accepted, state, demo)
@@ -213,8 +213,7 @@ impl Ui {
         let script = self.script.as_mut()?;
         let left_node =
             script.resume(self.now.after(NEXT_LESSON_COOLDOWN)).filter(|peer| *peer != state.session.peer)?;
-        let index = demo.index_of(&left_node)?;
-        let node = NodeSelector::Range { first: index, last: index };
+        let node = demo.selector_of(&left_node)?;
         let command = Command::Demo(DemoCommand::Be { node, disjoint_paths: false });
         self.execute(command.to_string(), command, state, demo)
     }
@@ -500,7 +499,7 @@ impl Ui {
         let is_waiting_for_pause = script.has_paused && state.paused.is_none();
         if has_pending_query && !is_waiting_for_pause {
             let line = script.current_cue()?.line.clone();
-            let command = parse(&line, &|word| resolve_peer_name(state, demo, word)).ok()?;
+            let command = parse_command(&line, state, demo).ok()?;
             return self.start_script_query(line, command, state, demo);
         }
 

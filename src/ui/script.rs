@@ -15,7 +15,7 @@ use crate::{
 use deviation::Deviation;
 use kadscope_engine::{
     command::{Command, DemoCommand, ScriptVariable, SessionCommand},
-    dht::{Key, PeerId, Position, QueryId, Timestamp},
+    dht::{IdSpace, Key, PeerId, Position, QueryId, Timestamp},
     event::{CommandId, CuePosition},
     format::list_names,
     session::CommandOutcome,
@@ -184,7 +184,7 @@ impl Script {
     }
 
     /// Creates the script for a lesson, which ends by offering the next lesson.
-    pub fn lesson(text: &'static str) -> Self {
+    pub fn lesson(text: &'static str, ids: Option<IdSpace>) -> Self {
         let lines: Vec<&str> = text.lines().collect();
         Self {
             origin: ScriptOrigin::Lesson,
@@ -192,7 +192,7 @@ impl Script {
             next_lesson: lessons::next_lesson_name(text),
             // Ignore a repeated Enter that was meant for the previous lesson.
             cooldown_until: Some(Timestamp::from(QUERY_COOLDOWN)),
-            ..Self::new(&lines)
+            ..Outline::parse(&lines).with_ids(ids).into()
         }
     }
 
@@ -340,9 +340,11 @@ impl Script {
 
     /// Returns the record whose tree the current caption shows.
     pub fn figure_record(&self, state: &State) -> Option<RecordTarget> {
+        let (played, upcoming) = self.cues.split_at(self.cue_index);
+        let last_key = || played.iter().rev().find_map(Cue::key_target);
         match self.figure(state)? {
-            Spotlight::Keyspace => self.upcoming_record().or_else(|| self.last_record_target()),
-            Spotlight::Copies => self.current_record(),
+            Spotlight::Keyspace => upcoming.iter().find_map(Cue::key_target).or_else(last_key),
+            Spotlight::Copies => self.current_record().or_else(last_key),
             _ => None,
         }
     }

@@ -215,7 +215,11 @@ impl<'a> CandidateCollector<'a> {
             if listed.contains(&peer) {
                 continue;
             }
-            let kind = if parse_node_index(&peer).is_some() { CandidateKind::Node } else { CandidateKind::Peer };
+            let kind = if parse_node_index(&peer).is_some() || peer.bytes().all(|byte| b"01".contains(&byte)) {
+                CandidateKind::Node
+            } else {
+                CandidateKind::Peer
+            };
             self.add_if_contains(&peer, kind, || peer.clone());
         }
     }

@@ -3,12 +3,9 @@
 use std::{fmt, time::Duration};
 
 use super::format::{format_duration, format_key, format_key_avoiding_off, quote_if_needed};
-use crate::{
-    dht::{
-        Key, PeerId, is_plain,
-        name::{self, Name},
-    },
-    event::NodeIndex,
+use crate::dht::{
+    Key, PeerId, is_plain,
+    name::{self, Name},
 };
 
 /// A command that the demo network runs.
@@ -23,8 +20,7 @@ pub enum DemoCommand {
     },
     /// Start new nodes, which join by bootstrapping.
     Spawn {
-        /// The number of nodes, which is at least 1.
-        count: usize,
+        nodes: Newcomers,
         /// Whether the nodes only get their first peers, and wait for a `bootstrap` command.
         paused: bool,
     },
@@ -72,6 +68,15 @@ pub enum DemoCommand {
     },
 }
 
+/// The nodes that `spawn` starts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Newcomers {
+    /// So many nodes, which is at least 1.
+    Count(usize),
+    /// The node with this ID, in a network with chosen IDs.
+    Id(usize),
+}
+
 /// A key that was typed as plain text.
 ///
 /// Sybils may only hide such keys. A key has the same position in every network, and a CID, a peer ID, or a record
@@ -97,11 +102,11 @@ impl PlainKey {
 /// Selects one or more demo nodes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NodeSelector {
-    /// `n7` or `n3-n9`: an inclusive range of node indices.
+    /// `n7` or `n3-n9`: an inclusive range of [node numbers](crate::state::DemoNetwork::node_number).
     Range {
-        first: NodeIndex,
-        /// The last index, which is never less than `first`.
-        last: NodeIndex,
+        first: usize,
+        /// The last number, which is never less than `first`.
+        last: usize,
     },
     /// `random:10`: a random sample of the running nodes.
     Random(usize),
@@ -177,8 +182,8 @@ impl NodeSelector {
 impl fmt::Display for NodeSelector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Range { first, last } if first == last => write!(f, "{first}"),
-            Self::Range { first, last } => write!(f, "{first}-{last}"),
+            Self::Range { first, last } if first == last => write!(f, "n{first}"),
+            Self::Range { first, last } => write!(f, "n{first}-n{last}"),
             Self::Random(count) => write!(f, "random:{count}"),
             Self::RandomHalf => f.write_str("random:half"),
             Self::RandomPercent(percent) => write!(f, "random:{percent}%"),
@@ -197,12 +202,13 @@ impl fmt::Display for DemoCommand {
         match self {
             Self::Be { node, disjoint_paths: true } => write!(f, "be {node} --disjoint-paths"),
             Self::Be { node, disjoint_paths: false } => write!(f, "be {node}"),
-            Self::Spawn { count, paused } => {
+            Self::Spawn { nodes, paused } => {
                 f.write_str(if *paused { "spawn --paused" } else { "spawn" })?;
-                if *count > 1 {
-                    write!(f, " {count}")?;
+                match nodes {
+                    Newcomers::Count(1) => Ok(()),
+                    Newcomers::Count(count) => write!(f, " {count}"),
+                    Newcomers::Id(id) => write!(f, " n{id}"),
                 }
-                Ok(())
             }
             Self::Kill { silent: true, nodes } => write!(f, "kill --silent {}", format_selectors(nodes)),
             Self::Kill { silent: false, nodes } => write!(f, "kill {}", format_selectors(nodes)),

@@ -174,6 +174,9 @@ impl fmt::Display for ChangeFilter {
 
 /// Formats a key as a command argument: a bare word, a quoted string, or `0x…` if the key is not text.
 pub fn format_key(key: &Key) -> String {
+    if let Some(bits) = crate::dht::id_space::key_bits(key) {
+        return bits.to_owned();
+    }
     match str::from_utf8(key.bytes()) {
         Ok(text) if is_plain(text) && has_special_meaning(text) => quote(text),
         Ok(text) if is_plain(text) => quote_if_needed(text),

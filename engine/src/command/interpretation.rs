@@ -1,7 +1,7 @@
 //! What the key or the peer in a command line was taken to mean.
 
 use crate::dht::{
-    Key, PeerId,
+    IdSpace, Key, PeerId,
     name::{ContentHash, Name, Namespace, display_key},
 };
 use std::fmt;
@@ -24,6 +24,8 @@ pub enum Interpretation {
     Name(Name),
     /// The argument is a text that was hashed to produce `key`. `word` is the sanitized argument.
     Hashed { key: Key, word: String },
+    /// The argument stands for a key with this ID.
+    Id(IdSpace, usize),
     /// The argument is used as text, although it looks like a mistyped name or the name of an unknown node.
     ResemblesName,
     /// The argument is a CID, but is used as text because records are not stored under CIDs.
@@ -41,6 +43,7 @@ impl fmt::Display for Interpretation {
             Self::Name(Name::Record(Namespace::Ipns, peer)) => write!(f, "IPNS record of peer {peer}"),
             Self::Name(Name::Record(Namespace::Pk, peer)) => write!(f, "public key of peer {peer}"),
             Self::Hashed { key, .. } => f.write_str(&display_key(key)),
+            Self::Id(ids, id) => write!(f, "key {} = {id}", ids.format(*id)),
             Self::ResemblesName => f.write_str("this key is plain text; no CID, peer or node matches"),
             Self::CidAsText => f.write_str("this CID is treated as text; for CIDs, use provide or providers"),
         }

@@ -13,7 +13,7 @@ use super::{
     words::Words,
 };
 use crate::{
-    dht::{Key, name::Name},
+    dht::{IdSpace, Key, name::Name},
     format::sanitize_input,
 };
 
@@ -24,14 +24,26 @@ use crate::{
 /// # Errors
 /// Returns an error that points at the offending word and says what was expected instead.
 pub fn parse(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Command, ParseError> {
-    let error = match parse_strict(line, find_peer) {
+    parse_with_ids(line, find_peer, None)
+}
+
+/// Like [`parse`], but if the network has chosen `ids`, a number stands for the key or the node with that ID.
+///
+/// # Errors
+/// Returns an error that points at the offending word and says what was expected instead.
+pub fn parse_with_ids(
+    line: &str,
+    find_peer: &dyn Fn(&str) -> NameMatch,
+    ids: Option<IdSpace>,
+) -> Result<Command, ParseError> {
+    let error = match parse_strict(line, find_peer, ids) {
         Ok(command) => return Ok(command),
         Err(error) => error,
     };
 
     // An unexpected `#` after a complete command starts a comment.
     if line.get(error.span.clone()) == Some("#")
-        && let Ok(command) = parse_strict(&line[..error.span.start], find_peer)
+        && let Ok(command) = parse_strict(&line[..error.span.start], find_peer, ids)
     {
         return Ok(command);
     }
@@ -44,7 +56,11 @@ pub fn parse(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Comman
 }
 
 /// Parses a line without allowing a trailing comment.
-fn parse_strict(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Command, ParseError> {
+fn parse_strict(
+    line: &str,
+    find_peer: &dyn Fn(&str) -> NameMatch,
+    ids: Option<IdSpace>,
+) -> Result<Command, ParseError> {
     let mut words = pasted::command_words(line);
     let Some(name) = words.next() else {
         return Err(ParseError::new(line.len()..line.len(), "type a command, or `help` for a list"));
@@ -56,18 +72,18 @@ fn parse_strict(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Com
         });
     };
 
-    let mut arguments = ArgumentReader::new(line, words, spec, find_peer);
+    let mut arguments = ArgumentReader::new(line, words, spec, find_peer, ids);
     let command = (spec.parse)(&mut arguments)?;
     arguments.expect_end()?;
     Ok(command)
 }
 
 /// Returns how the key or peer in a line is interpreted, even if the line is incomplete or invalid.
-pub fn interpret(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Option<Interpretation> {
+pub fn interpret(line: &str, find_peer: &dyn Fn(&str) -> NameMatch, ids: Option<IdSpace>) -> Option<Interpretation> {
     let mut words = pasted::command_words(line);
     let spec = table::find(words.next()?.raw)?;
 
-    let mut arguments = ArgumentReader::new(line, words, spec, find_peer);
+    let mut arguments = ArgumentReader::new(line, words, spec, find_peer, ids);
     // Errors are ignored here because they are reported when the line is run.
     let _ = (spec.parse)(&mut arguments);
     arguments.interpretation
@@ -165,14 +181,14 @@ pub enum TypedKey {
 
 /// Returns the key of a line together with its typed form, if that is a CID or `hash:TEXT`.
 pub fn typed_key(line: &str) -> Option<(Key, TypedKey)> {
-    match interpret(line, &|_| NameMatch::None)? {
+    match interpret(line, &|_| NameMatch::None, None)? {
         Interpretation::Hashed { key, word } => Some((key, TypedKey::Hashed(word))),
         Interpretation::Name(name) => match &name {
             Name::Content(cid) => Some((name.key(), TypedKey::Cid(cid.to_string()))),
             Name::ContentOrPeer(hash) => Some((name.key(), TypedKey::Cid(hash.to_base58()))),
             Name::Peer(_) | Name::Record(..) => None,
         },
-        Interpretation::ResemblesName | Interpretation::CidAsText => None,
+        Interpretation::Id(..) | Interpretation::ResemblesName | Interpretation::CidAsText => None,
     }
 }
 
@@ -418,12 +434,12 @@ mod tests {
     #[test]
     fn node_selectors_round_trip() {
         for (line, nodes) in [
-            ("kill n7", NodeSelector::Range { first: NodeIndex(7), last: NodeIndex(7) }),
-            ("kill n03-n9", NodeSelector::Range { first: NodeIndex(3), last: NodeIndex(9) }),
-            ("kill n3–n4", NodeSelector::Range { first: NodeIndex(3), last: NodeIndex(4) }),
-            ("kill n3—n4", NodeSelector::Range { first: NodeIndex(3), last: NodeIndex(4) }),
-            ("kill n3−n4", NodeSelector::Range { first: NodeIndex(3), last: NodeIndex(4) }),
-            ("kill n3\u{2011}n4", NodeSelector::Range { first: NodeIndex(3), last: NodeIndex(4) }),
+            ("kill n7", NodeSelector::Range { first: 7, last: 7 }),
+            ("kill n03-n9", NodeSelector::Range { first: 3, last: 9 }),
+            ("kill n3–n4", NodeSelector::Range { first: 3, last: 4 }),
+            ("kill n3—n4", NodeSelector::Range { first: 3, last: 4 }),
+            ("kill n3−n4", NodeSelector::Range { first: 3, last: 4 }),
+            ("kill n3\u{2011}n4", NodeSelector::Range { first: 3, last: 4 }),
             ("kill random:10", NodeSelector::Random(10)),
             ("kill holders:10", NodeSelector::ByKey { selector: KeySelector::Holders(10), key: None }),
             (

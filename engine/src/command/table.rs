@@ -162,8 +162,8 @@ pub const COMMANDS: &[CommandSpec] = &[
     .aliases(&["as", "attach"])
     .options(&[OptionSpec { name: "--disjoint-paths", about: "restart the node with disjoint lookup paths" }]),
     command("spawn", Group::Demo, Needs::Demo, "start and bootstrap N new demo nodes (default: 1)", |args| {
-        let (count, paused) = args.with_flag("--paused", |args| args.optional_count("nodes"))?;
-        Ok(Demo(DemoCommand::Spawn { count: count.unwrap_or(1), paused }))
+        let (nodes, paused) = args.with_flag("--paused", ArgumentReader::newcomers)?;
+        Ok(Demo(DemoCommand::Spawn { nodes, paused }))
     })
     .arguments("[--paused] [N]", "spawn 10")
     .options(&[OptionSpec { name: "--paused", about: "do not join until you switch to the node and run `bootstrap`" }]),

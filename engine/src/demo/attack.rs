@@ -15,7 +15,6 @@ use super::{
     commands::CommandResult,
     memory::{self, Footprint},
     parallel::map_in_parallel,
-    selectors::format_node_names,
 };
 use crate::{
     command::{PlainKey, format_key},
@@ -40,6 +39,9 @@ const KEYS_PER_BATCH: usize = 1_024;
 /// honest node happens to be closer.
 const EXTRA_PREFIX_BITS: u32 = 3;
 
+const NO_ROOM_FOR_SYBILS: &str =
+    "short IDs leave no room between a key and its closest node; use `liars`, or start a demo without --ids";
+
 impl Network {
     /// Checks that no node can reach another process or be reached from one. Nodes may only lie in such a network.
     fn check_isolation(&self) -> Result<(), String> {
@@ -53,6 +55,9 @@ impl Network {
 
     /// Starts nodes that are closer to a key than all others, and adds them to the routing tables.
     pub(super) async fn start_sybils(&mut self, key: &PlainKey, count: Option<usize>) -> CommandResult {
+        if self.plan.config.ids.is_some() {
+            return Err(NO_ROOM_FOR_SYBILS.to_owned());
+        }
         self.check_isolation()?;
         let count = count.unwrap_or(self.plan.config.node.k);
         let node_count = self.alive_nodes().len();
@@ -64,7 +69,7 @@ impl Network {
         let identities = find_close_identities(&target, closest_distance, node_count, count).await;
         let sybils = self.launch_sybils(identities).await;
 
-        let names = format_node_names(&sybils);
+        let names = self.names(&sybils);
         let key = format_key(key.key());
         let farthest_sybil_distance = sybils.iter().map(|sybil| self.distance_to(*sybil, &target)).max();
         if let Some(closer) = closest_node
@@ -131,7 +136,7 @@ impl Network {
 
         self.set_roles(roles);
         self.emit_roles();
-        Ok(format!("stopped {}, and removed all sybils from the routing tables", format_node_names(&running_sybils)))
+        Ok(format!("stopped {}, and removed all sybils from the routing tables", self.names(&running_sybils)))
     }
 
     /// Turns a random percentage of the nodes into liars, and makes all other liars honest.
@@ -155,7 +160,7 @@ impl Network {
     ///
     /// `libp2p-kad` cannot change this setting at run time, so the node restarts with its current routing table.
     pub(super) async fn enable_disjoint_paths(&mut self, node_index: NodeIndex) -> Result<(), String> {
-        let restart_note = format!("--disjoint-paths restarts {node_index}");
+        let restart_note = format!("--disjoint-paths restarts {}", self.name(node_index));
         if node_index == self.observed.node_index {
             return Err(format!("{restart_note}, which is selected; switch to another node with `be` first"));
         }

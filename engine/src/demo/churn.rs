@@ -52,8 +52,9 @@ impl Churn {
     }
 
     /// Marks a node as offline. Returns the node that comes back in its place, or `None` if a new node should join.
-    pub(super) fn on_departed(&mut self, node_index: NodeIndex) -> Option<NodeIndex> {
-        let returning = if self.offline.len() >= OFFLINE_POOL_SIZE {
+    pub(super) fn on_departed(&mut self, node_index: NodeIndex, has_unused_id: bool) -> Option<NodeIndex> {
+        let pool_size = if has_unused_id { OFFLINE_POOL_SIZE } else { 1 };
+        let returning = if self.offline.len() >= pool_size {
             let position = self.rng.usize(..self.offline.len());
             Some(self.offline.swap_remove(position))
         } else {
@@ -96,10 +97,10 @@ mod tests {
     fn new_nodes_join_until_enough_can_return() {
         let mut churn = Churn::new(7);
         for node_index in NodeIndex::range(0..OFFLINE_POOL_SIZE) {
-            assert_eq!(churn.on_departed(node_index), None);
+            assert_eq!(churn.on_departed(node_index, true), None);
         }
         for node_index in NodeIndex::range(OFFLINE_POOL_SIZE..100) {
-            let returning = churn.on_departed(node_index).expect("enough nodes are offline");
+            let returning = churn.on_departed(node_index, true).expect("enough nodes are offline");
             assert!(returning < node_index, "{returning} returned in place of {node_index}");
         }
         assert_eq!(churn.offline.len(), OFFLINE_POOL_SIZE);

@@ -5,13 +5,11 @@ use std::{collections::HashSet, sync::Arc, time::Duration};
 use tokio::time::Instant;
 
 use super::{
-    DemoOrder, JOIN_TIMEOUT, MAX_NODES, Network, PendingSwitch,
-    memory::Footprint,
-    oracle::ObservedNode,
-    selectors::{NOTHING_SELECTED, format_node_names},
+    DemoOrder, JOIN_TIMEOUT, MAX_NODES, Network, PendingSwitch, memory::Footprint, oracle::ObservedNode,
+    selectors::NOTHING_SELECTED,
 };
 use crate::{
-    command::{DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector},
+    command::{DemoCommand, DialTarget, DirectQuery, Newcomers, NodeCommand, NodeSelector},
     dht::plain_error_message,
     event::{CommandId, CommandReply, Event, NetworkFaults, NodeIndex, ReplyDetail},
     format::{format_exact_duration, inflect},
@@ -74,10 +72,11 @@ impl Network {
             return;
         }
 
+        let name = self.name(node_index);
         let message = match self.life(node_index) {
-            LifecycleState::Running => format!("{node_index} is busy and did not run this command: {line}"),
+            LifecycleState::Running => format!("{name} is busy and did not run this command: {line}"),
             LifecycleState::Waiting | LifecycleState::Silent | LifecycleState::Stopped => {
-                format!("{node_index} has stopped; run `restart {node_index}` or switch to another node with `be`")
+                format!("{name} has stopped; run `restart {name}` or switch to another node with `be`")
             }
         };
         self.finish_command(command_id, CommandReply::failed(message));
@@ -92,7 +91,7 @@ impl Network {
                     Err(message) => Err(message),
                 }
             }
-            DemoCommand::Spawn { count, paused } => self.spawn(count, paused),
+            DemoCommand::Spawn { nodes, paused } => self.spawn(nodes, paused),
             DemoCommand::Kill { silent, nodes } => {
                 self.kill(&nodes, if silent { LifecycleState::Silent } else { LifecycleState::Stopped }).await
             }
@@ -162,7 +161,7 @@ impl Network {
         self.observed.flush_delayed_results().await;
 
         let suffix = if self.plan.disjoint_path_nodes.contains(&node_index) { ", with disjoint paths" } else { "" };
-        let message = format!("switched to {node_index}{suffix}");
+        let message = format!("switched to {}{suffix}", self.name(node_index));
         self.finish_command(
             command_id,
             CommandReply { detail: Some(ReplyDetail::NodeSelected(node_index)), ..CommandReply::ok(message) },
@@ -177,30 +176,50 @@ impl Network {
     }
 
     fn check_selectable(&self, node_index: NodeIndex) -> Result<(), String> {
+        let name = self.name(node_index);
         if node_index == self.observed.node_index {
-            return Err(format!("{node_index} is already selected"));
+            return Err(format!("{name} is already selected"));
         }
         if self.is_sybil(node_index) {
-            return Err(format!("{node_index} is a sybil and cannot run commands"));
+            return Err(format!("{name} is a sybil and cannot run commands"));
         }
         match self.life(node_index) {
             LifecycleState::Running => Ok(()),
             LifecycleState::Stopped | LifecycleState::Silent => {
-                Err(format!("{node_index} is not running; run `restart {node_index}` first"))
+                Err(format!("{name} is not running; run `restart {name}` first"))
             }
-            LifecycleState::Waiting => Err(format!("{node_index} is still joining; try again in a moment")),
+            LifecycleState::Waiting => Err(format!("{name} is still joining; try again in a moment")),
         }
     }
 
-    fn spawn(&mut self, count: usize, is_paused: bool) -> CommandResult {
+    /// Returns the numbers of the nodes that `spawn` starts.
+    fn number_newcomers(&mut self, nodes: Newcomers) -> Result<Vec<usize>, String> {
+        let count = match nodes {
+            Newcomers::Count(count) => count,
+            Newcomers::Id(id) => {
+                let Some(owner) = self.demo.borrow().node_by_number(id) else { return Ok(vec![id]) };
+                let name = self.name(owner);
+                return Err(format!("{name} already exists; choose a free ID, or run `restart {name}`"));
+            }
+        };
         let current_count = self.other_alive_nodes().len() + 1 + self.join_queue.len();
         let max_count = self.plan.config.max_nodes().saturating_sub(current_count);
-        self.check_resources(count, Footprint::Joining, max_count).map_err(with_prefix("spawn"))?;
+        self.check_resources(count, Footprint::Joining, max_count)?;
 
+        let numbers = self.unused_numbers(count);
+        let shortage = match numbers.len() {
+            free if free == count => return Ok(numbers),
+            0 => "every ID is taken".to_owned(),
+            free => format!("only {free} {} free", inflect(free, "ID is", "IDs are")),
+        };
+        Err(format!("{shortage}; use `restart` for stopped nodes, or start a demo with longer IDs"))
+    }
+
+    fn spawn(&mut self, nodes: Newcomers, is_paused: bool) -> CommandResult {
         let mut node_indices = Vec::new();
-        for _ in 0..count {
+        for number in self.number_newcomers(nodes).map_err(with_prefix("spawn"))? {
             let node_index = self
-                .add_node()
+                .add_node(number)
                 .map_err(|error| format!("spawn: no free port for another node: {}", plain_error_message(&error)))?;
             self.join_queue.push_back(node_index);
             node_indices.push(node_index);
@@ -208,15 +227,15 @@ impl Network {
 
         if is_paused {
             self.paused_joins.extend(&node_indices);
-            let names = format_node_names(&node_indices);
-            let first = node_indices[0];
+            let names = self.names(&node_indices);
+            let first = self.name(node_indices[0]);
             return Ok(format!("starting {names} without bootstrapping; run `be {first}` and `bootstrap` to join"));
         }
         Ok(match node_indices[..] {
-            [node_index] => format!("starting {node_index}, which joins by bootstrapping"),
+            [node_index] => format!("starting {}, which joins by bootstrapping", self.name(node_index)),
             _ => format!(
                 "starting {}, which join by bootstrapping at a rate of 50 per second",
-                format_node_names(&node_indices)
+                self.names(&node_indices)
             ),
         })
     }
@@ -240,7 +259,7 @@ impl Network {
 
         let (alive, not_alive): (Vec<NodeIndex>, Vec<NodeIndex>) =
             node_indices.iter().partition(|node_index| self.life(**node_index) == LifecycleState::Running);
-        let skipped = format_node_names(&not_alive);
+        let skipped = self.names(&not_alive);
         if alive.is_empty() {
             let verb = inflect(not_alive.len(), "is", "are");
             return Err(format!("kill: {skipped} {verb} not running"));
@@ -255,7 +274,7 @@ impl Network {
             self.stop_node(node_index, new_life).await;
         }
 
-        let killed = format_node_names(&alive);
+        let killed = self.names(&alive);
         let message = match (new_life, alive.len()) {
             (LifecycleState::Silent, 1) => format!("{killed} no longer responds, but keeps its connections open"),
             (LifecycleState::Silent, _) => format!("{killed} no longer respond, but keep their connections open"),
@@ -270,7 +289,10 @@ impl Network {
 
     /// Returns the error message for a command that cannot be applied to the observed node.
     fn selected_node_error(&self, command: &str) -> String {
-        format!("{command}: {} is selected; switch to another node with `be` first", self.observed.node_index)
+        format!(
+            "{command}: {} is selected; switch to another node with `be` first",
+            self.name(self.observed.node_index)
+        )
     }
 
     /// Stops a node, or cleans up after one that has failed.
@@ -296,7 +318,7 @@ impl Network {
         }
         if let Some(waiting) = node_indices.iter().find(|node_index| self.life(**node_index) == LifecycleState::Waiting)
         {
-            return Err(format!("restart: {waiting} has not joined the network"));
+            return Err(format!("restart: {} has not joined the network", self.name(*waiting)));
         }
         if let Some(sybil) = node_indices.iter().find(|node_index| self.is_sybil(**node_index)) {
             return Err(format!("restart: {sybil} was a sybil; run `sybils KEY` to start new ones"));
@@ -314,9 +336,11 @@ impl Network {
         self.join_queue.extend(&node_indices);
 
         Ok(match node_indices[..] {
-            [node_index] => format!("restarting {node_index} with an empty store; it joins by bootstrapping"),
+            [node_index] => {
+                format!("restarting {} with an empty store; it joins by bootstrapping", self.name(node_index))
+            }
             _ => {
-                format!("restarting {} with empty stores; they join by bootstrapping", format_node_names(&node_indices))
+                format!("restarting {} with empty stores; they join by bootstrapping", self.names(&node_indices))
             }
         })
     }
@@ -351,11 +375,12 @@ impl Network {
         self.join_queue.retain(|queued| *queued != departing);
         self.stop_node(departing, LifecycleState::Stopped).await;
 
+        let unused = self.unused_numbers(1).pop();
         // If no port is free for a new node, the network shrinks by one.
-        if let Some(returning) = self.churn.on_departed(departing) {
+        if let Some(returning) = self.churn.on_departed(departing, unused.is_some()) {
             self.demo.send_modify(|demo| demo.set_state(returning, LifecycleState::Waiting));
             self.join_queue.push_back(returning);
-        } else if let Ok(newcomer) = self.add_node() {
+        } else if let Some(Ok(newcomer)) = unused.map(|number| self.add_node(number)) {
             self.join_queue.push_back(newcomer);
         }
     }
@@ -403,7 +428,7 @@ impl Network {
             faults.partitions.push(node_indices.clone());
         });
 
-        let names = format_node_names(&node_indices);
+        let names = self.names(&node_indices);
         let verb = inflect(node_indices.len(), "is", "are");
         Ok(format!("{names} {verb} cut off from all other nodes; run `heal` to reconnect"))
     }

@@ -7,7 +7,7 @@ use libp2p::identity::Keypair;
 use sha2::{Digest as _, Sha512};
 
 use crate::{
-    dht::{PeerId, Position},
+    dht::{IdSpace, PeerId, Position},
     event::NodeIndex,
 };
 
@@ -31,6 +31,13 @@ fn secret_key(seed: u64, node_index: NodeIndex) -> [u8; 32] {
 
 pub(super) fn identity(seed: u64, node_index: NodeIndex) -> Keypair {
     Keypair::ed25519_from_bytes(secret_key(seed, node_index)).expect("32 bytes are an ed25519 secret key")
+}
+
+/// Returns the first of the seed's identities whose position starts with `id`.
+pub(super) fn identity_with_id(seed: u64, ids: IdSpace, id: usize) -> Keypair {
+    let mut candidates = (0..).map(|attempt| identity(seed, NodeIndex(attempt)));
+    let has_id = |candidate: &Keypair| ids.id_of(&Position::from_peer(&candidate.public().to_peer_id())) == id;
+    candidates.find(has_id).expect("the attempts never end")
 }
 
 /// Returns the peer IDs of many nodes, in a third of the time that [`identity`] would take.

@@ -8,7 +8,7 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
 };
 
-use libp2p::multiaddr::Protocol;
+use libp2p::{identity::Keypair, multiaddr::Protocol};
 
 use super::{Config, keys::identity};
 use crate::{
@@ -39,6 +39,8 @@ pub(super) struct Plan {
     /// The nodes that built their routing table by bootstrapping, and so lack a complete one.
     pub(super) joined_nodes: HashSet<NodeIndex>,
     peers: Vec<PeerId>,
+    /// The identities of nodes with chosen IDs, which take long to find again.
+    chosen_identities: Vec<Keypair>,
     /// The memory port of n0. The ports of the other nodes follow consecutively.
     first_memory_port: u64,
     /// The TCP port of each node. This is empty if the nodes use the memory transport.
@@ -58,6 +60,7 @@ impl Plan {
             disjoint_path_nodes: HashSet::new(),
             joined_nodes: HashSet::new(),
             peers: Vec::new(),
+            chosen_identities: Vec::new(),
             first_memory_port: NEXT_MEMORY_PORT.fetch_add(MEMORY_PORTS_PER_NETWORK, Ordering::Relaxed),
             tcp_ports: Vec::new(),
             // This does not follow from the seed, because the same network may run twice on one machine.
@@ -67,13 +70,17 @@ impl Plan {
     }
 
     /// Adds a node and returns its index. Fails if the node needs a TCP port and none is available.
-    pub(super) fn add_node(&mut self) -> io::Result<NodeIndex> {
+    pub(super) fn add_node(&mut self, number: usize) -> io::Result<NodeIndex> {
         let node_index = NodeIndex(self.peers.len());
         if let Some(ip) = self.config.tcp_ip {
             let port = self.allocate_tcp_port(ip)?;
             self.tcp_ports.push(port);
         }
-        self.peers.push(self.config.peer_id(node_index));
+        let identity = self.config.identity(number);
+        self.peers.push(identity.public().to_peer_id());
+        if self.config.ids.is_some() {
+            self.chosen_identities.push(identity);
+        }
         Ok(node_index)
     }
 
@@ -152,8 +159,9 @@ impl Plan {
         let is_first = node_index == NodeIndex::FIRST;
         let is_exposed = self.config.tcp_ip.is_some() || (is_first && !template.listen.is_empty());
 
+        let chosen_identity = self.chosen_identities.get(node_index.0).cloned();
         let mut config = node::Config {
-            identity: identity(self.config.seed, node_index),
+            identity: chosen_identity.unwrap_or_else(|| identity(self.config.seed, node_index)),
             demo_node_count: self.config.node_count,
             policy: if is_exposed { template.policy.exposed() } else { template.policy },
             disjoint_paths: template.disjoint_paths || self.disjoint_path_nodes.contains(&node_index),
@@ -204,7 +212,7 @@ mod tests {
         let mut addresses = HashSet::new();
         for _ in 0..500 {
             for plan in &mut plans {
-                let node_index = plan.add_node().expect("a port is free");
+                let node_index = plan.add_node(plan.len()).expect("a port is free");
                 addresses.insert(plan.address(node_index));
             }
         }

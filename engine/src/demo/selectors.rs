@@ -8,13 +8,14 @@ use crate::{
     dht::{Key, short_id, truncate_chars},
     event::{NodeIndex, RecordKind},
     format::list_names,
-    state::demo::{DistanceOrder, LifecycleState, NodeRole},
+    state::demo::{DemoNetwork, DistanceOrder, LifecycleState, NodeRole},
 };
 
 /// Limit on the part of a key that an error message quotes.
 const MAX_QUOTED_KEY_CHARS: usize = 60;
 /// Limit on the ranges in a list of node names. Further nodes are only counted.
 const MAX_LISTED_RANGES: usize = 6;
+const MAX_LISTED_IDS: usize = 10;
 
 /// The result of a command whose selectors match no node, which only `0%` can do.
 pub(super) const NOTHING_SELECTED: &str = "0% selects no nodes, so nothing changed";
@@ -111,12 +112,8 @@ impl Network {
     }
 
     fn resolve_selector(&mut self, selector: &NodeSelector, candidates: &Candidates) -> Result<Vec<NodeIndex>, String> {
-        let max_index = NodeIndex(self.plan.len() - 1);
         match selector {
-            NodeSelector::Range { last, .. } if *last > max_index => {
-                Err(format!("{last} does not exist; this network has nodes n0 to {max_index}"))
-            }
-            NodeSelector::Range { first, last } => Ok((first.0..=last.0).map(NodeIndex).collect()),
+            NodeSelector::Range { first, last } => self.resolve_range(*first, *last),
             NodeSelector::Random(count) => self.choose_random(candidates, Amount::Count(*count)),
             NodeSelector::RandomHalf => self.choose_random(candidates, Amount::Percent(50)),
             NodeSelector::RandomPercent(percent) => self.choose_random(candidates, Amount::Percent(*percent)),
@@ -145,6 +142,30 @@ impl Network {
                 None => Err(format!("{} is not a node in this demo network", short_id(peer))),
             },
         }
+    }
+
+    fn resolve_range(&self, first: usize, last: usize) -> Result<Vec<NodeIndex>, String> {
+        let demo = self.demo.borrow();
+        let Some(ids) = demo.ids else {
+            let max = self.plan.len() - 1;
+            if last > max {
+                return Err(format!("n{last} does not exist; this network has nodes n0 to n{max}"));
+            }
+            return Ok((first..=last).map(NodeIndex).collect());
+        };
+
+        let nodes: Vec<NodeIndex> = (first..=last.min(ids.size())).filter_map(|id| demo.node_by_number(id)).collect();
+        if nodes.is_empty() {
+            let all: Vec<NodeIndex> = demo.nodes.indices().collect();
+            let selector = NodeSelector::Range { first, last };
+            let missing = if first == last && last < ids.size() { ids.format(first) } else { selector.to_string() };
+            return Err(format!("{missing} does not exist; this network has {}", format_node_names(&demo, &all)));
+        }
+        Ok(nodes)
+    }
+
+    pub(super) fn names(&self, node_indices: &[NodeIndex]) -> String {
+        format_node_names(&self.demo.borrow(), node_indices)
     }
 
     fn choose_random(&mut self, candidates: &Candidates, amount: Amount) -> Result<Vec<NodeIndex>, String> {
@@ -257,10 +278,14 @@ impl Network {
 }
 
 /// Lists nodes by name, and merges consecutive ones into ranges, as in `n3-n9, n12`. A long list is truncated.
-pub(super) fn format_node_names(node_indices: &[NodeIndex]) -> String {
-    let mut sorted = node_indices.to_vec();
-    sorted.sort_unstable();
-    let ranges: Vec<_> = sorted.chunk_by(|previous, next| previous.0 + 1 == next.0).collect();
+fn format_node_names(demo: &DemoNetwork, node_indices: &[NodeIndex]) -> String {
+    let mut numbers: Vec<usize> = node_indices.iter().map(|index| demo.node_number(*index)).collect();
+    numbers.sort_unstable();
+    if let Some(ids) = demo.ids {
+        return list_names(numbers.into_iter().map(|id| ids.format(id)), MAX_LISTED_IDS, 0);
+    }
+
+    let ranges: Vec<_> = numbers.chunk_by(|previous, next| previous + 1 == *next).collect();
     let (listed, omitted) = ranges.split_at(ranges.len().min(MAX_LISTED_RANGES));
 
     let names = listed.iter().map(|range| NodeSelector::Range { first: range[0], last: range[range.len() - 1] });

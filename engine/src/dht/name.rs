@@ -399,6 +399,9 @@ fn hash_function_name(code: u64) -> Option<&'static str> {
 /// Formats a key the way users write it: as text, as a multihash with its function, or as a record's namespace and
 /// peer. Any other key is formatted as hex.
 pub fn display_key(key: &Key) -> String {
+    if let Some(bits) = super::id_space::key_bits(key) {
+        return bits.to_owned();
+    }
     match split_record_key(key) {
         Some((Namespace::Ipns, peer)) => format!("/ipns/{}", format_ipns_name(&peer)),
         Some((Namespace::Pk, peer)) => format!("/pk/{peer}"),

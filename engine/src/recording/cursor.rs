@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, time::SystemTime};
 use super::reader::{PositionedItem, ReadItem, Reader, ReaderPosition, RecordedEvent};
 use crate::{
     dht::Timestamp,
-    event::{Event, LookupDetails},
+    event::{Event, LineDetails},
 };
 
 /// Limit on the distinct unknown events that are reported. Further reports would only be noise.
@@ -18,8 +18,8 @@ pub trait Replayable: Clone + Send + Sync + 'static {
     /// Applies an event, and returns the milestones that it reaches.
     fn apply(&mut self, event: Event, at: Timestamp) -> Milestone;
 
-    /// Applies the details of a lookup. This is called right after the event that starts it has been applied.
-    fn apply_lookup_details(&mut self, _details: LookupDetails) {}
+    /// Applies the details of a line. This is called right after its event has been applied.
+    fn apply_details(&mut self, _details: LineDetails) {}
 
     /// Returns `true` if `event` is the first of the events that one key press of a presenter causes.
     fn is_before_press(&self, _event: &Event) -> bool {
@@ -103,7 +103,7 @@ impl<S: Replayable, R: Iterator<Item = PositionedItem>> Cursor<S, R> {
         self.current.events_applied += 1;
         let mut milestone = self.current.state.apply(event, at);
         if let Some(details) = details {
-            self.current.state.apply_lookup_details(details);
+            self.current.state.apply_details(details);
         }
 
         // The effects of a key press end where those of the next one start, or where the recording ends.

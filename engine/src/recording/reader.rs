@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     dht::{NodeEvent, QueryId, Timestamp},
-    event::{Event, LookupDetails},
+    event::{Event, LineDetails},
     format::{describe_io_error, pluralize},
 };
 
@@ -73,8 +73,7 @@ pub(super) struct PositionedItem {
 pub struct RecordedEvent {
     pub event: Event,
     pub at: Timestamp,
-    /// This is set if the event starts a query.
-    pub details: Option<LookupDetails>,
+    pub details: Option<LineDetails>,
     /// Whether an invalid field was dropped. If so, a [`ProblemKind::InvalidField`] follows.
     pub is_partial: bool,
 }

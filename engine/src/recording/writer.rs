@@ -24,7 +24,7 @@ use super::{
     recorded_file::{FileStatus, RecordingFile},
 };
 use crate::{
-    dht::{PeerId, Timestamp, plain_error_message},
+    dht::{IdSpace, NodeEvent, PeerId, Timestamp, plain_error_message},
     event::{Event, NodeIndex, StartedNodes},
 };
 
@@ -64,12 +64,13 @@ pub struct Preamble {
     pub entries: Vec<RecordingEntry>,
     /// The demo nodes that were already running before the first entry.
     pub running_nodes: Vec<StartedNodes>,
+    pub ids: Option<IdSpace>,
 }
 
 impl Preamble {
     /// Encodes the entries as lines.
     pub fn into_text(self) -> String {
-        let mut encoder = EntryEncoder::new(self.running_nodes);
+        let mut encoder = EntryEncoder::new(self.running_nodes, self.ids);
         for entry in self.entries {
             encoder.push(entry);
         }
@@ -195,11 +196,12 @@ struct EntryEncoder {
     running_nodes: HashSet<PeerId>,
     /// Nodes that were running before the first line, and whose start has yet to be written.
     unannounced_nodes: Vec<StartedNodes>,
+    ids: Option<IdSpace>,
 }
 
 impl EntryEncoder {
-    fn new(already_running: Vec<StartedNodes>) -> Self {
-        Self { unannounced_nodes: already_running, ..Self::default() }
+    fn new(already_running: Vec<StartedNodes>, ids: Option<IdSpace>) -> Self {
+        Self { unannounced_nodes: already_running, ids, ..Self::default() }
     }
 
     fn push(&mut self, entry: RecordingEntry) {
@@ -228,9 +230,12 @@ impl EntryEncoder {
         }
 
         let mut started_nodes = mem::take(&mut self.unannounced_nodes);
-        match event {
-            Event::NetworkStarted(nodes) => started_nodes.push(Arc::unwrap_or_clone(nodes)),
-            event => self.encode(&event, derived),
+        match (event, self.ids) {
+            (Event::NetworkStarted(nodes), _) => started_nodes.push(Arc::unwrap_or_clone(nodes)),
+            (event @ Event::Node(NodeEvent::Session(_)), Some(ids)) => {
+                self.encode(&event, &Derived::IdBits(ids.bits()));
+            }
+            (event, _) => self.encode(&event, derived),
         }
         for event in start_events(&started_nodes) {
             self.track_nodes(&event);
@@ -372,7 +377,7 @@ impl WriterThread {
 
     /// Resets the encoder and writes the first lines of a file.
     fn write_preamble(&mut self, preamble: Preamble) -> io::Result<()> {
-        self.encoder = EntryEncoder::new(preamble.running_nodes);
+        self.encoder = EntryEncoder::new(preamble.running_nodes, preamble.ids);
         for entry in preamble.entries {
             self.encoder.push(entry);
             if self.encoder.should_flush() {

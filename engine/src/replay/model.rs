@@ -6,8 +6,8 @@ use std::{collections::HashMap, sync::Arc, time::SystemTime};
 use crate::{
     command::{Command, DemoCommand, NameMatch, NodeCommand, is_pacing_line, parse, parse_node_index},
     demo::MAX_NODES,
-    dht::{Direction, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
-    event::{CommandId, Event, LookupDetails, NodeIndex, RecordKind, StartedNodes, Warning},
+    dht::{Direction, IdSpace, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
+    event::{CommandId, Event, LineDetails, NodeIndex, RecordKind, StartedNodes, Warning},
     recording::{Milestone, Replayable},
     session::MAX_OBSERVED,
     state::{
@@ -130,7 +130,8 @@ impl ReplayModel {
         let mut node = if let Some(index) = self.visited.iter().position(|node| node.peer == peer) {
             self.visited.remove(index)
         } else {
-            let state = State { rule_set: self.rule_set, ..State::new(self.provisional_session(peer)) };
+            let id_bits = self.demo.id_bits();
+            let state = State { id_bits, rule_set: self.rule_set, ..State::new(self.provisional_session(peer)) };
             NodeState { peer, state: Arc::new(state) }
         };
         if let Some(previous) = previous {
@@ -325,9 +326,18 @@ impl Replayable for ReplayModel {
         self.milestone(&event, at)
     }
 
-    fn apply_lookup_details(&mut self, details: LookupDetails) {
-        if let Some(node) = self.visited.last_mut() {
-            Arc::make_mut(&mut node.state).apply_lookup_details(details);
+    fn apply_details(&mut self, details: LineDetails) {
+        let Some(node) = self.visited.last_mut() else { return };
+        let state = Arc::make_mut(&mut node.state);
+        match details {
+            LineDetails::Lookup(details) => state.apply_lookup_details(details),
+            LineDetails::IdBits(bits) => {
+                state.id_bits = bits;
+                let ids = IdSpace::new(bits).filter(|_| self.demo.exists());
+                if ids != self.demo.ids {
+                    self.demo_mut().ids = ids;
+                }
+            }
         }
     }
 

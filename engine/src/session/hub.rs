@@ -362,6 +362,12 @@ impl Hub {
         SessionInfo { started: Some(self.0.start_time), ..session.clone() }
     }
 
+    pub(super) fn new_state(&self, session: &SessionInfo) -> State {
+        let mut state = State::new(self.with_start_time(session));
+        state.id_bits = self.0.demo.borrow().id_bits();
+        state
+    }
+
     pub(super) fn set_observed(&self, peer: PeerId, state: watch::Sender<Arc<State>>) {
         *self.0.observed.lock() = Some(SelectedNode { peer, state });
     }
@@ -444,7 +450,7 @@ impl Hub {
     ///
     /// If a node starts or stops within `entries`, its first such event decides. Any other node counts if it is running
     /// now and its start has been reported.
-    fn build_beginning(&self, entries: Vec<RecordingEntry>, subscribers: &Subscribers) -> Preamble {
+    fn build_beginning(&self, mut entries: Vec<RecordingEntry>, subscribers: &Subscribers) -> Preamble {
         let mut was_running = HashMap::new();
         let mut has_network_start = false;
         for entry in &entries {
@@ -483,7 +489,20 @@ impl Hub {
                 _ => running_nodes.push(StartedNodes { first: node_index, peers: vec![*peer] }),
             }
         }
-        Preamble { entries, running_nodes }
+
+        // A replay makes up the nodes that it has not been told about, which would give them IDs that others have.
+        if demo.ids.is_some()
+            && let Some(&RecordingEntry::Event { peer: observed, at, .. }) = entries.first()
+        {
+            let is_unmentioned =
+                |node: &DemoNode| !was_running.contains_key(&node.peer) && node.state != LifecycleState::Running;
+            let stopped = demo.nodes.enumerate().filter(|(_, node)| is_unmentioned(node)).map(|(index, node)| {
+                let event = Event::NodeStopped { name: index.to_string(), peer: node.peer };
+                RecordingEntry::Event { peer: observed, at, event, derived: Derived::Nothing }
+            });
+            entries.splice(1..1, stopped);
+        }
+        Preamble { entries, running_nodes, ids: demo.ids }
     }
 }
 

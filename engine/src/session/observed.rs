@@ -65,7 +65,7 @@ struct VisitedNode {
 
 impl ObservedNodes {
     pub(super) fn new(session: &SessionInfo, hub: Hub) -> (Self, ObservedState) {
-        let (state, state_rx) = watch::channel(Arc::new(State::new(hub.with_start_time(session))));
+        let (state, state_rx) = watch::channel(Arc::new(hub.new_state(session)));
         let (selected_tx, observed) = watch::channel(state_rx);
         hub.set_observed(session.peer, state.clone());
 
@@ -80,7 +80,7 @@ impl ObservedNodes {
         {
             return node.state;
         }
-        watch::Sender::new(Arc::new(State::new(self.hub.with_start_time(session))))
+        watch::Sender::new(Arc::new(self.hub.new_state(session)))
     }
 
     /// Drops the oldest state if there are too many, and returns a warning about it.

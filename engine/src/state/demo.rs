@@ -20,8 +20,8 @@ use std::{
 
 use super::{State, filter::matches_filter};
 use crate::{
-    command::parse_node_index,
-    dht::{KEY_BITS, Key, PeerId, Position, StoredRecord, Timestamp, short_id},
+    command::{NodeSelector, parse_node_number},
+    dht::{IdSpace, KEY_BITS, Key, PeerId, Position, StoredRecord, Timestamp, short_id},
     event::{Caption, GroundTruth, NetworkFaults, NodeIndex, NodeRoles, RecordKind},
     format::Message,
 };
@@ -43,6 +43,8 @@ pub struct DemoNetwork {
     pub started_count: usize,
     /// Whether the node keys derive from a seed that the user chose. Anyone who knows the seed can compute them.
     pub has_user_seed: bool,
+    /// The space of the IDs, if the user has chosen them. Nodes are then named by their IDs.
+    pub ids: Option<IdSpace>,
     pub conditions: NetworkConditions,
     pub guests: Guests,
     /// The caption that a recorded script is showing.
@@ -151,11 +153,10 @@ impl DemoNode {
     }
 
     /// Returns whether `filter` matches the node's name, peer ID, state or role.
-    pub fn matches_filter(&self, node_index: NodeIndex, filter: &str) -> bool {
-        let name = node_index.to_string();
+    pub fn matches_filter(&self, name: &str, filter: &str) -> bool {
         let role = self.role_label().unwrap_or_default();
         let reach = if self.role == NodeRole::Unreachable { "unreachable" } else { "" };
-        [&self.base58_id, &name, self.state.text(), self.state.word(), role, reach]
+        [&self.base58_id, name, self.state.text(), self.state.word(), role, reach]
             .into_iter()
             .any(|text| matches_filter(filter, text))
     }
@@ -680,7 +681,34 @@ impl DemoNetwork {
 
     /// Returns a peer's node name, such as `n17`, if the peer is a demo node.
     pub fn name(&self, peer: &PeerId) -> Option<String> {
-        self.index_of(peer).map(|index| index.to_string())
+        self.index_of(peer).map(|index| self.node_name(index))
+    }
+
+    /// Returns a name such as `n17`, or the bits of the node's ID if the user has chosen the IDs.
+    pub fn node_name(&self, index: NodeIndex) -> String {
+        self.ids.map_or_else(|| index.to_string(), |ids| ids.format(self.node_number(index)))
+    }
+
+    /// Returns the number by which commands refer to a node, as in `n7`: its ID if it has one, or else its index.
+    pub fn node_number(&self, index: NodeIndex) -> usize {
+        self.ids.map_or(index.0, |ids| ids.id_of(&self.nodes[index].position))
+    }
+
+    pub fn node_by_number(&self, number: usize) -> Option<NodeIndex> {
+        match self.ids {
+            Some(_) => self.nodes.indices().find(|index| self.node_number(*index) == number),
+            None => (number < self.nodes.len()).then_some(NodeIndex(number)),
+        }
+    }
+
+    pub fn selector_of(&self, peer: &PeerId) -> Option<NodeSelector> {
+        let number = self.node_number(self.index_of(peer)?);
+        Some(NodeSelector::Range { first: number, last: number })
+    }
+
+    /// Returns how many leading bits of a position matter.
+    pub fn id_bits(&self) -> u16 {
+        self.ids.map_or(KEY_BITS, IdSpace::bits)
     }
 
     /// Like [`Self::name`], but also names the temporary identities under which demo nodes send direct requests.
@@ -698,8 +726,12 @@ impl DemoNetwork {
         message.with_names(|peer| self.label(peer))
     }
 
-    /// Returns the text of a result for a script, which may match the peer IDs in its opening clause.
+    /// Returns the text of a result for a script, which may match the peer IDs in its opening clause. With chosen
+    /// IDs, a script matches those instead.
     pub fn render_for_script(&self, message: &Message) -> String {
+        if self.ids.is_some() {
+            return self.render(message);
+        }
         message.with_names_after_opening(|peer| self.name(peer))
     }
 
@@ -742,7 +774,7 @@ impl DemoNetwork {
 
     /// Returns the peer ID of the node with this name. Leading zeros are accepted, as in `n007`.
     pub fn peer_by_name(&self, name: &str) -> Option<PeerId> {
-        self.nodes.get(parse_node_index(name)?).map(|node| node.peer)
+        self.node_by_number(parse_node_number(name, self.ids)?).map(|index| self.nodes[index].peer)
     }
 
     /// Returns the peer IDs that end with `suffix`.

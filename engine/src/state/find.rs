@@ -4,10 +4,18 @@ use std::collections::BTreeSet;
 
 use super::DemoNetwork;
 use crate::{
-    command::{MIN_PEER_SUFFIX_LEN, NameMatch},
-    dht::PeerId,
+    command::{Command, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, parse_with_ids},
+    dht::{PeerId, id_space::is_number},
     state::State,
 };
+
+/// Parses a command line, with the names that the nodes have at this moment.
+///
+/// # Errors
+/// Returns an error that points at the offending word and says what was expected instead.
+pub fn parse_command(line: &str, state: &State, demo: &DemoNetwork) -> Result<Command, ParseError> {
+    parse_with_ids(line, &|word| resolve_peer_name(state, demo, word), demo.ids)
+}
 
 /// Resolves a demo node name, a peer ID, or a suffix of a peer ID with at least [`MIN_PEER_SUFFIX_LEN`] characters.
 ///
@@ -16,7 +24,8 @@ pub fn resolve_peer_name(state: &State, demo: &DemoNetwork, name: &str) -> NameM
     if let Some(peer) = demo.peer_by_name(name) {
         return NameMatch::One(peer);
     }
-    if name.len() < MIN_PEER_SUFFIX_LEN {
+    // Where numbers are IDs, one must not select the node whose peer ID happens to end in it.
+    if name.len() < MIN_PEER_SUFFIX_LEN || demo.ids.is_some() && is_number(name) {
         return find_claims(state, name);
     }
 

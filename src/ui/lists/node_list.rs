@@ -274,7 +274,10 @@ impl<'a> NodeList<'a> {
             .demo
             .nodes
             .indices()
-            .filter(|index| marked.contains(index) || self.demo.nodes[*index].matches_filter(*index, &params.filter))
+            .filter(|index| {
+                marked.contains(index)
+                    || self.demo.nodes[*index].matches_filter(&self.demo.node_name(*index), &params.filter)
+            })
             .collect();
         node_by_row.sort_by_cached_key(|index| self.rank(*index));
 

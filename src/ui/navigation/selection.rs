@@ -10,7 +10,7 @@ use crate::ui::{
     },
 };
 use kadscope_engine::{
-    command::{Command, DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector},
+    command::{Command, DemoCommand, DialTarget, DirectQuery, NodeCommand},
     dht::PeerId,
     state::{DemoNetwork, State},
 };
@@ -172,12 +172,11 @@ impl Ui {
 
     /// Switches to a demo node and closes all pages.
     fn switch_to_node(&mut self, peer: &PeerId, demo: &DemoNetwork) -> Option<Effect> {
-        let node_index = demo.index_of(peer)?;
+        let node = demo.selector_of(peer)?;
         self.navigation.unfreeze();
         self.navigation.close_node_pages();
         self.navigation.pages.clear();
 
-        let node = NodeSelector::Range { first: node_index, last: node_index };
         let command = Command::Demo(DemoCommand::Be { node, disjoint_paths: false });
         self.release_script_query(&command);
         Some(Effect::from_command(command))

@@ -18,13 +18,13 @@ use crate::{
 use kadscope_engine::{
     command::{
         Command, CompletionSources, DemoCommand, Destination, DirectQuery, JumpTarget, Listing, Needs, NodeCommand,
-        SessionCommand, command_for_line, free_text_warning, has_command, parse, strip_decorations,
+        SessionCommand, command_for_line, free_text_warning, has_command, strip_decorations,
     },
     dht::{Timestamp, short_id},
     event::{CommandReply, ReplyDetail},
     replay::{PlayerCommand, UNAVAILABLE_IN_REPLAY_MESSAGE},
     session::{CommandOutcome, NEEDS_DEMO_MESSAGE},
-    state::{DemoNetwork, State, notices::NoticeKind, resolve_peer_name},
+    state::{DemoNetwork, State, notices::NoticeKind, parse_command},
     time_of_day,
 };
 
@@ -141,7 +141,7 @@ impl Ui {
             return None;
         }
 
-        let command = match parse(input, &|word| resolve_peer_name(state, demo, word)) {
+        let command = match parse_command(input, state, demo) {
             Ok(command) => command,
             // The user probably tried to answer the quiz with a word.
             Err(_)
@@ -387,7 +387,7 @@ impl Ui {
     /// Completes the word under the cursor.
     pub(in crate::ui) fn complete(&mut self, state: &State, demo: &DemoNetwork) {
         self.navigation.focus = Focus::Prompt;
-        let node_names = demo.nodes.indices().map(|node_index| node_index.to_string());
+        let node_names = demo.nodes.indices().map(|node_index| demo.node_name(node_index));
         let short_ids = state.peers.iter().take(MAX_COMPLETION_PEERS).map(|peer| short_id(&peer.id));
         self.prompt.complete(CompletionSources {
             keys: &mut state.known_keys.iter(),

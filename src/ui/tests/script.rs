@@ -566,7 +566,7 @@ fn learn_completes_every_lesson() {
 
 #[test]
 fn lesson_resumes_with_its_own_numbers_and_node() {
-    let mut harness = Harness::playing(Script::lesson("# k is {k}.\n#! slide"));
+    let mut harness = Harness::playing(Script::lesson("# k is {k}.\n#! slide", None));
     harness.state.session.peer = harness.demo.nodes[NodeIndex(1)].peer;
     harness.state.session.k = 4;
     harness.type_line("be n3");
@@ -594,7 +594,7 @@ fn harness_after_put(script: Script) -> Harness {
 fn unexpected_change_ends_a_lesson_but_not_the_users_script() {
     for line in ["kill n3", "restart n3", "churn 10", "partition n3", "liars 50", "put greeting bye", "remove greeting"]
     {
-        let mut lesson = harness_after_put(Script::lesson(STORING_SCRIPT));
+        let mut lesson = harness_after_put(Script::lesson(STORING_SCRIPT, None));
         lesson.run(line, CommandReply::ok("done"));
         lesson.press_enter();
         assert_eq!(lesson.update(Action::AdvanceScript), None, "a stray Enter must not discard the network");
@@ -610,7 +610,7 @@ fn unexpected_change_ends_a_lesson_but_not_the_users_script() {
 
 #[test]
 fn harmless_commands_let_a_lesson_continue() {
-    let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT));
+    let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT, None));
     for line in ["put greeting hello", "get greeting", "put name Ada", "heal", "bootstrap", "KILL  closest:2:greeting"]
     {
         harness.run(line, CommandReply::ok("done"));
@@ -620,7 +620,7 @@ fn harmless_commands_let_a_lesson_continue() {
 
 #[test]
 fn refused_commands_let_a_lesson_continue() {
-    let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT));
+    let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT, None));
     harness.run("kill n0", CommandReply::failed("n0 is selected"));
     harness.run("kill n99", CommandReply::failed("no such node"));
     harness.press_enter();
@@ -629,7 +629,7 @@ fn refused_commands_let_a_lesson_continue() {
 
 #[test]
 fn lesson_is_not_replayed_in_a_network_that_has_derailed_it() {
-    let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT));
+    let mut harness = harness_after_put(Script::lesson(STORING_SCRIPT, None));
     harness.run("partition n3", CommandReply::ok("done"));
     harness.press_enter();
     harness.perform(Action::Back);
@@ -645,7 +645,7 @@ fn lesson_is_not_replayed_in_a_network_that_has_derailed_it() {
 
 #[test]
 fn changes_before_the_tour_and_after_its_end_are_noticed() {
-    for script in [None, Some(Script::lesson("# The end."))] {
+    for script in [None, Some(Script::lesson("# The end.", None))] {
         let mut harness = Harness::with_options(UiOptions { script, ..UiOptions::default() });
         harness.run("put name Ada", CommandReply::ok("done"));
         harness.run("kill n0", CommandReply::failed("n0 is selected"));
@@ -661,7 +661,7 @@ fn changes_before_the_tour_and_after_its_end_are_noticed() {
 
 #[test]
 fn early_bootstrap_ends_a_lesson_about_routing_tables() {
-    let mut harness = Harness::playing(Script::lesson("# The table is nearly empty.\n#! slide\nbootstrap"));
+    let mut harness = Harness::playing(Script::lesson("# The table is nearly empty.\n#! slide\nbootstrap", None));
     harness.run("bootstrap", CommandReply::ok("done"));
     harness.press_enter();
     assert!(harness.is_derailed(), "{:?}", harness.caption());
@@ -669,7 +669,7 @@ fn early_bootstrap_ends_a_lesson_about_routing_tables() {
 
 #[test]
 fn lesson_that_has_changed_its_own_network_restarts_in_a_fresh_one() {
-    let mut harness = Harness::playing(Script::lesson("kill n3\n# n3 has stopped.\n#! slide"));
+    let mut harness = Harness::playing(Script::lesson("kill n3\n# n3 has stopped.\n#! slide", None));
     harness.perform(Action::Tick);
     assert_eq!(harness.press_enter(), ["kill n3"]);
     harness.update(report("kill n3", 1));
@@ -679,7 +679,7 @@ fn lesson_that_has_changed_its_own_network_restarts_in_a_fresh_one() {
 
 #[test]
 fn guess_of_a_lesson_opens_by_itself_once_per_step() {
-    let mut harness = Harness::playing(Script::lesson("closest a\nguess\nguess"));
+    let mut harness = Harness::playing(Script::lesson("closest a\nguess\nguess", None));
     harness.perform(Action::Tick);
     harness.press_enter();
     harness.start_query(1, Kind::Closest);
@@ -715,7 +715,7 @@ fn page_keys_only_retrace_and_only_at_the_prompt() {
 
 #[test]
 fn quiz_of_a_lesson_outlasts_other_commands() {
-    let mut harness = Harness::playing(Script::lesson("quiz peers How many?\nput a b"));
+    let mut harness = Harness::playing(Script::lesson("quiz peers How many?\nput a b", None));
     harness.perform(Action::Paste("mouse off".to_owned()));
     harness.update(Action::Submit);
     assert!(harness.ui.shown_script().is_some());

@@ -18,7 +18,7 @@ use crate::view::{
     },
 };
 use kadscope_engine::{
-    dht::{Mode, RECORD_TTL, is_reachable_from_outside, short_id},
+    dht::{KEY_BITS, Mode, RECORD_TTL, is_reachable_from_outside, short_id},
     event::{Quorum, Reachability},
     format::pluralize,
     replay::{LinkState, PlaybackState},
@@ -108,6 +108,9 @@ fn facts(scene: &Scene) -> Vec<Part> {
     // A tapped program does not report its network or its parameters.
     if session.program.is_none() {
         facts.push(quiet(1, network_name(scene)));
+        if state.id_bits < KEY_BITS {
+            facts.push(quiet(3, format!("{}-bit IDs", state.id_bits)));
+        }
         if !scene.hides.k {
             facts.push(quiet(2, format!("k {}", session.k)));
         }

@@ -112,13 +112,13 @@ fn write_distance(page: &mut PageWriter, scene: &Scene, id: PeerId) {
 
     page.heading("XOR distance");
     let operands = [Operand { name: "you", position: state.position }, Operand { name: &name, position }];
-    page.lines.extend(xor::lines(scene.theme, operands, &conclusion, page.width));
+    page.lines.extend(xor::lines(scene, operands, &conclusion, page.width));
 }
 
 fn write_demo_node(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     let Some(index) = scene.demo.index_of(&id) else { return };
     let node = &scene.demo.nodes[index];
-    let mut facts = vec![index.to_string(), node.state.text().to_owned()];
+    let mut facts = vec![scene.demo.node_name(index), node.state.text().to_owned()];
     // Only a running node reports statistics, and recordings do not have them.
     if scene.ui.is_live() && node.state == LifecycleState::Running {
         facts.push(format!("{} in its table", pluralize(node.table_size, "peer")));

@@ -61,7 +61,7 @@ pub(crate) fn preferred_height(scene: &Scene, width: u16) -> u16 {
         return TABLE_OVERHEAD + 1 + to_u16(entries);
     }
     let note_height = table_problem(scene).map_or(0, |note| text::wrap(&note, width.saturating_sub(4).into()).len());
-    let table_height = if buckets.entry_count() == 0 { 2 } else { TABLE_OVERHEAD + buckets.depth() + 1 };
+    let table_height = if buckets.entry_count() == 0 { 2 } else { TABLE_OVERHEAD + scene.state.bucket_count() + 1 };
     table_height + to_u16(note_height)
 }
 
@@ -129,7 +129,7 @@ fn legend(scene: &Scene, skipped: usize) -> Legend {
 /// Draws the table, the members of one bucket, and the latest changes below each other. Returns the table's legend.
 fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let Scene { state, ui, .. } = *scene;
-    let table_height = (preferred_height(scene, area.width) - 2).max(state.buckets.depth() + 2);
+    let table_height = (preferred_height(scene, area.width) - 2).max(state.bucket_count() + 2);
     let max_height = if ui.open_bucket().is_some() { area.height / 2 } else { area.height };
     let (table, rest) = split_top(area, table_height.min(max_height));
     let (legend, _) = draw_table(canvas, table, scene);
@@ -151,7 +151,7 @@ fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
 /// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it.
 fn key_bucket(scene: &Scene) -> Option<u16> {
     let lookup = scene.ui.followed_query(scene.state).and_then(Query::lookup)?;
-    Some(lookup.target.common_prefix(&scene.state.position)).filter(|cpl| *cpl < scene.state.buckets.depth())
+    Some(lookup.target.common_prefix(&scene.state.position)).filter(|cpl| *cpl < scene.state.bucket_count())
 }
 
 /// The widths of the table's columns.
@@ -166,15 +166,17 @@ struct TableLayout {
 
 impl TableLayout {
     fn new(scene: &Scene, width: u16) -> Self {
-        let depth = scene.state.buckets.depth();
+        let depth = scene.state.bucket_count();
         let k = scene.state.session.k;
-        let number = format!("#{}", depth - 1).len();
+        let widest = text::width(&bucket_label(scene, 0)).max(text::width(&bucket_label(scene, depth - 1)));
+        // A wider gap keeps a range of distances apart from the bits of the prefix.
+        let number = widest + usize::from(scene.state.short_ids().is_some());
         let count = format!("{k}/{k}+").len();
         // One column each is taken by the selection pointer, and by the blanks before the slots and before the count.
         let room = usize::from(width).saturating_sub(number + count + 3);
 
         let slots = slots_width(k);
-        let prefix = (bits::width(depth) + 1).max("bucket, prefix ".len() - number - 1);
+        let prefix = (bits::width(depth) + 1).max("bucket, prefix".len().saturating_sub(number));
         if prefix + slots <= room {
             let has_extra_columns =
                 scene.ui.is_zoomed() && !scene.hides.technical_data && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
@@ -182,7 +184,7 @@ impl TableLayout {
             let spare = if has_extra_columns { 0 } else { (room - prefix - slots).min(2) };
             Self { number, prefix: prefix + spare, slots, count, has_extra_columns }
         } else {
-            let number = "bucket".len();
+            let number = number.max("bucket".len());
             let room = usize::from(width).saturating_sub(number + count + 3);
             Self { number, prefix: 0, slots: peers_width(scene, room), count, has_extra_columns: false }
         }
@@ -292,15 +294,23 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
     (legend, Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow })
 }
 
+/// With short IDs, a bucket also shows its distances, because most courses number the buckets from the other end.
+fn bucket_label(scene: &Scene, cpl: u16) -> String {
+    match scene.state.short_ids() {
+        Some(ids) => format!("#{cpl}: {}", bits::format_bucket_distances(ids, cpl)),
+        None => format!("#{cpl}"),
+    }
+}
+
 fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line<'static> {
     let Scene { state, theme, .. } = *scene;
     let bucket = state.buckets.get(cpl);
     let k = state.session.k;
 
-    let mut line = Line::from(vec![Span::raw(" "), Span::styled(format!("#{cpl}"), theme.accent)]);
+    let mut line = Line::from(vec![Span::raw(" "), Span::styled(bucket_label(scene, cpl), theme.accent)]);
     if layout.prefix > 0 {
         line.push_span(" ".repeat(layout.number + 2 - line.width()));
-        line.spans.extend(bits::subtree_prefix(theme, &state.position, cpl));
+        line.spans.extend(bits::subtree_prefix(theme, &state.position, cpl, state.short_ids()));
     }
     let padding = 1 + layout.label_width() - line.width();
     if key_bucket(scene) == Some(cpl) {
@@ -334,10 +344,10 @@ fn own_line(scene: &Scene, layout: &TableLayout, width: u16) -> Line<'static> {
     let Scene { state, theme, .. } = *scene;
     let indent = if layout.prefix > 0 { layout.number + 2 } else { 1 };
     let room = usize::from(width).saturating_sub(indent + "… @ you".chars().count());
-    let bit_count = state.buckets.depth().min(to_u16(room * 4 / 5));
+    let bit_count = state.bucket_count().min(to_u16(room * 4 / 5));
     Line::from(vec![
         Span::raw(" ".repeat(indent)),
-        Span::styled(format!("{}… ", bits::format_bits(state.position.bytes(), bit_count)), theme.strong),
+        Span::styled(bits::format_start(&state.position, bit_count, state.id_bits) + " ", theme.strong),
         Span::styled("@ you", theme.strong_accent),
     ])
 }

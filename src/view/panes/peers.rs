@@ -253,12 +253,8 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let age = |then: Timestamp| quiet(text::format_age(then, now).unwrap_or_else(|| "now".to_owned()));
     let announcement = |row: &PeerRow| state.mdns.announcements.get(&row.id);
     let sort = if pane == Pane::Peers { ui.orders().peers } else { Sort::default() };
-    let status_title = match (is_detailed, sort.is_ascending(PeerColumn::Status)) {
-        (true, Some(false)) => "status▼",
-        (true, _) => "status",
-        (false, Some(false)) => "▼",
-        (false, _) => "",
-    };
+    let status_title = status_title(is_detailed, sort.is_ascending(PeerColumn::Status));
+    let distance_width = demo.ids.map_or(0, |ids| usize::from(ids.bits()) + " = 255".len());
 
     Columns::<PeerRow>::new()
         .with(Column::text("status").title(status_title).width(status_width), |row, _| {
@@ -274,10 +270,16 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         .with(Column::text("ID").width(TAIL).up_to(TAIL + 1).only_if(is_demo && is_detailed), |row, _| {
             quiet(short_id(&row.id))
         })
-        .with(Column::text("hash").width(9).up_to(max_hash_width).only_if(is_demo), |row, width| {
-            let bit_count = to_u16((width + 1) / 5 * 4);
-            Line::from(bits::with_shared_prefix(theme, &state.peers.position(&row.id), row.cpl, bit_count))
+        .with(Column::text("distance").width(distance_width).only_if(demo.ids.is_some()), |row, _| {
+            demo.ids.map(|ids| bits::format_distance(ids, &state.peers.position(&row.id), &state.position))
         })
+        .with(
+            Column::text("hash").width(9).up_to(max_hash_width).only_if(is_demo && demo.ids.is_none()),
+            |row, width| {
+                let bit_count = to_u16((width + 1) / 5 * 4);
+                Line::from(bits::with_shared_prefix(theme, &state.peers.position(&row.id), row.cpl, bit_count))
+            },
+        )
         .with(Column::text("found by").width(9).up_to(10).only_if(!is_demo || is_detailed), |row, _| {
             row.peer.map(|peer| found_by(scene, peer))
         })
@@ -321,6 +323,15 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         })
         .hide_first(if is_demo { HIDDEN_FIRST_IN_DEMO } else { HIDDEN_FIRST })
         .draw(canvas, area, scene, pane, rows);
+}
+
+fn status_title(is_detailed: bool, is_ascending: Option<bool>) -> &'static str {
+    match (is_detailed, is_ascending) {
+        (true, Some(false)) => "status▼",
+        (true, _) => "status",
+        (false, Some(false)) => "▼",
+        (false, _) => "",
+    }
 }
 
 /// Returns whether one of the newest running queries is waiting for a response from a peer.

@@ -5,7 +5,7 @@ use std::ops::Range;
 use ratatui::text::Span;
 
 use crate::view::Theme;
-use kadscope_engine::dht::{KEY_BITS, Position};
+use kadscope_engine::dht::{IdSpace, KEY_BITS, Position};
 
 /// Formats the first `count` bits of a hash in groups of four.
 pub(crate) fn format_bits(hash: &[u8; 32], count: u16) -> String {
@@ -32,9 +32,36 @@ pub(crate) fn with_shared_prefix(theme: &Theme, position: &Position, shared: u16
     vec![Span::raw(bright), Span::styled(rest, theme.quiet)]
 }
 
+/// Formats the start of a position as [`format_bits`] does, with an ellipsis unless that is the whole ID.
+pub(crate) fn format_start(position: &Position, count: u16, id_bits: u16) -> String {
+    match IdSpace::new(id_bits) {
+        Some(ids) if count >= id_bits => ids.format(ids.id_of(position)),
+        _ => format_bits(position.bytes(), count.min(id_bits)) + if count < id_bits { "…" } else { "" },
+    }
+}
+
+/// Formats the distance between two short IDs in binary and in decimal, as in `0010 = 2`.
+pub(crate) fn format_distance(ids: IdSpace, one: &Position, other: &Position) -> String {
+    let distance = ids.distance(one, other);
+    format!("{} = {distance}", ids.format(distance))
+}
+
+/// Formats the distances that a bucket covers, as in `8–15`.
+pub(crate) fn format_bucket_distances(ids: IdSpace, cpl: u16) -> String {
+    match ids.bucket_distances(cpl).into_inner() {
+        (first, last) if first == last => first.to_string(),
+        (first, last) => format!("{first}–{last}"),
+    }
+}
+
 /// Returns the prefix of all positions that share exactly `cpl` bits with `center`: those bits, and one that differs.
-pub(crate) fn subtree_prefix(theme: &Theme, center: &Position, cpl: u16) -> Vec<Span<'static>> {
-    with_shared_prefix(theme, &center.flipped(cpl), cpl, cpl + 1)
+/// In short `ids`, an `x` stands for each further bit.
+pub(crate) fn subtree_prefix(theme: &Theme, center: &Position, cpl: u16, ids: Option<IdSpace>) -> Vec<Span<'static>> {
+    let position = center.flipped(cpl);
+    let Some(ids) = ids else { return with_shared_prefix(theme, &position, cpl, cpl + 1) };
+    let shared = usize::from(cpl);
+    let rest = format_range(&position, shared..shared + 1) + &"x".repeat(ids.bits().saturating_sub(cpl + 1).into());
+    vec![Span::raw(format_range(&position, 0..shared)), Span::styled(rest, theme.quiet)]
 }
 
 /// Formats some bits of a position without grouping them.

@@ -144,7 +144,8 @@ pub(crate) fn in_sentence(scene: &Scene, peers: &[PeerId]) -> String {
 
 /// Returns the width of the longest name of a demo node, or of the title "peer".
 pub(crate) fn demo_name_width(scene: &Scene) -> usize {
-    format!("n{}", scene.demo.nodes.len().saturating_sub(1)).len().max("peer".len())
+    let last = scene.demo.nodes.indices().next_back();
+    last.map_or(0, |index| scene.demo.node_name(index).len()).max("peer".len())
 }
 
 /// Returns the short name of a peer, or "you" for this node.

@@ -3,10 +3,10 @@
 use super::{canvas::Canvas, names, text};
 use crate::view::Scene;
 use kadscope_engine::{
-    dht::{Kind, PeerId, SignedValue, describe_record_value},
+    dht::{KEY_BITS, Kind, PeerId, SignedValue, describe_record_value},
     event::verdict::OutcomeCode,
     format::{format_peer_count, pluralize},
-    state::Query,
+    state::{Lookup, Query},
 };
 use ratatui::text::Span;
 use std::time::Duration;
@@ -63,9 +63,13 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
         let action = if query.kind.is_provide() { "announced to" } else { "stored on" };
         parts.push(format!("{action} {} of {}", query.stored_at.len(), query.store_requests));
     } else if counts.requests > 0 {
+        let refresh = query.lookup().filter(|_| query.kind == Kind::Bootstrap);
+        parts.extend(refresh.map(|lookup| bootstrap_phase(scene, lookup)));
         parts.push(format!("{} responded", counts.responses));
-        if counts.pending > 0 {
-            parts.push(format!("{} waiting", counts.pending));
+        // The earlier lookups of a bootstrap have ended, and nothing waits for their last responses.
+        let waiting = refresh.map_or(counts.pending as usize, |lookup| lookup.pending_count(scene.now));
+        if waiting > 0 {
+            parts.push(format!("{waiting} waiting"));
         }
     }
     if query.failed_stores > 0 {
@@ -84,6 +88,14 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
         }
     }
     text::escape(&parts.join(", ")).into_owned()
+}
+
+/// Names a lookup of a bootstrap. libp2p-kad draws the key of a refresh at random, so it can miss the intended bucket.
+pub(crate) fn bootstrap_phase(scene: &Scene, lookup: &Lookup) -> String {
+    match lookup.target.common_prefix(&scene.state.position) {
+        KEY_BITS => "own ID".to_owned(),
+        cpl => format!("bucket #{cpl}"),
+    }
 }
 
 fn short_result(scene: &Scene, query: &Query) -> String {

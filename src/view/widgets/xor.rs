@@ -10,9 +10,9 @@
 use ratatui::text::{Line, Span};
 
 use super::{bits, text};
-use crate::view::Theme;
+use crate::view::{Scene, Theme};
 use kadscope_engine::{
-    dht::{KEY_BITS, Position},
+    dht::{IdSpace, KEY_BITS, Position},
     format::pluralize,
 };
 
@@ -34,18 +34,57 @@ fn operand_bits(theme: &Theme, position: &Position, shared: u16, shown: u16) -> 
 }
 
 /// Returns both hashes, their XOR, and a last line that points to the first differing bit and ends with `conclusion`.
-pub(crate) fn lines(theme: &Theme, operands: [Operand; 2], conclusion: &str, width: usize) -> Vec<Line<'static>> {
+pub(crate) fn lines(scene: &Scene, operands: [Operand; 2], conclusion: &str, width: usize) -> Vec<Line<'static>> {
+    match scene.state.short_ids() {
+        Some(ids) => equation_lines(scene.theme, ids, operands, conclusion, width),
+        None => column_lines(scene.theme, scene.state.id_bits, operands, conclusion, width),
+    }
+}
+
+/// Works out the distance between two short IDs, as in `1010 ⊕ 1000 = 0010 = 2`.
+pub(crate) fn equation(theme: &Theme, ids: IdSpace, one: &Position, other: &Position) -> Line<'static> {
+    let shared = usize::from(one.common_prefix(other).min(ids.bits()));
+    let mut line = Line::default();
+    for (position, operator) in [(one, " ⊕ "), (other, " = ")] {
+        let mut prefix = ids.format(ids.id_of(position));
+        let rest = prefix.split_off(shared);
+        line.extend([Span::styled(prefix, theme.strong_accent), Span::raw(rest), Span::styled(operator, theme.quiet)]);
+    }
+    line.push_span(Span::styled(bits::format_distance(ids, one, other), theme.strong));
+    line
+}
+
+fn equation_lines(
+    theme: &Theme,
+    ids: IdSpace,
+    [first, second]: [Operand; 2],
+    conclusion: &str,
+    width: usize,
+) -> Vec<Line<'static>> {
+    let shared = first.position.common_prefix(&second.position).min(ids.bits());
+    let mut lines = vec![equation(theme, ids, &second.position, &first.position)];
+    lines.extend(text::wrap_escaped(&format!("{}, {conclusion}", pluralize(shared.into(), "shared bit")), width));
+    lines
+}
+
+fn column_lines(
+    theme: &Theme,
+    id_bits: u16,
+    operands: [Operand; 2],
+    conclusion: &str,
+    width: usize,
+) -> Vec<Line<'static>> {
     let [first, second] = operands;
     let label_width = text::width(first.name).max(text::width(second.name)).max("XOR".len()) + 2;
     let room = width.saturating_sub(label_width + 1);
-    let shown = u16::try_from(room / 5 * 4).unwrap_or(MAX_BITS).clamp(4, MAX_BITS);
+    let shown = u16::try_from(room / 5 * 4).unwrap_or(MAX_BITS).clamp(4, MAX_BITS).min(id_bits);
     let shared = first.position.common_prefix(&second.position);
 
     let row = |name: &str, digits: Vec<Span<'static>>| {
         let padding = " ".repeat(label_width - text::width(name));
         let mut spans = vec![Span::styled(format!("{name}{padding}"), theme.quiet)];
         spans.extend(digits);
-        spans.push(Span::styled(" …", theme.quiet));
+        spans.extend((shown < id_bits).then(|| Span::styled(" …", theme.quiet)));
         Line::from(spans)
     };
     let mut lines: Vec<Line> = operands
@@ -92,7 +131,7 @@ mod tests {
         for bit in 0..MAX_BITS {
             let operands =
                 [Operand { name: "you", position }, Operand { name: "n1234", position: position.flipped(bit) }];
-            let lines = lines(&Theme::plain(), operands, "so it is close", 100);
+            let lines = column_lines(&Theme::plain(), KEY_BITS, operands, "so it is close", 100);
 
             let xor = lines[2].to_string();
             let pointer = lines[3].to_string();

@@ -15,7 +15,7 @@ fuzz_target!(|bytes: &[u8]| {
     reset_peer_names();
 
     let file = write_temp_file(bytes);
-    match script::load(file.path(), &|name| name.starts_with('n').then(sample_peer)) {
+    match script::load(file.path(), script::Network { find_node: &|name| name.starts_with('n').then(sample_peer), ids: None }) {
         Ok(outline) => {
             let state = State::new(SessionInfo::new(sample_peer()));
             for cue in &outline.cues {

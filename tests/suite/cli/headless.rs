@@ -1,6 +1,7 @@
 //! Tests of `kadscope run` without a terminal: scripts, output, exit codes, signals, and full or closed pipes.
 
 mod durations;
+mod ids;
 mod results;
 mod slow;
 

@@ -6,12 +6,12 @@ use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 use kadscope_engine::{
     command::{
         COMMANDS, ChangeFilter, Command, CompletionSources, DemoCommand, Destination, DialTarget, DirectQuery,
-        Expectation, JumpTarget, KeySelector, Listing, ModeChoice, NameMatch, NodeCommand, NodeSelector, PlainKey,
-        SPEED_EXPONENTS, ScreenFormat, ScriptCommand, ScriptVariable, SessionCommand, command_for_line, complete,
-        parse,
+        Expectation, JumpTarget, KeySelector, Listing, ModeChoice, NameMatch, Newcomers, NodeCommand, NodeSelector,
+        PlainKey, SPEED_EXPONENTS, ScreenFormat, ScriptCommand, ScriptVariable, SessionCommand, command_for_line,
+        complete, parse,
     },
     dht::{Key, Multiaddr},
-    event::{CrawlPlan, NodeIndex, Quorum, RecordKind, verdict::OutcomeCode},
+    event::{CrawlPlan, Quorum, RecordKind, verdict::OutcomeCode},
     testing::peer,
 };
 use proptest::{
@@ -180,10 +180,7 @@ fn key_selectors() -> impl Strategy<Value = KeySelector> {
 
 fn node_selections() -> impl Strategy<Value = NodeSelector> {
     prop_oneof![
-        (0..10_000_usize, 0..100_usize).prop_map(|(first, offset)| NodeSelector::Range {
-            first: NodeIndex(first),
-            last: NodeIndex(first + offset)
-        }),
+        (0..10_000_usize, 0..100_usize).prop_map(|(first, offset)| NodeSelector::Range { first, last: first + offset }),
         (1..10_000_usize).prop_map(NodeSelector::Random),
         Just(NodeSelector::RandomHalf),
         (0..=100_u8).prop_map(NodeSelector::RandomPercent),
@@ -197,7 +194,8 @@ fn demo_commands() -> impl Strategy<Value = DemoCommand> {
     prop_oneof![
         (node_selections().prop_filter("one node", NodeSelector::is_single), any::<bool>())
             .prop_map(|(node, disjoint_paths)| DemoCommand::Be { node, disjoint_paths }),
-        (1..10_000_usize, any::<bool>()).prop_map(|(count, paused)| DemoCommand::Spawn { count, paused }),
+        (1..10_000_usize, any::<bool>())
+            .prop_map(|(count, paused)| DemoCommand::Spawn { nodes: Newcomers::Count(count), paused }),
         (any::<bool>(), selections()).prop_map(|(silent, nodes)| DemoCommand::Kill { silent, nodes }),
         selections().prop_map(|nodes| DemoCommand::Restart { nodes }),
         option::of(1..=6_000_u32).prop_map(|per_minute| DemoCommand::Churn { per_minute }),

@@ -79,7 +79,8 @@ async fn node_selectors_never_pick_sybils() {
     let mut network = start_network(NODE_COUNT).await;
     network.assert_succeeds("sybils coffee", "started n120-n123").await;
 
-    let matches_sybil_filter = |index: NodeIndex| network.demo.borrow().nodes[index].matches_filter(index, "sybil");
+    let matches_sybil_filter =
+        |index: NodeIndex| network.demo.borrow().nodes[index].matches_filter(&index.to_string(), "sybil");
     assert!(matches_sybil_filter(NodeIndex(121)));
     assert!(!matches_sybil_filter(NodeIndex(7)));
 
@@ -161,7 +162,7 @@ async fn sybil_keys_cannot_be_derived_from_seed() {
         network.assert_succeeds("sybils coffee", "started").await;
 
         let config = demo_config(NODE_COUNT, default_node_config());
-        seen.extend(NodeIndex::range(0..200).map(|node_index| config.peer_id(node_index)));
+        seen.extend((0..200).map(|number| config.identity(number).public().to_peer_id()));
         for sybil in sybil_peer_ids(&network) {
             assert!(seen.insert(sybil), "{sybil} is derived from the seed, or appeared in an earlier run");
         }

@@ -85,7 +85,7 @@ fn parse_peer(word: &str) -> PeerId {
 
 /// Returns the hint that the prompt shows for a line.
 fn hint(line: &str) -> Option<String> {
-    interpret(line, &find_no_peer).map(|meaning| meaning.to_string())
+    interpret(line, &find_no_peer, None).map(|meaning| meaning.to_string())
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn cid_becomes_multihash_for_provider_commands() {
 
             for line in [format!("get {word}"), format!("put {word} x"), format!("remove {word}")] {
                 assert_eq!(parse_key(&line), Key::new(word.as_str()), "{line}");
-                assert_eq!(interpret(&line, &find_no_peer), Some(Interpretation::CidAsText), "{line}");
+                assert_eq!(interpret(&line, &find_no_peer, None), Some(Interpretation::CidAsText), "{line}");
             }
         }
     }
@@ -160,13 +160,13 @@ fn hint_warns_that_malformed_name_is_used_as_text() {
     for word in ["/ipfs/foo", "https://example.org/film", "/ip4/1.2.3.4/tcp/4001", "n99"] {
         for command in ["provide", "providers", "closest"] {
             let line = format!("{command} {word}");
-            assert_eq!(interpret(&line, &find_no_peer), Some(Interpretation::ResemblesName), "{line}");
-            assert_eq!(interpret(&format!("{command} \"{word}\""), &find_no_peer), None, "a quoted word is text");
+            assert_eq!(interpret(&line, &find_no_peer, None), Some(Interpretation::ResemblesName), "{line}");
+            assert_eq!(interpret(&format!("{command} \"{word}\""), &find_no_peer, None), None, "a quoted word is text");
         }
     }
 
     for word in ["greeting", "/x/a", "Qm", "n", "bafy", "httpd", "k51"] {
-        assert!(interpret(&format!("provide {word}"), &find_no_peer).is_none(), "{word}");
+        assert!(interpret(&format!("provide {word}"), &find_no_peer, None).is_none(), "{word}");
     }
 }
 

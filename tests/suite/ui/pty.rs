@@ -13,6 +13,7 @@ mod command_results;
 mod completion;
 mod experiments;
 mod files;
+mod ids;
 mod input;
 mod layout;
 mod lectures;

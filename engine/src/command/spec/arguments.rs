@@ -16,10 +16,10 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 use crate::{
     command::{
         ChangeFilter, CommandSpec, Destination, Expectation, Interpretation, JumpTarget, KeySelector, ModeChoice,
-        NameMatch, NodeSelector, ParseError, ScriptCommand, ScriptVariable,
+        NameMatch, Newcomers, NodeSelector, ParseError, ScriptCommand, ScriptVariable,
         words::{QuoteError, Word, Words, option_name},
     },
-    dht::{Key, Multiaddr, PeerId, name, peer_id_from_address},
+    dht::{IdSpace, Key, Multiaddr, PeerId, name, peer_id_from_address},
     event::{NodeIndex, Quorum, verdict::OutcomeCode},
     files,
     format::{escape_unsafe_chars, sanitize_input},
@@ -49,6 +49,8 @@ pub(in crate::command) struct ArgumentReader<'a> {
     pub(in crate::command) words: Words<'a>,
     spec: &'static CommandSpec,
     find_peer: &'a dyn Fn(&str) -> NameMatch,
+    /// The IDs that numbers stand for, if the network has chosen IDs.
+    ids: Option<IdSpace>,
     /// The syntax that errors show, if an option has changed it.
     pub(in crate::command) syntax: Option<&'static str>,
     /// How the key or peer argument was interpreted, if it is more than plain text.
@@ -62,8 +64,9 @@ impl<'a> ArgumentReader<'a> {
         words: Words<'a>,
         spec: &'static CommandSpec,
         find_peer: &'a dyn Fn(&str) -> NameMatch,
+        ids: Option<IdSpace>,
     ) -> Self {
-        Self { line, words, spec, find_peer, syntax: None, interpretation: None }
+        Self { line, words, spec, find_peer, ids, syntax: None, interpretation: None }
     }
 
     /// Parses the rest of the line as the value of a record: text, or hex digits after an unquoted `0x`.
@@ -239,6 +242,21 @@ impl<'a> ArgumentReader<'a> {
         }
     }
 
+    /// Parses the argument of `spawn`. A decimal number is a count, even where it could be an ID.
+    pub(in crate::command) fn newcomers(&mut self) -> Result<Newcomers, ParseError> {
+        if let (Some(ids), Some(word)) = (self.ids, self.words.peek()) {
+            let id = ids.parse_bits(word.raw).or_else(|| parse_node_index(word.raw).map(|index| index.0));
+            if let Some(id) = id.filter(|id| *id < ids.size()) {
+                self.words.next();
+                return Ok(Newcomers::Id(id));
+            }
+            if id.is_some() || word.raw.len() > 1 && word.raw.starts_with('0') {
+                return Err(self.invalid(&word, names::id_advice(ids)));
+            }
+        }
+        Ok(Newcomers::Count(self.optional_count("nodes")?.unwrap_or(1)))
+    }
+
     /// Consumes the next word and returns `true` if it matches `flag`, ignoring case.
     pub(in crate::command) fn eat_flag(&mut self, flag: &str) -> bool {
         let is_match = self.words.peek().is_some_and(|word| matches_flag(&word, flag));
@@ -304,7 +322,7 @@ impl<'a> ArgumentReader<'a> {
         }
 
         let (first, last) = text.split_once(RANGE_SEPARATORS).unwrap_or((text, text));
-        if let (Some(first), Some(last)) = (parse_node_index(first), parse_node_index(last)) {
+        if let (Some(first), Some(last)) = (parse_node_number(first, self.ids), parse_node_number(last, self.ids)) {
             if first > last {
                 return Err(self.invalid(word, "is a reversed range; put the smaller number first"));
             }
@@ -314,7 +332,9 @@ impl<'a> ArgumentReader<'a> {
         match self.resolve_peer(text) {
             NameMatch::One(peer) => Ok(NodeSelector::Peer(peer)),
             NameMatch::Many(count) => Err(self.error(word, ambiguous_suffix_message(text, count))),
-            NameMatch::None | NameMatch::Claimed(_) => Err(self.invalid(word, INVALID_NODE)),
+            NameMatch::None | NameMatch::Claimed(_) => {
+                Err(self.malformed_id(word).unwrap_or_else(|| self.invalid(word, INVALID_NODE)))
+            }
         }
     }
 
@@ -579,4 +599,10 @@ pub fn parse_node_index(name: &str) -> Option<NodeIndex> {
         return None;
     }
     digits.parse().ok().map(NodeIndex)
+}
+
+/// Parses the [number](crate::state::DemoNetwork::node_number) in the name of a demo node. If the network has chosen
+/// `ids`, the name may also be an ID.
+pub fn parse_node_number(name: &str, ids: Option<IdSpace>) -> Option<usize> {
+    parse_node_index(name).map(|index| index.0).or_else(|| ids?.parse(name))
 }

@@ -16,8 +16,8 @@ use super::{
     repair,
 };
 use crate::{
-    dht::{NodeEvent, Position, QueryId, Timestamp, field},
-    event::{Event, LookupDetails},
+    dht::{KEY_BITS, NodeEvent, Position, QueryId, Timestamp, field},
+    event::{Event, LineDetails, LookupDetails},
 };
 
 /// Lines with more fields than this are not repaired, because a repair may decode the line once per field. No event has
@@ -86,8 +86,7 @@ impl From<DecodeError> for StrictError {
 /// A decoded line, and what it says beyond its event.
 pub(in crate::recording) struct Decoded {
     pub(in crate::recording) line: DecodedLine,
-    /// This is set if the line starts a query.
-    pub(in crate::recording) details: Option<LookupDetails>,
+    pub(in crate::recording) details: Option<LineDetails>,
     /// This is set for the first line of a session that makes its positions unreliable.
     pub(in crate::recording) position_error: Option<PositionError>,
 }
@@ -212,7 +211,8 @@ impl Decoder {
 
     fn decode_session(&mut self, head: &Head, line: &str, at: Timestamp) -> Result<Decoded, StrictError> {
         let number = HexNumber::from_field(&head.position)?;
-        let keyspace = Keyspace::new(number, parse_bits(&head.bits)?);
+        let bits = parse_bits(&head.bits)?;
+        let keyspace = Keyspace::new(number, bits);
         let mut position_error = None;
         if let Some(number) = number {
             let placement = keyspace.place_node(number);
@@ -220,9 +220,13 @@ impl Decoder {
             position_error = placement.error;
         }
 
-        let line = head.to_line(at, decode_event(&head.event, line)?);
+        let event = decode_event(&head.event, line)?;
+        // Among hashes, only a demo network makes sure that the first bits tell its nodes apart.
+        let is_demo = matches!(&event, Some(Event::Node(NodeEvent::Session(session))) if session.is_demo());
+        let id_bits = bits.filter(|_| number.is_some() || is_demo).and_then(|bits| bits.try_into().ok());
         *self = Self { keyspace, ..Self::default() };
-        Ok(Decoded { line, details: None, position_error })
+        let details = Some(LineDetails::IdBits(id_bits.unwrap_or(KEY_BITS)));
+        Ok(Decoded { line: head.to_line(at, event), details, position_error })
     }
 
     fn decode_other(self, head: &Head, line: &str, at: Timestamp) -> Result<Decoded, StrictError> {
@@ -239,11 +243,11 @@ impl Decoder {
                 position_error = Some(PositionError::MissingKeyPosition);
             }
 
-            details = Some(LookupDetails {
+            details = Some(LineDetails::Lookup(LookupDetails {
                 query: *query,
                 wanted: head.wanted.as_u64().and_then(|count| usize::try_from(count).ok()).and_then(NonZeroUsize::new),
                 lists_initial_peers: head.known.is_some(),
-            });
+            }));
         }
         Ok(Decoded { line: head.to_line(at, event), details, position_error })
     }

@@ -40,12 +40,12 @@ use crate::{
             columns::sorted_title,
             frame::Legend,
             names::{self, Label},
-            text,
+            query_status, text,
         },
     },
 };
 use kadscope_engine::{
-    dht::{Kind, PeerId, Position, TAIL, truncate_chars},
+    dht::{Kind, PeerId, Position, TAIL, id_space::key_bits, truncate_chars},
     state::{Lookup, Query},
 };
 
@@ -56,6 +56,8 @@ const HOP_MARK: &str = "•";
 const MISSED_NOTES: [&str; 2] = ["(no response named it)", "(missed)"];
 /// In a lower diagram, only the ranks mark the closest peers, which saves up to two lines.
 const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
+/// From this width on, working out the distances of short IDs matters more than the optional columns.
+const MIN_WIDTH_FOR_EQUATIONS: u16 = 66;
 
 /// Whether a demo's diagram says how many nodes share each prefix. Those counts are cumulative, so they would seem to
 /// contradict a map.
@@ -147,7 +149,10 @@ impl<'a> Diagram<'a> {
         let shown = || entries.iter().filter_map(|entry| if let Entry::Peer(row) = entry { Some(row) } else { None });
         let hops = shown().filter_map(PeerRow::hop).max().unwrap_or(1);
         let positions = shown().map(|row| lookup.target.at_distance(&row.distance)).chain([lookup.target]);
-        let hash_groups = hashes::needed_groups(positions.collect());
+        let hash_groups = match state.short_ids() {
+            Some(ids) if !guess.is_some_and(Guess::is_incomplete) => hashes::equation_groups(ids),
+            _ => hashes::needed_groups(positions.collect()),
+        };
         let choices = guess.iter().flat_map(|guess| &guess.choices).map(Position::from_peer);
         let decided_bit = guess.and_then(Guess::decision).map(|decision| decision.bit);
         let wanted_bits = decided_bit.into_iter().chain(hashes::deciding_bits(choices.collect()));
@@ -163,9 +168,16 @@ impl<'a> Diagram<'a> {
             label_width: shown().map(|row| Label::short(scene, &row.id).width()).max().unwrap_or(0),
             result_width: statuses.map(|status| text::width(&status.words)).fold(MIN_RESULT_WIDTH, usize::max),
             hash_groups,
-            essential_hash_groups: if guess.is_some() { hash_groups } else { 0 },
+            essential_hash_groups: if guess.is_some()
+                || state.short_ids().is_some() && size.width >= MIN_WIDTH_FOR_EQUATIONS
+            {
+                hash_groups
+            } else {
+                0
+            },
             has_counts: counts == NodeCounts::Shown
                 && demo.exists()
+                && demo.ids.is_none()
                 && !scene.hides.lookup_node_counts
                 && !scene.hides.peer_counts
                 && guess.is_none(),
@@ -184,7 +196,7 @@ impl<'a> Diagram<'a> {
             query,
             lookup,
             guess,
-            hashes: Hashes::new(layout.hash.len() / GROUP_WIDTH, wanted_bits),
+            hashes: Hashes::new(layout.hash.len() / GROUP_WIDTH, wanted_bits, state.id_bits),
             path: Path::new(&entries, &rows.path),
             bars: Bars::new(scene, query, lookup),
             rows,
@@ -233,8 +245,10 @@ impl<'a> Diagram<'a> {
         if self.entries.iter().any(|entry| matches!(entry, Entry::Peer(row) if row.rank.is_some())) {
             pen.right(&layout.rank, if layout.rank.len() > "rank".len() { "rank" } else { "#" }, style);
         }
+        let has_short_ids = self.scene.state.short_ids().is_some();
         let hash_titles = match sort.is_ascending(LookupColumn::Distance) {
-            _ if self.guess.is_some_and(Guess::is_incomplete) => ["hash"; 2],
+            _ if self.guess.is_some_and(Guess::is_incomplete) => [if has_short_ids { "ID" } else { "hash" }; 2],
+            _ if has_short_ids => ["ID ⊕ key", "ID  dist."],
             Some(false) => ["hash ↓ closer", "hash ↓"],
             Some(true) => ["hash ↑ closer", "hash ↑"],
             None => ["hash"; 2],
@@ -335,7 +349,16 @@ impl<'a> Diagram<'a> {
             _ if bit < shared => theme.strong,
             _ => theme.quiet,
         };
-        pen.print(self.layout.hash.start, &self.hashes.spans(theme.quiet, position, style_of));
+        let mut spans = self.hashes.spans(theme.quiet, position, style_of);
+        // Working out the distances is what a guess is about.
+        if let Some(ids) = self.scene.state.short_ids()
+            && !is_key
+            && !self.guess.is_some_and(Guess::is_incomplete)
+        {
+            let groups = self.layout.hash.len() / GROUP_WIDTH;
+            spans.push(Span::raw(hashes::format_distance(ids, position, &self.lookup.target, groups)));
+        }
+        pen.print(self.layout.hash.start, &spans);
     }
 
     /// Draws the middle of a peer's row: its name in its hop, its referrer, and its bar.
@@ -410,14 +433,20 @@ impl<'a> Diagram<'a> {
     fn draw_key(&self, pen: &mut Pen) {
         let Self { layout, scene, query, .. } = self;
         let name = match query.kind {
-            Kind::Bootstrap if query.lookups.len() > 1 => format!("random key {}", query.lookups.len() - 1),
+            Kind::Bootstrap if query.lookups.len() > 1 => {
+                format!("a key in {}", query_status::bootstrap_phase(scene, self.lookup))
+            }
             Kind::Bootstrap => "this node's ID".to_owned(),
             _ if query.target_peer.is_some() => names::render(scene, &query.format_target()),
             _ => format!("“{}”", truncate_chars(&scene.state.key_label(&query.key), MAX_KEY_CHARS)),
         };
         let badge = " ◆ key ";
         let room = usize::from(pen.line.width).saturating_sub(layout.middle_start() + text::width(badge) + 1);
-        let description = if text::width(&name) + "hash of ".len() <= room { format!("hash of {name}") } else { name };
+        let description = match scene.state.short_ids() {
+            Some(ids) if key_bits(&query.key).is_some() => format!("= {}", ids.id_of(&self.lookup.target)),
+            _ if text::width(&name) + "hash of ".len() <= room => format!("hash of {name}"),
+            _ => name,
+        };
         let spans = [
             Span::styled(badge, scene.theme.badge.patch(scene.theme.mark)),
             Span::styled(format!(" {}", text::escape_key(&description, room)), scene.theme.mark),

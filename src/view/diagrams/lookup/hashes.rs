@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, iter};
 
 use ratatui::{style::Style, text::Span};
 
-use kadscope_engine::dht::Position;
+use kadscope_engine::dht::{IdSpace, Position};
 
 const GROUP_BITS: u16 = 4;
 /// The columns of one group, with the blank that follows it.
@@ -28,21 +28,43 @@ pub(super) fn needed_groups(positions: Vec<Position>) -> usize {
     usize::from(last_bit / GROUP_BITS + 1).clamp(MIN_GROUPS, MAX_GROUPS)
 }
 
+/// Returns how many groups a short ID takes together with its [`format_distance`].
+pub(super) fn equation_groups(ids: IdSpace) -> usize {
+    let widest = format!("{0} ⊕ {0} = {0} = {1} ", ids.format(0), ids.size() - 1);
+    widest.chars().count().div_ceil(GROUP_WIDTH)
+}
+
+/// Returns what follows a short ID to work out its distance from the key, in the most detail that fits into `groups`.
+pub(super) fn format_distance(ids: IdSpace, position: &Position, key: &Position, groups: usize) -> String {
+    let distance = ids.distance(position, key);
+    let digits = (ids.size() - 1).to_string().len();
+    let room = (groups * GROUP_WIDTH).saturating_sub(usize::from(ids.bits()) + 1);
+    let (key, xor) = (ids.format(ids.id_of(key)), ids.format(distance));
+    let wordings = [
+        format!(" ⊕ {key} = {xor} = {distance:>digits$}"),
+        format!(" ⊕ {key} = {distance:>digits$}"),
+        format!("  {distance:>digits$}"),
+    ];
+    wordings.into_iter().find(|text| text.chars().count() <= room).unwrap_or_default()
+}
+
 /// The groups of bits that every row shows.
 #[derive(Clone, Debug)]
 pub(super) struct Hashes {
     groups: BTreeSet<u16>,
+    id_bits: u16,
 }
 
 impl Hashes {
     /// Chooses `count` groups: the first one, then those with the `wanted` bits, and then the leading ones.
-    pub(super) fn new(count: usize, wanted: impl IntoIterator<Item = u16>) -> Self {
+    pub(super) fn new(count: usize, wanted: impl IntoIterator<Item = u16>, id_bits: u16) -> Self {
         let mut preferred = iter::once(0).chain(wanted.into_iter().map(|bit| bit / GROUP_BITS)).chain(1..);
         let mut groups = BTreeSet::new();
         while groups.len() < count {
             groups.extend(preferred.next());
         }
-        Self { groups }
+        groups.retain(|group| group * GROUP_BITS < id_bits);
+        Self { groups, id_bits }
     }
 
     /// Returns the bits of a position, each in the style that `style_of` returns for its index.
@@ -56,11 +78,12 @@ impl Hashes {
         for &group in &self.groups {
             match group {
                 0 => {}
+                _ if IdSpace::new(self.id_bits).is_some() => {}
                 _ if self.groups.contains(&(group - 1)) => spans.push(Span::raw(" ")),
                 _ => spans.push(Span::styled("…", gap_style)),
             }
             let first = group * GROUP_BITS;
-            for bit in first..first + GROUP_BITS {
+            for bit in first..(first + GROUP_BITS).min(self.id_bits) {
                 let is_set = position.bytes()[usize::from(bit / 8)] & (0x80 >> (bit % 8)) != 0;
                 spans.push(Span::styled(if is_set { "1" } else { "0" }, style_of(bit)));
             }
@@ -72,7 +95,7 @@ impl Hashes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use kadscope_engine::dht::Key;
+    use kadscope_engine::dht::{KEY_BITS, Key};
 
     #[test]
     fn shown_bits_line_up_and_order_the_choices_of_a_guess() {
@@ -84,7 +107,7 @@ mod tests {
             choices.sort_by_key(|choice| choice.distance(&key));
             let bits = deciding_bits(choices.clone());
             let groups: BTreeSet<u16> = bits.iter().map(|bit| bit / GROUP_BITS).chain([0]).collect();
-            let hashes = Hashes::new(groups.len(), bits);
+            let hashes = Hashes::new(groups.len(), bits, KEY_BITS);
 
             let read = |position: &Position| -> String {
                 hashes.spans(Style::new(), position, |_| Style::new()).into_iter().map(|span| span.content).collect()

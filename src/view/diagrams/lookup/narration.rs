@@ -434,8 +434,8 @@ fn explain_running(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         let candidates = lookup.peers.values().filter(|peer| peer.stage != PeerStage::Failed).take(num_results);
         let responded = candidates.filter(|peer| peer.stage == PeerStage::Responded).count();
         return format!(
-            "No closer peers are turning up, so the lookup now queries up to {} peers at once; {responded} of the \
-             closest have responded.",
+            "The {} closest peers no longer change, so the lookup now queries that many at once; {responded} of them \
+             have responded.",
             format_result_count(scene, lookup)
         );
     }
@@ -526,8 +526,8 @@ fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Stri
     let queried = names::in_sentence(scene, next);
     if next.len() > lookup.alpha {
         format!(
-            "No live peer closer than {best} has turned up. libp2p now keeps up to {width} requests running \
-             instead of {} (α), also to farther peers. Next, you query {queried}.",
+            "The last {0} (α) responses added no peer to the {wanted} closest. libp2p now keeps up to {width} requests \
+             running instead of {0}, also to farther peers. Next, you query {queried}.",
             lookup.alpha
         )
     } else {

@@ -265,15 +265,29 @@ impl<'a> Copies<'a> {
             " reachable"
         } else if closer_faults.iter().any(|fault| matches!(fault, Mark::Stopped | Mark::Silent)) {
             " running"
+        } else if self.is_this_node_skipped() {
+            " other"
         } else {
             ""
         }
     }
 
+    /// Returns whether this node would be one of the closest, if it did not leave itself out as the sender.
+    fn is_this_node_skipped(&self) -> bool {
+        let state = self.scene.state;
+        let is_farther = |peer: &PeerId| {
+            state.peers.position(peer).distance(&self.target.position) > state.position.distance(&self.target.position)
+        };
+        !self.closest.contains(&state.session.peer) && self.closest.last().is_some_and(is_farther)
+    }
+
     pub(super) fn bracket(&self, closer_faults: &[Mark]) -> Bracket {
         let total = self.closest.len();
         let held = self.count_closest(|peer| self.has_copy(peer));
-        let subject = format!("{total} closest{}", self.qualifier(closer_faults));
+        let subject = match self.qualifier(closer_faults) {
+            " other" => format!("{total} closest besides you"),
+            qualifier => format!("{total} closest{qualifier}"),
+        };
         let unchecked = self.count_closest(|peer| !self.is_checked(peer));
         if held == 0 && (!self.is_expected() || unchecked > 0) {
             return Bracket { subject, outcome: None, is_warning: false };

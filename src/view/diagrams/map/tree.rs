@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::mark::Mark;
 use crate::{ui::ClickTarget, view::widgets::names::Label};
-use kadscope_engine::dht::{Distance, KEY_BITS, Position};
+use kadscope_engine::dht::{Distance, IdSpace, KEY_BITS, Position};
 
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
@@ -93,6 +93,10 @@ impl Tree {
             hides_counts: false,
             hides_names: false,
         }
+    }
+
+    pub(super) fn short_ids(&self) -> Option<IdSpace> {
+        IdSpace::new(self.id_bits)
     }
 
     pub(super) fn is_around_key(&self) -> bool {

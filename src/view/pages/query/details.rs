@@ -47,7 +47,7 @@ pub(crate) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -
         write_truth(&mut page, scene, query, &score);
     }
     write_failures(&mut page, scene, lookup);
-    write_earlier_lookups(&mut page, query);
+    write_earlier_lookups(&mut page, scene, query);
     if lookup.dropped > 0 {
         page.field("not listed", &format!("{} that the lookup did not query", format_peer_count(lookup.dropped)));
     }
@@ -145,7 +145,8 @@ fn format_stalls(lookup: &Lookup) -> Option<String> {
     let responses = pluralize(lookup.alpha, "response");
     let limit = lookup.num_results.max(lookup.alpha);
     Some(format!(
-        "after {first}{later}: {responses} in a row had no closer peers, so up to {limit} requests ran at once"
+        "after {first}{later}: {responses} in a row added no peer to the {} closest, so up to {limit} requests ran at once",
+        lookup.num_results
     ))
 }
 
@@ -262,9 +263,9 @@ fn format_whereabouts(scene: &Scene, queried: &LookupPeer) -> Option<String> {
 }
 
 /// Summarizes the lookups before the one that is shown. Only a bootstrap has any.
-fn write_earlier_lookups(page: &mut PageWriter, query: &Query) {
+fn write_earlier_lookups(page: &mut PageWriter, scene: &Scene, query: &Query) {
     let Some((_, earlier)) = query.lookups.split_last() else { return };
-    for (index, lookup) in earlier.iter().enumerate() {
+    for lookup in earlier {
         let queried = lookup.peers.values().filter(|peer| peer.requested_at.is_some()).count();
         let known = lookup.peers.len() + lookup.dropped;
         let hops = pluralize(lookup.rounds().into(), "hop");
@@ -275,6 +276,6 @@ fn write_earlier_lookups(page: &mut PageWriter, query: &Query) {
             "queried {queried} of {known} peers, {hops}{}; the closest shares {shared}",
             duration.unwrap_or_default()
         );
-        page.field(&format!("lookup {}", index + 1), &summary);
+        page.field(&query_status::bootstrap_phase(scene, lookup), &summary);
     }
 }

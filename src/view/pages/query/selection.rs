@@ -34,7 +34,7 @@ pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, id: &PeerId, 
     let conclusion = format!("{} known", pluralize(closer_count, "closer peer"));
 
     let mut lines = text::wrap_escaped(&facts(scene, query, lookup, peer).join(" · "), width);
-    lines.extend(xor::lines(scene.theme, operands, &conclusion, width));
+    lines.extend(xor::lines(scene, operands, &conclusion, width));
     for line in &mut lines {
         line.spans.insert(0, Span::styled(INDENT, scene.theme.accent));
     }

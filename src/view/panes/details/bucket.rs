@@ -217,9 +217,13 @@ fn describe_group(scene: &Scene, group: &ChangeGroup) -> (Span<'static>, String)
 
 fn write_range(page: &mut PageWriter, scene: &Scene, cpl: u16) {
     let Scene { state, demo, theme, .. } = *scene;
-    let mut prefix = Line::from(bits::subtree_prefix(theme, &state.position, cpl));
+    let mut prefix = Line::from(bits::subtree_prefix(theme, &state.position, cpl, None));
     prefix.push_span(Span::styled(format!("…  libp2p-kad's index {}", kad_index(cpl)), theme.quiet));
     page.field_line("prefix", prefix);
+    if let Some(ids) = state.short_ids() {
+        let number = ids.bits().saturating_sub(cpl + 1);
+        page.field("distances", &format!("{}; the paper's bucket {number}", bits::format_bucket_distances(ids, cpl)));
+    }
 
     if demo.exists() {
         let running =

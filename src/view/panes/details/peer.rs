@@ -45,7 +45,7 @@ pub(super) fn detail(scene: &Scene, peer: &Peer, width: u16) -> Detail {
     let name = names::id(scene, &peer.id);
     let operands =
         [Operand { name: "you", position: scene.state.position }, Operand { name: &name, position: peer.position }];
-    page.lines.extend(xor::lines(scene.theme, operands, &format!("so bucket #{}", peer.cpl), page.width));
+    page.lines.extend(xor::lines(scene, operands, &format!("so bucket #{}", peer.cpl), page.width));
 
     page.heading("Connection");
     write_connection(&mut page, scene, peer);

@@ -110,7 +110,7 @@ fn answer(scene: &Scene, query: &Query, candidates: usize) -> Answer {
 fn columns<'a>(scene: &'a Scene<'a>) -> Columns<'a, HopRow> {
     let theme = scene.theme;
     let total_bits = count_to_f64(scene.demo.count(LifecycleState::Running)).log2().max(1.0);
-    let bit_count = (to_u16(text::bar_columns(total_bits)) + EXTRA_BITS).next_multiple_of(4);
+    let bit_count = (to_u16(text::bar_columns(total_bits)) + EXTRA_BITS).next_multiple_of(4).min(scene.state.id_bits);
 
     Columns::<HopRow>::new()
         .with(Column::text("hop").title("").width(6), move |row, _| {

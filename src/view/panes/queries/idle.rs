@@ -16,7 +16,7 @@ use crate::{
         diagrams::map::{self, KeyMap},
         panes::details::bucket,
         widgets::{
-            canvas::{Canvas, padded, split_top},
+            canvas::{Canvas, padded, split_top, to_u16},
             detail::Detail,
             frame::{self, Legend},
             line, names, text,
@@ -25,9 +25,11 @@ use crate::{
     },
 };
 use kadscope_engine::{
+    dht::IdSpace,
     dht::{Key, Mode},
     event::RecordKind,
     format::pluralize,
+    state::demo::DistanceOrder,
     state::demo::LifecycleState,
 };
 
@@ -75,6 +77,9 @@ fn hint(scene: &Scene) -> String {
         "No new queries since kadscope attached."
     } else if state.session.program.is_some() {
         "No queries since kadscope attached."
+    } else if let Some(ids) = scene.demo.ids {
+        let key = ids.format(ids.size() / 2);
+        return format!("Type `put {key} hello`, then `get {key}`.");
     } else if is_full_mesh(scene) {
         "All nodes here know each other. For longer lookups, try `kadscope demo 1000` or --k 4."
     } else if state.session.mode == Mode::Client {
@@ -190,9 +195,44 @@ fn draw_detail(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Detail) -
     legend
 }
 
+/// Works out the distance to every other node, closest first, in as many columns as it takes.
+fn draw_distance_table(canvas: &mut Canvas, area: Rect, scene: &Scene, ids: IdSpace) {
+    const GAP: usize = 3;
+
+    let Scene { state, demo, theme, .. } = *scene;
+    let area = padded(area);
+    let others = demo.by_distance(state.position, DistanceOrder::ClosestFirst, None).skip(1);
+    let mut rows: Vec<Line> = others
+        .map(|index| {
+            let mut row = xor::equation(theme, ids, &demo.nodes[index].position, &state.position);
+            row.spans.insert(0, Span::styled(format!("{:>4}  ", format!("n{}", demo.node_number(index))), theme.quiet));
+            row
+        })
+        .collect();
+
+    let column_width = rows.iter().map(Line::width).max().unwrap_or(0) + GAP;
+    let height = usize::from(area.height.saturating_sub(1)).max(1);
+    let capacity = height * ((usize::from(area.width) + GAP) / column_width).max(1);
+    if rows.len() > capacity {
+        let hidden = rows.split_off(capacity - 1).len();
+        rows.push(Line::styled(format!("… {hidden} more"), theme.quiet));
+    }
+
+    let title = format!("Each node ⊕ you (n{}), closest first", ids.id_of(&state.position));
+    canvas.print(area, area.x, area.y, &[Span::styled(title, theme.strong)]);
+    let height = rows.len().div_ceil(rows.len().div_ceil(height).max(1));
+    for (index, row) in rows.iter().enumerate() {
+        let x = area.x + to_u16(index / height * column_width);
+        canvas.print(area, x, area.y + 1 + to_u16(index % height), &row.spans);
+    }
+}
+
 /// Works out the distance to the closest peer in the routing table, and to some in other buckets.
 fn draw_xor_examples(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, theme, .. } = *scene;
+    if let Some(ids) = scene.demo.ids {
+        return draw_distance_table(canvas, area, scene, ids);
+    }
     let buckets: Vec<_> = state.buckets.iter().collect();
     let mut examples = vec![buckets.len().saturating_sub(1), buckets.len() / 2, 0];
     examples.dedup();
@@ -205,7 +245,7 @@ fn draw_xor_examples(canvas: &mut Canvas, area: Rect, scene: &Scene) {
             Operand { name: "you", position: state.position },
             Operand { name: &name, position: state.peers.position(&entry.peer) },
         ];
-        let example = xor::lines(theme, operands, &format!("so bucket #{}", bucket.cpl), padded(area).width.into());
+        let example = xor::lines(scene, operands, &format!("so bucket #{}", bucket.cpl), padded(area).width.into());
         if !lines.is_empty() && lines.len() + 1 + example.len() > area.height.into() {
             break;
         }

@@ -75,7 +75,7 @@ pub(super) fn detail(scene: &Scene, record: &RecordEntry, width: u16) -> Detail 
             format!("{kind} {}", text::escape_key(&scene.state.key_label(key), page.width / 2)),
             theme.strong_accent,
         ),
-        part(1, format!("hash {}…", bits::format_bits(key.position().bytes(), 12)), theme.quiet),
+        part(1, format!("hash {}", bits::format_start(&key.position(), 12, scene.state.id_bits)), theme.quiet),
     ];
     Detail { title, lines: page.lines, legend }
 }
@@ -157,7 +157,7 @@ fn write_distance(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
         [Operand { name: "key", position: key.position() }, Operand { name: "you", position: scene.state.position }];
     let rank = format!("rank {} known", Neighbors::new(scene.state).format_rank(key));
     page.heading("Distance");
-    page.lines.extend(xor::lines(scene.theme, operands, &rank, page.width));
+    page.lines.extend(xor::lines(scene, operands, &rank, page.width));
 }
 
 fn write_facts(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {

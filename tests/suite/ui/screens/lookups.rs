@@ -199,7 +199,7 @@ fn paused_lookup_shows_next_peers_and_reason_at_every_size() {
     let world = paused().at_prompt();
     for (width, height) in [(80, 20), (80, 24), (100, 30), (120, 40), (160, 48)] {
         let screen = world.screen(width, height);
-        for text in ["query next", "▸", "No live peer closer than"] {
+        for text in ["query next", "▸", "responses added no peer to the"] {
             assert_shows(&screen, text);
         }
     }

@@ -317,7 +317,7 @@ fn click_on_keyspace_figure_opens_no_page() {
 
 #[test]
 fn paused_lesson_shows_the_normal_screen() {
-    let script = Some(Script::lesson("# Look.\nquiz holders How many?"));
+    let script = Some(Script::lesson("# Look.\nquiz holders How many?", None));
     let lesson = lookups::scored().with_options(UiOptions { script, ..UiOptions::default() });
     let playing = lesson.screen(200, 40);
     let paused = lesson.after(Action::Paste("closest tea".to_owned())).after(Action::Submit).screen(200, 40);

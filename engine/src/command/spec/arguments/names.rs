@@ -5,14 +5,15 @@
 
 use libp2p::multiaddr::Protocol;
 
-use super::{ArgumentReader, MIN_PEER_SUFFIX_LEN, invalid_address_message, parse_node_index};
+use super::{ArgumentReader, MIN_PEER_SUFFIX_LEN, invalid_address_message, parse_node_index, parse_node_number};
 use crate::{
     command::{
         DialTarget, Interpretation, NameMatch, ParseError,
         words::{Word, WordForm, Words},
     },
     dht::{
-        Key, PeerId,
+        IdSpace, Key, PeerId,
+        id_space::is_number,
         name::{self, Name},
         peer_id_from_address,
     },
@@ -49,7 +50,7 @@ impl ArgumentReader<'_> {
     /// Parses the target of a lookup, which is a peer or any kind of key.
     pub(in crate::command) fn key_or_peer(&mut self) -> Result<Key, ParseError> {
         let word = self.next_word("key or peer")?;
-        if !word.is_bare() || word.raw.starts_with("0x") {
+        if !word.is_bare() || word.raw.starts_with("0x") || self.ids.is_some() && is_number(word.raw) {
             return self.literal_key(&word);
         }
         if let Some(name) = parse_name(&word) {
@@ -94,8 +95,10 @@ impl ArgumentReader<'_> {
             self.invalid(word, "has no peer ID; append /p2p/ID")
         } else if is_cut_off_id(text) {
             self.invalid(word, "is an incomplete or mistyped peer ID; type all of it, or just its end")
-        } else if parse_node_index(text).is_some() {
+        } else if parse_node_number(text, self.ids).is_some() {
             self.error(word, format!("node {} does not exist in this session", sanitize_input(text)))
+        } else if let Some(error) = self.malformed_id(word) {
+            error
         } else if text.chars().count() < MIN_PEER_SUFFIX_LEN {
             self.invalid(
                 word,
@@ -125,7 +128,9 @@ impl ArgumentReader<'_> {
             }
             NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(text, count))),
             NameMatch::Claimed(peers) => Err(self.claimed_name(&word, &peers)),
-            NameMatch::None if is_cut_off_id(text) => Err(self.unknown_peer(&word)),
+            NameMatch::None if is_cut_off_id(text) || self.ids.is_some() && is_number(text) => {
+                Err(self.unknown_peer(&word))
+            }
             NameMatch::None => Err(self.error(&word, invalid_address_message(text, "is neither a known peer nor"))),
         }
     }
@@ -192,6 +197,9 @@ impl ArgumentReader<'_> {
             (WordForm::Bare, Some("")) => Err(self.error(word, "the key is empty; expected hex digits after 0x")),
             (WordForm::Bare, Some(digits)) => self.decode_hex(word, digits).map(Key::new),
             (WordForm::Bare, None) => {
+                if let Some(ids) = self.ids.filter(|_| is_number(word.raw)) {
+                    return self.id_key(word, ids);
+                }
                 if name::resembles_name(&word.text) || parse_node_index(&word.text).is_some() {
                     self.interpretation.get_or_insert(Interpretation::ResemblesName);
                 }
@@ -199,6 +207,20 @@ impl ArgumentReader<'_> {
             }
             (WordForm::Quoted, _) => Ok(Key::new(word.text.as_str())),
         }
+    }
+
+    fn id_key(&mut self, word: &Word<'_>, ids: IdSpace) -> Result<Key, ParseError> {
+        let Some(id) = ids.parse(word.raw) else {
+            return Err(self.invalid(word, format!("{}, or quote it to use it as text", id_advice(ids))));
+        };
+        self.interpretation = Some(Interpretation::Id(ids, id));
+        Ok(ids.key(id))
+    }
+
+    /// Returns the error for a number that should have been one of the network's IDs.
+    pub(super) fn malformed_id(&self, word: &Word<'_>) -> Option<ParseError> {
+        let ids = self.ids.filter(|_| is_number(word.unquoted()))?;
+        Some(self.invalid(word, id_advice(ids)))
     }
 
     /// Resolves a peer from any encoding of its ID, an address that ends in its ID, a node name, or a suffix of its ID.
@@ -221,6 +243,10 @@ fn may_be_name(word: &Word<'_>) -> bool {
 /// Parses an unquoted word as a CID, a peer ID or the name of a record.
 fn parse_name(word: &Word<'_>) -> Option<Name> {
     if may_be_name(word) { Name::parse(word.raw) } else { None }
+}
+
+pub(super) fn id_advice(ids: IdSpace) -> String {
+    format!("is not an ID in this network; write exactly {} bits or a number from 0 to {}", ids.bits(), ids.size() - 1)
 }
 
 pub(super) fn ambiguous_suffix_message(suffix: &str, count: usize) -> String {

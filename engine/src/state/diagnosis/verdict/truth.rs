@@ -83,7 +83,14 @@ fn compare_store(query: &Query, state: &State, score: &QueryScore) -> Option<Str
     }
 
     let action = if is_provide { "Announced to" } else { "Stored on" };
-    Some(format!("{action} {}{}", format_share_of_closest(score, score.stored), local_node_note(score)))
+    let share = format_share_of_closest(score, score.stored);
+    if score.is_local_among_closest && state.short_ids().is_some() {
+        // An exercise would count this node, and so arrive at other holders.
+        let k = score.closest_count;
+        let rank = if k == 1 { "the closest".to_owned() } else { format!("among the {k} closest") };
+        return Some(format!("{action} {share} (excluding this node, which is {rank} itself and keeps a copy)"));
+    }
+    Some(format!("{action} {share}{}", local_node_note(score)))
 }
 
 fn have_all_holders_stopped(query: &Query) -> bool {

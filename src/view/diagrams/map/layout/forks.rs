@@ -59,15 +59,27 @@ fn line_style(grid: &Grid, columns: &Range<usize>) -> Style {
 fn draw_edge(figure: &mut Figure, grid: &Grid, fork: &Fork, side: &Range<usize>, cells: Range<usize>, y: usize) {
     let label = edge_label(grid, fork, side);
     // Dots between the bits show that the line passes several levels.
-    let dotted = label.chars().map(String::from).collect::<Vec<_>>().join("·");
-    let is_roomy = text::width(&dotted) <= cells.len() && !label.ends_with('…');
-    let label = text::truncate(if is_roomy { &dotted } else { &label }, cells.len());
+    let mut glyphs = label.chars().map(String::from).collect::<Vec<_>>();
+    let mut label = glyphs.join("·").replace("·…", "…");
+    while text::width(&label) > cells.len() && glyphs.len() > 1 {
+        glyphs.pop();
+        label = glyphs.join("·") + "…";
+    }
+    let label = label.chars().take(cells.len()).collect::<String>();
     let line_style = line_style(grid, side);
-    // The bit that matches the center decides which side is closer.
-    let bit_style = if side.start == fork.split { grid.theme.strong } else { grid.theme.quiet };
+    // The bit that matches the center decides which side is closer. Only on the trunk do the later ones match too.
+    let mut is_bold = side.start == fork.split;
+    let is_trunk = side.end == grid.columns.len();
 
     let text = format!("{label:─^width$}", width = cells.len());
-    let to_span = |glyph: char| Span::styled(glyph.to_string(), if glyph == '─' { line_style } else { bit_style });
+    let to_span = |glyph: char| {
+        if glyph == '─' {
+            return Span::styled("─", line_style);
+        }
+        let style = if is_bold { grid.theme.strong } else { grid.theme.quiet };
+        is_bold &= is_trunk;
+        Span::styled(glyph.to_string(), style)
+    };
     figure.put(cells.start, y, text.chars().map(to_span).collect::<Vec<_>>());
 }
 

@@ -26,6 +26,7 @@ use crate::view::{
         tree::{Center, Node, Tree},
     },
 };
+use kadscope_engine::dht::IdSpace;
 
 /// The rows below the ground that every map has: the names and the bracket.
 const MIN_FOOT_HEIGHT: usize = 2;
@@ -51,6 +52,10 @@ pub(super) enum LeafRow {
     Bits(usize),
     /// So many leading bits of the distance to the center.
     Xor(usize),
+    /// A short ID in the form that the name does not have: in bits, or else as `n7`.
+    ShortId(IdSpace),
+    /// The distance from a short ID to the center. It is in decimal, and also in bits if there is room.
+    Distance(IdSpace),
 }
 
 pub(super) struct Grid<'a> {
@@ -134,7 +139,11 @@ impl<'a> Grid<'a> {
         let needed = (deepest_fork.unwrap_or(0) + 1).max(MIN_SHOWN_BITS).min(tree.id_bits.into());
         // One column is for the ellipsis. Bits that end before the last branch would only say that all are alike.
         let shown = needed.min(width.saturating_sub(1));
-        if shown >= tree.levels.len().max(MIN_SHOWN_BITS).min(needed) && !tree.hides_names {
+        if let Some(ids) = tree.short_ids().filter(|_| !tree.hides_names) {
+            // The distance explains the order, so it is the last row to go.
+            rows.extend((limit > rows.len() + 1).then_some(LeafRow::ShortId(ids)));
+            rows.push(LeafRow::Distance(ids));
+        } else if shown >= tree.levels.len().max(MIN_SHOWN_BITS).min(needed) && !tree.hides_names {
             rows.extend([LeafRow::Bits(shown), LeafRow::Xor(shown)]);
         }
         rows.truncate(limit);

@@ -115,8 +115,10 @@ fn draw_trunk_label(figure: &mut Figure, grid: &Grid) {
     let Grid { tree, theme, .. } = *grid;
     let depth = u16::try_from(tree.levels.len()).unwrap_or(u16::MAX).next_multiple_of(4);
     let count = depth.clamp(MIN_TRUNK_BITS, 2 * MIN_TRUNK_BITS);
-    let hash = bits::format_bits(tree.position.bytes(), count) + "…";
+    let hash = bits::format_start(&tree.position, count, tree.id_bits);
     let wordings = match &tree.center {
+        Center::Key(_) if tree.short_ids().is_some() => ["◂ the key: ".to_owned(), "◂ key: ".to_owned()],
+        Center::ThisNode if tree.short_ids().is_some() => ["◂ your ID: ".to_owned(), "◂ you: ".to_owned()],
         Center::Key(name) | Center::Peer(name) => [format!("◂ hash of {name}: "), format!("◂ {name}: ")],
         Center::ThisNode => ["◂ your hash: ".to_owned(), "◂ you: ".to_owned()],
     };
@@ -146,7 +148,10 @@ fn draw_buckets(figure: &mut Figure, grid: &Grid, y: usize) {
         } else {
             ("buckets", format!("#{}–{}", cpls.start(), cpls.end()))
         };
-        let wordings = [format!("{noun} {number}"), number.clone()];
+        let distances = tree.short_ids().filter(|_| cpls.start() == cpls.end());
+        let with_distances =
+            distances.map(|ids| format!("{number}: {}", bits::format_bucket_distances(ids, *cpls.start())));
+        let wordings = [with_distances.unwrap_or_else(|| format!("{noun} {number}")), number.clone()];
         let label = match wordings.iter().find(|label| text::width(label) + BRACKET_MARGIN <= cells.len()) {
             Some(label) => format_bracket(label, cells.len()),
             None => text::truncate(&number, cells.len()).into_owned(),
@@ -174,7 +179,7 @@ fn format_route(grid: &Grid) -> Line<'static> {
 
     let wordings = match hops.len() {
         0 => return Line::default(),
-        1 => vec![join("You knew ", "", " from your routing table.")],
+        1 => vec![join("The lookup reached ", "", " straight from your routing table.")],
         _ => vec![join("You knew ", ", which referred you to ", "."), join("You knew ", ", which led to ", ".")],
     };
     let fitting = wordings.into_iter().find(|line| line.width() <= width);

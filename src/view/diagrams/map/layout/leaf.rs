@@ -15,9 +15,9 @@ use crate::view::{
         mark::Mark,
         tree::{Center, Node},
     },
-    widgets::{bits, text},
+    widgets::{bits, canvas::to_u16, text},
 };
-use kadscope_engine::dht::{KEY_BITS, Position};
+use kadscope_engine::dht::Position;
 
 /// Draws a column, and returns the row at which its stem ends.
 pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize) -> usize {
@@ -55,9 +55,21 @@ fn draw_node(figure: &mut Figure, grid: &Grid, index: usize, node: &Node) {
             LeafRow::Id => continue,
             LeafRow::Bits(count) => format_bits(grid, &position, *count),
             LeafRow::Xor(count) => {
-                let distance = position.distance(&tree.position).bytes();
-                let digits = bits::format_bits(&distance, KEY_BITS).replace(' ', "");
-                Line::styled(format!("{}…", &digits[..*count]), theme.quiet)
+                let digits = bits::format_bits(&position.distance(&tree.position).bytes(), to_u16(*count));
+                Line::styled(digits.replace(' ', "") + ellipsis(grid, *count), theme.quiet)
+            }
+            LeafRow::ShortId(ids) => {
+                let id = ids.id_of(&position);
+                let is_repeated = node.name.id == ids.format(id) || grid.spans[index].len() < ids.bits().into();
+                Line::styled(if is_repeated { format!("n{id}") } else { ids.format(id) }, theme.quiet)
+            }
+            LeafRow::Distance(ids) => {
+                let widest = bits::format_distance(*ids, &tree.position, &tree.position).len() + 2;
+                Line::raw(if widest <= grid.spans[index].len() {
+                    bits::format_distance(*ids, &position, &tree.position)
+                } else {
+                    ids.distance(&position, &tree.position).to_string()
+                })
             }
         };
         figure.put_centered(grid, index, y, line);
@@ -83,7 +95,13 @@ fn draw_center(figure: &mut Figure, grid: &Grid, index: usize) {
     for (y, row) in (grid.ground..).zip(&grid.leaf_rows).skip(1) {
         let line = match (row, &tree.center) {
             (LeafRow::Bits(count), _) if *count < width => format_bits(grid, &tree.position, *count),
-            (LeafRow::Xor(_), _) => Line::styled("◂ XOR", theme.quiet),
+            (LeafRow::ShortId(ids), _) if usize::from(ids.bits()) <= width => {
+                Line::styled(ids.format(ids.id_of(&tree.position)), theme.strong)
+            }
+            (LeafRow::Distance(_), _) if width >= "◂ distance".chars().count() => {
+                Line::styled("◂ distance", theme.quiet)
+            }
+            (LeafRow::Xor(_) | LeafRow::Distance(_), _) => Line::styled("◂ XOR", theme.quiet),
             (LeafRow::Id, Center::Key(name)) => Line::styled(text::truncate(name, width).into_owned(), theme.quiet),
             _ => continue,
         };
@@ -96,6 +114,10 @@ fn format_bits(grid: &Grid, position: &Position, count: usize) -> Line<'static> 
     let shared = usize::from(position.common_prefix(&grid.tree.position)).min(count);
     Line::from(vec![
         Span::styled(bits::format_range(position, 0..shared), grid.theme.strong),
-        Span::styled(bits::format_range(position, shared..count) + "…", grid.theme.quiet),
+        Span::styled(bits::format_range(position, shared..count) + ellipsis(grid, count), grid.theme.quiet),
     ])
+}
+
+fn ellipsis(grid: &Grid, shown_bits: usize) -> &'static str {
+    if shown_bits < grid.tree.id_bits.into() { "…" } else { "" }
 }

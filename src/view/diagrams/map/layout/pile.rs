@@ -77,12 +77,7 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, note_rows: us
     if tree.hides_counts {
         return grid.ground - height;
     }
-    figure.put_centered(
-        grid,
-        index,
-        grid.ground - height - 1,
-        Span::styled(format_count(grid, index), grid.theme.quiet),
-    );
+    figure.put_centered(grid, index, grid.ground - height - 1, Span::raw(format_count(grid, index)));
     grid.ground - height - 1
 }
 

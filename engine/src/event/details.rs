@@ -1,12 +1,18 @@
-//! The facts about a lookup that its `query_started` line has in addition to the event.
+//! The facts that a line has in addition to its event. Those events are part of the tap's public API, so they cannot
+//! gain fields.
 
 use std::num::NonZeroUsize;
 
 use crate::dht::QueryId;
 
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LineDetails {
+    /// The width of the IDs in a `session`.
+    IdBits(u16),
+    Lookup(LookupDetails),
+}
+
 /// What a recording says about the start of a lookup, beyond [`NodeEvent::QueryStarted`](crate::dht::NodeEvent).
-///
-/// That event is part of the tap's public API, so it cannot gain fields.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LookupDetails {
     pub query: QueryId,

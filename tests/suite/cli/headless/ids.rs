@@ -1,0 +1,132 @@
+//! Demo networks whose IDs the user has chosen.
+
+use std::fs;
+
+use super::*;
+use crate::common::temp_dir;
+
+const BINARY: [&str; 4] = ["--ids", "0001,0100,0111,1010,1011,1101,1110", "--k", "2"];
+const DECIMAL: [&str; 6] = ["--ids", "1,4,7,10,11,13,14", "--bits", "4", "--k", "2"];
+
+fn run(args: &[&str], commands: &[&str]) -> String {
+    let output = run_kadscope(args, commands);
+    stdout_text(&output) + &stderr_text(&output)
+}
+
+/// Returns the nodes that `network` lists with a stored key.
+fn holders(output: &str) -> Vec<&str> {
+    output.lines().filter(|line| line.ends_with("1 key stored")).filter_map(|line| line.split(':').next()).collect()
+}
+
+#[test]
+fn value_goes_to_the_closest_nodes_by_xor_and_not_by_number() {
+    for (args, put) in [(&BINARY[..], "put 1000 hello"), (&DECIMAL, "put 1000 hello"), (&DECIMAL, "put 8 hello")] {
+        let output = run(args, &[put, "network"]);
+        assert_starts_with(&output, "ok: put 1000: acknowledged by 2 of 2 peers");
+        assert_eq!(holders(&output), ["0001", "1010", "1011"], "{output}");
+    }
+}
+
+#[test]
+fn closest_agrees_with_xor_arithmetic() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for bits in (2..=8).chain(2..=8) {
+        let mut ids: Vec<usize> = (0..1 << bits).collect();
+        rng.shuffle(&mut ids);
+        ids.truncate(rng.usize(2..=12));
+        let k = rng.usize(1..=3);
+        let keys: Vec<usize> = (0..4).map(|_| rng.usize(..1 << bits)).collect();
+
+        let list = ids.iter().map(usize::to_string).collect::<Vec<_>>().join(",");
+        let commands: Vec<String> = keys.iter().map(|key| format!("closest {key:0bits$b}")).collect();
+        let commands: Vec<&str> = commands.iter().map(String::as_str).collect();
+        let output = run(&["--ids", &list, "--bits", &bits.to_string(), "--k", &k.to_string()], &commands);
+
+        let mut expected = Vec::new();
+        for key in keys {
+            let mut others = ids[1..].to_vec();
+            others.sort_by_key(|id| id ^ key);
+            expected.extend(others.iter().take(k).map(|id| format!("{id:0bits$b}")));
+        }
+        let found: Vec<&str> = output.lines().filter_map(|line| line.strip_prefix("  ")).collect();
+        assert_eq!(found, expected, "IDs {list}:\n{output}");
+    }
+}
+
+#[test]
+fn put_says_when_the_slide_would_count_this_node() {
+    let output = run(&BINARY, &["put 0000 hello"]);
+    assert_contains(&output, "excluding this node, which is among the 2 closest itself and keeps a copy");
+}
+
+#[test]
+fn numbers_are_keys_where_one_is_allowed_and_otherwise_nodes() {
+    let commands = ["closest 0111", "closest n7", "kill 1010 n11 13", "be 0111", "put \"0111\" text", "get 0111"];
+    let output = run(&BINARY, &commands);
+    for expected in ["closest 0111:", "closest peer 0111:", "stopped 1010, 1011, 1101", "switched to 0111"] {
+        assert_contains(&output, &format!("ok: {expected}"));
+    }
+    assert_contains(&output, "not ok: get 0111: not found");
+}
+
+#[test]
+fn numbers_stay_text_in_other_networks() {
+    let output = run(&["--demo", "3", "--json"], &["put 1000 hello"]);
+    assert_contains(&output, r#""key":{"text":"1000"}"#);
+    assert_not_contains(&output, r#""bits""#);
+}
+
+#[test]
+fn new_nodes_get_free_ids_until_there_are_none() {
+    let output = run(&["--ids", "00,01"], &["spawn 10", "spawn 01", "spawn 2", "spawn 1", "spawn", "sybils tea"]);
+    let expected = [
+        "ok: starting 10, which",
+        "not ok: spawn: 01 already exists; choose a free ID",
+        "not ok: spawn: only 1 ID is free; use `restart`",
+        "ok: starting 11, which",
+        "not ok: spawn: every ID is taken",
+        "not ok: sybils: short IDs leave no room",
+    ];
+    assert_eq!(output.lines().count(), expected.len(), "{output}");
+    for (line, start) in output.lines().zip(expected) {
+        assert_starts_with(line, start);
+    }
+}
+
+#[test]
+fn churn_reuses_ids_in_a_full_space() {
+    let output = run(&["--ids", "000,001,010,011,100,101"], &["churn 6000", "wait 500ms", "churn off", "network"]);
+    let names: Vec<&str> = output.lines().filter(|line| line.ends_with("stored")).map(|line| &line[..3]).collect();
+    assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len(), "{output}");
+    assert!(output.matches(": stopped").count() <= 2, "{output}");
+}
+
+#[test]
+fn mistakes_are_refused_before_anything_runs() {
+    for (args, command, advice) in [
+        (&["--ids", "001,0100"][..], "peers", "001 and 0100 differ in length"),
+        (&["--ids", "01,10", "--demo", "5"], "peers", "--ids lists 2 nodes, not 5"),
+        (&["--ids", "01,10", "--tcp=127.0.0.1"], "peers", "--ids cannot be used with --tcp"),
+        (&BINARY, "put 101 hello", "write exactly 4 bits or a number from 0 to 15, or quote it"),
+        (&BINARY, "kill 01111", "write exactly 4 bits"),
+    ] {
+        let output = run_kadscope(args, &[command]);
+        assert_eq!(output.status.code(), Some(2), "{args:?} {command}");
+        assert_contains(&stderr_text(&output), advice);
+    }
+}
+
+#[test]
+fn shebang_chooses_the_ids_and_the_recording_keeps_their_width() {
+    let folder = temp_dir();
+    let script =
+        "#!/usr/bin/env -S kadscope run --ids 1,4,7,10,11 --bits 4 --k 2\nput 1000 hello\nquiz holders How many?";
+    let path = folder.path().join("slide.kad").display().to_string();
+    fs::write(&path, script).expect("failed to write the script");
+    let recording = folder.path().join("slide.jsonl").display().to_string();
+    assert_ends_with(run(&[&path, "--record", &recording], &[]).trim_end(), "How many? 3");
+
+    let events = fs::read_to_string(&recording).expect("failed to read the recording");
+    let session = parse_json(events.lines().next().unwrap_or_default());
+    assert_eq!((&session["version"], &session["bits"]), (&Value::from(1), &Value::from(4)));
+}

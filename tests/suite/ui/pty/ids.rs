@@ -1,0 +1,59 @@
+//! The screen of a network with short IDs, live and in a replay.
+
+use super::{path_in, write_file};
+use crate::common::{
+    process::KADSCOPE_BIN,
+    temp_dir,
+    terminal::{Terminal, key, pty_size},
+};
+
+fn start(arguments: &[&str]) -> Terminal {
+    Terminal::start_with_size(pty_size(36, 120), KADSCOPE_BIN, arguments, &[])
+}
+
+/// Returns the rows of the tree that have the nodes' names and numbers.
+fn wait_for_leaves(session: &Terminal) -> Vec<String> {
+    session.wait_for_value("the tree", |screen| {
+        let rows = screen.lines().skip_while(|line| !line.contains("◆ key")).take(3);
+        let leaves: Vec<String> = rows.map(|row| row.chars().take(85).collect()).collect();
+        (screen.contains("╭ F6 Network") && screen.contains("is on both") && leaves.len() == 3).then_some(leaves)
+    })
+}
+
+#[test]
+fn distances_are_worked_out_and_a_replay_looks_the_same() {
+    let folder = temp_dir();
+    let recording = path_in(&folder, "slide.jsonl");
+    let mut live = start(&["demo", "--ids", "0001,0100,0111,1010,1011,1101,1110", "--k", "2", "--latency", "0"]);
+    live.wait_for("#0: 8–15");
+    live.run("kill 0100", "stopped 0100");
+    live.run(&format!("record {recording}"), "recording to");
+    live.run("put 1000 hello", "✓ put 1000:");
+    live.wait_for("1010 ⊕ 1000 = 0010 =  2");
+    live.type_keys(key::F6);
+    let leaves = wait_for_leaves(&live);
+    assert!(leaves[1].contains("n7") && leaves[1].contains("n4"), "{leaves:#?}");
+    live.terminate();
+
+    let mut replay = start(&["replay", &recording]);
+    replay.wait_for("4-bit IDs");
+    replay.type_keys("}");
+    replay.wait_for("1010 ⊕ 1000 = 0010 =  2");
+    replay.type_keys(key::F6);
+    assert_eq!(wait_for_leaves(&replay), leaves);
+    replay.quit();
+}
+
+#[test]
+fn recording_of_a_student_shows_ids_at_their_own_width() {
+    let folder = temp_dir();
+    let lines = [
+        r#"{"t":0,"event":"session","version":1,"peer":"a","position":"13","bits":5,"protocol":"/c","k":2,"alpha":1,"mode":"server"}"#,
+        r#"{"t":0,"event":"position","peer":"b","position":"06"}"#,
+        r#"{"t":0,"event":"query_started","query":1,"kind":"closest","key":{"text":"x"},"position":"07","known":["b"],"cause":"command","n":1}"#,
+    ];
+    let mut replay = start(&["replay", &write_file(&folder, "student.jsonl", lines.join("\n") + "\n")]);
+    replay.type_keys("}");
+    replay.wait_for("00110 ⊕ 00111");
+    replay.quit();
+}
