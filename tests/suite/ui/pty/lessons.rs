@@ -47,18 +47,17 @@ fn run_headless(lesson: &str, seed: &str) -> String {
     stdout
 }
 
-/// Finds the answer to the question in `caption` in the output of [`run_headless`], or in the row of the last query.
-fn right_answer<'a>(caption: &str, headless_output: &'a str, query_row: &'a str) -> &'a str {
+/// Finds the answer to the question in `caption` in the output of [`run_headless`], or on the screen.
+fn right_answer(caption: &str, headless_output: &str, screen: &str) -> String {
     // Without steps, the number of requests depends on who responds first, so the headless run cannot tell it.
     if caption.ends_with("did you have to query?") {
-        let (before, _) = query_row.split_once(" responded").expect("the query should have had responses");
-        return before.rsplit(' ').next().unwrap_or_default();
+        return screen.lines().filter(|row| row.contains('●') && row.contains("responded")).count().to_string();
     }
 
     let mut quizzes = headless_output.lines().filter_map(|line| line.strip_prefix("ok: ")?.rsplit_once("? "));
     let quiz = quizzes.find(|(question, _)| caption.ends_with(&format!("{question}?")));
     let (_, answer) = quiz.unwrap_or_else(|| panic!("{caption:?} has no answer in\n{headless_output}"));
-    answer
+    answer.to_owned()
 }
 
 /// Plays a lesson to its end, and checks that it judges every answer as the viewer deserves.
@@ -67,17 +66,14 @@ fn right_answer<'a>(caption: &str, headless_output: &'a str, query_row: &'a str)
 fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) -> Terminal {
     let mut session = Terminal::start(&["learn", lesson, "--seed", seed, "--latency", "0"]);
     let mut feedback = Vec::new();
-    let mut last_paused_query = String::new();
     let deadline = Deadline::after(SESSION_TIMEOUT);
     loop {
         deadline.check(|| session.contents());
         let state = wait_for_invitation(&session);
-        if let Some(row) = &state.paused_query {
-            last_paused_query.clone_from(row);
-        }
         match state.invitation {
             Some(Invitation::AnswerQuiz) => {
-                let answer = || right_answer(&state.caption(), headless_output, &last_paused_query);
+                let screen = session.contents();
+                let answer = || right_answer(&state.caption(), headless_output, &screen);
                 feedback.push(answer_quiz(&mut session, &state, viewer, answer));
             }
             Some(Invitation::Guess) => feedback.push(guess(&mut session, &state, viewer)),
@@ -104,7 +100,7 @@ pub(super) fn move_on(session: &mut Terminal, state: &ScriptState) {
             advance(session, state);
         }
         Some(Invitation::AnswerQuiz) => {
-            answer_quiz(session, state, Viewer::OnlyPressesEnter, || "");
+            answer_quiz(session, state, Viewer::OnlyPressesEnter, String::new);
         }
         Some(Invitation::Guess) => drop(guess(session, state, Viewer::AlwaysWrong)),
         _ => press_enter(session, state),
@@ -180,11 +176,11 @@ fn running_nodes(screen: &str) -> usize {
     count.parse().expect("the header should count the nodes")
 }
 
-fn answer_quiz<'a>(
+fn answer_quiz(
     session: &mut Terminal,
     state: &ScriptState,
     viewer: Viewer,
-    right_answer: impl FnOnce() -> &'a str,
+    right_answer: impl FnOnce() -> String,
 ) -> Feedback {
     const RESPONSES: [(&str, Feedback); 4] = [
         ("Yes, ", Feedback::Right),
@@ -194,7 +190,7 @@ fn answer_quiz<'a>(
     ];
 
     match viewer {
-        Viewer::AlwaysRight => session.type_line(right_answer()),
+        Viewer::AlwaysRight => session.type_line(&right_answer()),
         Viewer::AlwaysWrong => session.type_line("1000"),
         Viewer::OnlyPressesEnter => {
             session.type_keys(key::ENTER);
