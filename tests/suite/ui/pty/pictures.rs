@@ -204,6 +204,18 @@ fn main_screen_and_maps() {
 
 #[test]
 #[ignore = "writes to assets/"]
+fn worked_example() {
+    let args = ["demo", "--ids", "0001,0100,0111,1010,1011,1101,1110", "--k", "2"];
+    let session = Terminal::start_with_size(pty_size(50, 130), KADSCOPE_BIN, &args, &[("COLORTERM", "truecolor")]);
+    let mut demo = Explorer { session };
+    demo.session.wait_for("in your table");
+    demo.run("put 1000 hello", "✓ put 1000:");
+    demo.save_screenshot("example.svg");
+    demo.quit();
+}
+
+#[test]
+#[ignore = "writes to assets/"]
 fn query_page() {
     let mut demo = Explorer::start_demo("1000 --latency 50ms", 160, 48);
     demo.run("put greeting hello world", "✓ put greeting:");
