@@ -8,7 +8,7 @@ use std::{
 use super::{Doubt, peers::Peers};
 use crate::{
     data::ReplacedValues,
-    dht::{Key, PeerId, Position, Stamp, Version},
+    dht::{Digest, Key, PeerId, Position, Stamp, Version},
 };
 
 /// The delay after the first failure. It doubles with each further one.
@@ -37,6 +37,8 @@ pub(super) struct Entry {
     pub(super) waiting_peers: Vec<PeerId>,
     pub(super) newcomer_round_at: Option<Instant>,
     pub(super) witnesses: Vec<Witness>,
+    /// The last value that has lost to this one, with its publisher. A peer without versions may still have it.
+    pub(super) defeated: Option<Box<(Digest, Option<PeerId>)>>,
 }
 
 /// The state of a record that has never reached a peer.
@@ -81,6 +83,7 @@ impl Entry {
             waiting_peers: Vec::new(),
             newcomer_round_at: None,
             witnesses: Vec::new(),
+            defeated: None,
         }
     }
 

@@ -138,7 +138,10 @@ impl Upkeep {
         let offered =
             HeldValue { stamp: offer.stamp, publisher: offer.publisher, expires, role: Role::Replica { sender } };
         let is_wanted = match node.held(key) {
-            Some(held) if self.defer_to_put(key, offered.stamp, held.stamp) => false,
+            Some(held) if self.defer_to_put(key, offered.stamp, held.stamp) => {
+                self.on_defeated(key, &offered);
+                false
+            }
             Some(held) if held.role == Role::Outdated => {
                 offered.stamp.is_newer_than(held.stamp) && offered.publisher != held.publisher
             }
@@ -147,6 +150,7 @@ impl Upkeep {
                 false
             }
             Some(held) if held.stamp.is_newer_than(offered.stamp) => {
+                self.on_defeated(key, &offered);
                 self.on_older_value(key, sender, now);
                 false
             }
@@ -196,6 +200,12 @@ impl Upkeep {
             && let Some(value) = node.bytes(key)
         {
             self.adopt(key, value, HeldValue { stamp: held.stamp, ..other }, node, now);
+        }
+    }
+
+    fn on_defeated(&mut self, key: &Key, loser: &HeldValue) {
+        if let Some(entry) = self.value_entry(key).filter(|entry| entry.is_own()) {
+            entry.defeated = Some(Box::new((loser.stamp.digest, loser.publisher)));
         }
     }
 

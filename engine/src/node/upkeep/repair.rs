@@ -73,7 +73,8 @@ impl<'a> Comparison<'a, '_> {
         if let Some(copy) = updates().find(|copy| self.entry.was_away && self.is_from_later_run(copy)) {
             return Repair::Outdated(copy);
         }
-        let from_others = updates().filter(|copy| copy.publisher != self.held.publisher);
+        let has_lost = |copy: &FoundCopy| self.entry.defeated.as_deref() == Some(&(copy.stamp.digest, copy.publisher));
+        let from_others = updates().filter(|copy| copy.publisher != self.held.publisher && !has_lost(copy));
         self.yield_to_majority(from_others, self.count(self.held.stamp.digest) + 1)
     }
 
