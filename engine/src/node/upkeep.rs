@@ -8,6 +8,7 @@
 //! | `receive` | decides which of the values that peers send replace those in the store |
 //! | `offers` | offers values to the peers that have versions |
 //! | `rounds` | looks a key up, and renews or repairs its record. Peers without versions are reached only this way |
+//! | `turns` | spreads the values of a publisher that has disconnected |
 //! | `exit` | makes sure that each value has another holder |
 //!
 //! [`Upkeep`] does no I/O. It is given the time, the store and the results of requests, and returns [`Action`]s.
@@ -24,6 +25,7 @@ mod rounds;
 mod schedule;
 #[cfg(test)]
 mod tests;
+mod turns;
 
 pub(super) use job::{Action, Doubt, FoundCopy, Job, JobResult, LocalNode, Report};
 pub(super) use peers::PeerKind;
@@ -49,6 +51,7 @@ use job::Purpose;
 use peers::{Neighborhood, Peers};
 use queue::{Detail, OfferQueue};
 use schedule::Schedule;
+use turns::Turns;
 
 /// The limit on concurrent jobs. kad drops requests beyond 32 per connection.
 const MAX_RUNNING_JOBS: usize = 8;
@@ -111,6 +114,7 @@ pub(super) struct Upkeep {
     schedule: Schedule<Entry>,
     peers: Peers,
     queues: BTreeMap<PeerId, OfferQueue>,
+    turns: Turns,
     /// The values that this node has asked for, by the digest of their key, and since when it has collected them.
     requested: HashMap<Digest, Stamp>,
     requested_since: Option<Instant>,
@@ -130,6 +134,7 @@ impl Upkeep {
             schedule: Schedule::new(),
             peers: Peers::default(),
             queues: BTreeMap::new(),
+            turns: Turns::default(),
             requested: HashMap::new(),
             requested_since: None,
             running_jobs: 0,
@@ -267,6 +272,7 @@ impl Upkeep {
         let was_serving = self.peers.is_serving(peer);
         let is_lost = !matches!(failure, Failure::Idle(_) | Failure::ClosedHere | Failure::ClosedThere);
         self.peers.on_disconnected(peer);
+        self.turns.on_disconnected(peer);
         if is_lost {
             self.peers.on_lost(peer);
         }
@@ -283,7 +289,7 @@ impl Upkeep {
     /// Returns when to call [`Self::poll`] again. What is already due waits for `resume` or for a peer.
     pub(super) fn next_due(&self, now: Instant) -> Option<Instant> {
         let offers = self.queues.values().filter_map(OfferQueue::delayed_until);
-        [self.next_round(), self.next_greeting(), self.next_silent_peer()]
+        [self.next_round(), self.next_greeting(), self.turns.next_due(), self.next_silent_peer()]
             .into_iter()
             .flatten()
             .chain(offers)
@@ -310,6 +316,7 @@ impl Upkeep {
         while self.next_greeting().is_some_and(|due| due <= now) {
             self.greet_newcomer(node, now);
         }
+        self.take_turns(node, now);
         self.send_offers(node, now);
         self.poll_exit(node, now);
         while self.next_round().is_some_and(|due| due <= now)
@@ -354,6 +361,9 @@ impl Upkeep {
 
     fn remove(&mut self, record: &RecordName) {
         self.confirm(&record.key);
+        if record.kind == RecordKind::Value {
+            self.turns.remove(&record.key);
+        }
         if self.schedule.remove(record).is_some_and(|entry| entry.unsent.is_some()) {
             self.report(Report::SendCanceled(record.clone()));
         }

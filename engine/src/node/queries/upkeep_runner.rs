@@ -14,7 +14,7 @@ use tracing::{debug, info};
 
 use super::{FollowUp, Queries, StoredValue, ipns};
 use crate::{
-    dht::{Failure, Key, Kind, Mode, PeerId, Phase, QueryId, Rpc, RpcKind, Version, name::display_key},
+    dht::{Failure, Key, Kind, Mode, PeerId, Phase, Position, QueryId, Rpc, RpcKind, Version, name::display_key},
     event::{Event, RecordKind, RecordName, Warning},
     node::{
         Config,
@@ -212,6 +212,10 @@ impl LocalNode for Context {
 
     fn is_server(&self) -> bool {
         self.mode() == Mode::Server
+    }
+
+    fn position(&self) -> Position {
+        Position::from_peer(&self.local_peer_id)
     }
 
     fn routing_table(&mut self) -> Vec<PeerId> {

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::{LocalNode, PeerKind, Upkeep, can_be_sent, peers::Neighborhood, queue::Detail};
+use super::{LocalNode, PeerKind, Upkeep, can_be_sent, peers::Neighborhood, queue::Detail, turns::Turns};
 use crate::{
     dht::{Key, PeerId},
     event::RecordName,
@@ -31,6 +31,7 @@ impl Upkeep {
         let neighborhood = self.neighborhood(node);
         self.exit = Some(Exit { neighborhood, unconfirmed: BTreeSet::new(), has_started_lookups: false });
         self.schedule.clear_queue();
+        self.turns = Turns::default();
         for record in self.schedule.select(|_, _| true) {
             if self.settings.hands_over && self.settings.is_versioned(&record) {
                 self.hand_over_if_leaving(&record.key, node, now);
@@ -89,7 +90,7 @@ impl Upkeep {
         if self.unconfirmed_count() > 0 { wait.given(round_trip) } else { wait.at_least }
     }
 
-    /// Returns how long after [`Self::stop`] the node gives up.
+    /// Returns how long the node waits after [`Self::stop`], and after each value that a peer confirms.
     pub(in crate::node) fn handover_timeout(&self, node: &mut impl LocalNode) -> Duration {
         let longest = self.neighborhood(node).peers().filter_map(|peer| node.round_trip(peer)).max();
         self.exit_wait(HANDOVER_TIMEOUT, longest)

@@ -6,7 +6,7 @@ use libp2p::kad::Record;
 
 use super::schedule::Generation;
 use crate::{
-    dht::{Direction, Key, Kind, PeerId, Stamp, Version, newest::ValueCopy},
+    dht::{Direction, Key, Kind, PeerId, Position, Stamp, Version, newest::ValueCopy},
     event::{RecordKind, RecordName, Warning},
     node::{
         store::{HeldValue, Tombstone},
@@ -27,6 +27,7 @@ pub(in crate::node) trait LocalNode {
     fn renew(&mut self, key: &Key, expires: Instant);
     /// Stops serving a value for which a newer one exists.
     fn retire(&mut self, key: &Key);
+    fn position(&self) -> Position;
     fn routing_table(&mut self) -> Vec<PeerId>;
     fn round_trip(&self, peer: &PeerId) -> Option<Duration>;
     fn has_routes(&mut self) -> bool;

@@ -237,10 +237,18 @@ impl Neighborhood {
     /// Returns a test of whether `peer` is among the k closest to a key.
     pub(super) fn responsibility_of(&self, peer: &PeerId) -> impl Fn(&Position) -> bool + use<'_> {
         let own = Position::from_peer(peer);
-        move |key| {
-            let limit = own.distance(key);
-            self.peers.iter().filter(|(_, position)| position.distance(key) < limit).nth(self.k - 1).is_none()
-        }
+        move |key| self.closer_than(&own, key).nth(self.k - 1).is_none()
+    }
+
+    /// Returns the peers that are closer to a key than `position`, in no particular order.
+    pub(super) fn closer_than<'a>(
+        &'a self,
+        position: &Position,
+        key: &Position,
+    ) -> impl Iterator<Item = &'a PeerId> + use<'a> {
+        let key = *key;
+        let limit = position.distance(&key);
+        self.peers.iter().filter(move |(_, other)| other.distance(&key) < limit).map(|(peer, _)| peer)
     }
 
     pub(super) fn peers(&self) -> impl Iterator<Item = &PeerId> {

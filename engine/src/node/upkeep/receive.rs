@@ -89,7 +89,15 @@ impl Upkeep {
             }
 
             let before = node.held(&key).map(|held| held.stamp.digest);
+            let offered = offer.as_ref().map(|offer| offer.stamp);
             let reply = offer.and_then(|offer| self.on_offer(peer, &key, offer, node, now));
+            if self.settings.hands_over && node.held(&key).is_some_and(|held| Some(held.stamp) == offered) {
+                if is_handover {
+                    self.turns.on_offered(&key, &peer);
+                } else {
+                    self.turns.on_published(&key, peer);
+                }
+            }
             replies.push(reply.unwrap_or_else(|| self.describe(&key, node)));
             if is_handover && node.held(&key).map(|held| held.stamp.digest) != before {
                 count += 1;

@@ -411,3 +411,37 @@ fn offer_without_a_ttl_is_declined() {
     assert_eq!(response.items, [Reply::Declines]);
     assert_eq!(network.copies(), ["kept"; 2]);
 }
+
+/// Puts a value from a node that never reaches `skipped`, and lets that node quit.
+fn put_from_script_and_quit(network: &mut Network, skipped: usize) {
+    let script = network.join(Versioned);
+    network.late_link = Some((script, skipped));
+    network.put(script, &key(), "new");
+    network.run_for(Duration::from_millis(500));
+    network.quit(script);
+}
+
+#[test]
+fn holders_bring_a_value_to_the_peer_that_its_departed_publisher_skipped() {
+    // Each node is skipped once, so one of them is the closest to the key.
+    for skipped in 0..4 {
+        let mut network = start(&[Versioned; 4]);
+        put_from_script_and_quit(&mut network, skipped);
+        network.run_for(Duration::from_secs(3));
+        assert_eq!(network.copies(), ["new"; 4], "node {skipped} was skipped");
+    }
+}
+
+#[test]
+fn only_one_holder_takes_its_turn() {
+    const HOLDERS: usize = 10;
+
+    let mut network = start(&[Versioned; HOLDERS]);
+    let script = network.join(Versioned);
+    network.put(script, &key(), "new");
+    network.run_for(Duration::from_millis(500));
+    network.quit(script);
+    let before = network.request_count;
+    network.run_for(PAUSE);
+    assert_eq!(network.request_count - before, HOLDERS - 1);
+}

@@ -6,7 +6,7 @@ use std::{
 };
 
 use crate::{
-    dht::{Key, PeerId, RECORD_TTL, Version},
+    dht::{Key, PeerId, Position, RECORD_TTL, Version},
     node::{
         store::{HeldValue, Role, Tombstone},
         upkeep::LocalNode,
@@ -14,6 +14,7 @@ use crate::{
 };
 
 pub(super) struct Machine {
+    position: Position,
     pub(super) values: BTreeMap<Key, (Vec<u8>, HeldValue)>,
     tombstones: BTreeMap<Key, Tombstone>,
     pub(super) routing_table: Vec<PeerId>,
@@ -25,8 +26,9 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    pub(super) fn new(now: Instant, clock: SystemTime) -> Self {
+    pub(super) fn new(position: Position, now: Instant, clock: SystemTime) -> Self {
         Self {
+            position,
             values: BTreeMap::new(),
             tombstones: BTreeMap::new(),
             routing_table: Vec::new(),
@@ -99,6 +101,10 @@ impl LocalNode for Machine {
             HeldValue { role: Role::Replica { .. }, .. } => self.remove(key),
             own => own.role = Role::Outdated,
         }
+    }
+
+    fn position(&self) -> Position {
+        self.position
     }
 
     fn routing_table(&mut self) -> Vec<PeerId> {

@@ -92,7 +92,7 @@ impl Network {
             peer,
             position: Position::from_peer(&peer),
             kind,
-            machine: Machine::new(self.now, self.clock),
+            machine: Machine::new(Position::from_peer(&peer), self.now, self.clock),
             upkeep: Upkeep::new(self.settings),
             side: None,
             settling: Vec::new(),
