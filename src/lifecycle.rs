@@ -1,6 +1,8 @@
 //! Starts and stops the sessions of the explorer, `run` and `serve`, and defines the exit codes of all commands.
 
 use std::{
+    convert::Infallible,
+    future,
     io::{self, Write as _},
     path::PathBuf,
     sync::Arc,
@@ -8,8 +10,9 @@ use std::{
 };
 
 use tokio::{
+    select,
     task::{JoinError, JoinHandle},
-    time::timeout,
+    time::{sleep, timeout},
 };
 use tracing_subscriber::filter::ParseError;
 
@@ -20,7 +23,7 @@ use kadscope_engine::{
     data,
     dht::{Failure, Timestamp, plain_error_message},
     format::describe_io_error,
-    node::MAX_PEER_WAIT,
+    node::{ExitControl, MAX_PEER_WAIT},
     recording::OpenError,
     session::{self, Hub, RecordingOptions, Session, Signal, StopWork},
 };
@@ -30,6 +33,9 @@ use kadscope_engine::{
 /// A node may be slow if it shares a busy machine with many others, but a node that has no values to hand over must
 /// quit within a second.
 pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(700);
+
+/// How long an exit may take before the user is told why.
+const EXIT_NOTICE_DELAY: Duration = Duration::from_secs(1);
 
 /// How long to wait for a node that saves its records when it stops. Only a stalled disk takes this long.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -175,7 +181,11 @@ pub(crate) async fn join_node(task: JoinHandle<Result<(), session::Error>>, hub:
         StopWork::Handover => SHUTDOWN_TIMEOUT + MAX_PEER_WAIT,
         StopWork::Save => SAVE_TIMEOUT,
     };
-    match timeout(limit, task).await {
+    let result = select! {
+        result = timeout(limit, task) => result,
+        never = offer_to_hurry(hub.exit_control()) => match never {},
+    };
+    match result {
         Ok(joined) => flatten_task_result(joined),
         Err(_elapsed) => {
             if hub.stop_work() == StopWork::Save {
@@ -184,6 +194,20 @@ pub(crate) async fn join_node(task: JoinHandle<Result<(), session::Error>>, hub:
             Ok(())
         }
     }
+}
+
+/// Says why the exit takes long, and lets Ctrl-C end the wait.
+///
+/// Only a Ctrl-C after the message counts, because wrappers and closing terminals can send a signal twice by accident.
+async fn offer_to_hurry(control: &ExitControl) -> Infallible {
+    sleep(EXIT_NOTICE_DELAY).await;
+    let wait = control.waiting().await;
+    if let Ok(interrupt) = session::next_interrupt() {
+        print_message(&format!("{wait}; press Ctrl-C to quit now"));
+        interrupt.await;
+        control.hurry();
+    }
+    future::pending().await
 }
 
 /// Converts the result of joining a node's task. A task that was canceled counts as a success.

@@ -31,7 +31,7 @@ pub(crate) use observed::MAX_OBSERVED;
 pub use observed::{ObservedState, StateReceiver};
 pub use sent_lines::CommandTicket;
 pub(crate) use sent_lines::{IdSender, SentLines};
-pub use signals::{Hangups, Signal, service_shutdown_signal, shutdown_signal};
+pub use signals::{Hangups, Signal, next_interrupt, service_shutdown_signal, shutdown_signal};
 
 use std::sync::Arc;
 
@@ -136,7 +136,8 @@ pub fn start<T, E>(
     let info = config.session_info();
     let (mut nodes, observed) = ObservedNodes::new(&info, hub.clone());
     let (task, inbox) = match config {
-        Config::Node(config) => {
+        Config::Node(mut config) => {
+            config.exit_control = hub.exit_control().clone();
             // The demo network stays empty, but its channel must remain open for the receivers.
             spawn(async move { demo_tx.closed().await });
             let (inbox_tx, inbox_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);

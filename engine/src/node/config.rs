@@ -104,6 +104,7 @@ pub struct Config {
     pub initial_table: Option<Vec<(PeerId, Multiaddr)>>,
     /// The state that the node saved when it went to sleep, or `None` on its first start.
     pub saved_state: Option<SavedState>,
+    pub exit_control: super::ExitControl,
     /// This node's end of the simulated links in a demo network. If it is `None`, no latency is added.
     pub link: Option<PathEnd>,
 }
@@ -145,6 +146,7 @@ impl Config {
             statistics: None,
             initial_table: None,
             saved_state: None,
+            exit_control: super::ExitControl::default(),
             link: None,
         }
     }

@@ -1,42 +1,69 @@
 //! What a node does between its last command and its exit, so that its peers lose nothing and do not wait for it.
 
-use std::{collections::HashSet, time::Duration};
+use std::{collections::HashSet, mem, time::Duration};
 
 use futures::StreamExt as _;
 use libp2p::{identify, kad, multiaddr::Protocol, swarm::SwarmEvent};
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::{
+    task::coop::consume_budget,
+    time::{Instant, sleep_until, timeout_at},
+};
 
-use super::{Node, behaviour::BehaviourEvent, round_trips::Wait};
+use super::{ExitWait, MAX_PEER_WAIT, Node, behaviour::BehaviourEvent, round_trips::Wait};
 use crate::dht::{Mode, Multiaddr, PeerId};
 
 /// How long after an announcement a node keeps running. `ADD_PROVIDER` has no response, so its query ends before the
 /// stream is even open.
 const ANNOUNCEMENT_LINGER: Wait = Wait { at_least: Duration::from_millis(400), round_trips: 3 };
 /// How long a node waits for its goodbye to be sent to all peers. Opening its stream takes a round trip.
-const GOODBYE_TIMEOUT: Duration = Duration::from_millis(400);
+const GOODBYE_TIMEOUT: Wait = Wait { at_least: Duration::from_millis(400), round_trips: 2 };
+/// A lost goodbye costs a peer only a failed dial, so it is not worth more than this.
+const MAX_GOODBYE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// How long the tasks of the connections get to send what has been written to them, or to close.
 pub(super) const FLUSH_TIME: Duration = Duration::from_millis(20);
 
 impl Node {
     /// Prepares a regular node for its exit. A demo node that is killed stops at once instead.
     pub(super) async fn leave(&mut self) {
-        self.hand_over_values().await;
-        self.deliver_announcements().await;
-        self.say_goodbye().await;
+        let control = self.ctx.config.exit_control.clone();
+        // All waits share one limit, so that the save starts before `docker stop` kills the process after 10 seconds.
+        let limit = Instant::now() + MAX_PEER_WAIT;
+        let waits = async {
+            self.hand_over_values().await;
+            control.set_wait(Some(ExitWait::SlowPeers));
+            self.deliver_announcements().await;
+            self.say_goodbye().await;
+        };
+        tokio::select! {
+            () = waits => {}
+            () = sleep_until(limit) => {}
+            () = control.hurried() => {}
+        }
+        control.set_wait(None);
+
+        self.queries.report_remaining_values(&mut self.ctx);
         if let Some(cache) = &mut self.cache {
             cache.save_all(&mut self.ctx, &mut self.peers).await;
         }
     }
 
-    /// Sends this node's values to the closest peers that lack them, as far as time allows.
+    /// Sends this node's values to the closest peers that lack them, for as long as that makes progress.
     async fn hand_over_values(&mut self) {
         self.queries.stop_upkeep(&mut self.ctx);
-        let started_at = Instant::now();
-        let mut deadline = started_at;
+        let mut progressed_at = Instant::now();
+        let mut deadline = progressed_at;
+        let mut unconfirmed = 0;
         while let Some(upkeep) = self.queries.upkeep().filter(|upkeep| upkeep.is_handing_over()) {
+            let remaining = upkeep.unconfirmed_count();
+            if (1..mem::replace(&mut unconfirmed, remaining)).contains(&remaining) {
+                progressed_at = Instant::now();
+            }
+            let wait = if remaining > 0 { ExitWait::Handover(remaining) } else { ExitWait::SlowPeers };
+            self.ctx.config.exit_control.set_wait(Some(wait));
+
             // A newcomer may have been measured in the meantime.
             if Instant::now() >= deadline {
-                deadline = started_at + upkeep.handover_timeout(&mut self.ctx);
+                deadline = progressed_at + upkeep.handover_timeout(&mut self.ctx);
             }
             if Instant::now() >= deadline {
                 break;
@@ -47,8 +74,9 @@ impl Node {
                 () = sleep_until(deadline) => {}
             }
             self.follow_up();
+            // A busy swarm is always ready, which would keep the limits of the exit from being checked.
+            consume_budget().await;
         }
-        self.queries.report_remaining_values(&mut self.ctx);
     }
 
     pub(super) fn on_announcement_sent(&mut self, peer: &PeerId) {
@@ -75,7 +103,8 @@ impl Node {
         }
 
         self.ctx.kad().set_mode(Some(kad::Mode::Client));
-        let deadline = Instant::now() + GOODBYE_TIMEOUT;
+        let longest = untold.iter().filter_map(|peer| self.ctx.kademlia().round_trip(peer)).max();
+        let deadline = Instant::now() + GOODBYE_TIMEOUT.given(longest).min(MAX_GOODBYE_TIMEOUT);
         while !untold.is_empty()
             && let Some(event) = self.next_event_before(deadline).await
         {

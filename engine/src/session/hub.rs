@@ -30,7 +30,7 @@ use crate::{
     command::Command,
     dht::{NodeEvent, PeerId, SessionInfo, Timestamp},
     event::{CommandId, CommandReply, Event, NodeIndex, StartedNodes, Warning},
-    node::CommandSignal,
+    node::{CommandSignal, ExitControl},
     recording::{
         Preamble, RecordingEntry, RecordingOutput, RecordingWriter, WriteError,
         line::{CommandResult, Derived},
@@ -80,6 +80,7 @@ struct HubState {
     stopped_nodes: Mutex<HashSet<PeerId>>,
     subscribers: Mutex<Subscribers>,
     stop_work: Mutex<StopWork>,
+    exit_control: ExitControl,
 }
 
 /// What a session does when it stops. The process must wait for it.
@@ -172,6 +173,7 @@ impl Hub {
             stopped_nodes: Mutex::default(),
             subscribers: Mutex::default(),
             stop_work: Mutex::new(StopWork::Nothing),
+            exit_control: ExitControl::default(),
         }))
     }
 
@@ -183,6 +185,10 @@ impl Hub {
 
     pub fn stop_work(&self) -> StopWork {
         *self.0.stop_work.lock()
+    }
+
+    pub fn exit_control(&self) -> &ExitControl {
+        &self.0.exit_control
     }
 
     pub(super) fn set_stop_work(&self, work: StopWork) {

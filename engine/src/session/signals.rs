@@ -64,6 +64,18 @@ fn termination_signal(mut hangups: Hangups) -> io::Result<impl Future<Output = S
     })
 }
 
+/// Returns a future that completes on the first Ctrl-C after this call.
+///
+/// # Errors
+/// Returns an error if a signal handler cannot be installed.
+pub fn next_interrupt() -> io::Result<impl Future<Output = ()>> {
+    #[cfg(unix)]
+    let mut interrupts = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::interrupt())?;
+    #[cfg(windows)]
+    let mut interrupts = tokio::signal::windows::ctrl_c()?;
+    Ok(async move { _ = interrupts.recv().await })
+}
+
 /// A stream of SIGHUP signals, which mean that the terminal was closed or that log files were rotated.
 #[cfg(unix)]
 pub struct Hangups(Option<tokio::signal::unix::Signal>);

@@ -636,6 +636,30 @@ fn failed_dial_in_demo_network_is_explained() {
     assert_eq!(result_lines(&output), [no_listener, no_listener, no_transport]);
 }
 
+#[cfg(unix)]
+#[test]
+fn slow_exit_says_what_it_waits_for_and_still_warns_after_ctrl_c() {
+    let mut peer = InteractiveProcess::start(&loopback_args(&["--json"]));
+    let address = peer.read_listen_address();
+    let mut command = kadscope_command(&loopback_args(&["--peer", &address]), &[]);
+    let mut node = InteractiveProcess::spawn(command.arg("-").stderr(Stdio::piped()));
+    node.send_line("put a b");
+    node.read_until(|line| line.starts_with("ok: put a"));
+
+    send_signal(peer.child.id(), "STOP");
+    send_signal(node.child.id(), "INT");
+    let mut stderr = read_pipe(node.child.stderr.take()).lines().map(|line| line.expect("failed to read stderr"));
+    let notice = stderr.next().unwrap_or_default();
+    try_send_signal(node.child.id(), "INT");
+    let rest: String = stderr.collect();
+    send_signal(peer.child.id(), "CONT");
+
+    assert_eq!(notice, "kadscope: waiting for a peer to take over 1 value; press Ctrl-C to quit now");
+    assert_contains(&rest, "1 value");
+    assert_eq!(node.finish(), Some(130));
+    peer.finish();
+}
+
 /// Shells start background jobs with some signals ignored.
 #[cfg(unix)]
 #[test]

@@ -2,10 +2,15 @@
 
 use std::time::Duration;
 
-use kadscope_engine::{dht::NodeEvent, event::Event, node::link::Paths};
+use kadscope_engine::{
+    dht::NodeEvent,
+    event::Event,
+    node::{ExitControl, ExitWait, link::Paths},
+    state::Peer,
+};
 
 use crate::{
-    common::{NodeHarness, assertions::assert_not_contains, static_network::random_identity},
+    common::{NodeHarness, assertions::assert_not_contains, static_network::random_identity, wait::within_deadline},
     node::upkeep::{connect, holds},
 };
 
@@ -14,9 +19,13 @@ const ROUND_TRIP: Duration = Duration::from_millis(700);
 
 /// Starts a distant peer that dials `node`, and waits until `node` has measured it.
 async fn join_distant_peer(node: &mut NodeHarness) -> NodeHarness {
+    join_peer(node, ROUND_TRIP).await
+}
+
+async fn join_peer(node: &mut NodeHarness, round_trip: Duration) -> NodeHarness {
     let (_, _, address) = random_identity();
     let paths = Paths::new(1);
-    paths.set_latency(ROUND_TRIP);
+    paths.set_latency(round_trip);
     let mut distant = NodeHarness::start_isolated(|config| {
         config.link = Some(paths.register_node(&address));
         config.listen = vec![address];
@@ -28,6 +37,10 @@ async fn join_distant_peer(node: &mut NodeHarness) -> NodeHarness {
     let is_measurement = |event: &Event| matches!(event, Event::Node(NodeEvent::Rtt { peer, .. }) if *peer == id);
     node.wait_until(|node| node.events.iter().any(is_measurement)).await;
     distant
+}
+
+fn find_handover_warning(events: &[Event]) -> Option<&Event> {
+    events.iter().find(|event| matches!(event, Event::Notice { warning } if warning.code() == "not_handed_over"))
 }
 
 #[tokio::test]
@@ -66,8 +79,7 @@ async fn exit_hands_a_value_to_a_distant_newcomer() {
     let mut distant = join_distant_peer(&mut node).await;
 
     let events = node.stop().await;
-    let is_warning = |event: &&Event| matches!(event, Event::Notice { warning } if warning.code() == "not_handed_over");
-    assert_eq!(events.iter().find(is_warning), None);
+    assert_eq!(find_handover_warning(&events), None);
     distant.wait_for_state(|state| holds(state, "a", "hello")).await;
 }
 
@@ -79,4 +91,50 @@ async fn announcement_reaches_a_distant_peer_before_the_exit() {
     node.run_ok("provide film").await;
     node.stop().await;
     distant.wait_for_state(|state| state.records.counts().providers == 1).await;
+}
+
+#[tokio::test]
+async fn exit_goes_on_while_values_are_being_confirmed() {
+    // Each request carries five values and takes two round trips, which adds up to more than the first timeout.
+    const VALUE_COUNT: usize = 50;
+
+    let mut node = NodeHarness::start_in_memory(|_| {}).await;
+    let mut publisher = NodeHarness::start_in_memory(|_| {}).await;
+    connect(&mut publisher, &mut node).await;
+    for number in 0..VALUE_COUNT {
+        publisher.run_ok(&format!("put key{number} {}", "x".repeat(15_000))).await;
+    }
+    publisher.stop().await;
+    let mut heir = join_peer(&mut node, Duration::from_millis(150)).await;
+
+    assert_eq!(find_handover_warning(&node.stop().await), None);
+    heir.wait_for_state(|state| state.records.counts().values == VALUE_COUNT).await;
+}
+
+#[tokio::test]
+async fn exit_says_what_it_waits_for_and_can_be_cut_short() {
+    let control = ExitControl::default();
+    let mut node = NodeHarness::start_in_memory(|config| config.exit_control = control.clone()).await;
+    let _distant = join_distant_peer(&mut node).await;
+    node.run_ok("put a hello").await;
+
+    // The peer would confirm the value after two round trips.
+    let hurry = async {
+        assert_eq!(within_deadline("the handover", control.waiting()).await, ExitWait::Handover(1));
+        control.hurry();
+    };
+    let (events, ()) = tokio::join!(node.stop(), hurry);
+    assert!(find_handover_warning(&events).is_some(), "{events:#?}");
+}
+
+#[tokio::test]
+async fn goodbye_reaches_a_distant_peer() {
+    let mut node = NodeHarness::start_in_memory(|_| {}).await;
+    let id = node.state.session.peer;
+    let mut distant = join_distant_peer(&mut node).await;
+    distant.wait_for_state(|state| state.peers.server_count() == 1).await;
+
+    node.stop().await;
+    distant.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;
+    assert!(distant.state.peers.get(&id).is_some_and(Peer::has_left), "{}", distant.last_events());
 }
