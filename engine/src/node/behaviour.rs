@@ -49,7 +49,7 @@ pub(super) struct Behaviour {
     limits: Toggle<connection_limits::Behaviour>,
     pub(super) kad: Kademlia,
     identify: Boxed<identify::Behaviour>,
-    ping: ping::Behaviour,
+    ping: Boxed<ping::Behaviour, true>,
     pub(super) keep_alive: Toggle<KeepAlive>,
     /// Sends requests for clients that borrow one of this node's connections. It is disabled on demo nodes, which
     /// never refuse a new connection.
@@ -76,7 +76,7 @@ impl Behaviour {
             limits: build_connection_limits(config).into(),
             kad: Kademlia::new(me, build_kad(config)?, config, resolved),
             identify: Boxed(identify::Behaviour::new(identify)),
-            ping: ping::Behaviour::new(ping::Config::new()),
+            ping: Boxed(ping::Behaviour::new(ping::Config::new())),
             keep_alive: build_keep_alive(config).into(),
             lent: config
                 .policy

@@ -1,15 +1,19 @@
 //! Tests against the limits and quirks of other libp2p implementations, which are simulated around real nodes.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicUsize, Ordering},
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::{Duration, Instant},
 };
 
+use futures::StreamExt as _;
 use kadscope_engine::{
     dht::{Direction, Failure, NodeEvent, PeerId, Phase, Rpc, RpcKind, strip_peer_id},
     event::Event,
 };
-use libp2p::multiaddr::Protocol;
+use libp2p::{SwarmBuilder, multiaddr::Protocol, ping, swarm::SwarmEvent};
 use tokio::{
     io::copy_bidirectional,
     net::{TcpListener, TcpStream},
@@ -25,6 +29,7 @@ use crate::{
             RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_record,
             with_publisher_and_ttl,
         },
+        wait::within_deadline,
     },
     node::reasons::start_node_with_table,
 };
@@ -194,4 +199,28 @@ async fn stopped_peer_is_not_reported_as_behind_nat() {
 
     assert_contains(&result, "connection refused");
     assert_not_contains(&result, "router");
+}
+
+/// Kubo sends all of its pings on one stream.
+#[tokio::test]
+async fn pings_on_one_quic_stream_are_all_echoed() {
+    let quic = "/ip4/127.0.0.1/udp/0/quic-v1".parse().expect("valid multiaddr");
+    let node = NodeHarness::start_isolated(|config| config.listen = vec![quic]).await;
+    // The node's own pings are 15 seconds apart, so they cannot wake the connection in time.
+    let config = ping::Config::new().with_interval(Duration::from_millis(100)).with_timeout(Duration::from_secs(5));
+    let builder = SwarmBuilder::with_new_identity().with_tokio().with_quic();
+    let mut pinger = builder.with_behaviour(|_| ping::Behaviour::new(config)).expect("this cannot fail").build();
+    pinger.dial(node.address()).expect("the address is valid");
+
+    let mut echoes = 0;
+    let mut previous = Instant::now();
+    while echoes < 10 {
+        if let SwarmEvent::Behaviour(event) = within_deadline("an echo", pinger.select_next_some()).await {
+            event.result.expect("the ping should be echoed");
+            // libp2p-ping does not report the first timeout, and tries a new stream instead.
+            assert!(previous.elapsed() < Duration::from_secs(5), "echo {echoes} came only on a new stream");
+            previous = Instant::now();
+            echoes += 1;
+        }
+    }
 }

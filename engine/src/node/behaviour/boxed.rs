@@ -19,12 +19,15 @@ use libp2p::{
 /// Delegates to a behaviour and boxes its handlers.
 ///
 /// The hooks for pending connections are not forwarded, because only kad supplies addresses.
-pub(in crate::node) struct Boxed<B>(pub(in crate::node) B);
+///
+/// With `POLLS_AGAIN`, a handler that is pending is polled a second time. libp2p-ping needs that: after an echo, it
+/// creates the future for the next one without polling it, so over QUIC nothing would wake it for that stream.
+pub(in crate::node) struct Boxed<B, const POLLS_AGAIN: bool = false>(pub(in crate::node) B);
 
-pub(in crate::node) struct BoxedHandler<H>(Box<H>);
+pub(in crate::node) struct BoxedHandler<H, const POLLS_AGAIN: bool>(Box<H>);
 
-impl<B: NetworkBehaviour> NetworkBehaviour for Boxed<B> {
-    type ConnectionHandler = BoxedHandler<THandler<B>>;
+impl<B: NetworkBehaviour, const POLLS_AGAIN: bool> NetworkBehaviour for Boxed<B, POLLS_AGAIN> {
+    type ConnectionHandler = BoxedHandler<THandler<B>, POLLS_AGAIN>;
     type ToSwarm = B::ToSwarm;
 
     fn handle_established_inbound_connection(
@@ -63,7 +66,7 @@ impl<B: NetworkBehaviour> NetworkBehaviour for Boxed<B> {
     }
 }
 
-impl<H: ConnectionHandler> ConnectionHandler for BoxedHandler<H> {
+impl<H: ConnectionHandler, const POLLS_AGAIN: bool> ConnectionHandler for BoxedHandler<H, POLLS_AGAIN> {
     type FromBehaviour = H::FromBehaviour;
     type ToBehaviour = H::ToBehaviour;
     type InboundProtocol = H::InboundProtocol;
@@ -83,7 +86,10 @@ impl<H: ConnectionHandler> ConnectionHandler for BoxedHandler<H> {
         &mut self,
         cx: &mut Context<'_>,
     ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, Self::OutboundOpenInfo, Self::ToBehaviour>> {
-        self.0.poll(cx)
+        match self.0.poll(cx) {
+            Poll::Pending if POLLS_AGAIN => self.0.poll(cx),
+            polled => polled,
+        }
     }
 
     fn poll_close(&mut self, cx: &mut Context<'_>) -> Poll<Option<Self::ToBehaviour>> {
