@@ -208,7 +208,8 @@ fn format_changes(view: SessionView, filter: ChangeFilter) -> String {
     let mut lines = Vec::new();
     for (at, change) in state.routing_changes.matching(now, filter) {
         let other_peer = change.other().map(|peer| peer_name(demo, &peer));
-        let line = describe_routing_change(change, &peer_name(demo, &change.peer), other_peer.as_deref());
+        let is_departure = state.routing_changes.is_departure(*at, change);
+        let line = describe_routing_change(change, &peer_name(demo, &change.peer), other_peer.as_deref(), is_departure);
         lines.push(if view.history_start.is_some() { format!("{line} (at {})", view.format_time(*at)) } else { line });
     }
 

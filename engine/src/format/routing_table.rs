@@ -5,7 +5,13 @@ use kadscope_tap::{Change, ChangeCause, RoutingChange};
 /// Describes a routing table change in one line.
 ///
 /// `peer` is the display name of the affected peer. `incumbent` names the bucket entry that was probed or evicted.
-pub fn describe_routing_change(routing_change: &RoutingChange, peer: &str, incumbent: Option<&str>) -> String {
+/// `is_departure` says that the peer turned out to have left.
+pub fn describe_routing_change(
+    routing_change: &RoutingChange,
+    peer: &str,
+    incumbent: Option<&str>,
+    is_departure: bool,
+) -> String {
     let RoutingChange { cpl, change, cause, .. } = *routing_change;
     let incumbent = incumbent.unwrap_or("the least recently connected peer");
     let insertion_reason = match cause {
@@ -39,6 +45,7 @@ pub fn describe_routing_change(routing_change: &RoutingChange, peer: &str, incum
         (Change::Evicted(_), _) => {
             format!("- {incumbent} evicted from bucket {cpl}: no response; {peer} takes its place")
         }
+        (Change::Removed, _) if is_departure => format!("- {peer} removed: left"),
         (Change::Removed, Some(ChangeCause::NoServer)) => format!("- {peer} removed: no longer speaks this protocol"),
         (Change::Removed, Some(ChangeCause::Forgotten)) => format!("- {peer} removed by `forget`"),
         (Change::Removed, Some(ChangeCause::Stopped)) => format!("- {peer} removed: no longer reachable"),

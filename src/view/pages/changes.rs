@@ -33,9 +33,10 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
     }
 
     let pattern = scene.ui.active_filter();
-    let is_match =
-        |change: &RoutingChange| pattern.is_empty() || matches_filter(pattern, &format_change(scene, change));
-    let mut changes: Vec<_> = changes.filter(|(_, change)| is_match(change)).collect();
+    let is_match = |at: Timestamp, change: &RoutingChange| {
+        pattern.is_empty() || matches_filter(pattern, &format_change(scene, at, change))
+    };
+    let mut changes: Vec<_> = changes.filter(|(at, change)| is_match(*at, change)).collect();
     scene.ui.orders().sort_changes(&mut changes, scene.demo);
     if changes.is_empty() && !pattern.is_empty() {
         return page.paragraph(&format!("No change matches “{pattern}”. Press Esc to clear the filter."));
@@ -43,7 +44,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
 
     for (at, change) in changes {
         let time = format!("{:>7}  ", format_time(scene, *at));
-        let lines = describe_change(scene, change, page.width.saturating_sub(time.len()));
+        let lines = describe_change(scene, *at, change, page.width.saturating_sub(time.len()));
         page.lines.extend(line::hanging_indent(&time, time.len(), scene.theme.quiet, lines));
     }
 

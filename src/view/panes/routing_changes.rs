@@ -15,7 +15,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let title = Line::styled(" Routing table changes", scene.theme.strong);
     let width = usize::from(area.width).saturating_sub(10);
     let change_lines = |(at, change): &(Timestamp, RoutingChange)| {
-        let lines = describe_change(scene, change, width);
+        let lines = describe_change(scene, *at, change, width);
         line::hanging_indent(&format!(" {:>6}  ", text::format_session_time(*at)), 9, scene.theme.quiet, lines)
     };
 
@@ -25,11 +25,17 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     canvas.write_lines(area, lines);
 }
 
-pub(crate) fn format_change(scene: &Scene, change: &RoutingChange) -> String {
+pub(crate) fn format_change(scene: &Scene, at: Timestamp, change: &RoutingChange) -> String {
     let other = change.other().map(|peer| names::short(scene, &peer));
-    describe_routing_change(change, &names::short(scene, &change.peer), other.as_deref())
+    let is_departure = scene.state.routing_changes.is_departure(at, change);
+    describe_routing_change(change, &names::short(scene, &change.peer), other.as_deref(), is_departure)
 }
 
-pub(crate) fn describe_change(scene: &Scene, change: &RoutingChange, width: usize) -> Vec<Line<'static>> {
-    text::wrap(&format_change(scene, change), width).into_iter().map(Line::from).collect()
+pub(crate) fn describe_change(
+    scene: &Scene,
+    at: Timestamp,
+    change: &RoutingChange,
+    width: usize,
+) -> Vec<Line<'static>> {
+    text::wrap(&format_change(scene, at, change), width).into_iter().map(Line::from).collect()
 }

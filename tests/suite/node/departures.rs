@@ -2,7 +2,7 @@
 
 use kadscope::report::{self, SessionView};
 use kadscope_engine::{
-    command::Listing,
+    command::{ChangeFilter, Listing},
     dht::{Change, Multiaddr, NodeEvent},
     event::Event,
     node::Config,
@@ -17,6 +17,12 @@ async fn join(observer: &mut NodeHarness, configure: impl FnOnce(&mut Config)) -
     node.run_ok(&format!("dial {}", observer.address())).await;
     observer.wait_for_state(|state| state.peers.server_count() == 1 && state.buckets.entry_count() == 1).await;
     node
+}
+
+fn list_changes(node: &NodeHarness) -> String {
+    let demo = DemoNetwork::default();
+    let view = SessionView { state: &node.state, demo: &demo, now: node.now(), history_start: None };
+    report::list(&Listing::Changes(ChangeFilter::default()), view).expect("the changes can always be listed")
 }
 
 #[tokio::test]
@@ -34,6 +40,7 @@ async fn node_that_quits_has_left_until_it_returns() {
 
     let _node = join(&mut observer, |config| config.identity = identity).await;
     assert!(!has_left(&observer.state));
+    assert_contains(&list_changes(&observer), "removed: left");
     assert!(observer.state.notices.newest_first().any(|notice| notice.kind.text().contains("is back")));
 }
 
@@ -66,6 +73,7 @@ async fn server_that_becomes_a_client_stays_out_of_the_table() {
     observer.assert_fails("get a", "is a client").await;
     let last_change = observer.state.routing_changes.newest_first(observer.now(), None).next();
     assert_eq!(last_change.map(|(_, change)| change.change), Some(Change::Removed));
+    assert_contains(&list_changes(&observer), "removed: no longer speaks this protocol");
 }
 
 #[tokio::test]

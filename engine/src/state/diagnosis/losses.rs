@@ -14,6 +14,7 @@ impl State {
         let may_be_goodbye = self.reports_losses() && !matches!(failure, Failure::Idle(_) | Failure::ClosedHere);
         if may_be_goodbye && self.peers.take_goodbye(peer, &self.session.protocol, now) {
             self.turnover.on_left(peer, now);
+            self.routing_changes.on_left(peer);
             self.on_dial_failed(peer, &Failure::Other(LEFT.to_owned()), now);
         }
         self.peers.remove_if_temporary(peer);

@@ -4,7 +4,7 @@ use std::{collections::VecDeque, time::Duration};
 
 use crate::{
     command::ChangeFilter,
-    dht::{Change, PeerId, RoutingChange, Timestamp},
+    dht::{Change, ChangeCause, PeerId, RoutingChange, Timestamp},
     state::push_bounded,
 };
 
@@ -23,6 +23,8 @@ const MAX_CHANGES: usize = 1_000;
 pub struct RoutingChangeLog {
     /// The changes, oldest first.
     entries: VecDeque<(Timestamp, RoutingChange)>,
+    /// The removals that have turned out to be goodbyes, by their time and peer.
+    departures: VecDeque<(Timestamp, PeerId)>,
     /// The number of older changes that have been evicted.
     pub evicted_count: u64,
 }
@@ -36,6 +38,20 @@ impl RoutingChangeLog {
         if evicted.is_some() {
             self.evicted_count += 1;
         }
+    }
+
+    /// Handles a peer that has disconnected after a goodbye, which until then looked like a switch to client mode.
+    pub(in crate::state) fn on_left(&mut self, peer: PeerId) {
+        if let Some((at, change)) = self.entries.iter().rfind(|(_, change)| change.peer == peer)
+            && change.cause == Some(ChangeCause::NoServer)
+        {
+            push_bounded(&mut self.departures, (*at, peer), MAX_CHANGES);
+        }
+    }
+
+    /// Returns whether a peer was removed at that time because it left.
+    pub fn is_departure(&self, at: Timestamp, change: &RoutingChange) -> bool {
+        change.cause == Some(ChangeCause::NoServer) && self.departures.contains(&(at, change.peer))
     }
 
     pub(in crate::state) fn retain(&mut self, keep: impl Fn(Timestamp, &RoutingChange) -> bool) {

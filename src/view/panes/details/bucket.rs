@@ -157,6 +157,7 @@ fn write_history(page: &mut PageWriter, scene: &Scene, cpl: u16) {
         let is_alike = |group: &&mut ChangeGroup| {
             group.change.change == change.change
                 && group.change.cause == change.cause
+                && log.is_departure(group.at, group.change) == log.is_departure(*at, change)
                 && group.at.since(*at) < MERGE_WINDOW
         };
         match groups.last_mut().filter(is_alike) {
@@ -207,6 +208,7 @@ fn describe_group(scene: &Scene, group: &ChangeGroup) -> (Span<'static>, String)
         Some(ChangeCause::AllConnected) => ": all entries were connected",
         Some(ChangeCause::NotConnected) => ": not connected",
         Some(ChangeCause::AnotherWaits) => ": another peer was pending",
+        Some(ChangeCause::NoServer) if scene.state.routing_changes.is_departure(group.at, group.change) => ": left",
         Some(ChangeCause::NoServer) => ": no longer a server",
         Some(ChangeCause::Forgotten) => ": by `forget`",
         Some(ChangeCause::Stopped) => ": could not be dialed",
