@@ -10,6 +10,7 @@ use std::{
     time::Duration,
 };
 
+use super::Buckets;
 use super::HashMap;
 use crate::{
     dht::{Distance, Failure, Multiaddr, PeerId, Position, Timestamp, agent::Agent},
@@ -131,12 +132,15 @@ pub struct KnownClosest {
 
 impl CrawlHistory {
     /// Applies a crawl event. Other events are ignored.
-    pub(super) fn apply(&mut self, event: &Event, local_peer: PeerId, now: Timestamp) {
+    pub(super) fn apply(&mut self, event: &Event, local_peer: PeerId, buckets: &Buckets, now: Timestamp) {
         match (event, self.running_mut()) {
             (Event::CrawlStarted(plan), _) => self.on_started(local_peer, *plan, now),
             (Event::Crawling(counts), Some(crawl)) => crawl.counts = *counts,
             (Event::Crawled(report), Some(crawl)) => crawl.on_peer_crawled(report),
-            (Event::CrawlFinished(summary), _) => self.on_finished(summary, now),
+            (Event::CrawlFinished(summary), Some(crawl)) => {
+                crawl.add_local_table(buckets);
+                self.on_finished(summary, now);
+            }
             _ => {}
         }
     }
@@ -288,7 +292,8 @@ impl Crawl {
     /// Returns the peers whose routing tables were read and contain the peer at `index`.
     pub fn referrers(&self, index: usize) -> impl Iterator<Item = &CrawledPeer> {
         let index = u32::try_from(index).unwrap_or(u32::MAX);
-        self.peers.iter().filter(move |entry| entry.table.as_ref().is_some_and(|table| table.contains(&index)))
+        let others = self.peers.iter().filter(|entry| entry.peer != self.local_peer);
+        others.filter(move |entry| entry.table.as_ref().is_some_and(|table| table.contains(&index)))
     }
 
     /// Estimates the remaining time from the rate so far.
@@ -350,6 +355,17 @@ impl Crawl {
         entry.protocols = protocols;
         entry.table = table;
         entry.failure = report.failure.clone().map(Box::new);
+    }
+
+    /// The crawling node is never queried. If other tables list it, it would seem to have none of its own.
+    ///
+    /// This table does not count among those that were read.
+    fn add_local_table(&mut self, buckets: &Buckets) {
+        if let Some(index) = self.index_of(&self.local_peer) {
+            let entries = buckets.iter().flat_map(|bucket| &bucket.entries);
+            self.peers[index].table =
+                Some(entries.filter_map(|entry| self.indices.get(&entry.peer).copied()).collect());
+        }
     }
 
     /// Inserts the entries of a routing table and returns their indices. New peers beyond the limit are skipped.

@@ -383,6 +383,7 @@ fn crawl_is_exported_and_replayed() {
 
     // The graph has one edge per routing table entry.
     let entry_count: usize = rows.iter().filter_map(|row| row[TABLE_COLUMN].parse::<usize>().ok()).sum();
+    assert_ne!(rows_with_reach("walker")[0][TABLE_COLUMN], "", "the crawling server has a table too");
     assert!(entry_count > 200, "the tables have only {entry_count} entries");
     assert_eq!(read_file("a.dot").matches(" -> ").count(), entry_count);
 

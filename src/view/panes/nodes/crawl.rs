@@ -84,10 +84,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl, craw
 
     let sort = ui.crawl_sort();
     let name_width = TAIL + if demo.exists() { 9 } else { 0 };
-    let table_size = |crawled: &CrawledPeer| {
-        let is_this_node = crawled.peer == state.session.peer;
-        crawled.table.as_ref().map(|table| table.len()).or(is_this_node.then(|| state.buckets.entry_count()))
-    };
+    let table_size = |crawled: &CrawledPeer| crawled.table.as_ref().map(|table| table.len());
 
     let row_style =
         |crawled: &&CrawledPeer| if crawled.reachability.is_reached() { Style::new() } else { scene.theme.quiet };
