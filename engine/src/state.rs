@@ -33,7 +33,7 @@ pub use queries::{
 pub use records::{Records, unsent::UnsentRecords};
 pub use requests::RequestLog;
 
-use std::{hash::Hash, num::NonZeroUsize, time::SystemTime};
+use std::{hash::Hash, net::IpAddr, num::NonZeroUsize, time::SystemTime};
 
 use crate::{
     dht::{IdSpace, KEY_BITS, Multiaddr, PeerId, Position, QueryId, SessionInfo, Timestamp},
@@ -62,7 +62,9 @@ pub struct State {
     pub position: Position,
     /// How many leading bits of a position matter. This is less than [`KEY_BITS`] if the session has short IDs.
     pub id_bits: u16,
+    /// The addresses that are most useful to others come first.
     pub listen_addresses: Vec<Multiaddr>,
+    pub lan_address: Option<IpAddr>,
     /// The latest verdicts on whether peers can dial this node's public addresses.
     pub reachability: Vec<AddressCheck>,
     /// The fingerprint of the swarm key, if the node belongs to a private network.
@@ -128,6 +130,7 @@ impl State {
             id_bits: KEY_BITS,
             wall_clock_anchor: None,
             listen_addresses: Vec::new(),
+            lan_address: None,
             reachability: Vec::new(),
             swarm_key_fingerprint: None,
             name: None,

@@ -1,7 +1,7 @@
 //! The options for a node or a demo network, and their conversion into a session configuration.
 
 use std::{
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
+    net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket},
     path::PathBuf,
     sync::Arc,
     time::Duration,
@@ -428,7 +428,7 @@ impl Options {
             has_user_seed: options.seed.is_some(),
             join: options.join,
             latency: options.latency.unwrap_or(default_latency),
-            tcp_ip: options.tcp.map(|address| address.or_else(local_ip).ok_or(Error::NoLocalAddress)).transpose()?,
+            tcp_ip: options.tcp.map(|address| address.or_else(lan_address).ok_or(Error::NoLocalAddress)).transpose()?,
             ..demo::Config::new(node_count, seed, node)
         };
         if options.plain {
@@ -530,21 +530,4 @@ fn default_listen_addresses() -> Vec<Multiaddr> {
 
 pub(super) fn parse_static_addresses(addresses: &[&'static str]) -> Vec<Multiaddr> {
     addresses.iter().map(|address| address.parse().expect("built-in addresses are valid")).collect()
-}
-
-/// Returns this machine's address as other machines on the local network see it, or `None` if it has none.
-fn local_ip() -> Option<IpAddr> {
-    lan_address(default_route_ip())
-}
-
-/// Returns the source address that this machine uses for packets to other networks, or `None` if it has no route.
-///
-/// Connecting a UDP socket selects that address without sending anything.
-fn default_route_ip() -> Option<IpAddr> {
-    // RFC 5737 reserves this address for documentation.
-    let remote = (Ipv4Addr::new(192, 0, 2, 1), 9);
-
-    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
-    socket.connect(remote).ok()?;
-    Some(socket.local_addr().ok()?.ip())
 }

@@ -14,6 +14,7 @@ pub use lan_address::lan_address;
 pub(super) use monitor::InterfaceChange;
 
 use std::{
+    collections::BTreeSet,
     io,
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
     time::Duration,
@@ -49,6 +50,7 @@ pub(super) struct Listeners {
     /// Whether the node has yet to check that its listeners have obtained an address.
     is_check_pending: bool,
     last_file_shortage_warning: Option<Instant>,
+    reported_lan_address: Option<IpAddr>,
 }
 
 /// A reason to call [`Listeners::on_event`].
@@ -83,6 +85,7 @@ impl Listeners {
             missing_addresses: MissingAddresses::default(),
             is_check_pending: listens_on_ip,
             last_file_shortage_warning: None,
+            reported_lan_address: None,
         }
     }
 
@@ -103,12 +106,26 @@ impl Listeners {
                 for change in &changes {
                     report_interface_change(ctx, change);
                 }
+                self.report_lan_address(ctx);
                 Some(changes)
             }
             ListenersEvent::RetryDue => {
                 self.retry_missing_addresses(ctx);
                 None
             }
+        }
+    }
+
+    /// Says which address is best if there is a choice. A viewer cannot tell, because it may run on another machine.
+    pub(super) fn report_lan_address(&mut self, ctx: &mut Context) {
+        let is_candidate = |ip: &IpAddr| ip.is_ipv4() && !ip.is_loopback();
+        let ips: BTreeSet<IpAddr> =
+            ctx.swarm.listeners().filter_map(transport::ip_address).filter(is_candidate).collect();
+        if ips.len() > 1
+            && let Some(address) = lan_address()
+            && self.reported_lan_address.replace(address) != Some(address)
+        {
+            ctx.emit(Event::LanAddress { address });
         }
     }
 

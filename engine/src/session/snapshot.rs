@@ -31,6 +31,7 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
     if let Some(fingerprint) = &state.swarm_key_fingerprint {
         events.push(Event::SwarmKey { fingerprint: fingerprint.clone() });
     }
+    events.extend(state.lan_address.map(|address| Event::LanAddress { address }));
     for address in &state.listen_addresses {
         events.push(Event::Node(NodeEvent::Listening { address: address.clone() }));
     }

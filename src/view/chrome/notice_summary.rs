@@ -1,6 +1,6 @@
 //! Condenses notices for a pane with little room: consecutive "listening on" notices share one line.
 
-use std::iter;
+use std::{iter, net::IpAddr};
 
 use crate::ui::prompt::key_names::notice_with_hint;
 use kadscope_engine::{
@@ -13,6 +13,7 @@ use kadscope_engine::{
 
 /// Returns the message and tone of each line, given the notices newest first.
 pub(crate) fn summarize_notices<'a>(
+    lan_address: Option<IpAddr>,
     notices: impl Iterator<Item = &'a Notice>,
 ) -> impl Iterator<Item = (Message, Tone)> {
     let mut notices = notices.map(|notice| &notice.kind).peekable();
@@ -28,7 +29,7 @@ pub(crate) fn summarize_notices<'a>(
             notices.next_if(|next| matches!(next, NoticeKind::Listening(_)))
         {
             other_count += 1;
-            if address_sort_key(earlier) <= address_sort_key(best_address) {
+            if address_sort_key(earlier, lan_address) <= address_sort_key(best_address, lan_address) {
                 best_address = earlier;
             }
         }

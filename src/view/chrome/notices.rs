@@ -79,6 +79,7 @@ fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (Message, Tone)> + 'a
     let is_memory_address = |address: &Multiaddr| matches!(address.iter().next(), Some(Protocol::Memory(_)));
     let notices = scene.ui.visible_notices(scene.state, scene.demo);
     summarize_notices(
+        scene.state.lan_address,
         notices.filter(
             move |notice| !matches!(&notice.kind, NoticeKind::Listening(address) if is_memory_address(address)),
         ),

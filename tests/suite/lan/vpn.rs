@@ -1,4 +1,4 @@
-//! A demo network on a laptop whose default route leads through a VPN tunnel.
+//! Nodes on a laptop whose default route leads through a VPN tunnel.
 
 use std::path::Path;
 
@@ -46,4 +46,17 @@ fn demo_network_on_the_tunnel_advises_the_address_that_peers_see() {
     assert_eq!(notice["code"], "seen_at_other_interface", "{notice}");
     let text = notice["text"].as_str().expect("the text is a string");
     assert!(text.ends_with("restart with --tcp=10.99.0.1"), "{text}");
+}
+
+#[test]
+fn id_offers_the_local_network_before_the_tunnel() {
+    let Some(lan) = lan_with_vpn() else { return };
+    // The tunnel's address is the first to be reported.
+    let tunnel = format!("/ip4/{TUNNEL_ADDRESS}/tcp/0");
+    let mut laptop = Laptop::start(&lan, 1, &["--no-mdns", "--listen", &tunnel, "--listen", "/ip4/10.99.0.1/tcp/0"]);
+    laptop.wait_for_all(&["/ip4/10.99.0.1/tcp/", &format!("/ip4/{TUNNEL_ADDRESS}/tcp/")]);
+
+    let id = laptop.run("id");
+    let first_address = id.lines().nth(1).unwrap_or_default();
+    assert!(first_address.starts_with("listening /ip4/10.99.0.1/"), "{id}");
 }

@@ -1,6 +1,6 @@
 //! Chooses the address at which other machines on the local network can reach this one.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 
 use if_addrs::IfAddr;
 
@@ -15,14 +15,26 @@ struct Candidate {
     can_broadcast: bool,
 }
 
-/// Returns the address to offer to other machines, given the source address of the default route.
+/// Returns the address to offer to other machines, or `None` if this one has none.
 ///
-/// That address is usually the right one. With a full-tunnel VPN it belongs to a point-to-point interface, which
+/// The source address of the default route is usually the right one. With a full-tunnel VPN it belongs to a point-to-point interface, which
 /// machines in the same room cannot reach, so an interface that can broadcast is preferred.
-pub fn lan_address(default_route: Option<IpAddr>) -> Option<IpAddr> {
+pub fn lan_address() -> Option<IpAddr> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
     let candidates: Vec<Candidate> = interfaces.into_iter().filter_map(to_candidate).collect();
-    choose_address(default_route, &candidates)
+    choose_address(default_route_ip(), &candidates)
+}
+
+/// Returns the source address that this machine uses for packets to other networks, or `None` if it has no route.
+///
+/// Connecting a UDP socket selects that address without sending anything.
+fn default_route_ip() -> Option<IpAddr> {
+    // RFC 5737 reserves this address for documentation.
+    let remote = (Ipv4Addr::new(192, 0, 2, 1), 9);
+
+    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
+    socket.connect(remote).ok()?;
+    Some(socket.local_addr().ok()?.ip())
 }
 
 fn to_candidate(interface: if_addrs::Interface) -> Option<Candidate> {
