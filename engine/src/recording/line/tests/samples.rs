@@ -143,6 +143,7 @@ fn last_events() -> Vec<Event> {
         peer_responses: 1,
     };
     events.push(Event::Mdns(MdnsReport { loopback: Some(loopback), ..MdnsReport::default() }));
+    events.push(Event::LanAddress { address: LOCAL_IP });
     events
 }
 
@@ -437,7 +438,6 @@ fn session_events() -> Vec<Event> {
         Event::Node(NodeEvent::NotListening { address: address("/ip6/::1/udp/4001/quic-v1") }),
         Event::InterfaceUp { name: "eth0".to_owned(), address: LOCAL_IP },
         Event::InterfaceDown { name: "eth0".to_owned(), address: Ipv6Addr::LOCALHOST.into() },
-        Event::LanAddress { address: LOCAL_IP },
     ];
     events.extend([Mode::Client, Mode::Server].map(|mode| Event::Node(NodeEvent::ModeChanged { mode })));
     let three = Quorum::N(3.try_into().expect("not 0"));
