@@ -4,7 +4,7 @@ use std::{fmt, time::Duration};
 
 use libp2p::{Multiaddr, identity::Keypair};
 
-use super::{Counter, Policy, SavedState, Security, StatisticsSink, SwarmKey, link::PathEnd, transport};
+use super::{Counter, ExitControl, Policy, SavedState, Security, StatisticsSink, SwarmKey, link::PathEnd, transport};
 use crate::{
     command::ModeChoice,
     data::{SharedDataDir, cache::Network},
@@ -104,7 +104,7 @@ pub struct Config {
     pub initial_table: Option<Vec<(PeerId, Multiaddr)>>,
     /// The state that the node saved when it went to sleep, or `None` on its first start.
     pub saved_state: Option<SavedState>,
-    pub exit_control: super::ExitControl,
+    pub exit_control: ExitControl,
     /// This node's end of the simulated links in a demo network. If it is `None`, no latency is added.
     pub link: Option<PathEnd>,
 }
@@ -146,7 +146,7 @@ impl Config {
             statistics: None,
             initial_table: None,
             saved_state: None,
-            exit_control: super::ExitControl::default(),
+            exit_control: ExitControl::default(),
             link: None,
         }
     }

@@ -1,8 +1,9 @@
 //! Lets the process see why a node has not exited yet, and stop it from waiting.
 
-use std::fmt;
+use std::{fmt, sync::Arc};
 
-use tokio::sync::watch;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
 
 use crate::format::pluralize;
 
@@ -24,42 +25,39 @@ impl fmt::Display for ExitWait {
     }
 }
 
-/// Shared between a node and the code that waits for it.
-#[derive(Clone, Default)]
-pub struct ExitControl {
-    wait: watch::Sender<Option<ExitWait>>,
-    is_hurried: watch::Sender<bool>,
-}
+/// Shared between a node and the one task that waits for it.
+#[derive(Clone, Default, Debug)]
+pub struct ExitControl(Arc<Shared>);
 
-impl fmt::Debug for ExitControl {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ExitControl").finish_non_exhaustive()
-    }
+#[derive(Default, Debug)]
+struct Shared {
+    wait: Mutex<Option<ExitWait>>,
+    wait_changed: Notify,
+    hurry: Notify,
 }
 
 impl ExitControl {
     /// Completes as soon as the node waits for its peers.
     pub async fn waiting(&self) -> ExitWait {
-        let mut wait = self.wait.subscribe();
         loop {
-            if let Some(wait) = *wait.borrow_and_update() {
+            if let Some(wait) = *self.0.wait.lock() {
                 return wait;
             }
-            // This cannot fail, because `self` has a sender.
-            let _ = wait.changed().await;
+            self.0.wait_changed.notified().await;
         }
     }
 
     /// Makes the node give up on its peers. It still reports lost values and saves its records.
     pub fn hurry(&self) {
-        self.is_hurried.send_replace(true);
+        self.0.hurry.notify_one();
     }
 
     pub(super) fn set_wait(&self, wait: Option<ExitWait>) {
-        self.wait.send_replace(wait);
+        *self.0.wait.lock() = wait;
+        self.0.wait_changed.notify_one();
     }
 
     pub(super) async fn hurried(&self) {
-        let _ = self.is_hurried.subscribe().wait_for(|is_hurried| *is_hurried).await;
+        self.0.hurry.notified().await;
     }
 }
