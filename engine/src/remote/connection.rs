@@ -255,8 +255,9 @@ fn spawn_child(command_line: &[String]) -> Result<Connection, OpenError> {
     let stderr_reader = thread::Builder::new().name("errors".to_owned()).spawn({
         let errors = Arc::clone(&errors);
         move || {
-            for line in BufReader::new(stderr).lines().map_while(Result::ok) {
-                errors.lock().push(&line);
+            // The pipe must stay open whatever the program writes, or its next write would kill it.
+            for line in BufReader::new(stderr).split(b'\n').map_while(Result::ok) {
+                errors.lock().push(String::from_utf8_lossy(&line).trim_end());
             }
         }
     })?;
@@ -283,5 +284,13 @@ mod tests {
             let error = Connection::open(&AttachTarget::Command(command.into()), None).err();
             assert!(matches!(&error, Some(OpenError::ClosedBeforeFirstLine(why)) if why == expected), "{error:?}");
         }
+    }
+
+    #[test]
+    fn errors_that_are_not_utf8_are_still_read() {
+        let command = ["sh", "-c", r"printf 'caf\351\nboom\n' >&2"].map(str::to_owned);
+        let error = Connection::open(&AttachTarget::Command(command.into()), None).err();
+        let expected = "caf\u{fffd} | boom";
+        assert!(matches!(&error, Some(OpenError::ClosedBeforeFirstLine(why)) if why == expected), "{error:?}");
     }
 }
