@@ -1,13 +1,13 @@
 //! Suggests the command line that works for one that follows the habits of other programs.
 
-use std::{ffi::OsString, net::SocketAddr};
+use std::ffi::OsString;
 
 use clap::{
     CommandFactory as _,
     error::{ContextKind, ContextValue},
 };
 
-use super::{Arguments, rerun::shell_quote};
+use super::{Arguments, rerun::shell_quote, values::suggest_listen_address};
 use kadscope_engine::{
     command::{CommandSpec, command_for_line, format_argument},
     dht::name,
@@ -49,23 +49,15 @@ fn correct_ports(args: &[String]) -> Vec<String> {
             }
             _ => arg,
         };
-        if let Some(address) = listen_address(value)
+        if let Some(address) = suggest_listen_address(value)
             && corrected.pop_if(|option| takes_port(option)).is_some()
         {
-            corrected.extend(["--listen".to_owned(), address]);
+            corrected.extend(["--listen".to_owned(), address.to_string()]);
         } else {
             corrected.push(value.to_owned());
         }
     }
     corrected
-}
-
-fn listen_address(value: &str) -> Option<String> {
-    if value.parse::<SocketAddr>().is_ok() {
-        return name::parse_host_and_port(value).map(|address| address.to_string());
-    }
-    let port: u16 = value.trim_start_matches(':').parse().ok()?;
-    Some(format!("/ip4/0.0.0.0/tcp/{port}"))
 }
 
 /// Corrects an address or a command of the prompt that stands in the place of a subcommand.
@@ -83,12 +75,24 @@ fn correct_subcommand(args: &mut Vec<String>, word: &str) {
 }
 
 fn format_command(spec: &CommandSpec, args: &[String]) -> String {
-    let mut words: Vec<String> = args.iter().map(|arg| format_argument(arg)).collect();
-    // A value is the rest of the line, so it can only be quoted as a whole.
-    let value_start = 2 + args[1..].iter().take_while(|arg| arg.starts_with("--")).count();
     let has_value = spec.arguments.ends_with("VALUE") && !args.iter().any(|arg| arg == "--file");
-    if has_value && words.get(value_start..) != args.get(value_start..) {
-        words.splice(value_start.., [format_argument(&args[value_start..].join(" "))]);
+    let value_start = 2 + args[1..].iter().take_while(|arg| arg.starts_with("--")).count();
+    let (leading, value) = args.split_at(if has_value { value_start.min(args.len()) } else { args.len() });
+
+    let mut words: Vec<String> = leading.iter().map(|arg| format_word(arg)).collect();
+    // A value is the rest of the line, so it can only be quoted as a whole. Only a single word can be hex.
+    if value.iter().all(|word| format_argument(word) == *word && !word.starts_with("0x")) {
+        words.extend_from_slice(value);
+    } else {
+        words.push(format_argument(&value.join(" ")));
     }
     words.join(" ")
+}
+
+/// Quotes only the text after `hash:`, because a quoted prefix would be part of the text.
+fn format_word(arg: &str) -> String {
+    match arg.strip_prefix("hash:").map(format_argument) {
+        Some(text) if text.starts_with(['"', '\'']) => format!("hash:{text}"),
+        _ => format_argument(arg),
+    }
 }

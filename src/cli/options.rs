@@ -23,8 +23,8 @@ use super::{
     peers::{PeerList, parse_peers},
     swarm_key,
     values::{
-        MODES, parse_bucket_size, parse_dialable_address, parse_duration, parse_duration_or_zero,
-        parse_metrics_address, parse_multiaddr, parse_protocol, parse_size, parse_slow_after, path_parser,
+        MODES, parse_bucket_size, parse_dialable_address, parse_duration, parse_duration_or_zero, parse_listen_address,
+        parse_metrics_address, parse_protocol, parse_size, parse_slow_after, path_parser,
     },
 };
 use crate::{certificate::CertificateFiles, identity, lifecycle::Error, stderr::print_message};
@@ -68,7 +68,7 @@ const MIN_REPUBLISH_INTERVAL: Duration = Duration::from_millis(100);
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct Options {
     /// Address to listen on (repeatable) [default: a free TCP port and a free QUIC port; none for demo and inspect]
-    #[arg(long, value_name = "MULTIADDR", value_parser = parse_multiaddr)]
+    #[arg(long, value_name = "MULTIADDR", value_parser = parse_listen_address)]
     #[arg(help_heading = help::NETWORK)]
     pub(super) listen: Vec<Multiaddr>,
     /// Peer to connect to at startup, also as HOST:PORT, or a file with one address per line (repeatable)

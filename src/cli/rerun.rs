@@ -25,11 +25,33 @@ pub(super) fn rerun_command(args: &[String], session: &session::Config, uses_tou
     Some(format!("kadscope {}{k}{seed}", kept_args.join(" ")))
 }
 
-/// Quotes an argument for a POSIX shell, unless it is safe without quotes.
+/// Quotes an argument for this platform's shell, unless it is safe without quotes.
 pub(super) fn shell_quote(arg: &str) -> String {
     let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_./:,=@%+".contains(c);
     if !arg.is_empty() && arg.chars().all(is_safe) {
-        return arg.to_owned();
+        arg.to_owned()
+    } else if cfg!(windows) {
+        quote_for_cmd(arg)
+    } else {
+        format!("'{}'", arg.replace('\'', "'\\''"))
     }
-    format!("'{}'", arg.replace('\'', "'\\''"))
+}
+
+/// cmd.exe has only double quotes. One inside is doubled, because after `\"`, cmd.exe would act on a `&` or a `>`.
+fn quote_for_cmd(arg: &str) -> String {
+    // Backslashes are special only before a quote.
+    let protect = |part: &str| format!("{part}{}", &part[part.trim_end_matches('\\').len()..]);
+    format!("\"{}\"", arg.split('"').map(protect).collect::<Vec<_>>().join("\"\""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cmd_gets_double_quotes() {
+        assert_eq!(quote_for_cmd("get color"), r#""get color""#);
+        assert_eq!(quote_for_cmd(r#"put k "a & b""#), r#""put k ""a & b""""#);
+        assert_eq!(quote_for_cmd(r"C:\my files\"), r#""C:\my files\\""#);
+    }
 }

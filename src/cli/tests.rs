@@ -604,14 +604,35 @@ fn habit_from_another_program_gets_the_line_that_works() {
         ("--port 4001", "--listen /ip4/0.0.0.0/tcp/4001"),
         ("serve --listen=4001 --no-mdns", "serve --listen /ip4/0.0.0.0/tcp/4001 --no-mdns"),
         ("--listen 127.0.0.1:4001", "--listen /ip4/127.0.0.1/tcp/4001"),
+        ("--listen localhost:4001", "--listen /ip4/127.0.0.1/tcp/4001"),
+        ("--listen /ip4/laptop/udp/4001/quic-v1", "--listen /ip4/0.0.0.0/udp/4001/quic-v1"),
         ("/ip4/10.0.0.5/tcp/4001", "--peer /ip4/10.0.0.5/tcp/4001"),
         ("--port 1 laptop:4001", "--listen /ip4/0.0.0.0/tcp/1 --peer laptop:4001"),
-        ("get color --peer laptop:4001", "run -c 'get color' --peer laptop:4001"),
+        ("get color --peer laptop:4001", &format!("run -c {} --peer laptop:4001", rerun::shell_quote("get color"))),
     ] {
         let error = parse(format!("kadscope {typed}").split(' '), None).expect_err(typed);
         assert!(error.to_string().contains(&format!("run `kadscope {corrected}`")), "{error}");
         assert_eq!(error.exit_code(), 2);
     }
+}
+
+#[test]
+fn suggested_command_keeps_the_meaning_of_its_arguments() {
+    for (typed, line) in [
+        (&["providers", "hash:a film"][..], r#"providers hash:"a film""#),
+        (&["put", "k", "0x10", "apples"], r#"put k "0x10 apples""#),
+        (&["put", "k", "0x10"], "put k 0x10"),
+        (&["put", "k", "hash:a film"], r#"put k "hash:a film""#),
+    ] {
+        let error = parse([&["kadscope"], typed].concat(), None).expect_err(line).to_string();
+        assert!(error.contains(&format!("run `kadscope run -c {}`", rerun::shell_quote(line))), "{error}");
+    }
+}
+
+#[test]
+fn wildcard_is_refused_as_an_external_address() {
+    let error = parse(["kadscope", "--external", "0.0.0.0:4001"], None).expect_err("nobody can dial it").to_string();
+    assert!(error.contains("only for listening"), "{error}");
 }
 
 #[test]

@@ -12,6 +12,7 @@ use clap::{
     Arg, Command, CommandFactory as _,
     builder::{PathBufValueParser, TypedValueParser},
 };
+use libp2p::multiaddr::Protocol;
 
 use super::Arguments;
 use kadscope_engine::{
@@ -157,6 +158,31 @@ pub(super) fn parse_multiaddr(text: &str) -> Result<Multiaddr, String> {
     }
 }
 
+/// Parses an address to listen on, which cannot have a host name.
+pub(super) fn parse_listen_address(text: &str) -> Result<Multiaddr, String> {
+    parse_multiaddr(text).map_err(|error| match suggest_listen_address(text) {
+        Some(address) => format!("expected a multiaddr with an IP address; use {address}"),
+        None => error,
+    })
+}
+
+/// Corrects a port, a `HOST:PORT`, or a multiaddr with a host name in place of its IP address.
+pub(super) fn suggest_listen_address(text: &str) -> Option<Multiaddr> {
+    let address = match text.trim_start_matches(':').parse::<u16>() {
+        Ok(port) => Multiaddr::from(Ipv4Addr::UNSPECIFIED).with(Protocol::Tcp(port)),
+        Err(_) => {
+            name::parse_host_and_port(text).or_else(|| name::suggest_dns_address(text)?.to_string().parse().ok())?
+        }
+    };
+    address.replace(0, |host| match host {
+        Protocol::Dns(name) | Protocol::Dns4(name) | Protocol::Dns6(name) => {
+            let is_local = name.eq_ignore_ascii_case("localhost");
+            Some(Protocol::Ip4(if is_local { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED }))
+        }
+        ip => Some(ip.clone().acquire()),
+    })
+}
+
 pub(super) fn parse_multiaddr_or_host(text: &str) -> Result<Multiaddr, String> {
     name::parse_host_and_port(text).map_or_else(|| parse_multiaddr(text), Ok)
 }
@@ -164,6 +190,16 @@ pub(super) fn parse_multiaddr_or_host(text: &str) -> Result<Multiaddr, String> {
 /// Parses an address that other peers can dial.
 pub(super) fn parse_dialable_address(text: &str) -> Result<Multiaddr, String> {
     let address = strip_peer_id(parse_multiaddr_or_host(text)?);
+    let is_wildcard = match address.iter().next() {
+        Some(Protocol::Ip4(ip)) => ip.is_unspecified(),
+        Some(Protocol::Ip6(ip)) => ip.is_unspecified(),
+        _ => false,
+    };
+    if is_wildcard {
+        return Err(
+            "0.0.0.0 and :: are only for listening, and cannot be dialed; use the machine's own address".to_owned()
+        );
+    }
     match Way::from_address(&address) {
         Way::Spoken => Ok(address),
         transport => Err(unsupported_transport_error(transport)),
