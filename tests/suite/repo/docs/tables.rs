@@ -30,7 +30,7 @@ const SYMBOL_SECTIONS: [(&str, &str); 7] = [
     ("lookup diagram", "Lookup diagram"),
     ("request timeline", "Timeline"),
     ("map", "Maps"),
-    ("header and commands", "Selection and playback"),
+    ("header and commands", "Other symbols"),
 ];
 
 #[test]
@@ -144,39 +144,11 @@ fn format_symbols() -> String {
     sections.join("\n")
 }
 
-/// Returns the symbols of a glossary entry and the sentences that explain them, or `None` if it has no symbols.
-///
-/// An entry either has symbols among its terms, or mentions them in its definition.
+/// Returns a row for a glossary entry that has symbols among its terms.
 fn symbol_row(entry: &GlossaryEntry) -> Option<Row> {
-    let terms: Vec<&str> = entry.term.split(", ").collect();
-    let mut symbols: Vec<&str> = terms.iter().copied().filter(|term| !term.contains(char::is_alphanumeric)).collect();
-    let defines_symbols = !symbols.is_empty();
-    let defines_only_symbols = symbols.len() == terms.len();
-
+    let symbols: Vec<&str> = entry.term.split(", ").filter(|term| !term.contains(char::is_alphanumeric)).collect();
     let definition = expand_page_references(entry.definition);
-    let mut sentences: Vec<&str> = Vec::new();
-    for (index, sentence) in definition.split_inclusive(". ").enumerate() {
-        let mentioned = find_symbols(sentence);
-        if defines_only_symbols || (defines_symbols && index == 0) || !mentioned.is_empty() {
-            sentences.push(sentence);
-        }
-        for symbol in mentioned {
-            if !symbols.contains(&symbol) {
-                symbols.push(symbol);
-            }
-        }
-    }
-
-    if symbols.is_empty() {
-        return None;
-    }
-    Some([format!("`{}`", symbols.join("` `")), sentences.concat().trim_end().to_owned()])
-}
-
-/// Returns the symbols that stand by themselves in a sentence, or in parentheses.
-fn find_symbols(sentence: &str) -> Vec<&str> {
-    let is_symbol = |word: &&str| word.parse::<char>().is_ok_and(|c| !c.is_ascii() && !c.is_alphanumeric());
-    sentence.split([' ', '(', ')', ',', '.']).filter(is_symbol).collect()
+    (!symbols.is_empty()).then(|| [format!("`{}`", symbols.join("` `")), definition])
 }
 
 /// Returns a row with a code and the first sentence of its description.
