@@ -5,17 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The tables of docs/reference/events.md must list exactly the fields that each event has.
 #[test]
 fn manual_lists_every_field() {
-    let backticked_words = |cell: &str| -> BTreeSet<String> {
-        // The page defines `*why*` as shorthand for these fields.
-        let cell = cell.replace("*why*", "`failure` `reason` `found` `after` `ways` `limit`");
-        cell.split('`').skip(1).step_by(2).map(str::to_owned).collect()
-    };
-    let tables = include_str!("../../../../docs/reference/events.md").split("| Event | Fields |").skip(1);
-    let rows = tables.flat_map(|table| table.lines().skip(2).take_while(|line| line.starts_with('|')));
-    let mut documented = BTreeMap::new();
-    for row in rows {
-        let (names, fields) = row[1..].split_once('|').expect("two cells");
-        documented.extend(backticked_words(names).into_iter().map(|name| (name, backticked_words(fields))));
+    let page = include_str!("../../../../docs/reference/events.md");
+    let mut documented: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    // An event has either a row in a table of events, or a section with a table of fields.
+    for cells in page.split("| Event | Meaning | Fields |").skip(1).flat_map(table_rows) {
+        documented.extend(find_names(cells[0]).into_iter().map(|event| (event, find_names(cells[2]))));
+    }
+    for section in page.split("\n#### `").skip(1) {
+        let (event, text) = section.split_once('`').expect("the heading is the event's name");
+        let (_, table) = text.split_once("| Field | Meaning |").expect("a table of fields");
+        documented.insert(event.to_owned(), table_rows(table).flat_map(|cells| find_names(cells[0])).collect());
     }
 
     let mut written: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
@@ -33,6 +32,18 @@ fn manual_lists_every_field() {
         written.entry(event.to_owned()).or_default().extend(fields.map(str::to_owned));
     }
     assert_eq!(documented, written);
+}
+
+/// Returns the cells of a table whose header has been cut off.
+fn table_rows(table: &str) -> impl Iterator<Item = Vec<&str>> {
+    table.lines().skip(2).map_while(|line| Some(line.strip_prefix('|')?.split('|').collect()))
+}
+
+/// Returns the names in backticks, and each part of a path such as `closest.rank`.
+fn find_names(cell: &str) -> BTreeSet<String> {
+    // The page defines `*why*` as shorthand for these fields.
+    let cell = cell.replace("*why*", "`failure` `reason` `found` `after` `ways` `limit`");
+    cell.split('`').skip(1).step_by(2).flat_map(|path| path.split('.')).map(str::to_owned).collect()
 }
 
 /// Collects the names of all fields at any depth, except for `t`, `event`, and the `text` or `hex` of encoded bytes.
