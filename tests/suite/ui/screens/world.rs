@@ -117,10 +117,12 @@ impl World {
         self.apply(seconds, NodeEvent::RoutingTable { buckets: buckets.into_values().collect() });
     }
 
-    /// Adds running nodes with random IDs until the demo network has `total` nodes.
+    /// Adds running nodes with the same IDs in every run, until the demo network has `total` nodes.
     pub(super) fn grow_demo_network(&mut self, total: usize) {
         for index in self.demo.nodes.len()..total {
-            self.demo.push(PeerId::random());
+            // An identity multihash with 8 bytes is much cheaper than a key.
+            let multihash = [[0, 8].as_slice(), &(index as u64).to_be_bytes()].concat();
+            self.demo.push(PeerId::from_bytes(&multihash).expect("a valid peer ID"));
             self.demo.set_state(NodeIndex(index), LifecycleState::Running);
         }
     }
