@@ -35,7 +35,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
 pub(super) fn draw_all(canvas: &mut Canvas, body: Rect, scene: &Scene) -> PaneAreas {
     let table_height = buckets::preferred_height(scene, PaneAreas::left_width(body));
     let areas = PaneAreas::new(body, peers::preferred_rows(scene), table_height);
-    let areas = previews::make_room(areas, scene);
+    let areas = previews::make_room(areas, scene, canvas.frame.area());
     previews::draw(canvas, &areas, scene);
     let spotlight = scene.spotlight.unwrap_or(Spotlight::All);
     for (pane, area) in [(Pane::Peers, areas.peers), (Pane::Buckets, areas.buckets), (Pane::Queries, areas.queries)] {

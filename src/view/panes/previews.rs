@@ -2,7 +2,7 @@
 
 use ratatui::{layout::Rect, text::Line};
 
-use super::{peers, records};
+use super::{peers, queries, records};
 use crate::{
     ui::{
         ClickTarget, FUNCTION_KEY_VIEWS, Pane,
@@ -35,7 +35,7 @@ const MIN_QUERIES_HEIGHT: u16 = 26;
 const MAX_REQUESTS_WIDTH: u16 = 84;
 
 /// Gives the previews the rows that the main panes cannot fill in a network of this size.
-pub(super) fn make_room(areas: PaneAreas, scene: &Scene) -> PaneAreas {
+pub(super) fn make_room(areas: PaneAreas, scene: &Scene, window: Rect) -> PaneAreas {
     let Scene { state, demo, .. } = *scene;
     if scene.hides.previews || demo.is_starting() {
         return areas;
@@ -45,7 +45,11 @@ pub(super) fn make_room(areas: PaneAreas, scene: &Scene) -> PaneAreas {
         state.peers.filter_candidates().take(areas.queries.height.into()).filter(|peer| !peer.is_temporary());
     let node_count = demo.nodes.len().max(lasting_peers.count() + 1).next_multiple_of(PEERS_PER_STEP);
     let peers_height = peers::full_height(scene, to_u16(node_count), areas.peers.width);
-    let queries_height = lookup::full_height(node_count).saturating_add(QUERIES_OVERHEAD).max(MIN_QUERIES_HEIGHT);
+    let queries_height = if queries::has_room_for_map(scene, areas.queries, window) {
+        areas.queries.height
+    } else {
+        lookup::full_height(node_count).saturating_add(QUERIES_OVERHEAD).max(MIN_QUERIES_HEIGHT)
+    };
     areas.with_previews(peers_height, queries_height)
 }
 

@@ -8,6 +8,8 @@ mod lookup_map;
 mod rows;
 mod table;
 
+pub(super) use lookup_map::has_room_for_map;
+
 use ratatui::{
     layout::{Margin, Rect},
     style::Style,

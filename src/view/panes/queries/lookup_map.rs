@@ -1,6 +1,6 @@
 //! The map below the lookup in a large window.
 
-use ratatui::layout::Rect;
+use ratatui::layout::{Margin, Rect};
 
 use crate::{
     ui::Pane,
@@ -39,6 +39,12 @@ pub(super) fn lookup_height(scene: &Scene, area: Rect, window: Rect) -> u16 {
         return area.height;
     }
     needed.max(room.saturating_sub(MAX_HEIGHT))
+}
+
+/// Whether a pane with this outer size shows the map below a lookup.
+pub(in crate::view::panes) fn has_room_for_map(scene: &Scene, pane: Rect, window: Rect) -> bool {
+    let inside = pane.inner(Margin::new(1, 1));
+    lookup_height(scene, inside, window) < inside.height
 }
 
 /// Estimates how many peers a lookup queries: the k closest, and α for each hop on the way.

@@ -123,7 +123,8 @@ fn map_of_crawl_tells_reached_from_unreached_peers() {
 #[test]
 fn large_network_has_bars_and_keeps_nodes_that_matter() {
     let mut world = demo_network(200);
-    world.grow_demo_network(10_000);
+    // The largest window below has room for a dot for each of 10,000 nodes.
+    world.grow_demo_network(12_000);
     let key = Key::new("greeting");
     world.start_query(70.0, 1, Kind::Put, "greeting");
     let holders = world.demo.closest(&key.position(), 20, Some(&id(0)));
@@ -364,6 +365,12 @@ fn new_key_moves_list_to_its_closest_node() {
     world.start_query(71.0, 2, Kind::Get, "greeting");
     world.perform(next_frame());
     assert_eq!(world.ui.selected_row(Pane::Nodes), Some(Row::Peer(world.demo.nodes[closest[1]].peer)));
+}
+
+#[test]
+fn small_network_has_its_tree_below_the_lookup_rather_than_a_list_of_requests() {
+    let world = Simulation::start(panes::demo_network_with_k(7, 2), Kind::Put, Key::new("greeting"), 20).world;
+    assert_shows(&world.screen(200, 55), "all 7 nodes");
 }
 
 #[test]
