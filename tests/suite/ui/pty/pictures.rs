@@ -195,8 +195,15 @@ fn main_screen_and_maps() {
     // The second press zooms the pane, which makes room for the map.
     demo.press(&F3.repeat(2), "in your table");
     demo.save_screenshot("map.svg");
+    demo.quit();
+}
 
-    demo.run("kill holders:10", "stopped n");
+#[test]
+#[ignore = "writes to assets/"]
+fn tree_around_a_key() {
+    let mut demo = Explorer::start_demo("200 --k 4 --latency 20ms", 130, 38);
+    demo.run("put greeting hello", "✓ put greeting:");
+    demo.run("kill holders:1", "stopped n");
     demo.press(F6, "╭ F6 Network");
     demo.save_screenshot("network.svg");
     demo.quit();
@@ -206,10 +213,11 @@ fn main_screen_and_maps() {
 #[ignore = "writes to assets/"]
 fn worked_example() {
     let args = ["demo", "--ids", "0001,0100,0111,1010,1011,1101,1110", "--k", "2"];
-    let session = Terminal::start_with_size(pty_size(50, 130), KADSCOPE_BIN, &args, &[("COLORTERM", "truecolor")]);
+    let session = Terminal::start_with_size(pty_size(48, 130), KADSCOPE_BIN, &args, &[("COLORTERM", "truecolor")]);
     let mut demo = Explorer { session };
     demo.session.wait_for("in your table");
     demo.run("put 1000 hello", "✓ put 1000:");
+    demo.session.wait_for("all 7 nodes");
     demo.save_screenshot("example.svg");
     demo.quit();
 }
@@ -264,19 +272,19 @@ fn copies_and_crawl() {
 fn local_network() {
     use crate::lan::net::Lan;
 
-    let addresses: Vec<String> = (11..15).map(|host| format!("192.168.1.{host}/24")).collect();
+    let addresses: Vec<String> = (11..18).map(|host| format!("192.168.1.{host}/24")).collect();
     let Some(lan) = Lan::new(&addresses) else { return };
     let start = |(host, name): (usize, &str)| {
         let args = ["netns", "exec", lan.namespace(host), KADSCOPE_BIN, "--name", name];
-        Explorer { session: Terminal::start_with_size(pty_size(44, 140), "ip", &args, &[("COLORTERM", "truecolor")]) }
+        Explorer { session: Terminal::start_with_size(pty_size(32, 120), "ip", &args, &[("COLORTERM", "truecolor")]) }
     };
-    let mut nodes: Vec<Explorer> = (1..).zip(["alice", "bob", "carol", "dave"]).map(start).collect();
+    let mut nodes: Vec<Explorer> =
+        (1..).zip(["alice", "bob", "carol", "dave", "erin", "frank", "grace"]).map(start).collect();
     for node in &nodes {
-        node.session.wait_for("Routing table · 3 peers");
+        node.session.wait_for("Routing table · 6 peers");
     }
-    nodes[1].run("put color red", "✓ put color:");
-    nodes[2].run("provide film", "✓ provide film:");
     nodes[0].run("put foo bar", "✓ put foo:");
+    nodes[0].press(F6, "╭ F6 Network");
     nodes[0].save_screenshot("lan.svg");
     nodes.into_iter().for_each(Explorer::quit);
 }
