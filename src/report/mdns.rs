@@ -38,7 +38,9 @@ impl MdnsList {
             return None;
         }
 
-        let problem = if let Some(hint) = state.explain_ipv6_only().filter(|_| state.mdns.interfaces.is_empty()) {
+        let problem = if state.mdns.interfaces.is_empty()
+            && let Some(hint) = state.explain_ipv6_only()
+        {
             Some(format!("mDNS is not active on any network. {hint}."))
         } else if let Some(hint) = state.explain_offline() {
             Some(format!("{hint}."))

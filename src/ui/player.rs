@@ -84,7 +84,7 @@ impl Ui {
     /// Returns the figure that takes the place of the lookup, unless the user is browsing the queries.
     pub fn figure(&self, state: &State) -> Option<Spotlight> {
         let is_browsing = !self.navigation.focus.is_at_prompt() && self.navigation.pane == Pane::Queries;
-        self.active_script()?.figure(state).filter(|_| !is_browsing)
+        if is_browsing { None } else { self.active_script()?.figure(state) }
     }
 
     /// Returns the query that the caption of the tour or a lesson describes, even if the user has run others since.

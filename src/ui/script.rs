@@ -332,7 +332,8 @@ impl Script {
     /// them starts a query.
     pub(super) fn figure(&self, state: &State) -> Option<Spotlight> {
         let spotlight = match self.detour() {
-            Some(detour) => self.current_cue()?.spotlight.filter(|_| !detour.has_query && self.active_query.is_none()),
+            Some(detour) if detour.has_query || self.active_query.is_some() => None,
+            Some(_) => self.current_cue()?.spotlight,
             None => self.spotlight(state),
         };
         spotlight.filter(|spotlight| spotlight.is_figure())
@@ -473,8 +474,8 @@ impl Script {
         }
     }
 
-    /// Replaces the rest of the script with the offer to start over, if the user has deviated from it. Enter is ignored
-    /// `until` then, because starting over shuts down the network.
+    /// Replaces the rest of the script with the offer to start over, if the user has deviated from it. The offer
+    /// ignores Enter `until` then, because starting over shuts down the network.
     fn derail(&mut self, until: Timestamp) {
         let Some(deviation) = self.deviation else { return };
         let caption = format!(
@@ -513,7 +514,7 @@ impl Script {
         let left_node = self.detour().and_then(|detour| detour.left_node);
         self.phase = Phase::Playing;
         self.derail(until);
-        left_node.filter(|_| !self.is_derailed())
+        if self.is_derailed() { None } else { left_node }
     }
 
     pub fn is_suspended(&self) -> bool {

@@ -71,7 +71,7 @@ pub enum DemoCommand {
 /// The nodes that `spawn` starts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Newcomers {
-    /// So many nodes, which is at least 1.
+    /// A number of nodes, which is at least 1.
     Count(usize),
     /// The node with this ID, in a network with chosen IDs.
     Id(usize),

@@ -10,7 +10,7 @@ use crate::format::pluralize;
 /// What keeps a node from exiting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ExitWait {
-    /// No peer has confirmed so many values yet.
+    /// The number of values that no peer has confirmed yet.
     Handover(usize),
     /// Nothing would be lost, but some peer has yet to receive a message.
     SlowPeers,

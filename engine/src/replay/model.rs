@@ -333,7 +333,7 @@ impl Replayable for ReplayModel {
             LineDetails::Lookup(details) => state.apply_lookup_details(details),
             LineDetails::IdBits(bits) => {
                 state.id_bits = bits;
-                let ids = IdSpace::new(bits).filter(|_| self.demo.exists());
+                let ids = if self.demo.exists() { IdSpace::new(bits) } else { None };
                 if ids != self.demo.ids {
                     self.demo_mut().ids = ids;
                 }

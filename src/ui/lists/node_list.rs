@@ -172,7 +172,8 @@ impl NodeListState {
             _ => RecordKind::for_query(query.kind),
         };
         let position = query.lookup().map_or_else(|| query.key.position(), |lookup| lookup.target);
-        SortTarget { key: query.key.clone(), position, kind, peer: query.target_peer.filter(|_| is_closest) }
+        let peer = if is_closest { query.target_peer } else { None };
+        SortTarget { key: query.key.clone(), position, kind, peer }
     }
 }
 
@@ -186,9 +187,12 @@ impl Ui {
 
     /// Returns the key that nodes are compared to, if any. While a script shows a key's tree, it is that key.
     pub fn sort_target(&self, state: &State) -> Option<SortTarget> {
-        let in_figure = self.active_script().and_then(|script| script.figure_record(state));
-        let in_figure = in_figure.filter(|_| self.selected_query().is_none()).map(SortTarget::from);
-        in_figure.or_else(|| self.navigation.nodes.target(self.selected_query(), &state.queries))
+        if self.selected_query().is_none()
+            && let Some(record) = self.active_script().and_then(|script| script.figure_record(state))
+        {
+            return Some(record.into());
+        }
+        self.navigation.nodes.target(self.selected_query(), &state.queries)
     }
 
     pub fn target_of(&self, query: &Query, state: &State) -> SortTarget {

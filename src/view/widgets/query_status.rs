@@ -63,7 +63,7 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
         let action = if query.kind.is_provide() { "announced to" } else { "stored on" };
         parts.push(format!("{action} {} of {}", query.stored_at.len(), query.store_requests));
     } else if counts.requests > 0 {
-        let refresh = query.lookup().filter(|_| query.kind == Kind::Bootstrap);
+        let refresh = if query.kind == Kind::Bootstrap { query.lookup() } else { None };
         parts.extend(refresh.map(|lookup| bootstrap_phase(scene, lookup)));
         parts.push(format!("{} responded", counts.responses));
         // The earlier lookups of a bootstrap have ended, and nothing waits for their last responses.

@@ -84,7 +84,9 @@ fn column_lines(
         let padding = " ".repeat(label_width - text::width(name));
         let mut spans = vec![Span::styled(format!("{name}{padding}"), theme.quiet)];
         spans.extend(digits);
-        spans.extend((shown < id_bits).then(|| Span::styled(" …", theme.quiet)));
+        if shown < id_bits {
+            spans.push(Span::styled(" …", theme.quiet));
+        }
         Line::from(spans)
     };
     let mut lines: Vec<Line> = operands

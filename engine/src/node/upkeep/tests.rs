@@ -434,14 +434,14 @@ fn holders_bring_a_value_to_the_peer_that_its_departed_publisher_skipped() {
 
 #[test]
 fn only_one_holder_takes_its_turn() {
-    const HOLDERS: usize = 10;
+    const HOLDER_COUNT: usize = 10;
 
-    let mut network = start(&[Versioned; HOLDERS]);
+    let mut network = start(&[Versioned; HOLDER_COUNT]);
     let script = network.join(Versioned);
     network.put(script, &key(), "new");
     network.run_for(Duration::from_millis(500));
     network.quit(script);
     let before = network.request_count;
     network.run_for(PAUSE);
-    assert_eq!(network.request_count - before, HOLDERS - 1);
+    assert_eq!(network.request_count - before, HOLDER_COUNT - 1);
 }

@@ -223,7 +223,7 @@ impl Decoder {
         let event = decode_event(&head.event, line)?;
         // Among hashes, only a demo network makes sure that the first bits tell its nodes apart.
         let is_demo = matches!(&event, Some(Event::Node(NodeEvent::Session(session))) if session.is_demo());
-        let id_bits = bits.filter(|_| number.is_some() || is_demo).and_then(|bits| bits.try_into().ok());
+        let id_bits = if number.is_some() || is_demo { bits.and_then(|bits| bits.try_into().ok()) } else { None };
         *self = Self { keyspace, ..Self::default() };
         let details = Some(LineDetails::IdBits(id_bits.unwrap_or(KEY_BITS)));
         Ok(Decoded { line: head.to_line(at, event), details, position_error })

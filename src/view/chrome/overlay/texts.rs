@@ -34,7 +34,7 @@ pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
         Some(Page::Query(id)) => state.queries.get(*id),
         _ => ui.followed_query(state),
     };
-    let figure = LessonFigure::new(scene, ANY_AREA).filter(|_| ui.top_page().is_none());
+    let figure = if ui.top_page().is_none() { LessonFigure::new(scene, ANY_AREA) } else { None };
     match topic {
         Topic::Screen if ui.pane().is_full_screen() || ui.is_zoomed() => explain(scene, Topic::Pane(ui.pane())),
         Topic::Screen | Topic::Lookup | Topic::Pane(Pane::Queries) => match (figure, query, ui.lookup_view()) {

@@ -39,7 +39,8 @@ pub(super) fn format_distance(ids: IdSpace, position: &Position, key: &Position,
     let distance = ids.distance(position, key);
     let digits = (ids.size() - 1).to_string().len();
     let room = (groups * GROUP_WIDTH).saturating_sub(usize::from(ids.bits()) + 1);
-    let (key, xor) = (ids.format(ids.id_of(key)), ids.format(distance));
+    let key = ids.format(ids.id_of(key));
+    let xor = ids.format(distance);
     let wordings = [
         format!(" ⊕ {key} = {xor} = {distance:>digits$}"),
         format!(" ⊕ {key} = {distance:>digits$}"),

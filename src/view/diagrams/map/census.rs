@@ -27,7 +27,7 @@ use kadscope_engine::{
     },
 };
 
-/// So many of the closest nodes are known one by one, which is more than any window has room for as leaves.
+/// The number of closest nodes that are listed one by one. No window has room for more leaves.
 const MIN_LISTED_NODES: usize = 48;
 /// The limit if the k closest are behind many faulty nodes. It keeps the cost of a frame bounded.
 const MAX_LISTED_NODES: usize = 512;

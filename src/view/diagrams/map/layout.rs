@@ -45,7 +45,9 @@ pub(super) fn arrange(tree: &Tree, room: Room, theme: &Theme) -> Figure {
     let mut tops = Vec::new();
     for (index, column) in grid.columns.iter().enumerate() {
         tops.push(match column.shape {
-            Shape::Pile => pile::draw(&mut figure, &grid, index, labels::note_rows(&grid, index, bracket.as_ref())),
+            Shape::Pile => {
+                pile::draw(&mut figure, &grid, index, labels::rows_below_ground(&grid, index, bracket.as_ref()))
+            }
             Shape::Leaf | Shape::Empty | Shape::Center => leaf::draw(&mut figure, &grid, index),
         });
     }

@@ -118,6 +118,9 @@ impl Tree {
 
     /// Returns the mark that is drawn for a node. This node shows its copy, because its name already says who it is.
     pub(super) fn drawn_mark(&self, node: &Node) -> Mark {
-        self.own_copy.filter(|_| node.mark == Mark::ThisNode).unwrap_or(node.mark)
+        match self.own_copy {
+            Some(copy) if node.mark == Mark::ThisNode => copy,
+            _ => node.mark,
+        }
     }
 }

@@ -197,7 +197,7 @@ fn draw_detail(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Detail) -
 
 /// Works out the distance to every other node, closest first, in as many columns as it takes.
 fn draw_distance_table(canvas: &mut Canvas, area: Rect, scene: &Scene, ids: IdSpace) {
-    const GAP: usize = 3;
+    const COLUMN_GAP: usize = 3;
 
     let Scene { state, demo, theme, .. } = *scene;
     let area = padded(area);
@@ -210,9 +210,9 @@ fn draw_distance_table(canvas: &mut Canvas, area: Rect, scene: &Scene, ids: IdSp
         })
         .collect();
 
-    let column_width = rows.iter().map(Line::width).max().unwrap_or(0) + GAP;
+    let column_width = rows.iter().map(Line::width).max().unwrap_or(0) + COLUMN_GAP;
     let height = usize::from(area.height.saturating_sub(1)).max(1);
-    let capacity = height * ((usize::from(area.width) + GAP) / column_width).max(1);
+    let capacity = height * ((usize::from(area.width) + COLUMN_GAP) / column_width).max(1);
     if rows.len() > capacity {
         let hidden = rows.split_off(capacity - 1).len();
         rows.push(Line::styled(format!("… {hidden} more"), theme.quiet));

@@ -32,7 +32,8 @@ fn distances_are_worked_out_and_a_replay_looks_the_same() {
     live.wait_for("1010 ⊕ 1000 = 0010 =  2");
     live.type_keys(key::F6);
     let leaves = wait_for_leaves(&live);
-    assert!(leaves[1].contains("n7") && leaves[1].contains("n4"), "{leaves:#?}");
+    assert!(leaves[1].contains("n7"), "{leaves:#?}");
+    assert!(leaves[1].contains("n4"), "{leaves:#?}");
     live.terminate();
 
     let mut replay = start(&["replay", &recording]);

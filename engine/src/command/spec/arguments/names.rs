@@ -197,7 +197,9 @@ impl ArgumentReader<'_> {
             (WordForm::Bare, Some("")) => Err(self.error(word, "the key is empty; expected hex digits after 0x")),
             (WordForm::Bare, Some(digits)) => self.decode_hex(word, digits).map(Key::new),
             (WordForm::Bare, None) => {
-                if let Some(ids) = self.ids.filter(|_| is_number(word.raw)) {
+                if let Some(ids) = self.ids
+                    && is_number(word.raw)
+                {
                     return self.id_key(word, ids);
                 }
                 if name::resembles_name(&word.text) || parse_node_index(&word.text).is_some() {
@@ -219,8 +221,8 @@ impl ArgumentReader<'_> {
 
     /// Returns the error for a number that should have been one of the network's IDs.
     pub(super) fn malformed_id(&self, word: &Word<'_>) -> Option<ParseError> {
-        let ids = self.ids.filter(|_| is_number(word.unquoted()))?;
-        Some(self.invalid(word, id_advice(ids)))
+        let ids = self.ids?;
+        is_number(word.unquoted()).then(|| self.invalid(word, id_advice(ids)))
     }
 
     /// Resolves a peer from any encoding of its ID, an address that ends in its ID, a node name, or a suffix of its ID.

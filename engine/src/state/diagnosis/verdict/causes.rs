@@ -31,7 +31,9 @@ pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State)
     let names_local_fault = query.responses == 0 && verdict.code == OutcomeCode::OpenFiles;
 
     let text = &mut verdict.text;
-    append_sentence(text, describe_local_fault(query).filter(|_| !names_local_fault));
+    if !names_local_fault {
+        append_sentence(text, describe_local_fault(query));
+    }
     append_sentence(text, describe_region_store(query));
     append_sentence(text, describe_stale_entries(query, state));
     append_sentence(text, main_cause);

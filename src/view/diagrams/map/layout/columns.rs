@@ -17,7 +17,7 @@ use crate::view::{
 };
 use kadscope_engine::dht::{Distance, KEY_BITS, Position};
 
-/// So many of the outermost levels are cut first, because they show the halving.
+/// The number of outermost levels that get their own columns first, because they show the halving.
 const OUTER_LEVELS: usize = 5;
 /// A narrower column has no room for the bit above it.
 const MIN_WIDTH: usize = 3;

@@ -48,9 +48,9 @@ pub(super) enum LeafRow {
     /// The name that a peer has given itself. Any peer can claim any name, so its ID always follows.
     Claim,
     Id,
-    /// So many leading bits of the hash.
+    /// This many leading bits of the hash.
     Bits(usize),
-    /// So many leading bits of the distance to the center.
+    /// This many leading bits of the distance to the center.
     Xor(usize),
     /// A short ID in the form that the name does not have: in bits, or else as `n7`.
     ShortId(IdSpace),
@@ -120,8 +120,8 @@ impl<'a> Grid<'a> {
         if !grid.scale.has_glyphs() {
             // Without a glyph per node, piles need rows that say which of their nodes are marked.
             let has_faults = tree.levels.iter().flat_map(|level| level.tallies.values()).any(|count| *count > 0);
-            let note_rows = 1 + usize::from(tree.route.is_some()) + usize::from(has_faults);
-            grid.divide_rows(rows, grid.leaf_rows.len().max(max_label_rows.min(note_rows)));
+            let rows_below_ground = 1 + usize::from(tree.route.is_some()) + usize::from(has_faults);
+            grid.divide_rows(rows, grid.leaf_rows.len().max(max_label_rows.min(rows_below_ground)));
         }
         grid
     }
@@ -139,9 +139,13 @@ impl<'a> Grid<'a> {
         let needed = (deepest_fork.unwrap_or(0) + 1).max(MIN_SHOWN_BITS).min(tree.id_bits.into());
         // One column is for the ellipsis. Bits that end before the last branch would only say that all are alike.
         let shown = needed.min(width.saturating_sub(1));
-        if let Some(ids) = tree.short_ids().filter(|_| !tree.hides_names) {
+        if !tree.hides_names
+            && let Some(ids) = tree.short_ids()
+        {
             // The distance explains the order, so it is the last row to go.
-            rows.extend((limit > rows.len() + 1).then_some(LeafRow::ShortId(ids)));
+            if limit > rows.len() + 1 {
+                rows.push(LeafRow::ShortId(ids));
+            }
             rows.push(LeafRow::Distance(ids));
         } else if shown >= tree.levels.len().max(MIN_SHOWN_BITS).min(needed) && !tree.hides_names {
             rows.extend([LeafRow::Bits(shown), LeafRow::Xor(shown)]);
@@ -192,8 +196,10 @@ impl<'a> Grid<'a> {
             }
             Shape::Pile => {
                 let column = &self.columns[index];
-                let marks = column.rows_of_marks(self.tree, self.spans[index].len()).filter(|_| !scale.has_glyphs());
-                1 + marks.unwrap_or(scale.rows(column.count))
+                match column.rows_of_marks(self.tree, self.spans[index].len()) {
+                    Some(rows) if !scale.has_glyphs() => 1 + rows,
+                    _ => 1 + scale.rows(column.count),
+                }
             }
             _ => 1,
         };

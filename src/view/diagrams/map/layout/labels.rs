@@ -61,7 +61,7 @@ fn format_bracket(label: &str, width: usize) -> String {
 }
 
 /// Returns the rows that a pile has below the ground. It can use that of the bracket if nothing else does.
-pub(super) fn note_rows(grid: &Grid, index: usize, bracket: Option<&PlannedBracket>) -> usize {
+pub(super) fn rows_below_ground(grid: &Grid, index: usize, bracket: Option<&PlannedBracket>) -> usize {
     let span = &grid.spans[index];
     let is_beside = |bracket: &PlannedBracket| span.end < bracket.x || bracket.cells().end < span.start;
     grid.label_rows + usize::from(grid.tree.is_around_key() && bracket.is_none_or(is_beside))
@@ -148,10 +148,13 @@ fn draw_buckets(figure: &mut Figure, grid: &Grid, y: usize) {
         } else {
             ("buckets", format!("#{}–{}", cpls.start(), cpls.end()))
         };
-        let distances = tree.short_ids().filter(|_| cpls.start() == cpls.end());
-        let with_distances =
-            distances.map(|ids| format!("{number}: {}", bits::format_bucket_distances(ids, *cpls.start())));
-        let wordings = [with_distances.unwrap_or_else(|| format!("{noun} {number}")), number.clone()];
+        let long = match tree.short_ids() {
+            Some(ids) if cpls.start() == cpls.end() => {
+                format!("{number}: {}", bits::format_bucket_distances(ids, *cpls.start()))
+            }
+            _ => format!("{noun} {number}"),
+        };
+        let wordings = [long, number.clone()];
         let label = match wordings.iter().find(|label| text::width(label) + BRACKET_MARGIN <= cells.len()) {
             Some(label) => format_bracket(label, cells.len()),
             None => text::truncate(&number, cells.len()).into_owned(),

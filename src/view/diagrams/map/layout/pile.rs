@@ -47,8 +47,8 @@ struct Pile<'a> {
     note_end: usize,
 }
 
-/// Draws a pile with at most `note_rows` rows below the ground, and returns the row at which its stem ends.
-pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, note_rows: usize) -> usize {
+/// Draws a pile with at most `rows_below_ground` rows below the ground, and returns the row at which its stem ends.
+pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, rows_below_ground: usize) -> usize {
     let column = &grid.columns[index];
     let tree = grid.tree;
     let mut pile = Pile {
@@ -58,13 +58,18 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, note_rows: us
         nodes: column.nodes(tree),
         tallies: column.tallies(tree),
         note_y: grid.ground,
-        note_end: grid.ground + note_rows,
+        note_end: grid.ground + rows_below_ground,
     };
 
     let level = &tree.levels[usize::from(*column.cpls.end())];
     let nearest = column.nearest_listed().and_then(|distance| tree.nodes[distance].on_click);
-    let on_click = nearest.or(level.on_pile_click).filter(|_| level.on_branch_click.is_none() && !tree.hides_names);
-    figure.on_click(grid.spans[index].clone(), grid.fork_y_of(index) + 1..grid.ground, on_click);
+    if level.on_branch_click.is_none() && !tree.hides_names {
+        figure.on_click(
+            grid.spans[index].clone(),
+            grid.fork_y_of(index) + 1..grid.ground,
+            nearest.or(level.on_pile_click),
+        );
+    }
 
     let is_above_you = pile.draw_names(figure);
     let height = if let Some((per_row, stride)) = pile.glyph_layout(is_above_you) {
@@ -251,5 +256,5 @@ impl Pile<'_> {
 fn braille_cell(count: usize, cell: usize, width: usize) -> char {
     let is_set = |dot: usize| dot / 2 * 2 * width + 2 * cell + dot % 2 < count;
     let dots: u32 = (0..STEPS_PER_CELL).filter(|dot| is_set(*dot)).map(|dot| BRAILLE_DOTS[dot]).sum();
-    char::from_u32(BRAILLE_BLANK + dots).filter(|_| dots > 0).unwrap_or(' ')
+    if dots == 0 { ' ' } else { char::from_u32(BRAILLE_BLANK + dots).unwrap_or(' ') }
 }
