@@ -234,6 +234,20 @@ impl Neighborhood {
         peers.into_iter().take(self.k).map(|(peer, _)| *peer).collect()
     }
 
+    /// Returns the peers among the k nodes closest to a key, if the node at `own` competes for those places too.
+    pub(super) fn fellow_holders(&self, own: &Position, key: &Position) -> Vec<PeerId> {
+        let mut peers = self.closest(key);
+        if self.closer_than(own, key).nth(self.k - 1).is_none() {
+            peers.truncate(self.k - 1);
+        }
+        peers
+    }
+
+    pub(super) fn without(mut self, peer: &PeerId) -> Self {
+        self.peers.retain(|(other, _)| other != peer);
+        self
+    }
+
     /// Returns a test of whether `peer` is among the k closest to a key.
     pub(super) fn responsibility_of(&self, peer: &PeerId) -> impl Fn(&Position) -> bool + use<'_> {
         let own = Position::from_peer(peer);

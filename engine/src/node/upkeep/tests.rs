@@ -433,6 +433,17 @@ fn holders_bring_a_value_to_the_peer_that_its_departed_publisher_skipped() {
 }
 
 #[test]
+fn turns_add_no_copy_that_a_later_put_would_miss() {
+    let mut network = start_with(settings(3, 22 * HOUR), &[Versioned; 8]);
+    let script = network.join(Versioned);
+    network.put(script, &key(), "new");
+    network.run_for(Duration::from_millis(500));
+    network.switch_off(script);
+    network.run_for(PAUSE);
+    assert_eq!((0..8).filter(|node| network.held(*node, &key()).is_some()).count(), 3);
+}
+
+#[test]
 fn only_one_holder_takes_its_turn() {
     const HOLDER_COUNT: usize = 10;
 

@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::{LocalNode, Upkeep};
+use super::{LocalNode, PeerKind, Upkeep};
 use crate::dht::{Key, PeerId};
 
 /// How long a holder waits for each peer that is closer to the key.
@@ -78,7 +78,15 @@ impl Upkeep {
             due.entry(turn.publisher).or_default().push(key);
         }
         for (publisher, keys) in due {
-            self.spread(&keys, publisher, node, now);
+            let neighborhood = self.neighborhood(node).without(&publisher);
+            for key in keys {
+                // A copy beyond the k closest would miss the next `put`, and go stale.
+                for peer in neighborhood.fellow_holders(&node.position(), &key.position()) {
+                    if self.peers.kind(&peer) == PeerKind::Versioned {
+                        self.offer_soon(peer, &key, now);
+                    }
+                }
+            }
         }
     }
 
