@@ -16,13 +16,12 @@ mod returned;
 mod warnings;
 
 pub(super) use connected_peer::{ConnectedPeer, ConnectionStatus, IdentifyInfo};
-pub(super) use connections::close_excess_idle_connections;
 pub(super) use dial::dial_failure_answer;
 #[cfg(feature = "fuzzing")]
 pub use mdns::fuzz_mdns_packet;
 pub(super) use returned::SourcedAddress;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use kadscope_tap::reason;
 use libp2p::{
@@ -62,6 +61,8 @@ pub(super) struct Peers {
     /// The connected peers. The way a peer is connected determines which of its addresses are usable.
     connected: HashMap<PeerId, ConnectedPeer>,
     connections: Connections,
+    /// The idle connections that are being closed to free their files.
+    closing: HashSet<ConnectionId>,
     address_book: AddressBook,
     pending_dials: PendingDials,
     dialed: DialedPeers,
@@ -181,6 +182,7 @@ impl Peers {
         routing: &mut Routing,
         connection: &ClosedConnection<'_>,
     ) -> Option<Failure> {
+        self.closing.remove(&connection.id);
         let local_reason = self.connections.on_closed(connection.id);
         if !connection.was_last {
             return None;

@@ -95,6 +95,16 @@ fn simultaneous_lookups_wait_for_free_files() {
 }
 
 #[test]
+fn announcements_arrive_although_idle_connections_are_closed() {
+    let network = DemoProcess::start("24");
+    let keys = ["a", "b", "c", "d"];
+    let commands = [keys.map(|key| format!("provide {key}")), keys.map(|key| format!("copies --providers {key}"))];
+    let commands: Vec<&str> = commands.iter().flatten().map(String::as_str).collect();
+    let stdout = stdout_text(&run_client("-n 40", &network.address, &commands));
+    assert_eq!(stdout.matches("20 of the 20 closest").count(), keys.len(), "{stdout}");
+}
+
+#[test]
 #[cfg(target_os = "linux")]
 fn crawl_reports_file_limit_when_no_descriptor_is_left() {
     use std::io::Write as _;

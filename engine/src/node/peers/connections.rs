@@ -3,7 +3,7 @@
 //! TCP would keep such connections open for many minutes, and kad sends its requests over any open connection.
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeSet, HashMap, HashSet},
     net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket},
 };
 
@@ -130,36 +130,41 @@ impl Peers {
             ctx.swarm.close_connection(id);
         }
     }
-}
 
-/// Closes the oldest idle connections while connections and dials use more than half of the open file limit.
-///
-/// This runs after every event, because a dial may be waiting for the file of a connection that has just become idle.
-pub(in crate::node) fn close_excess_idle_connections(ctx: &mut Context) {
-    if !ctx.config.policy.limits_connections {
-        return;
-    }
-    let network = ctx.swarm.network_info();
-    let counters = network.connection_counters();
-    let in_use = (counters.num_established() + counters.num_pending_outgoing()) as usize;
-    let excess = in_use.saturating_sub(open_files::connection_budget(2, usize::MAX));
-    if excess == 0 {
-        return;
-    }
+    /// Closes the oldest idle connections while connections and dials use more than half of the open file limit.
+    ///
+    /// This runs after every event, because a dial may be waiting for the file of a connection that has become idle.
+    pub(in crate::node) fn close_excess_idle_connections(&mut self, ctx: &mut Context) {
+        if !ctx.config.policy.limits_connections {
+            return;
+        }
+        let network = ctx.swarm.network_info();
+        let counters = network.connection_counters();
+        let in_use = (counters.num_established() + counters.num_pending_outgoing()) as usize;
+        let excess = in_use.saturating_sub(self.closing.len() + open_files::connection_budget(2, usize::MAX));
+        if excess == 0 {
+            return;
+        }
 
-    let behaviour = ctx.swarm.behaviour();
-    let mut idle = behaviour.kad.idle_connections(usize::MAX);
-    if let Some(keep_alive) = behaviour.keep_alive.as_ref() {
-        idle.retain(|id| !keep_alive.keeps_connection(*id));
-    }
-    for id in idle.into_iter().take(excess) {
-        info!(
-            target: log_target::DIAL,
-            node = %ctx.local_peer_id,
-            connection = %id,
-            "closing an idle connection near the open file limit"
-        );
-        ctx.swarm.close_connection(id);
+        let behaviour = ctx.swarm.behaviour();
+        let is_needed = |peer: &PeerId, id: ConnectionId| {
+            behaviour.keep_alive.as_ref().is_some_and(|keep_alive| keep_alive.keeps_connection(id))
+                || behaviour.versions.as_ref().is_some_and(|versions| versions.0.has_open_request(peer))
+        };
+        let idle =
+            behaviour.kad.idle_connections().filter(|(peer, id)| !self.closing.contains(id) && !is_needed(peer, *id));
+        let oldest_first: BTreeSet<ConnectionId> = idle.map(|(_, id)| id).collect();
+        for id in oldest_first.into_iter().take(excess) {
+            info!(
+                target: log_target::DIAL,
+                node = %ctx.local_peer_id,
+                connection = %id,
+                "closing an idle connection near the open file limit"
+            );
+            if ctx.swarm.close_connection(id) {
+                self.closing.insert(id);
+            }
+        }
     }
 }
 
