@@ -489,7 +489,7 @@ fn why_empty(scene: &Scene) -> String {
     } else if let Some(hint) = state.explain_offline() {
         format!("{hint}. Start a second kadscope, or run `kadscope demo`.")
     } else if session.mdns && has_no_ipv4 {
-        "mDNS needs IPv4, but this node has only a loopback address. Use `dial` or --peer.".to_owned()
+        "mDNS needs IPv4, but this node has only a loopback address. Listen on 0.0.0.0, or use `dial`.".to_owned()
     } else if state.notices.has_warning(&Warning::InWsl) {
         format!("No peers found yet, and {}.", Warning::InWsl)
     } else if state.notices.has_warning(&Warning::MaybeIsolated) {

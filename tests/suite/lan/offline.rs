@@ -86,6 +86,28 @@ fn nodes_on_127_0_0_1_or_without_mdns_stay_apart() {
 }
 
 #[test]
+fn node_on_127_0_0_1_stays_apart_beside_an_address_without_carrier() {
+    let Some(lan) = create_lan(1) else { return };
+    lan.set_carrier(1, false);
+    let by_hand = start_tui(&lan, 1, &["--listen", "/ip4/127.0.0.1/tcp/0"]);
+    by_hand.wait_for("listening on");
+
+    let mut terminals = [(); 2].map(|()| start_tui(&lan, 1, &[]));
+    wait_for_peers(&terminals);
+    terminals[0].run("put foo bar", "acknowledged by 1 of 1 peer");
+    by_hand.wait_for("0 in table · 2 by mDNS");
+}
+
+#[test]
+fn crawl_reaches_the_other_terminals() {
+    let Some(lan) = machine_with_only_loopback() else { return };
+    let mut terminals = [(); 3].map(|()| start_tui(&lan, 1, &[]));
+    wait_for_peers(&terminals);
+    terminals[0].run("put foo bar", "acknowledged by 2 of 2 peers");
+    terminals[0].run("crawl --tables", "2 peers found, 2 reached");
+}
+
+#[test]
 fn loopback_is_used_only_while_the_network_is_gone() {
     let Some(lan) = create_lan(2) else { return };
     let first = start_tui(&lan, 1, &[]);

@@ -34,6 +34,7 @@ use crate::{
         log_target,
         routing::{Routing, table},
         timing::sleep_until_some,
+        transport,
     },
 };
 
@@ -433,7 +434,12 @@ impl Peers {
     /// Dials a routing table peer whose connection broke, or a peer announced by mDNS.
     fn dial_lost_peer(&mut self, ctx: &mut Context, listeners: &Listeners, target: &Target, peer: PeerId) {
         let addresses = self.redials.entries.get(target).map(|redial| redial.addresses.clone()).unwrap_or_default();
-        if addresses.is_empty() || listeners.is_unreachable_offline(&addresses) {
+        // A test network on 127.0.0.1 must not join the nodes that it hears on an idle bridge.
+        let stays_apart = matches!(target, Target::Announced(_))
+            && listeners.lacks_ipv4_network()
+            && ctx.config.listen.iter().all(transport::is_loopback)
+            && !addresses.iter().any(transport::is_loopback);
+        if addresses.is_empty() || stays_apart || listeners.is_unreachable_offline(&addresses) {
             self.redials.on_dial_failed(target);
             return;
         }

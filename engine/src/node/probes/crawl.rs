@@ -154,10 +154,12 @@ fn fallback_scope(ctx: &Context, peers: &Peers, entries: &[(PeerId, Vec<Multiadd
 
 /// Returns the scope from which the addresses of a routing table entry were learned.
 ///
-/// This is the local network for a peer that was announced by mDNS, and otherwise the peer's own scope, if known.
+/// For a peer that was announced by mDNS, this is the local network or this machine. Otherwise, it is the peer's own
+/// scope, if known.
 fn source_scope(peers: &Peers, peer: &PeerId) -> Option<AddressScope> {
-    if peers.is_announced(peer) {
-        return Some(AddressScope::Link);
+    // mDNS accepts a loopback address only from a sender on this machine.
+    if let Some(narrowest) = peers.announced_addresses(peer).iter().map(AddressScope::from_peer_address).min() {
+        return Some(narrowest.min(AddressScope::Link));
     }
     peers.connected().get(peer).and_then(|connected| AddressScope::from_address(&connected.address))
 }

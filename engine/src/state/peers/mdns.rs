@@ -13,8 +13,8 @@ use crate::{
 pub const MDNS_OFF_MESSAGE: &str =
     "mDNS is off: to enable it, start without --no-mdns or run a demo network with --tcp --mdns.";
 pub const MDNS_INACTIVE_MESSAGE: &str = "mDNS is not active on any interface yet. mDNS normally starts within \
-                                         seconds, but it needs a non-loopback IPv4 address. Check the notices for \
-                                         errors.";
+                                         seconds, but without an IPv4 network, only in a node that listens on \
+                                         0.0.0.0. Check the notices for errors.";
 
 /// The number of ignored messages to retain. Only the latest one is kept for each sender and reason.
 const MAX_IGNORED: usize = 20;
