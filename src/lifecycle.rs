@@ -3,7 +3,7 @@
 use std::{
     convert::Infallible,
     future,
-    io::{self, Write as _},
+    io::{self, IsTerminal as _, Write as _},
     path::PathBuf,
     sync::Arc,
     time::{Duration, Instant},
@@ -23,7 +23,7 @@ use kadscope_engine::{
     data,
     dht::{Failure, Timestamp, plain_error_message},
     format::describe_io_error,
-    node::{ExitControl, MAX_PEER_WAIT},
+    node::{ExitControl, ExitWait, MAX_PEER_WAIT},
     recording::OpenError,
     session::{self, Hub, RecordingOptions, Session, Signal, StopWork},
 };
@@ -202,7 +202,9 @@ pub(crate) async fn join_node(task: JoinHandle<Result<(), session::Error>>, hub:
 async fn offer_to_hurry(control: &ExitControl) -> Infallible {
     sleep(EXIT_NOTICE_DELAY).await;
     let wait = control.waiting().await;
-    if let Ok(interrupt) = session::next_interrupt() {
+    // If no value is at stake, the message would only be noise in the log of a script that has succeeded.
+    let is_worth_saying = wait != ExitWait::SlowPeers || io::stderr().is_terminal();
+    if is_worth_saying && let Ok(interrupt) = session::next_interrupt() {
         print_message(&format!("{wait}; press Ctrl-C to quit now"));
         interrupt.await;
         control.hurry();

@@ -29,9 +29,13 @@ impl Node {
         // All waits share one limit, so that the save starts before `docker stop` kills the process after 10 seconds.
         let limit = Instant::now() + MAX_PEER_WAIT;
         let waits = async {
-            self.hand_over_values().await;
-            control.set_wait(Some(ExitWait::SlowPeers));
-            self.deliver_announcements().await;
+            // However long the handover takes, the goodbye gets its turn.
+            let _ = timeout_at(limit - GOODBYE_TIMEOUT.at_least, async {
+                self.hand_over_values().await;
+                control.set_wait(Some(ExitWait::SlowPeers));
+                self.deliver_announcements().await;
+            })
+            .await;
             self.say_goodbye().await;
         };
         tokio::select! {
