@@ -190,16 +190,6 @@ pub(super) fn parse_multiaddr_or_host(text: &str) -> Result<Multiaddr, String> {
 /// Parses an address that other peers can dial.
 pub(super) fn parse_dialable_address(text: &str) -> Result<Multiaddr, String> {
     let address = strip_peer_id(parse_multiaddr_or_host(text)?);
-    let is_wildcard = match address.iter().next() {
-        Some(Protocol::Ip4(ip)) => ip.is_unspecified(),
-        Some(Protocol::Ip6(ip)) => ip.is_unspecified(),
-        _ => false,
-    };
-    if is_wildcard {
-        return Err(
-            "0.0.0.0 and :: are only for listening, and cannot be dialed; use the machine's own address".to_owned()
-        );
-    }
     match Way::from_address(&address) {
         Way::Spoken => Ok(address),
         transport => Err(unsupported_transport_error(transport)),

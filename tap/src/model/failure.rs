@@ -255,7 +255,9 @@ impl Error for Failure {}
 /// Explains why a peer that listens only in these `ways` cannot be dialed.
 fn describe_missing_transport(ways: &[Way]) -> String {
     match ways {
-        [Way::NoPlace] => "the address has no host and port (example: /ip4/127.0.0.1/tcp/4001)".to_owned(),
+        [Way::NoPlace] => "the address has no host, or one such as 0.0.0.0 that is only for listening \
+             (example: /ip4/127.0.0.1/tcp/4001)"
+            .to_owned(),
         [Way::Extra] => {
             "the address has extra components after the port; only /p2p/ and a peer ID may follow it".to_owned()
         }

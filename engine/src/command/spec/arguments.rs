@@ -495,7 +495,7 @@ impl<'a> ArgumentReader<'a> {
     /// Decodes `digits`, the part of `word` after `0x`.
     fn decode_hex(&self, word: &Word<'_>, digits: &str) -> Result<Vec<u8>, ParseError> {
         if let Some(invalid) = digits.chars().find(|c| !c.is_ascii_hexdigit()) {
-            let invalid = sanitize_input(&invalid.to_string());
+            let invalid = if invalid == ' ' { "a space".to_owned() } else { sanitize_input(&invalid.to_string()) };
             let argument = sanitize_input(word.raw);
             let message = format!("{invalid} is not a hex digit (in {argument}); quote the argument to use it as text");
             return Err(self.error(word, message));
