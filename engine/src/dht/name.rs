@@ -15,7 +15,10 @@ use std::{borrow::Cow, fmt, iter, net::SocketAddr, str::FromStr as _};
 use cid::{CidGeneric, Version, multibase::Base, multihash::Multihash};
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 
-use super::{Key, hex};
+use super::{
+    Key, hex,
+    id_space::{IdSpace, is_number, key_bits},
+};
 
 /// A CID whose digest has at most 128 bytes, the limit of go-ipfs.
 pub type Cid = CidGeneric<128>;
@@ -399,13 +402,25 @@ fn hash_function_name(code: u64) -> Option<&'static str> {
 /// Formats a key the way users write it: as text, as a multihash with its function, or as a record's namespace and
 /// peer. Any other key is formatted as hex.
 pub fn display_key(key: &Key) -> String {
-    if let Some(bits) = super::id_space::key_bits(key) {
+    if let Some(bits) = key_bits(key) {
         return bits.to_owned();
     }
     match split_record_key(key) {
         Some((Namespace::Ipns, peer)) => format!("/ipns/{}", format_ipns_name(&peer)),
         Some((Namespace::Pk, peer)) => format!("/pk/{peer}"),
         None => ContentHash::from_bytes(key.bytes()).map_or_else(|| key.to_string(), |hash| hash.to_string()),
+    }
+}
+
+/// Like [`display_key`], for a network that is known to have these IDs or none.
+///
+/// Bare digits are an ID only in a network of that width, and there they are never text.
+pub fn display_key_among(key: &Key, ids: Option<IdSpace>) -> String {
+    let label = display_key(key);
+    match key_bits(key) {
+        Some(bits) if ids.and_then(|ids| ids.parse_bits(bits)).is_none() => key.to_string(),
+        None if ids.is_some() && is_number(&label) => format!("\"{label}\""),
+        _ => label,
     }
 }
 

@@ -4,7 +4,10 @@
 
 use crate::{
     command::format_key,
-    dht::{Distance, Key, Kind, MAX_K, SizeEstimate, Timestamp, estimate_network_size, name::display_key, region_bits},
+    dht::{
+        Distance, KEY_BITS, Key, Kind, MAX_K, SizeEstimate, Timestamp, estimate_network_size, name::display_key,
+        region_bits,
+    },
     format::{count_to_f64, format_peer_count, pluralize},
     state::{Query, State, crawl::Crawl, queries::lookup::PeerStage},
 };
@@ -98,9 +101,14 @@ impl Density {
 }
 
 impl State {
+    /// The test needs k = 20, and nodes that are spread at random, which those with chosen IDs are not.
+    fn can_detect_sybils(&self) -> bool {
+        self.session.k == MAX_K && self.id_bits == KEY_BITS
+    }
+
     /// Returns the density that a query observed around its key, or `None` if the size of the network is not known.
     pub(super) fn density_from_query(&self, query: &Query) -> Option<Density> {
-        if self.session.k != MAX_K || self.session.program.is_some() || query.kind == Kind::Bootstrap {
+        if !self.can_detect_sybils() || self.session.program.is_some() || query.kind == Kind::Bootstrap {
             return None;
         }
 
@@ -142,7 +150,7 @@ impl State {
     ///
     /// Only these keys are checked, because some regions of a large network are always crowded by chance.
     pub(super) fn sybil_warning_for_recent_keys(&self, crawl: &Crawl) -> Option<String> {
-        if self.session.k != MAX_K {
+        if !self.can_detect_sybils() {
             return None;
         }
 
@@ -174,7 +182,9 @@ impl State {
             .iter()
             .any(|query| query.key == *key && query.size_estimate.is_some_and(|estimate| estimate.nodes.is_none()));
         let problem = if lacks_size { "the size of the network is not known yet" } else { "its region is not known" };
-        let alternative = if self.session.k == MAX_K {
+        let alternative = if self.id_bits != KEY_BITS {
+            String::new()
+        } else if self.session.k == MAX_K {
             format!(", or `bootstrap` and then `closest {}`", format_key(key))
         } else {
             format!(". Detecting sybils also requires k = {MAX_K}")
@@ -193,6 +203,8 @@ impl State {
             format!("too few peers to judge the density; at least {MAX_K} are needed")
         } else if self.session.k < MAX_K {
             format!("not judged, because detecting sybils requires k = {MAX_K}")
+        } else if !self.can_detect_sybils() {
+            "not judged, because the IDs were chosen".to_owned()
         } else {
             density.format_assessment()
         };

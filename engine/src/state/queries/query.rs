@@ -10,7 +10,9 @@ use super::lookup::{LookupCounts, LookupEnd, LookupPeer, RuleViolation};
 use crate::{
     dht::{
         Cause, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionPutSummary, Rpc,
-        RpcKind, SizeEstimate, Timestamp, format_if_shortened, name,
+        RpcKind, SizeEstimate, Timestamp, format_if_shortened,
+        id_space::IdSpace,
+        name,
         newest::{self, Choice, ChosenValue, ValueCopy},
     },
     event::{CopyReport, GroundTruth, StoreCheck, Verdict},
@@ -66,6 +68,8 @@ pub struct Query {
     pub key: Key,
     /// The peer that the query looks for, if the key is known to be a peer ID.
     pub target_peer: Option<PeerId>,
+    /// The network's IDs, if they were chosen.
+    pub ids: Option<IdSpace>,
     pub cause: Cause,
     /// Whether the query only keeps a record current. There can be thousands of these in a few seconds.
     pub is_upkeep: bool,
@@ -152,6 +156,7 @@ impl Query {
             kind,
             key,
             target_peer: None,
+            ids: None,
             cause,
             is_upkeep: false,
             quorum_size: needed,
@@ -312,7 +317,7 @@ impl Query {
     pub fn format_target(&self) -> Message {
         match self.target_peer {
             Some(peer) => Message::from("peer ") + peer,
-            None => name::display_key(&self.key).into(),
+            None => name::display_key_among(&self.key, self.ids).into(),
         }
     }
 

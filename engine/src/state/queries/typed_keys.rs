@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use crate::{
     command::{TypedKey, typed_key},
-    dht::{Key, name::display_key},
+    dht::{Key, id_space::IdSpace, name::display_key_among},
     format::Message,
     state::{Query, State, filter::matches_filter, push_bounded},
 };
@@ -42,14 +42,18 @@ impl TypedKeys {
 impl State {
     /// Formats a key for a pane: as it was typed, if that was a CID or `hash:TEXT`.
     pub fn key_label(&self, key: &Key) -> String {
-        self.typed_keys.text(key).map_or_else(|| display_key(key), str::to_owned)
+        self.typed_keys.text(key).map_or_else(|| display_key_among(key, self.chosen_ids()), str::to_owned)
+    }
+
+    pub(in crate::state) fn chosen_ids(&self) -> Option<IdSpace> {
+        if self.session.is_demo() { IdSpace::new(self.id_bits) } else { None }
     }
 
     /// Formats a key in full: as its CID if it was typed as one.
     pub fn whole_key(&self, key: &Key) -> String {
         match self.typed_keys.get(key) {
             Some(TypedKey::Cid(cid)) => cid.clone(),
-            Some(TypedKey::Hashed(_)) | None => display_key(key),
+            Some(TypedKey::Hashed(_)) | None => display_key_among(key, self.chosen_ids()),
         }
     }
 

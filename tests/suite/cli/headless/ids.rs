@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use kadscope_engine::dht::id_space::IdSpace;
+
 use super::*;
 use crate::common::temp_dir;
 
@@ -51,6 +53,27 @@ fn closest_agrees_with_xor_arithmetic() {
         let found: Vec<&str> = output.lines().filter_map(|line| line.strip_prefix("  ")).collect();
         assert_eq!(found, expected, "IDs {list}:\n{output}");
     }
+}
+
+#[test]
+fn text_that_looks_like_an_id_is_shown_in_quotes() {
+    let output = run(&BINARY, &["put 1000 id", "put \"1000\" text"]);
+    assert_starts_with(&output, "ok: put 1000: ");
+    assert_contains(&output, "ok: put \"1000\": ");
+}
+
+#[test]
+fn key_of_an_id_is_ordinary_text_in_other_networks() {
+    let key = IdSpace::new(4).expect("the width is supported").key(8);
+    assert_starts_with(&run(&["--demo", "5"], &[&format!("put {key} a")]), &format!("ok: put {key}: "));
+}
+
+#[test]
+fn neighboring_ids_are_no_sybil_attack() {
+    let ids: Vec<String> = (0..25).map(|id| id.to_string()).collect();
+    let output = run(&["--ids", &ids.join(","), "--bits", "8"], &["put 3 x", "crawl", "census 3"]);
+    assert_contains(&output, "not judged, because the IDs were chosen");
+    assert_not_contains(&output, "Sybil attack");
 }
 
 #[test]
