@@ -95,13 +95,14 @@ impl<'a> Census<'a> {
     ) -> Self {
         let Scene { state, demo, .. } = *scene;
         let own_index = if demo.conditions.partition_count > 0 { demo.index_at(&state.position) } else { None };
+        let hides_counts = scene.hides.peer_counts;
         // With chosen IDs, a quiz is about reading the tree, not about estimating.
-        let hides_counts = scene.hides.peer_counts && demo.ids.is_none();
+        let hides_nodes = hides_counts && demo.ids.is_none();
         let mut census = Self {
             scene,
             source,
             pane,
-            tree: Tree { id_bits: state.id_bits, hides_counts, ..Tree::new(center, position) },
+            tree: Tree { id_bits: state.id_bits, hides_counts, hides_nodes, ..Tree::new(center, position) },
             own_side: own_index.map(|index| demo.nodes[index].partition),
             counted_peers: HashSet::new(),
             closest_servers: BTreeMap::new(),
@@ -259,7 +260,7 @@ impl<'a> Census<'a> {
         }
         let mark = match (mark, fault) {
             _ if is_this_node => Mark::ThisNode,
-            _ if self.tree.hides_counts => Mark::Plain,
+            _ if self.tree.hides_nodes => Mark::Plain,
             (Mark::Plain, Some(fault)) => fault,
             (Mark::InTable, Some(fault)) if fault != Mark::NotCrawled => fault,
             _ => mark,
@@ -313,7 +314,9 @@ impl<'a> Census<'a> {
             let center = self.tree.position;
             self.tree.closest = closest.iter().map(|peer| scene.state.peers.position(peer).distance(&center)).collect();
         }
-        self.list_closest();
+        if !self.tree.hides_nodes {
+            self.list_closest();
+        }
 
         self.tree.scope = self.format_scope();
         self.tree.unit = match self.source {

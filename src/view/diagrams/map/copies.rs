@@ -117,7 +117,9 @@ impl<'a> Copies<'a> {
         queries.sort_by_key(|query| Reverse(query.id));
 
         let known = state.known_copies(key);
-        let mut handovers = state.records.recent_handovers(key).filter(|_| *kind == RecordKind::Value).peekable();
+        // Provider records are never handed over.
+        let handovers = (*kind == RecordKind::Value).then(|| state.records.recent_handovers(key));
+        let mut handovers = handovers.into_iter().flatten().peekable();
         for query in queries.into_iter().take(MAX_CONSULTED_QUERIES) {
             let seen_at = query.finished.unwrap_or(now);
             while let Some(handover) = handovers.next_if(|handover| handover.at >= query.started) {
@@ -286,6 +288,7 @@ impl<'a> Copies<'a> {
         let held = self.count_closest(|peer| self.has_copy(peer));
         let subject = match self.qualifier(closer_faults) {
             " other" => format!("{total} closest besides you"),
+            qualifier if self.is_this_node_skipped() => format!("{total} closest{qualifier} peers"),
             qualifier => format!("{total} closest{qualifier}"),
         };
         let unchecked = self.count_closest(|peer| !self.is_checked(peer));

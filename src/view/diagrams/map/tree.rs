@@ -31,8 +31,10 @@ pub(super) struct Tree {
     pub(super) route: Option<Vec<Distance>>,
     pub(super) own_copy: Option<Mark>,
     pub(super) selected_level: Option<u16>,
-    /// Whether a quiz forbids showing how many nodes there are.
+    /// Whether a quiz forbids saying how many nodes there are.
     pub(super) hides_counts: bool,
+    /// Whether it also forbids drawing them, so that they cannot be counted.
+    pub(super) hides_nodes: bool,
     /// Whether a guess forbids naming the nodes that have no mark.
     pub(super) hides_names: bool,
 }
@@ -91,6 +93,7 @@ impl Tree {
             own_copy: None,
             selected_level: None,
             hides_counts: false,
+            hides_nodes: false,
             hides_names: false,
         }
     }

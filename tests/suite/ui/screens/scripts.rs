@@ -100,6 +100,23 @@ fn each_quiz_hides_its_answer_in_all_panes() {
 }
 
 #[test]
+fn quiz_about_counts_leaves_no_nodes_to_count() {
+    for node_count in [12, 60] {
+        let inside_map = |script: &[&str]| {
+            let screen = demo_network(node_count).with_script(script).screen(120, 36);
+            let (_, map) = screen.split_once("closer →").expect("the map should have a heading");
+            // The map is right of the other panes.
+            map.lines().flat_map(|line| line.chars().skip(50)).collect::<String>()
+        };
+        let open = inside_map(&["# Look.", "#! show map", "get a"]);
+        assert!(open.contains(['•', '○', '●']), "{open}");
+        let asking = inside_map(&["#! show map", "quiz far How many?"]);
+        assert_shows(&asking, "?");
+        assert!(!asking.contains(['•', '○', '●']), "{asking}");
+    }
+}
+
+#[test]
 fn quiz_hides_its_answer_as_soon_as_it_appears() {
     let mut world = demo_network(10).with_script(&["#! no-steps", "get a", "quiz nodes How many?"]);
     world.perform(Action::AdvanceScript);

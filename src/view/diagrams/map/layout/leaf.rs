@@ -27,7 +27,7 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize) -> usize {
     }
     if grid.columns[index].shape == Shape::Center {
         draw_center(figure, grid, index);
-    } else if !grid.tree.hides_counts {
+    } else if !grid.tree.hides_nodes {
         figure.put_centered(grid, index, grid.ground, Span::styled("empty", grid.theme.quiet));
     }
     grid.ground

@@ -72,11 +72,15 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, rows_below_gr
     }
 
     let is_above_you = pile.draw_names(figure);
-    let height = if let Some((per_row, stride)) = pile.glyph_layout(is_above_you) {
+    let height = if tree.hides_nodes {
+        figure.put_centered(grid, index, grid.ground - 1, Span::raw("?"));
+        1
+    } else if let Some((per_row, stride)) = pile.glyph_layout(is_above_you) {
         pile.draw_glyphs(figure, per_row, stride, is_above_you)
     } else {
-        pile.draw_notes(figure);
-        pile.draw_mass(figure)
+        let without_room = pile.draw_notes(figure);
+        let covered_rows = pile.draw_tallies_over_mass(figure, &without_room);
+        pile.draw_mass(figure, covered_rows).max(covered_rows)
     };
 
     if tree.hides_counts {
@@ -177,7 +181,9 @@ impl Pile<'_> {
     }
 
     /// Shows the marks of a pile of dots or a bar: a row of single nodes, and a count for each kind that is too many.
-    fn draw_notes(&mut self, figure: &mut Figure) {
+    ///
+    /// Returns the counts for which there was no room below the ground.
+    fn draw_notes(&mut self, figure: &mut Figure) -> BTreeMap<Mark, usize> {
         let mut counts = self.tallies.clone();
         let mut singles: Vec<Glyph> = Vec::new();
         for (_, node) in self.nodes.iter().filter(|(_, node)| node.mark != Mark::Plain) {
@@ -203,12 +209,33 @@ impl Pile<'_> {
             self.note_y += 1;
             self.count -= row.len();
         }
-        for (mark, count) in counts {
-            self.draw_tally(figure, mark, count);
-        }
+        counts.retain(|mark, count| {
+            let lines = self.format_tally(*mark, *count, self.note_end - self.note_y);
+            for line in &lines {
+                self.draw_tally_line(figure, *mark, line, self.note_y);
+                self.note_y += 1;
+            }
+            lines.is_empty()
+        });
+        counts
     }
 
-    fn draw_tally(&mut self, figure: &mut Figure, mark: Mark, count: usize) {
+    /// Writes the counts that matter in place of the pile's lowest rows, and returns the number of those rows.
+    fn draw_tallies_over_mass(&self, figure: &mut Figure, counts: &BTreeMap<Mark, usize>) -> usize {
+        // The pile's own count needs a row below the fork.
+        let rows = (self.grid.fork_y_of(self.index) + 2..self.grid.ground).rev();
+        let important = counts.range(..Mark::Responded);
+        let lines = important.filter_map(|(mark, count)| Some((*mark, self.format_tally(*mark, *count, 1).pop()?)));
+        let mut height = 0;
+        for ((mark, line), y) in lines.zip(rows) {
+            self.draw_tally_line(figure, mark, &line, y);
+            height += 1;
+        }
+        height
+    }
+
+    /// Returns the lines of a count, or none if no wording fits.
+    fn format_tally(&self, mark: Mark, count: usize, max_lines: usize) -> Vec<String> {
         let count = format_compact(count);
         let word = mark.tally_word();
         let mut wordings = vec![vec![format!("{count} {word}")], vec![count.clone(), word.to_owned()]];
@@ -218,23 +245,26 @@ impl Pile<'_> {
         } else {
             wordings.insert(1, vec![format!("{count} {}", mark.glyph())]);
         }
+        // A number that does not fit is larger than the width.
+        wordings.push(vec![mark.glyph().repeat(self.width())]);
         let fits = |lines: &Vec<String>| {
-            lines.len() <= self.note_end - self.note_y && lines.iter().all(|line| text::width(line) <= self.width())
+            lines.len() <= max_lines && lines.iter().all(|line| text::width(line) <= self.width())
         };
-        for line in wordings.into_iter().find(fits).unwrap_or_default() {
-            if line.contains(mark.glyph()) {
-                figure.marks.insert(mark);
-            }
-            figure.put_centered(self.grid, self.index, self.note_y, Span::styled(line, mark.style(self.grid.theme)));
-            self.note_y += 1;
-        }
+        wordings.into_iter().find(fits).unwrap_or_default()
     }
 
-    /// Draws the nodes as Braille dots or as a bar. Returns the height.
-    fn draw_mass(&self, figure: &mut Figure) -> usize {
+    fn draw_tally_line(&self, figure: &mut Figure, mark: Mark, line: &str, y: usize) {
+        if line.contains(mark.glyph()) {
+            figure.marks.insert(mark);
+        }
+        figure.put_centered(self.grid, self.index, y, Span::styled(line.to_owned(), mark.style(self.grid.theme)));
+    }
+
+    /// Draws the nodes as Braille dots or as a bar, from `first_row` upward. Returns the height.
+    fn draw_mass(&self, figure: &mut Figure, first_row: usize) -> usize {
         let Grid { scale, theme, ground, .. } = *self.grid;
         let per_row = scale.nodes_per_row();
-        for row in 0..scale.rows(self.count) {
+        for row in first_row..scale.rows(self.count) {
             let count = (self.count - row * per_row).min(per_row);
             let span = if let Scale::Braille { width } = scale {
                 Span::styled((0..width).map(|cell| braille_cell(count, cell, width)).collect::<String>(), theme.quiet)

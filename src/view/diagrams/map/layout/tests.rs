@@ -106,6 +106,10 @@ fn texts_in(grid: &Grid, figure: &Figure, index: usize, rows: std::ops::Range<us
     pieces.map(|piece| (piece.y, piece.line.to_string())).collect()
 }
 
+fn is_mass(glyph: char) -> bool {
+    matches!(glyph, '▁'..='▒' | '\u{2800}'..='\u{28ff}' | '•')
+}
+
 fn count_nodes(text: &str) -> usize {
     let nodes_in = |glyph: char| match glyph {
         '\u{2800}'..='\u{28ff}' => (u32::from(glyph) & 0xff).count_ones() as usize,
@@ -143,11 +147,14 @@ fn every_node_is_in_one_column_and_columns_are_in_xor_order() {
 }
 
 #[test]
-fn every_node_is_drawn_once_unless_its_pile_is_a_bar() {
+fn every_node_is_drawn_once_unless_a_bar_or_a_tally_takes_its_place() {
     for_each_layout(|Case { seed, .. }, grid, figure| {
         for (index, column) in grid.columns.iter().enumerate().filter(|(_, column)| column.shape != Shape::Center) {
             let texts = texts_in(grid, figure, index, grid.fork_y_of(index) + 1..grid.ground + grid.label_rows + 1);
-            if texts.iter().all(|(_, text)| !text.contains(|glyph| ('▁'..='▒').contains(&glyph))) {
+            let is_bar = texts.iter().any(|(_, text)| text.contains(|glyph| ('▁'..='▒').contains(&glyph)));
+            let numbers_above_ground =
+                texts.iter().filter(|(y, text)| *y < grid.ground && text.contains(char::is_numeric));
+            if !is_bar && numbers_above_ground.count() <= 1 {
                 let drawn: usize = texts.iter().map(|(_, text)| count_nodes(text)).sum();
                 assert_eq!(drawn, column.count, "seed {seed}, column {index}: {texts:?}");
             }
@@ -182,14 +189,36 @@ fn heights_follow_one_scale_and_no_pile_is_blank() {
         for index in grid.piles() {
             let column = &grid.columns[index];
             let texts = texts_in(grid, figure, index, grid.fork_y_of(index) + 1..grid.ground);
-            let count_y = texts.iter().find(|(_, text)| text.contains(char::is_numeric)).expect("a pile has a count").0;
+            let numbers = texts.iter().filter(|(_, text)| text.contains(char::is_numeric));
+            let count_y = numbers.map(|(y, _)| *y).min().expect("a pile has a count");
             let height = grid.ground - count_y - 1;
             assert!(texts.iter().any(|(y, text)| *y > count_y && !text.trim().is_empty()), "seed {seed}: {texts:?}");
 
             if column.rows_of_marks(tree, grid.spans[index].len()).is_none() {
                 let expected = grid.scale.rows(column.count);
-                assert!(height.abs_diff(expected) <= 1, "seed {seed}: {} nodes are {height} rows high", column.count);
+                let has_only_text = texts.iter().all(|(_, text)| !text.contains(is_mass));
+                let is_to_scale = height.abs_diff(expected) <= 1 || has_only_text && height > expected;
+                assert!(is_to_scale, "seed {seed}: {} nodes are {height} rows high", column.count);
             }
+        }
+    });
+}
+
+#[test]
+fn every_pile_shows_its_most_important_mark() {
+    for_each_layout(|Case { seed, tree, .. }, grid, figure| {
+        for index in grid.piles() {
+            let column = &grid.columns[index];
+            let marks =
+                column.nodes(tree).into_iter().map(|(_, node)| node.mark).chain(column.tallies(tree).into_keys());
+            let Some(mark) = marks.filter(|mark| (Mark::Holder..Mark::Responded).contains(mark)).min() else {
+                continue;
+            };
+
+            let texts = texts_in(grid, figure, index, grid.fork_y_of(index) + 1..grid.ground + grid.label_rows + 1);
+            let is_shown =
+                texts.iter().any(|(_, text)| text.contains(mark.glyph()) || text.contains(mark.tally_word()));
+            assert!(is_shown, "seed {seed}, column {index}: {mark:?} is missing from {texts:?}");
         }
     });
 }
