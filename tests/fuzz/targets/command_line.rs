@@ -6,7 +6,7 @@ use std::iter;
 
 use kadscope_engine::{
     command::{self, CompletionSources, NameMatch},
-    dht::Key,
+    dht::{IdSpace, Key},
 };
 use kadscope_fuzz::sample_peer;
 use libfuzzer_sys::fuzz_target;
@@ -20,16 +20,18 @@ fn find_peer(name: &str) -> NameMatch {
 }
 
 fuzz_target!(|line: &str| {
-    match command::parse(line, &find_peer) {
-        Ok(command) => drop(command.to_string()),
-        Err(error) => {
-            assert!(line.get(error.span.clone()).is_some(), "invalid span {:?}", error.span);
-            let message = error.to_string();
-            assert!(!message.contains(char::is_control), "{message:?}");
+    for ids in [None, IdSpace::new(4)] {
+        match command::parse_with_ids(line, &find_peer, ids) {
+            Ok(command) => drop(command.to_string()),
+            Err(error) => {
+                assert!(line.get(error.span.clone()).is_some(), "invalid span {:?}", error.span);
+                let message = error.to_string();
+                assert!(!message.contains(char::is_control), "{message:?}");
+            }
         }
-    }
-    if let Some(interpretation) = command::interpret(line, &find_peer) {
-        drop(interpretation.to_string());
+        if let Some(interpretation) = command::interpret(line, &find_peer, ids) {
+            drop(interpretation.to_string());
+        }
     }
     command::free_text_warning(line);
     command::typed_key(line);

@@ -15,7 +15,8 @@ fuzz_target!(|bytes: &[u8]| {
     reset_peer_names();
 
     let file = write_temp_file(bytes);
-    match script::load(file.path(), script::Network { find_node: &|name| name.starts_with('n').then(sample_peer), ids: None }) {
+    let network = script::Network { find_node: &|name| name.starts_with('n').then(sample_peer), ids: None };
+    match script::load(file.path(), network) {
         Ok(outline) => {
             let state = State::new(SessionInfo::new(sample_peer()));
             for cue in &outline.cues {
