@@ -165,11 +165,12 @@ impl<'a> Grid<'a> {
     /// Returns the most detailed scale at which all piles fit, and the steepest trunk that leaves room for them.
     fn choose_scale(&self, rows: usize) -> (Scale, usize) {
         let width = self.piles().map(|index| self.spans[index].len()).min().unwrap_or(MAX_PILE_WIDTH);
-        let most_spaced = width.div_ceil(2);
-        let spaced =
-            (SLIM_GLYPHS_PER_ROW.min(most_spaced)..=most_spaced).map(|per_row| Scale::Glyphs { per_row, stride: 2 });
-        let tight = (SLIM_GLYPHS_PER_ROW..=width).map(|per_row| Scale::Glyphs { per_row, stride: 1 });
-        let mut kinds: Vec<Vec<Scale>> = vec![spaced.chain(tight).collect()];
+        let glyph_scales = |stride: usize| {
+            // Each glyph takes a whole stride, so that the gap between two piles is wider than those inside them.
+            let most = width / stride;
+            (SLIM_GLYPHS_PER_ROW.min(most)..=most).map(move |per_row| Scale::Glyphs { per_row, stride })
+        };
+        let mut kinds: Vec<Vec<Scale>> = vec![glyph_scales(2).chain(glyph_scales(1)).collect()];
         if self.theme.charset == Charset::Unicode {
             kinds.push((MIN_BRAILLE_WIDTH..=width).map(|width| Scale::Braille { width }).collect());
         }

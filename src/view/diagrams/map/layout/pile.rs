@@ -144,7 +144,7 @@ impl Pile<'_> {
         }
         let room = self.grid.ground - self.grid.fork_y_of(self.index) - 2 - usize::from(is_above_you);
         let max_rows = self.grid.columns[self.index].rows_of_marks(self.grid.tree, self.width()).unwrap_or(1);
-        let layouts = [(self.width().div_ceil(2), 2), (self.width(), 1)];
+        let layouts = [(self.width() / 2, 2), (self.width(), 1)];
         layouts.into_iter().find(|(per_row, _)| self.count <= per_row * max_rows.min(room))
     }
 

@@ -205,6 +205,22 @@ fn heights_follow_one_scale_and_no_pile_is_blank() {
 }
 
 #[test]
+fn piles_of_glyphs_are_farther_apart_than_their_glyphs() {
+    for_each_layout(|Case { seed, .. }, grid, figure| {
+        let Scale::Glyphs { stride, .. } = grid.scale else { return };
+        let lowest_row = |index: usize| {
+            let pieces = figure.pieces.iter().filter(|piece| piece.y + 1 == grid.ground);
+            pieces.map(|piece| piece.x).filter(move |x| grid.spans[index].contains(x))
+        };
+        for (left, right) in grid.piles().zip(grid.piles().skip(1)) {
+            if let (Some(end), Some(start)) = (lowest_row(left).max(), lowest_row(right).min()) {
+                assert!(start - end > stride, "seed {seed}: columns {left} and {right} run together");
+            }
+        }
+    });
+}
+
+#[test]
 fn every_pile_shows_its_most_important_mark() {
     for_each_layout(|Case { seed, tree, .. }, grid, figure| {
         for index in grid.piles() {
