@@ -418,7 +418,10 @@ impl<'a> Diagram<'a> {
 
     fn draw_fold(&self, pen: &mut Pen, fold: &Fold) {
         let start = if self.layout.hash.is_empty() { 0 } else { self.layout.hash.start };
-        pen.print(start, &[Span::styled(format!("{} more", fold.count), self.scene.theme.quiet)]);
+        let long = format!("{} more, some closer", fold.count);
+        let is_long = fold.has_closer && long.len() < self.layout.hash.len();
+        let label = if is_long { long } else { format!("{} more", fold.count) };
+        pen.print(start, &[Span::styled(label, self.scene.theme.quiet)]);
         if let Some(status) = &fold.status {
             self.draw_result(pen, status);
         }

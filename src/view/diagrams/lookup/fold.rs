@@ -24,6 +24,8 @@ pub(super) struct Fold {
     pub(super) count: usize,
     /// The distance of the first of them, whose place the fold takes.
     distance: Distance,
+    /// Whether one of them is closer than a peer that has a row of its own below the fold.
+    pub(super) has_closer: bool,
     /// What became of them, if it is the same for all.
     pub(super) status: Option<Status>,
 }
@@ -100,7 +102,10 @@ fn fold_side(rows: Vec<(PeerRow<'_>, bool)>) -> Vec<Entry<'_>> {
         [only] if only.importance != Importance::Concealed => None,
         [first, ..] => {
             let is_uniform = folded.iter().all(|row| row.status == first.status);
+            let nearest = folded.iter().map(|row| row.distance).min();
+            let mut below = rows.iter().skip_while(|(_, is_folded)| !is_folded).filter(|(_, is_folded)| !is_folded);
             Some(Fold {
+                has_closer: below.any(|(row, _)| nearest < Some(row.distance)),
                 count: folded.len(),
                 distance: first.distance,
                 status: is_uniform.then(|| first.status.clone()),
@@ -159,6 +164,22 @@ mod tests {
             assert!(entries.len() <= height, "{entries:?}");
             assert!(distances.iter().rev().is_sorted(), "{entries:?}");
             assert_eq!(distances.len() + folded_count, rows.len() + 1);
+        }
+    }
+
+    #[test]
+    fn fold_knows_whether_it_has_a_peer_that_is_closer_than_a_row_below_it() {
+        let mut rng = fastrand::Rng::with_seed(3);
+        let mut distances = [(); 3].map(|()| Reverse(random_distance(&mut rng)));
+        distances.sort();
+
+        for (importances, expected) in [([Idle, Idle, Path], false), ([Idle, Path, Idle], true)] {
+            let rows = distances.into_iter().zip(importances).map(|(Reverse(distance), importance)| PeerRow {
+                importance,
+                ..PeerRow::unknown(PeerId::random(), distance, Status::new(Mark::Unused, "candidate"))
+            });
+            let entries = fold(rows.collect(), None, false, 10);
+            assert!(matches!(&entries[1], Entry::Folded(fold) if fold.has_closer == expected), "{entries:?}");
         }
     }
 
