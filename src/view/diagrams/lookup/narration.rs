@@ -92,8 +92,8 @@ pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
             let known = format_peer_count(lookup.peers.len());
             let first = format_peer_count(query.next_recipients(scene.now).len());
             format!(
-                "You start with {known} from your routing table. The more leading bits of a hash match the key \
-                 (bold), the closer the peer. You query {first} at a time (α), closest first (▸)."
+                "You start with the closest {known} in your routing table. The more leading bits of a hash match the \
+                 key (bold), the closer the peer. You query {first} at a time (α), closest first (▸)."
             )
         }
         1 => format!("Each peer (●) returned the closest peers that it knows, which form hop 2. {explanation}"),
@@ -259,10 +259,10 @@ fn found_closest(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
 fn stopped_since(peers: &[PeerId], has_stopped: impl Fn(&PeerId) -> bool) -> String {
     match peers.iter().filter(|peer| has_stopped(peer)).count() {
         0 => String::new(),
-        1 if peers.len() == 1 => " That node has since stopped.".to_owned(),
-        1 => " One of them has since stopped.".to_owned(),
-        count if count == peers.len() => " All of them have since stopped.".to_owned(),
-        count => format!(" {count} of them have since stopped."),
+        1 if peers.len() == 1 => " That peer has since stopped.".to_owned(),
+        1 => " One of those peers has since stopped.".to_owned(),
+        count if count == peers.len() => " All of those peers have since stopped.".to_owned(),
+        count => format!(" {count} of those peers have since stopped."),
     }
 }
 
