@@ -440,7 +440,9 @@ mod slow {
         play_until(&mut session, "Counting yours");
         session.type_line("1");
         session.wait_for_screen("the closest node without a copy", |screen| {
-            screen.split_once("◆ key").is_some_and(|(marks, _)| marks.trim_end().ends_with('□'))
+            let mut rows = screen.lines().zip(screen.lines().skip(1));
+            let leaves = rows.find(|(_, names)| names.contains("n41   ◆ key"));
+            leaves.is_some_and(|(marks, _)| marks.trim_end_matches([' ', '╎', '│']).ends_with('□'))
         });
         play_until(&mut session, "hold the value again");
         session.wait_for("is on all 4 of its closest");
