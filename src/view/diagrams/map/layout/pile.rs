@@ -237,7 +237,8 @@ impl Pile<'_> {
     /// Returns the lines of a count, or none if no wording fits.
     fn format_tally(&self, mark: Mark, count: usize, max_lines: usize) -> Vec<String> {
         let count = format_compact(count);
-        let word = mark.tally_word();
+        // If the pile itself counts known peers, that word is taken.
+        let word = if mark.tally_word() == self.grid.tree.unit { "in table" } else { mark.tally_word() };
         let mut wordings = vec![vec![format!("{count} {word}")], vec![count.clone(), word.to_owned()]];
         // A row of "13k ×" and "6k ×" would read as a product.
         if mark.glyph() == Mark::Stopped.glyph() {

@@ -221,6 +221,17 @@ fn piles_of_glyphs_are_farther_apart_than_their_glyphs() {
 }
 
 #[test]
+fn word_of_a_count_means_one_thing() {
+    for mut case in (0..CASE_COUNT).map(Case::new) {
+        case.tree.unit = "known";
+        let ground = Grid::new(&case.tree, case.room, &case.theme).ground;
+        for piece in arrange(&case.tree, case.room, &case.theme).pieces.iter().filter(|piece| piece.y >= ground) {
+            assert!(!piece.line.to_string().contains("known"), "seed {}: {piece:?}", case.seed);
+        }
+    }
+}
+
+#[test]
 fn every_pile_shows_its_most_important_mark() {
     for_each_layout(|Case { seed, tree, .. }, grid, figure| {
         for index in grid.piles() {
