@@ -79,8 +79,8 @@ pub(super) struct Census<'a> {
     own_side: Option<u32>,
     /// The known peers that were counted. Walking all of a long list would slow every frame down.
     counted_peers: HashSet<Position>,
-    closest_servers: BTreeMap<Distance, PeerId>,
-    closest_members: BTreeMap<Distance, PeerId>,
+    closest_servers: Shortlist,
+    closest_members: Shortlist,
     /// The number of marked peers that the source does not have.
     added_count: usize,
 }
@@ -105,8 +105,8 @@ impl<'a> Census<'a> {
             tree: Tree { id_bits: state.id_bits, hides_counts, hides_nodes, ..Tree::new(center, position) },
             own_side: own_index.map(|index| demo.nodes[index].partition),
             counted_peers: HashSet::new(),
-            closest_servers: BTreeMap::new(),
-            closest_members: BTreeMap::new(),
+            closest_servers: Shortlist::default(),
+            closest_members: Shortlist::default(),
             added_count: 0,
         };
         match source {
@@ -198,15 +198,15 @@ impl<'a> Census<'a> {
             if let Some(fault) = member.fault {
                 *level.tallies.entry(fault).or_default() += 1;
             } else if !member.is_client {
-                keep_closest(&mut self.closest_servers, k, distance, member.peer);
+                self.closest_servers.offer(distance, member.peer, k);
             }
-            keep_closest(&mut self.closest_members, MAX_LISTED_NODES + 1, distance, member.peer);
+            self.closest_members.offer(distance, member.peer, MAX_LISTED_NODES + 1);
         }
     }
 
     /// Returns the k closest peers outside a demo network that could store a record.
     pub(super) fn closest_servers(&self) -> impl Iterator<Item = PeerId> {
-        self.closest_servers.values().copied()
+        self.closest_servers.peers.values().copied()
     }
 
     fn is_counted(&self, peer: &PeerId, position: &Position) -> bool {
@@ -278,7 +278,7 @@ impl<'a> Census<'a> {
     fn list_closest(&mut self) {
         let demo = self.scene.demo;
         let center = self.tree.position;
-        let members = std::mem::take(&mut self.closest_members);
+        let members = std::mem::take(&mut self.closest_members.peers);
         let in_demo =
             matches!(self.source, Source::Demo).then(|| demo.by_distance(center, DistanceOrder::ClosestFirst, None));
         let demo_nodes = in_demo.into_iter().flatten().map(|index| &demo.nodes[index]);
@@ -353,12 +353,22 @@ impl<'a> Census<'a> {
     }
 }
 
-/// Adds a peer to the `limit` closest ones, if it is among them.
-fn keep_closest(closest: &mut BTreeMap<Distance, PeerId>, limit: usize, distance: Distance, peer: &PeerId) {
-    if closest.len() < limit || closest.last_key_value().is_some_and(|(farthest, _)| distance < *farthest) {
-        closest.insert(distance, *peer);
-        if closest.len() > limit {
-            closest.pop_last();
+/// The closest of the peers that were offered.
+#[derive(Default)]
+struct Shortlist {
+    peers: BTreeMap<Distance, PeerId>,
+    /// The distance of the last peer that was pushed out. It turns most others away without a search in `peers`.
+    cutoff: Option<Distance>,
+}
+
+impl Shortlist {
+    fn offer(&mut self, distance: Distance, peer: &PeerId, limit: usize) {
+        if self.cutoff.is_some_and(|cutoff| distance >= cutoff) {
+            return;
+        }
+        self.peers.insert(distance, *peer);
+        if self.peers.len() > limit {
+            self.cutoff = self.peers.pop_last().map(|(distance, _)| distance);
         }
     }
 }
