@@ -65,7 +65,7 @@ impl Node {
             NodeCommand::Crawl(plan) => self.probes.start_crawl(ctx, &mut self.peers, command_id, plan),
             NodeCommand::StopCrawl => self.probes.stop_crawl(ctx, command_id),
             NodeCommand::Dial(target) => {
-                if let Some(peer) = self.peers.dial(ctx, command_id, target) {
+                if let Some(peer) = self.peers.dial(ctx, &mut self.routing, command_id, target) {
                     self.probes.start_dial(ctx, &self.peers, command_id, peer);
                 }
             }
@@ -84,12 +84,12 @@ impl Node {
             return;
         }
 
-        let update = self.routing.add_address(&mut self.ctx, &peer, address.clone(), ChangeCause::Added);
         if Circuit::from_address(&address).is_some() {
             self.peers.trust_address(peer, &address);
         }
-        self.ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address] });
-        self.routing.schedule_report();
+        self.ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
+        let update = self.routing.add_address(&mut self.ctx, &peer, address, ChangeCause::Added);
+        self.routing.report(&mut self.ctx);
 
         let peer = Message::from(peer);
         let answer = match update {
@@ -105,15 +105,16 @@ impl Node {
     }
 
     fn forget(&mut self, command_id: CommandId, peer: PeerId) {
-        if self.ctx.kad().remove_peer(&peer).is_none() {
+        let Some(entry) = self.ctx.kad().remove_peer(&peer) else {
             self.ctx
                 .finish_command(command_id, CommandReply::failed(Message::from(peer) + " is not in the routing table"));
             return;
-        }
+        };
 
         self.routing.clear_pending(&self.ctx, peer);
-        self.peers.forget(&mut self.ctx, peer);
+        self.peers.forget(&mut self.ctx, peer, entry.node.value.into_vec());
         self.routing.emit_change(&mut self.ctx, peer, Change::Removed, Some(ChangeCause::Forgotten));
+        self.routing.flush(&mut self.ctx);
         self.ctx
             .finish_command(command_id, CommandReply::ok(Message::from("removed ") + peer + " from the routing table"));
     }

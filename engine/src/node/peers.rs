@@ -36,11 +36,11 @@ use super::{
     listeners::Listeners,
     routing::{Routing, table},
     statistics::Statistic,
-    timing::await_if_some,
+    timing::{await_if_some, sleep_until_some},
     transport::{self, Diagnostics},
 };
 use crate::{
-    dht::{AgentQuirks, ChangeCause, Direction, Failure, NodeEvent, PeerId},
+    dht::{AgentQuirks, ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId},
     event::CommandReply,
     format::Message,
 };
@@ -80,6 +80,7 @@ pub(super) struct Peers {
 pub(super) enum PeersEvent {
     Mdns(MdnsEvent),
     RedialDue,
+    IdentifyOverdue,
     NameResolved(ResolvedName),
 }
 
@@ -107,6 +108,7 @@ impl Peers {
         tokio::select! {
             event = await_if_some(self.mdns.as_deref_mut().map(Mdns::next_event)) => PeersEvent::Mdns(event),
             () = self.redials.wait_until_due() => PeersEvent::RedialDue,
+            () = sleep_until_some(self.pending_dials.identify_deadline()) => PeersEvent::IdentifyOverdue,
             lookup = self.names.next_lookup() => PeersEvent::NameResolved(lookup),
         }
     }
@@ -121,6 +123,7 @@ impl Peers {
         match event {
             PeersEvent::Mdns(event) => self.on_mdns_event(ctx, routing, event),
             PeersEvent::RedialDue => self.dial_due_peers(ctx, listeners),
+            PeersEvent::IdentifyOverdue => self.pending_dials.finish_overdue(ctx),
             PeersEvent::NameResolved(lookup) => self.on_name_resolved(ctx, &lookup),
         }
     }
@@ -167,11 +170,10 @@ impl Peers {
             routing.schedule_report();
         }
 
-        // `dial` commands must finish after the `Connected` event, because a script may use the peer right away.
         for waiter in self.pending_dials.on_connected(id, peer) {
             self.keep_dialed_peer(ctx, peer);
             let text = Message::from("connected to ") + peer + format!(" at {address}");
-            waiter.finish(ctx, CommandReply::ok(text));
+            self.pending_dials.await_identify(peer, waiter, CommandReply::ok(text));
         }
     }
 
@@ -194,6 +196,7 @@ impl Peers {
     }
 
     fn on_peer_disconnected(&mut self, ctx: &mut Context, routing: &mut Routing, peer: PeerId, failure: Failure) {
+        self.pending_dials.finish_connected(ctx, routing, peer);
         let connected = self.connected.remove(&peer);
         ctx.report_statistic(|| Statistic::Connections(self.connected.len()));
         if connected.as_ref().is_some_and(|connected| !transport::is_memory(&connected.address)) {
@@ -235,7 +238,10 @@ impl Peers {
     }
 
     /// Undoes everything that would bring a peer back into the routing table, for the `forget` command.
-    pub(super) fn forget(&mut self, ctx: &mut Context, peer: PeerId) {
+    pub(super) fn forget(&mut self, ctx: &mut Context, peer: PeerId, addresses: Vec<Multiaddr>) {
+        if let Some(connected) = self.connected.get_mut(&peer) {
+            connected.forgotten_addresses = Some(addresses);
+        }
         self.redials.forget(peer);
         self.remembered.forget(peer);
         self.forget_kept_peer(ctx, peer);
@@ -249,8 +255,8 @@ impl Peers {
         routing.promote_pending(ctx, cpl);
 
         for (peer, connected) in &self.connected {
-            let is_server = !connected.server_addresses.is_empty();
-            if is_server && table::cpl(ctx, peer) == cpl && !table::contains(ctx, peer) {
+            let is_candidate = !connected.server_addresses.is_empty() && connected.forgotten_addresses.is_none();
+            if is_candidate && table::cpl(ctx, peer) == cpl && !table::contains(ctx, peer) {
                 routing.add_peer(ctx, peer, &connected.server_addresses, ChangeCause::Room);
             }
         }

@@ -439,6 +439,8 @@ impl Queries {
         if asked == 0 || is_bootstrap {
             // The summary of these queries depends on the current size of the routing table.
             routing.report(ctx);
+        } else if self.commands.is_waiting_for(query) {
+            routing.flush(ctx);
         }
         if ctx.is_observed() {
             self.commands.emit_result(ctx, query, NodeEvent::QueryFinished { query, asked, answered, failed, outcome });

@@ -13,7 +13,7 @@ use super::{context::Context, message_size::MAX_REPORTED_ADDRESSES, statistics::
 use crate::dht::{Change, ChangeCause, Multiaddr, NodeEvent, PeerId, RoutingChange};
 use changes::ChangeTracker;
 
-/// The shortest time between two reports of the routing table.
+/// The shortest time between two reports of the whole table, unless a command has ended. Each change is reported at once.
 const MIN_REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// What a node knows about its routing table beyond the table itself, which kad owns.
@@ -96,6 +96,13 @@ impl Routing {
     /// Returns when the scheduled report is due, if there is one.
     pub(super) fn report_due(&self) -> Option<Instant> {
         self.report_due
+    }
+
+    /// Makes a scheduled report now, so that the result of a command comes after the changes so far.
+    pub(super) fn flush(&mut self, ctx: &mut Context) {
+        if self.report_due.is_some() {
+            self.report(ctx);
+        }
     }
 
     /// Reports the whole table now.

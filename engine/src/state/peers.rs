@@ -257,6 +257,15 @@ impl Peers {
         self.in_table = in_table;
     }
 
+    pub(super) fn set_in_table(&mut self, id: PeerId, is_in_table: bool) {
+        if is_in_table {
+            self.in_table.insert(id);
+        } else {
+            self.in_table.remove(&id);
+        }
+        self.update(id, |peer| peer.is_in_table = is_in_table);
+    }
+
     /// Forgets a peer's mDNS announcement, and removes the peer if it is not known in any other way.
     pub(super) fn on_mdns_forgotten(&mut self, id: PeerId, is_in_routing_table: bool) -> bool {
         let was_known = self.update(id, |peer| {

@@ -47,6 +47,8 @@ pub(in crate::node) struct ConnectedPeer {
     pub(in crate::node) identified: Option<IdentifyInfo>,
     /// The peer's listen addresses if it serves this node's protocol, and empty otherwise.
     pub(super) server_addresses: Vec<Multiaddr>,
+    /// The addresses that `forget` has taken out of the routing table, and that `dial` puts back.
+    pub(super) forgotten_addresses: Option<Vec<Multiaddr>>,
 }
 
 impl ConnectedPeer {
@@ -60,6 +62,7 @@ impl ConnectedPeer {
             last_pong: None,
             has_no_identify: false,
             identified: None,
+            forgotten_addresses: None,
             server_addresses: Vec::new(),
         }
     }

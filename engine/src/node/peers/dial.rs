@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     command::DialTarget,
-    dht::{Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address},
+    dht::{ChangeCause, Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address},
     event::{CommandId, CommandReply, describe_dial_failure},
     format::Message,
     node::{
@@ -33,6 +33,7 @@ impl Peers {
     pub(in crate::node) fn dial(
         &mut self,
         ctx: &mut Context,
+        routing: &mut Routing,
         command_id: CommandId,
         target: DialTarget,
     ) -> Option<PeerId> {
@@ -46,8 +47,12 @@ impl Peers {
         }
 
         if let Some(peer) = target.peer()
-            && ctx.swarm.is_connected(&peer)
+            && let Some(connected) = self.connected.get_mut(&peer)
         {
+            if let Some(addresses) = connected.forgotten_addresses.take() {
+                routing.add_peer(ctx, &peer, &addresses, ChangeCause::Added);
+                routing.flush(ctx);
+            }
             self.keep_dialed_peer(ctx, peer);
             ctx.finish_command(command_id, CommandReply::ok(Message::from("already connected to ") + peer));
             return None;

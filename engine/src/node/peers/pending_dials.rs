@@ -1,12 +1,17 @@
 //! The `dial` commands that are waiting for their result.
 
+use std::time::Duration;
+
 use libp2p::{PeerId, swarm::ConnectionId};
-use tokio::sync::oneshot;
+use tokio::{sync::oneshot, time::Instant};
 
 use crate::{
     event::{CommandId, CommandReply},
-    node::context::Context,
+    node::{context::Context, routing::Routing},
 };
+
+/// How long a successful dial waits for identify, which takes a round trip.
+const IDENTIFY_WAIT: Duration = Duration::from_secs(2);
 
 /// The dial whose result a command reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,20 +42,52 @@ impl DialWaiter {
     }
 }
 
-/// Each waiter with its dial, oldest first.
+struct ConnectedDial {
+    peer: PeerId,
+    waiter: DialWaiter,
+    answer: CommandReply,
+    deadline: Instant,
+}
+
+/// Both lists have the oldest dial first.
 #[derive(Default)]
-pub(super) struct PendingDials(Vec<(DialWaiter, AwaitedDial)>);
+pub(super) struct PendingDials {
+    dialing: Vec<(DialWaiter, AwaitedDial)>,
+    connected: Vec<ConnectedDial>,
+}
 
 impl PendingDials {
+    /// Holds a result back until identify has put the peer into the routing table, where a script will look for it.
+    pub(super) fn await_identify(&mut self, peer: PeerId, waiter: DialWaiter, answer: CommandReply) {
+        self.connected.push(ConnectedDial { peer, waiter, answer, deadline: Instant::now() + IDENTIFY_WAIT });
+    }
+
+    pub(super) fn identify_deadline(&self) -> Option<Instant> {
+        self.connected.first().map(|dial| dial.deadline)
+    }
+
+    pub(super) fn finish_connected(&mut self, ctx: &mut Context, routing: &mut Routing, peer: PeerId) {
+        for dial in self.connected.extract_if(.., |dial| dial.peer == peer) {
+            routing.flush(ctx);
+            dial.waiter.finish(ctx, dial.answer);
+        }
+    }
+
+    pub(super) fn finish_overdue(&mut self, ctx: &mut Context) {
+        for dial in self.connected.extract_if(.., |dial| dial.deadline <= Instant::now()) {
+            dial.waiter.finish(ctx, dial.answer);
+        }
+    }
+
     pub(super) fn insert(&mut self, waiter: DialWaiter, dial: AwaitedDial) {
-        self.0.push((waiter, dial));
+        self.dialing.push((waiter, dial));
     }
 
     /// Removes and returns the waiters that a new connection satisfies.
     pub(super) fn on_connected(&mut self, id: ConnectionId, peer: PeerId) -> Vec<DialWaiter> {
         let mut waiters = self.resolve(id, Some(peer));
         let is_searching = |waiter: &DialWaiter| matches!(waiter, DialWaiter::Search(sought, _) if *sought == peer);
-        waiters.extend(self.0.extract_if(.., |(waiter, _)| is_searching(waiter)).map(|(waiter, _)| waiter));
+        waiters.extend(self.dialing.extract_if(.., |(waiter, _)| is_searching(waiter)).map(|(waiter, _)| waiter));
         waiters
     }
 
@@ -60,12 +97,13 @@ impl PendingDials {
             AwaitedDial::Own(own) => own == id,
             AwaitedDial::InProgress(awaited) => Some(awaited) == peer,
         };
-        self.0.extract_if(.., |(_, dial)| is_resolved(*dial)).map(|(waiter, _)| waiter).collect()
+        self.dialing.extract_if(.., |(_, dial)| is_resolved(*dial)).map(|(waiter, _)| waiter).collect()
     }
 
     /// Removes all waiters, and returns the commands among them.
     pub(super) fn drain(&mut self) -> impl Iterator<Item = CommandId> {
-        self.0.drain(..).filter_map(|(waiter, _)| match waiter {
+        let connected = self.connected.drain(..).map(|dial| dial.waiter);
+        self.dialing.drain(..).map(|(waiter, _)| waiter).chain(connected).filter_map(|waiter| match waiter {
             DialWaiter::Command(command_id) => Some(command_id),
             DialWaiter::Search(..) => None,
         })

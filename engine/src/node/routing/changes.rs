@@ -4,7 +4,10 @@
 //! peer arrives for a full bucket, it becomes pending while the least recently connected entry is dialed. If that entry
 //! responds, the pending peer is dropped. Otherwise the pending peer replaces it.
 
-use std::{collections::HashMap, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    time::Duration,
+};
 
 use libp2p::kad::{KBucketRef, NodeStatus, RoutingUpdate};
 use tokio::time::Instant;
@@ -27,8 +30,8 @@ const MAX_TRACKED_REJECTIONS: usize = 1_000;
 /// The information about routing table changes that kad's events lack.
 #[derive(Default)]
 pub(super) struct ChangeTracker {
-    /// The causes of insertions that kad has yet to report.
-    insertion_causes: HashMap<PeerId, ChangeCause>,
+    /// The insertions that have been reported ahead of kad's event.
+    reported_insertions: HashSet<PeerId>,
     /// The pending peer of each bucket, keyed by common prefix length. kad allows one per bucket.
     pending: HashMap<u16, PendingPeer>,
     /// When the pending peers are checked next.
@@ -70,9 +73,10 @@ impl Routing {
         }
 
         match update {
-            // The insertion is reported when kad's event arrives.
+            // kad's event would arrive after the result of the command that has caused it.
             RoutingUpdate::Success => {
-                self.tracker.insertion_causes.insert(*peer, cause);
+                self.report_insertion(ctx, *peer, cause);
+                self.tracker.reported_insertions.insert(*peer);
             }
             // The peer was already pending and has only gained an address.
             RoutingUpdate::Pending if self.is_pending(ctx, peer) => {}
@@ -98,14 +102,16 @@ impl Routing {
         self.tracker.pending.get(&table::cpl(ctx, peer)).is_some_and(|pending| pending.peer == *peer)
     }
 
-    /// Reports a peer that kad has inserted into a free slot.
-    ///
-    /// If no cause was recorded, kad inserted the peer by itself after this node had dialed it, and `dial_cause`
-    /// applies.
+    /// Handles kad's event about a peer in a free slot. Unless that is reported already, kad has inserted the peer by
+    /// itself after this node had dialed it.
     pub(in crate::node) fn on_inserted(&mut self, ctx: &mut Context, peer: PeerId, dial_cause: ChangeCause) {
-        let recorded_cause = self.tracker.insertion_causes.remove(&peer);
-        let cause =
-            if self.clear_pending(ctx, peer) { ChangeCause::Room } else { recorded_cause.unwrap_or(dial_cause) };
+        if !self.tracker.reported_insertions.remove(&peer) && table::contains(ctx, &peer) {
+            self.report_insertion(ctx, peer, dial_cause);
+        }
+    }
+
+    fn report_insertion(&mut self, ctx: &mut Context, peer: PeerId, cause: ChangeCause) {
+        let cause = if self.clear_pending(ctx, peer) { ChangeCause::Room } else { cause };
         self.emit_change(ctx, peer, Change::Inserted, Some(cause));
     }
 

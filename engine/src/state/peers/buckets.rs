@@ -1,8 +1,8 @@
-//! The routing table as last reported.
+//! The routing table: its last full report, and the changes since.
 
 use std::collections::BTreeMap;
 
-use crate::dht::{Bucket, Change, KEY_BITS, PeerId, RoutingChange, Timestamp};
+use crate::dht::{Bucket, Change, Entry, KEY_BITS, PeerId, RoutingChange, Timestamp};
 
 /// A peer that is waiting for a slot in a full bucket.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -39,6 +39,29 @@ impl Buckets {
     /// Returns the peer that is waiting for a slot in a bucket, if there is one and its ID is known.
     pub fn pending(&self, cpl: u16) -> Option<&PendingPeer> {
         self.pending.get(&cpl).filter(|_| self.get(cpl).is_some_and(|bucket| bucket.pending))
+    }
+
+    /// Adds an entry unless it exists, or its bucket has `k` entries.
+    pub(in crate::state) fn insert(&mut self, cpl: u16, entry: Entry, k: usize) {
+        match self.buckets.binary_search_by_key(&cpl, |bucket| bucket.cpl) {
+            Ok(index) => {
+                let entries = &mut self.buckets[index].entries;
+                if entries.len() < k && entries.iter().all(|other| other.peer != entry.peer) {
+                    entries.push(entry);
+                }
+            }
+            Err(index) if cpl < KEY_BITS => {
+                self.buckets.insert(index, Bucket { cpl, entries: vec![entry], pending: false })
+            }
+            Err(_) => {}
+        }
+    }
+
+    pub(in crate::state) fn remove(&mut self, peer: &PeerId) {
+        self.buckets.retain_mut(|bucket| {
+            bucket.entries.retain(|entry| entry.peer != *peer);
+            !bucket.entries.is_empty()
+        });
     }
 
     pub(in crate::state) fn on_change(&mut self, change: &RoutingChange, now: Timestamp) {
