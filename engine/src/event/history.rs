@@ -22,6 +22,9 @@ pub struct History {
     pub changes_period: Duration,
     /// The peers that were reported as lost and are not back.
     pub lost: Vec<LostPeer>,
+    /// The removals among `changes` that were goodbyes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left: Vec<LostPeer>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

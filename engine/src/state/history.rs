@@ -63,6 +63,10 @@ impl State {
         let mut changes: Vec<_> = changes.map(|&(at, change)| EarlierChange { ago: now.since(at), change }).collect();
         changes.reverse();
 
+        let left = changes
+            .iter()
+            .filter(|earlier| self.routing_changes.is_departure(now.before(earlier.ago), &earlier.change));
+        let left = left.map(|earlier| LostPeer { ago: earlier.ago, peer: earlier.change.peer }).collect();
         let lost = self.peers.iter().filter_map(|peer| Some(LostPeer { ago: now.since(peer.lost_at?), peer: peer.id }));
         History {
             notices,
@@ -70,6 +74,7 @@ impl State {
             changes,
             changes_period: now.since(start.changes).min(HISTORY_PERIOD),
             lost: lost.take(MAX_LOST_PEERS).collect(),
+            left,
         }
     }
 
@@ -98,6 +103,9 @@ impl State {
         for EarlierChange { ago, change } in &history.changes {
             if Some(now.before(*ago)) > known_until {
                 self.routing_changes.record(change, now.before(*ago));
+                if history.left.contains(&LostPeer { ago: *ago, peer: change.peer }) {
+                    self.routing_changes.on_left(change.peer);
+                }
             }
         }
 

@@ -211,6 +211,11 @@ impl Peer {
         self.status != PeerStatus::Connected && self.last_failure.as_ref().is_some_and(is_goodbye)
     }
 
+    /// Returns whether the peer has left, cannot be dialed, or has stopped responding.
+    pub fn is_gone(&self) -> bool {
+        self.status == PeerStatus::Unreachable || self.has_left() || self.is_silent()
+    }
+
     /// Returns whether the peer is connected but has sent nothing since it failed to respond to a ping.
     pub fn is_silent(&self) -> bool {
         let Some(ping_failed_at) = self.ping_failed_at else { return false };

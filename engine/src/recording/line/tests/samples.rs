@@ -249,6 +249,7 @@ fn history() -> History {
         changes: vec![EarlierChange { ago: LONG_DURATION, change }],
         changes_period: LONG_DURATION,
         lost: vec![LostPeer { ago: LONG_DURATION, peer: peer(2) }],
+        left: Vec::new(),
     }
 }
 

@@ -113,13 +113,16 @@ fn explain_unusable_peers(state: &State) -> String {
         state.peers.filter_candidates().filter(|peer| peer.is_server == Some(false)).find_map(Peer::kademlia_protocol);
     let subject = if total == 1 { "the only known peer".to_owned() } else { format!("all {total} known peers") };
 
-    if servers > 0 && state.peers.filter_candidates().filter(|peer| peer.has_left()).count() == servers {
-        let subject = if servers == 1 {
-            "the only known server has".to_owned()
-        } else {
-            format!("all {servers} known servers have")
+    let known_servers = || state.peers.filter_candidates().filter(|peer| peer.is_server == Some(true));
+    if servers > 0 && known_servers().all(Peer::is_gone) {
+        let subject =
+            if servers == 1 { "the only known server".to_owned() } else { format!("all {servers} known servers") };
+        let fate = match known_servers().filter(|peer| peer.has_left()).count() {
+            0 => inflect(servers, "is unreachable", "are unreachable"),
+            left if left == servers => inflect(servers, "has left", "have left"),
+            _ => "have left or are unreachable",
         };
-        return format!("{subject} left. Start another node, or connect to one with `dial`");
+        return format!("{subject} {fate}. Start another node, or connect to one with `dial`");
     }
 
     if clients == total && other_protocol.is_none() {
