@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::{
     dht::{AddressScope, Failure, Key, name::display_key, peer_id_from_address, short_id, strip_peer_id},
     event::{DataWarning, reachability_advice},
-    format::{format_long_duration, list_names, pluralize},
+    format::{format_long_duration, inflect, list_names, pluralize},
 };
 
 /// A problem that is not the result of a command. A warning's code is its variant name in snake case, unless a `strum`
@@ -129,6 +129,12 @@ pub enum Warning {
         }
     )]
     NotHandedOver { count: usize, is_saved: bool },
+    #[error(
+        "{} that peers had acknowledged {} not checked again before the exit",
+        pluralize(*.count, "value"),
+        inflect(*.count, "was", "were")
+    )]
+    NotCheckedAgain { count: usize },
     #[error(
         "the queued put of {} is not sent, because a later put has overtaken it. Run `put` again to replace that value",
         display_key(.key)
@@ -311,7 +317,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 46] {
+    pub fn samples() -> [Self; 47] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -384,6 +390,7 @@ impl Warning {
                 difference: Duration::from_secs(3_600),
                 is_ahead: true,
             },
+            Self::NotCheckedAgain { count: 7 },
         ]
     }
 }

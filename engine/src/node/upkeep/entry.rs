@@ -1,7 +1,7 @@
 //! The state of one record under upkeep.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, HashSet},
     time::{Duration, Instant},
 };
 
@@ -61,10 +61,12 @@ pub(super) struct Publication {
     pub(super) doubts: BTreeMap<PeerId, Doubt>,
 }
 
+/// The end of a peer's ID. A whole ID would quadruple the memory that witnesses take.
+pub(super) type PeerTail = [u8; 8];
+
 /// A peer that cannot be asked for a version, but has been seen to hold the record.
 pub(super) struct Witness {
-    /// The end of the peer's ID. A whole ID would quadruple the memory that witnesses take.
-    tail: [u8; 8],
+    tail: PeerTail,
     seen_at: Instant,
 }
 
@@ -111,6 +113,10 @@ impl Entry {
         self.witnesses.iter().find(|witness| witness.tail == tail(peer)).map(|witness| witness.seen_at)
     }
 
+    pub(super) fn has_witness_among(&self, peers: &HashSet<PeerTail>) -> bool {
+        self.witnesses.iter().any(|witness| peers.contains(&witness.tail))
+    }
+
     /// Returns whether a peer has shown the record on its current connection.
     pub(super) fn is_witnessed_by(&self, peer: &PeerId, peers: &Peers) -> bool {
         self.witnessed_at(peer).is_some_and(|seen_at| peers.connected_at(peer).is_some_and(|since| seen_at >= since))
@@ -124,6 +130,6 @@ impl Entry {
     }
 }
 
-fn tail(peer: &PeerId) -> [u8; 8] {
+pub(super) fn tail(peer: &PeerId) -> PeerTail {
     peer.as_ref().digest().last_chunk().copied().unwrap_or_default()
 }

@@ -1,11 +1,17 @@
 //! Makes sure that each value has another holder before this node exits, and counts those that may not.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeSet, HashSet},
     time::{Duration, Instant},
 };
 
-use super::{LocalNode, PeerKind, Upkeep, can_be_sent, peers::Neighborhood, queue::Detail, turns::Turns};
+use super::{
+    LocalNode, PeerKind, Upkeep, can_be_sent,
+    entry::{PeerTail, tail},
+    peers::Neighborhood,
+    queue::Detail,
+    turns::Turns,
+};
 use crate::{
     dht::{Key, PeerId},
     event::RecordName,
@@ -119,16 +125,29 @@ impl Upkeep {
             && let Some(exit) = self.exit.as_mut().filter(|exit| !exit.has_started_lookups)
         {
             exit.has_started_lookups = true;
-            for key in &exit.unconfirmed {
-                self.schedule.advance(&RecordName::value(key.clone()), now);
+            for record in exit.unconfirmed.iter().cloned().map(RecordName::value) {
+                // The time may not suffice for all values, so those that nobody has ever confirmed go first.
+                let is_urgent = self.schedule.get_mut(&record).is_some_and(|entry| entry.witnesses.is_empty());
+                let head_start = if is_urgent { Duration::from_millis(1) } else { Duration::ZERO };
+                self.schedule.advance(&record, now.checked_sub(head_start).unwrap_or(now));
             }
         }
     }
 
     /// Returns whether it is worth waiting before the exit.
     pub(in crate::node) fn is_handing_over(&self) -> bool {
-        let is_busy = self.running_jobs > 0 || !self.queues.is_empty();
+        let is_busy = self.running_jobs > 0 || self.queues.keys().any(|peer| !self.peers.is_lost(peer));
         self.next_silent_peer().is_some() || (is_busy && self.unconfirmed_count() > 0)
+    }
+
+    /// Counts the unconfirmed values that a peer has acknowledged on an earlier connection, unless that peer is lost.
+    pub(in crate::node) fn earlier_confirmed_count(&self) -> usize {
+        let Some(exit) = &self.exit else { return 0 };
+        let present: HashSet<PeerTail> = self.peers.not_lost().map(tail).collect();
+        let confirmed = self
+            .schedule
+            .select(|record, entry| exit.unconfirmed.contains(&record.key) && entry.has_witness_among(&present));
+        confirmed.len()
     }
 
     pub(in crate::node) fn unconfirmed_count(&self) -> usize {

@@ -104,6 +104,14 @@ impl Peers {
         self.by_peer.get(peer).is_some_and(|peer| peer.status == Status::Serving)
     }
 
+    pub(super) fn is_lost(&self, peer: &PeerId) -> bool {
+        self.by_peer.get(peer).is_some_and(|peer| peer.status == Status::Lost)
+    }
+
+    pub(super) fn not_lost(&self) -> impl Iterator<Item = &PeerId> {
+        self.by_peer.keys().filter(|peer| !self.is_lost(peer))
+    }
+
     pub(super) fn serving(&self) -> impl Iterator<Item = &PeerId> {
         self.by_peer.iter().filter(|(_, peer)| peer.status == Status::Serving).map(|(id, _)| id)
     }

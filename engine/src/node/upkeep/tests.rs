@@ -456,3 +456,35 @@ fn only_one_holder_takes_its_turn() {
     network.run_for(PAUSE);
     assert_eq!(network.request_count - before, HOLDER_COUNT - 1);
 }
+
+#[test]
+fn exit_starts_with_values_that_nobody_has_acknowledged() {
+    let mut network = start(&[Versioned, OtherProgram]);
+    network.fill(20);
+    let peer = network.nodes[1].peer;
+    let node = &mut network.nodes[0];
+    node.upkeep.value_entry(&Key::new("key9")).expect("a stored value").witnesses.clear();
+    node.upkeep.on_disconnected(&peer, &Failure::ClosedThere);
+
+    node.upkeep.stop(&mut node.machine, network.now);
+    node.upkeep.poll(&mut node.machine, network.now);
+    let actions = node.upkeep.take_actions();
+    assert!(matches!(&actions[0], Action::LookUp(job) if job.record.key == Key::new("key9")), "{actions:?}");
+    assert_eq!(node.upkeep.unconfirmed_count(), 20);
+    assert_eq!(node.upkeep.earlier_confirmed_count(), 19);
+    node.upkeep.on_unreachable(&peer);
+    assert_eq!(node.upkeep.earlier_confirmed_count(), 0);
+}
+
+#[test]
+fn exit_does_not_wait_for_a_peer_that_has_left() {
+    let mut network = start(&[Versioned, Versioned]);
+    network.fill(1);
+    let peer = network.nodes[1].peer;
+    let node = &mut network.nodes[0];
+    node.upkeep.offer_soon(peer, &key(), network.now);
+    node.upkeep.on_unreachable(&peer);
+
+    node.upkeep.stop(&mut node.machine, network.now);
+    assert!(!node.upkeep.is_handing_over());
+}

@@ -53,7 +53,7 @@ pub(super) struct Network {
     /// The settings of the nodes that join next.
     pub(super) settings: Settings,
     pub(super) rng: fastrand::Rng,
-    now: Instant,
+    pub(super) now: Instant,
     clock: SystemTime,
     pub(super) nodes: Vec<Node>,
     in_flight: BTreeMap<(Instant, u64), (usize, Message)>,
