@@ -251,14 +251,9 @@ impl Network {
         }
 
         self.join_queue.retain(|queued| !node_indices.contains(queued));
-        self.demo.send_modify(|demo| {
-            for &node_index in &node_indices {
-                demo.cancel_start(node_index);
-            }
-        });
-
-        let (alive, not_alive): (Vec<NodeIndex>, Vec<NodeIndex>) =
-            node_indices.iter().partition(|node_index| self.life(**node_index) == LifecycleState::Running);
+        let (alive, not_alive): (Vec<NodeIndex>, Vec<NodeIndex>) = node_indices
+            .iter()
+            .partition(|index| matches!(self.life(**index), LifecycleState::Running | LifecycleState::Waiting));
         let skipped = self.names(&not_alive);
         if alive.is_empty() {
             let verb = inflect(not_alive.len(), "is", "are");

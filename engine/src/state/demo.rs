@@ -330,13 +330,6 @@ impl DemoNetwork {
         });
     }
 
-    /// Marks a node as stopped if it is still waiting to be started.
-    pub fn cancel_start(&mut self, node_index: NodeIndex) {
-        if self.nodes.get(node_index).is_some_and(|node| node.state == LifecycleState::Waiting) {
-            self.set_state(node_index, LifecycleState::Stopped);
-        }
-    }
-
     /// Returns the faults that the network simulates, or `None` if it has never had any.
     pub fn faults(&self) -> Option<&Arc<NetworkFaults>> {
         self.faults.as_ref()
