@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::lessons;
 use kadscope_engine::{
     command::{ChangeFilter, Listing},
-    dht::{Direction, PeerId, RpcKind, Timestamp, name::display_key},
+    dht::{Direction, PeerId, RpcKind, Timestamp, name::display_key_among},
     format::{
         Message, describe_routing_change, format_ago, format_long_duration, format_session_time, pluralize,
         preview_value,
@@ -115,7 +115,7 @@ const MAX_EXPIRY_IN_SECONDS: Duration = Duration::from_secs(120);
 
 fn format_record(record: &RecordEntry, demo: &DemoNetwork, now: Timestamp) -> String {
     let provider = record.identity.provider().map(|peer| peer_name(demo, &peer));
-    let title = format_record_name(&display_key(&record.identity.key), provider.as_deref());
+    let title = format_record_name(&display_key_among(&record.identity.key, demo.ids), provider.as_deref());
 
     let sender = record.sender().map(|peer| peer_name(demo, &peer));
     let origin = format_record_origin(record.origin(), sender.as_deref());
@@ -141,7 +141,8 @@ fn format_peers(SessionView { state, demo, .. }: SessionView) -> String {
             PeerStatus::Known => "not connected",
         };
         let agent = peer.agent.as_deref().map(|agent| format!(", {agent}")).unwrap_or_default();
-        lines.push(format!("{}: {status}, cpl {}{agent}", peer_name(demo, &peer.id), peer.cpl));
+        let claim = peer.name.as_deref().map(|name| format!(", claims the name {name}")).unwrap_or_default();
+        lines.push(format!("{}: {status}, cpl {}{agent}{claim}", peer_name(demo, &peer.id), peer.cpl));
     }
     lines.join("\n")
 }

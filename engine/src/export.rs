@@ -80,6 +80,7 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
         "t": to_seconds(now),
         "peer": peer_id_string(&session.peer),
         "name": demo.name(&session.peer),
+        "claimed_name": state.name,
         "protocol": session.protocol,
         "k": session.k,
         "alpha": session.alpha,
@@ -147,6 +148,7 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
             "agent": guest.agent,
             "connected_to": guest.nodes.iter().map(ToString::to_string).collect::<Vec<_>>(),
             "gone": guest.is_unreachable,
+            "claimed_name": guest.name,
         })).collect::<Vec<Value>>(),
     })
 }
@@ -172,6 +174,7 @@ fn peer_json(peer: &Peer, state: &State, demo: &DemoNetwork) -> Value {
     json!({
         "peer": peer.base58_id,
         "name": demo.name(&peer.id),
+        "claimed_name": peer.name,
         "cpl": peer.cpl,
         "status": peer.status.word(),
         "via": peer.sources,

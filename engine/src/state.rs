@@ -46,7 +46,7 @@ use peers::{
     addresses::AddressLog, changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables, turnover::TurnoverLog,
 };
 use queries::{lookup::RuleSet, typed_keys::TypedKeys};
-use records::copies::CopyHistory;
+use records::{copies::CopyHistory, holders::Sightings};
 
 /// A hash map with a fast hasher, for maps that are accessed on every event.
 type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
@@ -116,6 +116,7 @@ pub struct State {
     pub peer_reports: PeerReports,
     /// The peers that held each key, in each round of `copies`.
     pub copy_history: CopyHistory,
+    pub sightings: Sightings,
     pub crawls: CrawlHistory,
     /// The facts that only an external program reports.
     pub program: ProgramReport,
@@ -160,6 +161,7 @@ impl State {
             routing_changes: RoutingChangeLog::default(),
             peer_reports: PeerReports::default(),
             copy_history: CopyHistory::default(),
+            sightings: Sightings::default(),
             crawls: CrawlHistory::default(),
             program: ProgramReport::default(),
             session,

@@ -63,7 +63,7 @@ pub(super) fn format_asked_value(state: &State, key: &Key) -> Option<String> {
 /// Spells out the key of a query if its headline has shortened it, or if it was typed as a CID.
 pub(super) fn format_whole_key(query: &Query, state: &State) -> Option<String> {
     let label = if query.target_peer.is_some() { query.format_target() } else { state.whole_key(&query.key).into() };
-    (label != query.format_short_target()).then(|| format!("  key: {label}"))
+    (label.as_str() != query.format_short_target().as_str()).then(|| format!("  key: {label}"))
 }
 
 /// Formats a peer that a query has found. Unless it is connected, each of its addresses gets a line with its result.

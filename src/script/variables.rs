@@ -160,7 +160,7 @@ fn list_holders(record: &RecordTarget, state: &State, demo: &DemoNetwork) -> Opt
     let own_index = demo.index_of(&state.session.peer);
     let (own, others): (Vec<_>, Vec<_>) =
         demo.holders(record.kind, &record.key).partition(|index| Some(*index) == own_index);
-    let names = list_names(others.iter().map(ToString::to_string), MAX_LISTED_NODES, 0);
+    let names = list_names(others.iter().map(|index| demo.node_name(*index)), MAX_LISTED_NODES, 0);
     match (own.is_empty(), others.is_empty()) {
         (true, true) => None,
         (true, false) => Some(names),

@@ -1,6 +1,7 @@
 //! The rows of each pane. The selection moves among these rows, and the view draws the ones around it.
 
 pub(crate) mod crawl_list;
+pub(crate) mod filter;
 pub(crate) mod lookup;
 pub(super) mod movement;
 pub mod node_list;
@@ -9,19 +10,14 @@ pub mod requests;
 pub(super) mod rows;
 pub(super) mod sort;
 
-use std::{cell::RefCell, collections::HashMap, iter};
+use std::iter;
 
 use super::{Pane, Row, RowAnchor, Rows, Ui};
 use crawl_list::CrawlList;
+use filter::Filter;
 use kadscope_engine::{
-    dht::{Entry, MAX_SHOWN, PeerId, QueryId, hex, short_id},
-    state::{
-        DemoNetwork, Peer, Query, State,
-        filter::matches_filter,
-        peers::MAX_FILTERED_PEERS,
-        records::RecordEntry,
-        requests::{SentRequest, SentStatus},
-    },
+    dht::{Entry, MAX_SHOWN, QueryId},
+    state::{DemoNetwork, Peer, Query, State, peers::MAX_FILTERED_PEERS, records::RecordEntry},
 };
 use node_list::NodeList;
 use orders::{PeerColumn, RecordColumn};
@@ -89,8 +85,8 @@ impl Ui {
                 Rows::split_at(sorted.into_iter().map(to_row), anchor)
             }
         };
-        let filter = self.filter_for(Pane::Peers);
-        rows.filter(MAX_FILTERED_PEERS, move |peer| peer.matches_filter(filter, demo))
+        let filter = Filter::new(self.filter_for(Pane::Peers), state, demo);
+        rows.filter(MAX_FILTERED_PEERS, move |peer| filter.matches_peer(peer))
     }
 
     /// Returns the buckets by common prefix length, including empty ones between others. A bucket matches the filter if
@@ -111,24 +107,24 @@ impl Ui {
         state: &'a State,
         demo: &'a DemoNetwork,
     ) -> Rows<'a, &'a Entry> {
-        let filter = self.filter_for(Pane::Buckets);
+        let filter = Filter::new(self.filter_for(Pane::Buckets), state, demo);
         let matches_filter = |entry: &&Entry| match state.peers.get(&entry.peer) {
-            Some(peer) => peer.matches_filter(filter, demo),
-            None => matches_filter(filter, &entry.peer.to_base58()),
+            Some(peer) => filter.matches_peer(peer),
+            None => filter.matches_name(&entry.peer),
         };
         let entries = state.buckets.get(cpl).into_iter().flat_map(|bucket| &bucket.entries);
         Rows::split_at(entries.filter(matches_filter).map(|entry| (Row::Peer(entry.peer), entry)), anchor)
     }
 
     pub fn query_rows<'a>(&self, anchor: RowAnchor, state: &'a State, demo: &DemoNetwork) -> Rows<'a, &'a Query> {
-        let matching = state.queries.iter().filter(|query| self.is_query_listed(query, state, demo));
+        let filter = Filter::new(self.filter_for(Pane::Queries), state, demo);
+        let matching = state.queries.iter().filter(|query| filter.matches_query(query));
         Rows::split_at(matching.map(|query| (Row::Query(query.id), query)), anchor)
     }
 
     /// Returns whether a query passes the filter of the Queries pane.
     pub fn is_query_listed(&self, query: &Query, state: &State, demo: &DemoNetwork) -> bool {
-        let filter = self.filter_for(Pane::Queries);
-        query.matches_filter(filter, |peer| demo.name(peer)) || state.typed_keys.matches_filter(&query.key, filter)
+        Filter::new(self.filter_for(Pane::Queries), state, demo).matches_query(query)
     }
 
     /// Returns the records. Only the newest [`MAX_FILTERED_RECORDS`] are listed unless they are sorted by arrival.
@@ -166,10 +162,8 @@ impl Ui {
                 Rows::split_at(sorted.into_iter().map(to_row), anchor)
             }
         };
-        let filter = TextFilter::new(self.filter_for(Pane::Records), demo);
-        rows.filter(MAX_FILTERED_RECORDS, move |record| {
-            filter.matches_record(record) || state.typed_keys.matches_filter(&record.identity.key, filter.pattern)
-        })
+        let filter = Filter::new(self.filter_for(Pane::Records), state, demo);
+        rows.filter(MAX_FILTERED_RECORDS, move |record| filter.matches_record(record))
     }
 
     pub fn request_rows<'a>(
@@ -178,12 +172,9 @@ impl Ui {
         state: &'a State,
         demo: &DemoNetwork,
     ) -> Rows<'a, ListedRequest<'a>> {
-        let filter = TextFilter::new(self.filter_for(Pane::Requests), demo);
+        let filter = Filter::new(self.filter_for(Pane::Requests), state, demo);
         let mut requests = ListedRequest::newest_first(&state.requests, self.navigation.requests_view);
-        requests.retain(|request| {
-            filter.matches_request(*request)
-                || request.key().is_some_and(|key| state.typed_keys.matches_filter(key, filter.pattern))
-        });
+        requests.retain(|request| filter.matches_request(*request));
         Rows::split_at(requests.into_iter().map(|request| (request.row(), request)), anchor)
     }
 
@@ -239,63 +230,6 @@ fn latest_round<'a>(state: &'a State, query: &'a Query) -> &'a Query {
     }
     let rounds = state.queries.iter().filter(|round| round.kind == query.kind && round.key == query.key);
     rounds.max_by_key(|round| round.id).unwrap_or(query)
-}
-
-/// A filter for records and requests.
-struct TextFilter<'a> {
-    pattern: &'a str,
-    demo: &'a DemoNetwork,
-    /// Caches the result for each peer, since most entries come from the same few peers.
-    peer_matches: RefCell<HashMap<PeerId, bool>>,
-}
-
-impl<'a> TextFilter<'a> {
-    fn new(pattern: &'a str, demo: &'a DemoNetwork) -> Self {
-        Self { pattern, demo, peer_matches: RefCell::default() }
-    }
-
-    /// Returns whether the pattern occurs in a record's key, value or origin, or in the name of a related peer.
-    fn matches_record(&self, record: &RecordEntry) -> bool {
-        let related_peers = || [record.identity.provider(), record.publisher, record.sender()];
-        self.pattern.is_empty()
-            || self.matches_bytes(record.identity.key.bytes())
-            || self.matches_text(record.origin().word())
-            || record.value.as_deref().is_some_and(|value| self.matches_bytes(value_prefix(value)))
-            || related_peers().iter().flatten().any(|peer| self.matches_peer(peer))
-    }
-
-    /// Returns whether the pattern occurs in a request's kind, key or result, or in the name of its peer.
-    fn matches_request(&self, request: ListedRequest) -> bool {
-        let matches_result = || match request {
-            ListedRequest::In(request) => request.reply.is_some_and(|reply| self.matches_text(reply.word())),
-            ListedRequest::Out(SentRequest { status: SentStatus::Failed(failure), .. }) => {
-                self.matches_text(&format!("failed {failure}"))
-            }
-            ListedRequest::Out(_) => false,
-        };
-        self.pattern.is_empty()
-            || self.matches_text(request.kind().word())
-            || matches_result()
-            || request.key().is_some_and(|key| self.matches_bytes(key.bytes()))
-            || self.matches_peer(request.peer())
-    }
-
-    fn matches_text(&self, text: &str) -> bool {
-        matches_filter(self.pattern, text)
-    }
-
-    fn matches_bytes(&self, bytes: &[u8]) -> bool {
-        match std::str::from_utf8(bytes) {
-            Ok(text) => self.matches_text(text),
-            Err(_) => self.matches_text(&hex(bytes)),
-        }
-    }
-
-    fn matches_peer(&self, peer: &PeerId) -> bool {
-        let name_matches =
-            || self.matches_text(&short_id(peer)) || self.demo.label(peer).is_some_and(|name| self.matches_text(&name));
-        *self.peer_matches.borrow_mut().entry(*peer).or_insert_with(name_matches)
-    }
 }
 
 /// Returns as much of a value as a list shows and searches. Text is cut between two characters.

@@ -368,7 +368,8 @@ impl Prompt {
 
 /// Returns the rest of the command name or keyword at the end of `line`.
 fn suggest_from_commands(line: &str) -> Option<String> {
-    let sources = CompletionSources { keys: &mut std::iter::empty(), peers: &mut std::iter::empty(), names: &[] };
+    let sources =
+        CompletionSources { keys: &mut std::iter::empty(), peers: &mut std::iter::empty(), names: &[], ids: None };
     let completion = complete(line, line.len(), sources);
     let typed = line.get(completion.span).filter(|typed| !typed.is_empty())?;
     let rest = completion.candidates.iter().find_map(|candidate| candidate.word.strip_prefix(typed))?;

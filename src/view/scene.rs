@@ -7,7 +7,11 @@ use crate::ui::{Spotlight, Ui, player::guess::Guess};
 use hidden::Hidden;
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
-    state::{DemoNetwork, Query, State, demo::LifecycleState},
+    state::{
+        DemoNetwork, Query, State,
+        demo::LifecycleState,
+        records::holders::{Holders, Oracle, Subject},
+    },
 };
 
 /// Everything that a frame is drawn from.
@@ -38,9 +42,19 @@ impl<'a> Scene<'a> {
         self.demo.index_of(peer).is_some_and(|index| self.demo.nodes[index].state == LifecycleState::Stopped)
     }
 
+    pub(super) fn holders<'k>(&self, subject: impl Into<Subject<'k>>) -> Holders {
+        let oracle = match (self.demo.exists(), self.ui.is_live()) {
+            (false, _) => Oracle::None,
+            (true, true) => Oracle::Demo(self.demo),
+            (true, false) => Oracle::RecordedDemo(self.demo),
+        };
+        self.state.holders(subject.into(), oracle, self.now)
+    }
+
     /// Returns whether a demo node has stopped since `query` began, even if it has been restarted.
     pub(super) fn has_stopped_since(&self, peer: &PeerId, query: &Query) -> bool {
-        self.is_stopped(peer) || self.state.peers.get(peer).is_some_and(|peer| peer.stopped_at > Some(query.started))
+        let was_gone = self.state.peers.get(peer).is_some_and(|peer| peer.gone_at > Some(query.started));
+        self.is_stopped(peer) || self.demo.exists() && was_gone
     }
 
     /// Returns a hint about keys, or nothing on a web page, where the keys do not work.

@@ -10,7 +10,7 @@ use super::{
     table::{self, COMMANDS},
     words::{QuoteError, Word, Words},
 };
-use crate::dht::{Key, PeerId, short_id};
+use crate::dht::{IdSpace, Key, PeerId, short_id};
 
 /// Limit on the number of candidates. It is more than fit on a line, so the user sees that more must be typed.
 const MAX_CANDIDATES: usize = 100;
@@ -29,6 +29,7 @@ pub struct CompletionSources<'a> {
     pub peers: &'a mut dyn Iterator<Item = String>,
     /// The names that peers claim. A name completes to its peer's ID.
     pub names: &'a [(PeerId, &'a str)],
+    pub ids: Option<IdSpace>,
 }
 
 /// A word that can be inserted at the cursor.
@@ -172,8 +173,8 @@ impl<'a> CandidateCollector<'a> {
     fn add_for_argument(&mut self, syntax: &'static str, sources: &mut CompletionSources<'_>) {
         for choice in syntax.trim_matches(['[', ']', '…']).split('|') {
             match choice {
-                "KEY" if syntax.contains("PEER") => self.add_keys(sources.keys, format_lookup_target),
-                "KEY" => self.add_keys(sources.keys, format_key),
+                "KEY" if syntax.contains("PEER") => self.add_keys(sources, |key, _| format_lookup_target(key)),
+                "KEY" => self.add_keys(sources, format_key),
                 "PEER" => {
                     self.add_named_peers(sources.names);
                     self.add_peers(sources.peers);
@@ -191,9 +192,13 @@ impl<'a> CandidateCollector<'a> {
         }
     }
 
-    fn add_keys(&mut self, keys: &mut dyn Iterator<Item = &Key>, format: fn(&Key) -> String) {
-        for key in keys {
-            self.add_if_contains(&key.to_string(), CandidateKind::Key, || format(key));
+    fn add_keys(&mut self, sources: &mut CompletionSources<'_>, format: fn(&Key, Option<IdSpace>) -> String) {
+        let ids = sources.ids;
+        for key in &mut *sources.keys {
+            match ids.and_then(|ids| ids.bits_of(key)) {
+                Some(bits) => self.add_if_contains(bits, CandidateKind::Key, || bits.to_owned()),
+                None => self.add_if_contains(&key.to_string(), CandidateKind::Key, || format(key, ids)),
+            }
         }
     }
 
@@ -323,7 +328,7 @@ mod tests {
         let cursor = line.find('▏').expect("a cursor");
         let keys = ["greeting", "great day", "meeting", "0x", "hash:a"].map(Key::new);
         let mut peers = ["n0", "n1", "n10", "kQ7vab"].into_iter().map(str::to_owned);
-        let sources = CompletionSources { keys: &mut keys.iter(), peers: &mut peers, names: &[] };
+        let sources = CompletionSources { keys: &mut keys.iter(), peers: &mut peers, names: &[], ids: None };
         complete(&line.replace('▏', ""), cursor, sources)
     }
 
@@ -376,7 +381,8 @@ mod tests {
     #[test]
     fn number_of_candidates_is_limited() {
         let keys: Vec<_> = (0..200).map(|index| Key::new(format!("x{index}"))).collect();
-        let sources = CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty(), names: &[] };
+        let sources =
+            CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty(), names: &[], ids: None };
         assert_eq!(complete("get ", 4, sources).candidates.len(), MAX_CANDIDATES);
     }
 }

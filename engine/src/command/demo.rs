@@ -4,7 +4,9 @@ use std::{fmt, time::Duration};
 
 use super::format::{format_duration, format_key, format_key_avoiding_off, quote_if_needed};
 use crate::dht::{
-    Key, PeerId, is_plain,
+    Key, PeerId,
+    id_space::key_bits,
+    is_plain,
     name::{self, Name},
 };
 
@@ -189,7 +191,8 @@ impl fmt::Display for NodeSelector {
             Self::RandomPercent(percent) => write!(f, "random:{percent}%"),
             Self::ByKey { selector, key: None } => selector.fmt(f),
             Self::ByKey { selector: by_key, key: Some(key) } => {
-                let selector = format!("{by_key}:{}", format_key(key));
+                let key = key_bits(key).map_or_else(|| format_key(key, None), str::to_owned);
+                let selector = format!("{by_key}:{key}");
                 f.write_str(&quote_if_needed(&selector))
             }
             Self::Peer(peer) => peer.fmt(f),

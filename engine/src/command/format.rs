@@ -8,7 +8,9 @@ use super::{
 };
 use crate::{
     dht::{
-        Key, hex, is_plain, is_unsafe_char,
+        IdSpace, Key, hex,
+        id_space::is_number,
+        is_plain, is_unsafe_char,
         name::{self, Name},
     },
     event::RecordKind,
@@ -37,14 +39,14 @@ impl fmt::Display for NodeCommand {
                 let option = if *in_region { "--region " } else { "" };
                 write!(f, "provide {option}{}", format_key_avoiding_options(key))
             }
-            Self::Providers { key } => write!(f, "providers {}", format_key(key)),
+            Self::Providers { key } => write!(f, "providers {}", format_key(key, None)),
             Self::Closest { key } => write!(f, "closest {}", format_lookup_target(key)),
             Self::Bootstrap => f.write_str("bootstrap"),
             Self::Dial(target) => write!(f, "dial {target}"),
             Self::Add { peer, address } => write!(f, "add {peer} {}", quote_if_needed(&address.to_string())),
             Self::Forget { peer } => write!(f, "forget {peer}"),
-            Self::Remove { key } => write!(f, "remove {}", format_key(key)),
-            Self::Unprovide { key } => write!(f, "unprovide {}", format_key(key)),
+            Self::Remove { key } => write!(f, "remove {}", format_key(key, None)),
+            Self::Unprovide { key } => write!(f, "unprovide {}", format_key(key, None)),
             Self::Mode(mode) => write!(f, "mode {mode}"),
             Self::Quorum(quorum) => write!(f, "quorum {quorum}"),
             Self::Pause => f.write_str("pause"),
@@ -52,7 +54,7 @@ impl fmt::Display for NodeCommand {
             Self::Step { steps } => write!(f, "step {steps}"),
             Self::Resume => f.write_str("resume"),
             Self::Ask { target, query: DirectQuery::Ping } => write!(f, "ping {target}"),
-            Self::Ask { target, query: DirectQuery::Key(key) } => write!(f, "ask {target} {}", format_key(key)),
+            Self::Ask { target, query: DirectQuery::Key(key) } => write!(f, "ask {target} {}", format_key(key, None)),
             Self::Ask { target, query: DirectQuery::Table } => write!(f, "table {target}"),
             Self::Copies { key, kind, interval, needs_reachable } => {
                 let providers = if *kind == RecordKind::Provider { " --providers" } else { "" };
@@ -173,11 +175,14 @@ impl fmt::Display for ChangeFilter {
 }
 
 /// Formats a key as a command argument: a bare word, a quoted string, or `0x…` if the key is not text.
-pub fn format_key(key: &Key) -> String {
-    if let Some(bits) = crate::dht::id_space::key_bits(key) {
+///
+/// Bare digits are an ID only among chosen `ids`, and there they are never text.
+pub fn format_key(key: &Key, ids: Option<IdSpace>) -> String {
+    if let Some(bits) = ids.and_then(|ids| ids.bits_of(key)) {
         return bits.to_owned();
     }
     match str::from_utf8(key.bytes()) {
+        Ok(text) if ids.is_some() && is_number(text) => quote(text),
         Ok(text) if is_plain(text) && has_special_meaning(text) => quote(text),
         Ok(text) if is_plain(text) => quote_if_needed(text),
         _ => hex(key.bytes()),
@@ -208,12 +213,12 @@ pub(super) fn format_lookup_target(key: &Key) -> String {
 /// Formats a key so that it cannot be mistaken for an option of `put`, `provide` or `get`.
 fn format_key_avoiding_options(key: &Key) -> String {
     let is_option = ["--region", "--file", "--output"].iter().any(|option| key.bytes() == option.as_bytes());
-    if is_option { quote(&key.to_string()) } else { format_key(key) }
+    if is_option { quote(&key.to_string()) } else { format_key(key, None) }
 }
 
 /// Formats a key for a command that also accepts the keyword `off`.
 pub(super) fn format_key_avoiding_off(key: &Key) -> String {
-    if key.bytes().eq_ignore_ascii_case(b"off") { quote(&key.to_string()) } else { format_key(key) }
+    if key.bytes().eq_ignore_ascii_case(b"off") { quote(&key.to_string()) } else { format_key(key, None) }
 }
 
 /// Formats the value of `put`. A value extends to the end of the line, so inner spaces need no quotes.
@@ -295,7 +300,7 @@ mod tests {
             ("0xff", "0x30786666"),
             ("a\nb", "0x610a62"),
         ] {
-            assert_eq!(format_key(&Key::new(key)), expected);
+            assert_eq!(format_key(&Key::new(key), None), expected);
         }
     }
 }

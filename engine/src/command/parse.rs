@@ -55,6 +55,14 @@ pub fn parse_with_ids(
     Err(error)
 }
 
+/// Parses a key as `providers` does, which accepts all of its forms.
+pub fn parse_key(text: &str, ids: Option<IdSpace>) -> Option<Key> {
+    match parse_strict(&format!("providers {text}"), &|_| NameMatch::None, ids) {
+        Ok(Command::Node(NodeCommand::Providers { key })) => Some(key),
+        _ => None,
+    }
+}
+
 /// Parses a line without allowing a trailing comment.
 fn parse_strict(
     line: &str,

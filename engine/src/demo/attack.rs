@@ -70,7 +70,7 @@ impl Network {
         let sybils = self.launch_sybils(identities).await;
 
         let names = self.names(&sybils);
-        let key = format_key(key.key());
+        let key = format_key(key.key(), None);
         let farthest_sybil_distance = sybils.iter().map(|sybil| self.distance_to(*sybil, &target)).max();
         if let Some(closer) = closest_node
             && closest_distance < farthest_sybil_distance

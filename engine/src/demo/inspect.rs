@@ -86,6 +86,7 @@ impl Network {
         let now = self.observers.now();
         let session = self.plan.node_config(node_index).session_info();
         let state = self.inspected.state.get_or_insert_with(|| State::new(session));
+        state.id_bits = self.demo.borrow().id_bits();
 
         let Some(events) = snapshot else {
             self.publish_inspected_state(None);

@@ -265,11 +265,11 @@ impl TrackedQuery {
                 // Publishers are only worth listing if they compete for the key.
                 let publishers = demo.publishers(key);
                 if publishers.len() > 1 {
-                    truth.publishers = publishers.iter().map(ToString::to_string).collect();
+                    truth.publishers = publishers.iter().map(|index| demo.node_name(*index)).collect();
                 }
                 truth.replaced = demo
                     .displaced_publisher(key)
-                    .map(|(current, previous)| (current.to_string(), previous.to_string()));
+                    .map(|(current, previous)| (demo.node_name(current), demo.node_name(previous)));
             }
         }
 

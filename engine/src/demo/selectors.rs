@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::{Network, oracle::Target};
 use crate::{
     command::{KeySelector, NodeSelector, format_key},
-    dht::{Key, short_id, truncate_chars},
+    dht::{IdSpace, Key, short_id, truncate_chars},
     event::{NodeIndex, RecordKind},
     format::list_names,
     state::demo::{DemoNetwork, DistanceOrder, LifecycleState, NodeRole},
@@ -74,8 +74,8 @@ impl GroupDescription {
     }
 
     /// Like [`Self::format_shortage`], with `key` as the object of the verb.
-    fn format_shortage_for_key(self, count: usize, key: &Key) -> String {
-        format!("{} {}", self.format_shortage(count), truncate_chars(&format_key(key), MAX_QUOTED_KEY_CHARS))
+    fn format_shortage_for_key(self, count: usize, key: &Key, ids: Option<IdSpace>) -> String {
+        format!("{} {}", self.format_shortage(count), truncate_chars(&format_key(key, ids), MAX_QUOTED_KEY_CHARS))
     }
 }
 
@@ -198,7 +198,7 @@ impl Network {
                 RecordKind::Value => GroupDescription::VALUE_HOLDERS,
                 RecordKind::Provider => GroupDescription::PROVIDER_HOLDERS,
             };
-            return Err(description.format_shortage_for_key(holders.len(), key));
+            return Err(description.format_shortage_for_key(holders.len(), key, self.plan.config.id_space()));
         }
         Ok(self.rng.choose_multiple(holders, count))
     }
@@ -235,7 +235,11 @@ impl Network {
             .collect();
         let count = amount.resolve(farthest.len());
         if farthest.len() < count {
-            return Err(GroupDescription::NON_HOLDERS.format_shortage_for_key(farthest.len(), key));
+            return Err(GroupDescription::NON_HOLDERS.format_shortage_for_key(
+                farthest.len(),
+                key,
+                self.plan.config.id_space(),
+            ));
         }
         farthest.truncate(count);
         Ok(farthest)

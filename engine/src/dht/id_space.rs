@@ -66,6 +66,11 @@ impl IdSpace {
         self.parse_bits(word).or_else(|| word.parse().ok().filter(|id| is_decimal && *id < self.size()))
     }
 
+    /// Returns the bits that a key stands for, if it is an ID of this width.
+    pub fn bits_of(self, key: &Key) -> Option<&str> {
+        key_bits(key).filter(|bits| bits.len() == usize::from(self.bits))
+    }
+
     /// Returns a key whose hash starts with `id`. It is the same in every network.
     pub fn key(self, id: usize) -> Key {
         let bits = self.format(id);

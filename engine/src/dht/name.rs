@@ -355,6 +355,14 @@ impl ContentHash {
         Self(*cid.hash())
     }
 
+    /// Returns the key for the two words that a multihash is displayed as.
+    pub fn parse_key(function: &str, digest: &str) -> Option<Key> {
+        let code = (0..=0x56).chain(0xb220..=0xb260).find(|code| hash_function_name(*code) == Some(function))?;
+        let digest = data_encoding::HEXLOWER_PERMISSIVE.decode(digest.as_bytes()).ok()?;
+        let bytes = Multihash::<128>::wrap(code, &digest).ok()?.to_bytes();
+        Self::from_bytes(&bytes).map(|_| Key::new(bytes))
+    }
+
     /// Parses a multihash. Identity hashes and short digests are rejected, because they are peer IDs or text.
     fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let hash = Multihash::from_bytes(bytes).ok()?;

@@ -15,8 +15,8 @@ use crate::{
     },
 };
 
-const CSV_HEADER: [&str; 9] =
-    ["peer", "name", "reach", "address", "agent", "protocols", "table", "known_by", "failure"];
+const CSV_HEADER: [&str; 10] =
+    ["peer", "name", "reach", "address", "agent", "protocols", "table", "known_by", "failure", "claimed_name"];
 
 /// The characters with which spreadsheets begin a formula, including their full-width forms.
 const FORMULA_PREFIXES: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
@@ -54,6 +54,7 @@ fn crawled_peer_json(crawl: &Crawl, crawled: &CrawledPeer, demo: &DemoNetwork) -
         "table": table,
         "known_by": crawl.plan.read_tables.then_some(crawled.in_degree),
         "failure": crawled.failure.as_ref().map(|failure| failure.code()),
+        "claimed_name": crawled.name,
     })
 }
 
@@ -121,6 +122,7 @@ fn csv_row(crawl: &Crawl, crawled: &CrawledPeer, demo: &DemoNetwork) -> [String;
         crawled.table.as_ref().map(|table| table.len().to_string()).unwrap_or_default(),
         if crawl.plan.read_tables { crawled.in_degree.to_string() } else { String::new() },
         crawled.failure.as_ref().map(|failure| failure.code().to_owned()).unwrap_or_default(),
+        crawled.name.as_deref().unwrap_or_default().to_owned(),
     ]
 }
 
@@ -160,7 +162,9 @@ pub(super) fn format_dot(crawl: &Crawl, demo: &DemoNetwork) -> String {
     for (index, crawled) in crawl.peers.iter().enumerate() {
         let name = demo.short_name(&crawled.peer);
         let style = if crawled.reachability == Reachability::Unreachable { ", style=dashed" } else { "" };
-        let _ = writeln!(graph, "  p{index} [label=\"{name}\", tooltip=\"{}\"{style}];", crawled.peer);
+        let claim = crawled.name.as_ref().map(|name| name.replace('\\', r"\\").replace('"', "\\\""));
+        let claim = claim.map(|name| format!(", claimed_name=\"{name}\"")).unwrap_or_default();
+        let _ = writeln!(graph, "  p{index} [label=\"{name}\", tooltip=\"{}\"{style}{claim}];", crawled.peer);
     }
     for (index, crawled) in crawl.peers.iter().enumerate() {
         for neighbor in crawled.table.iter().flatten() {

@@ -7,7 +7,7 @@ use std::{
     ops::{Add, AddAssign, Deref, Range},
 };
 
-use kadscope_tap::{PeerId, short_id};
+use kadscope_tap::{Key, PeerId, short_id};
 
 use super::counts::format_omitted;
 
@@ -24,8 +24,10 @@ pub struct Message {
 }
 
 /// A part of a message that can be shown on its own. If several have the same role, the first counts.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 enum Part {
+    /// The name of a key, which the screen shows as it was typed.
+    Key(Key),
     /// The end of the clause that scripts match.
     Opening,
     /// Why a command failed, or took long.
@@ -100,23 +102,41 @@ impl Message {
         self.marked(Part::Warning)
     }
 
+    /// Marks the whole message as the name of a key.
+    #[must_use]
+    pub fn into_name_of(self, key: &Key) -> Self {
+        self.marked(Part::Key(key.clone()))
+    }
+
+    pub fn key(&self) -> Option<&Key> {
+        self.parts.iter().find_map(|(_, part)| if let Part::Key(key) = part { Some(key) } else { None })
+    }
+
+    #[must_use]
+    pub fn with_key_name(&self, name: impl FnOnce(&Key) -> String) -> Self {
+        match self.parts.iter().find(|(_, part)| matches!(part, Part::Key(_))) {
+            Some((range, Part::Key(key))) => self.slice(0..range.start) + name(key) + self.slice(range.end..self.len()),
+            _ => self.clone(),
+        }
+    }
+
     fn marked(mut self, part: Part) -> Self {
         self.parts.push((0..self.text.len(), part));
         self
     }
 
-    fn range_of(&self, part: Part) -> Option<Range<usize>> {
-        self.parts.iter().find(|(_, other)| *other == part).map(|(range, _)| range.clone())
+    fn range_of(&self, part: &Part) -> Option<Range<usize>> {
+        self.parts.iter().find(|(_, other)| other == part).map(|(range, _)| range.clone())
     }
 
     pub fn cause(&self) -> Option<Self> {
-        self.range_of(Part::Cause).map(|range| self.slice(range))
+        self.range_of(&Part::Cause).map(|range| self.slice(range))
     }
 
     /// Moves the sentence that is a warning to the front, for a place where the end of the message will be cut off.
     #[must_use]
     pub fn with_warning_first(&self) -> Self {
-        let Some(warning) = self.range_of(Part::Warning).filter(|range| range.start > 0) else { return self.clone() };
+        let Some(warning) = self.range_of(&Part::Warning).filter(|range| range.start > 0) else { return self.clone() };
         let before = self.text[..warning.start].trim_end_matches(['.', ' ']);
         self.slice(warning.clone()) + ". " + self.slice(0..before.len()) + self.slice(warning.end..self.text.len())
     }
@@ -162,7 +182,7 @@ impl Message {
     /// Returns the clause that scripts match.
     #[must_use]
     pub fn opening_clause(&self) -> Self {
-        let end = self.range_of(Part::Opening).map_or_else(|| self.guess_opening_end(), |range| range.end);
+        let end = self.range_of(&Part::Opening).map_or_else(|| self.guess_opening_end(), |range| range.end);
         self.slice(0..end)
     }
 
@@ -183,7 +203,7 @@ impl Message {
         Self {
             text: self.text[bounds.clone()].to_owned(),
             mentions: self.mentions.iter().filter_map(|(range, peer)| Some((shift(range)?, *peer))).collect(),
-            parts: self.parts.iter().filter_map(|(range, part)| Some((shift(range)?, *part))).collect(),
+            parts: self.parts.iter().filter_map(|(range, part)| Some((shift(range)?, part.clone()))).collect(),
         }
     }
 }

@@ -65,6 +65,8 @@ pub struct CrawledPeer {
     pub address: Option<Multiaddr>,
     /// The index of the agent name in [`Crawl::agents`].
     pub agent: Option<u32>,
+    /// The name that the peer claims to have.
+    pub name: Option<Box<str>>,
     /// The index of the protocol set in [`Crawl::protocols`].
     pub protocols: Option<u32>,
     /// The routing table as indices into [`Crawl::peers`], or `None` if it was not read.
@@ -86,6 +88,7 @@ impl CrawledPeer {
             reachability: Reachability::Pending,
             address: None,
             agent: None,
+            name: None,
             protocols: None,
             table: None,
             in_degree: 0,
@@ -341,7 +344,8 @@ impl Crawl {
         self.counts.record(report);
 
         let table = report.table.as_ref().map(|table| self.insert_table(table));
-        let agent = report.agent.clone().and_then(|agent| self.agents.intern(&Agent::from(agent).program));
+        let reported = report.agent.clone().map(Agent::from);
+        let agent = reported.as_ref().and_then(|agent| self.agents.intern(&agent.program));
         let protocols = self.intern_protocols(&report.protocols);
 
         let entry = &mut self.peers[index];
@@ -352,6 +356,7 @@ impl Crawl {
         };
         entry.address.clone_from(&report.address);
         entry.agent = agent;
+        entry.name = reported.and_then(|agent| agent.name).map(Into::into);
         entry.protocols = protocols;
         entry.table = table;
         entry.failure = report.failure.clone().map(Box::new);

@@ -1,4 +1,4 @@
-//! Resolves a name that the user typed to a peer.
+//! The names of peers, and the peers that typed names stand for.
 
 use std::collections::BTreeSet;
 
@@ -8,6 +8,22 @@ use crate::{
     dht::{PeerId, id_space::is_number},
     state::State,
 };
+
+impl State {
+    /// Returns the name that a peer has given itself with `--name`. Any peer can claim any name.
+    pub fn claimed_name<'a>(&'a self, demo: &'a DemoNetwork, peer: &PeerId) -> Option<&'a str> {
+        if *peer == self.session.peer {
+            return self.name.as_deref();
+        }
+        if let Some(identified) = self.peers.get(peer).filter(|known| known.agent.is_some()) {
+            return identified.name.as_deref();
+        }
+        demo.guests.get(peer).and_then(|guest| guest.name.as_deref()).or_else(|| {
+            let crawl = self.crawls.latest.as_deref()?;
+            crawl.peers[crawl.index_of(peer)?].name.as_deref()
+        })
+    }
+}
 
 /// Parses a command line, with the names that the nodes have at this moment.
 ///

@@ -448,9 +448,8 @@ impl Peers {
         })
     }
 
-    /// Notes that a demo node has stopped. Returns whether it is a known peer.
-    pub(super) fn on_node_stopped(&mut self, id: PeerId, now: Timestamp) -> bool {
-        self.update(id, |peer| peer.stopped_at = Some(now))
+    pub(super) fn on_gone(&mut self, id: PeerId, now: Timestamp) -> bool {
+        self.update(id, |peer| peer.gone_at = Some(now))
     }
 
     /// Modifies a peer if it is known. Returns whether it is.

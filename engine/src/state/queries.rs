@@ -14,7 +14,7 @@ use std::{
 
 use super::{Peers, Query};
 use crate::{
-    dht::{Cause, Kind, Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, Timestamp},
+    dht::{Cause, Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, Timestamp},
     event::CommandId,
 };
 use query::RequestTotals;
@@ -32,8 +32,6 @@ pub struct Queries {
     running: BTreeMap<QueryId, Query>,
     /// The finished queries, newest first. They rarely change, so clones of the state share them.
     finished: VecDeque<Arc<Query>>,
-    /// When the latest `republish` started that is no longer kept.
-    pub(super) dropped_republish_at: Option<Timestamp>,
 }
 
 impl Queries {
@@ -152,11 +150,8 @@ impl Queries {
         query.finish(totals, outcome, local_id, now);
         self.finished.push_front(Arc::new(query));
         let upkeep = self.finished.iter().enumerate().filter(|(_, query)| query.is_upkeep && query.deferral.is_none());
-        let excess = upkeep.map(|(index, _)| index).nth(MAX_FINISHED_UPKEEP_QUERIES);
-        if let Some(dropped) = excess.and_then(|index| self.finished.remove(index))
-            && dropped.kind == Kind::Republish
-        {
-            self.dropped_republish_at = Some(dropped.started);
+        if let Some(excess) = upkeep.map(|(index, _)| index).nth(MAX_FINISHED_UPKEEP_QUERIES) {
+            self.finished.remove(excess);
         }
         if self.finished.len() > MAX_FINISHED_QUERIES {
             // A command is still waiting for a query with pending checks.

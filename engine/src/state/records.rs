@@ -6,7 +6,7 @@
 //! key. Until then, the record is listed as *expired, not yet dropped*.
 
 pub mod copies;
-pub mod copy_expiry;
+pub mod holders;
 mod schedule;
 pub(super) mod unsent;
 
@@ -15,7 +15,7 @@ pub use schedule::{NextResend, ResendSchedule, runs_upkeep};
 use std::{
     collections::{BTreeMap, VecDeque},
     mem,
-    ops::Bound,
+    ops::{Bound, RangeBounds},
     sync::Arc,
     time::Duration,
 };
@@ -37,8 +37,6 @@ const MAX_RECORDS_WITH_LARGE_VALUES: usize = 2_048;
 const MAX_HISTORY_LEN: usize = 32;
 /// The number of arrivals, and of transfers, to retain per record.
 const MAX_ARRIVALS: usize = 8;
-/// The number of handovers to retain, for all records together.
-const MAX_HANDOVERS: usize = 1_000;
 /// Expiry times that differ by at most this much count as equal, because reports arrive with a small delay.
 const EXPIRY_TOLERANCE: Duration = Duration::from_millis(500);
 /// How long a record is highlighted after it arrives.
@@ -100,6 +98,8 @@ pub struct RecordEntry {
     pub replacement: Option<Box<Replacement>>,
     /// When the value last changed, if that was observed.
     pub changed_at: Option<Timestamp>,
+    /// The key in [`Records::order`].
+    place: RecordId,
 }
 
 /// The loss of a value that this node published.
@@ -144,14 +144,6 @@ impl Transfer {
     }
 }
 
-/// A value that a peer has confirmed after this node sent it outside a query.
-#[derive(Clone, PartialEq, Debug)]
-pub struct Handover {
-    key: Key,
-    pub peer: PeerId,
-    pub at: Timestamp,
-}
-
 /// A record that is no longer in the store.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RemovedRecord {
@@ -175,7 +167,9 @@ pub struct RefusedRecord {
 #[derive(Clone, Debug, Default)]
 pub struct Records {
     by_id: BTreeMap<RecordId, RecordEntry>,
-    ids: HashMap<Arc<RecordIdentity>, RecordId>,
+    /// The IDs, oldest value first. An overwritten record moves, but keeps its ID, and thus its selection and page.
+    order: BTreeMap<RecordId, RecordId>,
+    ids: BTreeMap<Arc<RecordIdentity>, RecordId>,
     /// The previously known records that the snapshot in progress has not listed yet.
     unconfirmed: HashMap<Arc<RecordIdentity>, RecordEntry>,
     /// Whether the node has been observed without a gap. If so, any change in a snapshot has only just happened.
@@ -187,15 +181,13 @@ pub struct Records {
     pub removed: VecDeque<RemovedRecord>,
     /// The latest refused records, oldest first.
     pub refused: VecDeque<RefusedRecord>,
-    /// The latest values that this node has handed over, oldest first. A record's own list is too short for a classroom.
-    handovers: VecDeque<Handover>,
     /// The number of stored records beyond [`MAX_RECORDS`].
     pub unlisted_count: usize,
     pub schedule: ResendSchedule,
 }
 
 impl RecordEntry {
-    fn new(item: RecordIdentity) -> Self {
+    fn new(item: RecordIdentity, place: RecordId) -> Self {
         Self {
             identity: Arc::new(item),
             size: 0,
@@ -209,6 +201,7 @@ impl RecordEntry {
             was_published_here: false,
             replacement: None,
             changed_at: None,
+            place,
         }
     }
 
@@ -326,6 +319,13 @@ impl Records {
         self.find(&RecordIdentity::new(key.clone(), None))
     }
 
+    /// Returns the value of a key, followed by its provider records.
+    fn with_key(&self, key: &Key) -> impl Iterator<Item = &RecordEntry> {
+        // The key of a query can have a reported position, which the keys of records do not.
+        let following = self.ids.range(RecordIdentity::new(Key::new(key.bytes()), None)..);
+        following.take_while(|(item, _)| item.key.bytes() == key.bytes()).filter_map(|(_, id)| self.by_id.get(id))
+    }
+
     /// Returns the removed record with this ID.
     pub fn get_removed(&self, id: RecordId) -> Option<&RemovedRecord> {
         self.removed.iter().rfind(|removed| removed.id == id)
@@ -333,17 +333,25 @@ impl Records {
 
     /// Returns all records, newest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (RecordId, &RecordEntry)> {
-        self.by_id.iter().rev().map(|(id, record)| (*id, record))
+        self.range(..).rev()
+    }
+
+    fn range(&self, places: impl RangeBounds<RecordId>) -> impl DoubleEndedIterator<Item = (RecordId, &RecordEntry)> {
+        self.order.range(places).map(|(_, id)| (*id, &self.by_id[id]))
+    }
+
+    fn place(&self, id: RecordId) -> RecordId {
+        self.get(id).map_or(id, |record| record.place)
     }
 
     /// Returns the records that are newer than `id`, oldest first.
     pub fn newer_than(&self, id: RecordId) -> impl Iterator<Item = (RecordId, &RecordEntry)> {
-        self.by_id.range((Bound::Excluded(id), Bound::Unbounded)).map(|(id, record)| (*id, record))
+        self.range((Bound::Excluded(self.place(id)), Bound::Unbounded))
     }
 
     /// Returns the records that are older than `id`, newest first.
     pub fn older_than(&self, id: RecordId) -> impl Iterator<Item = (RecordId, &RecordEntry)> {
-        self.by_id.range(..id).rev().map(|(id, record)| (*id, record))
+        self.range(..self.place(id)).rev()
     }
 
     pub fn counts(&self) -> RecordCounts {
@@ -355,6 +363,7 @@ impl Records {
         let records = mem::take(&mut self.by_id);
         self.unconfirmed = records.into_values().map(|record| (Arc::clone(&record.identity), record)).collect();
         self.ids.clear();
+        self.order.clear();
         self.unlisted_count = 0;
         self.value_count = 0;
     }
@@ -403,7 +412,8 @@ impl Records {
 
         let known_values = record.value.as_deref().zip(report.value.as_deref());
         let is_different = record.size != report.size || known_values.is_some_and(|(old, new)| old != new);
-        if is_different && record.arrival_count > 0 {
+        let is_known = !record.arrivals.is_empty();
+        if is_different && is_known {
             record.changed_at = Some(now);
         }
         let publisher = report.from.map(|sender| report.publisher.filter(|peer| peer != local_peer).unwrap_or(sender));
@@ -424,22 +434,21 @@ impl Records {
 
         let is_extended = record.update_expiry(report.expires_in, now);
         record.add_arrival(report.how, report.from, is_extended && is_followed, now);
+        if is_known && (is_different || report.how == Some(RecordOrigin::Typed)) {
+            self.move_to_front(&RecordIdentity::new(report.key.clone(), None));
+        }
         replaced_by
     }
 
-    /// Adds a transfer to the history of a value. Returns whether the value is listed.
-    /// Returns the recent handovers of the value that is stored under `key` now, newest first.
-    pub fn recent_handovers(&self, key: &Key) -> impl Iterator<Item = &Handover> {
-        let record = self.find_value(key);
-        let is_current =
-            move |handover: &&Handover| record.is_some_and(|record| record.changed_at <= Some(handover.at));
-        self.handovers.iter().rev().filter(move |handover| handover.key == *key).filter(is_current)
+    fn move_to_front(&mut self, item: &RecordIdentity) {
+        let place = self.allocate_id();
+        let Some((id, record)) = self.ids.get(item).and_then(|id| Some((*id, self.by_id.get_mut(id)?))) else { return };
+        self.order.remove(&mem::replace(&mut record.place, place));
+        self.order.insert(place, id);
     }
 
+    /// Adds a transfer to the history of a value. Returns whether the value is listed.
     pub(super) fn add_transfer(&mut self, key: &Key, transfer: Transfer, now: Timestamp) -> bool {
-        if let Transfer::HandedTo(peer) = transfer {
-            push_bounded(&mut self.handovers, Handover { key: key.clone(), peer, at: now }, MAX_HANDOVERS);
-        }
         let id = self.ids.get(&RecordIdentity::new(key.clone(), None));
         let Some(record) = id.and_then(|id| self.by_id.get_mut(id)) else { return false };
         record.transfers.retain(|(_, earlier)| *earlier != transfer);
@@ -474,7 +483,8 @@ impl Records {
         }
 
         let id = self.allocate_id();
-        let record = self.unconfirmed.remove(&item).unwrap_or_else(|| RecordEntry::new(item));
+        let record = self.unconfirmed.remove(&item).unwrap_or_else(|| RecordEntry::new(item, id));
+        self.order.insert(record.place, id);
         if record.identity.is_value() {
             self.value_count += 1;
         }
@@ -506,6 +516,7 @@ impl Records {
 
         self.ids.remove(&item);
         if let Some(record) = self.by_id.remove(&id) {
+            self.order.remove(&record.place);
             if record.identity.is_value() {
                 self.value_count -= 1;
             }

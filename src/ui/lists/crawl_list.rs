@@ -3,7 +3,11 @@
 //! Rows are sorted lazily with a heap, so showing one screen of ten thousand peers takes a single pass instead of a
 //! full sort.
 
-use std::{cmp::Reverse, collections::BinaryHeap, iter};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeSet, BinaryHeap},
+    iter,
+};
 
 use strum::VariantArray;
 
@@ -68,8 +72,16 @@ impl<'a> CrawlList<'a> {
         let mut list = Self { crawl, sort: ui.crawl_sort(), origin, entries };
 
         let filter = ui.filter_for(Pane::Nodes);
+        // The crawl has no name for this node, or for a peer that it did not reach.
+        let claims =
+            state.peers.filter_candidates().take_while(|_| !filter.is_empty()).map(|peer| (peer.id, &peer.name));
+        let named: BTreeSet<usize> = claims
+            .chain([(state.session.peer, &state.name)])
+            .filter(|(_, name)| name.as_ref().is_some_and(|name| matches_filter(filter, name)))
+            .filter_map(|(peer, _)| crawl.index_of(&peer))
+            .collect();
         for (index, peer) in crawl.peers.iter().enumerate() {
-            if list.matches(peer, filter, demo) {
+            if list.matches(peer, filter, demo) || named.contains(&index) {
                 list.entries.push(RankedPeer { rank: list.rank(peer), index });
             }
         }
@@ -84,6 +96,7 @@ impl<'a> CrawlList<'a> {
             || (crawled.peer == self.crawl.local_peer && matches_filter(filter, "this node"))
             || crawled.failure.as_ref().is_some_and(|failure| matches_filter(filter, &failure.to_string()))
             || crawled.agent.is_some_and(|agent| matches_filter(filter, self.crawl.agents.get(agent)))
+            || crawled.name.as_ref().is_some_and(|name| matches_filter(filter, name))
             || demo.name(&crawled.peer).is_some_and(|name| matches_filter(filter, &name))
             || matches_filter(filter, crawled.base58_id())
     }

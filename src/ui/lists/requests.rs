@@ -8,7 +8,7 @@ use super::rows::Row;
 use kadscope_engine::{
     dht::{Key, PeerId, RpcKind, Timestamp},
     state::{
-        RequestLog,
+        RequestLog, State,
         requests::{ReceivedRequest, SentRequest},
     },
 };
@@ -81,10 +81,10 @@ impl<'a> ListedRequest<'a> {
         }
     }
 
-    pub fn key(self) -> Option<&'a Key> {
+    pub fn key(self, state: &'a State) -> Option<&'a Key> {
         match self {
             Self::In(request) => request.key.as_ref(),
-            Self::Out(request) => request.key.as_ref(),
+            Self::Out(request) => request.key.as_ref().or_else(|| Some(&state.queries.get(request.query?)?.key)),
         }
     }
 }

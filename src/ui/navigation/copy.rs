@@ -50,7 +50,7 @@ impl Ui {
                 return self.copy_peer(peer, previous_peer == Some(peer), state, demo);
             }
             Subject::OwnAddress => return self.copy_peer(state.session.peer, true, state, demo),
-            Subject::RecordKey(key) => ("record's key".to_owned(), format_key(key)),
+            Subject::RecordKey(key) => ("record's key".to_owned(), format_key(key, state.chosen_ids())),
             Subject::DialRoutes(query) => (format!("key of query {}", query.id), query.key.to_string()),
             Subject::QueryResult(query) => {
                 let (value, _) = query.best_value()?;

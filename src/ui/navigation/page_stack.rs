@@ -2,6 +2,7 @@
 
 use std::mem;
 
+use crate::ui::lists::filter::Filter;
 use crate::ui::{
     Pane, Row, Rows, Ui,
     action::Effect,
@@ -15,7 +16,7 @@ use crate::ui::{
 use kadscope_engine::{
     command::Listing,
     dht::{PeerId, QueryId},
-    state::{DemoNetwork, Notice, State, demo::LifecycleState, filter::matches_filter, notices::NoticeKind},
+    state::{DemoNetwork, Notice, State, demo::LifecycleState, notices::NoticeKind},
 };
 
 /// The maximum number of new peers, and of lost peers, that the census lists.
@@ -197,9 +198,9 @@ impl Ui {
 
     /// Returns the notices that the Log lists, filtered and sorted.
     pub fn log_rows<'a>(&self, state: &'a State, demo: &DemoNetwork) -> Vec<&'a Notice> {
-        let filter = self.active_filter();
+        let filter = Filter::new(self.active_filter(), state, demo);
         let is_match =
-            |notice: &&Notice| filter.is_empty() || matches_filter(filter, &demo.render(&notice.kind.message()));
+            |notice: &&Notice| self.active_filter().is_empty() || filter.matches_message(&notice.kind.message());
         let mut notices: Vec<&Notice> = self.visible_notices(state, demo).filter(is_match).collect();
         self.navigation.orders.sort_notices(&mut notices);
         notices

@@ -15,7 +15,12 @@ fn prompt_with(line: &str) -> Prompt {
 
 fn press_tab(prompt: &mut Prompt) -> String {
     let keys = ["greeting", "great", "meeting"].map(Key::new);
-    prompt.complete(CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty(), names: &[] });
+    prompt.complete(CompletionSources {
+        keys: &mut keys.iter(),
+        peers: &mut std::iter::empty(),
+        names: &[],
+        ids: None,
+    });
     prompt.line().to_owned()
 }
 

@@ -393,6 +393,7 @@ impl Ui {
             keys: &mut state.known_keys.iter(),
             peers: &mut node_names.chain(short_ids),
             names: &state.peers.names().collect::<Vec<_>>(),
+            ids: demo.ids,
         });
     }
 

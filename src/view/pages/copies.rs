@@ -17,13 +17,15 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    command::format_key,
     dht::{Key, SignedValue, TAIL, Timestamp},
     event::{CopyStatus, PeerCopy, ProviderStatus, RecordKind},
     format::preview_value_with_limit,
     state::{
         Peer, Query,
-        records::copies::{CopyRounds, RoundResult, RoundSummary},
+        records::{
+            copies::{CopyRounds, RoundResult, RoundSummary},
+            holders::Subject,
+        },
     },
 };
 
@@ -32,8 +34,6 @@ const MAX_DRAWN_ROUNDS: usize = 30;
 const FIXED_COLUMNS_WIDTH: usize = 46;
 /// A peer that was first seen before this time may have been in the network long before the session started.
 const FIRST_MINUTE: Timestamp = Timestamp(60_000_000);
-/// The maximum width of a key within a sentence.
-const MAX_KEY_WIDTH: usize = 40;
 const MAX_VALUE_CHARS: usize = 200;
 
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: RecordKind) {
@@ -57,7 +57,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
         outcome.map(|outcome| format!("{} · {outcome}", text::format_session_time(last.at))),
     );
     if kind == RecordKind::Value && last.copies.holder_count() > 0 {
-        page.optional_field("since then", scene.state.known_copies(key).describe_expired(scene.now));
+        page.optional_field("since then", scene.holders(Subject::new(kind, key)).describe_expired(scene.now));
     }
     page.optional_field("new round", format_running_round(scene, key, kind));
     write_history(page, scene, rounds);
@@ -93,11 +93,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
         page.row(Row::Query(last.query), vec![Line::raw("  Open the lookup that found these peers (Enter)")]);
     }
     if rounds.summaries.len() == 1 && !scene.ui.is_replay() && !scene.hides.controls {
-        let providers = if kind == RecordKind::Provider { "--providers " } else { "" };
-        let key = text::truncate(&format_key(key), MAX_KEY_WIDTH).into_owned();
-        page.paragraph(&format!(
-            "Use `copies {providers}{key} --every 30s` to repeat this check, and `copies off` to stop."
-        ));
+        let command = scene.state.copies_command(kind, key);
+        page.paragraph(&format!("Use `{command} --every 30s` to repeat this check, and `copies off` to stop."));
     }
 }
 

@@ -6,7 +6,7 @@ pub(crate) mod peer;
 mod queue;
 
 use crate::{
-    ui::{Pane, Row},
+    ui::{Pane, Row, lists::filter::Filter},
     view::{
         Scene,
         widgets::{detail::Detail, frame},
@@ -24,7 +24,7 @@ pub(super) fn for_selection(scene: &Scene, width: u16) -> Option<Detail> {
 
     match ui.selected_row(pane)? {
         Row::Peer(id) => {
-            let peer = state.peers.get(&id).filter(|peer| peer.matches_filter(ui.filter(), demo))?;
+            let peer = state.peers.get(&id).filter(|peer| Filter::new(ui.filter(), state, demo).matches_peer(peer))?;
             Some(peer::detail(scene, peer, width))
         }
         Row::Bucket(_) => {

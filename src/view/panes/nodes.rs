@@ -31,7 +31,10 @@ use kadscope_engine::{
     dht::{TAIL, short_id},
     event::{NodeIndex, RecordKind},
     format::pluralize,
-    state::demo::{DemoNode, LifecycleState, NodeRole},
+    state::{
+        demo::{DemoNode, LifecycleState, NodeRole},
+        records::holders::Subject,
+    },
 };
 
 /// A key in the title is shortened to this many columns.
@@ -119,7 +122,7 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
     if let Some(target) = target.filter(|target| target.peer.is_none())
         && !scene.hides.holders
     {
-        let expired = format_expired(scene, node_list, target);
+        let expired = scene.holders(Subject::new(target.kind, &target.key)).describe_expired(scene.now);
         if are_holders_known(scene, target) {
             // The expired copies already imply how many are left.
             let priority = if expired.is_some() { 3 } else { 1 };
@@ -149,8 +152,7 @@ fn center_part(scene: &Scene, priority: u8, target: Option<&SortTarget>) -> Part
             part(priority, format!("around {}", names::short(scene, peer)), scene.theme.mark)
         }
         Some(target) => {
-            let key = text::escape_key(&scene.state.key_label(&target.key), MAX_KEY_WIDTH);
-            part(priority, format!("around “{key}”"), scene.theme.mark)
+            part(priority, format!("around {}", names::quoted_key(scene, &target.key, MAX_KEY_WIDTH)), scene.theme.mark)
         }
         None => {
             part(priority, format!("around {}", names::short(scene, &scene.state.session.peer)), scene.theme.accent)
@@ -187,19 +189,6 @@ fn format_holders(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> S
         (1, true) => format!("{subject} only by you"),
         (count, true) => format!("{subject} by you and {}", pluralize(count - 1, "other")),
         (count, false) => format!("{subject} by {}", pluralize(count, "node")),
-    }
-}
-
-/// Returns how many copies have expired, if any have.
-///
-/// If more nodes hold the value than this node knows of, another node has stored it again, and the result is `None`.
-fn format_expired(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> Option<String> {
-    let copies = scene.state.known_copies(&target.key);
-    let other_holders = node_list.holders.len() - usize::from(is_held_locally(scene, node_list));
-    if target.kind == RecordKind::Value && other_holders <= copies.unexpired_count(scene.now) {
-        copies.describe_expired(scene.now)
-    } else {
-        None
     }
 }
 

@@ -246,7 +246,7 @@ fn name(scene: &Scene, query: &Query) -> String {
     if query.kind == Kind::Bootstrap {
         return query.kind.word().to_owned();
     }
-    format!("{} {}", query.kind.word(), text::escape_key(&names::target(scene, query), MAX_KEY_WIDTH))
+    format!("{} {}", query.verb(), text::escape_key(&names::target(scene, query), MAX_KEY_WIDTH))
 }
 
 fn list_row(scene: &Scene, query: &Query, is_followed: bool, name_width: usize, width: usize) -> Line<'static> {

@@ -33,8 +33,8 @@ use kadscope_engine::{
     dht::{PeerId, RemovalReason, Timestamp},
     format::count_to_f64,
     state::records::{
-        NextResend, RecordCounts, RecordEntry, RecordIdentity, copy_expiry::KnownCopies, format_record_counts,
-        format_record_name, format_record_origin,
+        NextResend, RecordCounts, RecordEntry, RecordIdentity, format_record_counts, format_record_name,
+        format_record_origin, holders::Holders,
     },
 };
 
@@ -260,7 +260,7 @@ fn title(scene: &Scene) -> Vec<Part> {
 fn ttl_bar(scene: &Scene, record: &RecordEntry, width: usize) -> Line<'static> {
     let Scene { state, theme, now, .. } = *scene;
     let Some(expires) = record.expires_at else {
-        let are_copies_expired = remote_copies(scene, record).is_some_and(|copies| copies.are_all_expired(now));
+        let are_copies_expired = remote_copies(scene, record).is_some_and(|copies| copies.are_all_expired());
         let glyph = if are_copies_expired { BAR_EMPTY } else { BAR_FILLED };
         return Line::styled(glyph.repeat(width), theme.quiet);
     };
@@ -297,9 +297,9 @@ pub(crate) fn expired_copies(scene: &Scene, record: &RecordEntry) -> Option<Stri
 }
 
 /// Returns the copies of this node's own value at other peers.
-fn remote_copies(scene: &Scene, record: &RecordEntry) -> Option<KnownCopies> {
+fn remote_copies(scene: &Scene, record: &RecordEntry) -> Option<Holders> {
     let is_own_value = record.expires_at.is_none() && record.identity.provider().is_none();
-    is_own_value.then(|| scene.state.known_copies(&record.identity.key))
+    is_own_value.then(|| scene.holders(&*record.identity))
 }
 
 /// A record that was recently removed or refused.

@@ -1,11 +1,11 @@
-//! The names of peers on the screen.
+//! The names of peers and keys on the screen.
 
 use std::fmt;
 
 use super::text;
 use crate::view::Scene;
 use kadscope_engine::{
-    dht::{PeerId, short_id},
+    dht::{Key, PeerId, short_id},
     format::{Message, format_peer_count, list_names},
     state::Query,
 };
@@ -87,11 +87,7 @@ fn claim<'a>(scene: &Scene<'a>, peer: &PeerId) -> Option<&'a str> {
     if scene.ui.is_web_page() {
         return None;
     }
-    if *peer == scene.state.session.peer {
-        return scene.state.name.as_deref();
-    }
-    let as_peer = scene.state.peers.get(peer).and_then(|peer| peer.name.as_deref());
-    as_peer.or_else(|| scene.demo.guests.get(peer)?.name.as_deref())
+    scene.state.claimed_name(scene.demo, peer)
 }
 
 fn claim_width(claim: &str) -> usize {
@@ -101,7 +97,9 @@ fn claim_width(claim: &str) -> usize {
 /// Returns how much wider a column of peers has to be to show their claimed names.
 pub(crate) fn claims_width(scene: &Scene) -> usize {
     let peers = scene.state.peers.iter().take(MAX_MEASURED_PEERS);
-    peers.filter_map(|peer| peer.name.as_deref()).map(claim_width).max().unwrap_or(0).min(MAX_CLAIMS_WIDTH)
+    let crawled = scene.state.crawls.latest.iter().flat_map(|crawl| &crawl.peers).take(MAX_MEASURED_PEERS);
+    let names = peers.filter_map(|peer| peer.name.as_deref()).chain(crawled.filter_map(|peer| peer.name.as_deref()));
+    names.map(claim_width).max().unwrap_or(0).min(MAX_CLAIMS_WIDTH)
 }
 
 /// Returns what a command calls a peer: the name of its demo node, or else the end of its peer ID.
@@ -121,7 +119,13 @@ pub(crate) fn full(scene: &Scene, peer: &PeerId) -> String {
 
 /// Returns the text of a message, with a label for each peer that it mentions.
 pub(crate) fn render(scene: &Scene, message: &Message) -> String {
-    message.with_names(|peer| Some(short(scene, peer)))
+    scene.state.label_key_in(message).with_names(|peer| Some(short(scene, peer)))
+}
+
+/// Returns the label of a key for use in a sentence.
+pub(crate) fn quoted_key(scene: &Scene, key: &Key, max_width: usize) -> String {
+    let label = text::escape_key(&scene.state.key_label(key), max_width);
+    if label.starts_with('"') { label } else { format!("“{label}”") }
 }
 
 /// Returns the short names of up to `limit` peers, and the number of the others.

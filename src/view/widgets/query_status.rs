@@ -107,6 +107,10 @@ fn short_result(scene: &Scene, query: &Query) -> String {
         return first_statement();
     }
     match (query.kind, query.best_value()) {
+        _ if query.is_automatic_check() => {
+            let holders = query.values.iter().flat_map(|found| &found.holders).flatten().count();
+            format!("automatic: {holders} of {} had a copy", format_peer_count(query.responses as usize))
+        }
         (Kind::Get, Some((value, copy_count))) => {
             let source = match query.best_holders().iter().flatten().count() {
                 _ if lacks_quorum => format!("{copy_count} of {} required nodes", query.quorum_size),
@@ -117,8 +121,7 @@ fn short_result(scene: &Scene, query: &Query) -> String {
             if SignedValue::decode(&query.key, value).is_some() {
                 return format!("IPNS record from {source}");
             }
-            let value = describe_record_value(&query.key, value, query.wall_clock_start);
-            format!("“{}” from {source}", text::truncate(&value, MAX_VALUE_WIDTH))
+            format!("{} from {source}", quote_value(query, value, MAX_VALUE_WIDTH))
         }
         (Kind::Put | Kind::Republish | Kind::Replicate, _) => {
             let was_discarded = query.stored_at.iter().any(|peer| query.is_attacker(peer));
@@ -136,6 +139,14 @@ fn short_result(scene: &Scene, query: &Query) -> String {
         (Kind::Bootstrap, _) => pluralize(query.counts(scene.now).responses as usize, "response"),
         (Kind::Get | Kind::Copies | Kind::ProviderCopies, _) => first_statement(),
     }
+}
+
+pub(crate) fn quote_value(query: &Query, value: &[u8], max_width: usize) -> String {
+    if value.is_empty() {
+        return "an empty value".to_owned();
+    }
+    let value = describe_record_value(&query.key, value, query.wall_clock_start);
+    format!("“{}”", text::escape_truncated(&value, max_width))
 }
 
 /// Requests further frames if a query's spinner is turning.

@@ -68,11 +68,7 @@ pub(crate) fn format_key(scene: &Scene, key: &Key) -> String {
 }
 
 fn format_request_key(scene: &Scene, request: ListedRequest) -> Option<String> {
-    let query_key = || match request {
-        ListedRequest::Out(request) => scene.state.queries.get(request.query?).map(|query| &query.key),
-        ListedRequest::In(_) => None,
-    };
-    request.key().or_else(query_key).map(|key| format_key(scene, key))
+    request.key(scene.state).map(|key| format_key(scene, key))
 }
 
 fn result(scene: &Scene, request: ListedRequest) -> Span<'static> {

@@ -336,7 +336,7 @@ proptest! {
 
 /// Applies each completion to the line, and checks that no parse error starts before the end of the inserted word.
 fn check_completions(line: &str, cursor: usize, keys: &[Key]) -> Result<(), TestCaseError> {
-    let known = CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty(), names: &[] };
+    let known = CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty(), names: &[], ids: None };
     let completions = complete(line, cursor, known);
     prop_assert!(line.get(completions.span.clone()).is_some(), "invalid range {:?}", completions.span);
     prop_assert!(completions.candidates.len() <= 100, "{} candidates", completions.candidates.len());

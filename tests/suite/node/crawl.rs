@@ -370,7 +370,10 @@ fn crawl_is_exported_and_replayed() {
     let csv = read_file("a.csv");
     let rows: Vec<Vec<&str>> = csv.lines().map(|line| line.split(',').collect()).collect();
     let (header, rows) = rows.split_first().expect("the CSV file should have a header");
-    assert_eq!(*header, ["peer", "name", "reach", "address", "agent", "protocols", "table", "known_by", "failure"]);
+    assert_eq!(
+        *header,
+        ["peer", "name", "reach", "address", "agent", "protocols", "table", "known_by", "failure", "claimed_name"]
+    );
     assert_eq!(rows.len(), 30, "{csv}");
 
     let rows_with_reach = |reach: &str| rows.iter().filter(|row| row[REACH_COLUMN] == reach).collect::<Vec<_>>();

@@ -141,3 +141,25 @@ async fn name_reaches_peers_but_not_the_census() {
     assert!(census.contains("kadscope"), "{census}");
     assert!(!census.contains("alice"), "{census}");
 }
+
+#[tokio::test]
+async fn table_is_current_at_the_result_of_dial_and_forget() {
+    let other = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    for (command, entries) in [("dial", 1), ("forget", 0), ("dial", 1)] {
+        node.run_ok(&format!("{command} {}", other.address())).await;
+        assert_eq!(node.state.buckets.entry_count(), entries, "after {command}");
+    }
+}
+
+#[tokio::test]
+async fn put_does_not_advise_adding_a_crashed_server() {
+    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let crashed = join(&mut observer, |_| {}).await;
+    let peer = crashed.state.session.peer;
+    crashed.crash();
+    observer.wait_for_state(|state| state.peers.connected_count() == 0).await;
+    observer.run_err("get a").await;
+    observer.run_ok(&format!("forget {peer}")).await;
+    observer.assert_fails("put a b", "the only known server is unreachable. Start another node").await;
+}

@@ -250,7 +250,9 @@ async fn peer_pending_while_paused_is_reported_once() {
 
     node.submit("resume").await;
     let changes = |state: &State| -> Vec<Change> {
-        state.routing_changes.newest_first(Timestamp::default(), None).map(|(_, routing)| routing.change).collect()
+        let all = state.routing_changes.newest_first(Timestamp::default(), None).map(|(_, routing)| routing.change);
+        // The dial of the incumbent may fail before or after its eviction.
+        all.filter(|change| *change != Change::Lost).collect()
     };
     node.wait_for_state(|state| changes(state).contains(&Change::Evicted(incumbent_id))).await;
     node.process_events_for(Duration::from_secs(1)).await;

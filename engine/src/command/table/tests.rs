@@ -69,7 +69,7 @@ fn flag_may_stand_on_either_side() {
 fn every_option_is_completed() {
     for spec in COMMANDS {
         let line = format!("{} --", spec.name);
-        let sources = CompletionSources { keys: &mut iter::empty(), peers: &mut iter::empty(), names: &[] };
+        let sources = CompletionSources { keys: &mut iter::empty(), peers: &mut iter::empty(), names: &[], ids: None };
         let candidates = complete(&line, line.len(), sources).candidates;
 
         let in_usage = spec.arguments.split(['[', ']', ' ']).filter(|word| word.starts_with("--"));

@@ -323,7 +323,12 @@ impl Queries {
 
     /// Warns about the values that [`Self::stop_upkeep`] has not handed over.
     pub(in crate::node) fn report_remaining_values(&mut self, ctx: &mut Context) {
-        let count = self.upkeep().map_or(0, |upkeep| upkeep.unconfirmed_count());
+        let Some(upkeep) = self.upkeep() else { return };
+        let unchecked = upkeep.earlier_confirmed_count();
+        if unchecked > 0 {
+            ctx.warn(Warning::NotCheckedAgain { count: unchecked });
+        }
+        let count = upkeep.unconfirmed_count() - unchecked;
         let is_saved = ctx.config.data.is_some();
         // The last node of a network loses nothing if it saves its values.
         if count > 0 && (!is_saved || ctx.swarm.connected_peers().next().is_some()) {
@@ -438,6 +443,7 @@ fn report_event(report: Report, query: Option<QueryId>) -> Event {
         Report::Sent(RecordName { kind, key }) => Event::RecordSent { key, kind, query },
         Report::SendCanceled(RecordName { kind, key }) => Event::SendCanceled { key, kind },
         Report::HandedOver { key, peer } => Event::RecordHandedOver { key, peer },
+        Report::Confirmed { peer, keys } => Event::ValuesConfirmed { peer, keys },
         Report::Ignored { key, from } => Event::RecordIgnored { key, from },
         Report::Exchanged { peer, direction, count } => Event::ValuesExchanged { peer, direction, count },
         Report::Warning(warning) => Event::Notice { warning },

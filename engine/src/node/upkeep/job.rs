@@ -75,6 +75,11 @@ pub(in crate::node) enum Report {
         key: Key,
         peer: PeerId,
     },
+    /// A peer already holds the values that it was offered.
+    Confirmed {
+        peer: PeerId,
+        keys: Vec<Key>,
+    },
     Ignored {
         key: Key,
         from: PeerId,

@@ -167,12 +167,23 @@ impl Upkeep {
         }
 
         let mut count = 0;
+        let mut confirmed = Vec::new();
         for (offer, reply) in request.offers.into_iter().zip(response.items) {
             self.on_reply(peer, &offer, reply, node, now);
-            if offer.detail == Detail::Value && matches!(reply, Reply::Holds { stamp, .. } if stamp == offer.stamp) {
+            let Reply::Holds { stamp, .. } = reply else { continue };
+            // This node's value may have changed since the offer.
+            if node.held(&offer.key).is_none_or(|held| held.stamp.digest != stamp.digest) {
+                continue;
+            }
+            if offer.detail == Detail::Value && stamp == offer.stamp {
                 count += 1;
                 self.report(Report::HandedOver { key: offer.key, peer });
+            } else if offer.detail != Detail::Publication && self.exit.is_none() {
+                confirmed.push(offer.key);
             }
+        }
+        if !confirmed.is_empty() {
+            self.report(Report::Confirmed { peer, keys: confirmed });
         }
         if count > 0 {
             self.report(Report::Exchanged { peer, direction: Direction::Out, count });

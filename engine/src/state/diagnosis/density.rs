@@ -185,7 +185,7 @@ impl State {
         let alternative = if self.id_bits != KEY_BITS {
             String::new()
         } else if self.session.k == MAX_K {
-            format!(", or `bootstrap` and then `closest {}`", format_key(key))
+            format!(", or `bootstrap` and then `closest {}`", format_key(key, self.chosen_ids()))
         } else {
             format!(". Detecting sybils also requires k = {MAX_K}")
         };

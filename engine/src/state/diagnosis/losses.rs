@@ -37,6 +37,7 @@ impl State {
         if is_lost {
             self.requests.activity.current_mut(now).peers_lost += 1;
             if self.reports_losses() {
+                self.peers.on_gone(peer, now);
                 let address = self.peers.get(&peer).and_then(|peer| peer.addresses.first().cloned());
                 self.notices.add(NoticeKind::PeersLost { peers: vec![(peer, address)], failure: failure.clone() }, now);
                 self.record_reachability_change(peer, Change::Lost, now);

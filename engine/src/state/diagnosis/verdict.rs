@@ -150,8 +150,8 @@ pub(in crate::state) fn final_verdict(query: &Query, state: &State) -> Verdict {
     };
 
     causes::append_causes(&mut verdict, query, state);
-    let deferral = describe_deferral(query, &verdict);
-    append_sentence(&mut verdict.text, deferral);
+    let purpose = describe_deferral(query, &verdict).or_else(|| query.explain_purpose().map(str::to_owned));
+    append_sentence(&mut verdict.text, purpose);
 
     if let Some(error) = query.returned_error() {
         let _ = write!(verdict.text, ". The program received `{}`", sanitize_input(error));
@@ -225,7 +225,14 @@ fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
     let failures = FailureSummary::from_query(query);
     let answered = opening(format!("{} of {} requests answered", query.responses, query.requests));
     let table = format!(", {} in the routing table", format_peer_count(state.buckets.entry_count()));
-    success(answered + failures.format_suffix() + table + failures.cause_suffix() + timeout_suffix(query))
+    success(
+        answered
+            + failures.format_suffix()
+            + failures::unneeded_suffix(query)
+            + table
+            + failures.cause_suffix()
+            + timeout_suffix(query),
+    )
 }
 
 /// Returns the verdict on a query of which only the request counts are known.

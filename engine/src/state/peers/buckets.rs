@@ -51,7 +51,7 @@ impl Buckets {
                 }
             }
             Err(index) if cpl < KEY_BITS => {
-                self.buckets.insert(index, Bucket { cpl, entries: vec![entry], pending: false })
+                self.buckets.insert(index, Bucket { cpl, entries: vec![entry], pending: false });
             }
             Err(_) => {}
         }

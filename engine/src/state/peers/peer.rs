@@ -8,7 +8,7 @@ use crate::{
         AgentQuirks, Direction, Failure, LAN_PROTOCOL, Multiaddr, PROBE_AGENT_SUFFIX, PROTOCOL, PeerId, Position,
         Timestamp, Via, Way, strip_peer_id,
     },
-    state::{DemoNetwork, filter::matches_filter, time_series::TimeSeries},
+    state::time_series::TimeSeries,
 };
 
 /// The limit on addresses per peer. No honest node has more addresses that are worth dialing.
@@ -62,8 +62,8 @@ pub struct Peer {
     pub cpl: u16,
     pub status: PeerStatus,
     pub is_in_table: bool,
-    /// When the peer was last stopped, if it is a demo node.
-    pub stopped_at: Option<Timestamp>,
+    /// When the peer last left, could not be dialed, or was stopped. It may have come back with an empty store.
+    pub gone_at: Option<Timestamp>,
     /// All sources from which the peer was discovered.
     pub sources: BTreeSet<Via>,
     /// Whether the peer's mDNS announcement has expired.
@@ -130,7 +130,7 @@ impl Peer {
             direction: None,
             inbound_address: None,
             connected_at: None,
-            stopped_at: None,
+            gone_at: None,
             identified_at: None,
             stopped_serving_at: None,
             ping_failed_at: None,
@@ -238,18 +238,6 @@ impl Peer {
             return None;
         }
         self.addresses.first().map(Way::from_address)
-    }
-
-    /// Returns whether `filter` matches the peer's node name, ID, status, agent or discovery source.
-    pub fn matches_filter(&self, filter: &str, demo: &DemoNetwork) -> bool {
-        let mut source_labels = self.sources.iter().flat_map(|via| [via.word(), source_label(*via)]);
-        filter.is_empty()
-            || demo.name(&self.id).is_some_and(|name| matches_filter(filter, &name))
-            || matches_filter(filter, &self.base58_id)
-            || matches_filter(filter, self.status.word())
-            || self.status == PeerStatus::Unreachable && matches_filter(filter, "unreachable")
-            || self.agent.iter().chain(&self.name).any(|text| matches_filter(filter, text))
-            || source_labels.any(|label| label.eq_ignore_ascii_case(filter))
     }
 
     /// Returns the most informative discovery source. mDNS ranks highest.

@@ -17,9 +17,7 @@ use crate::{
     },
     event::{CopyReport, GroundTruth, StoreCheck, Verdict},
     format::Message,
-    state::{
-        Lookup, Peers, crawl::KnownClosest, filter::matches_filter, notices::NoticeKind, queries::lookup::PeerStage,
-    },
+    state::{Lookup, Peers, crawl::KnownClosest, notices::NoticeKind, queries::lookup::PeerStage},
 };
 
 /// Limit on the lookups kept per bootstrap, which runs one for each bucket beyond the closest non-empty one.
@@ -31,7 +29,7 @@ const MAX_PROVIDERS_AFTER_FINISH: usize = 200;
 /// Limit on the providers kept while a query runs. This allows several full responses, or a few megabytes.
 const MAX_PROVIDERS_WHILE_RUNNING: usize = 50_000;
 /// Limit on the characters of a query's target that are shown in a message.
-const MAX_TARGET_CHARS: usize = 60;
+pub(super) const MAX_TARGET_CHARS: usize = 60;
 /// Limit on the rule violations kept per query. Nobody would read more.
 const MAX_VIOLATIONS: usize = 100;
 /// Limit on the request counts that a recording reports. No real query comes close, and sums of counts cannot overflow.
@@ -58,6 +56,7 @@ pub struct FoundValue {
 pub struct CopyOrigin {
     pub holder: PeerId,
     pub publisher: Option<PeerId>,
+    pub expires_in: Option<Duration>,
 }
 
 /// A running or finished Kademlia query.
@@ -270,7 +269,11 @@ impl Query {
         let end = self.lookup().and_then(|lookup| lookup.end_reason);
         let has_searched = end.is_some_and(|end| end != LookupEnd::EndedEarly) && !self.is_partly_observed();
         let mut holders = self.values.iter().flat_map(|found| &found.holders);
-        self.kind == Kind::Get && has_searched && !self.values.is_empty() && holders.all(Option::is_none)
+        self.kind == Kind::Get
+            && !self.is_upkeep
+            && has_searched
+            && !self.values.is_empty()
+            && holders.all(Option::is_none)
     }
 
     /// Returns whether `peer` was a sybil or a liar when the query ended. Only a demo network knows that.
@@ -303,14 +306,28 @@ impl Query {
         })
     }
 
-    /// Returns whether `filter` equals the query's ID, or occurs in its kind, target or result. `name` names the peers.
-    pub fn matches_filter(&self, filter: &str, name: impl Fn(&PeerId) -> Option<String>) -> bool {
-        let is_match = |message: Message| matches_filter(filter, &message.with_names(&name));
-        filter.is_empty()
-            || self.id.to_string() == filter
-            || matches_filter(filter, self.kind.word())
-            || is_match(self.format_target())
-            || self.format_result().is_some_and(is_match)
+    /// Returns whether the node has looked the key up by itself, to see what its peers hold.
+    pub fn is_automatic_check(&self) -> bool {
+        self.is_upkeep && self.kind == Kind::Get
+    }
+
+    /// Says why the node has run this query by itself.
+    pub fn explain_purpose(&self) -> Option<&'static str> {
+        Some(match self.kind {
+            Kind::Put if matches!(self.deferral, Some(Deferral::Sent | Deferral::Rejected)) => {
+                "The value was queued, so this node sent it by itself once a peer was reachable"
+            }
+            _ if !self.is_upkeep => return None,
+            Kind::Get => "This node checked by itself which peers lack the value, or have a newer one",
+            Kind::Republish => "This node sent its value again by itself, to renew or restore the copies",
+            Kind::Replicate => "This node passed the value on by itself, because these peers lacked it",
+            _ => "This node announced itself again, so that the closest peers keep knowing it",
+        })
+    }
+
+    /// Returns what a list calls the query. One that nobody has typed must not look like a command.
+    pub fn verb(&self) -> &'static str {
+        if self.is_automatic_check() { "check" } else { self.kind.word() }
     }
 
     /// Formats the query's target for display, as either a key or a peer.
@@ -323,7 +340,8 @@ impl Query {
 
     /// Formats the query's target for use in a message. The text is truncated, because a key can be 64 KiB long.
     pub fn format_short_target(&self) -> Message {
-        self.format_target().truncated(MAX_TARGET_CHARS)
+        let target = self.format_target().truncated(MAX_TARGET_CHARS);
+        if self.target_peer.is_some() { target } else { target.into_name_of(&self.key) }
     }
 
     /// Returns the notice that reports the query's result, if there is a verdict.
@@ -393,7 +411,7 @@ impl Query {
         let mut copies = Vec::new();
         for FoundValue { value, holders } in &self.values {
             copies.extend(holders.iter().map(|holder| match self.origins.get(holder) {
-                Some(&CopyOrigin { holder, publisher }) => {
+                Some(&CopyOrigin { holder, publisher, .. }) => {
                     ValueCopy { holder: Some(holder), publisher, ..ValueCopy::new(value) }
                 }
                 None => ValueCopy::new(value),

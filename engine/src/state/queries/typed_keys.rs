@@ -1,16 +1,20 @@
-//! Remembers which keys were typed as a CID or as `hash:TEXT`.
+//! What the screen calls a key. A label that is shown whole can be typed back.
 
 use std::collections::VecDeque;
 
+use super::query::MAX_TARGET_CHARS;
 use crate::{
-    command::{TypedKey, typed_key},
-    dht::{Key, id_space::IdSpace, name::display_key_among},
+    command::{TypedKey, format_key, parse_key, typed_key},
+    dht::{Key, id_space::IdSpace, is_plain, name::display_key_among, truncate_chars},
+    event::RecordKind,
     format::Message,
-    state::{Query, State, filter::matches_filter, push_bounded},
+    state::{Query, State, push_bounded},
 };
 
 /// The number of keys to retain, which is more than the queries that are listed.
 const MAX_KEYS: usize = 256;
+/// A suggested command has `KEY` in place of a longer key, because a cut one would be another key.
+const MAX_SUGGESTED_KEY_LEN: usize = 100;
 
 #[derive(Clone, Debug, Default)]
 pub struct TypedKeys {
@@ -25,16 +29,12 @@ impl TypedKeys {
         push_bounded(&mut self.entries, (key, typed), MAX_KEYS);
     }
 
-    /// Returns whether `key` was typed in a form that matches a filter.
-    pub fn matches_filter(&self, key: &Key, filter: &str) -> bool {
-        self.text(key).is_some_and(|text| matches_filter(filter, text))
-    }
-
     fn get(&self, key: &Key) -> Option<&TypedKey> {
         self.entries.iter().rfind(|(known, _)| known == key).map(|(_, typed)| typed)
     }
 
-    fn text(&self, key: &Key) -> Option<&str> {
+    /// Returns how a key was typed, if that was as a CID or as `hash:TEXT`.
+    pub fn text(&self, key: &Key) -> Option<&str> {
         self.get(key).map(|(TypedKey::Cid(text) | TypedKey::Hashed(text))| text.as_str())
     }
 }
@@ -42,10 +42,37 @@ impl TypedKeys {
 impl State {
     /// Formats a key for a pane: as it was typed, if that was a CID or `hash:TEXT`.
     pub fn key_label(&self, key: &Key) -> String {
-        self.typed_keys.text(key).map_or_else(|| display_key_among(key, self.chosen_ids()), str::to_owned)
+        match self.typed_keys.text(key) {
+            Some(typed) => typed.to_owned(),
+            None if str::from_utf8(key.bytes()).is_ok_and(is_plain) => format_key(key, self.chosen_ids()),
+            None => display_key_among(key, self.chosen_ids()),
+        }
     }
 
-    pub(in crate::state) fn chosen_ids(&self) -> Option<IdSpace> {
+    pub fn label_key_in(&self, message: &Message) -> Message {
+        message.with_key_name(|key| truncate_chars(&self.key_label(key), MAX_TARGET_CHARS))
+    }
+
+    /// Formats a key for a command about this kind of record. In a command about a value, a CID would be text.
+    pub fn key_argument(&self, kind: RecordKind, key: &Key) -> String {
+        match self.typed_keys.get(key) {
+            Some(TypedKey::Cid(cid)) if kind == RecordKind::Provider => cid.clone(),
+            Some(TypedKey::Hashed(word)) if parse_key(word, None).as_ref() == Some(key) => word.clone(),
+            _ => format_key(key, self.chosen_ids()),
+        }
+    }
+
+    pub fn copies_command(&self, kind: RecordKind, key: &Key) -> String {
+        let option = if kind == RecordKind::Provider { "--providers " } else { "" };
+        match self.key_argument(kind, key) {
+            key if key.len() > MAX_SUGGESTED_KEY_LEN => format!("copies {option}KEY"),
+            key if key.eq_ignore_ascii_case("off") || key.starts_with("--") => format!("copies {option}\"{key}\""),
+            key => format!("copies {option}{key}"),
+        }
+    }
+
+    /// Returns the IDs that numbers stand for in commands.
+    pub fn chosen_ids(&self) -> Option<IdSpace> {
         if self.session.is_demo() { IdSpace::new(self.id_bits) } else { None }
     }
 
@@ -60,5 +87,30 @@ impl State {
     /// Formats the key or the peer that a query looks for, as [`Self::key_label`] does.
     pub fn target_label(&self, query: &Query) -> Message {
         if query.target_peer.is_some() { query.format_target() } else { self.key_label(&query.key).into() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        dht::{KEY_BITS, SessionInfo},
+        testing::peer,
+    };
+
+    #[test]
+    fn labels_can_be_typed_back() {
+        for id_bits in [4, KEY_BITS] {
+            let mut state = State::new(SessionInfo { nodes: 7, ..SessionInfo::new(peer(0)) });
+            state.id_bits = id_bits;
+            state.typed_keys.on_command("provide hash:film");
+            let texts = ["12", "1000", "two words", "hash:film", "0xff", "\u{1}"].map(Key::new);
+            let ids = [3, 4].map(|bits| IdSpace::new(bits).expect("a valid width").key(5));
+            for key in texts.into_iter().chain(ids).chain(["film", "song"].map(Key::sha256_multihash)) {
+                for text in [state.key_label(&key), state.key_argument(RecordKind::Provider, &key)] {
+                    assert_eq!(parse_key(&text, state.chosen_ids()).as_ref(), Some(&key), "{text}");
+                }
+            }
+        }
     }
 }

@@ -196,3 +196,17 @@ fn followed_snapshots_reveal_renewed_and_removed_records() {
     assert_eq!(snapshot(&[held(18)], at_secs(14)), (0, 0));
     assert_eq!(snapshot(&[], at_secs(15)), (0, 1), "the record was removed");
 }
+
+#[test]
+fn overwritten_value_moves_to_the_front_and_keeps_its_id() {
+    let mut records = Records::default();
+    for key in ["a", "b", "a"] {
+        records.on_value_stored(&value(key, Some(1), Some(1), TTL), &peer(0), at_secs(1));
+    }
+    assert_eq!(keys(&records), ["b", "a"], "a renewal moves nothing");
+
+    let overwritten = StoredRecord { value: Some(b"world".to_vec()), ..value("a", Some(1), Some(1), TTL) };
+    records.on_value_stored(&overwritten, &peer(0), at_secs(2));
+    assert_eq!(keys(&records), ["a", "b"]);
+    assert_eq!(records.get(RecordId(0)), Some(newest(&records)));
+}

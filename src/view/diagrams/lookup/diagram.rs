@@ -45,7 +45,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Kind, PeerId, Position, TAIL, id_space::key_bits, truncate_chars},
+    dht::{Kind, PeerId, Position, TAIL, id_space::key_bits},
     state::{Lookup, Query},
 };
 
@@ -412,7 +412,11 @@ impl<'a> Diagram<'a> {
     }
 
     fn draw_result(&self, pen: &mut Pen, status: &Status) {
-        let style = if status.mark == Mark::Responded { Style::new() } else { status.mark.style(self.scene.theme) };
+        let style = if matches!(status.mark, Mark::Responded | Mark::FormerHolder) {
+            Style::new()
+        } else {
+            status.mark.style(self.scene.theme)
+        };
         pen.left(&self.layout.result, &status.words, style);
     }
 
@@ -441,7 +445,7 @@ impl<'a> Diagram<'a> {
             }
             Kind::Bootstrap => "this node's ID".to_owned(),
             _ if query.target_peer.is_some() => names::render(scene, &query.format_target()),
-            _ => format!("“{}”", truncate_chars(&scene.state.key_label(&query.key), MAX_KEY_CHARS)),
+            _ => names::quoted_key(scene, &query.key, MAX_KEY_CHARS),
         };
         let badge = " ◆ key ";
         let room = usize::from(pen.line.width).saturating_sub(layout.middle_start() + text::width(badge) + 1);

@@ -163,8 +163,10 @@ pub(super) fn brief_result(scene: &Scene, query: &Query) -> Option<String> {
 
 /// Returns a value in quotes, or the description of a signed record.
 fn quote_value(query: &Query, value: &[u8]) -> String {
-    let text = describe_record_value(&query.key, value, query.wall_clock_start);
-    if SignedValue::decode(&query.key, value).is_some() { text } else { format!("“{text}”") }
+    match SignedValue::decode(&query.key, value) {
+        Some(_) => describe_record_value(&query.key, value, query.wall_clock_start),
+        None => query_status::quote_value(query, value, u16::MAX.into()),
+    }
 }
 
 fn found_providers(scene: &Scene, query: &Query) -> String {
@@ -324,6 +326,9 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     if query.started_before_attach() {
         let moment = if state.session.is_demo() { "this node was selected" } else { "kadscope attached" };
         return format!("The query began before {moment}, so its first requests are unknown.");
+    }
+    if let Some(purpose) = query.explain_purpose().filter(|_| query.finished.is_some()) {
+        return as_sentence(purpose);
     }
     if query.finished.is_some()
         && let Some(end) = lookup.end_reason

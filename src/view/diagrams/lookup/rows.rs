@@ -276,8 +276,8 @@ impl PeerRow<'_> {
         let is_unqueried = self.peer.is_some_and(|peer| peer.stage == PeerStage::Discovered);
         match self.status.mark {
             Mark::Unused if is_unqueried && is_guessed => Importance::Concealed,
-            Mark::Holder | Mark::OtherValue | Mark::Next | Mark::Waiting => Importance::Notable,
-            Mark::Failed if self.is_below_divider => Importance::Notable,
+            Mark::Holder | Mark::FormerHolder | Mark::OtherValue | Mark::Next | Mark::Waiting => Importance::Notable,
+            Mark::Failed | Mark::Lost if self.is_below_divider => Importance::Notable,
             _ if self.rank.is_some() => Importance::Closest,
             Mark::Unused if is_unqueried => Importance::Unqueried,
             Mark::Unused => Importance::Unneeded,
@@ -323,9 +323,9 @@ pub(crate) fn highlighted_path(scene: &Scene, query: &Query) -> Vec<PeerId> {
         _ => None,
     };
     let had_record = |peer: &&LookupPeer| {
-        records.get(&peer.id).is_some_and(|status| {
-            status.mark == Mark::Holder || status.mark == Mark::Failed && scene.has_stopped_since(&peer.id, query)
-        })
+        records
+            .get(&peer.id)
+            .is_some_and(|status| matches!(status.mark, Mark::Holder | Mark::FormerHolder | Mark::Lost))
     };
     let responder = closest_responder(lookup).map(|peer| peer.id);
     let end = selected

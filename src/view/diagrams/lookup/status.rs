@@ -10,17 +10,20 @@ use crate::{
     view::{
         Scene,
         theme::Theme,
-        widgets::{names, text},
+        widgets::{names, query_status::quote_value},
     },
 };
 use kadscope_engine::{
-    dht::{Failure, Kind, PeerId, describe_record_value},
-    event::StoreCheck,
+    dht::{Failure, Kind, PeerId},
+    event::{RecordKind, StoreCheck},
     state::{
         FoundValue, Lookup, Query,
         demo::NodeRole,
         queries::lookup::{LookupEnd, LookupPeer, PeerStage, StoreStatus},
-        records::RecordIdentity,
+        records::{
+            RecordIdentity,
+            holders::{Holding, Subject},
+        },
     },
 };
 
@@ -34,6 +37,9 @@ pub(crate) enum Mark {
     Waiting,
     Responded,
     Holder,
+    FormerHolder,
+    /// A holder that is gone.
+    Lost,
     /// A demo node that the lookup should have reached.
     Missed,
     /// An honest referral that lost to those of liars.
@@ -53,11 +59,11 @@ impl Mark {
             Self::Unused | Self::CrowdedOut => "·",
             Self::Next => "▸",
             Self::Waiting => "◐",
-            Self::Responded => "●",
+            Self::Responded | Self::FormerHolder => "●",
             Self::Holder => "■",
             Self::Missed => "▨",
             Self::OtherValue => "≠",
-            Self::Failed => "×",
+            Self::Failed | Self::Lost => "×",
             Self::Liar => "△",
             Self::Sybil => "▲",
             Self::Guessed => "?",
@@ -75,9 +81,9 @@ impl Mark {
         match self {
             Self::Unused => theme.quiet,
             Self::Next | Self::Waiting | Self::CrowdedOut => theme.active,
-            Self::Responded | Self::Right => theme.good,
+            Self::Responded | Self::FormerHolder | Self::Right => theme.good,
             Self::Holder | Self::Missed => theme.mark,
-            Self::OtherValue | Self::Failed | Self::Liar | Self::Sybil | Self::Wrong => theme.bad,
+            Self::OtherValue | Self::Failed | Self::Lost | Self::Liar | Self::Sybil | Self::Wrong => theme.bad,
             Self::Guessed => theme.strong_accent,
         }
     }
@@ -177,7 +183,7 @@ pub(super) fn attacker(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Ma
 }
 
 /// Returns the status of each node that has the record or was sent it, including this node.
-pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
+pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
     let mut statuses = HashMap::new();
     if scene.hides.holders {
         return statuses;
@@ -187,8 +193,7 @@ pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     let best_value = query.best_value().map(|(value, _)| value);
     for FoundValue { value, holders } in &query.values {
         let mark = if Some(&value[..]) == best_value { Mark::Holder } else { Mark::OtherValue };
-        let value = describe_record_value(&query.key, value, query.wall_clock_start);
-        let status = Status::new(mark, format!("has “{}”", text::escape_truncated(&value, MAX_VALUE_WIDTH)));
+        let status = Status::new(mark, format!("has {}", quote_value(query, value, MAX_VALUE_WIDTH)));
         statuses.extend(holders.iter().map(|holder| (holder.unwrap_or(local_peer), status.clone())));
     }
     for peer in lookup.peers.values() {
@@ -211,13 +216,23 @@ pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
         statuses.insert(local_peer, Status::new(Mark::Holder, "has record"));
     }
 
+    // The query may have ended long ago, and only a node that still holds the record keeps its mark.
+    let holders = scene.holders(Subject::new(RecordKind::for_query(query.kind), &query.key));
     for (peer, status) in statuses.iter_mut().filter(|(_, status)| status.mark == Mark::Holder) {
         if query.kind.stores()
             && let Some(mark) = attacker(scene, query, peer)
         {
             *status = Status::new(mark, "discarded°");
         } else if scene.has_stopped_since(peer, query) {
-            *status = Status::new(Mark::Failed, "now stopped");
+            *status = Status::new(Mark::Lost, "now stopped");
+        } else if *peer != local_peer && query.finished.is_some() {
+            *status = match holders.get(peer) {
+                Holding::Copy => continue,
+                Holding::Gone => Status::new(Mark::Lost, "now gone"),
+                Holding::OtherValue => Status::new(Mark::FormerHolder, "outdated"),
+                Holding::Expired(_) => Status::new(Mark::FormerHolder, "expired"),
+                Holding::Nothing | Holding::Unchecked => Status::new(Mark::FormerHolder, "had it"),
+            };
         }
     }
     statuses
@@ -240,6 +255,7 @@ fn store_status(query: &Query, peer: &LookupPeer) -> Option<Status> {
         (_, Some(StoreStatus::Done)) if query.kind.is_provide() => (Mark::Holder, "notified"),
         (_, Some(StoreStatus::Done)) if query.unchecked.contains(&peer.id) => (Mark::Responded, "unchecked"),
         (_, Some(StoreStatus::Done)) => (Mark::Holder, "stored it"),
+        (_, Some(StoreStatus::Pending)) if query.finished.is_some() => (Mark::Unused, "unconfirmed"),
         (_, Some(StoreStatus::Pending)) => (Mark::Waiting, "storing"),
         (_, None) if query.kind == Kind::Providers && peer.has_record && !peer.is_late => (Mark::Holder, "has record"),
         (_, None) => return None,

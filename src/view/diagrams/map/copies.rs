@@ -1,55 +1,32 @@
 //! Where the copies of a record are, and the sentence that says whether it is safe.
 
-use std::{cmp::Reverse, collections::BTreeMap, mem};
+use std::collections::BTreeMap;
 
 use super::{census::Census, mark::Mark, tree::Bracket};
 use crate::{
     ui::lists::node_list::SortTarget,
     view::{
         Scene,
-        diagrams::lookup::status,
         widgets::{names, page_writer::Answer, text},
     },
 };
 use kadscope_engine::{
-    dht::{Key, Kind, PeerId, Timestamp},
+    dht::PeerId,
     event::RecordKind,
     format::{inflect, pluralize},
     state::{
         Query,
         demo::NodeRole,
         queries::lookup::PeerStage,
-        records::{Handover, RecordIdentity},
+        records::holders::{Evidence, Holders, Holding, Subject},
     },
 };
-
-/// Keeps the cost of a frame bounded if a key is queried again and again.
-const MAX_CONSULTED_QUERIES: usize = 8;
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Holding {
-    Copy,
-    OtherValue,
-    Nothing,
-}
-
-/// How the copies are known.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Evidence {
-    /// The demo network knows every store.
-    Complete,
-    /// Queries have checked some peers, most recently at this time.
-    Seen(Timestamp),
-    None,
-    /// A quiz asks for the copies.
-    Hidden,
-}
 
 pub(super) struct Copies<'a> {
     scene: &'a Scene<'a>,
     target: &'a SortTarget,
     evidence: Evidence,
-    /// What each node holds, including this one.
+    /// What each checked node holds, including this one.
     holdings: BTreeMap<PeerId, Holding>,
     /// The k closest nodes that could store the record, closest first.
     closest: Vec<PeerId>,
@@ -59,103 +36,24 @@ pub(super) struct Copies<'a> {
 
 impl<'a> Copies<'a> {
     pub(super) fn new(scene: &'a Scene<'a>, target: &'a SortTarget, census: &Census, query: Option<&Query>) -> Self {
-        let Scene { demo, ui, .. } = *scene;
+        let Scene { state, demo, .. } = *scene;
         let is_storing = query.is_some_and(|query| query.kind.stores() && query.finished.is_none());
-        let mut copies = Self {
-            scene,
-            target,
-            evidence: Evidence::None,
-            holdings: BTreeMap::new(),
-            closest: Vec::new(),
-            is_storing,
-        };
-
-        copies.add_sightings();
-        if scene.hides.holders {
-            copies.holdings.clear();
-            copies.evidence = Evidence::Hidden;
-        } else if demo.exists() && (ui.is_live() || copies.is_recorded_in_full()) {
-            // Only queries can tell what a guest holds.
-            let mut seen = mem::take(&mut copies.holdings);
-            let outdated = demo.outdated_holders(target.kind, &target.key);
-            for index in demo.holders(target.kind, &target.key) {
-                let holding = if outdated.contains(&index) { Holding::OtherValue } else { Holding::Copy };
-                copies.holdings.insert(demo.nodes[index].peer, holding);
-            }
-            if demo.guests.present().next().is_some() {
-                seen.retain(|peer, _| demo.index_of(peer).is_none() && census.fault(peer).is_none());
-                copies.holdings.extend(seen);
-            }
-            copies.evidence = Evidence::Complete;
+        let Holders { evidence, own, peers } = if scene.hides.holders {
+            Holders::default()
         } else {
-            copies.holdings.retain(|peer, _| census.fault(peer).is_none_or(|fault| fault == Mark::CutOff));
-        }
+            scene.holders(Subject::new(target.kind, &target.key))
+        };
+        let holdings = peers.into_iter().map(|(peer, known)| (peer, known.holding));
+        let checked = holdings.filter(|(_, holding)| !matches!(holding, Holding::Gone | Holding::Unchecked));
+        let holdings = checked.chain(own.map(|holding| (state.session.peer, holding))).collect();
+
+        let mut copies = Self { scene, target, evidence, holdings, closest: Vec::new(), is_storing };
         copies.closest = if demo.exists() { copies.closest_demo_nodes() } else { copies.closest_peers(census, query) };
         copies
     }
 
-    /// Returns whether a recording knows all copies. It reports the holders at the end of a query, but not their values.
-    fn is_recorded_in_full(&self) -> bool {
-        let Scene { state, demo, .. } = *self.scene;
-        let SortTarget { key, kind, .. } = self.target;
-        let was_put = state.queries.iter().any(|query| query.key == *key && query.kind == Kind::Put);
-        let may_differ = *kind == RecordKind::Value && (was_put || self.other_value_count() > 0);
-        let is_doubtful = may_differ && demo.holders(*kind, key).any(|index| !self.has_copy(&demo.nodes[index].peer));
-        demo.has_reported_holders(*kind, key) && !self.is_storing && !is_doubtful
-    }
-
     fn other_value_count(&self) -> usize {
         self.holdings.values().filter(|holding| **holding == Holding::OtherValue).count()
-    }
-
-    /// Adds the latest news about each peer, back to the query that last stored the record.
-    fn add_sightings(&mut self) {
-        let Scene { state, now, .. } = *self.scene;
-        let SortTarget { key, kind, .. } = self.target;
-        let is_relevant = |query: &&Query| query.key == *key && RecordKind::for_query(query.kind) == *kind;
-        let mut queries: Vec<&Query> = state.queries.iter().filter(is_relevant).collect();
-        queries.sort_by_key(|query| Reverse(query.id));
-
-        let known = state.known_copies(key);
-        // Provider records are never handed over.
-        let handovers = (*kind == RecordKind::Value).then(|| state.records.recent_handovers(key));
-        let mut handovers = handovers.into_iter().flatten().peekable();
-        for query in queries.into_iter().take(MAX_CONSULTED_QUERIES) {
-            let seen_at = query.finished.unwrap_or(now);
-            while let Some(handover) = handovers.next_if(|handover| handover.at >= query.started) {
-                self.add_handover(handover);
-            }
-            for (peer, holding) in sightings(self.scene, query) {
-                let has_expired =
-                    *kind == RecordKind::Value && known.is_expired(&peer, now) && !known.is_expired(&peer, seen_at);
-                self.holdings.entry(peer).or_insert(if has_expired { Holding::Nothing } else { holding });
-                if self.evidence == Evidence::None {
-                    self.evidence = Evidence::Seen(seen_at);
-                }
-            }
-            if query.kind == Kind::Put {
-                break;
-            }
-        }
-
-        for handover in handovers {
-            self.add_handover(handover);
-        }
-
-        let provider = (*kind == RecordKind::Provider).then_some(state.session.peer);
-        let own_record = state.records.find(&RecordIdentity::new(Key::new(key.bytes()), provider));
-        if own_record.is_some_and(|record| !record.is_expired(now)) {
-            self.holdings.entry(state.session.peer).or_insert(Holding::Copy);
-        } else if *kind == RecordKind::Value && !state.program.is_store_unreadable {
-            self.holdings.remove(&state.session.peer);
-        }
-    }
-
-    fn add_handover(&mut self, handover: &Handover) {
-        self.holdings.entry(handover.peer).or_insert(Holding::Copy);
-        if self.evidence == Evidence::None {
-            self.evidence = Evidence::Seen(handover.at);
-        }
     }
 
     fn closest_demo_nodes(&self) -> Vec<PeerId> {
@@ -197,7 +95,7 @@ impl<'a> Copies<'a> {
         match self.holdings.get(&self.scene.state.session.peer)? {
             Holding::Copy => Some(Mark::Holder),
             Holding::OtherValue => Some(Mark::OtherValue),
-            Holding::Nothing => None,
+            _ => None,
         }
     }
 
@@ -237,11 +135,11 @@ impl<'a> Copies<'a> {
     pub(super) fn holder_marks(&self) -> impl Iterator<Item = (PeerId, Mark)> {
         self.holdings.iter().filter_map(|(peer, holding)| {
             let mark = match (holding, self.target.kind) {
-                (Holding::Nothing, _) => return None,
                 (Holding::OtherValue, _) => Mark::OtherValue,
                 (Holding::Copy, _) if self.is_cut_off(peer) => Mark::CutOffHolder,
                 (Holding::Copy, RecordKind::Value) => Mark::Holder,
                 (Holding::Copy, RecordKind::Provider) => Mark::ProviderHolder,
+                _ => return None,
             };
             Some((*peer, mark))
         })
@@ -249,11 +147,12 @@ impl<'a> Copies<'a> {
 
     /// Returns the mark for one of the closest nodes that is not a holder.
     pub(super) fn vacancy_mark(&self, peer: &PeerId) -> Mark {
-        match self.evidence {
-            Evidence::Hidden => Mark::Unchecked,
-            _ if !self.is_expected() => Mark::Closest,
-            _ if self.is_checked(peer) => Mark::Missing,
-            _ => Mark::Unchecked,
+        if !self.is_expected() && !self.scene.hides.holders {
+            Mark::Closest
+        } else if self.is_checked(peer) {
+            Mark::Missing
+        } else {
+            Mark::Unchecked
         }
     }
 
@@ -321,7 +220,7 @@ impl<'a> Copies<'a> {
         };
         let other_count = self.holders().count() - usize::from(self.has_own_copy());
         let headline = match self.evidence {
-            Evidence::Hidden => format!("The copies of {name} are hidden until you answer."),
+            _ if self.scene.hides.holders => format!("The copies of {name} are hidden until you answer."),
             _ if other_count > 0 => self.describe_spread(&subject, closer_faults),
             _ if self.is_storing => format!("{subject} has not reached another node yet."),
             Evidence::Complete if self.has_own_copy() => format!("{subject} is only on this node."),
@@ -335,7 +234,7 @@ impl<'a> Copies<'a> {
         remarks.extend(self.describe_newcomers());
         remarks.extend(describe_faults(closer_faults));
         let unchecked = self.count_closest(|peer| !self.is_checked(peer));
-        if unchecked > 0 && self.evidence != Evidence::Hidden && !self.is_storing {
+        if unchecked > 0 && !self.scene.hides.holders && !self.is_storing {
             let verb = inflect(unchecked, "was", "were");
             remarks.push(format!("{} {verb} not checked.", pluralize(unchecked, "close peer")));
         }
@@ -395,27 +294,6 @@ impl<'a> Copies<'a> {
             _ => format!("{subject} is on {closest}{rest}."),
         }
     }
-}
-
-/// Returns what a query has learned about the stores of peers.
-fn sightings(scene: &Scene, query: &Query) -> BTreeMap<PeerId, Holding> {
-    let mut holdings = BTreeMap::new();
-    let Some(lookup) = query.lookup() else { return holdings };
-    if matches!(query.kind, Kind::Get | Kind::Providers) {
-        let empty = lookup.peers.values().filter(|peer| peer.stage == PeerStage::Responded && !peer.has_record);
-        holdings.extend(empty.map(|peer| (peer.id, Holding::Nothing)));
-    }
-    for (peer, status) in status::record_statuses(scene, query, lookup) {
-        let holding = match status.mark {
-            status::Mark::Holder => Holding::Copy,
-            status::Mark::OtherValue => Holding::OtherValue,
-            status::Mark::Waiting => continue,
-            _ if query.unchecked.contains(&peer) => continue,
-            _ => Holding::Nothing,
-        };
-        holdings.insert(peer, holding);
-    }
-    holdings
 }
 
 fn describe_faults(faults: &[Mark]) -> Vec<String> {

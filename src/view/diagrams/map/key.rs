@@ -14,7 +14,7 @@ use crate::{
     view::{
         Scene,
         diagrams::lookup::{self, status},
-        widgets::{canvas::Canvas, frame::Legend, names, page_writer::Answer, query_status::next_peers, text},
+        widgets::{canvas::Canvas, frame::Legend, names, page_writer::Answer, query_status::next_peers},
     },
 };
 use kadscope_engine::{
@@ -113,11 +113,10 @@ impl<'a> KeyMap<'a> {
     }
 
     fn format_key(&self) -> String {
-        let label = match self.target.peer {
-            Some(peer) => names::short(self.scene, &peer),
-            None => self.scene.state.key_label(&self.target.key),
-        };
-        format!("“{}”", text::escape_key(&label, MAX_KEY_WIDTH))
+        match self.target.peer {
+            Some(peer) => format!("“{}”", names::Label::short(self.scene, &peer).fit(MAX_KEY_WIDTH)),
+            None => names::quoted_key(self.scene, &self.target.key, MAX_KEY_WIDTH),
+        }
     }
 
     /// Marks the faulty demo nodes that are closer to the key than `boundary`, and returns their faults.

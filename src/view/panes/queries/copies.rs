@@ -27,6 +27,7 @@ use kadscope_engine::{
     dht::{Key, Kind},
     event::{NodeIndex, RecordKind},
     format::{count_to_f64, inflect, pluralize},
+    state::records::holders::{Holding, Subject},
 };
 
 /// The width of a remaining time such as `59:55`, and of the blank after it.
@@ -38,7 +39,7 @@ struct NodeRow {
     index: NodeIndex,
     /// The node's place among the k closest running nodes, counted from 1.
     rank: Option<usize>,
-    has_copy: bool,
+    holding: Holding,
 }
 
 pub(super) fn detail(scene: &Scene, key: &Key, width: u16) -> Detail {
@@ -62,37 +63,43 @@ fn rows(scene: &Scene, key: &Key) -> Vec<NodeRow> {
     // A publisher sends the value to the k closest nodes other than itself.
     let publisher = demo.publishers(key).first().map(|index| demo.nodes[*index].peer);
     let closest = demo.closest(&target, state.session.k, publisher.as_ref());
-    let holders: Vec<NodeIndex> = demo.holders(RecordKind::Value, key).collect();
+    let known = scene.holders(Subject::new(RecordKind::Value, key));
+    let holding = |index: NodeIndex| match demo.nodes[index].peer {
+        peer if peer == state.session.peer => known.own.unwrap_or(Holding::Nothing),
+        peer => known.get(&peer),
+    };
+    let nodes = known.peers.keys().chain([&state.session.peer]).filter_map(|peer| demo.index_of(peer));
+    let holders = nodes.filter(|index| matches!(holding(*index), Holding::Copy | Holding::OtherValue));
 
     let puts = state.queries.iter().filter(|query| query.kind == Kind::Put && query.key == *key);
     let recipients = puts.max_by_key(|query| query.id).into_iter().flat_map(|query| &query.stored_at);
     let stopped = recipients.filter(|peer| scene.is_stopped(peer)).filter_map(|peer| demo.index_of(peer));
 
-    let mut indices: Vec<NodeIndex> = closest.iter().chain(&holders).copied().chain(stopped).collect();
+    let mut indices: Vec<NodeIndex> = closest.iter().copied().chain(holders).chain(stopped).collect();
     indices.sort_by_cached_key(|index| demo.nodes[*index].position.distance(&target));
     indices.dedup();
     let to_row = |index| NodeRow {
         index,
         rank: closest.iter().position(|close| *close == index).map(|position| position + 1),
-        has_copy: holders.contains(&index),
+        holding: holding(index),
     };
     indices.into_iter().map(to_row).collect()
 }
 
 fn answer(scene: &Scene, key: &Key, rows: &[NodeRow]) -> Answer {
-    let label = text::truncate(&scene.state.key_label(key), MAX_KEY_WIDTH).into_owned();
-    let holder_count = rows.iter().filter(|row| row.has_copy).count();
+    let label = names::quoted_key(scene, key, MAX_KEY_WIDTH);
+    let holder_count = rows.iter().filter(|row| row.holding == Holding::Copy).count();
     if holder_count == 0 {
-        return Answer::new(format!("No node holds “{label}”."), "");
+        return Answer::new(format!("No node holds {label}."), "");
     }
 
     let closest_count = rows.iter().filter(|row| row.rank.is_some()).count();
-    let explanation = match rows.iter().filter(|row| row.rank.is_some() && !row.has_copy).count() {
+    let explanation = match rows.iter().filter(|row| row.rank.is_some() && row.holding != Holding::Copy).count() {
         0 => format!("Each of the {closest_count} closest nodes has a copy."),
         missing => format!("Of the {closest_count} closest, {missing} {} no copy.", inflect(missing, "has", "have")),
     };
     let verb = inflect(holder_count, "holds", "hold");
-    Answer::new(format!("{} {verb} “{label}”.", pluralize(holder_count, "node")), explanation)
+    Answer::new(format!("{} {verb} {label}.", pluralize(holder_count, "node")), explanation)
 }
 
 fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
@@ -103,8 +110,10 @@ fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
         .with(Column::text("node").width(names::demo_name_width(scene) + 1), |row, _| scene.demo.node_name(row.index))
         .with(Column::text("rank").width(5), |row, _| row.rank.map(|rank| format!("#{rank}")))
         .with(Column::text("copy").width(10), move |row, _| {
-            if row.has_copy {
+            if row.holding == Holding::Copy {
                 Line::styled("■ has it", theme.mark)
+            } else if row.holding == Holding::OtherValue {
+                Line::styled("≠ outdated", theme.bad)
             } else if scene.is_stopped(&demo.nodes[row.index].peer) {
                 Line::styled("× stopped", theme.bad)
             } else {

@@ -117,7 +117,7 @@ pub(crate) fn answer(scene: &Scene, record: &RecordEntry) -> Answer {
             format!("This record {expiry}. Each provider's record has its own expiry."),
         ),
         (None, true) => {
-            let expired = state.known_copies(&record.identity.key).describe_expired(now);
+            let expired = super::expired_copies(scene, record);
             let copies = expired
                 .map_or("Copies on other peers expire unless they are republished.".to_owned(), |expired| {
                     format!("On other peers, {expired}.")

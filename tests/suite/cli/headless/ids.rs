@@ -153,3 +153,18 @@ fn shebang_chooses_the_ids_and_the_recording_keeps_their_width() {
     let session = parse_json(events.lines().next().unwrap_or_default());
     assert_eq!((&session["version"], &session["bits"]), (&Value::from(1), &Value::from(4)));
 }
+
+#[test]
+fn records_tell_text_from_ids() {
+    let output = run(&DECIMAL, &[r#"put "12" text"#, "put 1000 x", "records"]);
+    for expected in ["\n1000: typed here", "\n\"12\": typed here"] {
+        assert_contains(&output, expected);
+    }
+}
+
+#[test]
+fn node_can_be_killed_while_it_starts() {
+    let output = run(&["--ids", "000000,111111"], &["spawn 40", "kill n1-n62"]);
+    assert_contains(&output, "ok: stopped ");
+    assert_not_contains(&output, "not running");
+}

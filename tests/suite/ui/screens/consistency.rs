@@ -274,12 +274,17 @@ async fn keyspace_figure_marks_every_running_liar() {
     assert_eq!(piles.matches('△').count(), running, "{screen}");
 }
 
+/// Returns what the selected node knows by itself after the commands.
+async fn without_ground_truth(commands: &[&str]) -> World {
+    World { demo: DemoNetwork::default(), ..to_world(&network_after(commands).await) }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn records_pane_does_not_count_discarded_or_expired_copies() {
     let attacked = to_world(&network_after(&["sybils a", "put a b"]).await);
     assert_shows(&attacked.with_pane(Pane::Records).screen(160, 48), "□ no copy");
 
-    let mut expired = to_world(&network_after(&["put a b"]).await);
+    let mut expired = without_ground_truth(&["put a b"]).await;
     expired.now = expired.now.after(2 * expired.state.session.record_ttl);
     let screen = expired.with_pane(Pane::Records).screen(160, 48);
     assert_shows(&screen, "its copy has expired");
@@ -289,10 +294,10 @@ async fn records_pane_does_not_count_discarded_or_expired_copies() {
 #[tokio::test(flavor = "multi_thread")]
 async fn records_pane_follows_later_queries() {
     let records_after =
-        async |commands: &[&str]| to_world(&network_after(commands).await).with_pane(Pane::Records).screen(160, 48);
+        async |commands: &[&str]| without_ground_truth(commands).await.with_pane(Pane::Records).screen(160, 48);
 
     let stopped = records_after(&["put a b", "kill holders:all", "get a"]).await;
-    assert_eq!(stopped.matches("had a copy, but").count(), 4, "{stopped}");
+    assert_eq!(stopped.matches("not running").count(), 4, "{stopped}");
     assert_hides(&stopped, "■ has it");
 
     assert_shows(&records_after(&["provide a", "be closest:1:a", "providers a"]).await, "returned this provider");

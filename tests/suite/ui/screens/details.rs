@@ -204,7 +204,7 @@ fn same_or_foreign_value_causes_no_notice() {
 
 #[test]
 fn copies_of_an_earlier_value_do_not_count() {
-    let mut world = demo_network(30);
+    let mut world = World::real(false);
     store(&mut world, 80.0, "color", "red", None);
     world.start_query(80.0, 1, Kind::Put, "color");
     world.send(80.0, 1, RpcKind::PutValue, id(1), ASKED);
@@ -214,7 +214,8 @@ fn copies_of_an_earlier_value_do_not_count() {
     assert_shows(&screen(&world), "acknowledged the value");
 
     store(&mut world, 82.0, "color", "blue", None);
-    assert_shows(&screen(&world), "acknowledged an earlier value");
+    world.start_query(82.0, 2, Kind::Put, "color");
+    assert_shows(&screen(&world), "not checked since an earlier value");
 }
 
 #[test]

@@ -41,6 +41,9 @@ fn expired_value(pane: Pane) -> World {
     };
     let closest = closest.iter().map(held).collect();
     let copies = Box::new(CopyReport::new(RecordKind::Value, closest, true));
+    for index in world.demo.closest(&key.position(), 4, Some(&id(0))) {
+        world.demo.set_holder(index, RecordKind::Value, &key, false);
+    }
     world.apply(78.1, Event::Copies { query: QueryId(2), key, copies });
     world.with_pane(pane)
 }
@@ -69,8 +72,11 @@ fn expired_copies_are_shown_wherever_value_is() {
 #[test]
 fn network_trusts_true_holders_more_than_ttl() {
     let mut world = expired_value(Pane::Nodes);
-    world.demo.set_holder(NodeIndex(7), RecordKind::Value, &Key::new("greeting"), true);
+    let key = Key::new("greeting");
+    for index in world.demo.closest(&key.position(), 4, Some(&id(0))) {
+        world.demo.set_holder(index, RecordKind::Value, &key, true);
+    }
     let screen = world.screen(160, 48);
-    assert_shows(&screen, "held by you and 1 other");
+    assert_shows(&screen, "held by you and 4 others");
     assert_hides(&screen, "expired");
 }

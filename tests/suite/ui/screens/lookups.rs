@@ -52,6 +52,12 @@ fn checked() -> World {
     let closest: Vec<PeerId> = lookup(&world).closest_responders().map(|peer| peer.id).collect();
     let held =
         vec![(closest[3], StoreCheck::Same), (closest[5], StoreCheck::Different), (closest[7], StoreCheck::Missing)];
+    world.demo.set_holder(
+        NodeIndex(number_of(&closest[3]).into()),
+        RecordKind::Value,
+        &lookup(&world).key.clone(),
+        true,
+    );
     world.apply(72.0, Event::StoreChecked { query: QUERY, checks: held });
     world
 }

@@ -52,8 +52,9 @@ fn small_put() -> World {
     simulation.store(&simulation.closest_peers(), None);
     simulation.finish();
     let Simulation { mut world, key, .. } = simulation;
-    for index in world.demo.closest(&key.position(), 4, None) {
-        world.demo.set_holder(index, RecordKind::Value, &key, true);
+    let closest = world.demo.closest(&key.position(), 4, None);
+    for index in NodeIndex::range(0..world.demo.nodes.len()) {
+        world.demo.set_holder(index, RecordKind::Value, &key, closest.contains(&index));
     }
     world
 }

@@ -105,7 +105,7 @@ fn narrow_title_keeps_number_of_holders() {
     for width in [50, 70, 80, 88] {
         assert_shows(line_with(&long_key.screen(width, 24), "╭ F6 Network"), "held by you and 20 others");
     }
-    assert_shows(line_with(&long_key.screen(88, 24), "╭ F6 Network"), "around “a greeting");
+    assert_shows(line_with(&long_key.screen(88, 24), "╭ F6 Network"), "around \"a greeting");
 
     let screen = filtered("holds").screen(80, 24);
     assert_shows(&screen, "Network · /holds · 21 of 200 match · held by you and 20 others");

@@ -284,7 +284,7 @@ fn show_directive_dims_other_panes() {
     assert_eq!(bright_panes(&showing("unknown")), all);
     assert_eq!(bright_panes(&showing("peers").with_pane(Pane::Queries)), all, "a viewer can look around");
 
-    assert_shows(&showing("keyspace").screen(120, 40), "closest to the key");
+    assert_shows(&showing("keyspace").screen(120, 40), "○ in your table");
     assert_shows(&showing("xor").screen(120, 40), "XOR");
 }
 

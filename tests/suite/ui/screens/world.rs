@@ -60,7 +60,25 @@ impl World {
     pub(super) fn apply(&mut self, seconds: f64, event: impl Into<Event>) {
         let event = event.into();
         self.state.apply(&event, timestamp(seconds));
+        self.mirror_in_demo(&event);
         self.events.push((timestamp(seconds), event));
+    }
+
+    /// Lets a demo node really hold the record that it has acknowledged or returned.
+    fn mirror_in_demo(&mut self, event: &Event) {
+        let (query, peer) = match *event {
+            Event::Node(
+                NodeEvent::Rpc(
+                    Rpc { kind: RpcKind::PutValue, phase: Phase::Answered { .. }, query: Some(query), peer, .. }
+                    | Rpc { kind: RpcKind::AddProvider, phase: Phase::Asked { .. }, query: Some(query), peer, .. },
+                )
+                | NodeEvent::RecordFound { query, peer: Some(peer), .. },
+            ) => (query, peer),
+            _ => return,
+        };
+        if let Some((query, index)) = self.state.queries.get(query).zip(self.demo.index_of(&peer)) {
+            self.demo.set_holder(index, RecordKind::for_query(query.kind), &query.key, true);
+        }
     }
 
     /// Starts a typed query, whose lookup begins with peers 1 to 3.

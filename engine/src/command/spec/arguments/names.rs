@@ -197,6 +197,13 @@ impl ArgumentReader<'_> {
             (WordForm::Bare, Some("")) => Err(self.error(word, "the key is empty; expected hex digits after 0x")),
             (WordForm::Bare, Some(digits)) => self.decode_hex(word, digits).map(Key::new),
             (WordForm::Bare, None) => {
+                // In `put`, the next word is the value.
+                if let Some(digest) = self.words.peek().filter(|_| self.spec.name != "put")
+                    && let Some(key) = name::ContentHash::parse_key(word.raw, digest.raw)
+                {
+                    self.words.next();
+                    return Ok(key);
+                }
                 if let Some(ids) = self.ids
                     && is_number(word.raw)
                 {

@@ -42,6 +42,7 @@ const SIXTH_WARNING_GROUP: usize = 37;
 const SEVENTH_WARNING_GROUP: usize = 41;
 const EIGHTH_WARNING_GROUP: usize = 42;
 const NINTH_WARNING_GROUP: usize = 44;
+const TENTH_WARNING_GROUP: usize = 46;
 
 /// The outcome codes whose samples are at the end of the golden file.
 const REACHABILITY_CODES: [OutcomeCode; 2] = [OutcomeCode::NotReachable, OutcomeCode::NotChecked];
@@ -123,7 +124,7 @@ fn last_events() -> Vec<Event> {
         Event::Copies { query: QUERY_ID, key: key(), copies: copies.into() },
         Event::ValuesExchanged { peer: peer(2), direction: Direction::In, count: 7 },
     ];
-    events.extend(notices().skip(NINTH_WARNING_GROUP));
+    events.extend(notices().take(TENTH_WARNING_GROUP).skip(NINTH_WARNING_GROUP));
     events.push(Event::LookupWidened { query: QUERY_ID });
 
     let copy = PeerCopy { used_open_connection: true, ..PeerCopy::empty(peer(2)) };
@@ -144,6 +145,9 @@ fn last_events() -> Vec<Event> {
     };
     events.push(Event::Mdns(MdnsReport { loopback: Some(loopback), ..MdnsReport::default() }));
     events.push(Event::LanAddress { address: LOCAL_IP });
+    events.push(Event::ValuesConfirmed { peer: peer(2), keys: vec![key()] });
+    events.push(Event::History(History { left: history().lost, ..history() }.into()));
+    events.extend(notices().skip(TENTH_WARNING_GROUP));
     events
 }
 

@@ -1,7 +1,7 @@
 //! Verdicts on finding the peers closest to a key, or a single peer.
 
 use super::{
-    failures::{FailureSummary, explain_no_response},
+    failures::{FailureSummary, explain_no_response, unneeded_suffix},
     no_peers::timeout_suffix,
     opening, success,
 };
@@ -29,10 +29,11 @@ pub(super) fn closest_verdict(query: &Query, state: &State) -> Verdict {
     };
     let failures = FailureSummary::from_query(query);
     let details = format!(
-        ", {} of {} queried peers responded{}{}{}{}",
+        ", {} of {} queried peers responded{}{}{}{}{}",
         query.responses,
         query.requests,
         failures.format_suffix(),
+        unneeded_suffix(query),
         failures.cause_suffix(),
         timeout_suffix(query),
         target_peer_suffix(query, state, &failures)

@@ -7,7 +7,10 @@ use crate::{
     dht::{PeerId, SignedValue, describe_record_value, newest::Criterion},
     event::{CopyReport, ProviderCheck, ProviderStatus, RecordKind, Verdict, verdict::OutcomeCode},
     format::{Message, inflect, pluralize},
-    state::{Query, State},
+    state::{
+        Query, State,
+        records::holders::{Oracle, Subject},
+    },
 };
 
 /// Limit on the peers listed in each group of exceptions.
@@ -62,7 +65,8 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
 fn describe_expired_copies(query: &Query, state: &State) -> Option<String> {
     let rounds =
         state.copy_history.get(&query.key, RecordKind::Value).filter(|rounds| rounds.latest.query == query.id)?;
-    state.known_copies(&query.key).describe_expired(rounds.latest.at)
+    let at = rounds.latest.at;
+    state.holders(Subject::new(RecordKind::Value, &query.key), Oracle::None, at).describe_expired(at)
 }
 
 /// Describes how many of the closest peers hold the value, or know a provider.

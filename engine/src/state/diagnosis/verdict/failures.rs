@@ -17,6 +17,20 @@ use crate::{
     },
 };
 
+/// Counts the requests that were neither slow nor had failed when the lookup had its result.
+pub(super) fn unneeded_suffix(query: &Query) -> String {
+    let Some(end) = query.finished.filter(|_| !query.outcome.timed_out) else { return String::new() };
+    let slow =
+        query.lookups.iter().flat_map(|lookup| lookup.peers.values().filter(move |peer| !lookup.is_silent(peer, end)));
+    let slow_count =
+        slow.filter(|peer| peer.slow_at.is_some() && (peer.completed_at.is_none() || peer.is_late)).count();
+    match (query.counts(end).pending as usize).saturating_sub(slow_count) {
+        0 => String::new(),
+        1 => ", 1 was not needed".to_owned(),
+        count => format!(", {count} were not needed"),
+    }
+}
+
 /// A summary of failed requests.
 pub(super) struct FailureSummary {
     /// The number of failed requests, excluding those counted in `client_count`.

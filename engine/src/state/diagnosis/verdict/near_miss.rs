@@ -1,8 +1,9 @@
 //! Names what the user may have meant when a `get` or `providers` finds nothing.
 
 use crate::{
-    command::{NO_LISTING, format_key},
+    command::NO_LISTING,
     dht::Kind,
+    event::RecordKind,
     state::{Query, State},
 };
 
@@ -27,7 +28,7 @@ pub(super) fn suggest(query: &Query, state: &State) -> Option<String> {
     };
 
     let (noun, command) = if record.provider().is_some() { ("provider", "providers") } else { ("value", "get") };
-    let key = format_key(&record.key);
+    let key = state.key_argument(RecordKind::Value, &record.key);
     Some(if record.key == query.key {
         format!("This node knows a {noun} for this key; try `{command} {key}`")
     } else {

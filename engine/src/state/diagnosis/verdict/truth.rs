@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use super::providers::{count_full_peers, count_nodes_knowing_only_local_provider};
 use crate::{
-    dht::{Kind, PeerId, REPLICATION_INTERVAL, name::display_key},
+    command::format_key,
+    dht::{Kind, PeerId, REPLICATION_INTERVAL},
     format::{
         format_exact_duration, format_long_duration, format_peer_count, format_session_time, inflect, pluralize,
         sanitize_input,
@@ -193,7 +194,7 @@ pub(super) fn describe_competing_publishers(query: &Query) -> Option<String> {
         "{} and {last} publish this key and keep overwriting each other's value; to stop this, run `remove {}` on \
          {first}",
         others.join(", "),
-        display_key(&query.key)
+        format_key(&query.key, query.ids)
     ))
 }
 

@@ -1,11 +1,12 @@
 //! Tests of copies that expire, are lost or are renewed, driven by explicit timestamps.
 
-use std::ops::RangeInclusive;
+use std::{ops::RangeInclusive, time::Duration};
 
 use super::*;
 use crate::{
-    dht::{Cause, Direction, NodeEvent, Outcome, Phase, QueryId, Rpc, RpcKind, SessionInfo},
-    event::{Event, PeerCopy, RecordKind},
+    dht::{Cause, Direction, Kind, NodeEvent, Outcome, Phase, QueryId, Rpc, RpcKind, SessionInfo},
+    event::{CopyReport, Event, PeerCopy},
+    state::Query,
     testing::{at_secs, peer},
 };
 
@@ -80,7 +81,8 @@ fn run_copies(state: &mut State, id: u64, seconds: u64, holders: &[(u8, u64)]) -
 }
 
 fn expiry_message(state: &State, seconds: u64) -> Option<String> {
-    state.known_copies(&Key::new("a")).describe_expired(at_secs(seconds))
+    let now = at_secs(seconds);
+    state.holders(Subject::new(RecordKind::Value, &Key::new("a")), Oracle::None, now).describe_expired(now)
 }
 
 #[test]

@@ -1,0 +1,258 @@
+//! Who holds a record. Every view takes that from [`State::holders`].
+//!
+//! A holder has confirmed the current value, and is not known to have lost it. A demo network knows every store instead.
+
+mod sightings;
+#[cfg(test)]
+mod tests;
+
+pub use sightings::Sightings;
+
+use std::{borrow::Cow, collections::BTreeMap};
+
+use super::RecordIdentity;
+use crate::{
+    dht::{Key, PeerId, Timestamp},
+    event::{NodeIndex, RecordKind},
+    format::format_long_duration,
+    state::{
+        DemoNetwork, State,
+        demo::{LifecycleState, NodeRole},
+    },
+};
+use sightings::{RecordLog, Sighting};
+
+/// The record that is asked about.
+#[derive(Clone, Copy)]
+pub struct Subject<'a> {
+    kind: RecordKind,
+    key: &'a Key,
+    /// Without a provider, the record of any provider counts.
+    provider: Option<PeerId>,
+}
+
+impl<'a> Subject<'a> {
+    pub fn new(kind: RecordKind, key: &'a Key) -> Self {
+        Self { kind, key, provider: None }
+    }
+}
+
+impl<'a> From<&'a RecordIdentity> for Subject<'a> {
+    fn from(record: &'a RecordIdentity) -> Self {
+        let kind = if record.is_value() { RecordKind::Value } else { RecordKind::Provider };
+        Self { kind, key: &record.key, provider: record.provider() }
+    }
+}
+
+/// What is known besides the node's own events.
+#[derive(Clone, Copy)]
+pub enum Oracle<'a> {
+    None,
+    Demo(&'a DemoNetwork),
+    /// A recording has the holders at the end of each query, but not their values.
+    RecordedDemo(&'a DemoNetwork),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Holding {
+    Copy,
+    OtherValue,
+    Nothing,
+    Expired(Timestamp),
+    /// The node has stopped, or does not respond.
+    Gone,
+    Unchecked,
+}
+
+#[derive(Clone, Debug)]
+pub struct NodeHolding {
+    pub holding: Holding,
+    /// How that is known, as in "acknowledged the value".
+    pub note: Cow<'static, str>,
+}
+
+impl NodeHolding {
+    fn new(holding: Holding, note: impl Into<Cow<'static, str>>) -> Self {
+        Self { holding, note: note.into() }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Evidence {
+    /// The demo network knows every store.
+    Complete,
+    /// Some peers were checked, most recently at this time.
+    Seen(Timestamp),
+    #[default]
+    None,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Holders {
+    pub evidence: Evidence,
+    /// What this node holds, which is a copy or another value.
+    pub own: Option<Holding>,
+    /// The peers of which anything is known.
+    pub peers: BTreeMap<PeerId, NodeHolding>,
+}
+
+impl Holders {
+    pub fn get(&self, peer: &PeerId) -> Holding {
+        let fallback = if self.evidence == Evidence::Complete { Holding::Nothing } else { Holding::Unchecked };
+        self.peers.get(peer).map_or(fallback, |known| known.holding)
+    }
+
+    pub fn peers_with(&self, holding: Holding) -> impl Iterator<Item = &PeerId> {
+        self.peers.iter().filter(move |(_, known)| known.holding == holding).map(|(peer, _)| peer)
+    }
+
+    fn expiries(&self) -> impl Iterator<Item = Timestamp> {
+        self.peers.values().filter_map(|known| match known.holding {
+            Holding::Expired(at) => Some(at),
+            _ => None,
+        })
+    }
+
+    fn unexpired_count(&self) -> usize {
+        self.peers_with(Holding::Copy).chain(self.peers_with(Holding::Unchecked)).count()
+    }
+
+    pub fn are_all_expired(&self) -> bool {
+        self.expiries().next().is_some() && self.unexpired_count() == 0
+    }
+
+    /// Describes how many copies have expired and when the last of them did, if any has.
+    pub fn describe_expired(&self, now: Timestamp) -> Option<String> {
+        let ago = match now.since(self.expiries().max()?).as_secs() {
+            0 => "just now".to_owned(),
+            seconds @ 1..60 => format!("{seconds} s ago"),
+            seconds => format!("{} ago", format_long_duration(seconds)),
+        };
+        let copies = match (self.expiries().count(), self.unexpired_count()) {
+            (1, 0) => "1 copy".to_owned(),
+            (2, 0) => "both copies".to_owned(),
+            (expired, 0) => format!("all {expired} copies"),
+            (expired, unexpired) => format!("{expired} of {} copies", expired + unexpired),
+        };
+        Some(format!("{copies} expired {ago}"))
+    }
+}
+
+impl State {
+    pub fn holders(&self, subject: Subject, oracle: Oracle, now: Timestamp) -> Holders {
+        let log = self.record_log(subject, now);
+        let judge = |(peer, sighting): (&PeerId, &Sighting)| (*peer, self.judge(subject, &log, peer, sighting, now));
+        let mut holders = Holders {
+            evidence: log.peers.values().map(|sighting| sighting.at).max().map_or(Evidence::None, Evidence::Seen),
+            own: self.own_holding(subject, &log, now),
+            peers: log.peers.iter().map(judge).collect(),
+        };
+
+        let (Oracle::Demo(demo) | Oracle::RecordedDemo(demo)) = oracle else { return holders };
+        if matches!(oracle, Oracle::Demo(_)) || self.is_recorded_in_full(subject, &log, &holders, demo) {
+            holders.evidence = Evidence::Complete;
+        }
+        self.apply_ground_truth(subject, &mut holders, demo);
+        holders
+    }
+
+    fn own_holding(&self, subject: Subject, log: &RecordLog, now: Timestamp) -> Option<Holding> {
+        if self.program.is_store_unreadable {
+            return log.published_at.map(|_| Holding::Copy);
+        }
+        let mut records = self.records.with_key(subject.key).filter(|record| !record.is_expired(now));
+        let record = records.find(|record| Subject::from(&*record.identity).kind == subject.kind)?;
+        let is_outdated = log.found.as_ref().is_some_and(|found| !found.is_in(record));
+        Some(if is_outdated { Holding::OtherValue } else { Holding::Copy })
+    }
+
+    /// Decides what a sighting is still worth.
+    fn judge(
+        &self,
+        subject: Subject,
+        log: &RecordLog,
+        id: &PeerId,
+        sighting: &Sighting,
+        now: Timestamp,
+    ) -> NodeHolding {
+        let Sighting { at, expires_at, ref seen, .. } = *sighting;
+        let peer = self.peers.get(id);
+        let expired_at = expires_at.filter(|time| *time <= now);
+        // A demo node republishes without a report while another node is selected.
+        let may_be_renewed = log.received_at > Some(at)
+            || at < self.selected_at && self.records.schedule.next_republish(&self.session, at) <= self.selected_at;
+        let is_other_provider = subject.provider.is_some_and(|provider| !sighting.providers.contains(&provider));
+
+        let (holding, note) = match (seen.holding, peer, expired_at) {
+            (_, Some(peer), _) if peer.has_left() => (Holding::Gone, "has left"),
+            (Holding::Gone, Some(peer), _) if !peer.is_gone() && peer.last_seen > Some(at) => {
+                (Holding::Unchecked, "not checked since a request failed")
+            }
+            (Holding::Gone, ..) => return seen.clone(),
+            (_, Some(peer), _) if peer.is_gone() => (Holding::Gone, "is unreachable now"),
+            (_, Some(peer), _) if peer.gone_at > Some(at) => (Holding::Unchecked, "not checked since it was away"),
+            (_, _, Some(time)) if !may_be_renewed => (Holding::Expired(time), "its copy has expired"),
+            _ if expired_at.is_some() || expires_at.is_none() && now.since(at) > self.session.record_ttl => {
+                (Holding::Unchecked, "not checked lately")
+            }
+            (Holding::Copy, ..) if is_other_provider && sighting.has_all_providers && !may_be_renewed => {
+                (Holding::Nothing, "knows only other providers")
+            }
+            (Holding::Copy, ..) if is_other_provider => (Holding::Unchecked, "knows providers, perhaps not this one"),
+            _ => return seen.clone(),
+        };
+        NodeHolding::new(holding, note)
+    }
+
+    fn is_recorded_in_full(&self, subject: Subject, log: &RecordLog, seen: &Holders, demo: &DemoNetwork) -> bool {
+        let Subject { kind, key, provider } = subject;
+        let is_storing = self.queries.running().any(|query| query.kind.stores() && query.key == *key);
+        let may_differ = kind == RecordKind::Value
+            && (log.published_at.is_some()
+                || seen.own == Some(Holding::OtherValue)
+                || seen.peers_with(Holding::OtherValue).next().is_some());
+        let is_confirmed = |index: NodeIndex| match demo.nodes[index].peer {
+            peer if peer == self.session.peer => seen.own == Some(Holding::Copy),
+            peer => seen.get(&peer) == Holding::Copy,
+        };
+        demo.has_reported_holders(kind, key)
+            && provider.is_none()
+            && !is_storing
+            && (!may_differ || demo.holders(kind, key).all(is_confirmed))
+    }
+
+    /// Corrects what was seen on demo nodes. Only queries can tell what a guest holds.
+    fn apply_ground_truth(&self, Subject { kind, key, provider }: Subject, holders: &mut Holders, demo: &DemoNetwork) {
+        let is_complete = holders.evidence == Evidence::Complete;
+        let mut actual = BTreeMap::new();
+        if is_complete {
+            let outdated = demo.outdated_holders(kind, key);
+            let knowing: Option<Vec<NodeIndex>> =
+                provider.map(|provider| demo.provider_holders(key, &provider).collect());
+            for index in
+                demo.holders(kind, key).filter(|index| knowing.as_ref().is_none_or(|nodes| nodes.contains(index)))
+            {
+                let held = if outdated.contains(&index) {
+                    NodeHolding::new(Holding::OtherValue, "has an older value")
+                } else {
+                    NodeHolding::new(Holding::Copy, "has a copy")
+                };
+                actual.insert(demo.nodes[index].peer, held);
+            }
+            holders.own = actual.remove(&self.session.peer).map(|own| own.holding);
+        }
+
+        for (peer, known) in &mut holders.peers {
+            let Some(index) = demo.index_at(&self.peers.position(peer)) else { continue };
+            let node = &demo.nodes[index];
+            if node.state != LifecycleState::Running {
+                *known = NodeHolding::new(Holding::Gone, "has stopped");
+            } else if matches!(node.role, NodeRole::Liar | NodeRole::Sybil) {
+                *known = NodeHolding::new(Holding::Nothing, "discards the record");
+            } else if is_complete && !matches!(known.holding, Holding::Expired(_)) {
+                *known = NodeHolding::new(Holding::Nothing, "has no copy");
+            }
+        }
+        holders.peers.extend(actual);
+    }
+}

@@ -1,0 +1,319 @@
+//! The latest news about each peer's copy of a record. It outlives the queries that brought it.
+//!
+//! News is always about the current value. When that changes, peers may have got the new one too, so nothing that was
+//! seen before counts any longer.
+
+use std::{borrow::Cow, collections::BTreeMap, sync::Arc, time::Duration};
+
+use super::{Holding, NodeHolding, Subject};
+use crate::{
+    dht::{Digest, Key, Kind, PeerId, QueryId, Timestamp},
+    event::{PeerCopy, RecordKind, StoreCheck},
+    format::preview_value_with_limit,
+    state::{
+        HashMap, Query, State,
+        queries::{MAX_EXAMINED_QUERIES, lookup::PeerStage},
+        records::RecordEntry,
+    },
+};
+
+/// At this limit, only the records of the latest typed queries are kept, which are more than the listed ones.
+const MAX_RECORDS: usize = 2_048;
+const KEPT_QUERIES: u64 = 1_024;
+/// This is enough for several generations of the k closest peers.
+const MAX_PEERS: usize = 128;
+const MAX_VALUE_CHARS: usize = 24;
+/// TTLs are sent in whole seconds, so a copy can expire this much earlier than computed.
+const TTL_RESOLUTION: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Debug, Default)]
+pub struct Sightings {
+    /// Clones of the state share the logs.
+    logs: HashMap<(RecordKind, Digest), Arc<RecordLog>>,
+    query_count: u64,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct RecordLog {
+    pub(super) peers: BTreeMap<PeerId, Sighting>,
+    /// The current value, unless that is the one in this node's store.
+    pub(super) found: Option<Fingerprint>,
+    changed_at: Timestamp,
+    /// When this node last sent the record out with a full TTL.
+    pub(super) published_at: Option<Timestamp>,
+    /// When a peer last sent the record to this node, and so probably to others.
+    pub(super) received_at: Option<Timestamp>,
+    last_query: u64,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Sighting {
+    pub(super) at: Timestamp,
+    pub(super) seen: NodeHolding,
+    pub(super) expires_at: Option<Timestamp>,
+    /// The providers that the peer is known to have a record of.
+    pub(super) providers: Vec<PeerId>,
+    pub(super) has_all_providers: bool,
+}
+
+impl Sighting {
+    fn new(at: Timestamp, holding: Holding, note: impl Into<Cow<'static, str>>) -> Self {
+        Self {
+            at,
+            seen: NodeHolding::new(holding, note),
+            expires_at: None,
+            providers: Vec::new(),
+            has_all_providers: false,
+        }
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Fingerprint {
+    size: usize,
+    digest: Digest,
+}
+
+impl Fingerprint {
+    fn new(value: &[u8]) -> Self {
+        Self { size: value.len(), digest: Digest::new(value) }
+    }
+
+    /// Of a large record, only the size is known.
+    pub(super) fn is_in(&self, record: &RecordEntry) -> bool {
+        self.size == record.size && record.value.as_deref().is_none_or(|value| Digest::new(value) == self.digest)
+    }
+}
+
+impl RecordLog {
+    fn on_value_changed(&mut self, found: Option<Fingerprint>, at: Timestamp) {
+        self.found = found;
+        self.changed_at = at;
+        self.peers.retain(|_, sighting| matches!(sighting.seen.holding, Holding::Copy | Holding::OtherValue));
+        for sighting in self.peers.values_mut() {
+            sighting.seen = NodeHolding::new(Holding::Unchecked, "not checked since an earlier value");
+        }
+    }
+
+    fn is_current(&self, value: &[u8], own: Option<&RecordEntry>) -> bool {
+        let value = Fingerprint::new(value);
+        self.found.as_ref().map_or_else(|| own.is_some_and(|record| value.is_in(record)), |found| *found == value)
+    }
+
+    fn add(&mut self, peer: PeerId, mut sighting: Sighting) {
+        if let Some(earlier) = self.peers.get(&peer) {
+            if earlier.at > sighting.at {
+                return;
+            }
+            if sighting.seen.holding == Holding::Nothing {
+                // A copy that is missing before its expiry was lost, and must not be reported as expired.
+                sighting.expires_at = earlier.expires_at.filter(|time| *time <= sighting.at.after(TTL_RESOLUTION));
+            } else if sighting.seen.holding == earlier.seen.holding && sighting.providers.is_empty() {
+                sighting.expires_at = sighting.expires_at.or(earlier.expires_at.filter(|time| *time > sighting.at));
+                sighting.providers.clone_from(&earlier.providers);
+            }
+        }
+        self.peers.insert(peer, sighting);
+        let worth = |sighting: &Sighting| (sighting.seen.holding == Holding::Copy, sighting.at);
+        if self.peers.len() > MAX_PEERS
+            && let Some((&least, _)) = self.peers.iter().min_by_key(|(_, sighting)| worth(sighting))
+        {
+            self.peers.remove(&least);
+        }
+    }
+}
+
+fn log_id(kind: RecordKind, key: &Key) -> (RecordKind, Digest) {
+    (kind, Digest::new(key.bytes()))
+}
+
+fn record_kind(query: &Query) -> Option<RecordKind> {
+    (!matches!(query.kind, Kind::Closest | Kind::Bootstrap)).then(|| RecordKind::for_query(query.kind))
+}
+
+impl Sightings {
+    /// Returns `None` if there is no room. What the node does by itself never pushes out what the user has looked at.
+    fn get_or_insert(&mut self, kind: RecordKind, key: &Key) -> Option<&mut RecordLog> {
+        let id = log_id(kind, key);
+        let log =
+            if self.logs.len() < MAX_RECORDS { self.logs.entry(id).or_default() } else { self.logs.get_mut(&id)? };
+        Some(Arc::make_mut(log))
+    }
+
+    pub(in crate::state) fn on_query_started(&mut self, query: &Query) {
+        let Some(kind) = record_kind(query) else { return };
+        self.query_count += u64::from(!query.is_upkeep);
+        let number = self.query_count;
+        if !query.is_upkeep && self.logs.len() >= MAX_RECORDS {
+            self.logs.retain(|_, log| log.last_query > number.saturating_sub(KEPT_QUERIES));
+        }
+
+        let Some(log) = self.get_or_insert(kind, &query.key) else { return };
+        if !query.is_upkeep {
+            log.last_query = number;
+        }
+        if query.kind == Kind::Put {
+            log.on_value_changed(None, query.started);
+        }
+        if query.kind.stores() && query.kind != Kind::Replicate {
+            log.published_at = Some(query.started);
+        }
+    }
+
+    /// Handles a record that a peer has sent to this node.
+    pub(in crate::state) fn on_received(&mut self, record: &RecordEntry, now: Timestamp) {
+        let Subject { kind, key, .. } = Subject::from(&*record.identity);
+        let Some(log) = self.logs.get_mut(&log_id(kind, key)).map(Arc::make_mut) else { return };
+        let is_new = record.changed_at.or(record.first_arrived_at) == Some(now);
+        if kind == RecordKind::Value && is_new && !log.found.take().is_some_and(|found| found.is_in(record)) {
+            log.on_value_changed(None, now);
+        }
+        log.peers.retain(|_, sighting| sighting.seen.holding != Holding::Nothing);
+        log.received_at = Some(now);
+    }
+}
+
+impl State {
+    /// Returns the log of a record, including what the running queries have seen so far.
+    pub(super) fn record_log(&self, subject: Subject, now: Timestamp) -> Cow<'_, RecordLog> {
+        let log = self.sightings.logs.get(&log_id(subject.kind, subject.key));
+        let mut log = log.map_or_else(Cow::default, |log| Cow::Borrowed(&**log));
+        for query in self.queries.running().take(MAX_EXAMINED_QUERIES) {
+            if record_kind(query) == Some(subject.kind) && query.key.bytes() == subject.key.bytes() {
+                self.add_query(log.to_mut(), query, now);
+            }
+        }
+        log
+    }
+
+    /// Saves what a finished query has seen. This is repeated when a follow-up has seen more.
+    pub(in crate::state) fn save_sightings(&mut self, id: QueryId) {
+        let Some(query) = self.queries.get(id).filter(|query| !query.outcome.unseen) else { return };
+        let Some((kind, end)) = record_kind(query).zip(query.finished) else { return };
+        let Some((id, mut log)) = self.sightings.logs.remove_entry(&log_id(kind, &query.key)) else { return };
+        self.add_query(Arc::make_mut(&mut log), query, end);
+        self.sightings.logs.insert(id, log);
+    }
+
+    /// Handles a peer that has confirmed this node's value outside a query.
+    pub(in crate::state) fn on_copy_confirmed(&mut self, key: &Key, peer: PeerId, now: Timestamp) {
+        let Some(record) = self.records.find_value(key) else { return };
+        let can_expire = self.can_expire(&peer, record.publisher);
+        let Some(log) = self.sightings.get_or_insert(RecordKind::Value, key) else { return };
+        if log.found.as_ref().is_none_or(|found| found.is_in(record)) {
+            let expires_at = record.expires_at.or(log.published_at.map(|at| at.after(self.session.record_ttl)));
+            let expires_at = expires_at.filter(|time| can_expire && *time > now);
+            log.add(peer, Sighting { expires_at, ..Sighting::new(now, Holding::Copy, "confirmed the value") });
+        }
+    }
+
+    fn can_expire(&self, holder: &PeerId, publisher: Option<PeerId>) -> bool {
+        publisher != Some(*holder) && !self.peers.program_traits(holder).ignores_ttl
+    }
+
+    fn add_query(&self, log: &mut RecordLog, query: &Query, end: Timestamp) {
+        let own = self.records.find_value(&Key::new(query.key.bytes()));
+        let is_overtaken = query.started < log.changed_at;
+        let checked_best =
+            query.copies.as_ref().and_then(|copies| copies.best_value(&query.key, query.wall_clock_start));
+        // If upkeep finds a better value, it stores that.
+        if let Some(best) = checked_best.or(query.best_value().map(|(value, _)| value))
+            && !is_overtaken
+            && !query.is_upkeep
+            && !log.is_current(best, own)
+        {
+            log.on_value_changed(Some(Fingerprint::new(best)), query.started);
+        }
+
+        let returned = |value: &[u8]| {
+            let holding = if log.is_current(value, own) { Holding::Copy } else { Holding::OtherValue };
+            Sighting::new(end, holding, format!("returned {}", preview_value_with_limit(value, MAX_VALUE_CHARS)))
+        };
+        let dated = |sighting: Sighting, holder: &PeerId, publisher, ttl: Option<Duration>| {
+            let ttl = ttl.filter(|_| self.can_expire(holder, publisher));
+            Sighting { expires_at: ttl.map(|ttl| end.after(ttl).after(TTL_RESOLUTION)), ..sighting }
+        };
+        let mut seen = lookup_sightings(query);
+        if !is_overtaken {
+            seen.extend(self.store_sightings(query, own, end));
+        }
+        for found in &query.values {
+            let sighting = returned(&found.value);
+            for holder in found.holders.iter().flatten() {
+                let origin = query.origins.get(&Some(*holder));
+                let (publisher, ttl) = origin.map_or((None, None), |origin| (origin.publisher, origin.expires_in));
+                seen.insert(*holder, dated(sighting.clone(), holder, publisher, ttl));
+            }
+        }
+        for copy in query.copies.iter().flat_map(|copies| &copies.closest) {
+            let sighting = copy.value.as_deref().map_or_else(|| checked_sighting(copy, end), returned);
+            seen.insert(copy.peer, dated(sighting, &copy.peer, copy.publisher, copy.expires_in));
+        }
+
+        seen.remove(&self.session.peer);
+        for (peer, sighting) in seen {
+            if !is_overtaken || sighting.seen.holding == Holding::Copy {
+                log.add(peer, sighting);
+            }
+        }
+    }
+
+    fn store_sightings(&self, query: &Query, own: Option<&RecordEntry>, end: Timestamp) -> Vec<(PeerId, Sighting)> {
+        let own_expiry = own.and_then(|record| record.expires_at);
+        let expiry = own_expiry.unwrap_or(query.started.after(self.session.record_ttl));
+        let checks = query.store_checks.iter().flatten();
+        let to_sighting = |peer: &PeerId| match query.store_checks.as_ref().and_then(|checks| checks.get(peer)) {
+            _ if query.is_attacker(peer) => Sighting::new(end, Holding::Nothing, "discarded the record"),
+            _ if query.kind.is_provide() => Sighting {
+                providers: vec![self.session.peer],
+                ..Sighting::new(end, Holding::Copy, "was sent the announcement")
+            },
+            Some(StoreCheck::Different) => Sighting::new(end, Holding::OtherValue, "kept another value"),
+            Some(StoreCheck::Missing) => Sighting::new(end, Holding::Nothing, "did not store the value"),
+            Some(StoreCheck::Unknown) | None if query.unchecked.contains(peer) || !query.stored_at.contains(peer) => {
+                Sighting::new(end, Holding::Unchecked, "did not confirm the value")
+            }
+            _ => Sighting {
+                expires_at: self.can_expire(peer, own.and_then(|record| record.publisher)).then_some(expiry),
+                ..Sighting::new(end, Holding::Copy, "acknowledged the value")
+            },
+        };
+        query.stored_at.iter().chain(checks.map(|(peer, _)| peer)).map(|peer| (*peer, to_sighting(peer))).collect()
+    }
+}
+
+/// Returns what the requests of a lookup show, apart from the values that they have found.
+fn lookup_sightings(query: &Query) -> BTreeMap<PeerId, Sighting> {
+    let mut seen = BTreeMap::new();
+    for peer in query.lookup_peers().filter(|peer| !peer.is_client()) {
+        let Some(at) = peer.completed_at else { continue };
+        let sighting = match (peer.stage, query.kind, &peer.failure) {
+            (PeerStage::Failed, _, Some(failure)) => Sighting::new(at, Holding::Gone, failure.to_string()),
+            (PeerStage::Responded, Kind::Get | Kind::Providers, _) if !peer.has_record => {
+                Sighting::new(at, Holding::Nothing, "has no copy")
+            }
+            (PeerStage::Responded, Kind::Providers, _) => {
+                // The events do not say which peer returned which provider.
+                let providers =
+                    query.providers.first().filter(|_| query.providers.len() == 1).into_iter().copied().collect();
+                Sighting { providers, ..Sighting::new(at, Holding::Copy, "returned this provider") }
+            }
+            _ => continue,
+        };
+        seen.insert(peer.id, sighting);
+    }
+    seen
+}
+
+/// Returns what `copies` has seen on a peer that returned no value.
+fn checked_sighting(copy: &PeerCopy, at: Timestamp) -> Sighting {
+    match &copy.failure {
+        Some(failure) => Sighting::new(at, Holding::Gone, failure.to_string()),
+        None if copy.has_record => Sighting {
+            providers: copy.providers.clone(),
+            has_all_providers: copy.more_providers == 0,
+            ..Sighting::new(at, Holding::Copy, "returned this provider")
+        },
+        None => Sighting::new(at, Holding::Nothing, "has no copy"),
+    }
+}
