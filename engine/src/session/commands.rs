@@ -49,6 +49,10 @@ impl CommandSender {
         Self { inbox, last_command_id: CommandId(0), inspected: None, hub }
     }
 
+    pub fn target(&self) -> &CommandTarget {
+        &self.inbox
+    }
+
     /// Completes when the node or the demo network has stopped.
     pub async fn closed(&self) {
         match &self.inbox {

@@ -19,6 +19,7 @@ mod replays;
 mod scripts;
 mod simulation;
 mod small_network;
+mod truth;
 mod world;
 
 use std::{

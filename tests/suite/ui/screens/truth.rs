@@ -1,0 +1,86 @@
+//! Plays sessions on real nodes. After each step, their screens are compared with each other and with the nodes.
+//!
+//! A step is `NAME: COMMAND`, in which `@bob` stands for an address of bob, or one of these:
+//!
+//! | Step | Meaning |
+//! |---|---|
+//! | `join NAME`, `quit NAME`, `crash NAME` | starts or ends a regular node |
+//! | `await KEY` | waits until every node holds a value, and its publisher knows that |
+//! | `expire` | waits until all copies have expired |
+//! | `later` | lets eight minutes pass on the screens, so that a viewer depends on the history |
+
+mod checks;
+mod network;
+mod random;
+
+use network::{Network, Setup};
+
+async fn play(setup: Setup, steps: &[impl AsRef<str>]) {
+    let mut network = Network::start(setup).await;
+    for step in steps {
+        network.play(step.as_ref()).await;
+        checks::check_all(&mut network).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn value_put_while_alone_reaches_newcomers() {
+    play(Setup::Regular, &["join alice", "alice: put foo bar", "join bob", "join carol", "await foo"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn overwrites_and_removals() {
+    let steps = [
+        "join alice",
+        "join bob",
+        "bob: get foo",
+        "alice: put foo one",
+        "alice: provide hash:film",
+        "bob: put foo two",
+        "bob: remove foo",
+        "alice: copies foo",
+    ];
+    play(Setup::Regular, &steps).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn peers_are_forgotten_and_leave() {
+    let steps =
+        ["join alice", "join bob", "alice: forget @bob", "alice: dial @bob", "alice: put foo bar", "quit bob", "later"];
+    play(Setup::Regular, &steps).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn demo_loses_a_holder() {
+    let steps = ["demo: put foo one", "demo: kill holders:1", "demo: be holders:1", "demo: put foo two"];
+    play(Setup::Demo, &steps).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn demo_with_chosen_ids() {
+    play(Setup::DemoWithIds, &["demo: put 1000 one", r#"demo: put "12" text"#, "demo: be 10", "demo: get 8"]).await;
+}
+
+mod slow {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    #[ignore = "slow"]
+    async fn handed_over_copies_expire() {
+        let steps = ["join alice", "join bob", "alice: put foo bar", "join carol", "await foo", "crash bob", "expire"];
+        play(Setup::Expiring, &steps).await;
+    }
+
+    /// `KADSCOPE_TRUTH_SEEDS=0..50` plays more sessions.
+    #[test]
+    #[ignore = "slow"]
+    fn random_sessions() {
+        let seeds = std::env::var("KADSCOPE_TRUTH_SEEDS").unwrap_or_else(|_| "0..5".to_owned());
+        let (start, end) = seeds.split_once("..").expect("the seeds should be a range");
+        for seed in start.parse().expect("a number")..end.parse().expect("a number") {
+            crate::common::print_captured(&format!("seed {seed}"));
+            let (setup, steps) = random::session(seed);
+            tokio::runtime::Runtime::new().expect("failed to start a runtime").block_on(play(setup, &steps));
+        }
+    }
+}

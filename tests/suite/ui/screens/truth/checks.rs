@@ -1,0 +1,276 @@
+//! What must hold after each step.
+//!
+//! Views of the same events must agree at once. The node is always a little ahead of its events, so comparisons with it
+//! are retried until a deadline.
+
+use std::{fmt::Debug, path::Path};
+
+use kadscope::{
+    report::{self, SessionView},
+    ui::RowAnchor,
+};
+use kadscope_engine::{
+    command::{ChangeFilter, Listing},
+    export::render_document,
+    state::{PeerStatus, Query},
+};
+use serde_json::Value;
+
+use super::{
+    super::*,
+    network::{Member, Network, RETRY_INTERVAL, Truth},
+};
+use crate::common::wait::Deadline;
+
+type Peers = BTreeSet<PeerId>;
+/// The error describes a difference.
+type Comparison = Result<(), String>;
+
+pub(super) async fn check_all(network: &mut Network) {
+    let worlds: Vec<World> = network.members.values().map(Member::live).collect();
+    for world in &worlds {
+        assert_views_agree(world);
+        assert_filters_find_rows(world);
+    }
+    let deadline = Deadline::start();
+    while let Err(difference) = compare_with_nodes(network).await {
+        deadline.check(|| difference);
+        tokio::time::sleep(RETRY_INTERVAL).await;
+    }
+}
+
+fn draw(world: &World) -> Frame {
+    world.draw(160, 48, &Theme::color())
+}
+
+fn list(world: &World, listing: &Listing) -> String {
+    let view = SessionView { state: &world.state, demo: &world.demo, now: world.now, history_start: None };
+    report::list(listing, view).expect("the node has this list")
+}
+
+fn other_nodes(world: &World) -> Peers {
+    let peers = world.state.peers.iter().filter(|peer| peer.name.is_some() && !peer.is_temporary()).map(|peer| peer.id);
+    peers
+        .chain(world.demo.nodes.iter().map(|node| node.peer))
+        .filter(|peer| *peer != world.state.session.peer)
+        .collect()
+}
+
+fn table(state: &State) -> Peers {
+    state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer).collect()
+}
+
+fn typed_queries(world: &World) -> impl Iterator<Item = &Query> {
+    world.state.queries.iter().filter(|query| query.is_on_behalf_of_user())
+}
+
+/// Returns the records that a query or the store has put on the screen.
+fn subjects(world: &World) -> BTreeSet<(RecordKind, Key)> {
+    let values = world.state.records.iter().filter(|(_, record)| record.identity.provider().is_none());
+    let stored = values.map(|(_, record)| (RecordKind::Value, record.identity.key.clone()));
+    typed_queries(world).map(|query| (RecordKind::for_query(query.kind), query.key.clone())).chain(stored).collect()
+}
+
+fn with_query(world: &World, query: &Query) -> World {
+    world.clone().with_selection(Pane::Queries, Row::Query(query.id))
+}
+
+fn marked_rows(world: &World, screen: &str) -> Peers {
+    let words: Vec<&str> = screen.split_whitespace().collect();
+    let is_marked = |name: String| words.windows(2).any(|pair| pair[0].ends_with('■') && pair[1] == name);
+    other_nodes(world).into_iter().filter(|peer| is_marked(world.name(peer))).collect()
+}
+
+fn marked_leaves(world: &World, frame: &Frame) -> Peers {
+    let is_marked = |peer: &PeerId| {
+        let claim = world.state.peers.get(peer).and_then(|peer| peer.name.clone());
+        let name = claim.unwrap_or_else(|| world.name(peer));
+        let width = u16::try_from(name.len()).expect("a name is short");
+        let labels = frame.find_all(&format!(" {name} ")).into_iter().filter(|at| at.y > 0);
+        labels.map(|at| frame.text_in(Rect::new(at.x + 1, at.y - 1, width, 1))).any(|above| above.trim() == "■")
+    };
+    other_nodes(world).into_iter().filter(is_marked).collect()
+}
+
+/// Returns the peers that the screens mark as holders, and asserts that F4, F6 and F7 agree on them.
+pub(super) fn shown_holders(world: &World, kind: RecordKind, key: &Key) -> Peers {
+    let mut values = world.state.records.iter().filter(|(_, record)| record.identity.provider().is_none());
+    let record = values.find(|(_, record)| kind == RecordKind::Value && record.identity.key == *key);
+    let f7 = record.map(|(id, _)| draw(&world.clone().with_selection(Pane::Records, Row::Record(id))).text());
+    let query = typed_queries(world).find(|query| query.key == *key && RecordKind::for_query(query.kind) == kind);
+    let Some(query) = query else { return marked_rows(world, &f7.unwrap_or_default()) };
+
+    let f6 = draw(&with_query(world, query).with_pane(Pane::Nodes));
+    let holders = marked_leaves(world, &f6);
+    if let Some(f7) = f7 {
+        assert!(marked_rows(world, &f7) == holders, "F6 and F7 name different holders:\n{}\n{f7}", f6.text());
+    }
+    let f4 = draw(&with_query(world, query)).pane_text(Pane::Queries);
+    assert!(marked_rows(world, &f4).is_subset(&holders), "F4 names a holder that F6 does not:\n{f4}\n{}", f6.text());
+    if query.finished.is_some() {
+        let is_open =
+            |row: &str| row.contains('◐') && ["storing", "waiting", "connecting"].iter().any(|word| row.contains(word));
+        assert!(!f4.lines().any(is_open), "a finished query is still waiting:\n{f4}");
+    }
+    holders
+}
+
+pub(super) fn assert_views_agree(world: &World) {
+    let state = &world.state;
+    let frame = draw(world);
+    let export = render_document(Path::new("state.json"), state, &world.demo, world.now, None).expect("a document");
+    let export: Value = serde_json::from_str(&export).expect("valid JSON");
+
+    let buckets = list(world, &Listing::Buckets);
+    for peer in other_nodes(world) {
+        let is_entry = table(state).contains(&peer);
+        let name = report::peer_name(&world.demo, &peer);
+        assert_eq!(buckets.split([' ', ',', '\n']).any(|word| word == name), is_entry, "{name} in {buckets}");
+        assert_eq!(export["buckets"].to_string().contains(&peer.to_string()), is_entry, "{name} in the export");
+        if is_entry {
+            assert_shows(&frame.pane_text(Pane::Buckets), &world.name(&peer));
+        }
+        // A demo node does not report changes while another one is selected.
+        let mut changes = state.routing_changes.newest_first(world.now, None).filter(|(at, _)| *at > state.selected_at);
+        match changes.find(|(_, change)| change.peer == peer).map(|(_, change)| change.change) {
+            Some(Change::Removed) => assert!(!is_entry, "{name} was removed, but is in {buckets}"),
+            Some(Change::Inserted | Change::Lost) if !world.demo.exists() => {
+                assert!(is_entry, "{name} was added or kept, but is not in {buckets}");
+            }
+            _ => {}
+        }
+    }
+
+    for (kind, key) in subjects(world) {
+        shown_holders(world, kind, &key);
+    }
+    let records = list(world, &Listing::Records { node: None });
+    assert_eq!(records.lines().count() - 1, state.records.len(), "{records}");
+    assert_eq!(export["records"].as_array().map(Vec::len), Some(state.records.len()));
+    for value in state.records.iter().filter_map(|(_, record)| record.value.as_deref()) {
+        let value = String::from_utf8_lossy(value);
+        assert_shows(&records, &value);
+        assert_shows(&export["records"].to_string(), &value);
+    }
+    for (peer, name) in state.peers.names() {
+        assert_shows(line_with(&frame.pane_text(Pane::Peers), &short_id(&peer)), name);
+        assert_shows(line_with(&list(world, &Listing::Peers), &peer.to_string()), name);
+        assert_shows(&export["peers"].to_string(), name);
+    }
+}
+
+fn listed_rows(world: &World, pane: Pane) -> Vec<Row> {
+    let World { ui, state, demo, .. } = world;
+    match pane {
+        Pane::Peers => ui.peer_rows(RowAnchor::Top, state, demo).below.map(|(row, _)| row).collect(),
+        Pane::Queries => ui.query_rows(RowAnchor::Top, state, demo).below.map(|(row, _)| row).collect(),
+        Pane::Records => ui.record_rows(RowAnchor::Top, state, demo).below.map(|(row, _)| row).collect(),
+        _ => ui.request_rows(RowAnchor::Top, state, demo).below.map(|(row, _)| row).collect(),
+    }
+}
+
+fn assert_filters_find_rows(world: &World) {
+    let state = &world.state;
+    let mut names: BTreeSet<String> = state.known_keys.iter().map(|key| state.key_label(key)).collect();
+    // A bare number in a row may just as well be a count or a time.
+    names.remove("12");
+    names.extend(other_nodes(world).iter().map(|peer| world.name(peer)));
+    names.extend(state.peers.iter().filter_map(|peer| peer.name.clone()));
+    let is_searchable =
+        |word: &&str| names.contains(*word) || word.contains("127.0.0.1") || word.contains("localhost:");
+
+    for pane in [Pane::Peers, Pane::Queries, Pane::Records, Pane::Requests] {
+        let focused = world.clone().with_pane(pane);
+        let frame = draw(&focused);
+        let all = listed_rows(&focused, pane);
+        let mut found: BTreeMap<String, Vec<Row>> = BTreeMap::new();
+        for (area, target) in &frame.drawn.click_targets {
+            let ClickTarget::Row(owner, row, _) = target else { continue };
+            if *owner != pane || !all.contains(row) {
+                continue;
+            }
+            let text = frame.text_in(*area);
+            // A distance, as in `1011 = 11`, only looks like a name.
+            let before_distance = text.split_once(" = ").and_then(|(start, _)| start.rsplit_once(' '));
+            let text = before_distance.map_or(text.as_str(), |(start, _)| start);
+            for word in text.split([' ', '(', ')', ',', '›', '…']).filter(is_searchable) {
+                let rows = found
+                    .entry(word.to_owned())
+                    .or_insert_with(|| listed_rows(&focused.clone().with_filter(word), pane));
+                assert!(rows.contains(row), "/{word} does not find this row of {pane:?}: {text}");
+            }
+        }
+    }
+}
+
+fn compare<T: PartialEq + Debug>(what: &str, shown: &T, expected: &T) -> Comparison {
+    if shown == expected { Ok(()) } else { Err(format!("{what}: {shown:#?} instead of {expected:#?}")) }
+}
+
+async fn compare_with_nodes(network: &mut Network) -> Comparison {
+    let truth = network.truth().await;
+    for (name, member) in &network.members {
+        let live = member.live();
+        compare_contents(name, &live.state, &truth[&live.state.session.peer])?;
+        for (kind, key) in subjects(&live) {
+            compare_holders(&live, kind, &key, &truth, &network.silent_losers)
+                .map_err(|error| format!("{name}, {kind:?} {key}: {error}"))?;
+        }
+
+        let replay = member.replayed().ok_or("the recording is empty")?;
+        compare_listings(&format!("the replay of {name}"), &replay, &live)?;
+        compare("the replay's queries", &list(&replay, &Listing::Queries), &list(&live, &Listing::Queries))?;
+        // A demo network has no viewers.
+        if !live.demo.exists() {
+            let viewer = member.attached().await.ok_or("the viewer got no events")?;
+            compare_listings(&format!("a viewer of {name}"), &viewer, &live)?;
+        }
+    }
+    Ok(())
+}
+
+fn compare_contents(what: &str, shown: &State, expected: &State) -> Comparison {
+    let connected = |state: &State| -> Peers {
+        state.peers.iter().filter(|peer| peer.status == PeerStatus::Connected).map(|peer| peer.id).collect()
+    };
+    let records = |state: &State| -> BTreeMap<_, _> {
+        state.records.iter().map(|(_, record)| (record.identity.clone(), record.value.clone())).collect()
+    };
+    compare(&format!("the connections of {what}"), &connected(shown), &connected(expected))?;
+    compare(&format!("the table of {what}"), &table(shown), &table(expected))?;
+    compare(&format!("the records of {what}"), &records(shown), &records(expected))
+}
+
+fn compare_listings(what: &str, shown: &World, live: &World) -> Comparison {
+    compare_contents(what, &shown.state, &live.state)?;
+    for listing in [Listing::Peers, Listing::Buckets, Listing::Changes(ChangeFilter { period: None, peer: None })] {
+        compare(&format!("`{listing}` in {what}"), &list(shown, &listing), &list(live, &listing))?;
+    }
+    Ok(())
+}
+
+/// A regular node may know fewer holders than there are. A demo knows them all.
+fn compare_holders(world: &World, kind: RecordKind, key: &Key, truth: &Truth, silent_losers: &Peers) -> Comparison {
+    let held_by = |peer: &PeerId| {
+        let mut records = truth.get(peer)?.records.iter().map(|(_, record)| record);
+        let is_value = kind == RecordKind::Value;
+        let record =
+            records.find(|record| record.identity.key == *key && record.identity.provider().is_none() == is_value)?;
+        Some(record.value.clone())
+    };
+    let mut shown = shown_holders(world, kind, key);
+    if !world.demo.exists() {
+        shown.retain(|peer| !silent_losers.contains(peer));
+    }
+    let mut values: BTreeSet<_> = shown.iter().map(held_by).collect();
+    if values.contains(&None) || values.len() > 1 {
+        return Err(format!("the holders {shown:?} really have {values:?}"));
+    }
+    if world.demo.exists() {
+        let current = values.pop_first().flatten().or_else(|| held_by(&world.state.session.peer));
+        let is_holder =
+            |peer: &PeerId| held_by(peer).is_some_and(|value| current.as_ref().is_none_or(|current| *current == value));
+        compare("the holders", &shown, &other_nodes(world).into_iter().filter(is_holder).collect())?;
+    }
+    Ok(())
+}

@@ -1,0 +1,283 @@
+//! The real nodes of a session, and what they really hold.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::{self, File},
+    path::{Path, PathBuf},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    thread,
+    time::{Duration, Instant},
+};
+
+use kadscope_engine::{
+    demo::{self, ChosenIds},
+    dht::{Key, Multiaddr, PeerId, Timestamp},
+    event::{CommandReply, RecordKind, verdict::OutcomeCode},
+    node::NodeMessage,
+    recording::Player,
+    replay::ReplayModel,
+    session::{self, CommandTarget, Progress, Session},
+    state::{State, demo::LifecycleState, parse_command},
+};
+use tempfile::TempDir;
+use tokio::{sync::oneshot, time::sleep};
+
+use super::{super::World, checks};
+use crate::common::{
+    default_node_config, print_captured, temp_dir,
+    wait::{Deadline, wait_until_async, within_deadline},
+};
+
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+const IDS: &str = "1,4,7,10,11,13,14";
+const SHORT_TTL: Duration = Duration::from_secs(20);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Setup {
+    Regular,
+    Expiring,
+    Demo,
+    DemoWithIds,
+}
+
+/// A running kadscope: a regular node, or a whole demo network.
+pub(super) struct Member {
+    session: Session,
+    recording: PathBuf,
+}
+
+/// The state of each running node, from a snapshot of its table, connections and store.
+pub(super) type Truth = BTreeMap<PeerId, State>;
+
+pub(super) struct Network {
+    setup: Setup,
+    pub(super) members: BTreeMap<String, Member>,
+    /// The nodes that have crashed or removed a record, which others need not have noticed.
+    pub(super) silent_losers: BTreeSet<PeerId>,
+    skipped_seconds: Arc<AtomicU64>,
+    steps: Vec<String>,
+    dir: TempDir,
+}
+
+impl Network {
+    pub(super) async fn start(setup: Setup) -> Self {
+        let mut network = Self {
+            setup,
+            members: BTreeMap::new(),
+            silent_losers: BTreeSet::new(),
+            skipped_seconds: Arc::default(),
+            steps: Vec::new(),
+            dir: temp_dir(),
+        };
+        if matches!(setup, Setup::Demo | Setup::DemoWithIds) {
+            let mut node = default_node_config();
+            node.k = 2;
+            let mut config = demo::Config::new(7, 7, node);
+            config.ids = (setup == Setup::DemoWithIds).then(|| ChosenIds::parse(IDS, Some(4)).expect("valid IDs"));
+            network.add("demo", session::Config::Demo(config), |state| state.buckets.entry_count() > 0).await;
+        }
+        network
+    }
+
+    async fn add(&mut self, name: &str, config: session::Config, is_ready: impl Fn(&State) -> bool) {
+        let start = Instant::now();
+        let skipped = Arc::clone(&self.skipped_seconds);
+        let clock = move || Timestamp::from(start.elapsed() + Duration::from_secs(skipped.load(Ordering::Relaxed)));
+        let recording = self.dir.path().join(format!("{name}.jsonl"));
+        let (session, ()) = session::start(config, Arc::new(clock), |hub| hub.start_recording(&recording, None, None))
+            .expect("failed to start the recording");
+        wait_until_async(|| session.observed.read(&is_ready), || format!("{name} is not ready")).await;
+        self.members.insert(name.to_owned(), Member { session, recording });
+    }
+
+    async fn join(&mut self, name: &str) {
+        let mut config = default_node_config();
+        config.name = Some(name.to_owned());
+        config.listen = vec!["/ip4/127.0.0.1/tcp/0".parse().expect("a valid multiaddr")];
+        config.peers = self.members.values().map(Member::address).collect();
+        if self.setup == Setup::Expiring {
+            config.record_ttl = SHORT_TTL;
+        }
+        let peer_count = config.peers.len();
+        let is_ready = |state: &State| !state.listen_addresses.is_empty() && state.peers.server_count() >= peer_count;
+        self.add(name, session::Config::Node(config), is_ready).await;
+    }
+
+    pub(super) async fn play(&mut self, step: &str) {
+        self.steps.push(step.to_owned());
+        match step.split_once(' ').unwrap_or((step, "")) {
+            ("join", name) => self.join(name).await,
+            ("quit", name) => {
+                let Session { task, commands, .. } = self.members.remove(name).expect("a running node").session;
+                drop(commands);
+                within_deadline("the exit", task).await.expect("the node panicked").expect("the node failed");
+            }
+            ("crash", name) => {
+                let member = self.members.remove(name).expect("a running node");
+                self.silent_losers.insert(member.peer());
+                member.session.task.abort();
+            }
+            ("await", key) => self.await_value(&Key::new(key)).await,
+            ("expire", _) => self.await_expiry().await,
+            ("later", _) => self.skip_minutes(8),
+            (name, line) => self.run(name.trim_end_matches(':'), line).await,
+        }
+    }
+
+    async fn run(&mut self, name: &str, line: &str) {
+        let line = match line.split_once('@') {
+            Some((command, other)) => format!("{command}{}", self.members[other].address()),
+            None => line.to_owned(),
+        };
+        let member = self.members.get_mut(name).expect("a running node");
+        if line.starts_with("remove") {
+            self.silent_losers.insert(member.peer());
+        }
+        member.run(line).await;
+    }
+
+    async fn await_value(&self, key: &Key) {
+        let is_spread = |member: &Member| {
+            let world = member.live();
+            let Some(record) = world.state.records.find_value(key) else { return false };
+            checks::assert_views_agree(&world);
+            !record.was_published_here
+                || checks::shown_holders(&world, RecordKind::Value, key).len() == self.members.len() - 1
+        };
+        let deadline = Deadline::start();
+        while !self.members.values().all(is_spread) {
+            deadline.check(|| "a node lacks the value, or its publisher does not know that all have it");
+            sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    async fn await_expiry(&self) {
+        let has_copy = |state: &State| {
+            state.records.iter().any(|(_, record)| record.identity.provider().is_none() && record.expires_at.is_some())
+        };
+        let are_expired = || self.members.values().all(|member| !member.session.observed.read(has_copy));
+        wait_until_async(are_expired, || "a copy has not expired".to_owned()).await;
+    }
+
+    fn skip_minutes(&mut self, minutes: u32) {
+        for _ in 0..minutes {
+            self.skipped_seconds.fetch_add(60, Ordering::Relaxed);
+            // A node drops old events only when it has a new one.
+            for member in self.members.values_mut() {
+                member.session.commands.run_local("wait 1m".to_owned(), || CommandReply::ok("waited"));
+            }
+        }
+    }
+
+    pub(super) async fn truth(&mut self) -> Truth {
+        let mut states = Vec::new();
+        for member in self.members.values_mut() {
+            states.extend(member.read_nodes().await);
+        }
+        states.into_iter().map(|state| (state.session.peer, state)).collect()
+    }
+}
+
+impl Drop for Network {
+    fn drop(&mut self) {
+        if !thread::panicking() {
+            return;
+        }
+        self.dir.disable_cleanup(true);
+        let regular = "--name NAME --no-mdns --listen /ip4/127.0.0.1/tcp/0, and --peer for each running node";
+        let options = match self.setup {
+            Setup::Regular => regular.to_owned(),
+            Setup::Expiring => format!("--record-ttl {}s --republish 22h {regular}", SHORT_TTL.as_secs()),
+            Setup::Demo => "demo 7 --seed 7 --k 2".to_owned(),
+            Setup::DemoWithIds => format!("demo --ids {IDS} --bits 4 --seed 7 --k 2"),
+        };
+        print_captured(&format!("To repeat this, start kadscope with {options}:\n  {}", self.steps.join("\n  ")));
+        print_captured(&format!("The recordings are in {}", self.dir.path().display()));
+    }
+}
+
+impl Member {
+    fn peer(&self) -> PeerId {
+        self.session.observed.read(|state| state.session.peer)
+    }
+
+    fn address(&self) -> Multiaddr {
+        let address = self.session.observed.read(|state| state.listen_addresses[0].clone());
+        address.with_p2p(self.peer()).expect("a listen address has no peer ID")
+    }
+
+    /// Runs a command, which may fail.
+    async fn run(&mut self, line: String) {
+        let world = self.live();
+        let command = parse_command(&line, &world.state, &world.demo).expect("a valid command");
+        let is_switch = line.starts_with("be ");
+        let mut progress = self.session.commands.hub.subscribe_progress();
+        let id = self.session.commands.submit(line, command).expect("the command was refused");
+        let outcome = loop {
+            match within_deadline("a result", progress.recv()).await.expect("the session has ended") {
+                Progress::Ended(outcome) if outcome.command_id == id => break outcome,
+                _ => {}
+            }
+        };
+        if is_switch && outcome.code == OutcomeCode::Ok {
+            let has_switched = |state: &State| state.session.peer != world.state.session.peer && state.has_snapshot;
+            wait_until_async(|| self.session.observed.read(has_switched), || "no switch".to_owned()).await;
+        }
+        let have_started = || self.session.demo.borrow().count(LifecycleState::Waiting) == 0;
+        wait_until_async(have_started, || "a node has not started".to_owned()).await;
+    }
+
+    async fn read_nodes(&mut self) -> Vec<State> {
+        let live = self.live();
+        if let CommandTarget::Node(inbox) = self.session.commands.target() {
+            let (reply, snapshot) = oneshot::channel();
+            assert!(inbox.send(NodeMessage::Snapshot(reply)).await.is_ok(), "the node has stopped");
+            let mut state = State::new(live.state.session);
+            for event in within_deadline("a snapshot", snapshot).await.expect("the node has stopped") {
+                state.apply(&event, live.now);
+            }
+            return vec![state];
+        }
+
+        let mut states = Vec::new();
+        for (_, node) in live.demo.running_nodes() {
+            self.session.commands.inspect(Some(node.peer));
+            let is_inspected = |state: &Arc<State>| state.session.peer == node.peer;
+            let inspected = self.session.demo.wait_for(|demo| demo.inspected_state.as_ref().is_some_and(is_inspected));
+            let demo = within_deadline("a snapshot", inspected).await.expect("the demo has stopped");
+            states.extend(demo.inspected_state.as_deref().cloned());
+        }
+        states
+    }
+
+    pub(super) fn live(&self) -> World {
+        let state = self.session.observed.read(State::clone);
+        let demo = self.session.demo.borrow().clone();
+        World { state, demo, now: self.session.commands.hub.now(), ..World::real(false) }
+    }
+
+    pub(super) fn replayed(&self) -> Option<World> {
+        self.read_events(&self.recording)
+    }
+
+    /// Returns what a viewer sees that attaches now.
+    pub(super) async fn attached(&self) -> Option<World> {
+        let file = tempfile::NamedTempFile::new().expect("failed to create a file");
+        let output: File = file.reopen().expect("failed to open the file");
+        self.session.commands.hub.add_viewer(output).expect("failed to attach");
+        let read = || fs::read_to_string(file.path()).unwrap_or_default();
+        wait_until_async(|| read().contains(r#""event":"clock""#), read).await;
+        self.read_events(file.path())
+    }
+
+    fn read_events(&self, path: &Path) -> Option<World> {
+        let mut player = Player::open(path, ReplayModel::default()).ok()?;
+        player.seek_to_end();
+        let model = player.state();
+        let now = self.session.commands.hub.now();
+        Some(World { state: model.state()?.clone(), demo: model.demo().clone(), now, ..World::real(false) }.in_replay())
+    }
+}
