@@ -459,6 +459,11 @@ impl Arguments {
         has_screen && !self.lists_networks()
     }
 
+    /// Returns whether the command can read commands from standard input instead of opening the explorer.
+    pub fn accepts_piped_commands(&self) -> bool {
+        matches!(self.subcommand, None | Some(Subcommands::Demo(Demo { script: None, .. }))) && self.needs_terminal()
+    }
+
     /// Returns whether the command reads the configuration file. Commands that only print text do not.
     fn uses_config_file(&self) -> bool {
         !matches!(
@@ -619,6 +624,33 @@ impl Arguments {
             Some(address) if self.starts_node() => Listener::bind(address).map(Some),
             _ => Ok(None),
         }
+    }
+}
+
+impl Task {
+    /// Runs the explorer's node or demo network without a screen.
+    #[must_use]
+    pub fn with_piped_commands(self, commands: headless::PipedCommands) -> Self {
+        let Self::Explore(app::Config { session, record, metrics, .. }) = self else { return self };
+        let ready_timeout = if session.has_initial_peers() {
+            DEFAULT_READY_TIMEOUT
+        } else if session.has_only_mdns() {
+            headless::MDNS_READY_TIMEOUT
+        } else {
+            Duration::ZERO
+        };
+        Self::Run(headless::Config {
+            session,
+            script: ScriptSource::Piped(commands),
+            runs_without_commands: false,
+            json: false,
+            command_timeout: DEFAULT_COMMAND_TIMEOUT,
+            ready_timeout,
+            waits_for_late_peers: false,
+            record,
+            metrics,
+            render_screen: app::headless_screenshot,
+        })
     }
 }
 

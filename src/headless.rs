@@ -17,8 +17,10 @@ mod printer;
 mod ready;
 mod runner;
 mod script;
+mod stdin;
 
 pub use script::ScriptSource;
+pub use stdin::{MDNS_READY_TIMEOUT, PipedCommands};
 
 use std::{
     collections::HashSet,
@@ -43,7 +45,7 @@ use kadscope_engine::{
     command::ScreenFormat,
     dht::Timestamp,
     event::Warning,
-    format::escape,
+    format::{escape, format_exact_duration},
     recording::OpenError,
     remote::{AttachTarget, ScriptSession},
     session::{self, Hub, Progress, RecordingOptions, Session, ShutdownReport, Signal},
@@ -53,7 +55,8 @@ use output::{Output, OutputFailure};
 use printer::{Printer, ResultFormat};
 use ready::{PeerSources, wait_until_ready};
 use runner::{Attachment, RunState, Runner};
-use script::{ScriptLines, spawn_stdin_reader};
+use script::ScriptLines;
+use stdin::spawn_stdin_reader;
 
 /// How long the thread that encodes events may stall at the end. It never waits for the reader of standard output.
 const ENCODER_STALL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -108,7 +111,11 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
         stderr::print_message(&format!("{script_name} contains no commands"));
     }
 
-    if script.is_stdin() || is_lecture {
+    if script.is_piped() && config.session.has_only_mdns() {
+        let limit = format_exact_duration(config.ready_timeout);
+        stderr::print_message(&format!("waiting up to {limit} for a peer on the local network"));
+    }
+    if script.is_stdin() || script.is_piped() || is_lecture {
         stderr::disable_redraw();
     }
 

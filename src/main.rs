@@ -60,8 +60,16 @@ fn parse_or_exit(args: &[OsString], config: Option<&cli::ConfigLocation>) -> cli
 fn run(mut args: Vec<OsString>) -> Result<ExitReason, Error> {
     let mut config_location = cli::ConfigLocation::from_env();
     let arguments = parse_or_exit(&args, config_location.as_ref());
+    let is_piped = arguments.accepts_piped_commands() && terminal::is_input_redirected();
+    if arguments.needs_terminal() && !is_piped {
+        terminal::ensure_interactive()?;
+    }
     prepare_process(&arguments)?;
     arguments.files_in_use(config_location.as_ref()).protect();
+    if is_piped {
+        let commands = headless::PipedCommands::wait()?;
+        return run_task(arguments.into_task()?.with_piped_commands(commands));
+    }
 
     let mut config = match arguments.into_task()? {
         Task::Explore(config) => config,
@@ -102,9 +110,6 @@ fn explore(config: app::Config) -> Result<app::Ending, Error> {
 
 fn prepare_process(arguments: &cli::Arguments) -> Result<(), Error> {
     open_files::raise_limit();
-    if arguments.needs_terminal() {
-        terminal::ensure_interactive()?;
-    }
     if let Some(warning) = arguments.config_warning() {
         print_message(&warning);
     }

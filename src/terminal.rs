@@ -129,18 +129,31 @@ pub trait Screen {
 #[derive(Debug, thiserror::Error)]
 pub enum NoTerminal {
     #[error(
-        "standard input is not a terminal, so the full-screen explorer cannot start; use `kadscope run` in scripts"
+        "standard input is not a terminal, so the full-screen explorer cannot start; in a script, use \
+         `kadscope run -c help`, or over SSH, `ssh -t`"
     )]
     Input,
+    #[error("standard input has no commands; try `echo help | kadscope demo`")]
+    NoCommands,
     #[error(
-        "standard output is not a terminal, so the full-screen explorer cannot start; use `kadscope run` in scripts"
+        "standard output is not a terminal, so the full-screen explorer cannot start; in a script, use \
+         `kadscope run -c help`"
     )]
     Output,
     #[error(
         "TERM=dumb does not support the full-screen explorer. Set TERM to your terminal type (e.g. \
-         TERM=xterm-256color), or use `kadscope run`"
+         TERM=xterm-256color), or use `kadscope run -`"
     )]
     Dumb,
+}
+
+/// Returns whether standard input is a pipe or a file, as opposed to a terminal or `/dev/null`.
+pub fn is_input_redirected() -> bool {
+    #[cfg(unix)]
+    if rustix::fs::fstat(stdin()).is_ok_and(|stat| rustix::fs::FileType::from_raw_mode(stat.st_mode).is_char_device()) {
+        return false;
+    }
+    !stdin().is_terminal()
 }
 
 /// Checks that standard input and output are a terminal that can show the explorer.

@@ -74,6 +74,15 @@ impl Config {
         }
     }
 
+    /// Returns whether a single node dials any peer at its start.
+    pub fn has_initial_peers(&self) -> bool {
+        matches!(self, Self::Node(node) if !node.peers.is_empty() || node.has_saved_peers())
+    }
+
+    pub fn has_only_mdns(&self) -> bool {
+        matches!(self, Self::Node(node) if node.mdns) && !self.has_initial_peers()
+    }
+
     /// Returns the peer ID of the demo node with this name, even before it starts.
     pub fn peer_by_name(&self, name: &str) -> Option<PeerId> {
         let Self::Demo(config) = self else { return None };

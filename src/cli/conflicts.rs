@@ -315,7 +315,10 @@ fn find_inspect_conflict(options: &Options) -> Option<&'static str> {
 
 fn find_run_conflict(run: &Run) -> Option<&'static str> {
     if run.script.is_none() && run.command.is_empty() {
-        return Some("nothing to run; pass a script file, - for standard input, or -c COMMAND");
+        return Some(
+            "nothing to run; pass a script file, a command as in `kadscope run -c help`, or standard input as in \
+             `kadscope run -` and `kadscope run - --demo`",
+        );
     }
     if run.captions && run.script.as_deref() == Some(Path::new("-")) {
         return Some("--captions reads quiz answers from standard input, so the script must be a file");

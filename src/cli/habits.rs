@@ -19,6 +19,10 @@ pub(super) fn suggest_command_line(mut error: clap::Error, args: &[OsString]) ->
     let typed: Option<Vec<String>> = args.iter().map(|arg| arg.to_str().map(str::to_owned)).collect();
     let Some(typed) = typed else { return error };
     let mut corrected = correct_ports(&typed);
+    // `--demo` would take the dash for its node count.
+    if let Some(index) = corrected.windows(2).position(|pair| pair == ["--demo", "-"]) {
+        corrected.swap(index, index + 1);
+    }
     if let Err(remaining) = Arguments::command().try_get_matches_from(&corrected)
         && let Some(ContextValue::String(word)) = remaining.get(ContextKind::InvalidSubcommand)
     {

@@ -193,7 +193,8 @@ fn typographic_dash_starts_an_option() {
     assert_eq!(node_config("kadscope –k=5 demo").k, 5);
 
     let Task::Run(run) = task("kadscope run —demo 30 -c —demo") else { panic!("expected a headless run") };
-    assert_eq!(run.script, ScriptSource::Inline(vec!["—demo".to_owned()]), "an option value is not changed");
+    let ScriptSource::Inline(lines) = run.script else { panic!("expected inline commands") };
+    assert_eq!(lines, ["—demo"], "an option value is not changed");
 }
 
 #[test]

@@ -26,7 +26,8 @@ use super::{
     help::format_help,
     printer::{Printer, ResultFormat, Stream},
     ready::wait_for,
-    script::{ScriptLines, StdinLines},
+    script::ScriptLines,
+    stdin::StdinLines,
 };
 use crate::{
     lessons,
@@ -142,6 +143,8 @@ impl Runner {
     /// Runs a script until it ends or reaches `quit`.
     pub(super) async fn run(&mut self, mut script: ScriptLines) {
         self.printer.reserves_stdout = script.writes_value_to_stdout();
+        // Whoever pipes commands into the explorer wants to meet the peers on the local network.
+        self.run_state.has_warned_about_mdns = script.is_piped();
         if script.is_stdin() {
             self.printer.print(Stream::Stdout, &self.with_state(report::format_id));
             if io::stdin().is_terminal() {

@@ -1,14 +1,8 @@
 //! Loads the commands of a script. They are validated before the session starts, unless they come from standard input.
 
-use std::{
-    collections::VecDeque,
-    io::{self, IsTerminal as _},
-    path::PathBuf,
-    thread,
-};
+use std::{collections::VecDeque, path::PathBuf};
 
-use tokio::sync::mpsc;
-
+use super::stdin::{PipedCommands, StdinLines, spawn_stdin_reader};
 use crate::{
     lifecycle::Error,
     script::{self, ScriptError, ScriptLine},
@@ -17,13 +11,13 @@ use crate::{
 use kadscope_engine::{
     command::{Command, Destination, NameMatch, NodeCommand, SessionCommand, has_command, parse},
     dht::PeerId,
-    encoding::{LineError, Lines},
+    encoding::LineError,
     format::escape_unsafe_chars,
     session,
 };
 
 /// Where the commands of a script come from.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Debug)]
 pub enum ScriptSource {
     /// The `-c` options on the command line, each of which holds one command.
     Inline(Vec<String>),
@@ -32,6 +26,7 @@ pub enum ScriptSource {
     Lecture(PathBuf),
     /// Standard input, which is read while the session runs.
     Stdin,
+    Piped(PipedCommands),
 }
 
 impl ScriptSource {
@@ -39,7 +34,7 @@ impl ScriptSource {
     pub(super) fn name(&self) -> String {
         match self {
             Self::File(path) | Self::Lecture(path) => path.display().to_string(),
-            Self::Inline(_) | Self::Stdin => "the input".to_owned(),
+            Self::Inline(_) | Self::Stdin | Self::Piped(_) => "the input".to_owned(),
         }
     }
 
@@ -49,6 +44,7 @@ impl ScriptSource {
 
         let outline = match self {
             Self::Stdin => return Ok(ScriptLines::Stdin(spawn_stdin_reader(has_command)?)),
+            Self::Piped(commands) => return Ok(ScriptLines::Piped(commands)),
             Self::Lecture(path) => script::read_with_captions(&path, network)?,
             Self::File(path) => {
                 let mut outline = script::read(&path, network)?;
@@ -79,6 +75,7 @@ pub(super) enum ScriptLines {
     Loaded(VecDeque<ScriptLine>),
     /// Lines that arrive one by one, from a user or a program that waits for each result.
     Stdin(StdinLines),
+    Piped(PipedCommands),
 }
 
 impl ScriptLines {
@@ -89,6 +86,7 @@ impl ScriptLines {
     pub(super) async fn next(&mut self) -> Option<Result<ScriptLine, LineError>> {
         match self {
             Self::Loaded(lines) => lines.pop_front().map(Ok),
+            Self::Piped(commands) => commands.next().await.map(|line| line.map(ScriptLine::Command)),
             Self::Stdin(lines) => lines.recv().await.map(|line| line.map(ScriptLine::Command)),
         }
     }
@@ -97,8 +95,12 @@ impl ScriptLines {
     pub(super) fn is_empty(&self) -> bool {
         match self {
             Self::Loaded(lines) => !lines.iter().any(|line| matches!(line, ScriptLine::Command(_))),
-            Self::Stdin(_) => false,
+            Self::Stdin(_) | Self::Piped(_) => false,
         }
+    }
+
+    pub(super) fn is_piped(&self) -> bool {
+        matches!(self, Self::Piped(_))
     }
 
     pub(super) fn is_stdin(&self) -> bool {
@@ -127,7 +129,7 @@ impl ScriptLines {
     fn known_commands(&self) -> impl Iterator<Item = Command> {
         let lines = match self {
             Self::Loaded(lines) => Some(lines),
-            Self::Stdin(_) => None,
+            Self::Stdin(_) | Self::Piped(_) => None,
         };
         lines.into_iter().flatten().filter_map(|line| match line {
             ScriptLine::Command(line) => parse(line, &|_| NameMatch::One(PeerId::random())).ok(),
@@ -146,33 +148,4 @@ fn warn_if_multiline(command: &str) {
              command"
         ));
     }
-}
-
-/// Receives the lines of standard input, and an error for each line that cannot be read.
-pub(super) type StdinLines = mpsc::Receiver<Result<String, LineError>>;
-
-/// Reads standard input, and passes on the lines that `filter` accepts.
-///
-/// This uses a separate thread, because a blocking read cannot be interrupted and must not delay the program's exit.
-pub(super) fn spawn_stdin_reader(filter: fn(&str) -> bool) -> io::Result<StdinLines> {
-    let (sender, receiver) = mpsc::channel(1);
-    let is_terminal = io::stdin().is_terminal();
-
-    thread::Builder::new().name("input".to_owned()).spawn(move || {
-        for line in Lines::new(io::stdin().lock()) {
-            let line = match line {
-                Ok((_, line)) if filter(&line) => Ok(line.trim_end().to_owned()),
-                Ok(_) => continue,
-                // The terminal has hung up, which is not worth an error message.
-                Err(LineError::Io(_)) if is_terminal => return,
-                Err(error) => Err(error),
-            };
-
-            let is_fatal = matches!(line, Err(LineError::Io(_)));
-            if sender.blocking_send(line).is_err() || is_fatal {
-                return;
-            }
-        }
-    })?;
-    Ok(receiver)
 }
