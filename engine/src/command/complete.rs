@@ -239,6 +239,14 @@ impl<'a> CandidateCollector<'a> {
         for spec in COMMANDS {
             self.add_if_prefix(spec.name, CandidateKind::Command(spec));
         }
+        // Aliases would make `pu` ambiguous, so they are offered only if no name matches.
+        if self.prefix_matches.is_empty() {
+            for spec in COMMANDS {
+                for alias in spec.aliases {
+                    self.add_if_prefix(alias, CandidateKind::Command(spec));
+                }
+            }
+        }
     }
 
     /// Adds a candidate if `text` contains the fragment. `replacement` returns the text to insert.

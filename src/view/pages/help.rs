@@ -118,7 +118,16 @@ fn write_commands(page: &mut PageWriter, scene: &Scene) {
 
     let mut specs: Vec<&CommandSpec> = overview::available_groups(scene).flat_map(|(_, specs)| specs).collect();
     specs.sort_by_key(|spec| (!spec.name.eq_ignore_ascii_case(search), !matches_filter(search, spec.name)));
-    write_section(page, scene, "Commands", specs.into_iter().map(entry));
+    // Commands are typed in either case, so the search ignores it.
+    let search = search.to_lowercase();
+    let entries = specs.into_iter().map(|spec| {
+        let (usage, about) = entry(spec);
+        match spec.aliases.iter().find(|alias| alias.contains(&search) && !spec.name.contains(&search)) {
+            Some(alias) => (usage, format!("{about} (also {alias})")),
+            None => (usage, about.into_owned()),
+        }
+    });
+    write_section(page, scene, "Commands", entries);
 }
 
 fn write_whole_glossary(page: &mut PageWriter, scene: &Scene) {
@@ -199,7 +208,7 @@ fn write_section<N: AsRef<str>, D: AsRef<str>>(
     title: &str,
     entries: impl Iterator<Item = (N, D)>,
 ) {
-    let search = scene.ui.active_filter();
+    let search = &scene.ui.active_filter().to_lowercase();
     let mut entries = entries
         .filter(|(name, about)| matches_filter(search, name.as_ref()) || matches_filter(search, about.as_ref()))
         .peekable();
