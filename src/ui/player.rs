@@ -136,6 +136,7 @@ impl Ui {
     pub(super) fn advance_script(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         self.navigation.reveal_queries_pane();
         self.navigation.unfreeze();
+        self.prompt.refused = None;
 
         // Enter may follow the key that closed a guess before the next tick has handled it.
         if self.has_closed_script_guess()
@@ -388,6 +389,7 @@ impl Ui {
     ) -> Option<Effect> {
         let script = self.script.as_mut()?;
         script.resume(self.now.after(NEXT_LESSON_COOLDOWN));
+        script.has_begun = true;
         if script.is_built_in() {
             self.deviations.expect(command.clone());
         }

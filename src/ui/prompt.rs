@@ -8,7 +8,7 @@ mod typing;
 
 pub use search::HistorySearch;
 
-use std::{collections::VecDeque, ops::Range};
+use std::{collections::VecDeque, mem, ops::Range};
 
 use tui_input::{Input, InputRequest};
 
@@ -24,17 +24,24 @@ pub const MAX_HISTORY_LINES: usize = 1_000;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
+/// A submitted line that could not be parsed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RefusedLine {
+    pub line: String,
+    pub error: ParseError,
+}
+
 /// The state of the command line.
 #[derive(Clone, Debug, Default)]
 pub struct Prompt {
     pub input: Input,
-    /// The error in the submitted line. The next edit clears it.
-    pub error: Option<ParseError>,
+    /// This is shown above the prompt until the next line is submitted.
+    pub refused: Option<RefusedLine>,
     /// The meaning of `interpreted_line`. This is cached because computing it may scan a million nodes.
     interpretation: Option<Interpretation>,
     interpreted_line: String,
-    /// Whether the line was rejected and has not been edited since.
-    is_rejected: bool,
+    /// Whether the line has come from `queued_lines`, to which it returns if the history takes its place.
+    is_from_queue: bool,
     /// The completion candidates that are currently offered.
     pub candidates: Vec<Candidate>,
     /// The index of the candidate that is inserted in the line.
@@ -99,15 +106,8 @@ impl Prompt {
 
         match request {
             InputRequest::InsertChar(character) if character.is_control() => return true,
-            InputRequest::InsertChar(character) if self.is_rejected && character.is_alphabetic() => {
-                self.start_new_line();
-            }
             InputRequest::InsertChar(character) if self.line().len() + character.len_utf8() > MAX_PROMPT_BYTES => {
                 return false;
-            }
-            // The cursor of a rejected line is where the error is, not where the user left it.
-            InputRequest::DeleteFromStart if self.is_rejected => {
-                self.input.handle(InputRequest::GoToEnd);
             }
             InputRequest::Yank => {
                 // `Input` does not expose its yank buffer, so try the edit on a copy.
@@ -121,9 +121,8 @@ impl Prompt {
         }
 
         self.dismiss_completion();
-        self.is_rejected = false;
         if self.input.handle(request).is_some_and(|change| change.value) {
-            self.on_text_changed();
+            self.history_index = None;
         }
         true
     }
@@ -136,9 +135,6 @@ impl Prompt {
         let mut lines = self.split_pasted_text(text);
         let Some(first) = lines.pop_front() else { return true };
 
-        if self.is_rejected && first.starts_with(char::is_alphabetic) {
-            self.start_new_line();
-        }
         if self.line().len() + first.len() > MAX_PROMPT_BYTES || lines.iter().any(|line| line.len() > MAX_PROMPT_BYTES)
         {
             return false;
@@ -146,7 +142,7 @@ impl Prompt {
 
         let cursor = self.cursor();
         self.dismiss_completion();
-        self.on_text_changed();
+        self.history_index = None;
         self.replace_range(cursor..cursor, &first);
         self.queued_lines.extend(lines);
         true
@@ -166,15 +162,16 @@ impl Prompt {
 
     /// Clears the line, its error and any queued lines.
     pub(super) fn clear(&mut self) {
-        self.replace_line("");
         self.queued_lines.clear();
+        self.refused = None;
+        self.show_next_line();
     }
 
     /// Takes the line and adds it to the history. The next queued line, if any, replaces it.
     pub(super) fn submit(&mut self) -> String {
         let line = self.line().trim().to_owned();
-        let next = self.queued_lines.pop_front().unwrap_or_default();
-        self.replace_line(&next);
+        self.refused = None;
+        self.show_next_line();
         self.add_to_history(&line);
         line
     }
@@ -182,15 +179,21 @@ impl Prompt {
     fn replace_line(&mut self, line: &str) {
         self.set_text(line);
         self.dismiss_completion();
-        self.on_text_changed();
-        self.is_rejected = false;
+        self.history_index = None;
     }
 
-    /// Moves a rejected line to the history to make room for a new one. Queued lines are kept.
-    fn start_new_line(&mut self) {
-        let line = self.line().trim().to_owned();
-        self.replace_line("");
-        self.add_to_history(&line);
+    fn show_next_line(&mut self) {
+        let next = self.queued_lines.pop_front();
+        self.is_from_queue = next.is_some();
+        self.replace_line(&next.unwrap_or_default());
+    }
+
+    /// Keeps the line while one from the history takes its place.
+    fn set_line_aside(&mut self) {
+        self.draft = self.line().to_owned();
+        if mem::take(&mut self.is_from_queue) && !self.is_empty() {
+            self.queued_lines.push_front(mem::take(&mut self.draft));
+        }
     }
 
     /// Adds a line to the history, unless it repeats the last one.
@@ -202,23 +205,20 @@ impl Prompt {
         }
     }
 
-    /// Keeps a rejected line for correction, with the cursor after the offending word.
-    ///
-    /// Typing a letter then starts a new line, since every command begins with one. Any other input edits this line.
+    /// Submits a line that cannot run.
     pub(super) fn reject(&mut self, mut error: ParseError) {
         if error.recommends_pages {
             error.message.push_str(key_names::PAGE_KEYS_HINT);
         }
-        self.dismiss_completion();
-        let cursor = self.line().get(..error.span.end).map_or(usize::MAX, |before| before.chars().count());
-        self.input.handle(InputRequest::SetCursor(cursor));
-        self.error = Some(error);
-        self.is_rejected = true;
+        let line = self.line().to_owned();
+        self.submit();
+        self.refused = Some(RefusedLine { line, error });
     }
 
     /// Replaces the line with the current match of the history search.
     pub(super) fn accept_search_match(&mut self) {
         if let Some(line) = self.search.current_match(&self.history).map(str::to_owned) {
+            self.set_line_aside();
             self.replace_line(&line);
         }
     }
@@ -230,7 +230,7 @@ impl Prompt {
             return;
         }
         if self.history_index.is_none() {
-            self.draft = self.line().to_owned();
+            self.set_line_aside();
         }
         self.recall(Some(older));
     }
@@ -245,11 +245,11 @@ impl Prompt {
     fn recall(&mut self, index: Option<usize>) {
         let line = match index {
             Some(index) => self.history.iter().rev().nth(index).cloned().unwrap_or_default(),
-            None => std::mem::take(&mut self.draft),
+            None if self.draft.is_empty() => return self.show_next_line(),
+            None => mem::take(&mut self.draft),
         };
         self.set_text(&line);
         self.dismiss_completion();
-        self.error = None;
         self.history_index = index;
     }
 
@@ -259,7 +259,7 @@ impl Prompt {
     pub fn suggestion(&self) -> Option<String> {
         let line = self.line();
         let is_typing = self.cursor() == line.len() && self.history_index.is_none();
-        if line.trim().is_empty() || !is_typing || self.error.is_some() || !self.candidates.is_empty() {
+        if line.trim().is_empty() || !is_typing || !self.candidates.is_empty() {
             return None;
         }
         // If the line already names a command, Enter runs that one, so no other may be suggested.
@@ -338,7 +338,7 @@ impl Prompt {
             return;
         }
 
-        self.on_text_changed();
+        self.history_index = None;
         let range = self.completion_range.clone();
         self.completion_range = range.start..range.start + word.len();
         self.replace_range(range, word);
@@ -357,12 +357,7 @@ impl Prompt {
 
     /// Sets the text and puts the cursor at its end. The yank buffer is preserved for Ctrl-Y.
     fn set_text(&mut self, line: &str) {
-        self.input = std::mem::take(&mut self.input).with_value(line.to_owned());
-    }
-
-    fn on_text_changed(&mut self) {
-        self.error = None;
-        self.history_index = None;
+        self.input = mem::take(&mut self.input).with_value(line.to_owned());
     }
 }
 

@@ -109,6 +109,8 @@ pub struct Script {
     cue_index: usize,
     pub(super) origin: ScriptOrigin,
     phase: Phase,
+    /// Whether any of the script's commands has run.
+    pub(super) has_begun: bool,
     /// Feedback on the user's last guess or quiz answer.
     pub(super) feedback: String,
     /// The quiz that the next query answers.
@@ -409,7 +411,7 @@ impl Script {
 
         self.phase = Phase::Suspended(detour);
         // The caption's numbers are about the script's query, not about the one that may start now.
-        if self.active_query.is_none() && !demo.is_starting() {
+        if self.active_query.is_none() && !demo.is_starting() && !self.is_offered_tour() {
             let record = self.last_record_target();
             let fill = |text: &str| expand_variables(text, state, demo, record.as_ref());
             self.substitute_cue = self.current_cue().map(|cue| Cue {
@@ -505,7 +507,7 @@ impl Script {
 
     /// Returns whether a typed command is the suggested one. The tour and the lessons also accept other spellings.
     pub(super) fn is_suggestion(&self, line: &str, command: &Command) -> bool {
-        let Some(suggested) = self.suggested_command() else { return false };
+        let Some(suggested) = self.suggested_command().filter(|_| !self.is_offered_tour()) else { return false };
         suggested == line || self.is_built_in() && self.current_cue().and_then(Cue::command).as_ref() == Some(command)
     }
 
@@ -555,6 +557,11 @@ impl Script {
         // The final cue only marks the end and is not counted.
         let total = self.cues.len() - 1;
         CuePosition { number: (self.cue_index + 1).min(total), total }
+    }
+
+    /// Returns whether this is the guided tour, and the user has not started it with Enter.
+    pub fn is_offered_tour(&self) -> bool {
+        self.origin == ScriptOrigin::Tour && !self.has_begun
     }
 
     /// Returns whether this is the guided tour and it has not reached its end.

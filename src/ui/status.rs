@@ -105,8 +105,6 @@ impl Ui {
         };
 
         self.status.pending_confirmation = Some(Confirmation::Quit);
-        // An error in the prompt would hide the warning.
-        self.prompt.error = None;
         self.show_error(format!("press again to quit and {loss}"))
     }
 }

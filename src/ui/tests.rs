@@ -152,15 +152,13 @@ fn app_actions_keep_message_and_pending_confirmation() {
 }
 
 #[test]
-fn invalid_line_stays_for_correction() {
+fn invalid_line_moves_to_the_history() {
     let mut ui = Ui::default();
     let state = sample_state();
     assert_eq!(submit(&mut ui, &state, "gte greeting"), None);
-    assert_eq!(ui.prompt().line(), "gte greeting");
-    assert!(ui.prompt().error.as_ref().is_some_and(|error| error.span == (0..3)));
-    perform(&mut ui, &state, [Action::Edit(InputRequest::DeletePrevChar)]);
-    assert_eq!(ui.prompt().error, None);
-    assert!(ui.prompt().history.is_empty());
+    assert_eq!(ui.prompt().line(), "");
+    assert!(ui.prompt().refused.as_ref().is_some_and(|refused| refused.error.span == (0..3)));
+    assert_eq!(ui.prompt().history, ["gte greeting"]);
 }
 
 #[test]
@@ -447,8 +445,8 @@ proptest! {
                 };
                 prop_assert!(exists, "{:?} in {:?}", row, pane);
             }
-            let error = ui.prompt().error.as_ref();
-            prop_assert!(error.is_none_or(|error| ui.prompt().line().get(error.span.clone()).is_some()));
+            let refused = ui.prompt().refused.as_ref();
+            prop_assert!(refused.is_none_or(|refused| refused.line.get(refused.error.span.clone()).is_some()));
         }
     }
 }

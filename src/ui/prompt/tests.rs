@@ -86,41 +86,35 @@ fn history_is_bounded_and_skips_repeated_lines() {
 }
 
 #[test]
-fn letter_after_error_starts_new_line() {
+fn refused_line_leaves_the_prompt_and_can_be_recalled() {
     let mut prompt = prompt_with("PUT 123");
     prompt.reject(error_at(7..7));
-    prompt.edit(InputRequest::InsertChar('P'));
-    assert_eq!(prompt.line(), "P");
-    prompt.clear();
+    assert_eq!(prompt.line(), "");
     prompt.history_previous();
-    assert_eq!(prompt.line(), "PUT 123");
-
-    prompt.reject(error_at(7..7));
-    prompt.paste(" 456");
-    assert_eq!(prompt.line(), "PUT 123 456", "a space continues the line");
-    prompt.clear();
-    prompt.paste("dial /ip4/1.2.3");
-    prompt.reject(error_at(5..15));
-    prompt.edit(InputRequest::InsertChar('.'));
-    prompt.edit(InputRequest::InsertChar('4'));
-    assert_eq!(prompt.line(), "dial /ip4/1.2.3.4", "a character that starts no command continues the line");
-    prompt.clear();
-    prompt.paste("PUT 123 456");
-    prompt.reject(error_at(4..7));
-    prompt.edit(InputRequest::DeletePrevChar);
-    prompt.edit(InputRequest::InsertChar('4'));
-    assert_eq!(prompt.line(), "PUT 124 456", "a correction continues the line");
+    prompt.paste(" bye");
+    assert!(prompt.refused.is_some(), "the error stays during the correction");
+    assert_eq!(prompt.submit(), "PUT 123 bye");
+    assert_eq!(prompt.refused, None);
 }
 
 #[test]
-fn error_disappears_on_change_not_on_move() {
-    let mut prompt = prompt_with("get a b");
-    prompt.reject(error_at(4..5));
-    assert_eq!(prompt.cursor(), 5);
-    prompt.edit(InputRequest::GoToStart);
-    assert!(prompt.error.is_some());
-    prompt.edit(InputRequest::DeleteNextChar);
-    assert!(prompt.error.is_none());
+fn correcting_a_pasted_line_loses_no_other() {
+    for rest in [&["get a"][..], &["get a", "get b"]] {
+        let mut prompt = Prompt::default();
+        prompt.paste(&format!("put a\n{}", rest.join("\n")));
+        prompt.reject(error_at(5..5));
+        prompt.history_previous();
+        prompt.history_next();
+        assert_eq!(prompt.line(), "get a");
+
+        prompt.history_previous();
+        prompt.paste(" b");
+        assert_eq!(prompt.submit(), "put a b");
+        for line in rest {
+            assert_eq!(prompt.submit(), *line);
+        }
+        assert!(prompt.is_empty());
+    }
 }
 
 #[test]

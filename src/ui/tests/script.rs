@@ -213,27 +213,18 @@ fn late_report_of_step_does_not_pause_again() {
 }
 
 #[test]
-fn typing_suggested_command_continues_tour_and_another_command_suspends_it() {
+fn only_enter_starts_the_tour() {
     let mut harness = Harness::playing(Script::tour(&Key::new("other").position(), 4));
     let suggested = harness.ui.suggested_script_line().expect("the tour should start with a command").to_owned();
     harness.perform(Action::Paste(suggested.clone()));
-    assert_eq!(harness.perform(Action::Submit), [suggested], "a typed query is not paused");
-    assert!(harness.ui.is_in_tour());
+    assert_eq!(harness.perform(Action::Submit), [suggested.as_str()], "a typed query is not paused");
+    assert!(!harness.ui.is_in_tour());
 
     harness.start_query(1, Kind::Put);
     harness.finish_query(1);
-    harness.perform(Action::FocusPrompt);
-    assert_eq!(harness.press_enter(), NO_COMMANDS, "a slide follows the put");
-    let next = harness.ui.suggested_script_line().expect("a command should follow the slide").to_owned();
-    assert!(next.starts_with("be "), "{next}");
-
-    harness.perform(Action::Paste("get greeting".to_owned()));
-    assert_eq!(harness.perform(Action::Submit), ["get greeting"]);
-    assert!(!harness.ui.is_in_tour());
-
-    assert_eq!(harness.press_enter(), NO_COMMANDS, "Enter only returns to the tour");
+    assert_eq!(harness.press_enter(), NO_COMMANDS, "Enter only shows the first caption");
     assert!(harness.ui.is_in_tour());
-    assert_eq!(harness.ui.suggested_script_line(), Some(next.as_str()));
+    assert_eq!(harness.ui.suggested_script_line(), Some(suggested.as_str()));
 }
 
 /// A terminal reports `Esc` followed by `p` as `Alt-P`, which pauses the queries.
@@ -359,15 +350,14 @@ fn tour_begins_with_key_far_from_this_node() {
 fn wrong_answer_to_question_is_cleared_and_explained() {
     let lines = ["quiz peers How many nodes do you know?", "put a b"];
     let mut harness = Harness::playing(Script::new(&lines));
-    for (typed, stays) in [("four", ""), ("3.5", ""), ("put", "put")] {
+    for (typed, is_command) in [("four", false), ("3.5", false), ("put", true)] {
         harness.perform(Action::Paste(typed.to_owned()));
         let effect = harness.update(Action::Submit);
         assert_eq!(effect, None, "{typed}");
-        assert_eq!(harness.ui.prompt().line(), stays, "{typed}");
+        assert_eq!(harness.ui.prompt().line(), "", "{typed}");
         let remark = harness.ui.status_message().map(|remark| remark.text.as_str());
-        assert_eq!(remark.is_some_and(|text| text.starts_with("type a number")), stays.is_empty(), "{typed}");
+        assert_eq!(remark.is_some_and(|text| text.starts_with("type a number")), !is_command, "{typed}");
     }
-    harness.perform(Action::ClearOrQuit);
     harness.perform(Action::Paste("0".to_owned()));
     harness.perform(Action::Submit);
     assert_eq!(harness.ui.suggested_script_line(), Some("put a b"), "a number is an answer");

@@ -205,6 +205,8 @@ fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene, script: &Scrip
     let theme = scene.theme;
     let keys: &[(&str, &str)] = if scene.ui.focus() != Focus::Prompt {
         &[("Esc", " to reach the prompt.")]
+    } else if script.is_offered_tour() {
+        &[("Enter", " on an empty line for a guided tour.")]
     } else if script.deviation().is_some() {
         &[("Enter", " for your options.")]
     } else if script.is_at_end() {
@@ -218,7 +220,11 @@ fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene, script: &Scrip
         None => "paused".to_owned(),
     };
     let (initial, rest) = script.kind().split_at(1);
-    let headline = format!("{}{rest} {status}. ", initial.to_uppercase());
+    let headline = if script.is_offered_tour() {
+        "New here? ".to_owned()
+    } else {
+        format!("{}{rest} {status}. ", initial.to_uppercase())
+    };
     let mut line = Line::from(vec![Span::styled(headline, theme.strong), Span::styled("Press ", theme.quiet)]);
     for (key, action) in keys {
         line.push_span(Span::styled(*key, theme.strong_accent));

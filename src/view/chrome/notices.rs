@@ -10,6 +10,7 @@ use ratatui::{
 };
 
 use super::notice_summary::summarize_notices;
+use crate::ui::prompt::RefusedLine;
 use crate::{
     ui::ScrollArea,
     view::{
@@ -112,6 +113,22 @@ pub(crate) fn height_below_picture(scene: &Scene, width: u16) -> u16 {
     newest_height(scene, width, MAX_LINES)
 }
 
+/// Repeats a refused line, and marks the word that is at fault.
+fn echo(scene: &Scene, RefusedLine { line, error }: &RefusedLine, width: usize) -> Line<'static> {
+    let theme = scene.theme;
+    let parts = [
+        (0..error.span.start, theme.quiet),
+        (error.span.clone(), theme.badge),
+        (error.span.end..line.len(), theme.quiet),
+    ];
+    let mut echo = Line::from(Span::styled("> ", theme.quiet));
+    for (range, style) in parts {
+        let part = text::visible_prefix(line.get(range).unwrap_or_default(), width, 1);
+        echo.push_span(Span::styled(text::escape(part).into_owned(), style));
+    }
+    line::truncate(echo, width)
+}
+
 /// Returns the feedback on the last key or the typed line, or else says which command is waiting.
 fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>> {
     let Scene { ui, theme, demo, .. } = *scene;
@@ -120,12 +137,16 @@ fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>>
     };
     let warning = Span::styled("!", theme.active);
 
-    if let Some(error) = &ui.prompt().error {
-        return format(Span::styled("✗", theme.bad), &error.to_string(), Style::new());
-    }
     if let Some(remark) = ui.status_message().filter(|remark| !remark.clears_when_network_ready || demo.is_starting()) {
         let glyph = if remark.is_success { Span::styled("✓", theme.good) } else { warning };
         return format(glyph, &remark.text, theme.strong);
+    }
+    if let Some(refused) = &ui.prompt().refused {
+        let mut lines = format(Span::styled("✗", theme.bad), &refused.error.to_string(), Style::new());
+        if lines.len() < max_lines {
+            lines.insert(0, echo(scene, refused, width));
+        }
+        return lines;
     }
     if !ui.prompt().queued_lines.is_empty() {
         let count = ui.prompt().queued_lines.len() + 1;

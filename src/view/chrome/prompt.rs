@@ -5,7 +5,6 @@ use std::{borrow::Cow, collections::VecDeque};
 
 use ratatui::{
     layout::{Position, Rect},
-    style::Style,
     text::{Line, Span},
 };
 use unicode_segmentation::UnicodeSegmentation;
@@ -44,7 +43,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         Focus::Prompt | Focus::Pane => (prompt_text(scene), input.value(), input.cursor()),
     };
     let input_width = usize::from(area.width).saturating_sub(text::width(&prefix));
-    let VisibleInput { spans: input_spans, cursor_column } = visible_input(scene, line, cursor, input_width);
+    let VisibleInput { spans: input_spans, cursor_column } = visible_input(line, cursor, input_width);
     let mut remaining = input_width.saturating_sub(input_spans.iter().map(Span::width).sum::<usize>());
 
     let suggestion = if is_command_input(scene) { ui.prompt().suggestion() } else { None };
@@ -88,7 +87,6 @@ const MAX_CHARS_PER_COLUMN: usize = 8;
 struct InputGrapheme<'a> {
     text: Cow<'a, str>,
     width: usize,
-    is_in_error: bool,
 }
 
 /// The part of the input that fits on the screen.
@@ -98,8 +96,7 @@ struct VisibleInput<'a> {
 }
 
 /// Scrolls `line` so that the cursor is within `width` columns. `cursor` counts characters.
-fn visible_input<'a>(scene: &Scene, line: &'a str, cursor: usize, width: usize) -> VisibleInput<'a> {
-    let error = if is_command_input(scene) { scene.ui.prompt().error.as_ref() } else { None };
+fn visible_input(line: &str, cursor: usize, width: usize) -> VisibleInput<'_> {
     let cursor_offset = line.char_indices().nth(cursor).map_or(line.len(), |(offset, _)| offset);
     let max_chars = (width + 1) * MAX_CHARS_PER_COLUMN;
     let start = line[..cursor_offset].char_indices().rev().nth(max_chars).map_or(0, |(offset, _)| offset);
@@ -108,8 +105,7 @@ fn visible_input<'a>(scene: &Scene, line: &'a str, cursor: usize, width: usize) 
         .map(|(offset, grapheme)| {
             let offset = start + offset;
             let text = text::escape(grapheme);
-            let is_in_error = error.is_some_and(|error| error.span.contains(&offset));
-            (offset, InputGrapheme { width: text::width(&text), text, is_in_error })
+            (offset, InputGrapheme { width: text::width(&text), text })
         })
         .peekable();
 
@@ -135,17 +131,7 @@ fn visible_input<'a>(scene: &Scene, line: &'a str, cursor: usize, width: usize) 
         visible.push_back(grapheme);
     }
 
-    let mut spans: Vec<Span> = visible
-        .into_iter()
-        .map(|grapheme| {
-            let style = if grapheme.is_in_error { scene.theme.badge } else { Style::new() };
-            Span::styled(grapheme.text, style)
-        })
-        .collect();
-    let is_word_missing = error.is_some_and(|error| error.span.is_empty() && error.span.start >= line.len());
-    if is_word_missing {
-        spans.push(Span::styled(" ", scene.theme.badge));
-    }
+    let spans = visible.into_iter().map(|grapheme| Span::raw(grapheme.text)).collect();
     VisibleInput { spans, cursor_column }
 }
 

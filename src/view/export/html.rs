@@ -163,10 +163,13 @@ impl Page {
 
         let mut html = String::new();
         for notice in notices.into_iter().rev().filter(|notice| is_shown(notice, state)) {
-            html += &result_paragraph(notice.kind.tone(), &scene.demo.render(&notice_with_hint(&notice.kind)));
+            html += &result_paragraph(
+                notice.kind.tone(),
+                &scene.demo.render(&scene.state.label_key_in(&notice_with_hint(&notice.kind))),
+            );
         }
-        if let Some(error) = &ui.prompt().error {
-            html += &result_paragraph(Tone::Problem, &error.to_string());
+        if let Some(refused) = &ui.prompt().refused {
+            html += &result_paragraph(Tone::Problem, &refused.error.to_string());
         } else if let Some(refusal) = ui.status_message().filter(|remark| !remark.is_success) {
             html += &result_paragraph(Tone::Problem, &refusal.text);
         }

@@ -8,6 +8,7 @@ mod attach;
 mod attached_scripts;
 mod captions;
 mod certificates;
+mod classic;
 mod clipboard;
 mod command_results;
 mod completion;

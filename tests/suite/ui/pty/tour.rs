@@ -26,6 +26,7 @@ const CAPTIONS: [&str; 9] = [
 ];
 pub(super) const FIRST_CAPTION: &str = "How do you find those";
 const LAST_CAPTION: &str = "That was the tour";
+const OFFER_NOTICE: &str = "Press Enter on an empty line for a guided tour";
 const PAUSED_NOTICE: &str = "Tour paused.";
 const MAX_PRESSES: usize = 25;
 
@@ -93,8 +94,9 @@ fn assert_shows_all_panes(session: &Terminal) {
 
 /// Runs a command that the tour did not suggest, and checks that the card gives way to one line.
 fn pause_tour(session: &mut Terminal, key: &str) {
+    let notice = if session.contents().contains("put greeting hello   (press") { OFFER_NOTICE } else { PAUSED_NOTICE };
     session.run(&format!("closest {key}"), &format!("closest {key}: "));
-    session.assert_shows(PAUSED_NOTICE);
+    session.assert_shows(notice);
     session.assert_hides("╭ Tour");
     assert_shows_all_panes(session);
 }
@@ -141,13 +143,15 @@ fn continued_tour_shows_its_own_lookup_again() {
 
 #[test]
 fn suggested_command_continues_paused_tour() {
-    let mut session = start_tour("60", "7");
-    session.wait_for("put greeting hello   (press Enter to run it");
-    pause_tour(&mut session, "coffee");
-    session.type_line("put greeting hello");
-    session.wait_for_wrapped(CAPTIONS[1]);
-    session.assert_hides(PAUSED_NOTICE);
-    session.quit();
+    let log = play_tour(start_tour("60", "7"), |session, number| {
+        if session.contents().contains("get greeting   (press") {
+            pause_tour(session, &format!("other{number}"));
+            session.type_line("get greeting");
+            session.wait_for_wrapped(CAPTIONS[number]);
+            session.assert_hides(PAUSED_NOTICE);
+        }
+    });
+    assert_eq!(log.captions, CAPTIONS);
 }
 
 /// The commands are typed at once, either as early as possible or after the first screen is complete.
@@ -196,11 +200,15 @@ fn readme_commands_show_every_holder_by_name_in_a_small_window() {
     let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["demo"], &[]);
     session.wait_for("You know only 25");
     session.type_keys("put greeting hello\r");
-    session.wait_for("Done, without");
+    session.wait_for("Stored on the 4 closest peers");
+    session.wait_for_screen("four holders with names", |screen| screen.matches("■ n").count() == 4);
+    session.assert_shows(OFFER_NOTICE);
+    assert_shows_all_panes(&session);
     session.type_keys("get greeting\r");
     session.wait_for("Live copies");
     session.wait_for_screen("four holders in a tree with names", |screen| {
         screen.matches("■ n").count() == 4 && screen.contains("hop 2") && screen.contains("Found “hello”")
     });
+    session.assert_shows(OFFER_NOTICE);
     session.terminate();
 }

@@ -318,10 +318,10 @@ fn slide_directive_shows_caption_until_enter() {
 }
 
 #[test]
-fn paused_tour_offers_enter_only_at_the_prompt() {
+fn tour_offers_enter_only_at_the_prompt() {
     let world = tour().after(Action::Paste("closest tea".to_owned())).after(Action::Submit);
-    assert_shows(&world.screen(80, 24), "Tour paused. Press Enter");
-    assert_shows(&world.with_pane(Pane::Peers).screen(80, 24), "Tour paused. Press Esc");
+    assert_shows(&world.screen(80, 24), "New here? Press Enter");
+    assert_shows(&world.with_pane(Pane::Peers).screen(80, 24), "New here? Press Esc");
 }
 
 #[test]

@@ -1,0 +1,109 @@
+//! The session of libp2p's key-value store example, typed and piped.
+
+use std::{
+    io::Write as _,
+    process::{Output, Stdio},
+};
+
+use crate::common::{
+    NodeHarness,
+    assertions::assert_contains,
+    process::{collect_output, kadscope, stderr_text, stdout_text},
+    temp_dir,
+    terminal::Terminal,
+};
+
+const LOOPBACK: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
+const COMMANDS: [&str; 7] =
+    ["GET 123", "PUT 123", "PUT 123 123456789", "GET 123", "PUT_PROVIDER 234", "GET_PROVIDERS 234", "GET 234"];
+const ALONE: [&str; 7] = [
+    "get 123: not found",
+    "put: missing value",
+    "put 123: kept here only",
+    "get 123: 123456789 (found here)",
+    "provide 234: ",
+    "providers 234: ",
+    "get 234: not found",
+];
+const BESIDE_A_PEER: [&str; 7] = [
+    "get 123: not found",
+    "put: missing value",
+    "put 123: acknowledged by 1 of 1 peer",
+    "get 123: 123456789 (found here and at 1 peer)",
+    "provide 234: told 1 peer",
+    "providers 234: ",
+    "get 234: not found",
+];
+
+fn pipe(args: &[&str], input: &str) -> Output {
+    let mut command = kadscope();
+    command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().expect("failed to start");
+    child.stdin.take().expect("a pipe").write_all(input.as_bytes()).expect("failed to write");
+    collect_output(child)
+}
+
+fn assert_piped(args: &[&str], results: [&str; 7]) {
+    let output = pipe(args, &COMMANDS.join("\n"));
+    assert_contains(&stderr_text(&output), "reading commands from standard input");
+    assert_eq!(output.status.code(), Some(1));
+    let stdout = stdout_text(&output);
+    let lines: Vec<&str> = stdout.lines().filter(|line| !line.starts_with("  ")).collect();
+    assert_eq!(lines.len(), results.len(), "{stdout}");
+    for (line, result) in lines.into_iter().zip(results) {
+        assert_contains(line, result);
+    }
+}
+
+fn assert_typed(args: &[&str], ready: &str, results: [&str; 7]) {
+    let mut terminal = Terminal::start(args);
+    terminal.wait_for(ready);
+    for (command, result) in COMMANDS.into_iter().zip(results) {
+        terminal.run(command, result);
+    }
+}
+
+#[test]
+fn alone() {
+    assert_piped(&LOOPBACK, ALONE);
+    assert_typed(&LOOPBACK, "listening on", ALONE);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn piped_beside_a_peer() {
+    let peer = NodeHarness::start_isolated(|_| {}).await;
+    assert_piped(&[&LOOPBACK[..], &["--peer", &peer.address().to_string()]].concat(), BESIDE_A_PEER);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn typed_beside_a_peer() {
+    let peer = NodeHarness::start_isolated(|_| {}).await;
+    assert_typed(&[&LOOPBACK[..], &["--peer", &peer.address().to_string()]].concat(), "1 connected", BESIDE_A_PEER);
+}
+
+#[test]
+fn demo_takes_piped_commands_but_a_lesson_does_not() {
+    let output = pipe(&["demo", "5"], "PUT a b\nGET a\n");
+    assert_eq!(output.status.code(), Some(0));
+    assert_contains(&stdout_text(&output), "ok: get a: b");
+    assert_contains(&stderr_text(&pipe(&["learn", "lookup"], "")), "standard input is not a terminal");
+    assert_contains(&stderr_text(&pipe(&["run", "--demo", "-"], "")), "`kadscope run - --demo`");
+}
+
+#[test]
+fn input_without_a_command_starts_no_node() {
+    let dir = temp_dir();
+    let data = dir.path().join("data");
+    let output = pipe(&[&LOOPBACK[..], &["--data", &data.to_string_lossy()]].concat(), "# only a comment\n");
+    assert_eq!(output.status.code(), Some(2));
+    assert!(!data.exists());
+}
+
+#[test]
+fn tab_and_the_help_know_aliases() {
+    let mut terminal = Terminal::start(&LOOPBACK);
+    terminal.wait_for("listening on");
+    terminal.run("PUT_P\tfilm", "provide film: ");
+    terminal.type_keys("\x1bOP/PUT_PROVIDER");
+    terminal.wait_for("(also put_provider)");
+}
