@@ -77,6 +77,8 @@ pub struct State {
     pub turnover: TurnoverLog,
     pub address_log: AddressLog,
     pub buckets: Buckets,
+    /// The most entries that the routing table has had between the user's queries. Layouts that follow it stay still.
+    pub peak_table_size: usize,
     pub queries: Queries,
     /// The rules that the node's lookups are checked against. If `None`, they are derived from the session.
     pub rule_set: Option<RuleSet>,
@@ -140,6 +142,7 @@ impl State {
             peers: Peers::new(session.peer),
             address_log: AddressLog::default(),
             buckets: Buckets::default(),
+            peak_table_size: 0,
             queries: Queries::default(),
             rule_set: None,
             snapshot_at: None,

@@ -14,6 +14,9 @@ use kadscope_engine::{
     },
 };
 
+const MAX_SMALL_NETWORK: usize = 16;
+const NODES_PER_STEP: usize = 4;
+
 /// Everything that a frame is drawn from.
 #[derive(Clone, Copy)]
 pub struct Scene<'a> {
@@ -30,6 +33,19 @@ pub struct Scene<'a> {
 impl<'a> Scene<'a> {
     pub fn new(state: &'a State, demo: &'a DemoNetwork, ui: &'a Ui, theme: &'a Theme, now: Timestamp) -> Self {
         Self { state, demo, ui, theme, now, hides: Hidden::new(state, demo, ui), spotlight: ui.spotlight(state) }
+    }
+
+    /// Returns the number of nodes to lay out for, if each can have a row. Outside a demo, it grows in coarse steps.
+    pub(super) fn small_network_size(&self) -> Option<usize> {
+        let Self { state, demo, .. } = self;
+        let size = if demo.exists() {
+            demo.nodes.len().max(demo.initial_size)
+        } else if state.is_routing_table_unknown() {
+            return None;
+        } else {
+            (state.peak_table_size + 1).next_multiple_of(NODES_PER_STEP)
+        };
+        (size <= MAX_SMALL_NETWORK).then_some(size)
     }
 
     /// Returns the guess about the next step of `query`, if one is open.

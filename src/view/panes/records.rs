@@ -178,10 +178,7 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
         .with(Column::text("key").sorts(sort, RecordColumn::Key).width(10).up_to(max_key_width), |record, _| {
             KeyText(scene.state.key_label(&record.identity.key))
         })
-        .with(Column::text("value or provider").fill(), |record, _| match record.identity.provider() {
-            Some(provider) => format!("provided by {}", names::short_or_you(scene, &provider)),
-            None => format_value(record),
-        })
+        .with(Column::text("value or provider").fill(), |record, width| format_content(scene, record, width))
         .with(
             Column::number("size")
                 .sorts(sort, RecordColumn::Size)
@@ -217,6 +214,15 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
         })
         .hide_first(&["resend", "publisher", "rank", "size", "TTL left", "origin", "value or provider", "expires"])
         .draw(canvas, area, scene, Pane::Records, rows);
+}
+
+/// Returns a record's value, or as much about its provider as fits.
+pub(crate) fn format_content(scene: &Scene, record: &RecordEntry, width: usize) -> String {
+    const PREFIX: &str = "provided by ";
+
+    let Some(provider) = record.identity.provider() else { return format_value(record) };
+    let sentence = PREFIX.to_owned() + &Label::short_or_you(scene, &provider).fit(width.saturating_sub(PREFIX.len()));
+    if text::width(&sentence) <= width { sentence } else { "(provider)".to_owned() }
 }
 
 pub(crate) fn record_style(scene: &Scene, record: &RecordEntry) -> Style {

@@ -26,6 +26,8 @@ pub(crate) enum PeerNames {
     Hidden,
 }
 
+const PEER_PREFIX: &str = "peer ";
+
 /// Returns the columns of a list of requests.
 pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Columns<'a, ListedRequest<'a>> {
     let theme = scene.theme;
@@ -43,7 +45,9 @@ pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Column
             |request, width| Label::short(scene, request.peer()).fit(width),
         )
         .with(Column::text("type").width(13).up_to(14), |request, _| request.kind().word())
-        .with(Column::text("key").width(9).up_to(24), |request, _| format_request_key(scene, *request).map(KeyText))
+        .with(Column::text("key").width(PEER_PREFIX.len() + TAIL).up_to(24), |request, width| {
+            request.key(scene.state).map(|key| KeyText(format_key(scene, key, width)))
+        })
         .with(Column::text("result").width(13).fill(), |request, width| {
             super::line::truncate(result(scene, *request).into(), width)
         })
@@ -57,18 +61,17 @@ pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Column
 }
 
 /// Returns the name of a requested key: a peer's, if the key is certainly a peer ID, or that of a known peer.
-pub(crate) fn format_key(scene: &Scene, key: &Key) -> String {
+pub(crate) fn format_key(scene: &Scene, key: &Key, width: usize) -> String {
     let is_known = |peer: &PeerId| {
         *peer == scene.state.session.peer
             || scene.state.peers.get(peer).is_some()
             || scene.demo.index_of(peer).is_some()
     };
     let peer = name::unambiguous_peer_id(key).or_else(|| name::possible_peer_id(key).filter(is_known));
-    peer.map_or_else(|| scene.state.key_label(key), |peer| format!("peer {}", names::short(scene, &peer)))
-}
-
-fn format_request_key(scene: &Scene, request: ListedRequest) -> Option<String> {
-    request.key(scene.state).map(|key| format_key(scene, key))
+    match peer {
+        Some(peer) => PEER_PREFIX.to_owned() + &Label::short(scene, &peer).fit(width.saturating_sub(PEER_PREFIX.len())),
+        None => scene.state.key_label(key),
+    }
 }
 
 fn result(scene: &Scene, request: ListedRequest) -> Span<'static> {

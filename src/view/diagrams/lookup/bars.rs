@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use ratatui::text::Span;
 
-use super::status::{Mark, describe_problem};
+use super::status::{Status, describe_problem};
 use crate::view::{Scene, widgets::text};
 use kadscope_engine::{
     dht::{PEER_TIMEOUT, Timestamp},
@@ -41,12 +41,12 @@ impl<'a> Bars<'a> {
     /// leaves out a noticeable part of that.
     pub(super) fn title(&self, width: usize) -> String {
         let elapsed = self.query.elapsed(self.scene.now);
-        let end = if self.axis.total() >= elapsed.mul_f32(0.95) {
-            text::format_short_duration(elapsed)
-        } else {
-            format!("{} active", text::format_short_duration(self.axis.total()))
-        };
-        format!("0{end:>0$}", width.saturating_sub(1))
+        let is_whole = self.axis.total() >= elapsed.mul_f32(0.95);
+        let end = text::format_short_duration(if is_whole { elapsed } else { self.axis.total() });
+        let suffix = if !is_whole && self.lookup.steps.was_paused() { " active" } else { "" };
+        // With a single blank between them, the two ends would read as one number.
+        let fitting = [format!("{end}{suffix}"), end].into_iter().find(|end| "0  ".len() + end.len() <= width);
+        fitting.map(|end| format!("0{end:>0$}", width - 1)).unwrap_or_default()
     }
 
     /// Returns how long the lookup waited for a peer.
@@ -54,7 +54,7 @@ impl<'a> Bars<'a> {
         period(self.lookup, peer, self.scene.now).map(|period| period.end.since(period.start))
     }
 
-    pub(super) fn spans(&self, peer: &LookupPeer, mark: Mark, width: usize) -> Vec<Span<'static>> {
+    pub(super) fn spans(&self, peer: &LookupPeer, status: &Status, width: usize) -> Vec<Span<'static>> {
         let Scene { theme, now, .. } = *self.scene;
         let Some(period) = period(self.lookup, peer, now) else { return Vec::new() };
         let column = |time: Timestamp| self.axis.column(time, width);
@@ -64,7 +64,7 @@ impl<'a> Bars<'a> {
 
         let (connecting_style, request_style) = match peer.stage {
             PeerStage::Responded => (theme.quiet, theme.good),
-            _ => (mark.style(theme), mark.style(theme)),
+            _ => (status.mark.style(theme), status.mark.style(theme)),
         };
         let mut spans = vec![
             Span::raw(" ".repeat(start)),
@@ -83,7 +83,8 @@ impl<'a> Bars<'a> {
         }
 
         // What went wrong is written on whichever side of the bar has more room.
-        let Some(note) = describe_problem(self.scene, self.query, peer) else { return spans };
+        let problem = describe_problem(self.scene, self.query, peer);
+        let Some(note) = problem.filter(|note| !note.ends_with(&*status.words)) else { return spans };
         let after = width.saturating_sub(end);
         let note = text::escape_truncated(&note, start.max(after).saturating_sub(1));
         if text::width(&note) < MIN_NOTE_WIDTH && (note.is_empty() || note.ends_with('…')) {

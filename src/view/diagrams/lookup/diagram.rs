@@ -56,8 +56,10 @@ const HOP_MARK: &str = "•";
 const MISSED_NOTES: [&str; 2] = ["(no response named it)", "(missed)"];
 /// In a lower diagram, only the ranks mark the closest peers, which saves up to two lines.
 const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
+/// The titles, this node, the divider and the key.
+const LINES_BESIDE_PEERS: usize = 4;
 /// From this width on, working out the distances of short IDs matters more than the optional columns.
-const MIN_WIDTH_FOR_EQUATIONS: u16 = 66;
+const MIN_WIDTH_FOR_EQUATIONS: u16 = 56;
 
 /// Whether a demo's diagram says how many nodes share each prefix. Those counts are cumulative, so they would seem to
 /// contradict a map.
@@ -120,8 +122,7 @@ impl<'a> Diagram<'a> {
     ) -> Self {
         let mut rows = Rows::new(scene, query, lookup);
         let diagram = Self::with_rows(scene, query, lookup, rows.clone(), size, counts);
-        // The query's page promises every peer.
-        if diagram.layout.name.is_empty() || scene.ui.top_page().is_some() {
+        if diagram.layout.name.is_empty() || Rows::lists_all_peers(scene) {
             return diagram;
         }
         rows.conceal_unneeded_hops();
@@ -139,7 +140,8 @@ impl<'a> Diagram<'a> {
     ) -> Self {
         let Scene { state, demo, ui, .. } = *scene;
         let guess = scene.guess(query);
-        if size.height < MIN_HEIGHT_FOR_DIVIDER && guess.is_none() {
+        let is_crowded = rows.peers.len() + LINES_BESIDE_PEERS > size.height.into();
+        if size.height < MIN_HEIGHT_FOR_DIVIDER && is_crowded && guess.is_none() {
             rows.remove_divider();
         }
         let peers = std::mem::take(&mut rows.peers);
@@ -404,7 +406,7 @@ impl<'a> Diagram<'a> {
             pen.left(&layout.chain, &names::id(scene, &start), style);
         }
         if layout.bars.len() > 1 {
-            pen.print(layout.bars.start, &self.bars.spans(peer, mark, layout.bars.len() - 1));
+            pen.print(layout.bars.start, &self.bars.spans(peer, &row.status, layout.bars.len() - 1));
         }
         if let Some(duration) = self.bars.duration(peer) {
             pen.right(&layout.took, &text::format_short_duration(duration), referrer_style);
@@ -485,7 +487,7 @@ impl<'a> Diagram<'a> {
             legend.push_either("bold", theme.strong, ["bits match the key", "bits match"]);
         }
         if !layout.count.is_empty() {
-            legend.push_either("nodes", Style::new(), ["that share those bits", "that do"]);
+            legend.push_either("nodes", Style::new(), ["that share those bits", "that match"]);
         }
         let is_demo_only = |entry: &Entry| matches!(entry, Entry::Peer(row) if row.status.mark.is_demo_only());
         if !layout.count.is_empty() || self.entries.iter().any(is_demo_only) {

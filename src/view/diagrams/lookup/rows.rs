@@ -114,8 +114,7 @@ impl<'a> Rows<'a> {
         };
         rows.mark_causes(scene, query, lookup);
         rows.add_missed_nodes(scene, query, distance_to, boundary);
-        // The other candidates would only distract. The query's page still has them.
-        if scene.ui.top_page().is_none() {
+        if !Self::lists_all_peers(scene) {
             rows.peers.retain(|row| query.finished.is_none() || row.importance != Importance::Unqueried);
             for row in rows.peers.iter_mut().filter(|row| row.importance == Importance::Unqueried) {
                 row.importance = Importance::Idle;
@@ -126,6 +125,11 @@ impl<'a> Rows<'a> {
             rows.add_guess(scene, guess);
         }
         rows
+    }
+
+    /// In a large network, the other candidates would only distract. The query's page still has them.
+    pub(super) fn lists_all_peers(scene: &Scene) -> bool {
+        scene.ui.top_page().is_some() || scene.small_network_size().is_some() || scene.demo.ids.is_some()
     }
 
     fn find(&mut self, peer: &PeerId) -> Option<&mut PeerRow<'a>> {

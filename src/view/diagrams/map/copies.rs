@@ -93,6 +93,7 @@ impl<'a> Copies<'a> {
 
     pub(super) fn own_mark(&self) -> Option<Mark> {
         match self.holdings.get(&self.scene.state.session.peer)? {
+            Holding::Copy if self.target.kind == RecordKind::Provider => Some(Mark::ProviderHolder),
             Holding::Copy => Some(Mark::Holder),
             Holding::OtherValue => Some(Mark::OtherValue),
             _ => None,

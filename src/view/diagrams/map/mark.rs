@@ -45,6 +45,10 @@ pub(super) enum Mark {
 }
 
 impl Mark {
+    pub(super) fn is_copy(self) -> bool {
+        matches!(self, Self::Holder | Self::ProviderHolder | Self::OtherValue | Self::CutOffHolder)
+    }
+
     /// Returns what is wrong with a demo node, as seen from one side of a partition.
     pub(super) fn for_demo_fault(node: &DemoNode, own_side: Option<u32>) -> Option<Self> {
         match (node.state, node.role) {

@@ -17,7 +17,7 @@ use crate::{
             list::Overflow,
             names,
             query_status::{animate_if_running, glyph, outcome},
-            text,
+            request_status, text,
         },
     },
 };
@@ -32,8 +32,8 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let Scene { state, ui, now, .. } = *scene;
     let widest = |width_of: &dyn Fn(&Query) -> usize| state.queries.iter().take(area.height.into()).map(width_of).max();
     let number_width = widest(&|query| query.id.to_string().len()).unwrap_or(0).clamp(2, 8);
-    let kind_width = widest(&|query| query.kind.word().len()).unwrap_or(0).clamp(4, 9);
-    let max_key_width = usize::from(area.width / 6).clamp(10, 40);
+    let kind_width = widest(&|query| query.verb().len()).unwrap_or(0).clamp(4, 9);
+    let max_key_width = usize::from(area.width / 6).clamp(11, 40);
     let key_width =
         widest(&|query| text::width(&text::escape(&names::target(scene, query)))).unwrap_or(0).clamp(6, max_key_width);
     let min_result_width = if area.width >= 60 { 24 } else { 14 };
@@ -41,8 +41,10 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let columns = Columns::<QueryRow>::new()
         .with(Column::text("status").title("").width(1), |row, _| Line::from(glyph(scene, row.query)))
         .with(Column::number("#").width(number_width), |row, _| row.query.id.to_string())
-        .with(Column::text("kind").width(kind_width), |row, _| row.query.kind.word())
-        .with(Column::text("key").width(key_width), |row, _| KeyText(names::target(scene, row.query)))
+        .with(Column::text("kind").width(kind_width), |row, _| row.query.verb())
+        .with(Column::text("key").width(key_width), |row, width| {
+            KeyText(request_status::format_key(scene, &row.query.key, width))
+        })
         .with(Column::number("attempted"), |row, _| row.query.counts(now).requests.to_string())
         .with(Column::number("responded"), |row, _| row.query.counts(now).responses.to_string())
         .with(Column::number("failed"), |row, _| row.query.counts(now).failures.to_string())

@@ -176,7 +176,8 @@ pub(super) fn draw_top_senders(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
 pub(super) fn draw_top_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let inside = draw_ranking_panel(canvas, area, scene, "Top keys");
-    let label = |key| text::escape_key(&request_status::format_key(scene, key), usize::from(inside.width) / 2);
+    let width = usize::from(inside.width) / 2;
+    let label = |key| text::escape_key(&request_status::format_key(scene, key, width), width);
     let keys = scene.state.requests.top_keys(inside.height.into());
     let bars: Vec<Bar> = keys.iter().map(|(key, count)| Bar { label: label(key), count: *count as u64 }).collect();
     draw_bars(canvas, area, inside, scene, &bars, scene.theme.mark);

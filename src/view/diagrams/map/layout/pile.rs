@@ -78,6 +78,8 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, rows_below_gr
     } else if let Some((per_row, stride)) = pile.glyph_layout(is_above_you) {
         pile.draw_glyphs(figure, per_row, stride, is_above_you)
     } else {
+        // Beside "you", a copy without a name would seem to be this node's. The sentence above still counts it.
+        pile.nodes.retain(|(_, node)| !(is_above_you && node.mark.is_copy()));
         let without_room = pile.draw_notes(figure);
         let covered_rows = pile.draw_tallies_over_mass(figure, &without_room);
         pile.draw_mass(figure, covered_rows).max(covered_rows)
@@ -120,7 +122,9 @@ impl Pile<'_> {
             // The marks of the other nodes matter more than the route, which has its own sentence.
             let is_row_spare = self.note_y + 1 < self.note_end || self.glyph_layout(has_this_node).is_some();
             let hop = || self.nodes.iter().position(|(distance, _)| is_row_spare && is_on_route(distance));
-            let Some(place) = own.or_else(selected).or_else(hop) else { break };
+            let has_notes_below_you = has_this_node && !tree.hides_names && self.glyph_layout(true).is_none();
+            let holder = || self.nodes.iter().position(|(_, node)| has_notes_below_you && node.mark.is_copy());
+            let Some(place) = own.or_else(selected).or_else(holder).or_else(hop) else { break };
 
             let (_, node) = self.nodes.remove(place);
             self.count -= 1;

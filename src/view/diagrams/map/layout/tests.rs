@@ -243,6 +243,13 @@ fn every_pile_shows_its_most_important_mark() {
             };
 
             let texts = texts_in(grid, figure, index, grid.fork_y_of(index) + 1..grid.ground + grid.label_rows + 1);
+            // Below this node's name, a copy appears with its own node's name or not at all.
+            if mark.is_copy() && texts.iter().any(|(_, text)| text.starts_with('@')) {
+                let own_y = texts.iter().find(|(_, text)| text.starts_with('@')).map(|(y, _)| *y);
+                let is_bare = texts.iter().any(|(y, text)| Some(*y) > own_y && text.trim() == mark.glyph());
+                assert!(!is_bare, "seed {seed}, column {index}: {texts:?}");
+                continue;
+            }
             let is_shown =
                 texts.iter().any(|(_, text)| text.contains(mark.glyph()) || text.contains(mark.tally_word()));
             assert!(is_shown, "seed {seed}, column {index}: {mark:?} is missing from {texts:?}");
