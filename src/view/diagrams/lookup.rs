@@ -90,11 +90,23 @@ pub(crate) fn full_height(peer_count: usize) -> u16 {
     to_u16(peer_count).saturating_add(MAX_SENTENCE_LINES + LINES_WITHOUT_PEERS)
 }
 
+/// Like [`full_height`], but a low diagram has fewer sentences.
+pub(crate) fn least_height(peer_count: usize) -> u16 {
+    let full = full_height(peer_count);
+    if full <= MIN_SPACIOUS_HEIGHT { full - 1 } else { full }
+}
+
 /// Draws the sentences about a lookup, and returns the area below them.
 fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query, lookup: &Lookup) -> Rect {
     let is_spacious = area.height >= MIN_SPACIOUS_HEIGHT;
     // A third line is worth more than the outermost row of the diagram.
-    let max_lines = if is_spacious { MAX_SENTENCE_LINES } else { (area.height / 4).max(MIN_SENTENCE_LINES) };
+    let max_lines = if is_spacious {
+        MAX_SENTENCE_LINES
+    } else {
+        let unused = area.height.saturating_sub(to_u16(lookup.peers.len()).saturating_add(LINES_WITHOUT_PEERS));
+        let unused = if query.finished.is_some() { unused } else { 0 };
+        (area.height / 4).max(unused).clamp(MIN_SENTENCE_LINES, RESERVED_SENTENCE_LINES)
+    };
     let max_lines = spare_lines(scene, query, lookup, area.height).map_or(max_lines, |spare| spare.min(max_lines));
     let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
     let height = to_u16(lines.len()).max(max_lines.min(RESERVED_SENTENCE_LINES));

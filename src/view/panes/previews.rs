@@ -43,14 +43,12 @@ pub(super) fn make_room(areas: PaneAreas, scene: &Scene, window: Rect) -> PaneAr
     // This leaves a row for the temporary peer of a direct request.
     let lasting_peers =
         state.peers.filter_candidates().take(areas.queries.height.into()).filter(|peer| !peer.is_temporary());
-    let node_count = demo.nodes.len().max(lasting_peers.count() + 1).next_multiple_of(PEERS_PER_STEP);
-    let peers_height = peers::full_height(scene, to_u16(node_count), areas.peers.width);
-    let queries_height = if queries::has_room_for_map(scene, areas.queries, window) {
-        areas.queries.height
-    } else {
-        lookup::full_height(node_count).saturating_add(QUERIES_OVERHEAD).max(MIN_QUERIES_HEIGHT)
-    };
-    areas.with_previews(peers_height, queries_height)
+    let peer_count = demo.nodes.len().saturating_sub(1).max(lasting_peers.count());
+    let node_count = (peer_count + 1).next_multiple_of(PEERS_PER_STEP);
+    let peers_height = |rows| peers::full_height(scene, to_u16(rows), areas.peers.width);
+    let without_map = lookup::full_height(node_count).saturating_add(QUERIES_OVERHEAD);
+    let queries_height = queries::height_with_map(scene, areas.queries, window).unwrap_or(without_map);
+    areas.with_previews(peers_height(peer_count)..=peers_height(node_count), queries_height.max(MIN_QUERIES_HEIGHT))
 }
 
 pub(super) fn draw(canvas: &mut Canvas, areas: &PaneAreas, scene: &Scene) {
@@ -90,10 +88,7 @@ fn draw_records(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     };
     let columns = Columns::<&RecordEntry>::styled(|record| records::record_style(scene, record))
         .with(Column::text("key").width(widest(&key)), |record, _| KeyText(key(record)))
-        .with(Column::text("value").width(11).fill(), |record, _| match record.identity.provider() {
-            Some(_) => "provided by".to_owned(),
-            None => records::format_value(record),
-        })
+        .with(Column::text("value").width(11).fill(), |record, width| records::format_content(scene, record, width))
         .with(Column::text("from").width(widest(&origin)), |record, _| origin(record))
         .with(Column::number("expires").width(8), |record, width| records::format_expiry(scene, record, width));
     draw_table(canvas, padded(inside), scene, &columns, &rows);

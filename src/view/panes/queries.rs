@@ -8,7 +8,7 @@ mod lookup_map;
 mod rows;
 mod table;
 
-pub(super) use lookup_map::has_room_for_map;
+pub(super) use lookup_map::height_with_map;
 
 use ratatui::{
     layout::{Margin, Rect},
@@ -149,6 +149,11 @@ fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&
     let mut query_height = list_height(scene, area, followed).min(to_u16(scene.state.queries.len()));
     let incoming_count = incoming::count(scene, area);
     let mut incoming_height = incoming_count.min(if area.height < 20 && followed.is_some() { 2 } else { 3 });
+
+    if let Some(query) = followed.filter(|_| scene.small_network_size().is_some()) {
+        let needed = lookup::least_height(query.lookup().map_or(0, |lookup| lookup.peers.len()));
+        incoming_height = incoming_height.min(area.height.saturating_sub(query_height + 1 + needed).max(1));
+    }
 
     // The lists get the lines that a small lookup would leave blank.
     let hidden_queries = to_u16(scene.state.queries.len()) - query_height;

@@ -1,5 +1,7 @@
 //! Divides the window into the areas of the screen. This is pure geometry.
 
+use std::ops::RangeInclusive;
+
 use ratatui::layout::{Constraint, Layout, Rect, Size};
 
 use super::canvas::{split_left, split_top};
@@ -135,8 +137,9 @@ impl PaneAreas {
     }
 
     /// Shrinks the Peers and Queries panes to these heights, if that leaves enough room for a preview.
-    pub(crate) fn with_previews(mut self, peers_height: u16, queries_height: u16) -> Self {
-        if self.peers.height.saturating_sub(peers_height) >= MIN_RECORDS_HEIGHT {
+    pub(crate) fn with_previews(mut self, peers_heights: RangeInclusive<u16>, queries_height: u16) -> Self {
+        let peers_height = self.peers.height.saturating_sub(MIN_RECORDS_HEIGHT).min(*peers_heights.end());
+        if peers_heights.contains(&peers_height) {
             let (peers, rest) = split_top(self.peers.union(self.buckets), peers_height);
             self.peers = peers;
             (self.buckets, self.records) = split_top(rest, self.buckets.height);

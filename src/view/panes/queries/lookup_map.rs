@@ -1,4 +1,4 @@
-//! The map below the lookup in a large window.
+//! The map below the lookup where there is room for both.
 
 use ratatui::layout::{Margin, Rect};
 
@@ -11,8 +11,9 @@ use crate::{
             map::{self, KeyMap},
         },
         widgets::{
-            canvas::{Canvas, padded, split_top},
+            canvas::{Canvas, padded, split_top, to_u16},
             frame::{self, Legend},
+            layout::{Areas, Heights},
         },
     },
 };
@@ -31,20 +32,48 @@ const SQUEEZE_HEIGHT: u16 = 4;
 const BITS_PER_HOP: usize = 3;
 const MIN_USUAL_HOPS: usize = 3;
 
-/// Returns the lines of `area` that are not for the map. They depend on the network and the window, but on no query.
-pub(super) fn lookup_height(scene: &Scene, area: Rect, window: Rect) -> u16 {
-    let needed = lookup::full_height(usual_peer_count(scene)).saturating_add(LIST_HEIGHT);
-    let room = window.height.saturating_sub(CHROME_HEIGHT).min(area.height + SQUEEZE_HEIGHT);
-    if scene.hides.map_below_lookup || room.saturating_sub(needed) < MIN_HEIGHT || !map::fits(padded(area)) {
-        return area.height;
-    }
-    needed.max(room.saturating_sub(MAX_HEIGHT))
+/// The lines of a small network's map, apart from one for each level of its tree.
+const SMALL_MAP_OVERHEAD: u16 = 8;
+/// The most lines that a small network has a use for beyond those that it needs.
+const MAX_SPARE_HEIGHT: u16 = 6;
+const FRAME_HEIGHT: u16 = 2;
+
+/// How the inside of the pane is shared. That depends on the network and the window, but on no query.
+struct Division {
+    lookup: u16,
+    /// Further lines would stay blank.
+    total: u16,
 }
 
-/// Whether a pane with this outer size shows the map below a lookup.
-pub(in crate::view::panes) fn has_room_for_map(scene: &Scene, pane: Rect, window: Rect) -> bool {
-    let inside = pane.inner(Margin::new(1, 1));
-    lookup_height(scene, inside, window) < inside.height
+fn divide(scene: &Scene, area: Rect, window: Rect) -> Option<Division> {
+    if scene.hides.map_below_lookup || !map::fits(padded(area)) {
+        return None;
+    }
+    // Captions differ in height, so a tight fit would come and go with them.
+    if let Some(nodes) = scene.small_network_size().filter(|_| !scene.hides.previews) {
+        let room =
+            Areas::new(window, Heights { header: 1, ..Heights::default() }).body.height.saturating_sub(FRAME_HEIGHT);
+        let needed = lookup::least_height(nodes - 1) + LIST_HEIGHT;
+        let map = SMALL_MAP_OVERHEAD + to_u16(nodes.next_power_of_two().ilog2() as usize);
+        let spare = room.checked_sub(needed + map)?.min(MAX_SPARE_HEIGHT);
+        let division = Division { lookup: needed + spare / 2, total: needed + map + spare };
+        return map::fits(split_top(area, division.lookup + 1).1).then_some(division);
+    }
+
+    let needed = lookup::full_height(usual_peer_count(scene)).saturating_add(LIST_HEIGHT);
+    let room = window.height.saturating_sub(CHROME_HEIGHT).min(area.height + SQUEEZE_HEIGHT);
+    let lookup = needed.max(room.saturating_sub(MAX_HEIGHT));
+    (room.saturating_sub(needed) >= MIN_HEIGHT).then_some(Division { lookup, total: area.height })
+}
+
+/// Returns the lines of `area` that are not for the map.
+pub(super) fn lookup_height(scene: &Scene, area: Rect, window: Rect) -> u16 {
+    divide(scene, area, window).map_or(area.height, |division| division.lookup)
+}
+
+/// Returns how much of its outer height a pane can fill, if it has room for the map.
+pub(in crate::view::panes) fn height_with_map(scene: &Scene, pane: Rect, window: Rect) -> Option<u16> {
+    divide(scene, pane.inner(Margin::new(1, 1)), window).map(|division| division.total + FRAME_HEIGHT)
 }
 
 /// Estimates how many peers a lookup queries: the k closest, and α for each hop on the way.

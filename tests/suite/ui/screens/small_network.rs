@@ -211,3 +211,25 @@ fn unchecked_holder_is_not_drawn_as_having_stored_the_value() {
     assert_shows(line_with(&lookup, "unchecked"), "user2");
     assert_shows(&lookup, "stored on 1 peer");
 }
+
+#[test]
+fn tree_stands_below_the_lookup_and_stays_in_place() {
+    let mut world = with_peers(3);
+    world.start_query(80.0, 1, Kind::Get, "color");
+    let divider_rows = |world: &World| -> Vec<usize> {
+        let pane = world.draw(120, 36, &Theme::color()).pane_text(Pane::Queries);
+        assert_shows(&pane, "┴");
+        pane.lines().enumerate().filter(|(_, line)| line.starts_with('├')).map(|(row, _)| row).collect()
+    };
+    let running = divider_rows(&world);
+    world.finish_query(81.0, 1, 0, 0);
+    assert_eq!(running.len(), 2, "dividers separate the list, the lookup and the tree");
+    assert_eq!(divider_rows(&world), running);
+}
+
+#[test]
+fn records_stay_in_a_small_window() {
+    for peer_count in [1, 2] {
+        assert_shows(&with_peers(peer_count).draw(80, 24, &Theme::color()).pane_text(Pane::Records), "color");
+    }
+}

@@ -66,15 +66,15 @@ impl World {
 
     /// Lets a demo node really hold the record that it has acknowledged or returned.
     fn mirror_in_demo(&mut self, event: &Event) {
-        let (query, peer) = match *event {
-            Event::Node(
-                NodeEvent::Rpc(
-                    Rpc { kind: RpcKind::PutValue, phase: Phase::Answered { .. }, query: Some(query), peer, .. }
-                    | Rpc { kind: RpcKind::AddProvider, phase: Phase::Asked { .. }, query: Some(query), peer, .. },
-                )
-                | NodeEvent::RecordFound { query, peer: Some(peer), .. },
-            ) => (query, peer),
-            _ => return,
+        let Event::Node(
+            NodeEvent::Rpc(
+                Rpc { kind: RpcKind::PutValue, phase: Phase::Answered { .. }, query: Some(query), peer, .. }
+                | Rpc { kind: RpcKind::AddProvider, phase: Phase::Asked { .. }, query: Some(query), peer, .. },
+            )
+            | NodeEvent::RecordFound { query, peer: Some(peer), .. },
+        ) = *event
+        else {
+            return;
         };
         if let Some((query, index)) = self.state.queries.get(query).zip(self.demo.index_of(&peer)) {
             self.demo.set_holder(index, RecordKind::for_query(query.kind), &query.key, true);
