@@ -14,7 +14,7 @@ pub use routing_table::describe_routing_change;
 pub use similar::find_similar;
 pub use text::{
     describe_io_error, escape, escape_unsafe_chars, format_value, preview_value, preview_value_with_limit,
-    sanitize_input, value_as_text,
+    sanitize_input, uppercase_first, value_as_text,
 };
 pub use time::{
     format_age, format_ago, format_countdown, format_exact_duration, format_interval, format_long_duration,

@@ -42,7 +42,7 @@ impl MdnsList {
             && let Some(hint) = state.explain_ipv6_only()
         {
             Some(format!("mDNS is not active on any network. {hint}."))
-        } else if let Some(hint) = state.explain_offline() {
+        } else if let Some(hint) = state.explain_blocked_mdns().or_else(|| state.explain_local_mdns()) {
             Some(format!("{hint}."))
         } else {
             state.mdns.interfaces.is_empty().then(|| MDNS_INACTIVE_MESSAGE.to_owned())

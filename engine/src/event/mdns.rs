@@ -19,9 +19,12 @@ pub struct MdnsReport {
     /// The interfaces that the node listens on, with the totals of each.
     #[serde(default)]
     pub interfaces: Vec<MdnsInterface>,
-    /// The loopback interface, which is used while the machine has no IPv4 network. It is not among `interfaces`.
+    /// The loopback interface, which is used while no other one works. It is not among `interfaces`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loopback: Option<MdnsInterface>,
+    /// Whether not even the node's own queries arrive on `interfaces`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub blocked: bool,
     /// The peers that announced themselves since the last report, each once.
     #[serde(default)]
     pub announcements: Vec<Announcement>,

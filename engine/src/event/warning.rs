@@ -81,6 +81,12 @@ pub enum Warning {
         at: Option<String>,
         reason: String,
     },
+    /// Not even the node's own mDNS queries arrive.
+    #[error(
+        "something on this machine seems to block UDP port 5353 (mDNS), so other machines need `dial`{}",
+        if cfg!(target_os = "macos") { LOCAL_NETWORK_HINT } else { "" }
+    )]
+    MdnsBlocked,
     /// A listener reported this error, but is still listening.
     #[error("a listener reported an error: {0}")]
     ListenerFailed(String),
@@ -250,7 +256,7 @@ pub const CLOSED_HANDSHAKE_HINT: &str = ". The peer may limit connections per IP
 pub const CONNECTION_LIMIT_HINT: &str = ". The peer may limit connections per IP address (Kubo allows 8)";
 
 /// A hint that is appended on macOS, which reports a missing permission for the local network as "no route to host".
-pub const LOCAL_NETWORK_HINT: &str = ". On macOS 15 and later, check that your terminal is allowed under \
+const LOCAL_NETWORK_HINT: &str = ". On macOS 15 and later, check that your terminal is allowed under \
      System Settings > Privacy & Security > Local Network";
 
 /// Explains why dialing an address failed.
@@ -317,7 +323,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 47] {
+    pub fn samples() -> [Self; 48] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -391,6 +397,7 @@ impl Warning {
                 is_ahead: true,
             },
             Self::NotCheckedAgain { count: 7 },
+            Self::MdnsBlocked,
         ]
     }
 }

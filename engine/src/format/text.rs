@@ -85,6 +85,11 @@ pub(crate) fn lowercase_first(sentence: &str) -> String {
     }
 }
 
+pub fn uppercase_first(clause: &str) -> String {
+    let mut chars = clause.chars();
+    chars.next().into_iter().flat_map(char::to_uppercase).chain(chars).collect()
+}
+
 /// Prepares user input for use in a message by truncating it and escaping unsafe characters.
 pub fn sanitize_input(input: &str) -> String {
     if input.is_empty() { "\"\"".to_owned() } else { escape_unsafe_chars(&truncate_chars(input, MAX_INPUT_CHARS)) }

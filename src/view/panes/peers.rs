@@ -461,7 +461,13 @@ fn diagnose(scene: &Scene) -> Option<String> {
     let state = scene.state;
     let firewall = state.firewall_diagnosis().map(|diagnosis| diagnosis.to_string());
     firewall
-        .or_else(|| if state.peers.is_empty() { None } else { state.explain_own_loopback() })
+        .or_else(|| {
+            if state.peers.is_empty() {
+                None
+            } else {
+                state.explain_own_loopback().or_else(|| state.explain_blocked_mdns())
+            }
+        })
         .or_else(|| state.explain_loopback_peer().map(|message| names::render(scene, &message)))
 }
 
@@ -486,7 +492,9 @@ fn why_empty(scene: &Scene) -> String {
         format!("No peers found. {hint}.")
     } else if let Some(hint) = state.explain_own_loopback() {
         format!("{hint}.")
-    } else if let Some(hint) = state.explain_offline() {
+    } else if let Some(hint) = state.explain_blocked_mdns() {
+        format!("{hint}.")
+    } else if let Some(hint) = state.explain_local_mdns() {
         format!("{hint}. Start a second kadscope, or run `kadscope demo`.")
     } else if session.mdns && has_no_ipv4 {
         "mDNS needs IPv4, but this node has only a loopback address. Listen on 0.0.0.0, or use `dial`.".to_owned()

@@ -21,7 +21,7 @@ fn lan_with_firewalls(hosts: &[usize]) -> Option<Lan> {
     Some(lan)
 }
 
-fn run_nft(lan: &Lan, host: usize, rules: &str) -> Result<(), String> {
+pub(super) fn run_nft(lan: &Lan, host: usize, rules: &str) -> Result<(), String> {
     let output = lan.command(host, "nft").arg(rules).run_to_end().map_err(|error| error.to_string())?;
     if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()) }
 }

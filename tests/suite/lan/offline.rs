@@ -1,15 +1,32 @@
-//! Several terminals on a machine without a network.
+//! Several terminals on a machine without a network, or with a firewall that drops mDNS.
 
-use super::{create_lan, laptop::Laptop, net::Lan, start_tui};
-use crate::common::terminal::Terminal;
+use super::{create_lan, firewall::run_nft, laptop::Laptop, net::Lan, start_tui};
+use crate::common::{
+    assertions::assert_contains,
+    process::RunToEnd as _,
+    report_skipped,
+    terminal::{Terminal, key},
+};
 
 const OFFLINE_HINT: &str = "No IPv4 network is connected, so only terminals";
+const BLOCKED_HINT: &str = "Something on this machine seems to block";
+const DROP_INBOUND: &str = "table inet fw { chain in { type filter hook input priority 0; policy drop; \
+    iif lo accept; ct state established,related accept; }; }";
+const COUNT_LOOPBACK: &str = "table inet fw { chain out { type filter hook output priority 0; \
+    oif lo udp dport 5353 counter; }; }";
 const ONLY_QUIC: [&str; 2] = ["--listen", "/ip4/0.0.0.0/udp/0/quic-v1"];
 
 /// Creates one machine that has only loopback.
 fn machine_with_only_loopback() -> Option<Lan> {
     let lan = create_lan(1)?;
     lan.run_ip(1, &["link", "del", "lan"]);
+    Some(lan)
+}
+
+/// Creates two machines, with these rules on the first.
+fn lan_with_rules(rules: &str) -> Option<Lan> {
+    let lan = create_lan(2)?;
+    run_nft(&lan, 1, rules).inspect_err(|reason| report_skipped(&format!("nftables cannot be used: {reason}"))).ok()?;
     Some(lan)
 }
 
@@ -136,4 +153,45 @@ fn peers_elsewhere_keep_their_slots_while_the_machine_is_offline() {
     terminals[0].run("closest a", "✗ closest a");
     let _neighbor = start_tui(&lan, 1, &[]);
     terminals[0].wait_for("Routing table · 2 peers");
+}
+
+#[test]
+fn terminals_meet_behind_a_firewall_and_notice_its_removal() {
+    let Some(lan) = lan_with_rules(DROP_INBOUND) else { return };
+    let mut terminals = [(); 2].map(|()| start_tui(&lan, 1, &[]));
+    wait_for_peers(&terminals);
+    terminals[0].run("PUT foo bar", "acknowledged by 1 of 1 peer");
+    terminals[0].run("PUT_PROVIDER film", "told 1 peer");
+    terminals[1].run("GET foo", "get foo: bar (found here and at 1 peer)");
+    terminals[1].run("GET_PROVIDERS film", "providers film: 1 peer");
+    terminals[1].run("mdns", "127.0.0.1/8");
+    for terminal in &terminals {
+        terminal.wait_for(BLOCKED_HINT);
+        terminal.assert_hides(OFFLINE_HINT);
+    }
+
+    run_nft(&lan, 1, "delete table inet fw").expect("failed to remove the firewall");
+    for terminal in &terminals {
+        terminal.wait_for_screen("the end of the hint", |screen| !screen.contains(BLOCKED_HINT));
+    }
+    terminals[1].assert_hides("127.0.0.1/8");
+    start_tui(&lan, 2, &[]).wait_for("Routing table · 2 peers");
+}
+
+#[test]
+fn healthy_lan_neither_warns_nor_uses_loopback() {
+    let Some(lan) = lan_with_rules(COUNT_LOOPBACK) else { return };
+    let Some(blocked_lan) = lan_with_rules(DROP_INBOUND) else { return };
+    let mut terminals: Vec<Terminal> = (0..12).map(|index| start_tui(&lan, 1 + index % 2, &[])).collect();
+    wait_for_peers(&terminals);
+
+    // A node that started later has come to its verdict, so the others have had the time too.
+    start_tui(&blocked_lan, 1, &[]).wait_for(BLOCKED_HINT);
+    for terminal in &mut terminals {
+        terminal.type_keys(key::F5);
+        terminal.wait_for("listening on");
+        terminal.assert_hides("seems to block");
+    }
+    let rules = lan.command(1, "nft").arg("list ruleset").run_to_end().expect("failed to run nft");
+    assert_contains(&String::from_utf8_lossy(&rules.stdout), "counter packets 0 ");
 }

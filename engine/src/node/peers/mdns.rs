@@ -5,9 +5,9 @@
 //! when its announcement expires. Implementations from before 2022 do not understand its responses, so this module
 //! also sends a response in the legacy format.
 //!
-//! libp2p-mdns skips loopback. While the machine has no IPv4 network, this module queries and responds there itself, so
-//! that two terminals find each other. It must not do so beside a network: on Linux, libp2p-mdns would hear those
-//! queries, and respond to each on the LAN.
+//! libp2p-mdns skips loopback. While the machine has no IPv4 network, or no mDNS packet arrives from it, this module
+//! queries and responds there itself, so that two terminals find each other. It must not do so where mDNS works: on
+//! Linux, libp2p-mdns would hear those queries, and respond to each on the LAN.
 //!
 //! ```text
 //!   socket (port 5353) ─► packet (parses messages) ─► Mdns (announced peers, expiry) ─► the node
@@ -17,6 +17,7 @@
 
 mod events;
 mod packet;
+mod probe;
 mod response;
 mod socket;
 #[cfg(test)]
@@ -39,7 +40,7 @@ use crate::{
     node::{message_size::MAX_REPORTED_ADDRESSES, timing::sleep_until_some},
 };
 use packet::{Packet, PeerRecord};
-use socket::{Datagram, SocketEvent, SocketHandle};
+use socket::{Connectivity, Datagram, SocketEvent, SocketHandle};
 use usable::{differs_only_in_port, usable_addresses};
 
 /// The maximum number of peers to track, which is more than a local network has.
@@ -60,9 +61,9 @@ pub(super) struct Mdns {
     socket_rx: mpsc::Receiver<SocketEvent>,
     /// Sends responses to the socket. This is `None` in most tests.
     response_tx: Option<mpsc::Sender<Datagram>>,
-    /// Tells the socket about changes of `uses_loopback`. This is `None` in tests.
-    loopback_tx: Option<mpsc::UnboundedSender<bool>>,
-    uses_loopback: bool,
+    /// This is `None` in tests.
+    connectivity_tx: Option<mpsc::UnboundedSender<Connectivity>>,
+    is_blocked: bool,
     /// When the last response was sent, by interface address.
     last_response_at: HashMap<Ipv4Addr, Instant>,
     interfaces: Vec<ActiveInterface>,
@@ -112,6 +113,8 @@ pub(in crate::node) enum MdnsEvent {
     Report(MdnsReport),
     /// Another process, at the given address, uses this node's identity.
     DuplicateIdentity(Ipv4Addr),
+    /// Not even this node's own queries arrive.
+    Blocked,
     /// See [`SocketEvent::ListenFailed`].
     ListenFailed { network: Option<Ipv4Net>, reason: String },
 }
@@ -135,10 +138,10 @@ pub fn fuzz_mdns_packet(bytes: &[u8]) {
 impl Mdns {
     /// Opens the mDNS socket and starts listening.
     pub(super) fn new(local_peer_id: PeerId) -> io::Result<Self> {
-        let SocketHandle { event_rx, response_tx, loopback_tx } = socket::spawn()?;
+        let SocketHandle { event_rx, response_tx, connectivity_tx } = socket::spawn()?;
         Ok(Self {
             response_tx: Some(response_tx),
-            loopback_tx: Some(loopback_tx),
+            connectivity_tx: Some(connectivity_tx),
             ..Self::from_receiver(local_peer_id, event_rx)
         })
     }
@@ -149,8 +152,8 @@ impl Mdns {
             listen_addresses: Vec::new(),
             socket_rx,
             response_tx: None,
-            loopback_tx: None,
-            uses_loopback: false,
+            connectivity_tx: None,
+            is_blocked: false,
             last_response_at: HashMap::new(),
             interfaces: Vec::new(),
             peers: HashMap::new(),
@@ -168,12 +171,9 @@ impl Mdns {
         self.listen_addresses = addresses;
     }
 
-    pub(super) fn set_uses_loopback(&mut self, uses_loopback: bool) {
-        if uses_loopback != self.uses_loopback
-            && let Some(loopback_tx) = &self.loopback_tx
-        {
-            self.uses_loopback = uses_loopback;
-            let _ = loopback_tx.send(uses_loopback);
+    fn set_connectivity(&self, connectivity: Connectivity) {
+        if let Some(connectivity_tx) = &self.connectivity_tx {
+            let _ = connectivity_tx.send(connectivity);
         }
     }
 
@@ -210,6 +210,7 @@ impl Mdns {
         MdnsReport {
             interfaces: stats.clone().filter(|stats| !stats.address.is_loopback()).collect(),
             loopback: stats.clone().find(|stats| stats.address.is_loopback() && stats.local_queries > 0),
+            blocked: self.is_blocked,
             ..MdnsReport::default()
         }
     }
@@ -224,6 +225,11 @@ impl Mdns {
         match event {
             SocketEvent::InterfaceUp(network) => self.add_interface(network),
             SocketEvent::InterfaceDown(address) => self.remove_interface(address),
+            SocketEvent::Blocked(is_blocked) => {
+                self.is_blocked = is_blocked;
+                self.emit_report(now);
+                self.pending_events.extend(is_blocked.then_some(MdnsEvent::Blocked));
+            }
             SocketEvent::Packet(sender, Packet::Query) => self.on_query(sender, now),
             SocketEvent::Packet(sender, Packet::Response(records)) => {
                 for record in records {
@@ -434,7 +440,10 @@ impl Mdns {
     pub(super) fn hears_nobody_near(&self, address: Ipv4Addr) -> bool {
         let is_quiet =
             |interface: &ActiveInterface| interface.network.contains(&address) && interface.stats.remote_queries == 0;
-        self.peers.is_empty() && !self.is_local_address(address) && self.interfaces.iter().any(is_quiet)
+        !self.is_blocked
+            && self.peers.is_empty()
+            && !self.is_local_address(address)
+            && self.interfaces.iter().any(is_quiet)
     }
 
     /// Returns whether `address` belongs to this machine.

@@ -4,15 +4,20 @@ use libp2p::multiaddr::Protocol;
 
 use crate::{
     dht::{AddressScope, Multiaddr, is_reachable_from_outside},
-    event::UnusableReason,
-    format::Message,
+    event::{UnusableReason, Warning},
+    format::{Message, uppercase_first},
     state::{Peer, PeerStatus, State},
 };
 
 impl State {
     /// Explains that mDNS finds only the nodes of this machine.
-    pub fn explain_offline(&self) -> Option<&'static str> {
-        self.mdns.loopback.map(|_| "No IPv4 network is connected, so only terminals on this machine can join")
+    pub fn explain_local_mdns(&self) -> Option<String> {
+        let offline = || "No IPv4 network is connected, so only terminals on this machine can join".to_owned();
+        self.mdns.loopback.map(|_| self.explain_blocked_mdns().unwrap_or_else(offline))
+    }
+
+    pub fn explain_blocked_mdns(&self) -> Option<String> {
+        self.mdns.is_blocked.then(|| uppercase_first(&Warning::MdnsBlocked.to_string()))
     }
 
     /// Explains that this node listens only on loopback, although mDNS has found a network.

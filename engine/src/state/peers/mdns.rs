@@ -23,8 +23,9 @@ const MAX_IGNORED: usize = 20;
 pub struct MdnsState {
     /// The interfaces on which mDNS is listening.
     pub interfaces: Vec<MdnsInterface>,
-    /// The loopback interface, while mDNS works there for lack of an IPv4 network.
+    /// The loopback interface, while mDNS works only there.
     pub loopback: Option<MdnsInterface>,
+    pub is_blocked: bool,
     /// The latest announcement of each peer, including announcements that expired recently.
     pub announcements: BTreeMap<PeerId, ReceivedAnnouncement>,
     /// The ignored messages and when each last arrived, newest first.
@@ -50,6 +51,7 @@ impl MdnsState {
         self.reported_at = now;
         self.interfaces.clone_from(&report.interfaces);
         self.loopback = report.loopback;
+        self.is_blocked = report.blocked;
 
         for announcement in &report.announcements {
             let received = ReceivedAnnouncement {
@@ -80,6 +82,7 @@ impl MdnsState {
         MdnsReport {
             interfaces: self.interfaces.clone(),
             loopback: self.loopback,
+            blocked: self.is_blocked,
             announcements: announcements.collect(),
             ignored: self.ignored.iter().rev().map(|(message, _)| message.clone()).collect(),
         }

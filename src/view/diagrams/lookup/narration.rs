@@ -20,7 +20,7 @@ use crate::{
 use kadscope_engine::{
     dht::{Kind, PeerId, SignedValue, describe_record_value},
     event::verdict::OutcomeCode,
-    format::{Message, escape, format_peer_count, inflect, pluralize},
+    format::{Message, escape, format_peer_count, inflect, pluralize, uppercase_first},
     state::{
         Lookup, Query,
         queries::{
@@ -297,8 +297,7 @@ fn list_with_self(scene: &Scene, nodes: &[PeerId]) -> String {
 
 /// Capitalizes a text and ends it with a period.
 fn as_sentence(text: &str) -> String {
-    let mut chars = text.chars();
-    let mut sentence: String = chars.next().into_iter().flat_map(char::to_uppercase).chain(chars).collect();
+    let mut sentence = uppercase_first(text);
     if !sentence.ends_with(['.', '…']) {
         sentence.push('.');
     }

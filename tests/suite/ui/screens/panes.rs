@@ -161,6 +161,7 @@ fn mdns_report() -> MdnsReport {
     };
     MdnsReport {
         loopback: None,
+        blocked: false,
         interfaces: vec![MdnsInterface {
             address: host(0),
             prefix: 24,

@@ -4,7 +4,7 @@
 
 use std::net::Ipv4Addr;
 
-use super::{AnnouncedPeer, Mdns, MdnsEvent};
+use super::{AnnouncedPeer, Connectivity, Mdns, MdnsEvent};
 use crate::{
     dht::{ChangeCause, Multiaddr, NodeEvent, PeerId, Via, plain_error_message},
     event::{Event, Warning},
@@ -31,6 +31,7 @@ impl Peers {
             MdnsEvent::Forgotten(peer) => ctx.emit(Event::PeerForgotten { peer }),
             MdnsEvent::Report(report) => ctx.emit(Event::Mdns(report)),
             MdnsEvent::DuplicateIdentity(address) => ctx.warn(Warning::Twin { at: address.to_string() }),
+            MdnsEvent::Blocked => ctx.warn(Warning::MdnsBlocked),
             MdnsEvent::ListenFailed { network, reason } => {
                 let at = network.map(|network| network.to_string());
                 ctx.warn(Warning::MdnsDeaf { at, reason });
@@ -49,7 +50,7 @@ impl Peers {
         !self.announced_addresses(peer).is_empty()
     }
 
-    /// Passes the current listen addresses to mDNS, and decides whether it uses loopback.
+    /// Passes the current listen addresses to mDNS, and decides whether it may use loopback.
     ///
     /// A node that listens only on 127.0.0.1 stays out, because people build test networks by hand there.
     pub(in crate::node) fn update_mdns(&mut self, ctx: &Context, listeners: &Listeners) {
@@ -59,7 +60,10 @@ impl Peers {
         let can_respond = ctx.swarm.listeners().any(|address| has_ip(address, Ipv4Addr::LOCALHOST));
 
         mdns.set_listen_addresses(ctx.swarm.listeners().cloned().collect());
-        mdns.set_uses_loopback(listens_everywhere && can_respond && listeners.lacks_ipv4_network());
+        mdns.set_connectivity(Connectivity {
+            may_use_loopback: listens_everywhere && can_respond,
+            is_offline: listeners.lacks_ipv4_network(),
+        });
     }
 
     /// Emits the current mDNS state for a new observer.

@@ -1,7 +1,8 @@
 //! The mDNS socket, which receives messages on every IPv4 interface and sends responses. On loopback, which libp2p-mdns
-//! skips, it also sends the queries.
+//! skips, and for a [`Probe`], it also sends queries.
 
 use std::{
+    collections::BTreeSet,
     io,
     net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket},
     time::Duration,
@@ -18,10 +19,10 @@ use tokio::{
 use super::{
     MIN_RESPONSE_INTERVAL,
     packet::{self, Packet},
+    probe::Probe,
 };
 use crate::{
-    dht::{Failure, plain_error_message},
-    event::LOCAL_NETWORK_HINT,
+    dht::plain_error_message,
     node::{behaviour::MDNS_QUERY_INTERVAL, timing::sleep_until_some},
 };
 
@@ -52,6 +53,8 @@ pub(super) enum SocketEvent {
     InterfaceUp(Ipv4Net),
     /// The interface with this address went down.
     InterfaceDown(Ipv4Addr),
+    /// Whether no packet arrives on any interface but loopback has changed.
+    Blocked(bool),
     /// A message arrived from the given address.
     Packet(Ipv4Addr, Packet),
     /// Messages cannot be received on `network` or, if that is `None`, new interfaces are no longer detected. `reason`
@@ -59,12 +62,18 @@ pub(super) enum SocketEvent {
     ListenFailed { network: Option<Ipv4Net>, reason: String },
 }
 
+/// What decides whether loopback is used, apart from a [`Probe`].
+#[derive(Clone, Copy, Default)]
+pub(super) struct Connectivity {
+    pub(super) may_use_loopback: bool,
+    pub(super) is_offline: bool,
+}
+
 /// The channels to the socket task. The task stops when `event_rx` is dropped.
 pub(super) struct SocketHandle {
     pub(super) event_rx: mpsc::Receiver<SocketEvent>,
     pub(super) response_tx: mpsc::Sender<Datagram>,
-    /// Starts and stops the use of loopback.
-    pub(super) loopback_tx: mpsc::UnboundedSender<bool>,
+    pub(super) connectivity_tx: mpsc::UnboundedSender<Connectivity>,
 }
 
 /// Opens the socket, and spawns a task that serves it.
@@ -73,11 +82,21 @@ pub(super) fn spawn() -> io::Result<SocketHandle> {
     let interface_watcher = IfWatcher::new()?;
     let (event_tx, event_rx) = mpsc::channel(EVENT_QUEUE_SIZE);
     let (response_tx, response_rx) = mpsc::channel(RESPONSE_QUEUE_SIZE);
-    let (loopback_tx, loopback_rx) = mpsc::unbounded_channel();
+    let (connectivity_tx, connectivity_rx) = mpsc::unbounded_channel();
 
-    let task = SocketTask { socket, interface_watcher, event_tx, response_rx, loopback_rx, loopback_query: None };
+    let task = SocketTask {
+        socket,
+        interface_watcher,
+        event_tx,
+        response_rx,
+        connectivity_rx,
+        connectivity: Connectivity::default(),
+        interfaces: BTreeSet::new(),
+        probe: None,
+        loopback_query: None,
+    };
     tokio::spawn(task.run());
-    Ok(SocketHandle { event_rx, response_tx, loopback_tx })
+    Ok(SocketHandle { event_rx, response_tx, connectivity_tx })
 }
 
 /// Binds the mDNS port in a way that lets other mDNS programs use it too.
@@ -100,15 +119,11 @@ async fn send(datagram: Datagram) -> io::Result<()> {
     Ok(())
 }
 
-/// Sends a query to find out whether macOS keeps this process off the local network, and returns the failure if so.
-///
-/// The socket would just stay silent in that case, and libp2p only logs the errors of its own queries.
-async fn check_local_network_permission(network: Ipv4Net) -> Option<SocketEvent> {
-    let error = send(Datagram { interface: network.addr(), payload: packet::encode_query()? }).await.err()?;
-    (error.kind() == io::ErrorKind::HostUnreachable).then(|| SocketEvent::ListenFailed {
-        network: Some(network),
-        reason: format!("{}{LOCAL_NETWORK_HINT}", Failure::Unreachable),
-    })
+/// An error says little, because macOS has the same one for a missing permission and for the interface of a VPN.
+async fn send_query(interface: Ipv4Addr) {
+    if let Some(payload) = packet::encode_query() {
+        let _ = send(Datagram { interface, payload }).await;
+    }
 }
 
 struct SocketTask {
@@ -116,7 +131,12 @@ struct SocketTask {
     interface_watcher: IfWatcher,
     event_tx: mpsc::Sender<SocketEvent>,
     response_rx: mpsc::Receiver<Datagram>,
-    loopback_rx: mpsc::UnboundedReceiver<bool>,
+    connectivity_rx: mpsc::UnboundedReceiver<Connectivity>,
+    connectivity: Connectivity,
+    /// The addresses on which the group was joined, other than loopback.
+    interfaces: BTreeSet<Ipv4Addr>,
+    /// Runs from the moment that the machine is online until a packet arrives.
+    probe: Option<Probe>,
     /// The next query on loopback, or `None` while that interface is not used.
     loopback_query: Option<ScheduledQuery>,
 }
@@ -134,6 +154,8 @@ impl SocketTask {
         let mut is_watching = true;
 
         loop {
+            let was_online = self.is_online();
+            let was_blocked = self.is_blocked();
             let event = tokio::select! {
                 change = self.interface_watcher.select_next_some(), if is_watching => match change {
                     Ok(change) => self.on_interface_change(change),
@@ -145,7 +167,7 @@ impl SocketTask {
                 },
                 received = self.socket.recv_from(&mut buffer) => {
                     if let Ok((len, sender)) = received {
-                        self.parse_datagram(&buffer[..len], sender)
+                        self.on_datagram(&buffer[..len], sender)
                     } else {
                         // An interface went down, and may come back.
                         sleep(RETRY_DELAY).await;
@@ -157,7 +179,14 @@ impl SocketTask {
                     let _ = send(response).await;
                     None
                 }
-                Some(is_used) = self.loopback_rx.recv() => if is_used { self.join_loopback() } else { Some(self.leave_loopback()) },
+                Some(connectivity) = self.connectivity_rx.recv() => {
+                    self.connectivity = connectivity;
+                    None
+                }
+                () = sleep_until_some(self.probe.map(Probe::due)) => {
+                    self.send_probe().await;
+                    None
+                }
                 () = sleep_until_some(self.loopback_query.map(|query| query.due)) => {
                     self.query_loopback().await;
                     None
@@ -165,13 +194,11 @@ impl SocketTask {
                 () = self.event_tx.closed() => return,
             };
 
-            let permission_failure = match event {
-                Some(SocketEvent::InterfaceUp(network)) if cfg!(target_os = "macos") && network != LOOPBACK => {
-                    check_local_network_permission(network).await
-                }
-                _ => None,
-            };
-            for event in event.into_iter().chain(permission_failure) {
+            if self.is_online() != was_online {
+                self.probe = self.is_online().then(|| Probe::new(Instant::now()));
+            }
+            let blocked = (self.is_blocked() != was_blocked).then_some(SocketEvent::Blocked(!was_blocked));
+            for event in [event, self.update_loopback(), blocked].into_iter().flatten() {
                 if self.event_tx.send(event).await.is_err() {
                     return;
                 }
@@ -179,21 +206,53 @@ impl SocketTask {
         }
     }
 
-    fn on_interface_change(&self, change: IfEvent) -> Option<SocketEvent> {
+    fn is_online(&self) -> bool {
+        !self.connectivity.is_offline && !self.interfaces.is_empty()
+    }
+
+    fn is_blocked(&self) -> bool {
+        self.probe.is_some_and(Probe::is_blocked)
+    }
+
+    async fn send_probe(&mut self) {
+        for interface in &self.interfaces {
+            send_query(*interface).await;
+        }
+        if let Some(probe) = &mut self.probe {
+            probe.on_query_sent(Instant::now());
+        }
+    }
+
+    fn on_interface_change(&mut self, change: IfEvent) -> Option<SocketEvent> {
         match change {
             IfEvent::Up(IpNet::V4(network)) if !network.addr().is_loopback() => Some(self.join_group(network)),
-            IfEvent::Down(IpNet::V4(network)) => Some(SocketEvent::InterfaceDown(network.addr())),
+            IfEvent::Down(IpNet::V4(network)) => {
+                self.interfaces.remove(&network.addr());
+                Some(SocketEvent::InterfaceDown(network.addr()))
+            }
             IfEvent::Up(_) | IfEvent::Down(_) => None,
         }
     }
 
-    fn join_group(&self, network: Ipv4Net) -> SocketEvent {
+    fn join_group(&mut self, network: Ipv4Net) -> SocketEvent {
         match SockRef::from(&self.socket).join_multicast_v4(&MULTICAST_GROUP, &network.addr()) {
             // `AddrInUse` only means that the group was already joined through another address of this interface.
             Err(error) if error.kind() != io::ErrorKind::AddrInUse => {
                 SocketEvent::ListenFailed { network: Some(network), reason: plain_error_message(&error) }
             }
-            _ => SocketEvent::InterfaceUp(network),
+            _ => {
+                self.interfaces.insert(network.addr());
+                SocketEvent::InterfaceUp(network)
+            }
+        }
+    }
+
+    fn update_loopback(&mut self) -> Option<SocketEvent> {
+        let is_wanted = self.connectivity.may_use_loopback && (self.connectivity.is_offline || self.is_blocked());
+        match self.loopback_query {
+            None if is_wanted => self.join_loopback(),
+            Some(_) if !is_wanted => Some(self.leave_loopback()),
+            _ => None,
         }
     }
 
@@ -212,20 +271,21 @@ impl SocketTask {
     }
 
     async fn query_loopback(&mut self) {
-        if let Some(query) = &mut self.loopback_query
-            && let Some(payload) = packet::encode_query()
-        {
+        if let Some(query) = &mut self.loopback_query {
             query.due = Instant::now() + query.pause;
             query.pause = MDNS_QUERY_INTERVAL.min(query.pause * 2);
-            let _ = send(Datagram { interface: LOOPBACK.addr(), payload }).await;
+            send_query(LOOPBACK.addr()).await;
         }
     }
 
-    fn parse_datagram(&self, bytes: &[u8], sender: SocketAddr) -> Option<SocketEvent> {
+    fn on_datagram(&mut self, bytes: &[u8], sender: SocketAddr) -> Option<SocketEvent> {
         let IpAddr::V4(sender) = sender.ip() else { return None };
         // Linux delivers the messages of every interface on which any socket has joined the group.
         if sender.is_loopback() && self.loopback_query.is_none() {
             return None;
+        }
+        if !sender.is_loopback() {
+            self.probe = None;
         }
         packet::parse(bytes).map(|packet| SocketEvent::Packet(sender, packet))
     }

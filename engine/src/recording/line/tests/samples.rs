@@ -147,6 +147,7 @@ fn last_events() -> Vec<Event> {
     events.push(Event::LanAddress { address: LOCAL_IP });
     events.push(Event::ValuesConfirmed { peer: peer(2), keys: vec![key()] });
     events.push(Event::History(History { left: history().lost, ..history() }.into()));
+    events.push(Event::Mdns(MdnsReport { blocked: true, ..MdnsReport::default() }));
     events.extend(notices().skip(TENTH_WARNING_GROUP));
     events
 }
@@ -497,6 +498,7 @@ fn mdns_events() -> Vec<Event> {
         Event::Mdns(MdnsReport::default()),
         Event::Mdns(MdnsReport {
             loopback: None,
+            blocked: false,
             interfaces: vec![MdnsInterface {
                 address: LOCAL_IP,
                 prefix: 24,

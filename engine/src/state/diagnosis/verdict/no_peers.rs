@@ -69,8 +69,10 @@ pub(super) fn explain_empty_table(state: &State) -> String {
             .to_owned()
     } else if !state.peers.is_empty() {
         format!("No peers to query: {}", explain_unusable_peers(state))
-    } else if let Some(hint) = state.explain_offline() {
+    } else if let Some(hint) = state.explain_local_mdns() {
         format!("No peers to query. {hint}. Start a second kadscope here")
+    } else if let Some(hint) = state.explain_blocked_mdns() {
+        format!("No peers to query. {hint}")
     } else if state.session.mdns {
         "No peers to query. Start another node on the local network, or connect to one with `dial`".to_owned()
     } else {
