@@ -60,7 +60,7 @@ fn create(path: &Path) -> io::Result<Keypair> {
     // A partly written key would be rejected at every later start, so the file gets its name only once it is complete.
     let mut temp_file = tempfile::NamedTempFile::new_in(dir).map_err(|error| error.kind())?;
     temp_file.write_all(&bytes)?;
-    temp_file.as_file().sync_all()?;
+    kadscope_engine::files::sync(temp_file.as_file(), fs::File::sync_all)?;
 
     // Not every file system can rename without overwriting, so an empty placeholder reserves the name first.
     File::create_new(path)?;

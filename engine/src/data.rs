@@ -620,7 +620,7 @@ impl JournalFile {
         }
 
         let mut file = files::open_append(&next_path, PRIVATE_FILE_MODE, WRITE_TIMEOUT)?;
-        if let Err(error) = file.write_all(&contents).and_then(|()| file.sync_all()) {
+        if let Err(error) = file.write_all(&contents).and_then(|()| files::sync(&file, File::sync_all)) {
             // The disk may be full, so the space is released.
             let _ = fs::remove_file(&next_path);
             return Err(error);
@@ -647,7 +647,7 @@ impl JournalFile {
     fn append(&mut self, entry: &JournalEntry, durability: Durability) -> io::Result<()> {
         let line = entry.encode()?;
         let result = self.file.write_all(&line).and_then(|()| match durability {
-            Durability::Synced => self.file.sync_data(),
+            Durability::Synced => files::sync(&self.file, File::sync_data),
             Durability::Buffered => Ok(()),
         });
 
@@ -744,7 +744,9 @@ fn create_private_dir(dir: &Path) -> io::Result<()> {
 /// Makes a rename in `dir` durable, if the file system supports syncing directories.
 #[cfg(unix)]
 fn sync_dir(dir: &Path) -> io::Result<()> {
-    match File::open(dir)?.sync_all() {
+    match files::sync(&File::open(dir)?, File::sync_all) {
+        // On macOS, this error has no `ErrorKind`.
+        Err(error) if rustix::io::Errno::from_io_error(&error) == Some(rustix::io::Errno::NOTSUP) => Ok(()),
         Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(()),
         result => result,
     }

@@ -282,7 +282,7 @@ fn write_atomically(path: &Path, contents: &[u8], existing: Option<&Metadata>) -
 
     temp_file.as_file_mut().write_all(contents)?;
     // Some file systems only report a full disk when the file is synced.
-    temp_file.as_file().sync_all()?;
+    sync(temp_file.as_file(), File::sync_all)?;
     temp_file.persist(path).map_err(|error| error.error)?;
     Ok(())
 }
@@ -295,7 +295,7 @@ fn overwrite_in_place(path: &Path, contents: &[u8]) -> io::Result<()> {
 
     // Appending the new contents first detects a full disk while the old contents are still intact.
     let old_length = file.seek(SeekFrom::End(0))?;
-    if let Err(error) = file.write_all(contents).and_then(|()| file.sync_all()) {
+    if let Err(error) = file.write_all(contents).and_then(|()| sync(&file, File::sync_all)) {
         file.set_len(old_length)?;
         return Err(error);
     }
@@ -303,7 +303,27 @@ fn overwrite_in_place(path: &Path, contents: &[u8]) -> io::Result<()> {
     file.rewind()?;
     file.write_all(contents)?;
     file.set_len(contents.len() as u64)?;
-    file.sync_all()
+    sync(&file, File::sync_all)
+}
+
+/// Calls [`File::sync_all`] or [`File::sync_data`], and falls back to `fsync` where that is not supported.
+///
+/// On macOS, both use `F_FULLFSYNC`, which network shares and FUSE refuse. Other errors are not retried, because a
+/// second `fsync` may succeed although the data was lost.
+///
+/// # Errors
+/// Returns an error if the data may not have reached the disk.
+pub fn sync(file: &File, method: fn(&File) -> io::Result<()>) -> io::Result<()> {
+    let result = method(file);
+    #[cfg(unix)]
+    if let Err(error) = &result {
+        use rustix::io::Errno;
+
+        if matches!(Errno::from_io_error(error), Some(Errno::NOTSUP | Errno::NOTTY | Errno::INVAL)) {
+            return Ok(rustix::io::retry_on_intr(|| rustix::fs::fsync(file))?);
+        }
+    }
+    result
 }
 
 /// Returns a value that distinguishes a file from another one that replaces it at the same path.
@@ -344,4 +364,20 @@ fn copy_owner(source: &Metadata, target: &File) -> io::Result<()> {
 #[expect(clippy::unnecessary_wraps, reason = "the Unix version can fail")]
 fn copy_owner(_source: &Metadata, _target: &File) -> io::Result<()> {
     Ok(())
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use rustix::io::Errno;
+
+    use super::*;
+
+    #[test]
+    fn sync_falls_back_only_if_the_method_is_not_supported() {
+        let file = tempfile::tempfile().expect("failed to create a file");
+        sync(&file, |_| Err(Errno::NOTSUP.into())).expect("fsync should work");
+
+        let error = sync(&file, |_| Err(Errno::NOSPC.into())).expect_err("a full disk is an error");
+        assert_eq!(error.kind(), io::ErrorKind::StorageFull);
+    }
 }

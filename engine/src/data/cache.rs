@@ -220,7 +220,7 @@ impl<T: Serialize + DeserializeOwned> CacheFile<T> {
                 writeln!(writer, "{line}")?;
             }
         }
-        writer.into_inner()?.sync_all()?;
+        files::sync(&writer.into_inner()?, File::sync_all)?;
         fs::rename(next_path, &self.path)
     }
 }
