@@ -269,6 +269,11 @@ fn classify_io(error: &io::Error) -> Option<Failure> {
     if let Some(limit) = exceeded_file_limit(error) {
         return Some(Failure::OpenFiles(limit));
     }
+    // macOS reports a neighbor that does not answer ARP in this way, for which there is no `ErrorKind`.
+    #[cfg(unix)]
+    if rustix::io::Errno::from_io_error(error) == Some(rustix::io::Errno::HOSTDOWN) {
+        return Some(Failure::Unreachable);
+    }
     match error.kind() {
         io::ErrorKind::TimedOut => Some(Failure::TimedOut),
         io::ErrorKind::ConnectionRefused => Some(Failure::Refused),
@@ -571,6 +576,12 @@ mod tests {
                 assert!(!message.contains(marker), "the message of {failure:?} contains {marker:?}: {message}");
             }
         }
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn host_that_is_down_is_unreachable() {
+        assert_eq!(classify_io(&rustix::io::Errno::HOSTDOWN.into()), Some(Failure::Unreachable));
     }
 }
 
