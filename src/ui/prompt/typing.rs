@@ -219,7 +219,7 @@ impl Ui {
             SessionCommand::Script(command) => return self.execute_script_command(command, line, state, demo),
             SessionCommand::Mouse { on } => {
                 let message = if on {
-                    "mouse on: to select text, hold Shift and drag, or type `mouse off`"
+                    "mouse on: to select text, drag with Shift (on a Mac, fn or Option), or type `mouse off`"
                 } else {
                     "mouse off: your terminal now handles text selection and scrolling"
                 };

@@ -37,7 +37,7 @@ pub const KEY_GROUPS: [(Scope, &str); 7] = [
 pub const MOUSE_ACTIONS: &[(&str, &str)] = &[
     ("click", "select a row or a node; click it again to open it"),
     ("wheel", "scroll whatever is under the pointer"),
-    ("Shift-drag", "select text in most terminals; otherwise, use `mouse off`"),
+    ("Shift-drag", "select text; hold fn in Apple's Terminal, Option in iTerm2"),
     ("mouse off", "let the terminal handle the mouse"),
 ];
 
