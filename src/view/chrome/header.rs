@@ -30,6 +30,8 @@ const LOGO: &str = " kadscope ";
 const MIN_WIDTH_FOR_PAGE_KEYS: u16 = 110;
 /// Badges share the first line only if they leave this many columns for the logo, the name and the first fact.
 const MIN_IDENTITY_WIDTH: usize = 36;
+/// The path of a socket is shortened so that other facts fit, but not to less than this.
+const MIN_PLACE_WIDTH: usize = 24;
 /// The number of digits shown of a swarm key's fingerprint, which is enough to tell keys apart by eye.
 const FINGERPRINT_DIGITS: usize = 8;
 
@@ -85,21 +87,21 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         spans.extend([Span::styled(LOGO, scene.theme.selected), gap.clone()]);
         room -= LOGO.len() + 1;
     }
-    spans.extend(line::fit(facts(scene), &Span::styled(" · ", scene.theme.quiet), room).spans);
+    spans.extend(line::fit(facts(scene, room), &Span::styled(" · ", scene.theme.quiet), room).spans);
     spans.push(gap);
     spans.extend(badges.spans);
     canvas.render_widget(Line::from(spans), text_area);
 }
 
 /// Returns the name of this node and the facts about it. The log page has all of them in full.
-fn facts(scene: &Scene) -> Vec<Part> {
+fn facts(scene: &Scene, width: usize) -> Vec<Part> {
     let Scene { state, demo, ui, theme, now, .. } = *scene;
     let session = &state.session;
     let quiet = |priority: u8, text: String| part(priority, text, theme.quiet);
 
     let mut facts = vec![part(0, names::short(scene, &session.peer), theme.strong)];
     if let Some(place) = ui.playback().and_then(|replay| replay.source_name.as_ref()) {
-        facts.push(quiet(2, text::escape(place).into_owned()));
+        facts.push(quiet(2, text::truncate_middle(&text::escape(place), MIN_PLACE_WIDTH.max(width / 3)).into_owned()));
     }
     if let Some(fingerprint) = &state.swarm_key_fingerprint {
         let digits: String = fingerprint.chars().take(FINGERPRINT_DIGITS).collect();
