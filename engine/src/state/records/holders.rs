@@ -83,6 +83,8 @@ pub enum Evidence {
     Complete,
     /// Some peers were checked, most recently at this time.
     Seen(Timestamp),
+    /// Like `Seen`, but a provider record was only sent to some of them, and peers do not acknowledge that.
+    Sent,
     #[default]
     None,
 }
@@ -142,8 +144,17 @@ impl State {
     pub fn holders(&self, subject: Subject, oracle: Oracle, now: Timestamp) -> Holders {
         let log = self.record_log(subject, now);
         let judge = |(peer, sighting): (&PeerId, &Sighting)| (*peer, self.judge(subject, &log, peer, sighting, now));
+        let is_only_sent = |sighting: &Sighting| {
+            subject.kind == RecordKind::Provider
+                && sighting.seen.holding == Holding::Copy
+                && !sighting.has_all_providers
+        };
         let mut holders = Holders {
-            evidence: log.peers.values().map(|sighting| sighting.at).max().map_or(Evidence::None, Evidence::Seen),
+            evidence: match log.peers.values().map(|sighting| sighting.at).max() {
+                Some(_) if log.peers.values().any(is_only_sent) => Evidence::Sent,
+                Some(at) => Evidence::Seen(at),
+                None => Evidence::None,
+            },
             own: self.own_holding(subject, &log, now),
             peers: log.peers.iter().map(judge).collect(),
         };

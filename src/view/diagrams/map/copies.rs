@@ -228,7 +228,9 @@ impl<'a> Copies<'a> {
             Evidence::Complete if self.is_lost() => format!("{subject} is lost: every node that held it has stopped."),
             Evidence::Complete => format!("{subject} is not stored on any demo node."),
             _ if self.has_own_copy() => format!("{subject} is on this node, and no other copy is known."),
-            Evidence::Seen(_) | Evidence::None => format!("{subject} is not known to be stored anywhere."),
+            Evidence::Seen(_) | Evidence::Sent | Evidence::None => {
+                format!("{subject} is not known to be stored anywhere.")
+            }
         };
 
         let mut remarks: Vec<String> = self.describe_other_values().into_iter().collect();
@@ -292,6 +294,7 @@ impl<'a> Copies<'a> {
             Evidence::Seen(at) => {
                 format!("{subject} was seen {} on {closest}{rest}.", text::format_ago(at, now))
             }
+            Evidence::Sent => format!("{subject} should be on {closest}{rest}."),
             _ => format!("{subject} is on {closest}{rest}."),
         }
     }

@@ -52,6 +52,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
             return Legend::default();
         }
         Evidence::Seen(at) => page.note(&format!("Last seen {}", text::format_ago(at, now))),
+        Evidence::Sent => page.note("Sent, but peers do not acknowledge provider records"),
         Evidence::Complete => page.note("As the demo network knows them"),
     }
     if let Some(choice) = describe_choice(scene, record) {
