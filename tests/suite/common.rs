@@ -119,6 +119,15 @@ pub(crate) fn start_session(config: session::Config) -> Session {
     session
 }
 
+/// Returns whether this is Linux, and reports the test as skipped if not. Unlike `cfg`, this compiles a test everywhere.
+pub(crate) fn is_linux(feature: &str) -> bool {
+    let is_linux = cfg!(target_os = "linux");
+    if !is_linux {
+        report_skipped(&format!("only Linux has {feature}"));
+    }
+    is_linux
+}
+
 /// Returns a socket that is bound but does not listen, and its TCP port.
 fn bind_unused_port() -> (Socket, u16) {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("failed to create a socket");

@@ -20,6 +20,7 @@ use kadscope_engine::files::{self, DEFAULT_FILE_MODE, WRITE_TIMEOUT};
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_starts_with},
     files::{create_named_pipe, create_null_device},
+    is_linux,
     pipe::read_pipe,
     process::{
         KADSCOPE_BIN, RunToEnd as _, clean_command, collect_output, combined_output, kadscope, kadscope_command,
@@ -182,9 +183,11 @@ fn file_in_read_only_directory_can_be_written() {
     assert_eq!(sorted_file_names(dir.path()), ["now.txt"]);
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn full_disk_leaves_old_contents_intact() {
+    if !is_linux("mount namespaces") {
+        return;
+    }
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let script = r#"
         mount -t tmpfs -o size=64k none "$1" || exit 77
@@ -272,9 +275,11 @@ fn named_pipe_without_reader_is_rejected() {
     assert_eq!(output.matches(REASON).count(), 2, "{output}");
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn failure_to_write_stdout_is_reported() {
+    if !is_linux("/dev/full") {
+        return;
+    }
     for args in [
         &["run", "--demo", "3", "--json", "-c", "put a b"][..],
         &["run", "--demo", "3", "-c", "put a b"],
@@ -292,9 +297,11 @@ fn failure_to_write_stdout_is_reported() {
     }
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn failure_to_write_log_is_reported_once() {
+    if !is_linux("/dev/full") {
+        return;
+    }
     let output = kadscope_command(&["--demo", "3", "--log", "/dev/full"], &["put a b"])
         .env("KADSCOPE_LOG", "debug")
         .run_to_end()

@@ -22,7 +22,7 @@ use tempfile::TempDir;
 
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
-    bind_refusing_port,
+    bind_refusing_port, is_linux,
     pipe::{Pipe, read_pipe},
     process::{RunToEnd as _, collect_output, kadscope_command, run_kadscope, stderr_text, stdout_text, wait_for_exit},
     reserve_port,
@@ -519,12 +519,11 @@ fn unread_output_blocks_neither_script_nor_signal() {
     assert_eq!(wait_for_exit(&mut child).code(), Some(143));
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn full_disk_stops_recording_but_not_script() {
     const WARNING: &str = "recording stopped: cannot write /dev/full: No space left on device";
 
-    if !std::path::Path::new("/dev/full").exists() {
+    if !is_linux("/dev/full") {
         return;
     }
 

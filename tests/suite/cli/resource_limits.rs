@@ -9,9 +9,11 @@ use std::{
 };
 
 use crate::common::{
+    is_linux,
     pipe::read_pipe,
     process::{KADSCOPE_BIN, RunToEnd as _, clean_command, stdout_text, wait_for_exit},
     report_skipped,
+    tools::has_tool,
     tools::runs,
 };
 
@@ -105,14 +107,15 @@ fn announcements_arrive_although_idle_connections_are_closed() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 fn crawl_reports_file_limit_when_no_descriptor_is_left() {
     use std::io::Write as _;
 
-    use rustix::process::{Pid, Resource, Rlimit, prlimit};
-
     // The standard streams occupy all descriptors below this limit, whichever other files the process closes.
     const MAX_FILES: u64 = 3;
+
+    if !is_linux("prlimit") || !has_tool("prlimit") {
+        return;
+    }
 
     let network = DemoProcess::start("5");
     let (address, peer) = network.address.rsplit_once("/p2p/").expect("the address ends with a peer ID");
@@ -128,8 +131,9 @@ fn crawl_reports_file_limit_when_no_descriptor_is_left() {
     let mut lines = read_pipe(client.stdout.take()).lines().map_while(Result::ok);
     lines.find(|line| line.starts_with("listening ")).expect("the server should be listening");
 
-    let limit = Rlimit { current: Some(MAX_FILES), maximum: Some(MAX_FILES) };
-    prlimit(Some(Pid::from_child(&client)), Resource::Nofile, limit).expect("failed to lower the limit");
+    let lowered =
+        Command::new("prlimit").args([format!("--nofile={MAX_FILES}"), format!("--pid={}", client.id())]).run_to_end();
+    assert!(lowered.is_ok_and(|output| output.status.success()), "failed to lower the limit");
 
     let commands = format!("add {peer} {address}\ncrawl\n");
     client.stdin.take().expect("the stream is piped").write_all(commands.as_bytes()).expect("failed to write");

@@ -21,7 +21,9 @@ pub(crate) struct RunResult {
 
 impl Lecture {
     pub(crate) fn new(script: &str) -> Self {
-        let lecture = Self { dir: tempfile::tempdir().expect("failed to create directory") };
+        // Ubuntu's Chromium is a snap, which has its own /tmp, but can open pages below the home directory.
+        let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("failed to create directory");
+        let lecture = Self { dir };
         lecture.write("lecture.kad", &format!("{SHEBANG}{script}"));
         lecture
     }

@@ -22,16 +22,15 @@ use libp2p::identity::Keypair;
 use parking_lot::Mutex;
 use serde_json::Value;
 
-#[cfg(target_os = "linux")]
-use crate::common::process::kadscope_command;
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
     identity::new_identity,
-    key,
+    is_linux, key,
     pipe::read_pipe,
     process::{
-        KADSCOPE_BIN, RunToEnd as _, clean_command, combined_output, command_args, kadscope, stdout_text, wait_for_exit,
+        KADSCOPE_BIN, RunToEnd as _, clean_command, combined_output, command_args, kadscope, kadscope_command,
+        stdout_text, wait_for_exit,
     },
     wait::wait_until_async,
 };
@@ -464,12 +463,11 @@ fn locked_data_directory_error_shows_process_and_socket() {
 
 /// Network drives may lack file locks, and USB sticks may lack hard links. `strace` makes the system calls fail as they
 /// would there.
-#[cfg(target_os = "linux")]
 #[test]
 fn file_systems_without_locks_or_links_can_be_used() {
     use crate::common::{report_skipped, tools::has_tool};
 
-    if !has_tool("strace") {
+    if !is_linux("strace") || !has_tool("strace") {
         return;
     }
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
@@ -586,9 +584,11 @@ fn damaged_records_file_is_renamed_and_reported() {
     assert_eq!(fs::read_to_string(renamed).expect("failed to read the renamed file"), "dear diary\n");
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn put_fails_if_disk_is_full() {
+    if !is_linux("mount namespaces") {
+        return;
+    }
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let script = r#"
         mount -t tmpfs -o size=64k none "$1" && cd "$1" || exit 77

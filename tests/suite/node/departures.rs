@@ -9,7 +9,7 @@ use kadscope_engine::{
     state::{DemoNetwork, Peer, State},
 };
 
-use crate::common::{NodeHarness, assertions::assert_contains, identity::new_identity, reserve_port};
+use crate::common::{NodeHarness, assertions::assert_contains, identity::new_identity, is_linux, reserve_port};
 
 /// Starts a node that joins through `observer`, and waits until that has identified it as a server.
 async fn join(observer: &mut NodeHarness, configure: impl FnOnce(&mut Config)) -> NodeHarness {
@@ -93,9 +93,11 @@ async fn node_with_a_fixed_port_is_redialed_after_its_restart() {
     observer.wait_for_state(|state| state.peers.connected_count() == 1).await;
 }
 
-#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn dial_to_a_closed_quic_port_is_refused() {
+    if !is_linux("reliable reports of closed UDP ports") {
+        return;
+    }
     let socket = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
     // A connected socket keeps its port, but does not receive from anyone else.
     socket.connect("127.0.0.1:9").expect("connecting sends nothing");

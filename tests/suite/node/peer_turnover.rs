@@ -8,7 +8,7 @@ use kadscope_engine::{
 };
 use libp2p::identity::Keypair;
 
-use crate::common::{NodeHarness, identity::new_identity};
+use crate::common::{NodeHarness, identity::new_identity, is_linux};
 
 /// The number of nodes per deployment. With 20 slots per bucket, the dead nodes of four deployments would fill the
 /// first bucket. Only the slow test runs that many.
@@ -111,9 +111,11 @@ async fn commands_reach_peer_after_its_address_changes() {
     }
 }
 
-#[cfg(target_os = "linux")] // Other systems have only one loopback address.
 #[tokio::test]
 async fn dial_succeeds_when_another_program_shares_listen_port() {
+    if !is_linux("several loopback addresses") {
+        return;
+    }
     let peer = NodeHarness::start_isolated(|_| {}).await;
     let mut node = NodeHarness::start_isolated(|_| {}).await;
 

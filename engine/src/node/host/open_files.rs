@@ -28,10 +28,12 @@ pub fn raise_limit() {
     }
 }
 
-/// Returns the number of files that this process may open.
+/// Returns the number of files that this process may open, after raising it. Nodes plan their connections by it.
 #[cfg(unix)]
 pub fn limit() -> u64 {
     use rustix::process::{Resource, getrlimit};
+    static RAISED: std::sync::Once = std::sync::Once::new();
+    RAISED.call_once(raise_limit);
     getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
 }
 
