@@ -104,10 +104,16 @@ impl ScriptedPeer {
     ) -> Self {
         let (keypair, peer_id, memory_address) = random_identity();
         let mut swarm = build_swarm(keypair, agent);
-        swarm.listen_on(listen_address.unwrap_or(memory_address)).expect("the port should be free");
+        let listener = swarm.listen_on(listen_address.unwrap_or(memory_address)).expect("the port should be free");
         let address = wait_for_listen_address(&mut swarm).await;
 
-        tokio::spawn(serve_requests(swarm, move |message_type| respond(message_type, peer_id)));
+        // The registry of memory ports is global, and would keep this test's runtime and its files open.
+        let mut swarm = scopeguard::guard(swarm, move |mut swarm| {
+            swarm.remove_listener(listener);
+        });
+        tokio::spawn(
+            async move { serve_requests(&mut swarm, move |message_type| respond(message_type, peer_id)).await },
+        );
         Self { peer: peer_id, address }
     }
 }
@@ -135,7 +141,7 @@ pub(crate) fn return_peers(lists: &[ReturnedPeers<'_>]) -> impl Fn(u8, PeerId) -
     }
 }
 
-async fn serve_requests(mut swarm: Swarm<Behaviour>, respond: impl Fn(u8) -> ScriptedResponse) {
+async fn serve_requests(swarm: &mut Swarm<Behaviour>, respond: impl Fn(u8) -> ScriptedResponse) {
     // Dropping a response channel would close its stream.
     let mut open_channels = Vec::new();
 
@@ -151,7 +157,7 @@ async fn serve_requests(mut swarm: Swarm<Behaviour>, respond: impl Fn(u8) -> Scr
             }
             ScriptedResponse::ReplaceConnection(address) => {
                 open_channels.push(channel);
-                open_second_connection(&mut swarm, requester, address).await;
+                open_second_connection(swarm, requester, address).await;
                 swarm.close_connection(connection_id);
             }
             response => {

@@ -186,8 +186,11 @@ fn spawn_node(
 
 /// Spawns a listener that accepts connections and keeps them open, but never responds.
 fn spawn_silent_listener(address: Multiaddr) {
-    let mut transport = MemoryTransport::new().boxed();
-    transport.listen_on(ListenerId::next(), address).expect("the memory port should be free");
+    let listener = ListenerId::next();
+    let mut transport = scopeguard::guard(MemoryTransport::new().boxed(), move |mut transport| {
+        transport.remove_listener(listener);
+    });
+    transport.listen_on(listener, address).expect("the memory port should be free");
 
     tokio::spawn(async move {
         let mut connections = Vec::new();
