@@ -178,20 +178,25 @@ fn terminals_meet_behind_a_firewall_and_notice_its_removal() {
     start_tui(&lan, 2, &[]).wait_for("Routing table · 2 peers");
 }
 
-#[test]
-fn healthy_lan_neither_warns_nor_uses_loopback() {
-    let Some(lan) = lan_with_rules(COUNT_LOOPBACK) else { return };
-    let Some(blocked_lan) = lan_with_rules(DROP_INBOUND) else { return };
-    let mut terminals: Vec<Terminal> = (0..12).map(|index| start_tui(&lan, 1 + index % 2, &[])).collect();
-    wait_for_peers(&terminals);
+mod slow {
+    use super::*;
 
-    // A node that started later has come to its verdict, so the others have had the time too.
-    start_tui(&blocked_lan, 1, &[]).wait_for(BLOCKED_HINT);
-    for terminal in &mut terminals {
-        terminal.type_keys(key::F5);
-        terminal.wait_for("listening on");
-        terminal.assert_hides("seems to block");
+    #[test]
+    #[ignore = "starts 13 terminals: cargo test -- --ignored slow::"]
+    fn healthy_lan_neither_warns_nor_uses_loopback() {
+        let Some(lan) = lan_with_rules(COUNT_LOOPBACK) else { return };
+        let Some(blocked_lan) = lan_with_rules(DROP_INBOUND) else { return };
+        let mut terminals: Vec<Terminal> = (0..12).map(|index| start_tui(&lan, 1 + index % 2, &[])).collect();
+        wait_for_peers(&terminals);
+
+        // A node that started later has come to its verdict, so the others have had the time too.
+        start_tui(&blocked_lan, 1, &[]).wait_for(BLOCKED_HINT);
+        for terminal in &mut terminals {
+            terminal.type_keys(key::F5);
+            terminal.wait_for("listening on");
+            terminal.assert_hides("seems to block");
+        }
+        let rules = lan.command(1, "nft").arg("list ruleset").run_to_end().expect("failed to run nft");
+        assert_contains(&String::from_utf8_lossy(&rules.stdout), "counter packets 0 ");
     }
-    let rules = lan.command(1, "nft").arg("list ruleset").run_to_end().expect("failed to run nft");
-    assert_contains(&String::from_utf8_lossy(&rules.stdout), "counter packets 0 ");
 }

@@ -29,7 +29,7 @@ fn demo_network_listens_on_the_local_network_instead_of_the_tunnel() {
     let address = listening["address"].as_str().expect("the address is a string");
     assert!(address.starts_with("/ip4/10.99.0.1/tcp/"), "{address}");
 
-    let mut student = Laptop::start(&lan, 2, &[]);
+    let mut student = Laptop::start(&lan, 2, &["--slow-after", "off"]);
     student.wait_for("identified");
     student.expect("put foo bar", "acknowledged by 5 of 5 peers");
 }
