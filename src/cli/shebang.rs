@@ -84,8 +84,9 @@ impl Arguments {
     pub(super) fn read_shebang(&self) -> Result<Shebang, clap::Error> {
         match &self.subcommand {
             Some(Subcommands::Demo(Demo { script: Some(script), .. })) => Shebang::from_script(script),
-            Some(Subcommands::Run(Run { script: Some(path), demo: None, setup, .. }))
-                if !self.options.has_network_options() || setup.is_any_set() =>
+            Some(Subcommands::Run(Run { script: Some(path), demo, setup, .. }))
+                // `--ids` has set `demo` too.
+                if (demo.is_none() || setup.ids.is_some()) && (!self.options.has_network_options() || setup.is_any_set()) =>
             {
                 Shebang::from_script(&StartupScript::File(path.clone()))
             }
