@@ -86,7 +86,11 @@ pub enum NodeCommand {
     /// Connect to a peer.
     Dial(DialTarget),
     /// Add a peer and its address to the routing table.
-    Add { peer: PeerId, address: Multiaddr },
+    Add {
+        peer: PeerId,
+        /// A demo network fills this in for its own nodes.
+        address: Option<Multiaddr>,
+    },
     /// Remove a peer from the routing table.
     Forget { peer: PeerId },
     /// Remove a record from this node's store.

@@ -32,7 +32,7 @@ pub use memory::max_parallel_networks;
 pub use tables::SettledTables;
 
 use std::{
-    collections::{HashSet, VecDeque},
+    collections::{HashMap, HashSet, VecDeque},
     io,
     net::IpAddr,
     time::Duration,
@@ -287,6 +287,8 @@ struct Network {
     join_queue: VecDeque<NodeIndex>,
     /// The queued nodes that will wait for a `bootstrap` command after they start.
     paused_joins: HashSet<NodeIndex>,
+    /// The contact that the user has chosen for a queued node.
+    join_contacts: HashMap<NodeIndex, NodeIndex>,
     next_join_at: Instant,
     sleep: SleepState,
 }
@@ -311,6 +313,7 @@ impl Network {
             rng: fastrand::Rng::with_seed(config.seed.rotate_left(17)),
             join_queue: VecDeque::new(),
             paused_joins: HashSet::new(),
+            join_contacts: HashMap::new(),
             next_join_at: Instant::now(),
             sleep: SleepState::disabled(),
             plan,
@@ -432,7 +435,15 @@ impl Network {
         self.next_join_at = Instant::now() + JOIN_INTERVAL;
         let Some(node_index) = self.join_queue.pop_front() else { return };
 
-        let bootstrap_nodes = self.rng.choose_multiple(self.honest_servers(), BOOTSTRAP_PEER_COUNT);
+        if self.join_contacts.get(&node_index).is_some_and(|contact| self.life(*contact) == LifecycleState::Waiting) {
+            self.join_queue.push_back(node_index);
+            return;
+        }
+
+        let bootstrap_nodes = match self.join_contacts.remove(&node_index) {
+            Some(contact) => vec![contact],
+            None => self.rng.choose_multiple(self.honest_servers(), BOOTSTRAP_PEER_COUNT),
+        };
         self.plan.joined_nodes.insert(node_index);
         let config = if self.paused_joins.remove(&node_index) {
             // A node that sleeps with an unchanged table is assumed to have a settled one.

@@ -136,6 +136,7 @@ pub fn start<T, E>(
     if let Config::Demo(config) = &config {
         initial_demo = DemoNetwork::new(config.node_count);
         initial_demo.ids = config.id_space();
+        initial_demo.has_decimal_ids = config.ids.as_ref().is_some_and(demo::ChosenIds::has_decimal);
         initial_demo.has_user_seed = config.has_user_seed;
     }
     let (demo_tx, demo) = watch::channel(initial_demo);

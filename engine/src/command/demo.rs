@@ -25,6 +25,8 @@ pub enum DemoCommand {
         nodes: Newcomers,
         /// Whether the nodes only get their first peers, and wait for a `bootstrap` command.
         paused: bool,
+        /// The only node that they know at first, instead of a few random ones.
+        contact: Option<Box<NodeSelector>>,
     },
     /// Stop nodes.
     Kill {
@@ -205,8 +207,11 @@ impl fmt::Display for DemoCommand {
         match self {
             Self::Be { node, disjoint_paths: true } => write!(f, "be {node} --disjoint-paths"),
             Self::Be { node, disjoint_paths: false } => write!(f, "be {node}"),
-            Self::Spawn { nodes, paused } => {
+            Self::Spawn { nodes, paused, contact } => {
                 f.write_str(if *paused { "spawn --paused" } else { "spawn" })?;
+                if let Some(contact) = contact {
+                    write!(f, " --peer {contact}")?;
+                }
                 match nodes {
                     Newcomers::Count(1) => Ok(()),
                     Newcomers::Count(count) => write!(f, " {count}"),

@@ -43,7 +43,10 @@ impl fmt::Display for NodeCommand {
             Self::Closest { key } => write!(f, "closest {}", format_lookup_target(key)),
             Self::Bootstrap => f.write_str("bootstrap"),
             Self::Dial(target) => write!(f, "dial {target}"),
-            Self::Add { peer, address } => write!(f, "add {peer} {}", quote_if_needed(&address.to_string())),
+            Self::Add { peer, address: None } => write!(f, "add {peer}"),
+            Self::Add { peer, address: Some(address) } => {
+                write!(f, "add {peer} {}", quote_if_needed(&address.to_string()))
+            }
             Self::Forget { peer } => write!(f, "forget {peer}"),
             Self::Remove { key } => write!(f, "remove {}", format_key(key, None)),
             Self::Unprovide { key } => write!(f, "unprovide {}", format_key(key, None)),

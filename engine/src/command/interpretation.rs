@@ -26,6 +26,8 @@ pub enum Interpretation {
     Hashed { key: Key, word: String },
     /// The argument stands for a key with this ID.
     Id(IdSpace, usize),
+    /// The argument of `spawn` is a count, although it could be an ID.
+    NodeCount(usize),
     /// The argument is used as text, although it looks like a mistyped name or the name of an unknown node.
     ResemblesName,
     /// The argument is a CID, but is used as text because records are not stored under CIDs.
@@ -44,6 +46,7 @@ impl fmt::Display for Interpretation {
             Self::Name(Name::Record(Namespace::Pk, peer)) => write!(f, "public key of peer {peer}"),
             Self::Hashed { key, .. } => f.write_str(&display_key(key)),
             Self::Id(ids, id) => write!(f, "key {} = {id}", ids.format(*id)),
+            Self::NodeCount(count) => write!(f, "{count} is a count; for the ID {count}, use `spawn n{count}`"),
             Self::ResemblesName => f.write_str("this key is plain text; no CID, peer or node matches"),
             Self::CidAsText => f.write_str("this CID is treated as text; for CIDs, use provide or providers"),
         }

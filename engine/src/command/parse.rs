@@ -196,7 +196,10 @@ pub fn typed_key(line: &str) -> Option<(Key, TypedKey)> {
             Name::ContentOrPeer(hash) => Some((name.key(), TypedKey::Cid(hash.to_base58()))),
             Name::Peer(_) | Name::Record(..) => None,
         },
-        Interpretation::Id(..) | Interpretation::ResemblesName | Interpretation::CidAsText => None,
+        Interpretation::Id(..)
+        | Interpretation::ResemblesName
+        | Interpretation::NodeCount(_)
+        | Interpretation::CidAsText => None,
     }
 }
 
@@ -265,7 +268,7 @@ mod tests {
             ("closest nobody", NodeCommand::Closest { key: Key::new("nobody") }),
             ("bootstrap", NodeCommand::Bootstrap),
             ("dial /ip4/127.0.0.1/tcp/4001", NodeCommand::Dial(DialTarget::Address(address()))),
-            ("add n7 /ip4/127.0.0.1/tcp/4001", NodeCommand::Add { peer: peer(), address: address() }),
+            ("add n7 /ip4/127.0.0.1/tcp/4001", NodeCommand::Add { peer: peer(), address: Some(address()) }),
             ("forget nXTN", NodeCommand::Forget { peer: peer() }),
             ("rm a", NodeCommand::Remove { key: Key::new("a") }),
             ("unprovide a", NodeCommand::Unprovide { key: Key::new("a") }),

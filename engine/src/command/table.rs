@@ -72,10 +72,16 @@ pub const COMMANDS: &[CommandSpec] = &[
         "look up this node's own ID and refresh its routing table",
         parse_bootstrap,
     ),
-    command("add", Group::Manage, Needs::Node, "add a peer and its address to the routing table", |args| {
-        let peer = args.peer()?;
-        Ok(Node(NodeCommand::Add { peer, address: args.address_for(&peer)? }))
-    })
+    command(
+        "add",
+        Group::Manage,
+        Needs::Node,
+        "add a peer to the routing table; a demo node needs no address",
+        |args| {
+            let peer = args.peer()?;
+            Ok(Node(NodeCommand::Add { peer, address: args.address_for(&peer)? }))
+        },
+    )
     .arguments("PEER MULTIADDR", "add 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN /ip4/127.0.0.1/tcp/4001")
     .aliases(&["add_address"]),
     command("forget", Group::Manage, Needs::Node, "remove a peer from the routing table", |args| {
@@ -161,12 +167,14 @@ pub const COMMANDS: &[CommandSpec] = &[
     .arguments("NODE [--disjoint-paths]", "be n7")
     .aliases(&["as", "attach"])
     .options(&[OptionSpec { name: "--disjoint-paths", about: "restart the node with disjoint lookup paths" }]),
-    command("spawn", Group::Demo, Needs::Demo, "start and bootstrap N new demo nodes (default: 1)", |args| {
-        let (nodes, paused) = args.with_flag("--paused", ArgumentReader::newcomers)?;
-        Ok(Demo(DemoCommand::Spawn { nodes, paused }))
+    command("spawn", Group::Demo, Needs::Demo, "start N new nodes; with --ids, `spawn n9` starts node 9", |args| {
+        args.spawn().map(Demo)
     })
-    .arguments("[--paused] [N]", "spawn 10")
-    .options(&[OptionSpec { name: "--paused", about: "do not join until you switch to the node and run `bootstrap`" }]),
+    .arguments("[--paused] [--peer NODE] [N]", "spawn 10")
+    .options(&[
+        OptionSpec { name: "--paused", about: "do not join until you switch to the node and run `bootstrap`" },
+        OptionSpec { name: "--peer", about: "join through this node only" },
+    ]),
     command("kill", Group::Demo, Needs::Demo, "stop demo nodes", |args| {
         let (nodes, silent) = args.with_flag("--silent", ArgumentReader::nodes)?;
         Ok(Demo(DemoCommand::Kill { silent, nodes }))

@@ -9,7 +9,7 @@ use super::{
     selectors::NOTHING_SELECTED,
 };
 use crate::{
-    command::{DemoCommand, DialTarget, DirectQuery, Newcomers, NodeCommand, NodeSelector},
+    command::{DemoCommand, DialTarget, DirectQuery, Interpretation, Newcomers, NodeCommand, NodeSelector},
     dht::plain_error_message,
     event::{CommandId, CommandReply, Event, NetworkFaults, NodeIndex, ReplyDetail},
     format::{format_exact_duration, inflect},
@@ -33,6 +33,9 @@ impl Network {
                     && let Some(own_address) = self.plan.relocate(address)
                 {
                     *address = own_address;
+                }
+                if let NodeCommand::Add { peer, address: address @ None } = &mut request.command {
+                    *address = self.demo.borrow().index_of(peer).map(|node_index| self.plan.table_entry(node_index).1);
                 }
                 self.prepare_direct_query(&mut request.command).await;
                 self.forward_to_observed_node(request);
@@ -91,7 +94,13 @@ impl Network {
                     Err(message) => Err(message),
                 }
             }
-            DemoCommand::Spawn { nodes, paused } => self.spawn(nodes, paused),
+            DemoCommand::Spawn { nodes, paused, contact } => {
+                let hint = self.explain_count(nodes);
+                match self.spawn(nodes, paused, contact.map(|selector| *selector)).map_err(with_prefix("spawn")) {
+                    Ok(message) => Ok(message + &hint),
+                    Err(message) => Err(message + &hint),
+                }
+            }
             DemoCommand::Kill { silent, nodes } => {
                 self.kill(&nodes, if silent { LifecycleState::Silent } else { LifecycleState::Stopped }).await
             }
@@ -215,13 +224,40 @@ impl Network {
         Err(format!("{shortage}; use `restart` for stopped nodes, or start a demo with longer IDs"))
     }
 
-    fn spawn(&mut self, nodes: Newcomers, is_paused: bool) -> CommandResult {
+    /// Returns a sentence to append if a count could have been meant as an ID. A bare `spawn` has a count of 1.
+    fn explain_count(&self, nodes: Newcomers) -> String {
+        match (nodes, self.demo.borrow().ids) {
+            (Newcomers::Count(count @ 2..), Some(ids)) if count < ids.size() => {
+                format!(". Here, {}", Interpretation::NodeCount(count))
+            }
+            _ => String::new(),
+        }
+    }
+
+    fn resolve_contact(&mut self, selector: NodeSelector) -> Result<NodeIndex, String> {
+        let contact = *self.resolve_nodes(&[selector])?.first().ok_or(NOTHING_SELECTED)?;
+        let name = self.name(contact);
+        match self.life(contact) {
+            LifecycleState::Running | LifecycleState::Waiting => Ok(contact),
+            LifecycleState::Stopped | LifecycleState::Silent => {
+                Err(format!("{name} is not running; run `restart {name}` first"))
+            }
+        }
+    }
+
+    fn spawn(&mut self, nodes: Newcomers, is_paused: bool, contact: Option<NodeSelector>) -> CommandResult {
+        let contact = contact.map(|selector| self.resolve_contact(selector)).transpose()?;
+        let through = contact.map(|contact| format!(" through {}", self.name(contact))).unwrap_or_default();
         let mut node_indices = Vec::new();
-        for number in self.number_newcomers(nodes).map_err(with_prefix("spawn"))? {
+        for number in self.number_newcomers(nodes)? {
             let node_index = self
                 .add_node(number)
-                .map_err(|error| format!("spawn: no free port for another node: {}", plain_error_message(&error)))?;
+                .map_err(|error| format!("no free port for another node: {}", plain_error_message(&error)))?;
             self.join_queue.push_back(node_index);
+            self.join_contacts.extend(contact.map(|contact| (node_index, contact)));
+            if let Some(peers) = &self.plan.spawned_peers {
+                peers.lock().insert(self.plan.peer(node_index));
+            }
             node_indices.push(node_index);
         }
 
@@ -229,12 +265,14 @@ impl Network {
             self.paused_joins.extend(&node_indices);
             let names = self.names(&node_indices);
             let first = self.name(node_indices[0]);
-            return Ok(format!("starting {names} without bootstrapping; run `be {first}` and `bootstrap` to join"));
+            return Ok(format!(
+                "starting {names} without bootstrapping; run `be {first}` and `bootstrap` to join{through}"
+            ));
         }
         Ok(match node_indices[..] {
-            [node_index] => format!("starting {}, which joins by bootstrapping", self.name(node_index)),
+            [node_index] => format!("starting {}, which joins by bootstrapping{through}", self.name(node_index)),
             _ => format!(
-                "starting {}, which join by bootstrapping at a rate of 50 per second",
+                "starting {}, which join by bootstrapping{through} at a rate of 50 per second",
                 self.names(&node_indices)
             ),
         })
@@ -326,6 +364,7 @@ impl Network {
             }
             self.churn.on_restarted(node_index);
             self.paused_joins.remove(&node_index);
+            self.join_contacts.remove(&node_index);
             self.demo.send_modify(|demo| demo.set_state(node_index, LifecycleState::Waiting));
         }
         self.join_queue.extend(&node_indices);

@@ -1,12 +1,16 @@
 //! The IDs that the user has chosen for the nodes of a network.
 
-use crate::dht::{IdSpace, id_space::is_number};
+use crate::dht::{
+    IdSpace,
+    id_space::{has_binary_prefix, is_number, strip_id_prefix},
+};
 
 /// A list of distinct IDs, which is never empty.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ChosenIds {
     space: IdSpace,
     ids: Vec<usize>,
+    has_decimal: bool,
 }
 
 /// The reason why a list of IDs cannot be used.
@@ -33,24 +37,31 @@ impl ChosenIds {
     /// Returns the first mistake in the list.
     pub fn parse(list: &str, width: Option<u16>) -> Result<Self, IdsError> {
         let words: Vec<&str> = list.split([',', ' ']).filter(|word| !word.is_empty()).collect();
-        if words.is_empty() || !words.iter().copied().all(is_number) {
+        let digits: Vec<&str> = words.iter().copied().map(strip_id_prefix).collect();
+        if words.is_empty() || !digits.iter().copied().all(is_number) {
             return Err(IdsError::NotNumbers);
         }
         let width = match width {
             Some(width) => width.into(),
-            None => binary_width(&words)?,
+            None => binary_width(&digits)?,
         };
         let space = width.try_into().ok().and_then(IdSpace::new).ok_or(IdsError::UnsupportedWidth(width))?;
 
+        let has_decimal =
+            words.iter().any(|word| !has_binary_prefix(word) && space.parse_bits(strip_id_prefix(word)).is_none());
         let mut ids = Vec::new();
         for word in words {
-            let id = space.parse(word).ok_or_else(|| IdsError::OutOfRange { word: word.to_owned(), space })?;
+            let id = space.parse_prefixed(word).ok_or_else(|| IdsError::OutOfRange { word: word.to_owned(), space })?;
             if ids.contains(&id) {
                 return Err(IdsError::Duplicate(word.to_owned()));
             }
             ids.push(id);
         }
-        Ok(Self { space, ids })
+        Ok(Self { space, ids, has_decimal })
+    }
+
+    pub fn has_decimal(&self) -> bool {
+        self.has_decimal
     }
 
     pub fn space(&self) -> IdSpace {
@@ -81,14 +92,15 @@ mod tests {
     fn binary_and_decimal_lists_are_alike() {
         let binary = ChosenIds::parse("0001,0100, 1010,1011", None).expect("the list is valid");
         assert_eq!(binary.ids(), [1, 4, 10, 11]);
-        assert_eq!(ChosenIds::parse("1,4,10,11", Some(4)), Ok(binary));
+        assert_eq!(ChosenIds::parse("0b0001,n0100,N1010,1011", None).as_ref(), Ok(&binary));
+        assert_eq!(ChosenIds::parse("1,N4,n10,11", Some(4)), Ok(ChosenIds { has_decimal: true, ..binary }));
     }
 
     #[test]
     fn mistakes_say_what_to_do() {
         for (list, width, advice) in [
             ("", None, "with commas between them"),
-            ("n1,n2", None, "with commas between them"),
+            ("a,b", None, "with commas between them"),
             ("1,4,7", None, "as in --bits 4"),
             ("001,0100", None, "001 and 0100 differ in length"),
             ("0,1", None, "2 to 8 bits, not 1"),

@@ -5,10 +5,14 @@ use std::{
     io,
     net::{IpAddr, TcpListener, UdpSocket},
     ops::Range,
-    sync::atomic::{AtomicU64, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 use libp2p::{identity::Keypair, multiaddr::Protocol};
+use parking_lot::Mutex;
 
 use super::{Config, keys::identity};
 use crate::{
@@ -38,6 +42,8 @@ pub(super) struct Plan {
     pub(super) disjoint_path_nodes: HashSet<NodeIndex>,
     /// The nodes that built their routing table by bootstrapping, and so lack a complete one.
     pub(super) joined_nodes: HashSet<NodeIndex>,
+    /// The nodes that `spawn` has added to a network with chosen IDs.
+    pub(super) spawned_peers: Option<Arc<Mutex<HashSet<PeerId>>>>,
     peers: Vec<PeerId>,
     /// The identities of nodes with chosen IDs, which take long to find again.
     chosen_identities: Vec<Keypair>,
@@ -56,6 +62,7 @@ impl Plan {
     pub(super) fn new(config: &Config) -> Self {
         Self {
             config: config.clone(),
+            spawned_peers: config.ids.is_some().then(Arc::default),
             paths: Paths::new(config.seed),
             disjoint_path_nodes: HashSet::new(),
             joined_nodes: HashSet::new(),
@@ -165,6 +172,7 @@ impl Plan {
             demo_node_count: self.config.node_count,
             policy: if is_exposed { template.policy.exposed() } else { template.policy },
             disjoint_paths: template.disjoint_paths || self.disjoint_path_nodes.contains(&node_index),
+            spawned_peers: self.spawned_peers.clone(),
             ..template.clone()
         };
 

@@ -66,6 +66,15 @@ impl IdSpace {
         self.parse_bits(word).or_else(|| word.parse().ok().filter(|id| is_decimal && *id < self.size()))
     }
 
+    /// Like [`Self::parse`], but also accepts the prefixes of `0b111`, `n0111` and `N7`. As keys, these are text.
+    pub fn parse_prefixed(self, word: &str) -> Option<usize> {
+        let digits = strip_id_prefix(word);
+        if has_binary_prefix(word) {
+            return usize::from_str_radix(digits, 2).ok().filter(|id| is_number(digits) && *id < self.size());
+        }
+        self.parse(digits)
+    }
+
     /// Returns the bits that a key stands for, if it is an ID of this width.
     pub fn bits_of(self, key: &Key) -> Option<&str> {
         key_bits(key).filter(|bits| bits.len() == usize::from(self.bits))
@@ -83,6 +92,14 @@ impl IdSpace {
             attempt += 1;
         }
     }
+}
+
+pub fn has_binary_prefix(word: &str) -> bool {
+    word.starts_with("0b") || word.starts_with("0B")
+}
+
+pub fn strip_id_prefix(word: &str) -> &str {
+    ["0b", "0B", "n", "N"].into_iter().find_map(|prefix| word.strip_prefix(prefix)).unwrap_or(word)
 }
 
 /// Returns whether a word consists of decimal digits, as every form of an ID does.

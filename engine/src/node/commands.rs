@@ -78,17 +78,26 @@ impl Node {
         }
     }
 
-    fn add_peer(&mut self, command_id: CommandId, peer: PeerId, address: Multiaddr) {
+    fn add_peer(&mut self, command_id: CommandId, peer: PeerId, address: Option<Multiaddr>) {
         if peer == self.ctx.local_peer_id {
             self.ctx.finish_command(command_id, CommandReply::failed("a node is never added to its own routing table"));
             return;
         }
 
+        let Some(address) = address else {
+            let message = Message::from(peer) + " is not a demo node; use `add PEER MULTIADDR`";
+            self.ctx.finish_command(command_id, CommandReply::failed(message));
+            return;
+        };
         if Circuit::from_address(&address).is_some() {
             self.peers.trust_address(peer, &address);
         }
         self.ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
         let update = self.routing.add_address(&mut self.ctx, &peer, address, ChangeCause::Added);
+        // An exercise sets up a table by hand, and a bootstrap would fill it again.
+        if self.ctx.config.policy.bootstrap_interval.is_none() {
+            self.ctx.kademlia_mut().suppress_bootstrap();
+        }
         self.routing.report(&mut self.ctx);
 
         let peer = Message::from(peer);

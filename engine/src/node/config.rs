@@ -1,8 +1,9 @@
 //! The configuration of a node.
 
-use std::{fmt, time::Duration};
+use std::{collections::HashSet, fmt, sync::Arc, time::Duration};
 
 use libp2p::{Multiaddr, identity::Keypair};
+use parking_lot::Mutex;
 
 use super::{Counter, ExitControl, Policy, SavedState, Security, StatisticsSink, SwarmKey, link::PathEnd, transport};
 use crate::{
@@ -107,6 +108,8 @@ pub struct Config {
     pub exit_control: ExitControl,
     /// This node's end of the simulated links in a demo network. If it is `None`, no latency is added.
     pub link: Option<PathEnd>,
+    /// The demo nodes that are offered to full buckets despite the policy. They are too few to start a storm.
+    pub spawned_peers: Option<Arc<Mutex<HashSet<PeerId>>>>,
 }
 
 /// kad's default limit on values, and on keys with providers.
@@ -145,6 +148,7 @@ impl Config {
             query_counter: Counter::default(),
             statistics: None,
             initial_table: None,
+            spawned_peers: None,
             saved_state: None,
             exit_control: ExitControl::default(),
             link: None,

@@ -32,7 +32,9 @@ impl Routing {
     /// kad stores every address that it is given and includes them all in responses, which could become too large.
     pub(super) fn add_peer(&mut self, ctx: &mut Context, peer: &PeerId, addresses: &[Multiaddr], cause: ChangeCause) {
         let known_count = table::addresses(ctx, peer).map_or(0, |known| known.len());
-        if table::is_bucket_full(ctx, *peer) && known_count == 0 && !ctx.config.policy.offers_to_full_buckets {
+        let is_spawned = ctx.config.spawned_peers.as_ref().is_some_and(|peers| peers.lock().contains(peer));
+        let is_offered = ctx.config.policy.offers_to_full_buckets || is_spawned;
+        if table::is_bucket_full(ctx, *peer) && known_count == 0 && !is_offered {
             return;
         }
         // A liar only returns other liars, so it needs no routing table. Also, a sybil that knew only a few peers would

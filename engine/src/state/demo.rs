@@ -45,6 +45,8 @@ pub struct DemoNetwork {
     pub has_user_seed: bool,
     /// The space of the IDs, if the user has chosen them. Nodes are then named by their IDs.
     pub ids: Option<IdSpace>,
+    /// Whether the user has written them in decimal.
+    pub has_decimal_ids: bool,
     pub conditions: NetworkConditions,
     pub guests: Guests,
     /// The caption that a recorded script is showing.

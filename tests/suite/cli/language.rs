@@ -143,7 +143,7 @@ fn commands() -> impl Strategy<Value = Command> {
         (any::<bool>(), 1..=1_000_usize, 1..=500_000_usize)
             .prop_map(|(read_tables, parallel, limit)| NodeCommand::Crawl(CrawlPlan { read_tables, parallel, limit })),
         Just(NodeCommand::StopCrawl),
-        (peers(), addresses()).prop_map(|(peer, address)| NodeCommand::Add { peer, address }),
+        (peers(), addresses()).prop_map(|(peer, address)| NodeCommand::Add { peer, address: Some(address) }),
         peers().prop_map(|peer| NodeCommand::Forget { peer }),
         keys().prop_map(|key| NodeCommand::Remove { key }),
         keys().prop_map(|key| NodeCommand::Unprovide { key }),
@@ -194,8 +194,11 @@ fn demo_commands() -> impl Strategy<Value = DemoCommand> {
     prop_oneof![
         (node_selections().prop_filter("one node", NodeSelector::is_single), any::<bool>())
             .prop_map(|(node, disjoint_paths)| DemoCommand::Be { node, disjoint_paths }),
-        (1..10_000_usize, any::<bool>())
-            .prop_map(|(count, paused)| DemoCommand::Spawn { nodes: Newcomers::Count(count), paused }),
+        (1..10_000_usize, any::<bool>()).prop_map(|(count, paused)| DemoCommand::Spawn {
+            nodes: Newcomers::Count(count),
+            paused,
+            contact: None
+        }),
         (any::<bool>(), selections()).prop_map(|(silent, nodes)| DemoCommand::Kill { silent, nodes }),
         selections().prop_map(|nodes| DemoCommand::Restart { nodes }),
         option::of(1..=6_000_u32).prop_map(|per_minute| DemoCommand::Churn { per_minute }),

@@ -196,8 +196,6 @@ async fn closest_explains_result_for_target_peer() {
 
     let mut network = StaticNetwork::start(6, |_| NodeCondition::Alive, |_| {}).await;
     network.node.run(&format!("add {} {}", referrer.peer, referrer.address)).await;
-    // The new peer triggers a bootstrap. When its dial fails, kad removes the address from every running lookup.
-    network.node.wait_for_state(|state| state.queries.iter().any(|query| query.finished.is_some())).await;
 
     let server_id = network.node.state.buckets.iter().next().expect("the table should not be empty").entries[0].peer;
     let unknown_id = new_identity().public().to_peer_id();

@@ -15,11 +15,11 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 
 use crate::{
     command::{
-        ChangeFilter, CommandSpec, Destination, Expectation, Interpretation, JumpTarget, KeySelector, ModeChoice,
-        NameMatch, Newcomers, NodeSelector, ParseError, ScriptCommand, ScriptVariable,
+        ChangeFilter, CommandSpec, DemoCommand, Destination, Expectation, Interpretation, JumpTarget, KeySelector,
+        ModeChoice, NameMatch, Newcomers, NodeSelector, ParseError, ScriptCommand, ScriptVariable,
         words::{QuoteError, Word, Words, option_name},
     },
-    dht::{IdSpace, Key, Multiaddr, PeerId, name, peer_id_from_address},
+    dht::{IdSpace, Key, Multiaddr, PeerId, id_space::is_number, name, peer_id_from_address},
     event::{NodeIndex, Quorum, verdict::OutcomeCode},
     files,
     format::{escape_unsafe_chars, sanitize_input},
@@ -139,7 +139,7 @@ impl<'a> ArgumentReader<'a> {
     pub(in crate::command) fn change_filter(&mut self) -> Result<ChangeFilter, ParseError> {
         let is_period = self.words.peek().is_some_and(|word| {
             let text = word.unquoted();
-            let is_unknown_peer = self.resolve_peer(text) == NameMatch::None;
+            let is_unknown_peer = self.resolve_node(text) == NameMatch::None;
             humantime::parse_duration(text).is_ok()
                 || (is_unknown_peer && text.starts_with(|c: char| c.is_ascii_digit()))
         });
@@ -188,8 +188,12 @@ impl<'a> ArgumentReader<'a> {
         if self.eat_flag("--last") { self.duration().map(Some) } else { Ok(None) }
     }
 
-    /// Parses an address of `peer`, and rejects one that contains the ID of a different peer.
-    pub(in crate::command) fn address_for(&mut self, peer: &PeerId) -> Result<Multiaddr, ParseError> {
+    /// Parses an address of `peer`, and rejects one that contains the ID of a different peer. A demo knows its nodes'
+    /// addresses, so it needs none.
+    pub(in crate::command) fn address_for(&mut self, peer: &PeerId) -> Result<Option<Multiaddr>, ParseError> {
+        if self.is_at_end() && (self.ids.is_some() || matches!((self.find_peer)("n0"), NameMatch::One(_))) {
+            return Ok(None);
+        }
         let word = self.next_word("multiaddr")?;
         let Some(address) = name::parse_typed_address(word.unquoted()) else {
             return Err(self.error(&word, invalid_address_message(word.unquoted(), "is not")));
@@ -200,7 +204,7 @@ impl<'a> ArgumentReader<'a> {
         {
             return Err(self.error(&word, format!("this address belongs to another peer: {other}, not {peer}")));
         }
-        Ok(address)
+        Ok(Some(address))
     }
 
     pub(in crate::command) fn mode(&mut self) -> Result<ModeChoice, ParseError> {
@@ -242,10 +246,28 @@ impl<'a> ArgumentReader<'a> {
         }
     }
 
-    /// Parses the argument of `spawn`. A decimal number is a count, even where it could be an ID.
-    pub(in crate::command) fn newcomers(&mut self) -> Result<Newcomers, ParseError> {
+    /// Parses the arguments of `spawn`, in any order.
+    pub(in crate::command) fn spawn(&mut self) -> Result<DemoCommand, ParseError> {
+        let mut nodes = None;
+        let mut paused = false;
+        let mut contact = None;
+        loop {
+            if !paused && self.eat_flag("--paused") {
+                paused = true;
+            } else if contact.is_none() && self.eat_flag("--peer") {
+                contact = Some(Box::new(self.node()?));
+            } else if let Some(nodes) = nodes {
+                return Ok(DemoCommand::Spawn { nodes, paused, contact });
+            } else {
+                nodes = Some(self.newcomers()?);
+            }
+        }
+    }
+
+    /// A decimal number is a count, even where it could be an ID.
+    fn newcomers(&mut self) -> Result<Newcomers, ParseError> {
         if let (Some(ids), Some(word)) = (self.ids, self.words.peek()) {
-            let id = ids.parse_bits(word.raw).or_else(|| parse_node_index(word.raw).map(|index| index.0));
+            let id = if is_number(word.raw) { ids.parse_bits(word.raw) } else { self.node_number(word.raw) };
             if let Some(id) = id.filter(|id| *id < ids.size()) {
                 self.words.next();
                 return Ok(Newcomers::Id(id));
@@ -253,6 +275,7 @@ impl<'a> ArgumentReader<'a> {
             if id.is_some() || word.raw.len() > 1 && word.raw.starts_with('0') {
                 return Err(self.invalid(&word, names::id_advice(ids)));
             }
+            self.interpretation = ids.parse(word.raw).map(Interpretation::NodeCount);
         }
         Ok(Newcomers::Count(self.optional_count("nodes")?.unwrap_or(1)))
     }
@@ -322,7 +345,7 @@ impl<'a> ArgumentReader<'a> {
         }
 
         let (first, last) = text.split_once(RANGE_SEPARATORS).unwrap_or((text, text));
-        if let (Some(first), Some(last)) = (parse_node_number(first, self.ids), parse_node_number(last, self.ids)) {
+        if let (Some(first), Some(last)) = (self.node_number(first), self.node_number(last)) {
             if first > last {
                 return Err(self.invalid(word, "is a reversed range; put the smaller number first"));
             }

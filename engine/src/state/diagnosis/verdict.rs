@@ -152,6 +152,7 @@ pub(in crate::state) fn final_verdict(query: &Query, state: &State) -> Verdict {
     causes::append_causes(&mut verdict, query, state);
     let purpose = describe_deferral(query, &verdict).or_else(|| query.explain_purpose().map(str::to_owned));
     append_sentence(&mut verdict.text, purpose);
+    append_sentence(&mut verdict.text, describe_hashed_text(query, state));
 
     if let Some(error) = query.returned_error() {
         let _ = write!(verdict.text, ". The program received `{}`", sanitize_input(error));
@@ -163,6 +164,19 @@ pub(in crate::state) fn final_verdict(query: &Query, state: &State) -> Verdict {
         }
     }
     verdict
+}
+
+/// Among chosen IDs, says where a key lies that was not given as an ID.
+fn describe_hashed_text(query: &Query, state: &State) -> Option<String> {
+    let ids = state.chosen_ids()?;
+    if ids.bits_of(&query.key).is_some() || query.target_peer.is_some() || query.kind == Kind::Bootstrap {
+        return None;
+    }
+    let hashed = ids.format(ids.id_of(&query.key.position()));
+    Some(match as_short_text(&query.key).and_then(|text| ids.parse_prefixed(text)) {
+        Some(id) => format!("The key is text, and hashes to {hashed}; for the ID, type `{}`", ids.format(id)),
+        None => format!("The key hashes to {hashed}"),
+    })
 }
 
 /// Returns the verdict on a query whose result was observed.

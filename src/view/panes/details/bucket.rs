@@ -103,10 +103,17 @@ fn answer(scene: &Scene, cpl: u16, bucket: Option<&Bucket>) -> Answer {
             "Newcomers are turned away, because Kademlia prefers old peers that still respond.",
         )
     } else {
+        let occasion = match (state.session.is_demo(), state.chosen_ids()) {
+            (false, _) => "a newcomer needs a slot, this node",
+            (true, None) => "this node dials a newcomer, it also",
+            (true, Some(_)) => "this node dials a newcomer or meets one from `spawn`, it",
+        };
+        let others =
+            if state.session.is_demo() { " Without --plain, a demo node ignores other newcomers." } else { "" };
         Answer::new(
             "Full.",
             format!(
-                "When a newcomer needs a slot, this node dials {oldest}, the least recently connected peer, and evicts it only if it does not respond."
+                "When {occasion} dials {oldest}, the least recently connected peer, and evicts it only if it does not respond.{others}"
             ),
         )
     }

@@ -118,10 +118,44 @@ fn new_nodes_get_free_ids_until_there_are_none() {
 
 #[test]
 fn churn_reuses_ids_in_a_full_space() {
-    let output = run(&["--ids", "000,001,010,011,100,101"], &["churn 6000", "wait 500ms", "churn off", "network"]);
-    let names: Vec<&str> = output.lines().filter(|line| line.ends_with("stored")).map(|line| &line[..3]).collect();
-    assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len(), "{output}");
-    assert!(output.matches(": stopped").count() <= 2, "{output}");
+    let mut process = InteractiveProcess::start(&["--ids", "00,01,10,11", "--json"]);
+    process.send_line("churn 600");
+
+    // Only three nodes can leave, so they must come back for this many to do so.
+    let mut stopped = BTreeSet::new();
+    for _ in 0..8 {
+        let line = process.read_until(|line| line.contains(r#""event":"node_stopped""#));
+        let event: Value = serde_json::from_str(&line).expect("the line should be JSON");
+        stopped.insert(event["peer"].as_str().expect("the event should name a peer").to_owned());
+    }
+    assert!(stopped.len() <= 3, "{stopped:?}");
+    assert_eq!(process.finish(), Some(0));
+}
+
+#[test]
+fn prefixed_ids_name_nodes_but_are_text_as_keys() {
+    let output = run(&DECIMAL, &["kill 0b0111 N4 n1110", "put 0b1000 x", "closest N7", "spawn 9"]);
+    assert_starts_with(&output, "ok: stopped 0100, 0111, 1110");
+    assert_contains(&output, "The key is text, and hashes to 0011; for the ID, type `1000`");
+    assert_contains(&output, "ok: closest N7:");
+    assert_contains(&output, "use `spawn n9`");
+}
+
+#[test]
+fn newcomer_joins_through_a_contact_that_is_still_starting() {
+    let commands = ["spawn --peer n4 n9", "spawn n8 --paused --peer n9", "be 8", "buckets", "kill 7", "spawn --peer 7"];
+    let output = run(&DECIMAL, &commands);
+    assert_contains(&output, "ok: 1 peer\ncpl 3, 1 of 2: 1001\n");
+    assert_contains(&output, "spawn: 0111 is not running");
+}
+
+#[test]
+fn ids_on_the_command_line_keep_the_other_options_of_a_script() {
+    let folder = temp_dir();
+    let script = folder.path().join("slide.kad");
+    fs::write(&script, "#!/usr/bin/env -S kadscope run --demo 30 --k 1\nput a b\n").expect("failed to write");
+    let output = run(&[&script.to_string_lossy(), "--ids", "00,01,10"], &[]);
+    assert_contains(&output, "acknowledged by 1 of 1");
 }
 
 #[test]

@@ -13,7 +13,7 @@ use crate::{
     },
     dht::{
         IdSpace, Key, PeerId,
-        id_space::is_number,
+        id_space::{is_number, strip_id_prefix},
         name::{self, Name},
         peer_id_from_address,
     },
@@ -69,7 +69,7 @@ impl ArgumentReader<'_> {
 
     pub(in crate::command) fn peer(&mut self) -> Result<PeerId, ParseError> {
         let word = self.next_word("peer")?;
-        match self.resolve_peer(word.unquoted()) {
+        match self.resolve_node(word.unquoted()) {
             NameMatch::One(peer) => {
                 self.interpretation = Some(Interpretation::Name(Name::Peer(peer)));
                 Ok(peer)
@@ -95,7 +95,7 @@ impl ArgumentReader<'_> {
             self.invalid(word, "has no peer ID; append /p2p/ID")
         } else if is_cut_off_id(text) {
             self.invalid(word, "is an incomplete or mistyped peer ID; type all of it, or just its end")
-        } else if parse_node_number(text, self.ids).is_some() {
+        } else if self.node_number(text).is_some() {
             self.error(word, format!("node {} does not exist in this session", sanitize_input(text)))
         } else if let Some(error) = self.malformed_id(word) {
             error
@@ -121,14 +121,14 @@ impl ArgumentReader<'_> {
             return Ok(DialTarget::Address(address));
         }
 
-        match self.resolve_peer(text) {
+        match self.resolve_node(text) {
             NameMatch::One(peer) => {
                 self.interpretation = Some(Interpretation::Name(Name::Peer(peer)));
                 Ok(DialTarget::Peer(peer))
             }
             NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(text, count))),
             NameMatch::Claimed(peers) => Err(self.claimed_name(&word, &peers)),
-            NameMatch::None if is_cut_off_id(text) || self.ids.is_some() && is_number(text) => {
+            NameMatch::None if is_cut_off_id(text) || self.ids.is_some() && is_number(strip_id_prefix(text)) => {
                 Err(self.unknown_peer(&word))
             }
             NameMatch::None => Err(self.error(&word, invalid_address_message(text, "is neither a known peer nor"))),
@@ -229,7 +229,26 @@ impl ArgumentReader<'_> {
     /// Returns the error for a number that should have been one of the network's IDs.
     pub(super) fn malformed_id(&self, word: &Word<'_>) -> Option<ParseError> {
         let ids = self.ids?;
-        is_number(word.unquoted()).then(|| self.invalid(word, id_advice(ids)))
+        is_number(strip_id_prefix(word.unquoted())).then(|| self.invalid(word, id_advice(ids)))
+    }
+
+    /// Parses a word that can only be a demo node. Scripts rely on `n0010` being node 10 wherever that is an ID.
+    pub(super) fn node_number(&self, text: &str) -> Option<usize> {
+        let Some(ids) = self.ids else {
+            // A longer word may be the end of a peer ID.
+            let name = if text.len() < MIN_PEER_SUFFIX_LEN { &text.to_ascii_lowercase() } else { text };
+            return parse_node_number(name, None);
+        };
+        let number = parse_node_number(&text.to_ascii_lowercase(), self.ids);
+        number.filter(|number| *number < ids.size()).or_else(|| ids.parse_prefixed(text)).or(number)
+    }
+
+    /// Like [`Self::resolve_peer`], for a word that cannot be a key.
+    pub(super) fn resolve_node(&self, text: &str) -> NameMatch {
+        match self.node_number(text).map(|number| (self.find_peer)(&format!("n{number}"))) {
+            Some(node @ NameMatch::One(_)) => node,
+            _ => self.resolve_peer(text),
+        }
     }
 
     /// Resolves a peer from any encoding of its ID, an address that ends in its ID, a node name, or a suffix of its ID.
