@@ -9,7 +9,6 @@
 //! start. Its result is printed when `step` or `resume` lets it finish.
 
 mod details;
-mod expect;
 mod help;
 mod mdns_warning;
 mod output;

@@ -1,5 +1,6 @@
 //! Scripts: their commands, captions and directives. The explorer, `run` and `--html` all use this one model.
 
+pub(crate) mod expect;
 mod load;
 mod outline;
 mod spotlight;

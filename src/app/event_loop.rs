@@ -344,10 +344,10 @@ impl<S: Screen> App<'_, S> {
 
     fn try_submit(&mut self, line: String, command: Command) -> Result<(), String> {
         let file_hint = value_files::file_hint(&command);
-        let resolved = transfers::resolve(command)?;
+        let resolved = transfers::resolve(command.clone())?;
 
         let ticket = self.backend.submit(line, resolved.command.clone())?;
-        self.unreported.push((resolved.command.clone(), ticket.clone()));
+        self.unreported.push((command, ticket.clone()));
         self.report_commands();
         self.downloads.on_submitted(resolved, ticket, &self.display);
 

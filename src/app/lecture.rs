@@ -380,12 +380,11 @@ impl Presenter {
     }
 
     fn submit(&mut self, line: String, command: Command) {
-        match transfers::resolve(command) {
+        match transfers::resolve(command.clone()) {
             Ok(resolved) => {
                 let Ok(command_id) = self.commands.submit(line, resolved.command.clone()) else { return };
                 self.pending.insert(command_id, CommandStage::Submitted);
-                self.display
-                    .apply(&mut self.ui, AppAction::ReportCommand(Box::new(resolved.command.clone()), command_id));
+                self.display.apply(&mut self.ui, AppAction::ReportCommand(Box::new(command), command_id));
                 self.downloads.on_submitted(resolved, CommandTicket::Assigned(command_id), &self.display);
             }
             Err(reason) => {

@@ -22,7 +22,6 @@ use tokio::{
 
 use super::{
     RenderScreen,
-    expect::LastResult,
     help::format_help,
     printer::{Printer, ResultFormat, Stream},
     ready::wait_for,
@@ -33,6 +32,7 @@ use crate::{
     lessons,
     report::{self, SessionView},
     safeguard,
+    script::expect::LastResult,
     script::{
         ScriptLine,
         variables::{self, RecordTarget, record_target},

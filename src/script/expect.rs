@@ -7,15 +7,15 @@ use kadscope_engine::{
 };
 
 /// The result of a command, as `expect` sees it.
-pub(super) struct CheckedResult {
-    pub(super) outcome: OutcomeCode,
+pub(crate) struct CheckedResult {
+    pub(crate) outcome: OutcomeCode,
     /// The text of the result, followed by the values that the command found.
-    pub(super) output: String,
+    pub(crate) output: String,
 }
 
 /// The results that the last command has produced. Lists, waits and the like do not count as commands here.
 #[derive(Default)]
-pub(super) struct LastResult {
+pub(crate) struct LastResult {
     command_id: Option<CommandId>,
     /// Whether the command lets paused queries advance.
     advances_queries: bool,
@@ -26,13 +26,13 @@ pub(super) struct LastResult {
 
 impl LastResult {
     /// Starts over for a command that has no result yet.
-    pub(super) fn new(command_id: CommandId, command: Option<&Command>) -> Self {
+    pub(crate) fn new(command_id: CommandId, command: Option<&Command>) -> Self {
         let advances_queries = matches!(command, Some(Command::Node(NodeCommand::Step { .. } | NodeCommand::Resume)));
         Self { command_id: Some(command_id), advances_queries, ..Self::default() }
     }
 
     /// Keeps the result of a command if it belongs to the last command.
-    pub(super) fn on_result(&mut self, command_id: CommandId, result: CheckedResult) {
+    pub(crate) fn on_result(&mut self, command_id: CommandId, result: CheckedResult) {
         if self.command_id == Some(command_id) {
             self.own = Some(result);
         } else if self.advances_queries && self.command_id > Some(command_id) {
@@ -41,14 +41,14 @@ impl LastResult {
     }
 
     /// Checks an expectation, and returns the message to print in either case.
-    pub(super) fn check(&self, expected: &Expectation) -> Result<String, String> {
+    pub(crate) fn check(&self, expected: &Expectation) -> Result<String, String> {
         let results = || self.finished_query.iter().chain(&self.own);
         let output = results().map(|result| result.output.as_str()).collect::<Vec<_>>().join("\n");
         check(expected, results().next().map(|result| result.outcome), &output)
     }
 }
 
-fn check(expected: &Expectation, outcome: Option<OutcomeCode>, output: &str) -> Result<String, String> {
+pub(crate) fn check(expected: &Expectation, outcome: Option<OutcomeCode>, output: &str) -> Result<String, String> {
     let headline = output.lines().next().unwrap_or("no result yet");
     let actual = outcome.map_or("none", OutcomeCode::word);
 

@@ -9,7 +9,10 @@ use super::{
     variables::{RecordTarget, record_target},
 };
 use kadscope_engine::{
-    command::{Command, NameMatch, NodeCommand, ScriptVariable, SessionCommand, parse, parse_with_ids},
+    command::{
+        Command, Expectation, Group, NameMatch, NodeCommand, ScriptVariable, SessionCommand, command_for_line, parse,
+        parse_with_ids,
+    },
     dht::IdSpace,
     event::RecordKind,
     format::{find_similar, sanitize_input},
@@ -53,6 +56,8 @@ pub struct Cue {
     pub spotlight: Option<Spotlight>,
     /// Whether the query runs to completion without pausing, as set by `#! no-steps`.
     pub skips_steps: bool,
+    /// The `expect` lines below the command.
+    pub expectations: Vec<Expectation>,
     /// The IDs that numbers in the command stand for.
     pub ids: Option<IdSpace>,
 }
@@ -66,6 +71,7 @@ impl Cue {
             kind,
             spotlight: None,
             skips_steps: false,
+            expectations: Vec::new(),
             ids: None,
         }
     }
@@ -107,6 +113,13 @@ impl Cue {
         }
     }
 
+    /// Returns the figure in which the effect of this cue's command appears, if that changes the demo network.
+    fn changed_figure(&self) -> Option<Spotlight> {
+        let changes_network =
+            command_for_line(&self.line).is_some_and(|spec| spec.group == Group::Demo && spec.name != "be");
+        self.spotlight.filter(|spotlight| changes_network && spotlight.is_figure())
+    }
+
     pub fn is_slide(&self) -> bool {
         self.kind == CueKind::Slide
     }
@@ -146,8 +159,11 @@ impl CueKind {
     /// Classifies a script line. Returns `None` for lines that the UI skips, since the user sets the pace and sees the
     /// results.
     fn from_line(line: &str) -> Option<Self> {
+        // The peers after `guess` are the answer for `kadscope run`. On the screen, the user gives it.
+        if command_for_line(line).is_some_and(|spec| spec.name == "guess") {
+            return Some(Self::Guess);
+        }
         match parse(line, &|_| NameMatch::None) {
-            Ok(Command::Session(SessionCommand::Guess { peers })) if peers.is_empty() => Some(Self::Guess),
             Ok(Command::Session(SessionCommand::Quiz { variable, text })) => Some(Self::Quiz(variable, text)),
             Ok(Command::Session(SessionCommand::Wait { duration })) => {
                 if duration <= MAX_WAIT {
@@ -158,7 +174,7 @@ impl CueKind {
             }
             Ok(
                 Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume)
-                | Command::Session(SessionCommand::Expect(_) | SessionCommand::Guess { .. } | SessionCommand::Quit),
+                | Command::Session(SessionCommand::Expect(_) | SessionCommand::Quit),
             ) => None,
             _ => Some(Self::Command),
         }
@@ -221,6 +237,10 @@ impl Parser {
             if let Some(kind) = CueKind::from_line(line) {
                 self.follows_blank_line = false;
                 self.finish_cue(kind, line);
+            } else if let Ok(Command::Session(SessionCommand::Expect(expectation))) = parse(line, &|_| NameMatch::None)
+                && let Some(cue) = self.outline.cues.iter_mut().rfind(|cue| cue.kind == CueKind::Command)
+            {
+                cue.expectations.push(expectation);
             }
             self.outline.lines.push(ScriptLine::Command(line.to_owned()));
         }
@@ -267,6 +287,7 @@ impl Parser {
 
     fn finish_cue(&mut self, kind: CueKind, line: &str) {
         let mut cue = mem::replace(&mut self.pending, Cue::new(CueKind::End));
+        cue.spotlight = cue.spotlight.or_else(|| self.outline.cues.last()?.changed_figure());
         cue.paragraphs.retain(|paragraph| !paragraph.is_empty());
         let captions = cue.paragraphs.iter().cloned().map(ScriptLine::Caption);
         self.outline.lines.splice(self.caption_start..self.caption_start, captions);

@@ -399,7 +399,7 @@ impl Ui {
             _ => false,
         };
         let answers_quiz = script.has_prediction() && command.starts_query();
-        if !is_steppable && !answers_quiz {
+        if !is_steppable && !answers_quiz && script.expectations(script.cue_index()).is_empty() {
             script.advance();
             script.delay_next_lesson(self.now.after(NEXT_LESSON_COOLDOWN));
             let effect = self.execute_for_audience(line, command, state, demo);
@@ -437,6 +437,7 @@ impl Ui {
         let active_query = script.active_query.as_mut()?;
         active_query.started_at = Some(self.now);
         active_query.node = Some(state.session.peer);
+        active_query.command = Some(command.clone());
 
         script.feedback.clear();
         // The script may ask the user to guess the very first step.
@@ -447,7 +448,7 @@ impl Ui {
     /// Takes note of a command that has just been submitted. It is the script's query, or perhaps a deviation.
     pub(super) fn on_command_submitted(&mut self, command: &Command, command_id: CommandId, state: &State) {
         let active_query = self.script.as_mut().and_then(|script| script.active_query.as_mut());
-        if let Some(active_query) = active_query.filter(|query| query.started_at.is_some() && command.starts_query()) {
+        if let Some(active_query) = active_query.filter(|query| query.command.as_ref() == Some(command)) {
             active_query.command_id.get_or_insert(command_id);
         }
 
@@ -576,7 +577,7 @@ impl Ui {
         };
 
         script.last_query = ended.query(state).map(|query| query.id);
-        script.end_query(&ended);
+        script.end_query(&ended, state, now.after(NEXT_LESSON_COOLDOWN));
         if !ended.should_repeat
             && let Some(query) = ended.query(state)
             && let Some(Prediction { given }) = script.prediction.take()
@@ -588,6 +589,6 @@ impl Ui {
 
         let offers_next_lesson = script.is_at_end() && script.next_lesson.is_some();
         let cooldown = if offers_next_lesson { NEXT_LESSON_COOLDOWN } else { QUERY_COOLDOWN };
-        script.cooldown_until = Some(now.after(cooldown));
+        script.cooldown_until = script.cooldown_until.max(Some(now.after(cooldown)));
     }
 }

@@ -8,15 +8,15 @@ use super::{Spotlight, status_message::StatusMessage};
 use crate::{
     lessons,
     script::{
-        Cue, CueKind, Outline,
+        Cue, CueKind, Outline, expect,
         variables::{RecordTarget, expand_variables},
     },
 };
 use deviation::Deviation;
 use kadscope_engine::{
-    command::{Command, DemoCommand, ScriptVariable, SessionCommand},
+    command::{Command, DemoCommand, Expectation, ScriptVariable, SessionCommand},
     dht::{IdSpace, Key, PeerId, Position, QueryId, Timestamp},
-    event::{CommandId, CuePosition},
+    event::{CommandId, CuePosition, verdict::OutcomeCode},
     format::list_names,
     session::CommandOutcome,
     state::{DemoNetwork, Query, State},
@@ -39,7 +39,7 @@ const REPEAT_FEEDBACK: &str = "Your command interrupted the lookup, so it starts
 const PRESSES_PER_STEPPED_QUERY: usize = 9;
 /// How long Enter is ignored after a query ends, since the user may have meant it for another step.
 pub(super) const QUERY_COOLDOWN: Duration = Duration::from_millis(400);
-/// How long to wait for a command to start its query before assuming that it never will.
+/// How long to wait for a command to reach the node before assuming that it never will.
 const QUERY_START_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How much of a script has been played.
@@ -153,6 +153,7 @@ pub(super) struct ScriptQuery {
     pub(super) started_at: Option<Timestamp>,
     /// The node that runs the query.
     pub(super) node: Option<PeerId>,
+    pub(super) command: Option<Command>,
     pub(super) command_id: Option<CommandId>,
     /// The node's step count when the user last requested a step.
     pub(super) last_step_request: Option<u64>,
@@ -216,8 +217,9 @@ impl Script {
         let lines: Vec<&str> = text.lines().collect();
         let mut tour = Self::new(&lines);
         if k <= TOUR_STOPPED_NODES
-            && let Some(slide) = Arc::make_mut(&mut tour.cues).iter_mut().rfind(|cue| cue.is_slide())
+            && let [.., last_get, slide, _end] = Arc::make_mut(&mut tour.cues)
         {
+            last_get.expectations.clear();
             *slide = Cue::slide(VALUE_AT_RISK_CAPTION);
         }
         Self { origin: ScriptOrigin::Tour, next_lesson: lessons::names().first().copied(), ..tour }
@@ -724,11 +726,28 @@ impl Script {
         self.active_query = Some(ScriptQuery { cue_index: self.cue_index, ..ScriptQuery::default() });
     }
 
-    /// Moves past a query that has ended, or back to its command if the query should be repeated.
-    pub(super) fn end_query(&mut self, ended: &ScriptQuery) {
-        if ended.should_repeat {
+    /// Returns what the result of a cue must be for the next caption to hold. A user's lecture goes on regardless.
+    pub(super) fn expectations(&self, cue_index: usize) -> &[Expectation] {
+        if self.is_built_in() { &self.cues[cue_index].expectations } else { &[] }
+    }
+
+    /// Moves past a query that has ended, or back to its command if the query should be repeated. An unexpected result
+    /// stops the script, which ignores Enter `until` then.
+    pub(super) fn end_query(&mut self, ended: &ScriptQuery, state: &State, until: Timestamp) {
+        let expectations = self.expectations(ended.cue_index);
+        let outcome = ended.outcome(state).filter(|outcome| outcome.code != OutcomeCode::Unseen);
+        let is_unexpected = |outcome: CommandOutcome| {
+            let text = outcome.headline.as_str();
+            expectations.iter().any(|expected| expect::check(expected, Some(outcome.code), text).is_err())
+        };
+
+        // After a `be`, the result is out of sight.
+        if ended.should_repeat || outcome.is_none() && !expectations.is_empty() {
             self.cue_index = ended.cue_index;
             REPEAT_FEEDBACK.clone_into(&mut self.feedback);
+        } else if outcome.is_some_and(is_unexpected) {
+            self.prediction = None;
+            self.check_deviations(&[Deviation::FailedExpectation], until);
         } else {
             let feedback = mem::take(&mut self.feedback);
             self.advance();
@@ -774,6 +793,10 @@ impl ScriptQuery {
         state.queries.for_command(self.command_id?)
     }
 
+    fn outcome(&self, state: &State) -> Option<CommandOutcome> {
+        CommandOutcome::find(state, self.command_id?)
+    }
+
     /// Returns whether the query has finished, did not start in time, or belongs to a node that is no longer shown.
     pub(super) fn has_ended(&self, state: &State, now: Timestamp) -> bool {
         let Some(started_at) = self.started_at else { return false };
@@ -781,8 +804,7 @@ impl ScriptQuery {
             return true;
         }
 
-        let has_outcome = self.command_id.is_some_and(|id| CommandOutcome::find(state, id).is_some());
-        has_outcome || (self.query(state).is_none() && now.since(started_at) > QUERY_START_TIMEOUT)
+        self.outcome(state).is_some() || (self.command_id.is_none() && now.since(started_at) > QUERY_START_TIMEOUT)
     }
 }
 

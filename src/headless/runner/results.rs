@@ -2,7 +2,8 @@
 
 use super::{PendingCommand, Runner};
 use crate::{
-    headless::{details, expect::CheckedResult, mdns_warning, printer::ResultFormat},
+    headless::{details, mdns_warning, printer::ResultFormat},
+    script::expect::CheckedResult,
     stderr::print_message,
 };
 use kadscope_engine::{

@@ -1,8 +1,10 @@
-//! Notices when the user's own commands make the captions of the tour or a lesson untrue.
+//! Notices when the user's own commands change what the tour or a lesson shows.
+//!
+//! A caption about a result is checked by its `expect`. One about the tree or a routing table has no result to check.
 
 use crate::script::Cue;
 use kadscope_engine::{
-    command::{Command, DemoCommand, NodeCommand},
+    command::{Command, DemoCommand, NodeCommand, SessionCommand},
     dht::{Key, PeerId},
     event::{CommandId, verdict::OutcomeCode},
     session::CommandOutcome,
@@ -27,16 +29,14 @@ pub enum Deviation {
     /// Any contact with a peer can fill a bucket or reorder it.
     #[strum(to_string = "changed a routing table")]
     ChangedTable,
+    #[strum(to_string = "got an unexpected result")]
+    FailedExpectation,
 }
 
 impl Deviation {
     /// Classifies a command that the user has run after the cues that were `played`.
     pub(in crate::ui) fn from_command(command: &Command, played: &[Cue]) -> Option<Self> {
-        let command = match command {
-            Command::Demo(command) => command,
-            Command::Node(command) => return Self::from_node_command(command, played),
-            Command::Session(_) => return None,
-        };
+        let Command::Demo(command) = command else { return Self::from_node_command(command, played) };
 
         let has_attackers = played
             .iter()
@@ -60,14 +60,16 @@ impl Deviation {
         }
     }
 
-    fn from_node_command(command: &NodeCommand, played: &[Cue]) -> Option<Self> {
+    fn from_node_command(command: &Command, played: &[Cue]) -> Option<Self> {
         let mut records = played.iter().filter_map(Cue::record_target);
         if written_key(command).is_some_and(|key| records.any(|record| record.key == *key)) {
             return Some(Self::ChangedRecord);
         }
-        let edits_table =
-            matches!(command, NodeCommand::Dial(_) | NodeCommand::Add { .. } | NodeCommand::Forget { .. });
-        (edits_table || command.is_query()).then_some(Self::ChangedTable)
+        let edits_table = matches!(
+            command,
+            Command::Node(NodeCommand::Dial(_) | NodeCommand::Add { .. } | NodeCommand::Forget { .. })
+        );
+        (edits_table || command.starts_query()).then_some(Self::ChangedTable)
     }
 
     /// Routing tables change with every query, which matters only to a script that shows how they are built.
@@ -77,12 +79,15 @@ impl Deviation {
     }
 }
 
-fn written_key(command: &NodeCommand) -> Option<&Key> {
+fn written_key(command: &Command) -> Option<&Key> {
     match command {
-        NodeCommand::Put { key, .. }
-        | NodeCommand::Provide { key, .. }
-        | NodeCommand::Remove { key }
-        | NodeCommand::Unprovide { key } => Some(key),
+        Command::Session(SessionCommand::PutFile { key, .. })
+        | Command::Node(
+            NodeCommand::Put { key, .. }
+            | NodeCommand::Provide { key, .. }
+            | NodeCommand::Remove { key }
+            | NodeCommand::Unprovide { key },
+        ) => Some(key),
         _ => None,
     }
 }

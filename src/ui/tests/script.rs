@@ -40,6 +40,7 @@ struct Harness {
     demo: DemoNetwork,
     now: Duration,
     command_count: u64,
+    last_line: String,
 }
 
 impl Harness {
@@ -58,7 +59,14 @@ impl Harness {
     fn with_options(options: UiOptions) -> Self {
         let mut demo = demo_network(5);
         demo.started_count = 5;
-        Self { ui: Ui::new(options), state: empty_state(), demo, now: Duration::from_secs(1), command_count: 0 }
+        Self {
+            ui: Ui::new(options),
+            state: empty_state(),
+            demo,
+            now: Duration::from_secs(1),
+            command_count: 0,
+            last_line: "get greeting".to_owned(),
+        }
     }
 
     /// Applies an action, and returns its last effect other than saving the history.
@@ -92,7 +100,7 @@ impl Harness {
                 self.apply(&Event::Stepped { step: self.state.paused.unwrap_or(0) + 1, queried_peers: Vec::new() });
             }
             "resume" => self.apply(&Event::Resumed),
-            _ => {}
+            _ => line.clone_into(&mut self.last_line),
         }
     }
 
@@ -109,11 +117,15 @@ impl Harness {
     fn run(&mut self, line: &str, answer: CommandReply) {
         assert_eq!(self.type_line(line), [line]);
         self.command_count += 1;
-        let command_id = CommandId(100 + self.command_count);
-        self.update(report(line, command_id.0));
+        self.answer(line, 100 + self.command_count, answer);
+        self.perform(Action::Tick);
+    }
+
+    fn answer(&mut self, line: &str, id: u64, answer: CommandReply) {
+        let command_id = CommandId(id);
+        self.update(report(line, id));
         self.apply(&Event::Command { command_id, line: line.to_owned() });
         self.apply(&Event::CommandFinished { command_id, answer });
-        self.perform(Action::Tick);
     }
 
     fn is_derailed(&self) -> bool {
@@ -131,7 +143,7 @@ impl Harness {
     fn start_query(&mut self, id: u64, kind: Kind) {
         let query = QueryId(id);
         let cause = Cause::Command(id);
-        self.update(report("get greeting", id));
+        self.update(report(&self.last_line, id));
         let key = Key::new("greeting");
         self.apply(&Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known: vec![peer(1), peer(2)] }));
     }
@@ -475,9 +487,8 @@ fn end_of_tour_ignores_enter_for_a_moment_and_then_starts_lesson() {
     for press in 1.. {
         assert!(press < 20, "the tour is stuck at {:?}", harness.caption());
         let lines = harness.press_enter();
-        if let Some(line) = lines.iter().find(|line| line.starts_with("put ") || line.starts_with("get ")) {
-            harness.start_query(press, if line.starts_with("put ") { Kind::Put } else { Kind::Get });
-            harness.finish_query(press);
+        if let Some(line) = lines.iter().find(|line| line.contains(' ')) {
+            harness.answer(line, press, CommandReply::ok("Stored on the 4 closest nodes"));
             harness.perform(Action::Tick);
         }
         if is_at_end(&harness) {
@@ -596,6 +607,37 @@ fn unexpected_change_ends_a_lesson_but_not_the_users_script() {
         own.run(line, CommandReply::ok("done"));
         assert_eq!(own.press_enter(), ["kill closest:2:greeting"], "{line}");
     }
+}
+
+#[test]
+fn caption_waits_for_the_result_of_its_own_command() {
+    const SCRIPT: &str = "# Dial.\ndial /memory/9\nexpect ok\n# It worked.\n#! slide";
+    let reply = |is_ok: bool| if is_ok { CommandReply::ok("done") } else { CommandReply::failed("refused") };
+
+    for is_ok in [true, false] {
+        let mut harness = Harness::playing(Script::lesson(SCRIPT, None));
+        harness.perform(Action::Tick);
+        harness.press_enter();
+        harness.answer("get other", 1, reply(!is_ok));
+        harness.perform(Action::Tick);
+        assert_eq!(harness.caption(), Some("Dial."));
+
+        harness.answer("dial /memory/9", 2, reply(is_ok));
+        harness.perform(Action::Tick);
+        assert_eq!(harness.caption() == Some("It worked."), is_ok);
+        assert_eq!(harness.is_derailed(), !is_ok);
+    }
+
+    let mut own = Harness::playing(Script::new(&SCRIPT.lines().collect::<Vec<_>>()));
+    own.press_enter();
+    assert_eq!(own.caption(), Some("It worked."));
+}
+
+#[test]
+fn figure_stays_to_show_what_its_command_has_changed() {
+    let outline = Outline::parse(&["put a b", "#! show copies", "kill 10", "get a", "guess n10 n13"]);
+    assert_eq!(outline.cues[2].spotlight, outline.cues[1].spotlight);
+    assert_eq!((&outline.cues[3].kind, outline.cues[3].spotlight), (&CueKind::Guess, None));
 }
 
 #[test]

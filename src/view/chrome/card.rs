@@ -23,7 +23,7 @@ use crate::{
 };
 use kadscope_engine::{
     event::{Caption, CaptionSpan},
-    format::pluralize,
+    format::{pluralize, uppercase_first},
     state::Query,
 };
 
@@ -219,11 +219,10 @@ fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene, script: &Scrip
         None if script.is_at_end() => "finished".to_owned(),
         None => "paused".to_owned(),
     };
-    let (initial, rest) = script.kind().split_at(1);
     let headline = if script.is_offered_tour() {
         "New here? ".to_owned()
     } else {
-        format!("{}{rest} {status}. ", initial.to_uppercase())
+        format!("{} {status}. ", uppercase_first(script.kind()))
     };
     let mut line = Line::from(vec![Span::styled(headline, theme.strong), Span::styled("Press ", theme.quiet)]);
     for (key, action) in keys {

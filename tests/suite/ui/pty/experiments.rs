@@ -36,6 +36,28 @@ fn tour_starts_over_in_a_fresh_network_with_the_same_options() {
 }
 
 #[test]
+fn tour_among_the_liars_of_a_lesson_offers_a_fresh_network() {
+    let mut session = Terminal::start(&["learn", "attack", "--latency", "0"]);
+    play_until(&mut session, "How many nodes actually hold it");
+    session.run("1", "claimed to store");
+    play_until(&mut session, "Can a lookup get past the liars");
+    session.type_line("tour");
+    session.wait_for_wrapped(FIRST_CAPTION);
+    loop {
+        let state = wait_for_invitation(&session);
+        assert!(!state.caption().contains("The value survived"), "{}", session.contents());
+        if state.caption().contains("You got an unexpected result") {
+            break;
+        }
+        move_on(&mut session, &state);
+    }
+    session.type_keys(key::ENTER);
+    session.wait_for_wrapped(FIRST_CAPTION);
+    session.assert_hides("liars");
+    session.quit();
+}
+
+#[test]
 fn q_on_a_page_says_that_it_quits_and_how_to_close_the_page() {
     let mut session = Terminal::start_small_demo();
     session.type_keys(key::F5);

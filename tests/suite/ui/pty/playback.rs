@@ -20,11 +20,13 @@ pub(super) enum Invitation {
     Guess,
     AnswerQuiz,
     StartNextLesson,
+    StartOver,
     /// The script has ended, and the prompt suggests commands again.
     TypeCommand,
 }
 
-const PROMPT_HINTS: [(&str, Invitation); 7] = [
+const PROMPT_HINTS: [(&str, Invitation); 8] = [
+    (">  press Enter to start over", Invitation::StartOver),
     ("(press Enter to run it", Invitation::RunCommand),
     (">  press Enter to continue", Invitation::Continue),
     (">  press Enter for the next step", Invitation::Step),

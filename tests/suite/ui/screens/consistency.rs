@@ -53,7 +53,14 @@ fn random_command(rng: &mut Rng, timeouts: Timeouts) -> String {
 
 fn to_world(network: &NodeHarness) -> World {
     let demo = network.demo.borrow().clone();
-    World { state: network.state.clone(), demo, ui: Ui::default(), now: network.now(), events: Vec::new() }
+    World {
+        unreported: None,
+        state: network.state.clone(),
+        demo,
+        ui: Ui::default(),
+        now: network.now(),
+        events: Vec::new(),
+    }
 }
 
 async fn run_session(seed: u64, command_count: usize, timeouts: Timeouts) {

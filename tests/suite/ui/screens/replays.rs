@@ -101,6 +101,7 @@ fn replay_at(seconds: f64) -> World {
         wall_clock_anchors: clocks,
     };
     World {
+        unreported: None,
         state: player.state().state().expect("a node should be selected").clone(),
         demo: player.state().demo().clone(),
         ui: Ui::new(UiOptions { source: Source::Recording(replay), ..UiOptions::default() }),

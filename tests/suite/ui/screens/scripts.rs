@@ -4,6 +4,7 @@ use kadscope::{
     ui::{action::Effect, lists::node_list::NodesView},
     view::Colors,
 };
+use kadscope_engine::event::{CommandId, CommandReply};
 use kadscope_engine::{command::ScriptVariable, dht::StoredRecord, replay::LinkState};
 
 use super::{
@@ -228,6 +229,10 @@ fn progress_bar_of_tour_moves_with_every_enter() {
     let filled_columns = |world: &World| line_with(&world.screen(80, 24), "Tour").matches('━').count();
 
     let mut progress = vec![filled_columns(&simulation.world)];
+    let succeeded = |id| Event::CommandFinished {
+        command_id: CommandId(id),
+        answer: CommandReply::ok("Stored on the 4 closest nodes"),
+    };
     let mut next_query = 2;
     let deadline = Deadline::start();
     while !simulation.world.screen(80, 24).contains("That was the tour.") {
@@ -238,11 +243,16 @@ fn progress_bar_of_tour_moves_with_every_enter() {
             match line.split(' ').collect::<Vec<_>>()[..] {
                 ["pause"] => simulation.world.apply(seconds, Event::Paused),
                 ["resume"] => simulation.world.apply(seconds, Event::Resumed),
-                ["step"] => simulation.step(),
+                ["step"] => {
+                    simulation.step();
+                    if simulation.world.state.queries.iter().all(|query| query.finished.is_some()) {
+                        simulation.world.apply(seconds, succeeded(1));
+                    }
+                }
                 ["put", key, _] => simulation.start_query(Kind::Put, Key::new(key), 4),
-                ["get", key] => {
-                    simulation.world.start_query(seconds, next_query, Kind::Get, key);
-                    simulation.world.finish_query(seconds, next_query, 3, 0);
+                ["get" | "kill", key] => {
+                    simulation.world.report_query(next_query, Key::new(key));
+                    simulation.world.apply(seconds, succeeded(next_query));
                     next_query += 1;
                 }
                 _ => {}

@@ -32,6 +32,8 @@ pub(super) struct World {
     pub(super) now: Timestamp,
     /// All events so far, from which a recording can be written.
     pub(super) events: Vec<(Timestamp, Event)>,
+    /// The command that the UI has run last, until it is told the command's ID.
+    pub(super) unreported: Option<Command>,
 }
 
 pub(super) struct Frame {
@@ -54,6 +56,7 @@ impl World {
             demo: DemoNetwork::default(),
             ui: Ui::default(),
             now: timestamp(90.0),
+            unreported: None,
         }
     }
 
@@ -97,7 +100,7 @@ impl World {
 
     /// Tells the UI the ID of the command that has started a query.
     pub(super) fn report_query(&mut self, number: u64, key: Key) {
-        let command = Command::Node(NodeCommand::Closest { key });
+        let command = self.unreported.take().unwrap_or(Command::Node(NodeCommand::Closest { key }));
         self.perform(AppAction::ReportCommand(Box::new(command), CommandId(number)));
     }
 
@@ -276,7 +279,11 @@ impl World {
     /// Performs an action, and returns its last effect other than saving the history.
     pub(super) fn perform(&mut self, action: impl Into<Action>) -> Option<Effect> {
         let effects = self.ui.update(action.into(), &self.state, &self.demo, self.now);
-        effects.into_iter().rfind(|effect| !matches!(effect, Effect::SaveToHistory(_)))
+        let effect = effects.into_iter().rfind(|effect| !matches!(effect, Effect::SaveToHistory(_)));
+        if let Some(Effect::Run { command, .. }) = &effect {
+            self.unreported = Some(command.clone());
+        }
+        effect
     }
 
     pub(super) fn press(&mut self, key: KeyCode) -> Option<Effect> {
