@@ -1,4 +1,4 @@
-//! The routing table of another peer, as that peer returned it: its buckets, as bars and in the keyspace, and its
+//! The routing table of another peer, as that peer returned it: its buckets, as rows and in the keyspace, and its
 //! entries.
 
 use std::collections::BTreeSet;
@@ -25,7 +25,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Bucket, Entry, PeerId},
+    dht::{Bucket, Entry, PeerId, Position},
     event::RemoteEntry,
     state::{Buckets, PeerStatus, peers::tables::TableSnapshot},
 };
@@ -61,10 +61,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
 
     page.heading("Buckets");
     let table = to_local_buckets(read);
-    let max_entries = table.iter().map(|bucket| bucket.entries.len()).max().unwrap_or(0);
-    for bucket in table.iter() {
-        page.line(bucket_line(scene, bucket, max_entries, page.width));
-    }
+    page.lines.extend(buckets::remote_lines(scene, &Position::from_peer(owner), &table, to_u16(page.width)));
 
     let legend = entry_legend(scene, &table);
     page.line(legend.to_line(scene, page.width));
@@ -140,30 +137,6 @@ fn to_local_buckets(read: &TableSnapshot) -> Buckets {
 fn entry_legend(scene: &Scene, table: &Buckets) -> Legend {
     let entries = table.iter().flat_map(|bucket| &bucket.entries);
     peer_status::legend(entries.map(|entry| StatusLabel::for_remote_entry(scene, &entry.peer)))
-}
-
-/// Returns a bucket's entries as slots.
-///
-/// If any bucket has more than k entries, a vertical line marks k. Some implementations split their buckets later.
-fn bucket_line(scene: &Scene, bucket: &Bucket, max_entries: usize, width: usize) -> Line<'static> {
-    let theme = scene.theme;
-    let k = scene.state.session.k;
-    let capacity = max_entries.max(k).max(1);
-    let slots_width = width.saturating_sub(32).min(capacity);
-
-    let glyphs: Vec<Span> =
-        bucket.entries.iter().map(|entry| StatusLabel::for_remote_entry(scene, &entry.peer).to_glyph()).collect();
-    let mut slots = buckets::fit_slots(scene, &glyphs, capacity, slots_width);
-    slots.retain(|span| span.width() > 0);
-    if slots.len() > k {
-        slots.insert(k, Span::styled("│", theme.strong));
-    }
-
-    let mut line = Line::from(Span::styled(format!("{:>4}", format!("#{}", bucket.cpl)), theme.accent));
-    line.push_span(Span::styled(format!(" {:>7}  ", text::format_keyspace_share(bucket.cpl)), theme.quiet));
-    line.spans.extend(slots);
-    line.push_span(Span::styled(format!("  {}/{k}", bucket.entries.len()), theme.quiet));
-    line
 }
 
 fn entry_line(scene: &Scene, cpl: u16, entry: &RemoteEntry, is_new: bool, width: usize) -> Line<'static> {

@@ -2,7 +2,9 @@
 //!
 //! Zoomed, the pane shows the map of the buckets, and in a wide window their details and latest changes beside it.
 
-use std::time::Duration;
+mod rows;
+
+pub(crate) use rows::remote_lines;
 
 use ratatui::{
     layout::Rect,
@@ -20,33 +22,22 @@ use crate::{
         Scene,
         diagrams::map,
         widgets::{
-            bits,
             canvas::{Canvas, padded, split_left, split_top, to_u16},
             frame::{self, Legend, Searched},
             layout::TABLE_OVERHEAD,
             line::{self, Part, part},
             list::{self, Overflow},
-            names::{self, Label},
-            peer_status, text,
+            names, peer_status, text,
         },
     },
 };
-use kadscope_engine::{
-    dht::{Bucket, Change, PeerId, kad_index},
-    format::pluralize,
-    state::Query,
-};
+use kadscope_engine::{dht::kad_index, format::pluralize, state::Query};
+use rows::{Table, TableLayout, bucket_line, own_line};
 
-/// How long a slot is highlighted after a peer was inserted into it or removed from it.
-const HIGHLIGHT_DURATION: Duration = Duration::from_secs(2);
-/// Buckets with at most this many slots have a blank between their glyphs.
-const MAX_SPACED_SLOTS: usize = 8;
 /// The zoomed pane has the details beside the map from this width on.
 const MIN_WIDTH_FOR_DETAILS: u16 = 110;
 /// The width of those details.
 const DETAILS_WIDTH: u16 = 60;
-/// Columns of kad's index and the share of the keyspace, in the details.
-const EXTRA_COLUMNS_WIDTH: usize = 13;
 /// Lines of the latest changes in the details, including their title.
 const CHANGES_HEIGHT: u16 = 6;
 
@@ -154,89 +145,6 @@ fn key_bucket(scene: &Scene) -> Option<u16> {
     Some(lookup.target.common_prefix(&scene.state.position)).filter(|cpl| *cpl < scene.state.bucket_count())
 }
 
-/// The widths of the table's columns.
-struct TableLayout {
-    number: usize,
-    /// 0 if the prefixes are left out.
-    prefix: usize,
-    slots: usize,
-    count: usize,
-    has_extra_columns: bool,
-}
-
-impl TableLayout {
-    fn new(scene: &Scene, width: u16) -> Self {
-        let depth = scene.state.bucket_count();
-        let k = scene.state.session.k;
-        let widest = text::width(&bucket_label(scene, 0)).max(text::width(&bucket_label(scene, depth - 1)));
-        // A wider gap keeps a range of distances apart from the bits of the prefix.
-        let number = widest + usize::from(scene.state.short_ids().is_some());
-        let count = format!("{k}/{k}+").len();
-        // One column each is taken by the selection pointer, and by the blanks before the slots and before the count.
-        let room = usize::from(width).saturating_sub(number + count + 3);
-
-        let slots = slots_width(k);
-        let prefix = (bits::width(depth) + 1).max("bucket, prefix".len().saturating_sub(number));
-        if prefix + slots <= room {
-            let has_extra_columns =
-                scene.ui.is_zoomed() && !scene.hides.technical_data && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
-            let slots = if has_extra_columns { slots } else { peers_width(scene, room - prefix) };
-            let spare = if has_extra_columns { 0 } else { (room - prefix - slots).min(2) };
-            Self { number, prefix: prefix + spare, slots, count, has_extra_columns }
-        } else {
-            let number = number.max("bucket".len());
-            let room = usize::from(width).saturating_sub(number + count + 3);
-            Self { number, prefix: 0, slots: peers_width(scene, room), count, has_extra_columns: false }
-        }
-    }
-
-    /// Returns the columns between the selection pointer and the slots.
-    fn label_width(&self) -> usize {
-        self.number + self.prefix + 1
-    }
-
-    fn titles(&self) -> String {
-        let label = if self.prefix > 0 { "bucket, prefix  " } else { "bucket  " };
-        let names = format!("{label:0$}peers", self.label_width());
-        let mut titles = format!(" {names:0$}", self.label_width() + self.slots + 1 + self.count);
-        if self.has_extra_columns {
-            titles.push_str(" index  share");
-        }
-        titles
-    }
-}
-
-/// Returns the width of a bucket's peers if each of their names has `name_width` columns at most.
-fn names_width(scene: &Scene, bucket: &Bucket, name_width: usize) -> usize {
-    let names = bucket.entries.iter().map(|entry| Label::short(scene, &entry.peer).fit(name_width));
-    names.map(|name| text::width(&name) + text::width("●  ")).sum::<usize>().saturating_sub(1)
-}
-
-/// Returns the width to which the names of a bucket's peers are cut, so that they fit into `width` columns.
-fn name_width(scene: &Scene, bucket: &Bucket, width: usize) -> usize {
-    let widest = bucket.entries.iter().map(|entry| Label::short(scene, &entry.peer).width()).max().unwrap_or(0);
-    (0..=widest).rfind(|&name_width| names_width(scene, bucket, name_width) <= width).unwrap_or(0)
-}
-
-fn shows_names(scene: &Scene, bucket: &Bucket, width: usize) -> bool {
-    let fits =
-        |bucket: &Bucket| bucket.entries.len() * text::width("● n1") <= width && names_width(scene, bucket, 0) <= width;
-    // Beside a few names, a small bucket that is full would look like the emptier one.
-    if scene.state.session.k <= MAX_SPACED_SLOTS { scene.state.buckets.iter().all(fits) } else { fits(bucket) }
-}
-
-/// Returns the width of the column of peers, which grows up to `room` if that lets a bucket show names.
-fn peers_width(scene: &Scene, room: usize) -> usize {
-    let named = scene.state.buckets.iter().filter(|bucket| shows_names(scene, bucket, room));
-    let widths = named.map(|bucket| names_width(scene, bucket, name_width(scene, bucket, room)));
-    widths.fold(slots_width(scene.state.session.k).min(room), usize::max)
-}
-
-/// Returns the columns that `k` slots take at full size.
-fn slots_width(k: usize) -> usize {
-    if k <= MAX_SPACED_SLOTS { 2 * k.max(1) - 1 } else { k }
-}
-
 /// Draws one row per bucket. If the area is too low, this node's own row goes first, and then the empty buckets.
 fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
     let Scene { state, demo, ui, theme, .. } = *scene;
@@ -264,7 +172,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
     let clicked_line = if ui.open_bucket().is_none() { frame::clicked_line(scene, Pane::Buckets) } else { None };
     let window = list::window(above, selected, below, (height, clicked_line), |_| 1);
 
-    let layout = TableLayout::new(scene, area.width);
+    let layout = TableLayout::new(scene, Table::own(state), area.width);
     let mut rest = canvas.write_above(area, vec![Line::styled(layout.titles(), theme.quiet)]);
     for (line_index, &cpl) in (0..).zip(&window.rows) {
         let (row_area, below) = split_top(rest, 1);
@@ -287,139 +195,10 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
         frame::draw_message(canvas, rest, theme.active, &note);
     }
     let mut legend = legend(scene, skipped.len());
-    let has_slots = |cpl: &u16| state.buckets.get(*cpl).is_none_or(|bucket| !shows_names(scene, bucket, layout.slots));
-    if layout.slots >= state.session.k && window.rows.iter().any(has_slots) && !scene.hides.peer_counts {
+    if window.rows.iter().any(|cpl| layout.shows_free_slots(scene, *cpl)) && !scene.hides.peer_counts {
         legend.push("·", theme.frame, "free");
     }
     (legend, Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow })
-}
-
-/// With short IDs, a bucket also shows its distances, because most courses number the buckets from the other end.
-fn bucket_label(scene: &Scene, cpl: u16) -> String {
-    match scene.state.short_ids() {
-        Some(ids) => format!("#{cpl}: {}", bits::format_bucket_distances(ids, cpl)),
-        None => format!("#{cpl}"),
-    }
-}
-
-fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line<'static> {
-    let Scene { state, theme, .. } = *scene;
-    let bucket = state.buckets.get(cpl);
-    let k = state.session.k;
-
-    let mut line = Line::from(vec![Span::raw(" "), Span::styled(bucket_label(scene, cpl), theme.accent)]);
-    if layout.prefix > 0 {
-        line.push_span(" ".repeat(layout.number + 2 - line.width()));
-        line.spans.extend(bits::subtree_prefix(theme, &state.position, cpl, state.short_ids()));
-    }
-    let padding = 1 + layout.label_width() - line.width();
-    if key_bucket(scene) == Some(cpl) {
-        let after = usize::from(padding > 1);
-        line.push_span(" ".repeat(padding - 1 - after));
-        line.push_span(Span::styled("◆", theme.mark));
-        line.push_span(" ".repeat(after));
-    } else {
-        line.push_span(" ".repeat(padding));
-    }
-
-    if scene.hides.peer_counts {
-        line.push_span(Span::styled("?", theme.quiet));
-        return line;
-    }
-    line.spans.extend(slots(scene, bucket, cpl, layout.slots));
-    let entries = bucket.map_or(0, |bucket| bucket.entries.len());
-    line.push_span(Span::styled(format!("{:>1$}", format!("{entries}/{k}"), layout.count), theme.quiet));
-    line.push_span(Span::styled(if bucket.is_some_and(|bucket| bucket.pending) { "+" } else { " " }, theme.active));
-    if layout.has_extra_columns {
-        line.push_span(Span::styled(
-            format!("{:>6}{:>7}", kad_index(cpl), text::format_keyspace_share(cpl)),
-            theme.quiet,
-        ));
-    }
-    line
-}
-
-/// Returns this node's own prefix, from which the prefixes of all buckets follow.
-fn own_line(scene: &Scene, layout: &TableLayout, width: u16) -> Line<'static> {
-    let Scene { state, theme, .. } = *scene;
-    let indent = if layout.prefix > 0 { layout.number + 2 } else { 1 };
-    let room = usize::from(width).saturating_sub(indent + "… @ you".chars().count());
-    let bit_count = state.bucket_count().min(to_u16(room * 4 / 5));
-    Line::from(vec![
-        Span::raw(" ".repeat(indent)),
-        Span::styled(bits::format_start(&state.position, bit_count, state.id_bits) + " ", theme.strong),
-        Span::styled("@ you", theme.strong_accent),
-    ])
-}
-
-/// Returns the slots of one of this node's buckets, with those that have just changed highlighted.
-fn slots(scene: &Scene, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<Span<'static>> {
-    let Scene { state, theme, now, .. } = *scene;
-    let mut inserted: Vec<PeerId> = Vec::new();
-    let mut removed = 0;
-    for (_, change) in
-        state.routing_changes.newest_first(now, Some(HIGHLIGHT_DURATION)).filter(|(_, change)| change.cpl == cpl)
-    {
-        match change.change {
-            Change::Inserted | Change::Evicted(_) => inserted.push(change.peer),
-            Change::Removed => removed += 1,
-            _ => {}
-        }
-    }
-
-    let highlight = theme.active.patch(theme.strong);
-    let mut glyphs: Vec<Span> = bucket
-        .iter()
-        .flat_map(|bucket| &bucket.entries)
-        .map(|entry| {
-            let label = peer_status::StatusLabel::for_peer(scene, &entry.peer);
-            Span::styled(label.glyph, if inserted.contains(&entry.peer) { highlight } else { label.style })
-        })
-        .collect();
-    if let Some(bucket) = bucket.filter(|bucket| shows_names(scene, bucket, width)) {
-        let mut spans = Vec::new();
-        let name_width = name_width(scene, bucket, width);
-        for (glyph, entry) in glyphs.into_iter().zip(&bucket.entries) {
-            let name = Label::short(scene, &entry.peer).fit(name_width);
-            spans.extend([glyph, Span::raw(format!(" {name}")), Span::raw(" ")]);
-        }
-        spans.pop();
-        spans.push(Span::raw(" ".repeat(width - names_width(scene, bucket, name_width))));
-        return spans;
-    }
-
-    let free = state.session.k.saturating_sub(glyphs.len());
-    glyphs.extend(vec![Span::styled("·", highlight); free.min(removed)]);
-    fit_slots(scene, &glyphs, state.session.k, width)
-}
-
-/// Returns `width` columns for a bucket with `capacity` slots, of which the first hold `glyphs`.
-///
-/// A glyph always stands for one peer. If the slots do not fit, the free ones are left out, and then the last peers.
-pub(crate) fn fit_slots(scene: &Scene, glyphs: &[Span<'static>], capacity: usize, width: usize) -> Vec<Span<'static>> {
-    let free = Span::styled("·", scene.theme.frame);
-    let capacity = capacity.max(glyphs.len()).max(1);
-    if width >= capacity {
-        let gap = if width >= 2 * capacity - 1 { " " } else { "" };
-        let mut spans = Vec::new();
-        for slot in 0..capacity {
-            if slot > 0 {
-                spans.push(Span::raw(gap));
-            }
-            spans.push(glyphs.get(slot).unwrap_or(&free).clone());
-        }
-        spans.push(Span::raw(" ".repeat(width - capacity - gap.len() * (capacity - 1))));
-        return spans;
-    }
-
-    let mut spans = glyphs.to_vec();
-    spans.resize(width, Span::raw(" "));
-    if glyphs.len() > width
-        && let Some(last) = spans.last_mut()
-    {
-        *last = Span::styled("…", scene.theme.quiet);
-    }
-    spans
 }
 
 /// Returns why the table is empty, or what else is wrong with it.

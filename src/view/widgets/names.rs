@@ -34,6 +34,11 @@ impl Label {
         Self { id: id(scene, peer), claim: claim(scene, peer).map(str::to_owned) }
     }
 
+    /// Identifies a peer by its [`numbered`] name.
+    pub(crate) fn numbered(scene: &Scene, peer: &PeerId) -> Self {
+        Self { id: numbered(scene, peer), claim: claim(scene, peer).map(str::to_owned) }
+    }
+
     /// Like [`Self::short`], but calls this node "you".
     pub(crate) fn short_or_you(scene: &Scene, peer: &PeerId) -> Self {
         if *peer == scene.state.session.peer {
@@ -105,6 +110,14 @@ pub(crate) fn claims_width(scene: &Scene) -> usize {
 /// Returns what a command calls a peer: the name of its demo node, or else the end of its peer ID.
 pub(crate) fn id(scene: &Scene, peer: &PeerId) -> String {
     scene.demo.short_name(peer)
+}
+
+/// Like [`id`], but says `n10` for `1010` if the user has given the IDs in decimal. This is for diagrams that show the
+/// bits anyway.
+pub(crate) fn numbered(scene: &Scene, peer: &PeerId) -> String {
+    let name = id(scene, peer);
+    let ids = scene.demo.ids.filter(|_| scene.demo.has_decimal_ids);
+    ids.and_then(|ids| ids.parse_bits(&name)).map_or(name, |number| format!("n{number}"))
 }
 
 /// Returns the text of [`Label::short`].

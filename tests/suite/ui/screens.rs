@@ -6,6 +6,7 @@ mod crawl;
 mod details;
 mod expiry;
 mod habits;
+mod ids;
 mod incoming;
 mod layout;
 mod lookups;
@@ -64,7 +65,9 @@ type NamedWorld = (&'static str, World);
 const WINDOW_SIZES: [Size; 5] = [(80, 24), (100, 30), (120, 40), (160, 48), (250, 70)];
 
 /// The screens that test the layout, each with the second size at which it has a snapshot.
-const SECOND_SIZES: [(&str, Size); 16] = [
+const SECOND_SIZES: [(&str, Size); 18] = [
+    ("ids-binary", (80, 24)),
+    ("ids-decimal", (80, 24)),
     ("busy", (160, 48)),
     ("lan", (120, 36)),
     ("local", (40, 12)),
@@ -97,6 +100,7 @@ static FIXTURES: LazyLock<Vec<Fixture>> = LazyLock::new(|| {
         ((80, 24), networks::worlds()),
         ((80, 24), replays::worlds()),
         ((120, 36), details::worlds()),
+        ((120, 36), ids::worlds()),
         ((120, 40), main_screen::worlds()),
         ((120, 40), maps::worlds()),
         ((120, 40), scripts::worlds()),

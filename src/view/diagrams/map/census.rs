@@ -267,7 +267,11 @@ impl<'a> Census<'a> {
         };
         let node = Node {
             mark,
-            name: Label::short_or_you(scene, &peer),
+            name: if peer == scene.state.session.peer {
+                Label::short_or_you(scene, &peer)
+            } else {
+                Label::numbered(scene, &peer)
+            },
             is_selected: self.selected_peer() == Some(peer),
             on_click: (!is_this_node).then(|| select(self.pane, peer)),
         };

@@ -46,6 +46,16 @@ fn distances_are_worked_out_and_a_replay_looks_the_same() {
 }
 
 #[test]
+fn table_of_a_peer_names_its_entries_without_scrolling() {
+    let args = ["demo", "--ids", "1,4,7,10,11,13,14", "--bits", "4", "--k", "2", "--latency", "0"];
+    let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &args, &[]);
+    session.wait_for("#0: 8–15");
+    session.run("table 10", "Routing table of 1010");
+    session.wait_for("n11");
+    session.terminate();
+}
+
+#[test]
 fn recording_of_a_student_shows_ids_at_their_own_width() {
     let folder = temp_dir();
     let lines = [

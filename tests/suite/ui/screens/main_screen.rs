@@ -208,7 +208,10 @@ fn disconnected_peer_has_no_ping() {
 fn ascii_glyphs_do_not_join_names() {
     for Fixture { name, world, snapshot_size: (width, height) } in FIXTURES.iter() {
         let screen = world.draw(*width, *height, &Theme::plain().with_charset(Charset::Ascii)).text();
-        let is_joined = |word: &&str| word.get(1..).is_some_and(|rest| world.demo.peer_by_name(rest).is_some());
+        let is_joined = |word: &&str| {
+            word.get(1..)
+                .is_some_and(|rest| world.demo.peer_by_name(rest).is_some_and(|peer| world.name(&peer) == rest))
+        };
         let joined = screen.split(|c: char| !c.is_ascii_alphanumeric()).find(is_joined);
         assert_eq!(joined, None, "{name}:\n{screen}");
     }

@@ -75,16 +75,26 @@ fn with_query(world: &World, query: &Query) -> World {
     world.clone().with_selection(Pane::Queries, Row::Query(query.id))
 }
 
+/// Diagrams call a node with a decimal ID by that.
+fn diagram_name(world: &World, peer: &PeerId) -> String {
+    let name = world.name(peer);
+    let ids = world.demo.ids.filter(|_| world.demo.has_decimal_ids);
+    ids.and_then(|ids| ids.parse_bits(&name)).map_or(name, |id| format!("n{id}"))
+}
+
 fn marked_rows(world: &World, screen: &str) -> Peers {
     let words: Vec<&str> = screen.split_whitespace().collect();
     let is_marked = |name: String| words.windows(2).any(|pair| pair[0].ends_with('■') && pair[1] == name);
-    other_nodes(world).into_iter().filter(|peer| is_marked(world.name(peer))).collect()
+    other_nodes(world)
+        .into_iter()
+        .filter(|peer| is_marked(world.name(peer)) || is_marked(diagram_name(world, peer)))
+        .collect()
 }
 
 fn marked_leaves(world: &World, frame: &Frame) -> Peers {
     let is_marked = |peer: &PeerId| {
         let claim = world.state.peers.get(peer).and_then(|peer| peer.name.clone());
-        let name = claim.unwrap_or_else(|| world.name(peer));
+        let name = claim.unwrap_or_else(|| diagram_name(world, peer));
         let width = u16::try_from(name.len()).expect("a name is short");
         let labels = frame.find_all(&format!(" {name} ")).into_iter().filter(|at| at.y > 0);
         labels.map(|at| frame.text_in(Rect::new(at.x + 1, at.y - 1, width, 1))).any(|above| above.trim() == "■")
@@ -128,7 +138,7 @@ pub(super) fn assert_views_agree(world: &World) {
         assert_eq!(buckets.split([' ', ',', '\n']).any(|word| word == name), is_entry, "{name} in {buckets}");
         assert_eq!(export["buckets"].to_string().contains(&peer.to_string()), is_entry, "{name} in the export");
         if is_entry {
-            assert_shows(&frame.pane_text(Pane::Buckets), &world.name(&peer));
+            assert_shows(&frame.pane_text(Pane::Buckets), &diagram_name(world, &peer));
         }
         // A demo node does not report changes while another one is selected.
         let mut changes = state.routing_changes.newest_first(world.now, None).filter(|(at, _)| *at > state.selected_at);

@@ -1,0 +1,284 @@
+//! The rows of a routing table, which is this node's or one that a peer has returned.
+
+use std::{iter, time::Duration};
+
+use ratatui::text::{Line, Span};
+
+use super::key_bucket;
+use crate::view::{
+    Scene,
+    widgets::{bits, canvas::to_u16, names::Label, peer_status::StatusLabel, text},
+};
+use kadscope_engine::{
+    dht::{Bucket, Change, IdSpace, PeerId, Position, kad_index},
+    state::{Buckets, State},
+};
+
+/// How long a slot is highlighted after a peer was inserted into it or removed from it.
+const HIGHLIGHT_DURATION: Duration = Duration::from_secs(2);
+/// Buckets with at most this many slots have a blank between their glyphs.
+const MAX_SPACED_SLOTS: usize = 8;
+/// Columns of kad's index and the share of the keyspace, in the details.
+const EXTRA_COLUMNS_WIDTH: usize = 13;
+
+#[derive(Clone, Copy)]
+pub(super) struct Table<'a> {
+    buckets: &'a Buckets,
+    owner: &'a Position,
+    is_own: bool,
+}
+
+impl<'a> Table<'a> {
+    pub(super) fn own(state: &'a State) -> Self {
+        Self { buckets: &state.buckets, owner: &state.position, is_own: true }
+    }
+
+    fn depth(self, scene: &Scene) -> u16 {
+        self.buckets.depth().max(scene.state.short_ids().map_or(1, IdSpace::bits))
+    }
+
+    /// Some implementations split their buckets late. A line then follows the first k entries, and takes a slot too.
+    fn capacity(self, k: usize) -> usize {
+        let largest = self.buckets.iter().map(|bucket| bucket.entries.len()).max().unwrap_or(0);
+        if largest > k && !self.is_own { largest + 1 } else { k }
+    }
+}
+
+/// Returns the titles and the rows of a peer's table.
+pub(crate) fn remote_lines(scene: &Scene, owner: &Position, buckets: &Buckets, width: u16) -> Vec<Line<'static>> {
+    let table = Table { buckets, owner, is_own: false };
+    let layout = TableLayout::new(scene, table, width);
+    let rows = (0..table.depth(scene)).map(|cpl| bucket_line(scene, &layout, cpl));
+    iter::once(Line::styled(layout.titles(), scene.theme.quiet)).chain(rows).collect()
+}
+
+/// The widths of the table's columns.
+pub(super) struct TableLayout<'a> {
+    table: Table<'a>,
+    number: usize,
+    /// 0 if the prefixes are left out.
+    prefix: usize,
+    slots: usize,
+    count: usize,
+    has_extra_columns: bool,
+}
+
+impl<'a> TableLayout<'a> {
+    pub(super) fn new(scene: &Scene, table: Table<'a>, width: u16) -> Self {
+        let depth = table.depth(scene);
+        let k = scene.state.session.k;
+        let widest = text::width(&bucket_label(scene, 0)).max(text::width(&bucket_label(scene, depth - 1)));
+        // A wider gap keeps a range of distances apart from the bits of the prefix.
+        let number = widest + usize::from(scene.state.short_ids().is_some());
+        let count = format!("{}/{k}+", table.capacity(k)).len();
+        // One column each is taken by the selection pointer, and by the blanks before the slots and before the count.
+        let room = usize::from(width).saturating_sub(number + count + 3);
+
+        let slots = slots_width(table.capacity(k));
+        let prefix = (bits::width(depth) + 1).max("bucket, prefix".len().saturating_sub(number));
+        // With short IDs, the distances already say what a bucket covers, so names matter more than prefixes.
+        let needed = if scene.state.short_ids().is_some() { peers_width(scene, table, room) } else { slots };
+        if prefix + needed.max(slots) <= room {
+            let has_extra_columns = table.is_own
+                && scene.ui.is_zoomed()
+                && !scene.hides.technical_data
+                && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
+            let slots = if has_extra_columns { slots } else { peers_width(scene, table, room - prefix) };
+            let spare = if has_extra_columns { 0 } else { (room - prefix - slots).min(2) };
+            Self { table, number, prefix: prefix + spare, slots, count, has_extra_columns }
+        } else {
+            let number = number.max("bucket".len());
+            let room = usize::from(width).saturating_sub(number + count + 3);
+            Self { table, number, prefix: 0, slots: peers_width(scene, table, room), count, has_extra_columns: false }
+        }
+    }
+
+    /// Returns the columns between the selection pointer and the slots.
+    fn label_width(&self) -> usize {
+        self.number + self.prefix + 1
+    }
+
+    pub(super) fn shows_free_slots(&self, scene: &Scene, cpl: u16) -> bool {
+        let has_names =
+            self.table.buckets.get(cpl).is_some_and(|bucket| shows_names(scene, self.table, bucket, self.slots));
+        self.slots >= scene.state.session.k && !has_names
+    }
+
+    pub(super) fn titles(&self) -> String {
+        let label = if self.prefix > 0 { "bucket, prefix  " } else { "bucket  " };
+        let names = format!("{label:0$}peers", self.label_width());
+        let mut titles = format!(" {names:0$}", self.label_width() + self.slots + 1 + self.count);
+        if self.has_extra_columns {
+            titles.push_str(" index  share");
+        }
+        titles
+    }
+}
+
+/// Returns the width of a bucket's peers if each of their names has `name_width` columns at most.
+fn names_width(scene: &Scene, bucket: &Bucket, name_width: usize) -> usize {
+    let names = bucket.entries.iter().map(|entry| Label::numbered(scene, &entry.peer).fit(name_width));
+    names.map(|name| text::width(&name) + text::width("●  ")).sum::<usize>().saturating_sub(1)
+}
+
+/// Returns the width to which the names of a bucket's peers are cut, so that they fit into `width` columns.
+fn name_width(scene: &Scene, bucket: &Bucket, width: usize) -> usize {
+    let widest = bucket.entries.iter().map(|entry| Label::numbered(scene, &entry.peer).width()).max().unwrap_or(0);
+    (0..=widest).rfind(|&name_width| names_width(scene, bucket, name_width) <= width).unwrap_or(0)
+}
+
+fn shows_names(scene: &Scene, table: Table, bucket: &Bucket, width: usize) -> bool {
+    let fits =
+        |bucket: &Bucket| bucket.entries.len() * text::width("● n1") <= width && names_width(scene, bucket, 0) <= width;
+    // Beside a few names, a small bucket that is full would look like the emptier one.
+    if scene.state.session.k <= MAX_SPACED_SLOTS { table.buckets.iter().all(fits) } else { fits(bucket) }
+}
+
+/// Returns the width of the column of peers, which grows up to `room` if that lets a bucket show names.
+fn peers_width(scene: &Scene, table: Table, room: usize) -> usize {
+    let named = table.buckets.iter().filter(|bucket| shows_names(scene, table, bucket, room));
+    let widths = named.map(|bucket| names_width(scene, bucket, name_width(scene, bucket, room)));
+    widths.fold(slots_width(table.capacity(scene.state.session.k)).min(room), usize::max)
+}
+
+/// Returns the columns that `k` slots take at full size.
+fn slots_width(k: usize) -> usize {
+    if k <= MAX_SPACED_SLOTS { 2 * k.max(1) - 1 } else { k }
+}
+
+/// With short IDs, a bucket also shows its distances, because most courses number the buckets from the other end.
+fn bucket_label(scene: &Scene, cpl: u16) -> String {
+    match scene.state.short_ids() {
+        Some(ids) => format!("#{cpl}: {}", bits::format_bucket_distances(ids, cpl)),
+        None => format!("#{cpl}"),
+    }
+}
+
+pub(super) fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line<'static> {
+    let Scene { state, theme, .. } = *scene;
+    let bucket = layout.table.buckets.get(cpl);
+    let k = state.session.k;
+
+    let mut line = Line::from(vec![Span::raw(" "), Span::styled(bucket_label(scene, cpl), theme.accent)]);
+    if layout.prefix > 0 {
+        line.push_span(" ".repeat(layout.number + 2 - line.width()));
+        line.spans.extend(bits::subtree_prefix(theme, layout.table.owner, cpl, state.short_ids()));
+    }
+    let padding = 1 + layout.label_width() - line.width();
+    if layout.table.is_own && key_bucket(scene) == Some(cpl) {
+        let after = usize::from(padding > 1);
+        line.push_span(" ".repeat(padding - 1 - after));
+        line.push_span(Span::styled("◆", theme.mark));
+        line.push_span(" ".repeat(after));
+    } else {
+        line.push_span(" ".repeat(padding));
+    }
+
+    if scene.hides.peer_counts {
+        line.push_span(Span::styled("?", theme.quiet));
+        return line;
+    }
+    line.spans.extend(slots(scene, layout.table, bucket, cpl, layout.slots));
+    let entries = bucket.map_or(0, |bucket| bucket.entries.len());
+    line.push_span(Span::styled(format!("{:>1$}", format!("{entries}/{k}"), layout.count), theme.quiet));
+    line.push_span(Span::styled(if bucket.is_some_and(|bucket| bucket.pending) { "+" } else { " " }, theme.active));
+    if layout.has_extra_columns {
+        line.push_span(Span::styled(
+            format!("{:>6}{:>7}", kad_index(cpl), text::format_keyspace_share(cpl)),
+            theme.quiet,
+        ));
+    }
+    line
+}
+
+/// Returns this node's own prefix, from which the prefixes of all buckets follow.
+pub(super) fn own_line(scene: &Scene, layout: &TableLayout, width: u16) -> Line<'static> {
+    let Scene { state, theme, .. } = *scene;
+    let indent = if layout.prefix > 0 { layout.number + 2 } else { 1 };
+    let room = usize::from(width).saturating_sub(indent + "… @ you".chars().count());
+    let bit_count = state.bucket_count().min(to_u16(room * 4 / 5));
+    Line::from(vec![
+        Span::raw(" ".repeat(indent)),
+        Span::styled(bits::format_start(&state.position, bit_count, state.id_bits) + " ", theme.strong),
+        Span::styled("@ you", theme.strong_accent),
+    ])
+}
+
+/// Returns the slots of a bucket, with those that have just changed highlighted.
+fn slots(scene: &Scene, table: Table, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<Span<'static>> {
+    let Scene { state, theme, now, .. } = *scene;
+    let mut inserted: Vec<PeerId> = Vec::new();
+    let mut removed = 0;
+    for (_, change) in state
+        .routing_changes
+        .newest_first(now, Some(HIGHLIGHT_DURATION))
+        .filter(|(_, change)| table.is_own && change.cpl == cpl)
+    {
+        match change.change {
+            Change::Inserted | Change::Evicted(_) => inserted.push(change.peer),
+            Change::Removed => removed += 1,
+            _ => {}
+        }
+    }
+
+    let highlight = theme.active.patch(theme.strong);
+    let mut glyphs: Vec<Span> = bucket
+        .iter()
+        .flat_map(|bucket| &bucket.entries)
+        .map(|entry| {
+            let label = if table.is_own {
+                StatusLabel::for_peer(scene, &entry.peer)
+            } else {
+                StatusLabel::for_remote_entry(scene, &entry.peer)
+            };
+            Span::styled(label.glyph, if inserted.contains(&entry.peer) { highlight } else { label.style })
+        })
+        .collect();
+    if let Some(bucket) = bucket.filter(|bucket| shows_names(scene, table, bucket, width)) {
+        let mut spans = Vec::new();
+        let name_width = name_width(scene, bucket, width);
+        for (glyph, entry) in glyphs.into_iter().zip(&bucket.entries) {
+            let name = Label::numbered(scene, &entry.peer).fit(name_width);
+            spans.extend([glyph, Span::raw(format!(" {name}")), Span::raw(" ")]);
+        }
+        spans.pop();
+        spans.push(Span::raw(" ".repeat(width - names_width(scene, bucket, name_width))));
+        return spans;
+    }
+
+    if !table.is_own && glyphs.len() > state.session.k {
+        glyphs.insert(state.session.k, Span::styled("│", theme.strong));
+    }
+    let free = state.session.k.saturating_sub(glyphs.len());
+    glyphs.extend(vec![Span::styled("·", highlight); free.min(removed)]);
+    fit_slots(scene, &glyphs, state.session.k, width)
+}
+
+/// Returns `width` columns for a bucket with `capacity` slots, of which the first hold `glyphs`.
+///
+/// A glyph always stands for one peer. If the slots do not fit, the free ones are left out, and then the last peers.
+fn fit_slots(scene: &Scene, glyphs: &[Span<'static>], capacity: usize, width: usize) -> Vec<Span<'static>> {
+    let free = Span::styled("·", scene.theme.frame);
+    let capacity = capacity.max(glyphs.len()).max(1);
+    if width >= capacity {
+        let gap = if width >= 2 * capacity - 1 { " " } else { "" };
+        let mut spans = Vec::new();
+        for slot in 0..capacity {
+            if slot > 0 {
+                spans.push(Span::raw(gap));
+            }
+            spans.push(glyphs.get(slot).unwrap_or(&free).clone());
+        }
+        spans.push(Span::raw(" ".repeat(width - capacity - gap.len() * (capacity - 1))));
+        return spans;
+    }
+
+    let mut spans = glyphs.to_vec();
+    spans.resize(width, Span::raw(" "));
+    if glyphs.len() > width
+        && let Some(last) = spans.last_mut()
+    {
+        *last = Span::styled("…", scene.theme.quiet);
+    }
+    spans
+}
