@@ -122,11 +122,11 @@ impl<C: Codec<Request: Clone> + Clone + Default + Send + 'static> Exchanges<C> {
         }
     }
 
-    /// Sends a request, and dials the peer first if necessary.
     pub(super) fn has_open_request(&self, peer: &PeerId) -> bool {
         self.peers.get(peer).is_some_and(|peer| !peer.requests.is_empty())
     }
 
+    /// Sends a request, and dials the peer first if necessary.
     pub(super) fn send_request(&mut self, peer_id: PeerId, message: C::Request) -> ExchangeId {
         self.last_id.0 += 1;
         let peer = self.peers.entry(peer_id).or_insert_with(Peer::new);
