@@ -15,8 +15,8 @@ use std::{
 
 use kadscope::cli;
 use kadscope_engine::{
-    command::{NameMatch, parse},
-    dht::PeerId,
+    command::{NameMatch, parse, parse_with_ids},
+    dht::{IdSpace, PeerId},
     glossary,
 };
 use kadscope_tap::{Key, Position};
@@ -300,9 +300,10 @@ fn fill_variables(command: &str, words: &[String]) -> String {
 /// Returns the errors in a shell command that runs kadscope. The program name is at `program_index`.
 fn invocation_errors(words: &[String], program_index: usize) -> Vec<String> {
     let mut errors = Vec::new();
+    let ids = words.windows(2).find(|pair| pair[0] == "--bits").and_then(|pair| IdSpace::new(pair[1].parse().ok()?));
     for pair in words.windows(2) {
         if pair[0] == "-c"
-            && let Err(error) = parse(&fill_variables(&pair[1], words), &resolve_any_peer)
+            && let Err(error) = parse_with_ids(&fill_variables(&pair[1], words), &resolve_any_peer, ids)
         {
             errors.push(error.to_string());
         }
@@ -315,6 +316,12 @@ fn invocation_errors(words: &[String], program_index: usize) -> Vec<String> {
         errors.push(error.to_string());
     }
     errors
+}
+
+#[test]
+fn shipped_lecture_is_the_one_in_the_guide() {
+    let block = format!("file=lecture.kad\n{}```", include_str!("../../../assets/lecture.kad"));
+    assert!(load_page("teaching.md").text.contains(&block), "assets/lecture.kad differs from the guide");
 }
 
 #[test]
