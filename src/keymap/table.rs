@@ -143,7 +143,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "Ctrl-U Ctrl-K Ctrl-Y",
-        description: "cut to the start of the line (all of a rejected line), cut to the end, or paste",
+        description: "cut to the start of the line, cut to the end, or paste",
         scope: Scope::CommandLine,
         condition: Precondition::Always,
         hint: None,

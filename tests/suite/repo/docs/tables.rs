@@ -33,6 +33,10 @@ const SYMBOL_SECTIONS: [(&str, &str); 7] = [
     ("header and commands", "Other symbols"),
 ];
 
+/// The parts of the samples that no real message has. The samples are fixed, because they pin the event format.
+const PLACEHOLDERS: [(&str, &str); 4] =
+    [("the reason", "REASON"), ("something else", "TEXT"), ("15Y", "PEER"), ("15Z", "OTHER")];
+
 #[test]
 fn generated_tables_are_up_to_date() {
     // The WebSocket variant of this failure occurs only in older recordings.
@@ -44,9 +48,9 @@ fn generated_tables_are_up_to_date() {
         ("commands", format_commands()),
         ("keys", format_keys()),
         ("symbols", format_symbols()),
-        ("failures", format_table(["`failure`", "For example"], failures)),
+        ("failures", format_table(["`failure`", "Message"], failures)),
         ("outcomes", format_table(["`outcome`", "Meaning"], outcomes)),
-        ("warnings", format_table(["`code`", "For example"], warnings)),
+        ("warnings", format_table(["`code`", "Message"], warnings)),
     ];
 
     let mut unused_markers: Vec<&str> = tables.iter().map(|(marker, _)| *marker).collect();
@@ -125,7 +129,7 @@ fn format_keys() -> String {
     for (scope, title) in KEY_GROUPS {
         // An entry without chords stands for ordinary typing, which the page explains once.
         let bindings = BINDINGS.iter().filter(|binding| binding.scope == scope && !binding.chords.is_empty());
-        let rows = bindings.map(|binding| key_row(binding.keys, binding.description));
+        let rows = merge_rows(bindings.map(|binding| key_row(binding.keys, binding.description)));
         sections.push(format!("## {title}\n\n{}", format_table(["Keys", "Action"], rows)));
     }
 
@@ -138,10 +142,22 @@ fn format_keys() -> String {
 fn format_symbols() -> String {
     let mut sections = Vec::new();
     for (topic, title) in SYMBOL_SECTIONS {
-        let rows = glossary::section(topic).entries.iter().filter_map(symbol_row);
+        let rows = merge_rows(glossary::section(topic).entries.iter().filter_map(symbol_row));
         sections.push(format!("### {title}\n\n{}", format_table(["Symbol", "Meaning"], rows)));
     }
     sections.join("\n")
+}
+
+/// Gives a key or symbol one row, with a line for each of its meanings.
+fn merge_rows(rows: impl Iterator<Item = Row>) -> Vec<Row> {
+    let mut merged: Vec<Row> = Vec::new();
+    for [term, meaning] in rows {
+        match merged.iter_mut().find(|[earlier, _]| *earlier == term) {
+            Some([_, meanings]) => *meanings = format!("{meanings}<br>{meaning}"),
+            None => merged.push([term, meaning]),
+        }
+    }
+    merged
 }
 
 /// Returns a row for a glossary entry that has symbols among its terms.
@@ -153,7 +169,11 @@ fn symbol_row(entry: &GlossaryEntry) -> Option<Row> {
 
 /// Returns a row with a code and the first sentence of its description.
 fn code_row(code: &str, description: &str) -> Row {
-    [format!("`{code}`"), first_sentence(description).to_owned()]
+    let mut text = first_sentence(description).to_owned();
+    for (sample, placeholder) in PLACEHOLDERS {
+        text = text.replace(sample, placeholder);
+    }
+    [format!("`{code}`"), text]
 }
 
 /// Returns the text before the first period that is followed by another sentence.
