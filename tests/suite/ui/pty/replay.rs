@@ -44,12 +44,13 @@ fn move_with(session: &mut Terminal, key: &str) -> u64 {
     wait_for_event(session, |event| event != start)
 }
 
-/// Moves to the start of a recording, which is the event with the node's first routing table.
+/// Moves to the start of a recording, where the node has first reported both its routing table and its counters.
 #[track_caller]
 fn move_to_start(session: &mut Terminal, path: &str) {
     let recording = fs::read_to_string(path).expect("failed to read the recording");
-    let table = (1..).zip(recording.lines()).find(|(_, line)| line.contains(r#""event":"routing_table""#));
-    assert_eq!(Some(move_with(session, "{")), table.map(|(number, _)| number));
+    let [table, counters] = [r#""event":"routing_table""#, r#""event":"requests""#]
+        .map(|event| (1..).zip(recording.lines()).find(|(_, line)| line.contains(event)).expect(event).0);
+    assert_eq!(move_with(session, "{"), u64::max(table, counters));
 }
 
 /// Opens a recording and moves to its end. Also returns the number of its events.
