@@ -265,11 +265,14 @@ impl TrackedQuery {
                 // Publishers are only worth listing if they compete for the key.
                 let publishers = demo.publishers(key);
                 if publishers.len() > 1 {
-                    truth.publishers = publishers.iter().map(|index| demo.node_name(*index)).collect();
+                    truth.publishers = publishers.iter().map(ToString::to_string).collect();
                 }
-                truth.replaced = demo
-                    .displaced_publisher(key)
-                    .map(|(current, previous)| (demo.node_name(current), demo.node_name(previous)));
+                let replaced = demo.displaced_publisher(key);
+                truth.replaced = replaced.map(|(current, previous)| (current.to_string(), previous.to_string()));
+                if demo.ids.is_some() && (publishers.len() > 1 || replaced.is_some()) {
+                    let named = publishers.iter().copied().chain(replaced.map(|(_, previous)| previous));
+                    truth.publisher_ids = named.map(|index| demo.node_name(index)).collect();
+                }
             }
         }
 

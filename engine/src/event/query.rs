@@ -51,6 +51,9 @@ pub struct GroundTruth {
     /// The names of the node that publishes the value, and of the node whose own value it replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced: Option<(String, String)>,
+    /// The chosen IDs of the nodes in `publishers` or `replaced`, of which only one is ever set.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub publisher_ids: Vec<String>,
     /// The providers that have stopped. Other nodes keep returning them until their records expire.
     #[serde(default, with = "field", skip_serializing_if = "Vec::is_empty")]
     pub stopped: Vec<PeerId>,

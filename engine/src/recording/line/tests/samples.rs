@@ -148,6 +148,10 @@ fn last_events() -> Vec<Event> {
     events.push(Event::ValuesConfirmed { peer: peer(2), keys: vec![key()] });
     events.push(Event::History(History { left: history().lost, ..history() }.into()));
     events.push(Event::Mdns(MdnsReport { blocked: true, ..MdnsReport::default() }));
+    let replaced = Some(("n2".to_owned(), "n0".to_owned()));
+    let truth =
+        GroundTruth { replaced, publisher_ids: vec!["0111".to_owned(), "0001".to_owned()], ..GroundTruth::default() };
+    events.push(Event::Truth { query: QUERY_ID, truth });
     events.extend(notices().skip(TENTH_WARNING_GROUP));
     events
 }

@@ -179,15 +179,16 @@ pub(super) fn describe_competing_publishers(query: &Query) -> Option<String> {
     }
     let truth = query.truth.as_ref()?;
 
+    let label = |index: usize, name: &String| sanitize_input(truth.publisher_ids.get(index).unwrap_or(name));
     if matches!(query.kind, Kind::Get | Kind::Copies)
         && let Some((publisher, former)) = &truth.replaced
     {
-        let publisher = sanitize_input(publisher);
-        let former = sanitize_input(former);
+        let publisher = label(0, publisher);
+        let former = label(1, former);
         return Some(format!("{publisher} publishes this key and has overwritten the value from {former}"));
     }
 
-    let publishers: Vec<String> = truth.publishers.iter().map(|name| sanitize_input(name)).collect();
+    let publishers: Vec<String> = truth.publishers.iter().enumerate().map(|(index, name)| label(index, name)).collect();
     let (last, others) = publishers.split_last()?;
     let first = others.first()?;
     Some(format!(
