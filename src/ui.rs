@@ -234,6 +234,9 @@ impl Ui {
     fn on_input(&mut self, action: Action, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         self.navigation.pending_table = None;
         self.status.message = None;
+        if matches!(action, Action::Back | Action::Paste(_)) {
+            self.prompt.refused = None;
+        }
         self.follow_key(state, demo);
         let confirmed = self.status.pending_confirmation.take();
         let copied_peer = self.status.copied_peer.take();

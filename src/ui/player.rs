@@ -203,7 +203,7 @@ impl Ui {
             Err(error) => {
                 script.advance();
                 self.paste(&line);
-                self.prompt.reject(error);
+                self.prompt.reject(error, self.now);
                 None
             }
         }

@@ -8,13 +8,18 @@ mod typing;
 
 pub use search::HistorySearch;
 
-use std::{collections::VecDeque, mem, ops::Range};
+use std::{
+    collections::{HashSet, VecDeque},
+    mem,
+    ops::Range,
+};
 
 use tui_input::{Input, InputRequest};
 
 use kadscope_engine::command::{
     Candidate, CompletionSources, Interpretation, ParseError, command_for_line, complete, has_command,
 };
+use kadscope_engine::dht::Timestamp;
 
 /// The length limit for a line. Each key press takes time proportional to the line's length, and hardly anyone types a
 /// value that reaches kad's limit of 65 KiB.
@@ -29,6 +34,7 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 pub struct RefusedLine {
     pub line: String,
     pub error: ParseError,
+    pub at: Timestamp,
 }
 
 /// The state of the command line.
@@ -37,6 +43,8 @@ pub struct Prompt {
     pub input: Input,
     /// This is shown above the prompt until the next line is submitted.
     pub refused: Option<RefusedLine>,
+    /// The refused lines in the history, which are not worth suggesting.
+    invalid_lines: HashSet<String>,
     /// The meaning of `interpreted_line`. This is cached because computing it may scan a million nodes.
     interpretation: Option<Interpretation>,
     interpreted_line: String,
@@ -171,6 +179,7 @@ impl Prompt {
     pub(super) fn submit(&mut self) -> String {
         let line = self.line().trim().to_owned();
         self.refused = None;
+        self.invalid_lines.remove(&line);
         self.show_next_line();
         self.add_to_history(&line);
         line
@@ -206,13 +215,14 @@ impl Prompt {
     }
 
     /// Submits a line that cannot run.
-    pub(super) fn reject(&mut self, mut error: ParseError) {
+    pub(super) fn reject(&mut self, mut error: ParseError, at: Timestamp) {
         if error.recommends_pages {
             error.message.push_str(key_names::PAGE_KEYS_HINT);
         }
         let line = self.line().to_owned();
         self.submit();
-        self.refused = Some(RefusedLine { line, error });
+        self.invalid_lines.insert(line.trim().to_owned());
+        self.refused = Some(RefusedLine { line, error, at });
     }
 
     /// Replaces the line with the current match of the history search.
@@ -278,7 +288,8 @@ impl Prompt {
     fn suggest_from_history(&self, prefix: &str) -> Option<String> {
         self.history.iter().rev().find_map(|entry| {
             let rest = entry.strip_prefix(prefix)?;
-            (!rest.is_empty() && command_for_line(entry).is_some()).then(|| rest.to_owned())
+            (!rest.is_empty() && command_for_line(entry).is_some() && !self.invalid_lines.contains(entry))
+                .then(|| rest.to_owned())
         })
     }
 

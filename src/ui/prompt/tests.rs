@@ -88,7 +88,7 @@ fn history_is_bounded_and_skips_repeated_lines() {
 #[test]
 fn refused_line_leaves_the_prompt_and_can_be_recalled() {
     let mut prompt = prompt_with("PUT 123");
-    prompt.reject(error_at(7..7));
+    prompt.reject(error_at(7..7), Timestamp::default());
     assert_eq!(prompt.line(), "");
     prompt.history_previous();
     prompt.paste(" bye");
@@ -102,7 +102,7 @@ fn correcting_a_pasted_line_loses_no_other() {
     for rest in [&["get a"][..], &["get a", "get b"]] {
         let mut prompt = Prompt::default();
         prompt.paste(&format!("put a\n{}", rest.join("\n")));
-        prompt.reject(error_at(5..5));
+        prompt.reject(error_at(5..5), Timestamp::default());
         prompt.history_previous();
         prompt.history_next();
         assert_eq!(prompt.line(), "get a");

@@ -153,7 +153,7 @@ impl Ui {
                 return self.show_error("type a number, such as 12, or just press Enter to see the answer");
             }
             Err(error) => {
-                self.prompt.reject(error);
+                self.prompt.reject(error, self.now);
                 return None;
             }
         };

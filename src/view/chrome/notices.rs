@@ -114,7 +114,7 @@ pub(crate) fn height_below_picture(scene: &Scene, width: u16) -> u16 {
 }
 
 /// Repeats a refused line, and marks the word that is at fault.
-fn echo(scene: &Scene, RefusedLine { line, error }: &RefusedLine, width: usize) -> Line<'static> {
+fn echo(scene: &Scene, RefusedLine { line, error, .. }: &RefusedLine, width: usize) -> Line<'static> {
     let theme = scene.theme;
     let parts = [
         (0..error.span.start, theme.quiet),
@@ -143,7 +143,9 @@ fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>>
     }
     if let Some(refused) = &ui.prompt().refused {
         let mut lines = format(Span::styled("✗", theme.bad), &refused.error.to_string(), Style::new());
-        if lines.len() < max_lines {
+        // A result that has arrived since needs the line more.
+        let has_news = ui.visible_notices(scene.state, demo).next().is_some_and(|notice| notice.at > refused.at);
+        if lines.len() + usize::from(has_news) < max_lines {
             lines.insert(0, echo(scene, refused, width));
         }
         return lines;
