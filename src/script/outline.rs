@@ -54,6 +54,8 @@ pub struct Cue {
     pub kind: CueKind,
     /// The panes to highlight, as set by `#! show NAME`.
     pub spotlight: Option<Spotlight>,
+    /// The figure that the previous command has changed. Without a spotlight, it stays until a query starts.
+    pub inherited_figure: Option<Spotlight>,
     /// Whether the query runs to completion without pausing, as set by `#! no-steps`.
     pub skips_steps: bool,
     /// The `expect` lines below the command.
@@ -70,6 +72,7 @@ impl Cue {
             line: String::new(),
             kind,
             spotlight: None,
+            inherited_figure: None,
             skips_steps: false,
             expectations: Vec::new(),
             ids: None,
@@ -118,6 +121,10 @@ impl Cue {
         let changes_network =
             command_for_line(&self.line).is_some_and(|spec| spec.group == Group::Demo && spec.name != "be");
         self.spotlight.filter(|spotlight| changes_network && spotlight.is_figure())
+    }
+
+    pub fn spotlight_before_query(&self) -> Option<Spotlight> {
+        self.spotlight.or(self.inherited_figure)
     }
 
     pub fn is_slide(&self) -> bool {
@@ -287,7 +294,7 @@ impl Parser {
 
     fn finish_cue(&mut self, kind: CueKind, line: &str) {
         let mut cue = mem::replace(&mut self.pending, Cue::new(CueKind::End));
-        cue.spotlight = cue.spotlight.or_else(|| self.outline.cues.last()?.changed_figure());
+        cue.inherited_figure = self.outline.cues.last().and_then(Cue::changed_figure);
         cue.paragraphs.retain(|paragraph| !paragraph.is_empty());
         let captions = cue.paragraphs.iter().cloned().map(ScriptLine::Caption);
         self.outline.lines.splice(self.caption_start..self.caption_start, captions);

@@ -337,7 +337,7 @@ impl Script {
     pub(super) fn figure(&self, state: &State) -> Option<Spotlight> {
         let spotlight = match self.detour() {
             Some(detour) if detour.has_query || self.active_query.is_some() => None,
-            Some(_) => self.current_cue()?.spotlight,
+            Some(_) => self.current_cue()?.spotlight_before_query(),
             None => self.spotlight(state),
         };
         spotlight.filter(|spotlight| spotlight.is_figure())
@@ -365,7 +365,7 @@ impl Script {
             ScriptOrigin::Lesson | ScriptOrigin::Tour => Some(Spotlight::Queries),
         };
         if self.active_query.as_ref().is_none_or(|active_query| active_query.query(state).is_none()) {
-            return self.current_cue()?.spotlight.or(default);
+            return self.current_cue()?.spotlight_before_query().or(default);
         }
 
         // The tour introduces the other panes during the first steps of its lookup.
@@ -482,9 +482,12 @@ impl Script {
     /// ignores Enter `until` then, because starting over shuts down the network.
     fn derail(&mut self, until: Timestamp) {
         let Some(deviation) = self.deviation else { return };
+        // The fresh network has the same options, which may be the cause.
+        let may_recur = deviation == Deviation::FailedExpectation;
+        let advice = if may_recur { " If it happens again, start kadscope with fewer options." } else { "" };
         let caption = format!(
             "You {deviation}, so the rest of the {} may no longer be true. You can start over in a fresh network, \
-             or keep exploring this one.",
+             or keep exploring this one.{advice}",
             self.kind()
         );
         self.substitute_cue = Some(Cue { kind: CueKind::End, spotlight: Some(Spotlight::All), ..Cue::slide(&caption) });
@@ -509,7 +512,10 @@ impl Script {
 
     /// Returns whether a typed command is the suggested one. The tour and the lessons also accept other spellings.
     pub(super) fn is_suggestion(&self, line: &str, command: &Command) -> bool {
-        let Some(suggested) = self.suggested_command().filter(|_| !self.is_offered_tour()) else { return false };
+        if self.is_offered_tour() {
+            return false;
+        }
+        let Some(suggested) = self.suggested_command() else { return false };
         suggested == line || self.is_built_in() && self.current_cue().and_then(Cue::command).as_ref() == Some(command)
     }
 
@@ -741,8 +747,9 @@ impl Script {
             expectations.iter().any(|expected| expect::check(expected, Some(outcome.code), text).is_err())
         };
 
-        // After a `be`, the result is out of sight.
-        if ended.should_repeat || outcome.is_none() && !expectations.is_empty() {
+        // After a `be`, the result is out of sight. For that command itself, this means success.
+        let is_switch = matches!(ended.command, Some(Command::Demo(DemoCommand::Be { .. })));
+        if ended.should_repeat || outcome.is_none() && !expectations.is_empty() && !is_switch {
             self.cue_index = ended.cue_index;
             REPEAT_FEEDBACK.clone_into(&mut self.feedback);
         } else if outcome.is_some_and(is_unexpected) {

@@ -636,8 +636,9 @@ fn caption_waits_for_the_result_of_its_own_command() {
 #[test]
 fn figure_stays_to_show_what_its_command_has_changed() {
     let outline = Outline::parse(&["put a b", "#! show copies", "kill 10", "get a", "guess n10 n13"]);
-    assert_eq!(outline.cues[2].spotlight, outline.cues[1].spotlight);
-    assert_eq!((&outline.cues[3].kind, outline.cues[3].spotlight), (&CueKind::Guess, None));
+    assert_eq!(outline.cues[2].spotlight_before_query(), outline.cues[1].spotlight);
+    assert_eq!(outline.cues[2].spotlight, None, "the figure must not hide the lookup");
+    assert_eq!((&outline.cues[3].kind, outline.cues[3].inherited_figure), (&CueKind::Guess, None));
 }
 
 #[test]

@@ -250,7 +250,7 @@ fn progress_bar_of_tour_moves_with_every_enter() {
                     }
                 }
                 ["put", key, _] => simulation.start_query(Kind::Put, Key::new(key), 4),
-                ["get" | "kill", key] => {
+                ["get" | "kill" | "be", key] => {
                     simulation.world.report_query(next_query, Key::new(key));
                     simulation.world.apply(seconds, succeeded(next_query));
                     next_query += 1;
