@@ -27,6 +27,8 @@ pub(crate) struct Filter<'a> {
     pattern: &'a str,
     /// The key that the pattern would stand for in a command, such as the multihash of a CID.
     key: Option<Key>,
+    /// The demo node that it would stand for, such as `1010` for `n10`.
+    node: Option<PeerId>,
     state: &'a State,
     demo: &'a DemoNetwork,
     /// Most rows of a list name the same few peers.
@@ -36,7 +38,7 @@ pub(crate) struct Filter<'a> {
 impl<'a> Filter<'a> {
     pub(crate) fn new(pattern: &'a str, state: &'a State, demo: &'a DemoNetwork) -> Self {
         let key = if pattern.is_empty() { None } else { parse_key(pattern, state.chosen_ids()) };
-        Self { pattern, key, state, demo, peer_matches: RefCell::default() }
+        Self { pattern, key, node: demo.peer_by_name(pattern), state, demo, peer_matches: RefCell::default() }
     }
 
     pub(crate) fn matches_peer(&self, peer: &Peer) -> bool {
@@ -48,12 +50,14 @@ impl<'a> Filter<'a> {
             || peer.has_left() && self.matches_text("left")
             || sources.any(|label| label.eq_ignore_ascii_case(self.pattern))
             || self.matches_address_of(peer)
+            || self.node == Some(peer.id)
     }
 
     fn matches_address_of(&self, peer: &Peer) -> bool {
         peer.addresses.iter().chain(&peer.inbound_address).any(|address| {
             let short = format_short_address(address);
-            self.matches_text(&short)
+            // The address of a demo node is not shown, and its number differs from the node's.
+            !short.contains("memory") && self.matches_text(&short)
                 || short.strip_prefix("127.0.0.1").is_some_and(|port| self.matches_text(&format!("localhost{port}")))
                 || self.pattern.contains('/') && self.matches_text(&address.to_string())
         })
@@ -100,6 +104,7 @@ impl<'a> Filter<'a> {
         *self.peer_matches.borrow_mut().entry(*peer).or_insert_with(|| {
             let id = if self.pattern.len() < MIN_WHOLE_ID_PATTERN { short_id(peer) } else { peer.to_base58() };
             self.matches_text(&id)
+                || self.node == Some(*peer)
                 || self.demo.label(peer).is_some_and(|name| self.matches_text(&name))
                 || self.state.claimed_name(self.demo, peer).is_some_and(|name| self.matches_text(name))
                 || *peer == self.state.session.peer && self.pattern == "you"

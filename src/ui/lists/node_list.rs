@@ -281,6 +281,7 @@ impl<'a> NodeList<'a> {
             .filter(|index| {
                 marked.contains(index)
                     || self.demo.nodes[*index].matches_filter(&self.demo.node_name(*index), &params.filter)
+                    || self.demo.peer_by_name(&params.filter) == Some(self.demo.nodes[*index].peer)
             })
             .collect();
         node_by_row.sort_by_cached_key(|index| self.rank(*index));

@@ -51,3 +51,11 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
         ("ids-network", after_lookup(true).with_pane(Pane::Nodes)),
     ]
 }
+
+#[test]
+fn filter_finds_a_node_by_its_decimal_name() {
+    let world = after_lookup(true).with_pane(Pane::Buckets).with_filter("n13");
+    let buckets = world.draw(120, 36, &Theme::color()).pane_text(Pane::Buckets);
+    assert_shows(&buckets, "#0: 8–15");
+    assert_hides(&buckets, "#1: 4–7");
+}
