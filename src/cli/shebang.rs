@@ -84,9 +84,14 @@ impl Arguments {
     pub(super) fn read_shebang(&self) -> Result<Shebang, clap::Error> {
         match &self.subcommand {
             Some(Subcommands::Demo(Demo { script: Some(script), .. })) => Shebang::from_script(script),
-            Some(Subcommands::Run(Run { script: Some(path), demo, setup, .. }))
-                // `--ids` has set `demo` too.
-                if (demo.is_none() || setup.ids.is_some()) && (!self.options.has_network_options() || setup.is_any_set()) =>
+            Some(Subcommands::Run(Run { script: Some(path), setup, .. })) if setup.ids.is_some() => {
+                // Chosen IDs exist only in a demo without ports, so they replace any other network.
+                let shebang = Shebang::from_script(&StartupScript::File(path.clone()))?;
+                let is_other_network = shebang.run.setup.tcp.is_some() || shebang.options.has_network_options();
+                Ok(if is_other_network { Shebang::default() } else { shebang })
+            }
+            Some(Subcommands::Run(Run { script: Some(path), demo: None, setup, .. }))
+                if !self.options.has_network_options() || setup.is_any_set() =>
             {
                 Shebang::from_script(&StartupScript::File(path.clone()))
             }

@@ -202,3 +202,10 @@ fn node_can_be_killed_while_it_starts() {
     assert_contains(&output, "ok: stopped ");
     assert_not_contains(&output, "not running");
 }
+
+#[test]
+fn competing_publishers_are_named_by_id_but_keep_their_numbers_in_json() {
+    let output = run(&[&DECIMAL[..], &["--json"]].concat(), &["put 8 a", "be 7", "put 8 b"]);
+    assert_contains(&output, r#""publishers":["n0","n2"]"#);
+    assert_contains(&output, "0001 and 0111 publish this key");
+}
