@@ -228,7 +228,9 @@ impl Mdns {
             SocketEvent::Blocked(is_blocked) => {
                 self.is_blocked = is_blocked;
                 self.emit_report(now);
-                self.pending_events.extend(is_blocked.then_some(MdnsEvent::Blocked));
+                if is_blocked {
+                    self.pending_events.push_back(MdnsEvent::Blocked);
+                }
             }
             SocketEvent::Packet(sender, Packet::Query) => self.on_query(sender, now),
             SocketEvent::Packet(sender, Packet::Response(records)) => {

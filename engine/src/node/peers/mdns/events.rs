@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 
 use super::{AnnouncedPeer, Connectivity, Mdns, MdnsEvent};
 use crate::{
-    dht::{ChangeCause, Multiaddr, NodeEvent, PeerId, Via, plain_error_message},
+    dht::{ChangeCause, Multiaddr, NodeEvent, PeerId, Via, is_reachable_from_outside, plain_error_message},
     event::{Event, Warning},
     node::{context::Context, listeners::Listeners, peers::Peers, routing::Routing, transport},
 };
@@ -31,7 +31,11 @@ impl Peers {
             MdnsEvent::Forgotten(peer) => ctx.emit(Event::PeerForgotten { peer }),
             MdnsEvent::Report(report) => ctx.emit(Event::Mdns(report)),
             MdnsEvent::DuplicateIdentity(address) => ctx.warn(Warning::Twin { at: address.to_string() }),
-            MdnsEvent::Blocked => ctx.warn(Warning::MdnsBlocked),
+            MdnsEvent::Blocked => {
+                if ctx.swarm.listeners().any(is_reachable_from_outside) {
+                    ctx.warn(Warning::MdnsBlocked);
+                }
+            }
             MdnsEvent::ListenFailed { network, reason } => {
                 let at = network.map(|network| network.to_string());
                 ctx.warn(Warning::MdnsDeaf { at, reason });
