@@ -324,14 +324,16 @@ impl Queries {
     /// Warns about the values that [`Self::stop_upkeep`] has not handed over.
     pub(in crate::node) fn report_remaining_values(&mut self, ctx: &mut Context) {
         let Some(upkeep) = self.upkeep() else { return };
-        let unchecked = upkeep.earlier_confirmed_count();
+        // If the exit has reached nobody, earlier acknowledgments are no comfort.
+        let is_connected = ctx.swarm.connected_peers().next().is_some();
+        let unchecked = if is_connected { upkeep.earlier_confirmed_count() } else { 0 };
         if unchecked > 0 {
             ctx.warn(Warning::NotCheckedAgain { count: unchecked });
         }
         let count = upkeep.unconfirmed_count() - unchecked;
         let is_saved = ctx.config.data.is_some();
         // The last node of a network loses nothing if it saves its values.
-        if count > 0 && (!is_saved || ctx.swarm.connected_peers().next().is_some()) {
+        if count > 0 && (!is_saved || is_connected) {
             ctx.warn(Warning::NotHandedOver { count, is_saved });
         }
     }
