@@ -144,14 +144,9 @@ impl State {
     pub fn holders(&self, subject: Subject, oracle: Oracle, now: Timestamp) -> Holders {
         let log = self.record_log(subject, now);
         let judge = |(peer, sighting): (&PeerId, &Sighting)| (*peer, self.judge(subject, &log, peer, sighting, now));
-        let is_only_sent = |sighting: &Sighting| {
-            subject.kind == RecordKind::Provider
-                && sighting.seen.holding == Holding::Copy
-                && !sighting.has_all_providers
-        };
         let mut holders = Holders {
             evidence: match log.peers.values().map(|sighting| sighting.at).max() {
-                Some(_) if log.peers.values().any(is_only_sent) => Evidence::Sent,
+                Some(_) if log.peers.values().any(|sighting| sighting.is_only_sent) => Evidence::Sent,
                 Some(at) => Evidence::Seen(at),
                 None => Evidence::None,
             },

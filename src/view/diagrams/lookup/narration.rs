@@ -326,7 +326,9 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         let moment = if state.session.is_demo() { "this node was selected" } else { "kadscope attached" };
         return format!("The query began before {moment}, so its first requests are unknown.");
     }
-    if let Some(purpose) = query.explain_purpose().filter(|_| query.finished.is_some()) {
+    if let Some(purpose) = query.explain_purpose()
+        && query.finished.is_some()
+    {
         return as_sentence(purpose);
     }
     if query.finished.is_some()

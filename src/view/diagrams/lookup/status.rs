@@ -218,6 +218,9 @@ pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
 
     // The query may have ended long ago, and only a node that still holds the record keeps its mark.
     let holders = scene.holders(Subject::new(RecordKind::for_query(query.kind), &query.key));
+    let is_replaced = best_value.zip(scene.state.records.find_value(&query.key)).is_some_and(|(found, own)| {
+        query.finished.is_some() && own.changed_at > query.finished && own.value.as_deref() != Some(found)
+    });
     for (peer, status) in statuses.iter_mut().filter(|(_, status)| status.mark == Mark::Holder) {
         if query.kind.stores()
             && let Some(mark) = attacker(scene, query, peer)
@@ -225,6 +228,8 @@ pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
             *status = Status::new(mark, "discarded°");
         } else if scene.has_stopped_since(peer, query) {
             *status = Status::new(Mark::Lost, "now stopped");
+        } else if is_replaced {
+            *status = Status::new(Mark::FormerHolder, "had it");
         } else if *peer != local_peer && query.finished.is_some() {
             *status = match holders.get(peer) {
                 Holding::Copy => continue,

@@ -227,7 +227,7 @@ impl<'a> Copies<'a> {
             Evidence::Complete if self.has_own_copy() => format!("{subject} is only on this node."),
             Evidence::Complete if self.is_lost() => format!("{subject} is lost: every node that held it has stopped."),
             Evidence::Complete => format!("{subject} is not stored on any demo node."),
-            _ if self.has_own_copy() => format!("{subject} is on this node, and no other copy is known."),
+            _ if self.has_own_copy() => format!("{subject} is on this node. No peer has confirmed a copy."),
             Evidence::Seen(_) | Evidence::Sent | Evidence::None => {
                 format!("{subject} is not known to be stored anywhere.")
             }

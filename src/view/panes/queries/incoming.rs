@@ -161,7 +161,7 @@ fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
             Some(value) => format!("stored {key} = {value}"),
             None => format!("stored {key}"),
         },
-        (RpcKind::AddProvider, _) => format!("announced that it provides {key}"),
+        (RpcKind::AddProvider, _) => format!("provides {key}"),
         (RpcKind::GetValue, Some(Reply::Value)) => format!("fetched {key}"),
         (RpcKind::GetValue, Some(_)) => format!("requested {key}, not stored here"),
         (RpcKind::GetProviders, Some(Reply::Providers(count))) => {

@@ -54,6 +54,7 @@ pub(super) struct Sighting {
     /// The providers that the peer is known to have a record of.
     pub(super) providers: Vec<PeerId>,
     pub(super) has_all_providers: bool,
+    pub(super) is_only_sent: bool,
 }
 
 impl Sighting {
@@ -64,6 +65,7 @@ impl Sighting {
             expires_at: None,
             providers: Vec::new(),
             has_all_providers: false,
+            is_only_sent: false,
         }
     }
 }
@@ -230,7 +232,7 @@ impl State {
             Sighting::new(end, holding, format!("returned {}", preview_value_with_limit(value, MAX_VALUE_CHARS)))
         };
         let dated = |sighting: Sighting, holder: &PeerId, publisher, ttl: Option<Duration>| {
-            let ttl = ttl.filter(|_| self.can_expire(holder, publisher));
+            let ttl = if self.can_expire(holder, publisher) { ttl } else { None };
             Sighting { expires_at: ttl.map(|ttl| end.after(ttl).after(TTL_RESOLUTION)), ..sighting }
         };
         let mut seen = lookup_sightings(query);
@@ -266,6 +268,7 @@ impl State {
             _ if query.is_attacker(peer) => Sighting::new(end, Holding::Nothing, "discarded the record"),
             _ if query.kind.is_provide() => Sighting {
                 providers: vec![self.session.peer],
+                is_only_sent: true,
                 ..Sighting::new(end, Holding::Copy, "was sent the announcement")
             },
             Some(StoreCheck::Different) => Sighting::new(end, Holding::OtherValue, "kept another value"),
@@ -295,7 +298,7 @@ fn lookup_sightings(query: &Query) -> BTreeMap<PeerId, Sighting> {
             (PeerStage::Responded, Kind::Providers, _) => {
                 // The events do not say which peer returned which provider.
                 let providers =
-                    query.providers.first().filter(|_| query.providers.len() == 1).into_iter().copied().collect();
+                    if query.providers.len() == 1 { query.providers.iter().copied().collect() } else { Vec::new() };
                 Sighting { providers, ..Sighting::new(at, Holding::Copy, "returned this provider") }
             }
             _ => continue,
