@@ -98,7 +98,7 @@ pub(super) enum ProbesEvent {
 
 /// What a task has for the `queries` part.
 pub(super) enum QueryWork {
-    FollowUp(FollowUpResult),
+    FollowUp(Box<FollowUpResult>),
     Lookup(LookupRequest),
 }
 
@@ -129,7 +129,9 @@ impl Probes {
     /// Handles an event, unless it concerns a query.
     pub(super) fn on_event(&mut self, ctx: &mut Context, peers: &mut Peers, event: ProbesEvent) -> Option<QueryWork> {
         match event {
-            ProbesEvent::Reported(event) => return self.on_task_event(ctx, peers, event).map(QueryWork::FollowUp),
+            ProbesEvent::Reported(event) => {
+                return self.on_task_event(ctx, peers, event).map(Box::new).map(QueryWork::FollowUp);
+            }
             ProbesEvent::PeersReturned(returned) => {
                 peers.keep_returned_addresses(ctx, returned.peers, returned.source_scope);
             }
@@ -304,7 +306,7 @@ impl Probes {
     /// Returns the error for the user if `peer` cannot be queried right now.
     fn direct_query_refusal(&self, ctx: &Context, peer: Option<PeerId>) -> Option<CommandReply> {
         if peer == Some(ctx.local_peer_id) {
-            let text = "the target is this node itself; name another peer, or run `export FILE` to save its state";
+            let text = "the target is this node itself; name another peer, or run `buckets` or `export FILE`";
             return Some(CommandReply { failure: Some(Failure::Ourselves), ..CommandReply::failed(text) });
         }
 

@@ -5,12 +5,10 @@ mod ids;
 mod results;
 mod slow;
 
-#[cfg(unix)]
-use std::io::Read as _;
 use std::{
     collections::BTreeSet,
     fs,
-    io::{BufRead as _, BufReader, Lines, Write as _},
+    io::{BufRead as _, BufReader, Lines, Read as _, Write as _},
     process::{Child, Command, Output, Stdio},
     time::{Duration, SystemTime},
 };

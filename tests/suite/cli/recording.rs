@@ -29,11 +29,13 @@ use kadscope_engine::{
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
+#[cfg(unix)]
+use crate::common::wait::within_deadline;
 use crate::common::{
     self, TEST_TIMEOUT,
     identity::new_identity,
     process::{RunToEnd as _, kadscope},
-    wait::{Deadline, wait_until, wait_until_async, within_deadline},
+    wait::{Deadline, wait_until, wait_until_async},
 };
 
 const LOCAL_PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";

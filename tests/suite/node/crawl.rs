@@ -23,10 +23,14 @@ use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_not_contains},
     default_node_config, key,
-    pipe::read_pipe,
-    process::{kadscope, run_kadscope, stdout_text, wait_for_exit},
+    process::{run_kadscope, stdout_text},
     scripted::{CLOSER_PEERS_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_peer},
     static_network::{NodeCondition, StaticNetwork},
+};
+#[cfg(unix)]
+use crate::common::{
+    pipe::read_pipe,
+    process::{kadscope, wait_for_exit},
 };
 
 /// Runs a crawl that must succeed. Returns the text of its result and its summary.

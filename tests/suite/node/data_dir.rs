@@ -22,6 +22,8 @@ use libp2p::identity::Keypair;
 use parking_lot::Mutex;
 use serde_json::Value;
 
+#[cfg(unix)]
+use crate::common::process::kadscope;
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
@@ -29,8 +31,8 @@ use crate::common::{
     is_linux, key,
     pipe::read_pipe,
     process::{
-        KADSCOPE_BIN, RunToEnd as _, clean_command, combined_output, command_args, kadscope, kadscope_command,
-        stdout_text, wait_for_exit,
+        KADSCOPE_BIN, RunToEnd as _, clean_command, combined_output, command_args, kadscope_command, stdout_text,
+        wait_for_exit,
     },
     wait::wait_until_async,
 };

@@ -3,6 +3,7 @@
 use kadscope::check::Outcome;
 
 use super::check_logs;
+#[cfg(unix)]
 use crate::common::{process::RunToEnd as _, tools::has_tool};
 
 const PAGE: &str = include_str!("../../../../docs/guide/teaching.md");
