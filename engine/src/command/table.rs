@@ -167,9 +167,13 @@ pub const COMMANDS: &[CommandSpec] = &[
     .arguments("NODE [--disjoint-paths]", "be n7")
     .aliases(&["as", "attach"])
     .options(&[OptionSpec { name: "--disjoint-paths", about: "restart the node with disjoint lookup paths" }]),
-    command("spawn", Group::Demo, Needs::Demo, "start N new nodes; with --ids, `spawn n9` starts node 9", |args| {
-        args.spawn().map(Demo)
-    })
+    command(
+        "spawn",
+        Group::Demo,
+        Needs::Demo,
+        "start N nodes (default: 1); with --ids, `spawn n9` starts node 9",
+        |args| args.spawn().map(Demo),
+    )
     .arguments("[--paused] [--peer NODE] [N]", "spawn 10")
     .options(&[
         OptionSpec { name: "--paused", about: "do not join until you switch to the node and run `bootstrap`" },
