@@ -150,7 +150,9 @@ fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&
     let incoming_count = incoming::count(scene, area);
     let mut incoming_height = incoming_count.min(if area.height < 20 && followed.is_some() { 2 } else { 3 });
 
-    if let Some(query) = followed.filter(|_| scene.small_network_size().is_some()) {
+    if let Some(query) = followed
+        && scene.small_network_size().is_some()
+    {
         let needed = lookup::least_height(query.lookup().map_or(0, |lookup| lookup.peers.len()));
         incoming_height = incoming_height.min(area.height.saturating_sub(query_height + 1 + needed).max(1));
     }

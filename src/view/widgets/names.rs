@@ -116,7 +116,7 @@ pub(crate) fn id(scene: &Scene, peer: &PeerId) -> String {
 /// bits anyway.
 pub(crate) fn numbered(scene: &Scene, peer: &PeerId) -> String {
     let name = id(scene, peer);
-    let ids = scene.demo.ids.filter(|_| scene.demo.has_decimal_ids);
+    let ids = if scene.demo.has_decimal_ids { scene.demo.ids } else { None };
     ids.and_then(|ids| ids.parse_bits(&name)).map_or(name, |number| format!("n{number}"))
 }
 

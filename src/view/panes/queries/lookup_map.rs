@@ -50,7 +50,9 @@ fn divide(scene: &Scene, area: Rect, window: Rect) -> Option<Division> {
         return None;
     }
     // Captions differ in height, so a tight fit would come and go with them.
-    if let Some(nodes) = scene.small_network_size().filter(|_| !scene.hides.previews) {
+    if let Some(nodes) = scene.small_network_size()
+        && !scene.hides.previews
+    {
         let room =
             Areas::new(window, Heights { header: 1, ..Heights::default() }).body.height.saturating_sub(FRAME_HEIGHT);
         let needed = lookup::least_height(nodes - 1) + LIST_HEIGHT;

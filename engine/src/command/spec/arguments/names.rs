@@ -198,7 +198,8 @@ impl ArgumentReader<'_> {
             (WordForm::Bare, Some(digits)) => self.decode_hex(word, digits).map(Key::new),
             (WordForm::Bare, None) => {
                 // In `put`, the next word is the value.
-                if let Some(digest) = self.words.peek().filter(|_| self.spec.name != "put")
+                if let Some(digest) = self.words.peek()
+                    && self.spec.name != "put"
                     && let Some(key) = name::ContentHash::parse_key(word.raw, digest.raw)
                 {
                     self.words.next();

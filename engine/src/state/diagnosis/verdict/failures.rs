@@ -19,7 +19,10 @@ use crate::{
 
 /// Counts the requests that were neither slow nor had failed when the lookup had its result.
 pub(super) fn unneeded_suffix(query: &Query) -> String {
-    let Some(end) = query.finished.filter(|_| !query.outcome.timed_out) else { return String::new() };
+    if query.outcome.timed_out {
+        return String::new();
+    }
+    let Some(end) = query.finished else { return String::new() };
     let slow =
         query.lookups.iter().flat_map(|lookup| lookup.peers.values().filter(move |peer| !lookup.is_silent(peer, end)));
     let slow_count =

@@ -78,7 +78,7 @@ fn with_query(world: &World, query: &Query) -> World {
 /// Diagrams call a node with a decimal ID by that.
 fn diagram_name(world: &World, peer: &PeerId) -> String {
     let name = world.name(peer);
-    let ids = world.demo.ids.filter(|_| world.demo.has_decimal_ids);
+    let ids = if world.demo.has_decimal_ids { world.demo.ids } else { None };
     ids.and_then(|ids| ids.parse_bits(&name)).map_or(name, |id| format!("n{id}"))
 }
 
