@@ -102,6 +102,10 @@ fn short_result(scene: &Scene, query: &Query) -> String {
     let Some(verdict) = &query.verdict else { return "ended".to_owned() };
     let first_statement = || names::render(scene, &verdict.text.opening_clause());
     let lacks_quorum = query.kind == Kind::Get && verdict.code == OutcomeCode::QuorumMissed && !query.values.is_empty();
+    if verdict.code == OutcomeCode::StoredLocallyOnly && !query.stored_at.is_empty() {
+        // The opening clause counts acknowledgments, and would read like a success.
+        return "no copy is confirmed".to_owned();
+    }
     let has_result = verdict.is_ok() || lacks_quorum;
     if !has_result || query.finished_before_attach() || query.is_partly_observed() {
         return first_statement();

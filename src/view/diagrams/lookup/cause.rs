@@ -9,9 +9,10 @@ use crate::view::{
 };
 use kadscope_engine::{
     dht::{Kind, PEER_TIMEOUT, PeerId},
+    event::verdict::OutcomeCode,
     format::{inflect, pluralize},
     state::{
-        Lookup, Query,
+        Lookup, Peer, Query,
         demo::NodeRole,
         queries::lookup::{LookupEnd, LookupPeer, PeerStage},
     },
@@ -32,6 +33,11 @@ pub(super) struct Cause {
 pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<Cause> {
     if query.requests == 0 || query.is_partly_observed() || query.finished_before_attach() {
         return None;
+    }
+    let recipients: Vec<PeerId> =
+        lookup.peers.values().filter(|peer| peer.store_status.is_some()).map(|peer| peer.id).collect();
+    if !recipients.is_empty() {
+        return explain_unconfirmed_stores(scene, query, &recipients);
     }
     let closest: Vec<PeerId> = lookup.closest_responders().map(|peer| peer.id).collect();
     if closest.is_empty() {
@@ -64,6 +70,18 @@ pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> 
         format!("none of the {} closest peers has a copy", closest.len())
     };
     Some(Cause { clause, detail: locate_record(scene, query, lookup) })
+}
+
+/// Adds what the number of acknowledgments does not tell. A peer that runs a single command can quit during a store.
+fn explain_unconfirmed_stores(scene: &Scene, query: &Query, recipients: &[PeerId]) -> Option<Cause> {
+    if query.verdict.as_ref()?.code != OutcomeCode::StoredLocallyOnly {
+        return None;
+    }
+    let have_left = recipients.iter().all(|peer| scene.state.peers.get(peer).is_some_and(Peer::has_left));
+    let detail = have_left.then(|| {
+        format!("{} {} left.", names::in_sentence(scene, recipients), inflect(recipients.len(), "has", "have"))
+    });
+    (have_left || !query.stored_at.is_empty()).then(|| Cause { clause: "no copy is confirmed".to_owned(), detail })
 }
 
 /// Says which fault of a demo network has kept all peers from responding, or else how many requests were sent.

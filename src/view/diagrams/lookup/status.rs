@@ -209,7 +209,7 @@ pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
         statuses.insert(copy.peer, Status::new(mark, words));
     }
     let has_own_copy = query.copies.as_ref().is_some_and(|copies| copies.is_stored_locally)
-        || query.store_requests > 0 && scene.state.holds_own_copy(query);
+        || (query.store_requests > 0 || query.deferral.is_some()) && scene.state.holds_own_copy(query);
     if has_own_copy {
         statuses.insert(local_peer, Status::new(Mark::Holder, "own copy"));
     } else if query.providers.iter().any(|provider| held_provider_record(scene, query, *provider)) {
@@ -236,6 +236,8 @@ pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
                 Holding::Gone => Status::new(Mark::Lost, "now gone"),
                 Holding::OtherValue => Status::new(Mark::FormerHolder, "outdated"),
                 Holding::Expired(_) => Status::new(Mark::FormerHolder, "expired"),
+                // An announcement has no acknowledgment, and may not have arrived yet.
+                _ if query.kind.is_provide() => Status::new(Mark::Responded, "notified"),
                 Holding::Nothing | Holding::Unchecked => Status::new(Mark::FormerHolder, "had it"),
             };
         }

@@ -7,7 +7,10 @@ use kadscope_engine::{
     event::Tone,
 };
 
-use super::*;
+use super::{
+    simulation::{QUERY, Simulation},
+    *,
+};
 
 fn identify(world: &mut World, seconds: f64, number: u16, protocols: &[&str]) {
     let agent = format!("kadscope/0.1.0 name=user{number}");
@@ -232,4 +235,19 @@ fn records_stay_in_a_small_window() {
     for peer_count in [1, 2] {
         assert_shows(&with_peers(peer_count).draw(80, 24, &Theme::color()).pane_text(Pane::Records), "color");
     }
+}
+
+#[test]
+fn put_to_a_peer_that_quits_does_not_read_like_a_success() {
+    let mut simulation = Simulation::start(with_peers(1), Kind::Put, Key::new("foo"), 1);
+    simulation.store(&[id(1)], None);
+    simulation.world.apply(simulation.seconds, Event::VersionsUnchecked { query: QUERY, peers: vec![id(1)] });
+    simulation.finish();
+    identify(&mut simulation.world, simulation.seconds, 1, &[]);
+    simulation.world.apply(simulation.seconds, NodeEvent::Disconnected { peer: id(1), failure: Failure::ClosedThere });
+
+    let pane = simulation.world.draw(200, 55, &Theme::color()).pane_text(Pane::Queries);
+    assert_shows(line_with(&pane, "✗ put foo"), "no copy is confirmed");
+    assert_shows(&pane, "(user1) has left.");
+    assert_hides(&pane, "no peer responded");
 }
