@@ -31,11 +31,7 @@ use crate::{
         },
     },
 };
-use kadscope_engine::{
-    dht::kad_index,
-    format::pluralize,
-    state::{Peer, Query},
-};
+use kadscope_engine::{dht::kad_index, format::pluralize, state::Query};
 use rows::{Table, TableLayout, bucket_line, own_line};
 
 /// The zoomed pane has the details beside the map from this width on.
@@ -221,17 +217,11 @@ fn table_problem(scene: &Scene) -> Option<String> {
         return Some("All buckets are empty.".to_owned());
     }
 
-    let left_count = state.peers.filter_candidates().filter(|peer| peer.has_left()).count();
-    let mut servers = state.peers.filter_candidates().filter(|peer| peer.is_server == Some(true));
-    let are_all_gone = servers.all(Peer::is_gone);
-    let reason = match state.peers.server_count() {
+    let reason = state.explain_gone_servers().unwrap_or_else(|| match state.peers.server_count() {
         0 => format!("no known peer has identified as a server for {}", text::escape(&state.session.protocol)),
-        1 if left_count == 1 => "the only known server has left".to_owned(),
-        servers if left_count == servers => format!("all {servers} known servers have left"),
-        _ if are_all_gone => "no known server can be reached".to_owned(),
         1 => "the only known server has no dialable address".to_owned(),
         servers => format!("none of the {servers} known servers has a dialable address"),
-    };
+    });
     Some(format!("All buckets are empty: {reason}."))
 }
 

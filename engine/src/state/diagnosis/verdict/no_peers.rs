@@ -101,6 +101,28 @@ fn are_bootstrap_peers_down(state: &State) -> bool {
     failed_addresses.next().is_some_and(|first| failed_addresses.any(|other| other != first))
 }
 
+impl State {
+    /// Says what has become of the known servers, if all of them are gone.
+    pub fn explain_gone_servers(&self) -> Option<String> {
+        let servers = || self.peers.filter_candidates().filter(|peer| peer.is_server == Some(true));
+        let count = self.peers.server_count();
+        if count == 0 || !servers().all(Peer::is_gone) {
+            return None;
+        }
+        let subject = match count {
+            1 => "the only known server".to_owned(),
+            2 => "both known servers".to_owned(),
+            _ => format!("all {count} known servers"),
+        };
+        let fate = match servers().filter(|peer| peer.has_left()).count() {
+            0 => inflect(count, "is unreachable", "are unreachable"),
+            left if left == count => inflect(count, "has left", "have left"),
+            _ => "have left or are unreachable",
+        };
+        Some(format!("{subject} {fate}"))
+    }
+}
+
 /// Explains why none of the known peers is in the routing table, and what to do about it.
 fn explain_unusable_peers(state: &State) -> String {
     let total = state.peers.len();
@@ -115,16 +137,8 @@ fn explain_unusable_peers(state: &State) -> String {
         state.peers.filter_candidates().filter(|peer| peer.is_server == Some(false)).find_map(Peer::kademlia_protocol);
     let subject = if total == 1 { "the only known peer".to_owned() } else { format!("all {total} known peers") };
 
-    let known_servers = || state.peers.filter_candidates().filter(|peer| peer.is_server == Some(true));
-    if servers > 0 && known_servers().all(Peer::is_gone) {
-        let subject =
-            if servers == 1 { "the only known server".to_owned() } else { format!("all {servers} known servers") };
-        let fate = match known_servers().filter(|peer| peer.has_left()).count() {
-            0 => inflect(servers, "is unreachable", "are unreachable"),
-            left if left == servers => inflect(servers, "has left", "have left"),
-            _ => "have left or are unreachable",
-        };
-        return format!("{subject} {fate}. Start another node, or connect to one with `dial`");
+    if let Some(reason) = state.explain_gone_servers() {
+        return format!("{reason}. Start another node, or connect to one with `dial`");
     }
 
     if clients == total && other_protocol.is_none() {
