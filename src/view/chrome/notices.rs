@@ -152,7 +152,7 @@ fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>>
     }
     if !ui.prompt().queued_lines.is_empty() {
         let count = ui.prompt().queued_lines.len() + 1;
-        let message = format!("pasted {count} lines: press Enter to run them one by one, or Ctrl-C to discard them");
+        let message = format!("{count} pasted lines left: Enter runs the next, Ctrl-C discards them");
         return format(warning, &message, theme.strong);
     }
     if let Some(notice) = ui.waiting_notice() {

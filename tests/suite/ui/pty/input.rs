@@ -85,10 +85,10 @@ fn lines_typed_at_once_run_in_order() {
 fn pasted_lines_run_one_by_one() {
     let mut session = Terminal::start_small_demo();
     session.paste("put a b\nget a\nclosest a\n");
-    session.wait_for("pasted 3 lines");
+    session.wait_for("3 pasted lines left");
     session.assert_shows("put a b");
     session.assert_hides("get a ");
-    for expected in ["pasted 2 lines", "get a: b (found", "closest a: 11 found"] {
+    for expected in ["2 pasted lines left", "get a: b (found", "closest a: 11 found"] {
         session.type_keys(key::ENTER);
         session.wait_for(expected);
     }
