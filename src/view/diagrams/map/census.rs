@@ -344,7 +344,7 @@ impl<'a> Census<'a> {
             Source::Demo if self.tree.hides_counts || peer_count == 0 => return "all nodes".to_owned(),
             Source::Demo => return format!("all {} nodes", peer_count + 1),
             _ if self.tree.hides_counts => "known peers".to_owned(),
-            _ if peer_count == 0 => "no peers yet".to_owned(),
+            _ if peer_count == 0 => return if has_key { "only you" } else { "no peers yet" }.to_owned(),
             Source::Crawl(_) if self.added_count > 0 => pluralize(peer_count, "crawled or known peer"),
             Source::Crawl(_) => pluralize(peer_count, "crawled peer"),
             Source::KnownPeers if known_count > MAX_FILTERED_PEERS => {

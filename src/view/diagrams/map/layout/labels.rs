@@ -180,11 +180,14 @@ fn format_route(grid: &Grid) -> Line<'static> {
         line
     };
 
-    let wordings = match hops.len() {
+    let (wordings, label) = match hops.len() {
         0 => return Line::default(),
-        1 => vec![join("The lookup reached ", "", " straight from your routing table.")],
-        _ => vec![join("You knew ", ", which referred you to ", "."), join("You knew ", ", which led to ", ".")],
+        1 => (vec![join("The lookup reached ", "", " straight from your routing table.")], "You already knew "),
+        _ => (
+            vec![join("You knew ", ", which referred you to ", "."), join("You knew ", ", which led to ", ".")],
+            "Referrals: ",
+        ),
     };
     let fitting = wordings.into_iter().find(|line| line.width() <= width);
-    fitting.unwrap_or_else(|| line::truncate(join("Referrals: ", " → ", ""), width))
+    fitting.unwrap_or_else(|| line::truncate(join(label, " → ", ""), width))
 }
