@@ -12,8 +12,8 @@ use crate::common::{
 };
 
 /// Stops the nodes that hold the value or are about to, and checks that the next caption says so.
-fn stop_holders(session: &mut Terminal) {
-    session.run("kill closest:4:greeting", "interrupted: you stopped nodes");
+fn stop_holders(session: &mut Terminal, has_started: bool) {
+    session.run("kill closest:4:greeting", if has_started { "interrupted: you stopped nodes" } else { "✓ stopped n" });
     // This adds the publisher, unless it is the selected node.
     session.type_line("kill holders:all:greeting");
     session.run("", "press Enter to start over");
@@ -28,7 +28,7 @@ fn tour_starts_over_in_a_fresh_network_with_the_same_options() {
     session.wait_for("demo, 60 nodes");
     session.type_line("tour");
     play_until(&mut session, "stop two of the nodes");
-    stop_holders(&mut session);
+    stop_holders(&mut session, true);
     session.type_keys(key::ENTER);
     session.wait_for_wrapped(FIRST_CAPTION);
     session.wait_for("n0 · demo, 60 nodes");
@@ -109,7 +109,8 @@ mod slow {
                     return session.quit();
                 }
             }
-            stop_holders(&mut session);
+            // Before the first Enter, a demo only offers its tour.
+            stop_holders(&mut session, step > 0 || arguments[0] == "learn");
             session.run("", "put greeting hello   (press Enter");
         }
         panic!("the script has more than {MAX_STEPS} steps");

@@ -181,7 +181,10 @@ fn check_counts(world: &World, query: &Query) {
     // The result of a store replaces that of the request before it, which was a response.
     let responded = ["responded", "no value", "no record", "no copy", "has ", "stor", "notified", "now stopped"];
     let results: [(usize, &[&str]); 4] = [
-        (count(" responded"), &[&responded[..], &["other value", "sybil°", "liar°", "discarded°"]].concat()),
+        (
+            count(" responded"),
+            &[&responded[..], &["had it", "outdated", "other value", "sybil°", "liar°", "discarded°"]].concat(),
+        ),
         (count(" failed"), &["failed", "timed out", "refused", "unreachable", "not running", "no address"]),
         (count(" not serving"), &["client", "other DHT"]),
         (unfinished, &["not needed", "too slow", "abandoned", "waiting", "connecting"]),

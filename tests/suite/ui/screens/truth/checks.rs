@@ -125,21 +125,36 @@ pub(super) fn shown_holders(world: &World, kind: RecordKind, key: &Key) -> Peers
     holders
 }
 
+/// Each bucket's row counts its peers, and names them unless it has room only for slots.
+fn assert_bucket_rows(world: &World, pane: &str) {
+    let k = world.state.session.k;
+    for bucket in world.state.buckets.iter().filter(|bucket| !bucket.entries.is_empty()) {
+        let row = line_with(pane, &format!("#{}", bucket.cpl));
+        let count = bucket.entries.len();
+        assert_shows(row, &format!(" {count}/{k}"));
+        if count > 2 && row.contains("··") {
+            assert_eq!(row.matches('·').count(), k - count, "{pane}");
+            continue;
+        }
+        for entry in &bucket.entries {
+            assert_shows(row, &diagram_name(world, &entry.peer));
+        }
+    }
+}
+
 pub(super) fn assert_views_agree(world: &World) {
     let state = &world.state;
     let frame = draw(world);
     let export = render_document(Path::new("state.json"), state, &world.demo, world.now, None).expect("a document");
     let export: Value = serde_json::from_str(&export).expect("valid JSON");
 
+    assert_bucket_rows(world, &frame.pane_text(Pane::Buckets));
     let buckets = list(world, &Listing::Buckets);
     for peer in other_nodes(world) {
         let is_entry = table(state).contains(&peer);
         let name = report::peer_name(&world.demo, &peer);
         assert_eq!(buckets.split([' ', ',', '\n']).any(|word| word == name), is_entry, "{name} in {buckets}");
         assert_eq!(export["buckets"].to_string().contains(&peer.to_string()), is_entry, "{name} in the export");
-        if is_entry {
-            assert_shows(&frame.pane_text(Pane::Buckets), &diagram_name(world, &peer));
-        }
         // A demo node does not report changes while another one is selected.
         let mut changes = state.routing_changes.newest_first(world.now, None).filter(|(at, _)| *at > state.selected_at);
         match changes.find(|(_, change)| change.peer == peer).map(|(_, change)| change.change) {
