@@ -38,7 +38,12 @@ fuzz_target!(|line: &str| {
 
     let keys = [Key::new("greeting"), Key::new("two words")];
     for cursor in [line.len() / 2, line.len()].into_iter().filter(|cursor| line.is_char_boundary(*cursor)) {
-        let sources = CompletionSources { keys: &mut keys.iter(), peers: &mut iter::once("n1".to_owned()), names: &[], ids: None };
+        let sources = CompletionSources {
+            keys: &mut keys.iter(),
+            peers: &mut iter::once("n1".to_owned()),
+            names: &[],
+            ids: None,
+        };
         let completion = command::complete(line, cursor, sources);
         assert!(line.get(completion.span.clone()).is_some(), "invalid span {:?}", completion.span);
     }
