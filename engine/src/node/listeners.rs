@@ -208,11 +208,18 @@ impl Listeners {
 
 /// Starts listening on `addresses`. If the policy allows waiting, missing addresses are skipped and returned.
 fn listen_on(ctx: &mut Context, addresses: Vec<Multiaddr>) -> Result<Vec<Multiaddr>, Error> {
-    if let Some(address) = addresses.iter().find(|address| transport::is_port_in_use(address)) {
-        return Err(Error::Listen { address: address.clone(), reason: ListenFailure::PortInUse });
+    let mut missing = Vec::new();
+    let mut present = Vec::new();
+    // One attempt decides each address, because it may be assigned between two.
+    for address in addresses {
+        match transport::bind_error(&address) {
+            // libp2p would silently share a TCP port with other programs of the same user, and each would receive some
+            // of the connections.
+            Some(io::ErrorKind::AddrInUse) => return Err(Error::Listen { address, reason: ListenFailure::PortInUse }),
+            Some(io::ErrorKind::AddrNotAvailable) => missing.push(address),
+            _ => present.push(address),
+        }
     }
-
-    let (missing, present): (Vec<_>, Vec<_>) = addresses.into_iter().partition(transport::is_ip_unavailable);
     if let Some(address) = missing.first()
         && !ctx.config.policy.awaits_addresses
     {
