@@ -179,14 +179,15 @@ impl LineProcess {
 
     fn read_until(&self, description: &str, mut is_last: impl FnMut(&str) -> bool) -> String {
         let deadline = Deadline::start();
-        let mut line = String::new();
+        let mut lines: Vec<String> = Vec::new();
         loop {
-            let last_seen = || format!("waited for {description}; the last line was {line:?}");
-            deadline.check(last_seen);
-            line = self.output.recv_timeout(deadline.remaining()).unwrap_or_else(|_| time_out(last_seen()));
+            let seen = || format!("waited for {description}, and read:\n{}", lines.join("\n"));
+            deadline.check(seen);
+            let line = self.output.recv_timeout(deadline.remaining()).unwrap_or_else(|_| time_out(seen()));
             if is_last(&line) {
                 return line;
             }
+            lines.push(line);
         }
     }
 }
