@@ -210,7 +210,7 @@ impl Listeners {
 fn listen_on(ctx: &mut Context, addresses: Vec<Multiaddr>) -> Result<Vec<Multiaddr>, Error> {
     let mut missing = Vec::new();
     let mut present = Vec::new();
-    // One attempt decides each address, because it may be assigned between two.
+    // Bind only once per address, because the machine could be assigned it between two checks.
     for address in addresses {
         match transport::bind_error(&address) {
             // libp2p would silently share a TCP port with other programs of the same user, and each would receive some
