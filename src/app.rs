@@ -127,8 +127,11 @@ pub async fn start(mut config: Config) -> Result<Ending, Error> {
     let session_result = lifecycle::finish_session(task, &hub).await;
     // The screen has shown all other warnings.
     for notice in state.borrow().notices.newest_first() {
-        if let NoticeKind::Warning(warning @ (Warning::NotHandedOver { .. } | Warning::NotCheckedAgain { .. })) =
-            &notice.kind
+        if let NoticeKind::Warning(
+            warning @ (Warning::NotHandedOver { .. }
+            | Warning::NotCheckedAgain { .. }
+            | Warning::AnnouncementUnread { .. }),
+        ) = &notice.kind
         {
             stderr::print_message(&warning.to_string());
         }

@@ -1,6 +1,7 @@
 //! Tests of the program without a screen: subcommands, scripts, and the files that they read and write.
 
 mod advice;
+mod announcements;
 mod check;
 mod compare;
 pub(super) mod files;

@@ -11,6 +11,8 @@ use crate::{
     format::{format_long_duration, inflect, list_names, pluralize},
 };
 
+const MAX_LISTED_KEYS: usize = 3;
+
 /// A problem that is not the result of a command. A warning's code is its variant name in snake case, unless a `strum`
 /// attribute overrides it.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error, strum::IntoStaticStr)]
@@ -141,6 +143,11 @@ pub enum Warning {
         inflect(*.count, "was", "were")
     )]
     NotCheckedAgain { count: usize },
+    #[error(
+        "stopped before any peer was seen to read the announcement of {}; run `provide` again",
+        list_names(.keys.iter().map(display_key), MAX_LISTED_KEYS, 0)
+    )]
+    AnnouncementUnread { keys: Vec<Key> },
     #[error(
         "the queued put of {} is not sent, because a later put has overtaken it. Run `put` again to replace that value",
         display_key(.key)
@@ -323,7 +330,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 48] {
+    pub fn samples() -> [Self; 49] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -398,6 +405,7 @@ impl Warning {
             },
             Self::NotCheckedAgain { count: 7 },
             Self::MdnsBlocked,
+            Self::AnnouncementUnread { keys: vec![Key::new("KEY")] },
         ]
     }
 }

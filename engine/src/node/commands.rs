@@ -157,6 +157,7 @@ impl Node {
         }
 
         self.ctx.kad().stop_providing(&kad_key);
+        self.announced_keys.remove(key);
         let write_error = write_error_answer(self.ctx.kad(), "unprovide");
         let text = format!(
             "unprovide {}: no longer announced; provider records on other peers remain until they expire",

@@ -9,12 +9,12 @@ use tokio::{
     time::{Instant, sleep_until, timeout_at},
 };
 
-use super::{ExitWait, MAX_PEER_WAIT, Node, behaviour::BehaviourEvent, round_trips::Wait};
-use crate::dht::{Mode, Multiaddr, PeerId};
+use super::{ExitWait, MAX_PEER_WAIT, Node, behaviour::BehaviourEvent, round_trips::Wait, upkeep::HANDOVER_TIMEOUT};
+use crate::{
+    dht::{Key, Mode, Multiaddr, PeerId},
+    event::Warning,
+};
 
-/// How long after an announcement a node keeps running. `ADD_PROVIDER` has no response, so its query ends before the
-/// stream is even open.
-const ANNOUNCEMENT_LINGER: Wait = Wait { at_least: Duration::from_millis(400), round_trips: 3 };
 /// How long a node waits for its goodbye to be sent to all peers. Opening its stream takes a round trip.
 const GOODBYE_TIMEOUT: Wait = Wait { at_least: Duration::from_millis(400), round_trips: 2 };
 /// A lost goodbye costs a peer only a failed dial, so it is not worth more than this.
@@ -31,9 +31,11 @@ impl Node {
         let waits = async {
             // However long the handover takes, the goodbye gets its turn.
             let _ = timeout_at(limit - GOODBYE_TIMEOUT.at_least, async {
+                let started_at = Instant::now();
+                let unread = self.ctx.kademlia().awaited_readers().len();
                 self.hand_over_values().await;
                 control.set_wait(Some(ExitWait::SlowPeers));
-                self.deliver_announcements().await;
+                self.deliver_announcements(unread, started_at).await;
             })
             .await;
             self.say_goodbye().await;
@@ -46,6 +48,7 @@ impl Node {
         control.set_wait(None);
 
         self.queries.report_remaining_values(&mut self.ctx);
+        self.report_unread_announcements();
         if let Some(cache) = &mut self.cache {
             cache.save_all(&mut self.ctx, &mut self.peers).await;
         }
@@ -83,17 +86,32 @@ impl Node {
         }
     }
 
-    pub(super) fn on_announcement_sent(&mut self, peer: &PeerId) {
-        let arrival = Instant::now() + ANNOUNCEMENT_LINGER.given(self.ctx.kademlia().round_trip(peer));
-        self.announcements_arrive_by = self.announcements_arrive_by.max(Some(arrival));
-    }
-
-    /// Keeps the connections open until the latest announcement has had time to arrive.
-    async fn deliver_announcements(&mut self) {
-        let Some(deadline) = self.announcements_arrive_by else { return };
-        while let Some(event) = self.next_event_before(deadline).await {
+    /// Keeps the connections open for as long as peers go on reading announcements. `unread` were open at `progressed_at`.
+    async fn deliver_announcements(&mut self, mut unread: usize, mut progressed_at: Instant) {
+        let kademlia = self.ctx.kademlia();
+        let patience =
+            HANDOVER_TIMEOUT.given(kademlia.awaited_readers().filter_map(|peer| kademlia.round_trip(peer)).max());
+        loop {
+            let remaining = self.ctx.kademlia().awaited_readers().len();
+            if remaining == 0 {
+                return;
+            }
+            if remaining < mem::replace(&mut unread, remaining) {
+                progressed_at = Instant::now();
+            }
+            let Some(event) = self.next_event_before(progressed_at + patience).await else { return };
             self.on_swarm_event(event);
             self.follow_up();
+            consume_budget().await;
+        }
+    }
+
+    fn report_unread_announcements(&mut self) {
+        let unread = self.announced_keys.drain().filter(|(_, is_read)| !is_read);
+        let mut keys: Vec<Key> = unread.map(|(key, _)| key).collect();
+        keys.sort_unstable();
+        if !keys.is_empty() {
+            self.ctx.warn(Warning::AnnouncementUnread { keys });
         }
     }
 

@@ -27,6 +27,7 @@ mod schedule;
 mod tests;
 mod turns;
 
+pub(super) use exit::HANDOVER_TIMEOUT;
 pub(super) use job::{Action, Doubt, FoundCopy, Job, JobResult, LocalNode, Report};
 pub(super) use peers::PeerKind;
 

@@ -1,5 +1,5 @@
-//! The Kademlia wire format, for direct queries, which bypass kad. It follows the libp2p kad-dht specification, to
-//! which rust-libp2p adds a publisher and a TTL in each record.
+//! The Kademlia wire format, for direct queries and announcements, which bypass kad. It follows the libp2p kad-dht
+//! specification, to which rust-libp2p adds a publisher and a TTL in each record.
 
 use std::{future, io, time::Duration};
 
@@ -90,6 +90,14 @@ fn message_type(kind: RpcKind) -> i32 {
         RpcKind::GetProviders => 3,
         RpcKind::FindNode => 4,
     }
+}
+
+/// Encodes an `ADD_PROVIDER` message with its length prefix.
+pub(super) fn encode_announcement(key: &[u8], provider: PeerId, addresses: &[Multiaddr]) -> Vec<u8> {
+    let provider = Peer { id: provider.to_bytes(), addresses: addresses.iter().map(Multiaddr::to_vec).collect() };
+    let kind = message_type(RpcKind::AddProvider);
+    Message { kind, key: key.to_vec(), providers: vec![provider], ..Message::default() }
+        .encode_length_delimited_to_vec()
 }
 
 /// The maximum number of closer peers read from one response. Honest peers return 20.

@@ -6,17 +6,16 @@
 
 use std::collections::HashMap;
 
-use kadscope_tap::ToHandler;
 use libp2p::{
     Multiaddr, PeerId,
-    kad::{ConnectionType, KadPeer, QueryId},
+    kad::QueryId,
     swarm::{
-        ConnectionHandler as _, NotifyHandler, ToSwarm,
+        ConnectionId,
         dial_opts::{DialOpts, PeerCondition},
     },
 };
 
-use super::{Handler, Kademlia, RequestId};
+use super::{Kademlia, RequestId};
 use crate::{
     dht::{Key, Phase, RpcKind},
     node::message_size::MAX_REPORTED_ADDRESSES,
@@ -70,34 +69,21 @@ impl Kademlia {
         }
     }
 
-    /// Passes the pending announcements for `peer` to the handler of its new connection.
-    pub(super) fn send_announcements(&mut self, peer: PeerId, handler: &mut Handler) {
+    /// Sends the pending announcements for `peer` on its new connection.
+    pub(super) fn send_announcements(&mut self, peer: PeerId, connection: ConnectionId) {
         for announcement in self.take_announcements(peer) {
-            handler.on_behaviour_event(self.announcement_message(announcement.query, &announcement.key));
+            self.send_announcement(announcement.request_id(), announcement.key.clone(), connection);
             self.emit_correction(announcement.request_id(), Some(announcement.key), Phase::Asked { after_dial: true });
         }
     }
 
     /// Sends the announcement of a finished `query` to one more peer. Returns `false` if the peer is not connected.
     pub(in crate::node) fn announce_if_connected(&mut self, query: QueryId, peer: PeerId, key: &Key) -> bool {
-        if self.connections.newest(&peer).is_none() {
-            return false;
-        }
-        let event = self.announcement_message(query, key);
-        self.pending_events.push_back(ToSwarm::NotifyHandler { peer_id: peer, handler: NotifyHandler::Any, event });
-
+        let Some(connection) = self.connections.newest(&peer) else { return false };
         let request = RequestId { query, peer, kind: RpcKind::AddProvider };
+        self.send_announcement(request, key.clone(), connection);
         self.emit_correction(request, Some(key.clone()), Phase::Asked { after_dial: false });
         true
-    }
-
-    pub(super) fn announcement_message(&self, query: QueryId, key: &Key) -> ToHandler {
-        let provider = KadPeer {
-            node_id: self.local_peer_id,
-            multiaddrs: self.external_addresses.as_slice().to_vec(),
-            connection_ty: ConnectionType::Connected,
-        };
-        ToHandler::AddProvider { key: key.bytes().to_vec().into(), provider, query_id: query }
     }
 
     /// Removes and returns the pending announcements for `peer`.

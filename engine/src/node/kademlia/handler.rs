@@ -7,25 +7,39 @@
 //!   inner handler is not polled until the store has decided.
 //! - kad sends a record's remaining TTL in whole seconds, and 0 means that it never expires. A record replicated in its
 //!   last second would therefore be stored for the full TTL again.
-//! - kad reports nothing about an announcement, so one that is lost with its connection goes unnoticed.
+//! - kad reports nothing about an announcement, so `announcer` sends those instead, within kad's limit on streams.
+
+mod announcer;
+
+pub(super) use announcer::AnnouncerConfig;
 
 use std::{
     collections::VecDeque,
+    io,
     pin::Pin,
     task::{Context, Poll, ready},
     time::{Duration, Instant},
 };
 
-use kadscope_tap::{FromHandler, KadHandler, ToHandler};
+use futures::future;
+use kadscope_tap::{Failure, FromHandler, KadHandler, ToHandler};
 use libp2p::{
+    StreamProtocol,
+    core::upgrade::ReadyUpgrade,
     kad::QueryId,
     swarm::{
-        ConnectionHandler, ConnectionHandlerEvent, SubstreamProtocol, derive_prelude::Either, handler::ConnectionEvent,
+        ConnectionHandler, ConnectionHandlerEvent, StreamUpgradeError, SubstreamProtocol,
+        derive_prelude::Either,
+        handler::{ConnectionEvent, DialUpgradeError, FullyNegotiatedOutbound},
     },
 };
 use tokio::time::{Sleep, sleep};
 
-use crate::{dht::RpcKind, node::message_size::MAX_REQUEST_SIZE};
+use crate::node::{message_size::MAX_REQUEST_SIZE, wire};
+use announcer::{Announcement, Announcer};
+
+/// rust-libp2p ends any further stream unread, which would look as if it had read an announcement.
+const MAX_STREAMS: usize = 32;
 
 /// A record with less time left than this is sent as already expired, which kad encodes as one second. The margin is
 /// longer than one second because the message may not be sent right away.
@@ -34,25 +48,62 @@ const EXPIRY_MARGIN: Duration = Duration::from_secs(2);
 /// How long to wait for the store's decision. kad responds to each value immediately unless the node is overloaded.
 const STORE_DECISION_TIMEOUT: Duration = Duration::from_secs(1);
 
+type KadProtocol = <KadHandler as ConnectionHandler>::OutboundProtocol;
+type OutboundProtocol = Either<KadProtocol, ReadyUpgrade<StreamProtocol>>;
+
 #[derive(Debug)]
 pub(in crate::node) enum HandlerEvent {
     Kad(FromHandler),
-    /// The peer has accepted the stream for the announcement of this query.
-    AnnouncementAccepted(QueryId),
+    /// A success does not mean that the peer has stored the record.
+    AnnouncementEnded(QueryId, io::Result<()>),
 }
 
 pub(in crate::node) struct Handler {
     inner: KadHandler,
     /// Set while the store decides whether to accept a value. The inner handler is not polled during that time.
     decision_timeout: Option<Pin<Box<Sleep>>>,
-    /// The requests that have no stream yet. kad gives them their streams in this order.
-    unopened: VecDeque<(QueryId, RpcKind)>,
-    accepted_announcements: Vec<QueryId>,
+    /// The number of kad's requests that have not ended, including those in `unopened`.
+    request_count: usize,
+    /// The streams that kad has asked for, while there is no room for them.
+    unopened: VecDeque<SubstreamProtocol<KadProtocol>>,
+    announcer: Announcer,
 }
 
 impl Handler {
-    pub(super) fn new(inner: KadHandler) -> Self {
-        Self { inner, decision_timeout: None, unopened: VecDeque::new(), accepted_announcements: Vec::new() }
+    pub(super) fn new(inner: KadHandler, config: AnnouncerConfig) -> Self {
+        Self {
+            inner,
+            decision_timeout: None,
+            request_count: 0,
+            unopened: VecDeque::new(),
+            announcer: Announcer::new(config),
+        }
+    }
+
+    fn open_next(&mut self) -> Option<SubstreamProtocol<OutboundProtocol, Option<Announcement>>> {
+        if self.request_count.saturating_sub(self.unopened.len()) + self.announcer.stream_count() >= MAX_STREAMS {
+            return None;
+        }
+        match self.announcer.open_next() {
+            Some((upgrade, announcement)) => Some(SubstreamProtocol::new(Either::Right(upgrade), Some(announcement))),
+            None => Some(self.unopened.pop_front()?.map_upgrade(Either::Left).map_info(|()| None)),
+        }
+    }
+
+    fn on_kad_event(&mut self, event: &FromHandler) {
+        if matches!(event, FromHandler::PutRecord { .. }) {
+            self.decision_timeout = Some(Box::pin(sleep(STORE_DECISION_TIMEOUT)));
+        } else if kadscope_tap::inbound_response(event).is_some() {
+            self.request_count = self.request_count.saturating_sub(1);
+        }
+    }
+}
+
+fn to_io_error(error: StreamUpgradeError<io::Error>) -> io::Error {
+    match error {
+        StreamUpgradeError::Timeout => io::ErrorKind::TimedOut.into(),
+        StreamUpgradeError::NegotiationFailed => io::Error::other(Failure::NoProtocol),
+        StreamUpgradeError::Apply(error) | StreamUpgradeError::Io(error) => error,
     }
 }
 
@@ -70,9 +121,9 @@ impl ConnectionHandler for Handler {
     type FromBehaviour = <KadHandler as ConnectionHandler>::FromBehaviour;
     type ToBehaviour = HandlerEvent;
     type InboundProtocol = <KadHandler as ConnectionHandler>::InboundProtocol;
-    type OutboundProtocol = <KadHandler as ConnectionHandler>::OutboundProtocol;
+    type OutboundProtocol = OutboundProtocol;
     type InboundOpenInfo = ();
-    type OutboundOpenInfo = ();
+    type OutboundOpenInfo = Option<Announcement>;
 
     fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, ()> {
         self.inner.listen_protocol().map_upgrade(|mut upgrade| {
@@ -90,19 +141,33 @@ impl ConnectionHandler for Handler {
     fn poll(
         &mut self,
         cx: &mut Context<'_>,
-    ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, (), Self::ToBehaviour>> {
-        if let Some(query) = self.accepted_announcements.pop() {
-            return Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(HandlerEvent::AnnouncementAccepted(query)));
+    ) -> Poll<ConnectionHandlerEvent<OutboundProtocol, Self::OutboundOpenInfo, HandlerEvent>> {
+        if let Poll::Ready((query, result)) = self.announcer.poll(cx) {
+            return Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(HandlerEvent::AnnouncementEnded(
+                query, result,
+            )));
         }
-        if let Some(timeout) = &mut self.decision_timeout {
-            ready!(timeout.as_mut().poll(cx));
+        loop {
+            if let Some(protocol) = self.open_next() {
+                return Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol });
+            }
+            if let Some(timeout) = &mut self.decision_timeout {
+                ready!(timeout.as_mut().poll(cx));
+                self.decision_timeout = None;
+            }
+            match ready!(self.inner.poll(cx)) {
+                ConnectionHandlerEvent::OutboundSubstreamRequest { protocol } => {
+                    self.request_count += 1;
+                    self.unopened.push_back(protocol);
+                }
+                ConnectionHandlerEvent::NotifyBehaviour(event) => {
+                    self.on_kad_event(&event);
+                    return Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(HandlerEvent::Kad(event)));
+                }
+                // kad reports no protocols.
+                _ => {}
+            }
         }
-
-        let event = self.inner.poll(cx);
-        let is_put_request =
-            matches!(event, Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(FromHandler::PutRecord { .. })));
-        self.decision_timeout = is_put_request.then(|| Box::pin(sleep(STORE_DECISION_TIMEOUT)));
-        event.map(|event| event.map_custom(HandlerEvent::Kad))
     }
 
     fn poll_close(&mut self, cx: &mut Context<'_>) -> Poll<Option<Self::ToBehaviour>> {
@@ -113,18 +178,41 @@ impl ConnectionHandler for Handler {
         if matches!(event, ToHandler::PutRecordRes { .. } | ToHandler::Reset(_)) {
             self.decision_timeout = None;
         }
-        self.unopened.extend(kadscope_tap::outbound_request(&event).map(|(query, kind, _)| (query, kind)));
+        if let ToHandler::AddProvider { key, provider, query_id } = &event {
+            let message = wire::encode_announcement(key.as_ref(), provider.node_id, &provider.multiaddrs);
+            return self.announcer.push(Announcement { query: *query_id, message });
+        }
         clamp_expiry(&mut event);
         self.inner.on_behaviour_event(event);
     }
 
-    fn on_connection_event(&mut self, event: ConnectionEvent<'_, Self::InboundProtocol, Self::OutboundProtocol>) {
-        if event.is_outbound()
-            && let Some((query, RpcKind::AddProvider)) = self.unopened.pop_front()
-            && matches!(event, ConnectionEvent::FullyNegotiatedOutbound(_))
-        {
-            self.accepted_announcements.push(query);
-        }
-        self.inner.on_connection_event(event);
+    fn on_connection_event(
+        &mut self,
+        event: ConnectionEvent<'_, Self::InboundProtocol, OutboundProtocol, (), Self::OutboundOpenInfo>,
+    ) {
+        let for_kad = match event {
+            ConnectionEvent::FullyNegotiatedOutbound(FullyNegotiatedOutbound { protocol, info }) => match protocol {
+                future::Either::Left(protocol) => {
+                    ConnectionEvent::FullyNegotiatedOutbound(FullyNegotiatedOutbound { protocol, info: () })
+                }
+                future::Either::Right(stream) => {
+                    return self
+                        .announcer
+                        .on_stream(info.expect("only an announcement asks for a bare stream"), Ok(stream));
+                }
+            },
+            ConnectionEvent::DialUpgradeError(DialUpgradeError { info, error }) => {
+                let error = error.map_upgrade_err(|Either::Left(error)| error);
+                match info {
+                    Some(announcement) => return self.announcer.on_stream(announcement, Err(to_io_error(error))),
+                    None => ConnectionEvent::DialUpgradeError(DialUpgradeError { info: (), error }),
+                }
+            }
+            ConnectionEvent::FullyNegotiatedInbound(inbound) => ConnectionEvent::FullyNegotiatedInbound(inbound),
+            ConnectionEvent::RemoteProtocolsChange(change) => ConnectionEvent::RemoteProtocolsChange(change),
+            // kad ignores all others.
+            _ => return,
+        };
+        self.inner.on_connection_event(for_kad);
     }
 }

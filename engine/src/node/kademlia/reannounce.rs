@@ -1,19 +1,22 @@
-//! Resends an announcement whose connection closed or was replaced before the peer had accepted its stream.
+//! Follows each announcement until its peer has read it, and resends it if its connection closes or is replaced first.
 //!
-//! As with any other request, the peer is redialed once. The query does not wait for that, because kad ends it as soon
-//! as its announcements are on their way.
+//! As with any other request, the peer is redialed once. The query does not wait for any of that, because kad ends it
+//! as soon as its announcements are on their way.
 
-use kadscope_tap::{FromHandler, reason};
+use std::io;
+
+use kadscope_tap::{ToHandler, reason};
 use libp2p::{
     PeerId,
+    kad::{ConnectionType, KadPeer},
     swarm::{ConnectionClosed, ConnectionId, NotifyHandler, ToSwarm},
 };
 
-use super::{Kademlia, RequestId, retry::redial_options};
-use crate::dht::{Failure, Key, Phase, RpcKind};
+use super::{Event, Kademlia, RequestId, retry::redial_options};
+use crate::dht::{Failure, Key, Phase};
 
 /// An announcement that has been reported as sent.
-pub(super) struct UnacceptedAnnouncement {
+pub(super) struct UnreadAnnouncement {
     key: Key,
     /// This is `None` while it waits to be resent.
     connection: Option<ConnectionId>,
@@ -21,35 +24,51 @@ pub(super) struct UnacceptedAnnouncement {
 }
 
 impl Kademlia {
-    pub(super) fn track_announcement(&mut self, id: RequestId, key: Key, connection: ConnectionId) {
-        let new = UnacceptedAnnouncement { key, connection: None, was_redialed: false };
-        self.unaccepted.entry(id).or_insert(new).connection = Some(connection);
+    pub(super) fn send_announcement(&mut self, id: RequestId, key: Key, connection: ConnectionId) {
+        let provider = KadPeer {
+            node_id: self.local_peer_id,
+            multiaddrs: self.external_addresses.as_slice().to_vec(),
+            connection_ty: ConnectionType::Connected,
+        };
+        self.pending_events.push_back(ToSwarm::NotifyHandler {
+            peer_id: id.peer,
+            handler: NotifyHandler::One(connection),
+            event: ToHandler::AddProvider { key: key.bytes().to_vec().into(), provider, query_id: id.query },
+        });
+        let new = UnreadAnnouncement { key, connection: None, was_redialed: false };
+        self.unread.entry(id).or_insert(new).connection = Some(connection);
     }
 
-    /// Returns whether `event` is an error of an announcement that will be resent, or has been.
-    pub(super) fn absorb_announcement_error(
-        &mut self,
-        peer: PeerId,
-        connection: ConnectionId,
-        event: &FromHandler,
-    ) -> bool {
-        let FromHandler::QueryError { query_id: query, error } = event else { return false };
-        let id = RequestId { query: *query, peer, kind: RpcKind::AddProvider };
-        let Some(announcement) = self.unaccepted.get(&id) else { return false };
-        let is_resent = reason::is_closing(error) || announcement.connection != Some(connection);
-        if !is_resent {
-            self.unaccepted.remove(&id);
+    /// Returns the recipient of each announcement that is still on its way.
+    pub(in crate::node) fn awaited_readers(&self) -> impl ExactSizeIterator<Item = &PeerId> {
+        self.unread.keys().map(|id| &id.peer)
+    }
+
+    pub(super) fn on_announcement_ended(&mut self, id: RequestId, connection: ConnectionId, result: io::Result<()>) {
+        let Some(announcement) = self.unread.get(&id) else { return };
+        let key = announcement.key.clone();
+        match result {
+            Ok(()) => self.emit(Event::AnnouncementRead(key)),
+            // The announcement will be resent when its connection has closed, or has been already.
+            Err(error)
+                if error.kind() == io::ErrorKind::NotConnected || announcement.connection != Some(connection) =>
+            {
+                return;
+            }
+            Err(error) => {
+                self.emit_correction(id, Some(key), Phase::Failed { failure: reason::from_error_chain(&error) });
+            }
         }
-        is_resent
+        self.unread.remove(&id);
     }
 
     pub(super) fn recover_announcements(&mut self, closed: &ConnectionClosed<'_>) {
         let peer = closed.peer_id;
-        if closed.remaining_established > 0 {
-            return self.resend_announcements(peer, |connection| connection == Some(closed.connection_id));
+        if let Some(newest) = self.connections.newest(&peer) {
+            return self.resend_announcements(peer, newest, |connection| connection == Some(closed.connection_id));
         }
         self.fail_announcements(peer, &Failure::Closed, |announcement| announcement.was_redialed);
-        for (_, announcement) in self.unaccepted.iter_mut().filter(|(id, _)| id.peer == peer) {
+        for (_, announcement) in self.unread.iter_mut().filter(|(id, _)| id.peer == peer) {
             announcement.connection = None;
             announcement.was_redialed = true;
             self.pending_events.push_back(ToSwarm::Dial { opts: redial_options(peer, closed.endpoint) });
@@ -57,16 +76,16 @@ impl Kademlia {
     }
 
     /// Resends the announcements to `peer` whose connection `is_lost`.
-    pub(super) fn resend_announcements(&mut self, peer: PeerId, is_lost: impl Fn(Option<ConnectionId>) -> bool) {
-        for (id, announcement) in &self.unaccepted {
-            if id.peer == peer && is_lost(announcement.connection) {
-                let event = self.announcement_message(id.query, &announcement.key);
-                self.pending_events.push_back(ToSwarm::NotifyHandler {
-                    peer_id: peer,
-                    handler: NotifyHandler::Any,
-                    event,
-                });
-            }
+    pub(super) fn resend_announcements(
+        &mut self,
+        peer: PeerId,
+        newest: ConnectionId,
+        is_lost: impl Fn(Option<ConnectionId>) -> bool,
+    ) {
+        let lost = self.unread.iter().filter(|(id, announcement)| id.peer == peer && is_lost(announcement.connection));
+        let lost: Vec<(RequestId, Key)> = lost.map(|(id, announcement)| (*id, announcement.key.clone())).collect();
+        for (id, key) in lost {
+            self.send_announcement(id, key, newest);
         }
     }
 
@@ -74,10 +93,10 @@ impl Kademlia {
         &mut self,
         peer: PeerId,
         failure: &Failure,
-        predicate: impl Fn(&UnacceptedAnnouncement) -> bool,
+        predicate: impl Fn(&UnreadAnnouncement) -> bool,
     ) {
         let failed: Vec<_> =
-            self.unaccepted.extract_if(|id, announcement| id.peer == peer && predicate(announcement)).collect();
+            self.unread.extract_if(|id, announcement| id.peer == peer && predicate(announcement)).collect();
         for (id, announcement) in failed {
             self.emit_correction(id, Some(announcement.key), Phase::Failed { failure: failure.clone() });
         }

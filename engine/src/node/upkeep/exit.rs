@@ -21,7 +21,7 @@ use crate::{
 /// After this time without a response, the next closest peer takes a peer's place. A late response still counts.
 const SILENCE_LIMIT: Wait = Wait { at_least: Duration::from_millis(700), round_trips: 4 };
 /// A handover takes four round trips, after as many for a dial or for a silent peer.
-const HANDOVER_TIMEOUT: Wait = Wait { at_least: Duration::from_secs(2), round_trips: 10 };
+pub(in crate::node) const HANDOVER_TIMEOUT: Wait = Wait { at_least: Duration::from_secs(2), round_trips: 10 };
 
 pub(super) struct Exit {
     /// The peers that have been neither silent nor unwilling.
