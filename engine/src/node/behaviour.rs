@@ -68,7 +68,7 @@ impl Behaviour {
         let mdns_config = mdns::Config { query_interval: MDNS_QUERY_INTERVAL, ..mdns::Config::default() };
         let mdns = config.mdns.then(|| mdns::tokio::Behaviour::new(mdns_config, me)).transpose()?;
         // The cache is disabled because it would store loopback addresses of remote peers, which would then be dialed.
-        let identify = identify_config(&config.identity)
+        let identify = identify_config(&config.identity, config.policy.runs_upkeep.then(|| fastrand::u32(..)))
             .with_agent_version(agent::with_name(AGENT, config.name.as_deref()))
             .with_push_listen_addr_updates(true)
             .with_cache_size(0);
@@ -109,6 +109,7 @@ impl Behaviour {
     }
 }
 
+const PROTOCOL_VERSION: &str = "/kadscope/1.0.0";
 pub(super) const AGENT: &str = concat!("kadscope/", env!("CARGO_PKG_VERSION"));
 
 pub(super) fn classify_peer(info: &identify::Info, config: &Config) -> PeerKind {
@@ -124,9 +125,14 @@ pub(super) fn classify_peer(info: &identify::Info, config: &Config) -> PeerKind 
     }
 }
 
-/// Returns the identify configuration for a node with the given identity.
-pub(super) fn identify_config(identity: &Keypair) -> identify::Config {
-    identify::Config::new("/kadscope/1.0.0".to_owned(), identity.public()).with_agent_version(AGENT.to_owned())
+/// A regular node's protocol version ends with a number for this run, by which peers tell a restart from a reconnect.
+pub(super) fn identify_config(identity: &Keypair, run: Option<u32>) -> identify::Config {
+    let version = run.map_or_else(|| PROTOCOL_VERSION.to_owned(), |run| format!("{PROTOCOL_VERSION}+{run}"));
+    identify::Config::new(version, identity.public()).with_agent_version(AGENT.to_owned())
+}
+
+pub(super) fn parse_run(info: &identify::Info) -> Option<u32> {
+    info.protocol_version.strip_prefix(PROTOCOL_VERSION)?.strip_prefix('+')?.parse().ok()
 }
 
 fn build_connection_limits(config: &Config) -> Option<connection_limits::Behaviour> {

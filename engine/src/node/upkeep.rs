@@ -229,6 +229,10 @@ impl Upkeep {
         self.peers.set_kind(peer, kind);
     }
 
+    pub(super) fn on_run_reported(&mut self, peer: PeerId, run: Option<u32>) {
+        self.peers.set_run(peer, run);
+    }
+
     pub(super) fn may_have_versions(&self, peer: &PeerId) -> bool {
         matches!(self.peers.kind(peer), PeerKind::Versioned | PeerKind::Unknown)
     }

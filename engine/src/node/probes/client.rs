@@ -365,7 +365,7 @@ fn build_swarm(config: &ClientConfig, transport: Transport) -> Result<Box<Swarm<
         dht: wire::outbound_behaviour(&config.protocol).map_err(|error| reason::from_error_chain(&error))?,
         // With a cache, a request after a lost connection would dial whatever addresses the peer has reported.
         identify: identify::Behaviour::new(
-            behaviour::identify_config(&config.identity)
+            behaviour::identify_config(&config.identity, None)
                 .with_agent_version(format!("{}{PROBE_AGENT_SUFFIX}", behaviour::AGENT))
                 .with_cache_size(0),
         ),

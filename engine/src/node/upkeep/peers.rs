@@ -68,7 +68,9 @@ struct Peer {
     kind: PeerKind,
     status: Status,
     connected_at: Option<Instant>,
-    /// Whether it has been greeted, and not been lost since.
+    /// The number that it has chosen at its start.
+    run: Option<u32>,
+    /// Whether it has been greeted, and has neither been lost nor restarted since.
     is_greeted: bool,
     items: Budget,
     /// The number of values in a row that it has refused.
@@ -94,6 +96,13 @@ impl Peers {
 
     pub(super) fn set_kind(&mut self, peer: PeerId, kind: PeerKind) {
         self.get_or_insert(peer).kind = kind;
+    }
+
+    pub(super) fn set_run(&mut self, id: PeerId, run: Option<u32>) {
+        let peer = self.get_or_insert(id);
+        if mem::replace(&mut peer.run, run) != run {
+            peer.is_greeted = false;
+        }
     }
 
     pub(super) fn connected_at(&self, peer: &PeerId) -> Option<Instant> {

@@ -39,3 +39,21 @@ async fn updates_reach_a_peer_beside_its_dead_connection() {
         |event: &&Event| matches!(event, Event::StoreChecked { .. } | Event::Node(NodeEvent::Disconnected { .. }));
     assert_eq!(node.events.iter().find(is_trouble), None);
 }
+
+#[tokio::test]
+async fn holder_that_restarts_unnoticed_gets_the_provider_record_back() {
+    let (identity, ..) = random_identity();
+    let paths = Paths::new(1);
+    let mut node = NodeHarness::start_in_memory(|_| {}).await;
+    let mut first = NodeHarness::start_in_memory(|_| {}).await;
+    connect(&mut first, &mut node).await;
+    node.run_ok("provide film").await;
+
+    for _ in 0..2 {
+        let mut holder = start_peer(&identity, &paths).await;
+        connect(&mut holder, &mut node).await;
+        holder.wait_for_state(|state| state.records.counts().providers == 1).await;
+        paths.mute(&holder.state.listen_addresses[0]);
+        holder.crash();
+    }
+}
