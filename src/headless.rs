@@ -154,7 +154,7 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
         () = warnings.print_forever() => {}
         result = &mut task => task_result = Some(result),
         () = async {
-            wait_until_ready(&observed, demo, config.ready_timeout, peer_sources).await;
+            wait_until_ready(&observed, &hub, demo, config.ready_timeout, peer_sources).await;
             runner.run(script).await;
         } => {}
     }

@@ -1,26 +1,32 @@
-//! Decides whether a script can start, or should keep waiting for its first peer.
+//! Decides whether a script can start, or should keep waiting for its peers.
 
 use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use crate::stderr::{PROGRESS_DELAY, ProgressLine, print_message};
 use kadscope_engine::{
-    dht::LISTEN_TIMEOUT,
+    dht::{LISTEN_TIMEOUT, Via},
     event::Warning,
     format::format_exact_duration,
-    session::{Config, ObservedState},
+    session::{Config, Hub, ObservedState},
     state::{DemoNetwork, Peer, PeerStatus, State, notices::NoticeKind},
 };
 use tokio::{
     sync::watch,
-    time::{Instant, timeout_at},
+    time::{Instant, sleep, timeout_at},
 };
 
 /// How long to wait for the selected demo node to report its address, and then its routing table.
 const DEMO_LISTEN_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Waits until the node is listening and has a peer to query.
+/// mDNS does not say how many peers will respond. A responder may wait for 120 ms (RFC 6762, section 6).
+const MDNS_RESPONSE_TIME: Duration = Duration::from_millis(250);
+/// How long the rest of the local network may take after the first peer.
+const LAN_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Waits until the node is listening, has a peer to query, and has met the local network.
 pub(super) async fn wait_until_ready(
     observed: &ObservedState,
+    hub: &Hub,
     mut demo: watch::Receiver<DemoNetwork>,
     ready_timeout: Duration,
     peer_sources: PeerSources,
@@ -49,7 +55,12 @@ pub(super) async fn wait_until_ready(
 
     let is_decided = |state: &Arc<State>| has_found_peer(state) || peer_sources.is_exhausted(state);
     let timed_out = !wait_for(&mut state, is_decided, Some(started_at + ready_timeout), peer_status).await;
-    if ready_timeout.is_zero() || has_found_peer(&state.borrow()) {
+    if ready_timeout.is_zero() {
+        return;
+    }
+    if has_found_peer(&state.borrow()) {
+        let deadline = (started_at + ready_timeout).min(Instant::now() + LAN_TIMEOUT);
+        let _ = timeout_at(deadline, meet_lan(&mut state, hub)).await;
         return;
     }
 
@@ -61,6 +72,30 @@ pub(super) async fn wait_until_ready(
     // This is a separate statement, so that the state is unlocked before printing, which may block.
     let reason = state.borrow().explain_no_peers().map(|reason| format!(". {reason}")).unwrap_or_default();
     print_message(&format!("{prefix}continuing without peers{reason}"));
+}
+
+/// Waits for the peers that mDNS announces. The first one may be just another script, which is about to leave.
+async fn meet_lan(state: &mut watch::Receiver<Arc<State>>, hub: &Hub) {
+    if !state.borrow().session.mdns {
+        return;
+    }
+    loop {
+        // Where mDNS does not work, no query is ever heard, and the time counts from the start of the node.
+        let queried_at = state.borrow().mdns.first_query_at.unwrap_or_default();
+        let remaining = queried_at.after(MDNS_RESPONSE_TIME).since(hub.now());
+        if remaining.is_zero() {
+            break;
+        }
+        sleep(remaining).await;
+    }
+    let _ = state.wait_for(|state| !state.peers.filter_candidates().any(|peer| is_awaited(peer, state))).await;
+}
+
+/// Returns whether a peer was announced by mDNS, and may yet enter the routing table.
+fn is_awaited(peer: &Peer, state: &State) -> bool {
+    let is_announced = peer.sources.contains(&Via::Mdns) && !peer.addresses.is_empty();
+    let has_room = state.buckets.get(peer.cpl).is_none_or(|bucket| bucket.entries.len() < state.session.k);
+    is_announced && has_room && !peer.is_in_table && peer.is_server != Some(false) && peer.last_failure.is_none()
 }
 
 /// Waits until `condition` holds, and shows `status` as a progress line in the meantime.

@@ -24,6 +24,7 @@ pub(crate) mod net;
 mod offline;
 mod private_network;
 mod router;
+mod scripts;
 mod shared_address;
 mod vpn;
 

@@ -13,7 +13,7 @@ use std::{
 };
 
 use crate::common::{
-    process::{KADSCOPE_BIN, RunToEnd as _, clean_command},
+    process::{KADSCOPE_BIN, RunToEnd as _, clean_command, send_signal},
     report_skipped,
     wait::{Deadline, time_out},
 };
@@ -157,6 +157,10 @@ impl LineProcess {
         let (sender, output) = mpsc::channel();
         thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| sender.send(line)));
         Self { child, input, output }
+    }
+
+    pub(super) fn send_signal(&self, name: &str) {
+        send_signal(self.child.id(), name);
     }
 
     pub(super) fn send_line(&mut self, line: &str) {

@@ -273,17 +273,20 @@ impl Mdns {
         }
 
         let interface_address = interface.network.addr();
-        // Until this report, the screen says that mDNS cannot work.
-        if interface_address.is_loopback() && interface.stats.local_queries == 1 {
+        // Scripts wait for the responses to the first query. On loopback, it also shows that mDNS works.
+        if is_local && interface.stats.local_queries == 1 {
             self.next_report_at = Some(now);
         }
         self.respond(interface_address, now);
     }
 
     /// Sends a response, unless one was sent on the same interface too recently.
+    ///
+    /// libp2p-mdns responds to every query, but not on loopback. A node that kept silent there would hide from a script.
     fn respond(&mut self, interface: Ipv4Addr, now: Instant) {
         let Some(response_tx) = &self.response_tx else { return };
-        if self.last_response_at.get(&interface).is_some_and(|last| now.duration_since(*last) < MIN_RESPONSE_INTERVAL) {
+        let is_recent = |last: &Instant| now.duration_since(*last) < MIN_RESPONSE_INTERVAL;
+        if !interface.is_loopback() && self.last_response_at.get(&interface).is_some_and(is_recent) {
             return;
         }
 

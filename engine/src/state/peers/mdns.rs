@@ -26,6 +26,8 @@ pub struct MdnsState {
     /// The loopback interface, while mDNS works only there.
     pub loopback: Option<MdnsInterface>,
     pub is_blocked: bool,
+    /// When a query from this machine was first heard.
+    pub first_query_at: Option<Timestamp>,
     /// The latest announcement of each peer, including announcements that expired recently.
     pub announcements: BTreeMap<PeerId, ReceivedAnnouncement>,
     /// The ignored messages and when each last arrived, newest first.
@@ -52,6 +54,9 @@ impl MdnsState {
         self.interfaces.clone_from(&report.interfaces);
         self.loopback = report.loopback;
         self.is_blocked = report.blocked;
+        if report.interfaces.iter().chain(&report.loopback).any(|interface| interface.local_queries > 0) {
+            self.first_query_at.get_or_insert(now);
+        }
 
         for announcement in &report.announcements {
             let received = ReceivedAnnouncement {

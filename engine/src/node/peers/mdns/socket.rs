@@ -36,7 +36,7 @@ const MAX_PACKET_SIZE: usize = 9_000;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The number of received messages that can be queued. During a flood, the OS drops the rest.
 const EVENT_QUEUE_SIZE: usize = 64;
-/// The number of responses that can be queued. At most one is sent per interface and second.
+/// The number of responses that can be queued. Any of them serves all queries on its interface.
 const RESPONSE_QUEUE_SIZE: usize = 8;
 
 /// A message to send to the multicast group.
@@ -259,7 +259,7 @@ impl SocketTask {
     /// Not every system has multicast on loopback, so a failure is not worth a warning.
     fn join_loopback(&mut self) -> Option<SocketEvent> {
         self.socket.join_multicast_v4(MULTICAST_GROUP, LOOPBACK.addr()).ok()?;
-        // A peer that has just responded skips the first query, so the second one follows as soon as it can respond.
+        // A peer that has just responded may skip the first query, so the second follows as soon as it can respond.
         self.loopback_query = Some(ScheduledQuery { due: Instant::now(), pause: MIN_RESPONSE_INTERVAL });
         Some(SocketEvent::InterfaceUp(LOOPBACK))
     }

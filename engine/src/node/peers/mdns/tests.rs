@@ -253,7 +253,9 @@ async fn peer_at_new_port_keeps_both_addresses() {
 async fn messages_are_counted_per_interface() {
     let mut harness = Harness::new().await;
     let other_network_ip = Ipv4Addr::new(192, 168, 200, 3);
-    for sender in [LOCAL_IP, NEIGHBOR_IP, NEIGHBOR_IP, other_network_ip] {
+    harness.send(SocketEvent::Packet(LOCAL_IP, Packet::Query)).await;
+    assert_eq!(harness.report().await.interfaces[0].local_queries, 1, "the first query is reported at once");
+    for sender in [NEIGHBOR_IP, NEIGHBOR_IP, other_network_ip] {
         harness.send(SocketEvent::Packet(sender, Packet::Query)).await;
     }
     harness.send(SocketEvent::Packet(other_network_ip, Packet::Ignored(UnusableReason::NoTxt))).await;

@@ -1,0 +1,42 @@
+//! Scripts that start on a local network.
+
+use serde_json::Value;
+
+use super::{
+    create_lan,
+    net::{Lan, LineProcess},
+};
+
+fn start(lan: &Lan, host: usize, arguments: &[&str]) -> LineProcess {
+    let mut command = lan.kadscope_command(host);
+    command.args(arguments);
+    LineProcess::start(command)
+}
+
+#[test]
+fn script_waits_for_an_announced_peer_that_is_slower_than_the_first() {
+    let Some(lan) = create_lan(2) else { return };
+    let [mut holder, empty] =
+        [(); 2].map(|()| start(&lan, 2, &["run", "--no-mdns", "--listen", "/ip4/10.99.0.2/tcp/0", "-"]));
+    let mut announcer = LineProcess::start_helper(&lan, 2, "announcer");
+    for node in [&holder, &empty] {
+        announcer.send_line(&node.wait_for("listening ").replace("listening", "_p2p._udp.local."));
+    }
+    announcer.send_line("");
+    announcer.wait_for("announces");
+    holder.send_line("put color red");
+    holder.wait_for("kept here only");
+    holder.send_signal("STOP");
+
+    let script = start(&lan, 1, &["run", "--json", "--ready", "2m", "-c", "get color"]);
+    let next = |text: &str| -> Value { serde_json::from_str(&script.wait_for(text)).expect("each line is JSON") };
+    let first_peer = next(r#""event":"identified""#);
+    // Either the bootstrap or the `get` has started.
+    next(r#""event":"query_started""#);
+    holder.send_signal("CONT");
+    let result = next(r#""event":"command_finished""#);
+
+    // A busy machine may need more than the second that a script waits.
+    let [start, end] = [&first_peer, &result].map(|event| event["t"].as_f64().expect("each event has a time"));
+    assert!(result.to_string().contains("red (found") || end - start >= 1.0, "{first_peer}\n{result}");
+}
