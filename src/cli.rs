@@ -630,7 +630,7 @@ impl Arguments {
 impl Task {
     /// Runs the explorer's node or demo network without a screen.
     #[must_use]
-    pub fn with_piped_commands(self, commands: headless::PipedCommands) -> Self {
+    pub fn with_piped_commands(self) -> Self {
         let Self::Explore(app::Config { session, record, metrics, .. }) = self else { return self };
         let ready_timeout = if session.has_initial_peers() {
             DEFAULT_READY_TIMEOUT
@@ -641,7 +641,7 @@ impl Task {
         };
         Self::Run(headless::Config {
             session,
-            script: ScriptSource::Piped(commands),
+            script: ScriptSource::Piped,
             runs_without_commands: false,
             json: false,
             command_timeout: DEFAULT_COMMAND_TIMEOUT,

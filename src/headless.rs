@@ -19,7 +19,7 @@ mod script;
 mod stdin;
 
 pub use script::ScriptSource;
-pub use stdin::{MDNS_READY_TIMEOUT, PipedCommands};
+pub use stdin::MDNS_READY_TIMEOUT;
 
 use std::{
     collections::HashSet,
@@ -52,7 +52,7 @@ use kadscope_engine::{
 };
 use output::{Output, OutputFailure};
 use printer::{Printer, ResultFormat};
-use ready::{PeerSources, wait_until_ready};
+use ready::{PeerSources, has_found_peer, wait_until_ready};
 use runner::{Attachment, RunState, Runner};
 use script::ScriptLines;
 use stdin::spawn_stdin_reader;
@@ -101,7 +101,7 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
     let quiz_answers = if is_lecture { Some(spawn_stdin_reader(|_| true)?) } else { None };
 
     let script_name = config.script.name();
-    let script = config.script.load(&config.session)?;
+    let mut script = config.script.load(&config.session)?;
     if script.is_empty() {
         if !config.runs_without_commands {
             stderr::print_message(&format!("{script_name} contains no commands, so no node was started"));
@@ -110,10 +110,7 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
         stderr::print_message(&format!("{script_name} contains no commands"));
     }
 
-    if script.is_piped() && config.session.has_only_mdns() {
-        let limit = format_exact_duration(config.ready_timeout);
-        stderr::print_message(&format!("waiting up to {limit} for a peer on the local network"));
-    }
+    let has_only_mdns = config.session.has_only_mdns();
     if script.is_stdin() || script.is_piped() || is_lecture {
         stderr::disable_redraw();
     }
@@ -147,16 +144,25 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
 
     let mut signal = None;
     let mut task_result = None;
+    let mut input_result: Result<(), Error> = Ok(());
     select! {
         biased;
         received = &mut stop_signal => signal = Some(received),
         () = output.failed() => {}
         () = warnings.print_forever() => {}
         result = &mut task => task_result = Some(result),
-        () = async {
+        result = async {
+            if let ScriptLines::Piped(commands) = &mut script {
+                commands.wait().await?;
+                if has_only_mdns && !observed.read(has_found_peer) {
+                    let limit = format_exact_duration(config.ready_timeout);
+                    stderr::print_message(&format!("waiting up to {limit} for a peer on the local network"));
+                }
+            }
             wait_until_ready(&observed, &hub, demo, config.ready_timeout, peer_sources).await;
             runner.run(script).await;
-        } => {}
+            Ok(())
+        } => input_result = result,
     }
     warnings.print_pending();
 
@@ -170,6 +176,7 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
     warnings.print_pending();
     let is_complete = close_events(move || hub.finish(ENCODER_STALL_TIMEOUT), &mut warnings).await;
     let signal = flush(&output, signal, stop_signal).await;
+    input_result?;
     node_result?;
 
     match (signal, output.failure()) {

@@ -67,8 +67,7 @@ fn run(mut args: Vec<OsString>) -> Result<ExitReason, Error> {
     prepare_process(&arguments)?;
     arguments.files_in_use(config_location.as_ref()).protect();
     if is_piped {
-        let commands = headless::PipedCommands::wait()?;
-        return run_task(arguments.into_task()?.with_piped_commands(commands));
+        return run_task(arguments.into_task()?.with_piped_commands());
     }
 
     let mut config = match arguments.into_task()? {

@@ -128,7 +128,7 @@ pub(super) async fn wait_for<T>(
 ///
 /// A connection is not enough, because the peer may use another protocol. A response to a query also counts, because
 /// not every peer reports its protocols.
-fn has_found_peer(state: &State) -> bool {
+pub(super) fn has_found_peer(state: &State) -> bool {
     state.peers.server_count() > 0 || state.queries.iter().any(|query| query.responses > 0)
 }
 

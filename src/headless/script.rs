@@ -26,7 +26,8 @@ pub enum ScriptSource {
     Lecture(PathBuf),
     /// Standard input, which is read while the session runs.
     Stdin,
-    Piped(PipedCommands),
+    /// Standard input of a command that would otherwise open the explorer.
+    Piped,
 }
 
 impl ScriptSource {
@@ -34,7 +35,7 @@ impl ScriptSource {
     pub(super) fn name(&self) -> String {
         match self {
             Self::File(path) | Self::Lecture(path) => path.display().to_string(),
-            Self::Inline(_) | Self::Stdin | Self::Piped(_) => "the input".to_owned(),
+            Self::Inline(_) | Self::Stdin | Self::Piped => "the input".to_owned(),
         }
     }
 
@@ -44,7 +45,7 @@ impl ScriptSource {
 
         let outline = match self {
             Self::Stdin => return Ok(ScriptLines::Stdin(spawn_stdin_reader(has_command)?)),
-            Self::Piped(commands) => return Ok(ScriptLines::Piped(commands)),
+            Self::Piped => return Ok(ScriptLines::Piped(PipedCommands::open()?)),
             Self::Lecture(path) => script::read_with_captions(&path, network)?,
             Self::File(path) => {
                 let mut outline = script::read(&path, network)?;

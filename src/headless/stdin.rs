@@ -8,7 +8,7 @@ use std::{
 
 use tokio::sync::mpsc;
 
-use crate::{lifecycle::Error, stderr::print_message, terminal::NoTerminal};
+use crate::{stderr::print_message, terminal::NoTerminal};
 use kadscope_engine::{
     command::has_command,
     encoding::{LineError, Lines},
@@ -17,23 +17,22 @@ use kadscope_engine::{
 /// mDNS finds a running node within a second or, behind a firewall, within three.
 pub const MDNS_READY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Standard input, once its first command has arrived.
-#[derive(Debug)]
-pub struct PipedCommands {
+/// Standard input in place of the explorer.
+pub(super) struct PipedCommands {
     first: Option<Result<String, LineError>>,
     rest: StdinLines,
 }
 
 impl PipedCommands {
-    /// Blocks until the first command, so that whoever has only forgotten a terminal starts no node.
-    ///
-    /// # Errors
-    /// Returns an error if the input ends without a command.
-    pub fn wait() -> Result<Self, Error> {
+    pub(super) fn open() -> io::Result<Self> {
         print_message("reading commands from standard input, because it is not a terminal (over SSH, use `ssh -t`)");
-        let mut rest = spawn_stdin_reader(has_command)?;
-        let first = rest.blocking_recv().ok_or(NoTerminal::NoCommands)?;
-        Ok(Self { first: Some(first), rest })
+        Ok(Self { first: None, rest: spawn_stdin_reader(has_command)? })
+    }
+
+    /// Waits for the first command, and fails if the input ends without one.
+    pub(super) async fn wait(&mut self) -> Result<(), NoTerminal> {
+        self.first = Some(self.rest.recv().await.ok_or(NoTerminal::NoCommands)?);
+        Ok(())
     }
 
     /// This method is cancel safe.

@@ -40,3 +40,10 @@ fn script_waits_for_an_announced_peer_that_is_slower_than_the_first() {
     let [start, end] = [&first_peer, &result].map(|event| event["t"].as_f64().expect("each event has a time"));
     assert!(result.to_string().contains("red (found") || end - start >= 1.0, "{first_peer}\n{result}");
 }
+
+#[test]
+fn piped_node_joins_before_its_first_command() {
+    let Some(lan) = create_lan(2) else { return };
+    let _idle = start(&lan, 1, &[]);
+    start(&lan, 2, &["run", "--ready", "2m", "-c", "put foo bar"]).wait_for("acknowledged by 1 of 1 peer");
+}

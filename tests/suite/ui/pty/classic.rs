@@ -9,7 +9,6 @@ use crate::common::{
     NodeHarness,
     assertions::assert_contains,
     process::{collect_output, kadscope, stderr_text, stdout_text},
-    temp_dir,
     terminal::Terminal,
 };
 
@@ -91,12 +90,10 @@ fn demo_takes_piped_commands_but_a_lesson_does_not() {
 }
 
 #[test]
-fn input_without_a_command_starts_no_node() {
-    let dir = temp_dir();
-    let data = dir.path().join("data");
-    let output = pipe(&[&LOOPBACK[..], &["--data", &data.to_string_lossy()]].concat(), "# only a comment\n");
+fn input_without_a_command_is_an_error() {
+    let output = pipe(&LOOPBACK, "# only a comment\n");
     assert_eq!(output.status.code(), Some(2));
-    assert!(!data.exists());
+    assert_contains(&stderr_text(&output), "standard input has no commands");
 }
 
 #[test]
