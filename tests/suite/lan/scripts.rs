@@ -4,7 +4,13 @@ use serde_json::Value;
 
 use super::{
     create_lan,
+    firewall::run_nft,
     net::{Lan, LineProcess},
+};
+use crate::common::{
+    assertions::assert_contains,
+    process::{RunToEnd as _, stdout_text},
+    report_skipped,
 };
 
 fn start(lan: &Lan, host: usize, arguments: &[&str]) -> LineProcess {
@@ -46,4 +52,21 @@ fn piped_node_joins_before_its_first_command() {
     let Some(lan) = create_lan(2) else { return };
     let _idle = start(&lan, 1, &[]);
     start(&lan, 2, &["run", "--ready", "2m", "-c", "put foo bar"]).wait_for("acknowledged by 1 of 1 peer");
+}
+
+#[test]
+fn announced_address_is_dialed_once() {
+    let Some(lan) = create_lan(2) else { return };
+    let count_dials = "table inet fw { chain out { type filter hook output priority 0; tcp flags == syn counter; }; }";
+    if let Err(reason) = run_nft(&lan, 1, count_dials) {
+        return report_skipped(&format!("nftables cannot be used: {reason}"));
+    }
+    let node = start(&lan, 2, &["run", "--ready", "0", "--listen", "/ip4/10.99.0.2/tcp/4001", "-"]);
+    node.wait_for("listening ");
+    // The script has no address that the node could dial first.
+    let options = ["run", "--ready", "2m", "--listen", "/ip6/::1/tcp/0", "-c", "closest a"];
+    start(&lan, 1, &options).wait_for("ok: closest a");
+
+    let rules = lan.command(1, "nft").arg("list ruleset").run_to_end().expect("failed to run nft");
+    assert_contains(&stdout_text(&rules), "counter packets 1 ");
 }

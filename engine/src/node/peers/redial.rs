@@ -450,6 +450,8 @@ impl Peers {
             info!(target: log_target::DIAL, node = %ctx.local_peer_id, %peer, "redialing a lost peer");
         }
 
+        // The swarm drops only exact duplicates, and the behaviours supply their addresses with the peer ID.
+        let addresses = addresses.into_iter().filter_map(|address| address.with_p2p(peer).ok()).collect();
         // Use a new port. If two nodes dialed each other from their listening ports at the same time, they would end up
         // with a single TCP connection that both consider outbound.
         let opts = DialOpts::peer_id(peer)
