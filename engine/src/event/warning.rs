@@ -85,7 +85,7 @@ pub enum Warning {
     },
     /// Not even the node's own mDNS queries arrive.
     #[error(
-        "something on this machine seems to block UDP port 5353 (mDNS), so other machines need `dial`{}",
+        "something on this machine seems to block UDP port 5353 (mDNS), so use `dial` to reach other machines{}",
         if cfg!(target_os = "macos") { LOCAL_NETWORK_HINT } else { "" }
     )]
     MdnsBlocked,

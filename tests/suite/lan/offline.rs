@@ -1,6 +1,12 @@
 //! Several terminals on a machine without a network, or with a firewall that drops mDNS.
 
-use super::{create_lan, firewall::run_nft, laptop::Laptop, net::Lan, start_tui};
+use super::{
+    create_lan,
+    firewall::run_nft,
+    laptop::Laptop,
+    net::{Lan, LineProcess},
+    start_tui,
+};
 use crate::common::{
     assertions::assert_contains,
     process::RunToEnd as _,
@@ -12,6 +18,8 @@ const OFFLINE_HINT: &str = "No IPv4 network is connected, so only terminals";
 const BLOCKED_HINT: &str = "Something on this machine seems to block";
 const DROP_INBOUND: &str = "table inet fw { chain in { type filter hook input priority 0; policy drop; \
     iif lo accept; ct state established,related accept; }; }";
+const DROP_OUTBOUND: &str = "table inet fw { chain out { type filter hook output priority 0; \
+    oif lan udp dport 5353 drop; }; }";
 const COUNT_LOOPBACK: &str = "table inet fw { chain out { type filter hook output priority 0; \
     oif lo udp dport 5353 counter; }; }";
 const ONLY_QUIC: [&str; 2] = ["--listen", "/ip4/0.0.0.0/udp/0/quic-v1"];
@@ -176,6 +184,15 @@ fn terminals_meet_behind_a_firewall_and_notice_its_removal() {
     }
     terminals[1].assert_hides("127.0.0.1/8");
     start_tui(&lan, 2, &[]).wait_for("Routing table · 2 peers");
+}
+
+#[test]
+fn printer_does_not_hide_a_firewall() {
+    let Some(lan) = lan_with_rules(DROP_OUTBOUND) else { return };
+    let mut printer = LineProcess::start_helper(&lan, 2, "announcer");
+    printer.send_line("_ipp._tcp.local. printer\n");
+    printer.wait_for("announces");
+    start_tui(&lan, 1, &[]).wait_for(BLOCKED_HINT);
 }
 
 mod slow {

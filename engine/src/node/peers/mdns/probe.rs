@@ -1,4 +1,4 @@
-//! Finds out whether mDNS packets arrive at all.
+//! Finds out whether this machine's mDNS packets get through.
 //!
 //! A machine hears its own multicast queries, unless a firewall or a missing permission drops them. libp2p-mdns cannot
 //! supply those queries, because every response on loopback postpones its next one.
@@ -15,7 +15,7 @@ const FIRST_DELAY: Duration = Duration::from_secs(1);
 const ECHO_TIMEOUT: Duration = Duration::from_millis(400);
 const MAX_UNHEARD_QUERIES: u32 = 3;
 
-/// Schedules the queries. The first packet from anyone ends a probe.
+/// Schedules the queries. The first libp2p packet from this machine ends a probe.
 #[derive(Clone, Copy)]
 pub(super) struct Probe {
     sent: u32,

@@ -53,7 +53,7 @@ pub(super) enum SocketEvent {
     InterfaceUp(Ipv4Net),
     /// The interface with this address went down.
     InterfaceDown(Ipv4Addr),
-    /// Whether no packet arrives on any interface but loopback has changed.
+    /// Whether this machine hears its own packets only on loopback has changed.
     Blocked(bool),
     /// A message arrived from the given address.
     Packet(Ipv4Addr, Packet),
@@ -135,7 +135,7 @@ struct SocketTask {
     connectivity: Connectivity,
     /// The addresses on which the group was joined, other than loopback.
     interfaces: BTreeSet<Ipv4Addr>,
-    /// Runs from the moment that the machine is online until a packet arrives.
+    /// Runs from the moment that the machine is online until it hears itself.
     probe: Option<Probe>,
     /// The next query on loopback, or `None` while that interface is not used.
     loopback_query: Option<ScheduledQuery>,
@@ -284,9 +284,10 @@ impl SocketTask {
         if sender.is_loopback() && self.loopback_query.is_none() {
             return None;
         }
-        if !sender.is_loopback() {
+        let packet = packet::parse(bytes)?;
+        if self.interfaces.contains(&sender) {
             self.probe = None;
         }
-        packet::parse(bytes).map(|packet| SocketEvent::Packet(sender, packet))
+        Some(SocketEvent::Packet(sender, packet))
     }
 }
