@@ -129,15 +129,20 @@ pub trait Screen {
 #[derive(Debug, thiserror::Error)]
 pub enum NoTerminal {
     #[error(
-        "standard input is not a terminal, so the full-screen explorer cannot start; in a script, use \
-         `kadscope run -c help`, or over SSH, `ssh -t`"
+        "standard input is not a terminal, so the full-screen explorer cannot start; to keep a node running, use \
+         `kadscope serve`, or over SSH, `ssh -t`"
     )]
     Input,
+    #[error(
+        "standard input is not a terminal, so the full-screen explorer cannot start; to run its commands, use \
+         `kadscope run -`, or over SSH, `ssh -t`"
+    )]
+    PipedInput,
     #[error("standard input has no commands; try `echo help | kadscope demo`")]
     NoCommands,
     #[error(
-        "standard output is not a terminal, so the full-screen explorer cannot start; in a script, use \
-         `kadscope run -c help`"
+        "standard output is not a terminal, so the full-screen explorer cannot start; for plain text, use \
+         `kadscope run -`"
     )]
     Output,
     #[error(
@@ -161,6 +166,9 @@ pub fn is_input_redirected() -> bool {
 /// # Errors
 /// Returns an error if either one is redirected, or if the terminal can only print lines.
 pub fn ensure_interactive() -> Result<(), NoTerminal> {
+    if is_input_redirected() {
+        return Err(NoTerminal::PipedInput);
+    }
     if !stdin().is_terminal() {
         return Err(NoTerminal::Input);
     }
