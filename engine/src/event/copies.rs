@@ -127,7 +127,7 @@ impl CopyStatus {
             (Self::Has, RecordKind::Provider) => "■ known",
             (Self::Has, RecordKind::Value) => "■ has it",
             (Self::NoAnswer | Self::GivenUp, _) => "× no answer",
-            (Self::HasNot, RecordKind::Provider) => "· none known",
+            (Self::HasNot, RecordKind::Provider) => "· returned none",
             (Self::HasNot, RecordKind::Value) => "· no value",
         }
     }

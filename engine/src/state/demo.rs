@@ -423,11 +423,12 @@ impl DemoNetwork {
         }
     }
 
-    /// Returns the [holders](Self::holders) whose value differs from the most recently published one among them.
-    pub fn outdated_holders(&self, kind: RecordKind, key: &Key) -> BTreeSet<NodeIndex> {
+    /// Returns the [holders](Self::holders) whose value differs from that of `node`, or else from the most recently
+    /// published one among them.
+    pub fn dissenting_holders(&self, kind: RecordKind, key: &Key, node: Option<NodeIndex>) -> BTreeSet<NodeIndex> {
         let Some(Holders { nodes, .. }) = self.holders.get(&(kind, key.clone())) else { return BTreeSet::new() };
         let latest = self.holders(kind, key).map(|index| nodes[&index]).max_by_key(|copy| copy.published_at);
-        let fingerprint = latest.and_then(|copy| copy.fingerprint);
+        let fingerprint = node.and_then(|node| nodes.get(&node).copied()).or(latest).and_then(|copy| copy.fingerprint);
         self.holders(kind, key).filter(|index| nodes[index].fingerprint != fingerprint).collect()
     }
 
@@ -921,10 +922,10 @@ mod tests {
             let record = StoredRecord { value: Some(value.into()), publisher: Some(publisher), from, ..record };
             demo.on_value_stored(NodeIndex(index), &record, Timestamp(0));
         }
-        assert_eq!(demo.outdated_holders(RecordKind::Value, &key), [0, 1, 3].map(NodeIndex).into());
+        assert_eq!(demo.dissenting_holders(RecordKind::Value, &key, None), [0, 1, 3].map(NodeIndex).into());
 
         demo.set_state(NodeIndex(2), LifecycleState::Stopped);
-        assert_eq!(demo.outdated_holders(RecordKind::Value, &key), [0, 3].map(NodeIndex).into());
+        assert_eq!(demo.dissenting_holders(RecordKind::Value, &key, None), [0, 3].map(NodeIndex).into());
     }
 
     #[test]

@@ -153,9 +153,10 @@ fn peer_columns<'a>(
         .with(Column::text("peer").width(17).up_to(TAIL + names::claims_width(scene)), |(copy, _), width| {
             Label::full(scene, &copy.peer).fit(width)
         })
-        .with(Column::text("result").title(result_title).width(13), move |(copy, _), _| {
-            Line::styled(mark(copy).label(rounds.kind), mark_span(scene, mark(copy)).style)
-        })
+        .with(
+            Column::text("result").title(result_title).width(if rounds.kind == RecordKind::Provider { 15 } else { 13 }),
+            move |(copy, _), _| Line::styled(mark(copy).label(rounds.kind), mark_span(scene, mark(copy)).style),
+        )
         .with(Column::text("expiry").title(expiry_title).width(8), |(copy, _), _| {
             match (&copy.value, copy.expires_in) {
                 (None, _) => Line::default(),

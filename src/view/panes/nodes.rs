@@ -127,7 +127,7 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
             // The expired copies already imply how many are left.
             let priority = if expired.is_some() { 3 } else { 1 };
             title.push(part(priority, format_holders(scene, node_list, target), theme.mark));
-            let outdated = demo.outdated_holders(target.kind, &target.key).len();
+            let outdated = demo.dissenting_holders(target.kind, &target.key, None).len();
             if outdated > 0 {
                 title.push(part(priority, format!("{outdated} outdated"), theme.bad));
             }
@@ -213,7 +213,8 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
         if node(index).state == LifecycleState::Running { count.to_string() } else { "–".to_owned() }
     };
 
-    let outdated = target.as_ref().map(|target| demo.outdated_holders(target.kind, &target.key)).unwrap_or_default();
+    let outdated =
+        target.as_ref().map(|target| demo.dissenting_holders(target.kind, &target.key, None)).unwrap_or_default();
     let holding = |index: &NodeIndex| {
         if outdated.contains(index) {
             Line::styled("≠ other", theme.bad)

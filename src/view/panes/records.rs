@@ -305,7 +305,7 @@ pub(crate) fn expired_copies(scene: &Scene, record: &RecordEntry) -> Option<Stri
 /// Returns the copies of this node's own value at other peers.
 fn remote_copies(scene: &Scene, record: &RecordEntry) -> Option<Holders> {
     let is_own_value = record.expires_at.is_none() && record.identity.provider().is_none();
-    is_own_value.then(|| scene.holders(&*record.identity))
+    is_own_value.then(|| scene.holders(record))
 }
 
 /// A record that was recently removed or refused.

@@ -267,9 +267,11 @@ impl Queries {
 fn holds_locally(ctx: &mut Context, key: &Key, kind: RecordKind) -> bool {
     let key = record_key(key);
     let store = ctx.kad().store_mut();
+    // A demo node keeps an expired record until it is requested.
+    let now = std::time::Instant::now();
     match kind {
-        RecordKind::Value => store.get(&key).is_some(),
-        RecordKind::Provider => !store.providers(&key).is_empty(),
+        RecordKind::Value => store.get(&key).is_some_and(|record| !record.is_expired(now)),
+        RecordKind::Provider => store.providers(&key).iter().any(|record| !record.is_expired(now)),
     }
 }
 

@@ -4,7 +4,7 @@
 
 use crate::{
     dht::{Change, ChangeCause, Direction, Failure, Multiaddr, PeerId, RoutingChange, Timestamp},
-    state::{PeerStatus, State, notices::NoticeKind, peers::LEFT},
+    state::{Lookup, PeerStatus, State, notices::NoticeKind, peers::LEFT},
 };
 
 impl State {
@@ -85,6 +85,13 @@ impl State {
     /// Returns whether the loss of `peer` was reported at exactly the time `at`.
     pub fn reported_loss_at(&self, peer: &PeerId, at: Timestamp) -> bool {
         self.reports_losses() && self.peers.get(peer).is_some_and(|peer| peer.lost_at == Some(at))
+    }
+
+    /// Returns the peers that a lookup did not wait for, except for those that had said goodbye.
+    pub fn slow_peers(&self, lookup: &Lookup) -> Vec<PeerId> {
+        let had_left =
+            |id: &PeerId| self.peers.get(id).is_some_and(|peer| peer.has_left() && peer.gone_at <= lookup.ended);
+        lookup.left_behind.iter().filter(|peer| !had_left(peer)).copied().collect()
     }
 
     fn reports_losses(&self) -> bool {

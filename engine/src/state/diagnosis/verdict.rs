@@ -194,7 +194,7 @@ fn observed_verdict(query: &Query, state: &State) -> Verdict {
     let is_not_found = verdict.code == OutcomeCode::NotFound;
     let text = &mut verdict.text;
 
-    append_sentence(text, causes::describe_slow_peers(query));
+    append_sentence(text, causes::describe_slow_peers(query, state));
     if let Some(liars) = truth::describe_liars(query, state) {
         text.push_str(&liars);
     }

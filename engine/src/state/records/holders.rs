@@ -1,6 +1,7 @@
 //! Who holds a record. Every view takes that from [`State::holders`].
 //!
-//! A holder has confirmed the current value, and is not known to have lost it. A demo network knows every store instead.
+//! A holder has confirmed the value in question, and is not known to have lost it. A demo network knows the stores of
+//! its own nodes instead.
 
 mod sightings;
 #[cfg(test)]
@@ -10,7 +11,7 @@ pub use sightings::Sightings;
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use super::RecordIdentity;
+use super::RecordEntry;
 use crate::{
     dht::{Key, PeerId, Timestamp},
     event::{NodeIndex, RecordKind},
@@ -29,18 +30,23 @@ pub struct Subject<'a> {
     key: &'a Key,
     /// Without a provider, the record of any provider counts.
     provider: Option<PeerId>,
+    /// The value in this node's store, if copies are compared with that instead of the latest.
+    value: Option<&'a RecordEntry>,
 }
 
 impl<'a> Subject<'a> {
     pub fn new(kind: RecordKind, key: &'a Key) -> Self {
-        Self { kind, key, provider: None }
+        Self { kind, key, provider: None, value: None }
     }
 }
 
-impl<'a> From<&'a RecordIdentity> for Subject<'a> {
-    fn from(record: &'a RecordIdentity) -> Self {
-        let kind = if record.is_value() { RecordKind::Value } else { RecordKind::Provider };
-        Self { kind, key: &record.key, provider: record.provider() }
+impl<'a> From<&'a RecordEntry> for Subject<'a> {
+    fn from(record: &'a RecordEntry) -> Self {
+        let key = &record.identity.key;
+        match record.identity.provider() {
+            None => Self { value: Some(record), ..Self::new(RecordKind::Value, key) },
+            provider => Self { provider, ..Self::new(RecordKind::Provider, key) },
+        }
     }
 }
 
@@ -56,10 +62,12 @@ pub enum Oracle<'a> {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Holding {
     Copy,
+    /// The node was sent this node's announcement, which has no acknowledgment.
+    Sent,
     OtherValue,
     Nothing,
     Expired(Timestamp),
-    /// The node has stopped, or does not respond.
+    /// The node has stopped or left, or cannot be reached.
     Gone,
     Unchecked,
 }
@@ -79,11 +87,11 @@ impl NodeHolding {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Evidence {
-    /// The demo network knows every store.
+    /// The demo network knows the stores of its nodes.
     Complete,
-    /// Some peers were checked, most recently at this time.
+    /// Some peers were checked. This is the oldest sighting of a copy, or without a copy, of anything.
     Seen(Timestamp),
-    /// Like `Seen`, but a provider record was only sent to some of them, and peers do not acknowledge that.
+    /// No copy was seen, but an announcement was sent.
     Sent,
     #[default]
     None,
@@ -145,13 +153,15 @@ impl State {
         let log = self.record_log(subject, now);
         let judge = |(peer, sighting): (&PeerId, &Sighting)| (*peer, self.judge(subject, &log, peer, sighting, now));
         let mut holders = Holders {
-            evidence: match log.peers.values().map(|sighting| sighting.at).max() {
-                Some(_) if log.peers.values().any(|sighting| sighting.is_only_sent) => Evidence::Sent,
-                Some(at) => Evidence::Seen(at),
-                None => Evidence::None,
-            },
+            evidence: Evidence::None,
             own: self.own_holding(subject, &log, now),
             peers: log.peers.iter().map(judge).collect(),
+        };
+        let seen_at = |peer: &PeerId| log.peers[peer].at;
+        holders.evidence = match holders.peers_with(Holding::Copy).map(seen_at).min() {
+            Some(at) => Evidence::Seen(at),
+            None if holders.peers_with(Holding::Sent).next().is_some() => Evidence::Sent,
+            None => log.peers.keys().map(seen_at).min().map_or(Evidence::None, Evidence::Seen),
         };
 
         let (Oracle::Demo(demo) | Oracle::RecordedDemo(demo)) = oracle else { return holders };
@@ -167,7 +177,7 @@ impl State {
             return log.published_at.map(|_| Holding::Copy);
         }
         let mut records = self.records.with_key(subject.key).filter(|record| !record.is_expired(now));
-        let record = records.find(|record| Subject::from(&*record.identity).kind == subject.kind)?;
+        let record = records.find(|record| Subject::from(*record).kind == subject.kind)?;
         let is_outdated = log.found.as_ref().is_some_and(|found| !found.is_in(record));
         Some(if is_outdated { Holding::OtherValue } else { Holding::Copy })
     }
@@ -181,37 +191,31 @@ impl State {
         sighting: &Sighting,
         now: Timestamp,
     ) -> NodeHolding {
-        let Sighting { at, expires_at, ref seen, .. } = *sighting;
+        let (at, seen) = sighting.about(subject, self.session.peer);
         let peer = self.peers.get(id);
-        let expired_at = expires_at.filter(|time| *time <= now);
+        let expired_at = sighting.expires_at.filter(|time| *time <= now);
         // A demo node republishes without a report while another node is selected.
         let may_be_renewed = log.received_at > Some(at)
             || at < self.selected_at && self.records.schedule.next_republish(&self.session, at) <= self.selected_at;
-        let is_other_provider = subject.provider.is_some_and(|provider| !sighting.providers.contains(&provider));
-
-        let (holding, note) = match (seen.holding, peer, expired_at) {
-            (_, Some(peer), _) if peer.has_left() => (Holding::Gone, "has left"),
-            (Holding::Gone, Some(peer), _) if !peer.is_gone() && peer.last_seen > Some(at) => {
-                (Holding::Unchecked, "not checked since a request failed")
+        let (holding, note) = match (peer, expired_at) {
+            (Some(peer), _) if peer.has_left() => (Holding::Gone, "has left"),
+            (Some(peer), _) if peer.is_gone() => {
+                let reason =
+                    peer.last_failure.as_ref().map_or_else(|| "does not respond".to_owned(), ToString::to_string);
+                return NodeHolding::new(Holding::Gone, reason);
             }
-            (Holding::Gone, ..) => return seen.clone(),
-            (_, Some(peer), _) if peer.is_gone() => (Holding::Gone, "is unreachable now"),
-            (_, Some(peer), _) if peer.gone_at > Some(at) => (Holding::Unchecked, "not checked since it was away"),
-            (_, _, Some(time)) if !may_be_renewed => (Holding::Expired(time), "its copy has expired"),
-            _ if expired_at.is_some() || expires_at.is_none() && now.since(at) > self.session.record_ttl => {
+            (Some(peer), _) if peer.gone_at > Some(at) => (Holding::Unchecked, "not checked since it was away"),
+            (_, Some(time)) if !may_be_renewed => (Holding::Expired(time), "its copy has expired"),
+            _ if expired_at.is_some() || sighting.expires_at.is_none() && now.since(at) > self.session.record_ttl => {
                 (Holding::Unchecked, "not checked lately")
             }
-            (Holding::Copy, ..) if is_other_provider && sighting.has_all_providers && !may_be_renewed => {
-                (Holding::Nothing, "knows only other providers")
-            }
-            (Holding::Copy, ..) if is_other_provider => (Holding::Unchecked, "knows providers, perhaps not this one"),
-            _ => return seen.clone(),
+            _ => return seen,
         };
         NodeHolding::new(holding, note)
     }
 
     fn is_recorded_in_full(&self, subject: Subject, log: &RecordLog, seen: &Holders, demo: &DemoNetwork) -> bool {
-        let Subject { kind, key, provider } = subject;
+        let Subject { kind, key, provider, .. } = subject;
         let is_storing = self.queries.running().any(|query| query.kind.stores() && query.key == *key);
         let may_differ = kind == RecordKind::Value
             && (log.published_at.is_some()
@@ -228,24 +232,28 @@ impl State {
     }
 
     /// Corrects what was seen on demo nodes. Only queries can tell what a guest holds.
-    fn apply_ground_truth(&self, Subject { kind, key, provider }: Subject, holders: &mut Holders, demo: &DemoNetwork) {
+    fn apply_ground_truth(&self, subject: Subject, holders: &mut Holders, demo: &DemoNetwork) {
+        let Subject { kind, key, provider, value } = subject;
         let is_complete = holders.evidence == Evidence::Complete;
         let mut actual = BTreeMap::new();
         if is_complete {
-            let outdated = demo.outdated_holders(kind, key);
+            let dissenters = demo.dissenting_holders(kind, key, value.and(demo.index_at(&self.position)));
             let knowing: Option<Vec<NodeIndex>> =
                 provider.map(|provider| demo.provider_holders(key, &provider).collect());
             for index in
                 demo.holders(kind, key).filter(|index| knowing.as_ref().is_none_or(|nodes| nodes.contains(index)))
             {
-                let held = if outdated.contains(&index) {
-                    NodeHolding::new(Holding::OtherValue, "has an older value")
+                let held = if dissenters.contains(&index) {
+                    NodeHolding::new(Holding::OtherValue, "has another value")
                 } else {
                     NodeHolding::new(Holding::Copy, "has a copy")
                 };
                 actual.insert(demo.nodes[index].peer, held);
             }
             holders.own = actual.remove(&self.session.peer).map(|own| own.holding);
+            for guest in demo.guests.servers() {
+                holders.peers.entry(*guest).or_insert_with(|| NodeHolding::new(Holding::Unchecked, "not checked"));
+            }
         }
 
         for (peer, known) in &mut holders.peers {

@@ -155,7 +155,7 @@ pub(super) fn crowded_out<'a>(
 pub(super) fn delaying_peers(scene: &Scene, lookup: &Lookup) -> Vec<PeerId> {
     if let Some(breakdown) = lookup.time_breakdown() {
         let is_noticeable = breakdown.wasted >= NOTICEABLE_WAIT && lookup.left_behind.is_empty();
-        return if is_noticeable { breakdown.unresponsive_peers } else { lookup.left_behind.clone() };
+        return if is_noticeable { breakdown.unresponsive_peers } else { scene.state.slow_peers(lookup) };
     }
     let mut awaited: Vec<_> = lookup.awaited_peers(scene.now).filter(|peer| is_overdue(scene, peer)).collect();
     awaited.sort_by_key(|peer| peer.store_started_at.or(peer.requested_at));

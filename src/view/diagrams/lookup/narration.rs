@@ -19,7 +19,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Kind, PeerId, SignedValue, describe_record_value},
-    event::verdict::OutcomeCode,
+    event::{RecordKind, verdict::OutcomeCode},
     format::{Message, escape, format_peer_count, inflect, pluralize, uppercase_first},
     state::{
         Lookup, Query,
@@ -219,7 +219,9 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
 fn unqueried_publisher(scene: &Scene, query: &Query, found_on: &[PeerId]) -> String {
     let held_at_end = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.holders.contains(peer));
     let publisher = scene.demo.publishers(&query.key).first().map(|index| scene.demo.nodes[*index].peer);
-    match publisher.filter(|peer| held_at_end(peer) && !found_on.contains(peer)) {
+    let is_undisputed =
+        scene.demo.dissenting_holders(RecordKind::Value, &query.key, None).is_empty() && query.values.len() == 1;
+    match publisher.filter(|peer| is_undisputed && held_at_end(peer) && !found_on.contains(peer)) {
         Some(peer) => format!(" Its publisher, {}, also has a copy.", names::short(scene, &peer)),
         None => String::new(),
     }
@@ -371,7 +373,7 @@ fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
     match end {
         _ if !lookup.left_behind.is_empty() => format!(
             "The lookup had a good result, so it ended without waiting for {}.",
-            pluralize(lookup.left_behind.len(), "slow peer")
+            pluralize(lookup.left_behind.len(), "peer")
         ),
         LookupEnd::TimedOut => "The lookup timed out.".to_owned(),
         LookupEnd::EndedEarly => explain_early_end(query).to_owned(),

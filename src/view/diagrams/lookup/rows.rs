@@ -280,7 +280,9 @@ impl PeerRow<'_> {
         let is_unqueried = self.peer.is_some_and(|peer| peer.stage == PeerStage::Discovered);
         match self.status.mark {
             Mark::Unused if is_unqueried && is_guessed => Importance::Concealed,
-            Mark::Holder | Mark::FormerHolder | Mark::OtherValue | Mark::Next | Mark::Waiting => Importance::Notable,
+            Mark::Holder | Mark::Sent | Mark::FormerHolder | Mark::OtherValue | Mark::Next | Mark::Waiting => {
+                Importance::Notable
+            }
             Mark::Failed | Mark::Lost if self.is_below_divider => Importance::Notable,
             _ if self.rank.is_some() => Importance::Closest,
             Mark::Unused if is_unqueried => Importance::Unqueried,
@@ -329,7 +331,7 @@ pub(crate) fn highlighted_path(scene: &Scene, query: &Query) -> Vec<PeerId> {
     let had_record = |peer: &&LookupPeer| {
         records
             .get(&peer.id)
-            .is_some_and(|status| matches!(status.mark, Mark::Holder | Mark::FormerHolder | Mark::Lost))
+            .is_some_and(|status| matches!(status.mark, Mark::Holder | Mark::Sent | Mark::FormerHolder | Mark::Lost))
     };
     let responder = closest_responder(lookup).map(|peer| peer.id);
     let end = selected

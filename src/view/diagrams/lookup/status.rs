@@ -37,6 +37,7 @@ pub(crate) enum Mark {
     Waiting,
     Responded,
     Holder,
+    Sent,
     FormerHolder,
     /// A holder that is gone.
     Lost,
@@ -61,6 +62,7 @@ impl Mark {
             Self::Waiting => "◐",
             Self::Responded | Self::FormerHolder => "●",
             Self::Holder => "■",
+            Self::Sent => "▣",
             Self::Missed => "▨",
             Self::OtherValue => "≠",
             Self::Failed | Self::Lost => "×",
@@ -82,7 +84,7 @@ impl Mark {
             Self::Unused => theme.quiet,
             Self::Next | Self::Waiting | Self::CrowdedOut => theme.active,
             Self::Responded | Self::FormerHolder | Self::Right => theme.good,
-            Self::Holder | Self::Missed => theme.mark,
+            Self::Holder | Self::Sent | Self::Missed => theme.mark,
             Self::OtherValue | Self::Failed | Self::Lost | Self::Liar | Self::Sybil | Self::Wrong => theme.bad,
             Self::Guessed => theme.strong_accent,
         }
@@ -112,7 +114,8 @@ impl Status {
             PeerStage::Failed if !peer.is_late => Self::for_failure(scene, peer),
             // What happens after the end of the lookup does not change what the lookup saw.
             _ if lookup.is_silent(peer, scene.now) => Self::new(Mark::Failed, "timed out"),
-            _ if lookup.left_behind.contains(&peer.id) => Self::new(Mark::Waiting, "too slow"),
+            _ if scene.state.slow_peers(lookup).contains(&peer.id) => Self::new(Mark::Waiting, "too slow"),
+            _ if lookup.left_behind.contains(&peer.id) => Self::new(Mark::Failed, "left"),
             _ if !is_over && waited > 0 => Self::new(Mark::Waiting, format!("waiting {waited} s")),
             PeerStage::Dialing if !is_over => Self::new(Mark::Waiting, "connecting"),
             _ if !is_over => Self::new(Mark::Waiting, "waiting"),
@@ -129,7 +132,7 @@ impl Status {
             (Some(Mark::Sybil), _) => Self::new(Mark::Sybil, "sybil°"),
             (Some(mark), _) => Self::new(mark, "liar°"),
             (None, Kind::Get) if is_empty => Self::new(Mark::Responded, "no value"),
-            (None, Kind::Providers) if is_empty => Self::new(Mark::Responded, "no record"),
+            (None, Kind::Providers) if is_empty => Self::new(Mark::Responded, "returned none"),
             (None, _) => Self::new(Mark::Responded, "responded"),
         }
     }
@@ -204,6 +207,7 @@ pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
         let (mark, words) = match (copy.value.as_deref(), best_copy) {
             (Some(value), Some(best)) if value != best => (Mark::OtherValue, "other value"),
             _ if copy.has_record => (Mark::Holder, "has a copy"),
+            _ if query.kind == Kind::ProviderCopies => (Mark::Responded, "returned none"),
             _ => (Mark::Responded, "no copy"),
         };
         statuses.insert(copy.peer, Status::new(mark, words));
@@ -213,7 +217,7 @@ pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     if has_own_copy {
         statuses.insert(local_peer, Status::new(Mark::Holder, "own copy"));
     } else if query.providers.iter().any(|provider| held_provider_record(scene, query, *provider)) {
-        statuses.insert(local_peer, Status::new(Mark::Holder, "has record"));
+        statuses.insert(local_peer, Status::new(Mark::Holder, "knows a provider"));
     }
 
     // The query may have ended long ago, and only a node that still holds the record keeps its mark.
@@ -230,15 +234,16 @@ pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
             *status = Status::new(Mark::Lost, "now stopped");
         } else if is_replaced {
             *status = Status::new(Mark::FormerHolder, "had it");
-        } else if *peer != local_peer && query.finished.is_some() {
+        } else if query.kind.is_provide() && scene.state.ignores_announcement(query, peer) {
+            *status = Status::new(Mark::Responded, "ignores it");
+        } else if *peer != local_peer && (query.finished.is_some() || query.kind.is_provide()) {
             *status = match holders.get(peer) {
                 Holding::Copy => continue,
                 Holding::Gone => Status::new(Mark::Lost, "now gone"),
                 Holding::OtherValue => Status::new(Mark::FormerHolder, "outdated"),
                 Holding::Expired(_) => Status::new(Mark::FormerHolder, "expired"),
-                // An announcement has no acknowledgment, and may not have arrived yet.
-                _ if query.kind.is_provide() => Status::new(Mark::Responded, "notified"),
-                Holding::Nothing | Holding::Unchecked => Status::new(Mark::FormerHolder, "had it"),
+                _ if query.kind.is_provide() => Status::new(Mark::Sent, "sent"),
+                Holding::Sent | Holding::Nothing | Holding::Unchecked => Status::new(Mark::FormerHolder, "had it"),
             };
         }
     }
@@ -259,12 +264,14 @@ fn store_status(query: &Query, peer: &LookupPeer) -> Option<Status> {
         (Some(StoreCheck::Missing), _) | (_, Some(StoreStatus::Failed | StoreStatus::NotSent)) => {
             (Mark::Failed, "not stored")
         }
-        (_, Some(StoreStatus::Done)) if query.kind.is_provide() => (Mark::Holder, "notified"),
+        (_, Some(StoreStatus::Done)) if query.kind.is_provide() => (Mark::Holder, "sent"),
         (_, Some(StoreStatus::Done)) if query.unchecked.contains(&peer.id) => (Mark::Responded, "unchecked"),
         (_, Some(StoreStatus::Done)) => (Mark::Holder, "stored it"),
         (_, Some(StoreStatus::Pending)) if query.finished.is_some() => (Mark::Unused, "unconfirmed"),
         (_, Some(StoreStatus::Pending)) => (Mark::Waiting, "storing"),
-        (_, None) if query.kind == Kind::Providers && peer.has_record && !peer.is_late => (Mark::Holder, "has record"),
+        (_, None) if query.kind == Kind::Providers && peer.has_record && !peer.is_late => {
+            (Mark::Holder, "knows a provider")
+        }
         (_, None) => return None,
     };
     Some(Status::new(mark, words))

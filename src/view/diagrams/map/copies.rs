@@ -87,8 +87,11 @@ impl<'a> Copies<'a> {
         &self.closest
     }
 
+    /// If no copy was seen, the sentence and the bracket count the announcements instead.
     fn has_copy(&self, peer: &PeerId) -> bool {
-        self.holdings.get(peer) == Some(&Holding::Copy)
+        self.holdings.get(peer).is_some_and(|holding| {
+            *holding == Holding::Copy || *holding == Holding::Sent && self.evidence == Evidence::Sent
+        })
     }
 
     pub(super) fn own_mark(&self) -> Option<Mark> {
@@ -105,7 +108,7 @@ impl<'a> Copies<'a> {
     }
 
     fn holders(&self) -> impl Iterator<Item = &PeerId> {
-        self.holdings.iter().filter(|(_, holding)| **holding == Holding::Copy).map(|(peer, _)| peer)
+        self.holdings.keys().filter(|peer| self.has_copy(peer))
     }
 
     fn is_cut_off(&self, peer: &PeerId) -> bool {
@@ -125,7 +128,7 @@ impl<'a> Copies<'a> {
     }
 
     fn is_checked(&self, peer: &PeerId) -> bool {
-        self.evidence == Evidence::Complete || self.holdings.contains_key(peer)
+        self.evidence == Evidence::Complete || self.holdings.get(peer).is_some_and(|holding| *holding != Holding::Sent)
     }
 
     fn count_closest(&self, predicate: impl Fn(&PeerId) -> bool) -> usize {
@@ -136,6 +139,7 @@ impl<'a> Copies<'a> {
     pub(super) fn holder_marks(&self) -> impl Iterator<Item = (PeerId, Mark)> {
         self.holdings.iter().filter_map(|(peer, holding)| {
             let mark = match (holding, self.target.kind) {
+                (Holding::Sent, _) => Mark::Sent,
                 (Holding::OtherValue, _) => Mark::OtherValue,
                 (Holding::Copy, _) if self.is_cut_off(peer) => Mark::CutOffHolder,
                 (Holding::Copy, RecordKind::Value) => Mark::Holder,
@@ -204,7 +208,11 @@ impl<'a> Copies<'a> {
         };
         Bracket {
             subject,
-            outcome: Some(format!("{share} {verb} it")),
+            outcome: Some(if self.evidence == Evidence::Sent {
+                format!("sent to {share}")
+            } else {
+                format!("{share} {verb} it")
+            }),
             is_warning: self.is_expected() && held + unchecked < total,
         }
     }
@@ -217,27 +225,28 @@ impl<'a> Copies<'a> {
                 format!("The latest {name}")
             }
             RecordKind::Value => name.to_owned(),
-            RecordKind::Provider => format!("The provider record of {name}"),
+            RecordKind::Provider => format!("A provider record of {name}"),
         };
         let other_count = self.holders().count() - usize::from(self.has_own_copy());
         let headline = match self.evidence {
             _ if self.scene.hides.holders => format!("The copies of {name} are hidden until you answer."),
             _ if other_count > 0 => self.describe_spread(&subject, closer_faults),
             _ if self.is_storing => format!("{subject} has not reached another node yet."),
+            Evidence::Complete if self.scene.demo.guests.servers().next().is_some() => {
+                format!("{subject} is on no other demo node.")
+            }
             Evidence::Complete if self.has_own_copy() => format!("{subject} is only on this node."),
             Evidence::Complete if self.is_lost() => format!("{subject} is lost: every node that held it has stopped."),
             Evidence::Complete => format!("{subject} is not stored on any demo node."),
             _ if self.has_own_copy() => format!("{subject} is on this node. No peer has confirmed a copy."),
-            Evidence::Seen(_) | Evidence::Sent | Evidence::None => {
-                format!("{subject} is not known to be stored anywhere.")
-            }
+            _ => format!("{subject} is not known to be stored anywhere."),
         };
 
         let mut remarks: Vec<String> = self.describe_other_values().into_iter().collect();
         remarks.extend(self.describe_newcomers());
         remarks.extend(describe_faults(closer_faults));
         let unchecked = self.count_closest(|peer| !self.is_checked(peer));
-        if unchecked > 0 && !self.scene.hides.holders && !self.is_storing {
+        if unchecked > 0 && self.target.kind == RecordKind::Value && !self.scene.hides.holders && !self.is_storing {
             let verb = inflect(unchecked, "was", "were");
             remarks.push(format!("{} {verb} not checked.", pluralize(unchecked, "close peer")));
         }
@@ -294,7 +303,7 @@ impl<'a> Copies<'a> {
             Evidence::Seen(at) => {
                 format!("{subject} was seen {} on {closest}{rest}.", text::format_ago(at, now))
             }
-            Evidence::Sent => format!("{subject} should be on {closest}{rest}."),
+            Evidence::Sent => format!("{subject} was sent to {closest}."),
             _ => format!("{subject} is on {closest}{rest}."),
         }
     }

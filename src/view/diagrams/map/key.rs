@@ -101,8 +101,15 @@ impl<'a> KeyMap<'a> {
         if self.is_preview || tree.hides_counts {
             return draw_tree(canvas, area, scene, &tree);
         }
-        if self.query.is_some() {
-            tree.route = Some(hops.iter().map(|peer| state.peers.position(peer).distance(&tree.position)).collect());
+        if let Some(lookup) = self.query.and_then(Query::lookup) {
+            // The last peer of a longer route need only have been named.
+            let is_reached = hops.first().is_some_and(|first| lookup.has_response_from(first));
+            tree.route = Some(
+                hops.iter()
+                    .filter(|_| is_reached)
+                    .map(|peer| state.peers.position(peer).distance(&tree.position))
+                    .collect(),
+            );
         }
         let answer = if self.target.peer.is_some() {
             Answer::new(format!("The network around the peer {name}."), "")

@@ -14,6 +14,7 @@ pub(super) enum Mark {
     ThisNode,
     Holder,
     ProviderHolder,
+    Sent,
     CutOffHolder,
     OtherValue,
     /// One of the k closest nodes, which is known to lack a record that it should have.
@@ -46,7 +47,7 @@ pub(super) enum Mark {
 
 impl Mark {
     pub(super) fn is_copy(self) -> bool {
-        matches!(self, Self::Holder | Self::ProviderHolder | Self::OtherValue | Self::CutOffHolder)
+        matches!(self, Self::Holder | Self::ProviderHolder | Self::Sent | Self::OtherValue | Self::CutOffHolder)
     }
 
     /// Returns what is wrong with a demo node, as seen from one side of a partition.
@@ -79,6 +80,7 @@ impl Mark {
         match self {
             Self::ThisNode => "@",
             Self::Holder | Self::ProviderHolder => "■",
+            Self::Sent => "▣",
             Self::CutOffHolder => "▨",
             Self::OtherValue | Self::OtherDht => "≠",
             Self::Missing | Self::Closest => "□",
@@ -100,7 +102,9 @@ impl Mark {
     pub(super) fn style(self, theme: &Theme) -> Style {
         match self {
             Self::ThisNode => theme.strong_accent,
-            Self::Holder | Self::ProviderHolder | Self::Closest | Self::Unchecked => theme.mark.patch(theme.strong),
+            Self::Holder | Self::ProviderHolder | Self::Sent | Self::Closest | Self::Unchecked => {
+                theme.mark.patch(theme.strong)
+            }
             Self::CutOffHolder | Self::Missing => theme.active.patch(theme.strong),
             Self::Next | Self::Waiting | Self::Unresponsive | Self::CutOff | Self::OtherDht => theme.active,
             Self::OtherValue
@@ -125,7 +129,8 @@ impl Mark {
         match self {
             Self::ThisNode => ["you"; 2],
             Self::Holder => ["has the value", "has it"],
-            Self::ProviderHolder => ["has the record", "has it"],
+            Self::ProviderHolder => ["knows a provider", "knows one"],
+            Self::Sent => ["sent, not confirmed", "sent"],
             Self::CutOffHolder => ["has it, but cut off", "cut-off copy"],
             Self::OtherValue => ["has a different value", "other value"],
             Self::Missing => ["close, but no copy", "no copy"],

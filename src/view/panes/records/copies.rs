@@ -25,6 +25,7 @@ fn symbol(scene: &Scene, holding: Holding) -> (Span<'static>, &'static str) {
     let theme = scene.theme;
     match holding {
         Holding::Copy => (Span::styled("■", theme.mark), "has it"),
+        Holding::Sent => (Span::styled("▣", theme.mark), "sent"),
         Holding::OtherValue => (Span::styled("≠", theme.bad), "different value"),
         Holding::Nothing | Holding::Expired(_) => (Span::styled("□", theme.active), "no copy"),
         Holding::Gone => (Span::styled("×", theme.bad), "gone"),
@@ -42,7 +43,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     }
 
     let key = &record.identity.key;
-    let holders = scene.holders(&*record.identity);
+    let holders = scene.holders(record);
     match holders.evidence {
         Evidence::None => {
             let kind = if record.identity.provider().is_some() { RecordKind::Provider } else { RecordKind::Value };
@@ -52,7 +53,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
             return Legend::default();
         }
         Evidence::Seen(at) => page.note(&format!("Last seen {}", text::format_ago(at, now))),
-        Evidence::Sent => page.note("Sent, but peers do not acknowledge provider records"),
+        Evidence::Sent => page.note("Peers do not acknowledge provider records"),
         Evidence::Complete => page.note("As the demo network knows them"),
     }
     if let Some(choice) = describe_choice(scene, record) {
@@ -98,7 +99,9 @@ fn listed_peers(scene: &Scene, key: &Key, holders: &Holders) -> Vec<PeerId> {
     peers.dedup();
 
     let farther = peers.split_off(state.session.k.min(peers.len()));
-    peers.extend(farther.iter().filter(|peer| matches!(holders.get(peer), Holding::Copy | Holding::OtherValue)));
+    peers.extend(
+        farther.iter().filter(|peer| matches!(holders.get(peer), Holding::Copy | Holding::Sent | Holding::OtherValue)),
+    );
     peers
 }
 

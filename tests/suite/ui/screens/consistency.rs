@@ -179,7 +179,8 @@ fn check_counts(world: &World, query: &Query) {
 
     let unfinished = count(" not needed") + count(" not awaited") + count(" abandoned") + count(" waiting");
     // The result of a store replaces that of the request before it, which was a response.
-    let responded = ["responded", "no value", "no record", "no copy", "has ", "stor", "notified", "now stopped"];
+    let responded =
+        ["responded", "no value", "returned none", "no copy", "has ", "knows", "stor", "sent", "now stopped"];
     let results: [(usize, &[&str]); 4] = [
         (
             count(" responded"),
@@ -310,7 +311,7 @@ async fn records_pane_follows_later_queries() {
     assert_eq!(stopped.matches("not running").count(), 4, "{stopped}");
     assert_hides(&stopped, "■ has it");
 
-    assert_shows(&records_after(&["provide a", "be closest:1:a", "providers a"]).await, "returned this provider");
+    assert_shows(&records_after(&["provide a", "be closest:1:a", "providers a"]).await, "knows a provider");
 
     let removed = records_after(&["put a b", "be closest:1:a", "remove a", "be n0", "get a"]).await;
     assert_eq!(removed.matches("returned b").count(), 3, "{removed}");

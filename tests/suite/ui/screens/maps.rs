@@ -289,7 +289,7 @@ fn closest_keeps_the_kind_of_record_of_its_key() {
 
     let screen = world.screen(120, 36);
     assert_shows(&screen, "provider record held by 4 nodes");
-    assert_shows(&screen, "The provider record of “film” is on all 4");
+    assert_shows(&screen, "A provider record of “film” is on all 4");
 }
 
 #[test]

@@ -44,9 +44,12 @@ pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State)
 
 /// Says how many of the closest peers the lookup did not wait for. They are listed if the result consists of peers,
 /// or if they have missed a record.
-pub(super) fn describe_slow_peers(query: &Query) -> Option<Message> {
-    let lookup = query.lookup().filter(|lookup| !lookup.left_behind.is_empty())?;
-    let slow_peers = &lookup.left_behind;
+pub(super) fn describe_slow_peers(query: &Query, state: &State) -> Option<Message> {
+    let lookup = query.lookup()?;
+    let slow_peers = &state.slow_peers(lookup);
+    if slow_peers.is_empty() {
+        return None;
+    }
 
     let closest_count = lookup.num_results.min(lookup.closest_responders().count() + slow_peers.len());
     let slow_count = pluralize(slow_peers.len(), "slow peer");

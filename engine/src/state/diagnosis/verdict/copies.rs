@@ -179,7 +179,7 @@ fn append_peers_without_copy(text: &mut Message, query: &Query, copies: &CopyRep
     if copies.holder_count() > 0 {
         match copies.kind {
             RecordKind::Value => append_group(text, &others, "has no copy", "have no copy"),
-            RecordKind::Provider => append_group(text, &others, "knows no providers", "know no providers"),
+            RecordKind::Provider => append_group(text, &others, "returned none", "returned none"),
         }
     }
     append_group(text, &newcomers, "joined after the record was stored", "joined after the record was stored");

@@ -2,17 +2,23 @@
 //!
 //! News is always about the current value. When that changes, peers may have got the new one too, so nothing that was
 //! seen before counts any longer.
+//!
+//! A list of providers proves presence, but never absence: rust-libp2p omits the requester and providers without an
+//! address, and returns at most k.
 
 use std::{borrow::Cow, collections::BTreeMap, sync::Arc, time::Duration};
 
 use super::{Holding, NodeHolding, Subject};
 use crate::{
-    dht::{Digest, Key, Kind, PeerId, QueryId, Timestamp},
-    event::{PeerCopy, RecordKind, StoreCheck},
+    dht::{Digest, Key, Kind, PeerId, QueryId, RpcKind, Timestamp},
+    event::{KeyReport, PeerCopy, RecordKind, StoreCheck},
     format::preview_value_with_limit,
     state::{
         HashMap, Query, State,
-        queries::{MAX_EXAMINED_QUERIES, lookup::PeerStage},
+        queries::{
+            MAX_EXAMINED_QUERIES,
+            lookup::{PeerStage, StoreStatus},
+        },
         records::RecordEntry,
     },
 };
@@ -49,12 +55,14 @@ pub(super) struct RecordLog {
 #[derive(Clone, Debug)]
 pub(super) struct Sighting {
     pub(super) at: Timestamp,
-    pub(super) seen: NodeHolding,
+    seen: NodeHolding,
     pub(super) expires_at: Option<Timestamp>,
-    /// The providers that the peer is known to have a record of.
-    pub(super) providers: Vec<PeerId>,
-    pub(super) has_all_providers: bool,
-    pub(super) is_only_sent: bool,
+    /// The value that the peer returned.
+    value: Option<Fingerprint>,
+    /// The providers that it returned to a direct request. The events of a lookup do not say who returned which.
+    providers: Vec<PeerId>,
+    /// When it was last sent this node's announcement.
+    announced_at: Option<Timestamp>,
 }
 
 impl Sighting {
@@ -63,9 +71,38 @@ impl Sighting {
             at,
             seen: NodeHolding::new(holding, note),
             expires_at: None,
+            value: None,
             providers: Vec::new(),
-            has_all_providers: false,
-            is_only_sent: false,
+            announced_at: None,
+        }
+    }
+
+    fn from_empty_response(at: Timestamp, kind: RecordKind) -> Self {
+        match kind {
+            RecordKind::Value => Self::new(at, Holding::Nothing, "has no copy"),
+            RecordKind::Provider => Self::new(at, Holding::Unchecked, "returned none"),
+        }
+    }
+
+    fn from_providers(at: Timestamp, providers: Vec<PeerId>) -> Self {
+        Self { providers, ..Self::new(at, Holding::Copy, "knows a provider") }
+    }
+
+    /// Returns what this says about one value or provider, and when that was so.
+    pub(super) fn about(&self, subject: Subject, local_peer: PeerId) -> (Timestamp, NodeHolding) {
+        let with_holding = |holding| NodeHolding { holding, ..self.seen.clone() };
+        if let Some((shown, value)) = subject.value.zip(self.value.as_ref()) {
+            return (self.at, with_holding(if value.is_in(shown) { Holding::Copy } else { Holding::OtherValue }));
+        }
+        let is_other_provider = subject.provider.is_some_and(|provider| provider != local_peer);
+        match (self.seen.holding, subject.provider, self.announced_at.filter(|_| !is_other_provider)) {
+            (_, Some(provider), _) if self.providers.contains(&provider) => {
+                (self.at, NodeHolding::new(Holding::Copy, "returned this provider"))
+            }
+            (Holding::Copy, Some(_), Some(at)) => (at, NodeHolding::new(Holding::Sent, "sent; knows a provider")),
+            (Holding::Copy, Some(_), None) => (self.at, with_holding(Holding::Unchecked)),
+            (Holding::Unchecked, _, Some(at)) => (at, NodeHolding::new(Holding::Sent, "sent")),
+            _ => (self.at, self.seen.clone()),
         }
     }
 }
@@ -94,6 +131,7 @@ impl RecordLog {
         self.peers.retain(|_, sighting| matches!(sighting.seen.holding, Holding::Copy | Holding::OtherValue));
         for sighting in self.peers.values_mut() {
             sighting.seen = NodeHolding::new(Holding::Unchecked, "not checked since an earlier value");
+            sighting.value = None;
         }
     }
 
@@ -102,17 +140,26 @@ impl RecordLog {
         self.found.as_ref().map_or_else(|| own.is_some_and(|record| value.is_in(record)), |found| *found == value)
     }
 
+    fn sighting_of(&self, value: &[u8], own: Option<&RecordEntry>, at: Timestamp) -> Sighting {
+        let holding = if self.is_current(value, own) { Holding::Copy } else { Holding::OtherValue };
+        let note = format!("returned {}", preview_value_with_limit(value, MAX_VALUE_CHARS));
+        Sighting { value: Some(Fingerprint::new(value)), ..Sighting::new(at, holding, note) }
+    }
+
     fn add(&mut self, peer: PeerId, mut sighting: Sighting) {
-        if let Some(earlier) = self.peers.get(&peer) {
-            if earlier.at > sighting.at {
+        if let Some(earlier) = self.peers.get_mut(&peer) {
+            // An announcement takes nothing from what the peer has returned.
+            if earlier.at > sighting.at || sighting.announced_at.is_some() && earlier.seen.holding == Holding::Copy {
+                earlier.announced_at = earlier.announced_at.max(sighting.announced_at);
                 return;
             }
+            // A query that is saved again replaces its own announcement, which may have failed since.
+            sighting.announced_at = sighting.announced_at.or(earlier.announced_at.filter(|at| *at < sighting.at));
             if sighting.seen.holding == Holding::Nothing {
                 // A copy that is missing before its expiry was lost, and must not be reported as expired.
                 sighting.expires_at = earlier.expires_at.filter(|time| *time <= sighting.at.after(TTL_RESOLUTION));
-            } else if sighting.seen.holding == earlier.seen.holding && sighting.providers.is_empty() {
+            } else if sighting.seen.holding == earlier.seen.holding {
                 sighting.expires_at = sighting.expires_at.or(earlier.expires_at.filter(|time| *time > sighting.at));
-                sighting.providers.clone_from(&earlier.providers);
             }
         }
         self.peers.insert(peer, sighting);
@@ -164,7 +211,7 @@ impl Sightings {
 
     /// Handles a record that a peer has sent to this node.
     pub(in crate::state) fn on_received(&mut self, record: &RecordEntry, now: Timestamp) {
-        let Subject { kind, key, .. } = Subject::from(&*record.identity);
+        let Subject { kind, key, .. } = Subject::from(record);
         let Some(log) = self.logs.get_mut(&log_id(kind, key)).map(Arc::make_mut) else { return };
         let is_new = record.changed_at.or(record.first_arrived_at) == Some(now);
         if kind == RecordKind::Value && is_new && !log.found.take().is_some_and(|found| found.is_in(record)) {
@@ -209,6 +256,42 @@ impl State {
         }
     }
 
+    /// Saves what `ask` has seen.
+    pub(in crate::state) fn save_key_report(&mut self, report: &KeyReport, now: Timestamp) {
+        let KeyReport { peer, key, .. } = report;
+        if *peer == self.session.peer {
+            return;
+        }
+        let own = self.records.find_value(key);
+        if !report.unanswered.contains(&RpcKind::GetValue)
+            && let Some(log) = self.sightings.get_or_insert(RecordKind::Value, key)
+        {
+            if own.is_none() && log.found.is_none() {
+                log.found = report.value.as_deref().map(Fingerprint::new);
+            }
+            let sighting = match &report.value {
+                Some(value) => log.sighting_of(value, own, now),
+                None => Sighting::from_empty_response(now, RecordKind::Value),
+            };
+            log.add(*peer, sighting);
+        }
+        if !report.unanswered.contains(&RpcKind::GetProviders)
+            && let Some(log) = self.sightings.get_or_insert(RecordKind::Provider, key)
+        {
+            let sighting = match report.providers[..] {
+                [] => Sighting::from_empty_response(now, RecordKind::Provider),
+                _ => Sighting::from_providers(now, report.providers.clone()),
+            };
+            log.add(*peer, sighting);
+        }
+    }
+
+    /// Returns whether a peer's implementation is known to discard the announcement of a query.
+    pub fn ignores_announcement(&self, query: &Query, peer: &PeerId) -> bool {
+        let quirks = self.peers.program_traits(peer);
+        !quirks.stores_providers_for(query.key.bytes()) || query.outcome.is_unused && quirks.provides_by_hash()
+    }
+
     fn can_expire(&self, holder: &PeerId, publisher: Option<PeerId>) -> bool {
         publisher != Some(*holder) && !self.peers.program_traits(holder).ignores_ttl
     }
@@ -227,10 +310,7 @@ impl State {
             log.on_value_changed(Some(Fingerprint::new(best)), query.started);
         }
 
-        let returned = |value: &[u8]| {
-            let holding = if log.is_current(value, own) { Holding::Copy } else { Holding::OtherValue };
-            Sighting::new(end, holding, format!("returned {}", preview_value_with_limit(value, MAX_VALUE_CHARS)))
-        };
+        let returned = |value: &[u8]| log.sighting_of(value, own, end);
         let dated = |sighting: Sighting, holder: &PeerId, publisher, ttl: Option<Duration>| {
             let ttl = if self.can_expire(holder, publisher) { ttl } else { None };
             Sighting { expires_at: ttl.map(|ttl| end.after(ttl).after(TTL_RESOLUTION)), ..sighting }
@@ -248,7 +328,10 @@ impl State {
             }
         }
         for copy in query.copies.iter().flat_map(|copies| &copies.closest) {
-            let sighting = copy.value.as_deref().map_or_else(|| checked_sighting(copy, end), returned);
+            let sighting = copy
+                .value
+                .as_deref()
+                .map_or_else(|| checked_sighting(copy, RecordKind::for_query(query.kind), end), returned);
             seen.insert(copy.peer, dated(sighting, &copy.peer, copy.publisher, copy.expires_in));
         }
 
@@ -260,17 +343,22 @@ impl State {
         }
     }
 
+    fn announcement_sighting(&self, query: &Query, peer: &PeerId, end: Timestamp) -> Sighting {
+        if self.ignores_announcement(query, peer) {
+            return Sighting::new(end, Holding::Nothing, "ignores the announcement");
+        }
+        let status = query.lookup().and_then(|lookup| lookup.peer(peer)?.store_status);
+        let announced_at = (status != Some(StoreStatus::Failed)).then_some(end);
+        Sighting { announced_at, ..Sighting::new(end, Holding::Unchecked, "not checked") }
+    }
+
     fn store_sightings(&self, query: &Query, own: Option<&RecordEntry>, end: Timestamp) -> Vec<(PeerId, Sighting)> {
         let own_expiry = own.and_then(|record| record.expires_at);
         let expiry = own_expiry.unwrap_or(query.started.after(self.session.record_ttl));
         let checks = query.store_checks.iter().flatten();
         let to_sighting = |peer: &PeerId| match query.store_checks.as_ref().and_then(|checks| checks.get(peer)) {
             _ if query.is_attacker(peer) => Sighting::new(end, Holding::Nothing, "discarded the record"),
-            _ if query.kind.is_provide() => Sighting {
-                providers: vec![self.session.peer],
-                is_only_sent: true,
-                ..Sighting::new(end, Holding::Copy, "was sent the announcement")
-            },
+            _ if query.kind.is_provide() => self.announcement_sighting(query, peer, end),
             Some(StoreCheck::Different) => Sighting::new(end, Holding::OtherValue, "kept another value"),
             Some(StoreCheck::Missing) => Sighting::new(end, Holding::Nothing, "did not store the value"),
             Some(StoreCheck::Unknown) | None if query.unchecked.contains(peer) || !query.stored_at.contains(peer) => {
@@ -289,18 +377,22 @@ impl State {
 fn lookup_sightings(query: &Query) -> BTreeMap<PeerId, Sighting> {
     let mut seen = BTreeMap::new();
     for peer in query.lookup_peers().filter(|peer| !peer.is_client()) {
-        let Some(at) = peer.completed_at else { continue };
-        let sighting = match (peer.stage, query.kind, &peer.failure) {
-            (PeerStage::Failed, _, Some(failure)) => Sighting::new(at, Holding::Gone, failure.to_string()),
-            (PeerStage::Responded, Kind::Get | Kind::Providers, _) if !peer.has_record => {
-                Sighting::new(at, Holding::Nothing, "has no copy")
+        let Some(at) = peer.completed_at.or(query.finished) else { continue };
+        let is_too_slow =
+            || query.lookup().is_some_and(|lookup| lookup.left_behind.contains(&peer.id) || lookup.is_silent(peer, at));
+        let sighting = match (peer.stage, query.kind) {
+            (PeerStage::Failed, _) => Sighting::new(
+                at,
+                Holding::Unchecked,
+                peer.failure.as_ref().map_or_else(String::new, ToString::to_string),
+            ),
+            (PeerStage::Dialing | PeerStage::Requested, _) if is_too_slow() => {
+                Sighting::new(at, Holding::Unchecked, "not checked: too slow")
             }
-            (PeerStage::Responded, Kind::Providers, _) => {
-                // The events do not say which peer returned which provider.
-                let providers =
-                    if query.providers.len() == 1 { query.providers.iter().copied().collect() } else { Vec::new() };
-                Sighting { providers, ..Sighting::new(at, Holding::Copy, "returned this provider") }
+            (PeerStage::Responded, Kind::Get | Kind::Providers) if !peer.has_record => {
+                Sighting::from_empty_response(at, RecordKind::for_query(query.kind))
             }
+            (PeerStage::Responded, Kind::Providers) => Sighting::from_providers(at, Vec::new()),
             _ => continue,
         };
         seen.insert(peer.id, sighting);
@@ -309,14 +401,10 @@ fn lookup_sightings(query: &Query) -> BTreeMap<PeerId, Sighting> {
 }
 
 /// Returns what `copies` has seen on a peer that returned no value.
-fn checked_sighting(copy: &PeerCopy, at: Timestamp) -> Sighting {
+fn checked_sighting(copy: &PeerCopy, kind: RecordKind, at: Timestamp) -> Sighting {
     match &copy.failure {
-        Some(failure) => Sighting::new(at, Holding::Gone, failure.to_string()),
-        None if copy.has_record => Sighting {
-            providers: copy.providers.clone(),
-            has_all_providers: copy.more_providers == 0,
-            ..Sighting::new(at, Holding::Copy, "returned this provider")
-        },
-        None => Sighting::new(at, Holding::Nothing, "has no copy"),
+        Some(failure) => Sighting::new(at, Holding::Unchecked, failure.to_string()),
+        None if copy.has_record => Sighting::from_providers(at, copy.providers.clone()),
+        None => Sighting::from_empty_response(at, kind),
     }
 }
