@@ -176,8 +176,6 @@ pub(crate) fn closest_responder(lookup: &Lookup) -> Option<&LookupPeer> {
 pub(crate) fn format_oddities(oddities: &[ResponseAnomaly]) -> String {
     let descriptions = oddities.iter().map(|oddity| match oddity {
         ResponseAnomaly::TooManyPeers(count) => format!("returned {count} peers, more than {MAX_K}"),
-        ResponseAnomaly::ContainsSender => "returned itself".to_owned(),
-        ResponseAnomaly::ContainsLocalNode => "returned this node".to_owned(),
         ResponseAnomaly::UnroutablePeers(count) => {
             format!("returned {} without a usable address", format_peer_count(*count))
         }

@@ -120,7 +120,7 @@ async fn peer_returning_itself_and_requester_is_queried_once() {
     assert_eq!(queried.stage, PeerStage::Responded, "{result}");
     assert_eq!(queried.returned_peer_count, 3);
     assert_eq!(queried.new_peer_count, 0);
-    assert_eq!(queried.anomalies, [ResponseAnomaly::ContainsSender, ResponseAnomaly::ContainsLocalNode]);
+    assert_eq!(queried.anomalies, []);
 
     let lookup = query.lookup().expect("the query should have a lookup");
     assert!(lookup.peer(&local_peer).is_none(), "the node should not query itself");

@@ -1,16 +1,12 @@
 //! The state of one peer in a lookup: how it was discovered, and what became of the request to it.
 
-use crate::dht::{Failure, MAX_K, PEER_TIMEOUT, PeerId, Rpc, RpcKind, Timestamp};
+use crate::dht::{Failure, MAX_K, PEER_TIMEOUT, PeerId, Position, Rpc, RpcKind, Timestamp};
 
 /// Something unusual about a response that does not harm the lookup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ResponseAnomaly {
     /// The response contains this many peers, which is more than [`MAX_K`].
     TooManyPeers(usize),
-    /// The response contains its own sender.
-    ContainsSender,
-    /// The response contains this node.
-    ContainsLocalNode,
     /// The response contains this many peers without a dialable address.
     UnroutablePeers(usize),
 }
@@ -145,24 +141,21 @@ impl LookupPeer {
 /// Returns the anomalies in a response.
 pub(super) fn find_anomalies(
     local_id: &PeerId,
+    target: &Position,
     rpc: &Rpc,
     closer: &[PeerId],
     unroutable: usize,
 ) -> Vec<ResponseAnomaly> {
     let mut anomalies = Vec::new();
 
-    // The list for `GET_PROVIDERS` combines providers and closer peers, so it may well be long, and contain both the
-    // sender and this node.
-    if rpc.kind != RpcKind::GetProviders {
-        if closer.len() > MAX_K {
-            anomalies.push(ResponseAnomaly::TooManyPeers(closer.len()));
-        }
-        if closer.contains(&rpc.peer) {
-            anomalies.push(ResponseAnomaly::ContainsSender);
-        }
-        if closer.contains(local_id) {
-            anomalies.push(ResponseAnomaly::ContainsLocalNode);
-        }
+    // Besides the closest peers, Kubo may return itself, js-libp2p the requester, and either one the peer that is sought.
+    let is_extra = |peer: &PeerId| *peer == rpc.peer || peer == local_id || Position::from_peer(peer) == *target;
+    // The list for `GET_PROVIDERS` also has the providers.
+    if rpc.kind != RpcKind::GetProviders
+        && closer.len() > MAX_K
+        && closer.iter().filter(|peer| !is_extra(peer)).nth(MAX_K).is_some()
+    {
+        anomalies.push(ResponseAnomaly::TooManyPeers(closer.len()));
     }
     if unroutable > 0 {
         anomalies.push(ResponseAnomaly::UnroutablePeers(unroutable));

@@ -286,6 +286,15 @@ fn each_step_has_a_reason() {
 }
 
 #[test]
+fn exact_match_may_follow_the_closest_peers() {
+    let peers = sorted_peers(&key(), 23);
+    let response = rpc(RpcKind::FindNode, peers[1], Phase::NotSent);
+    let anomalies = |target: Position| find_anomalies(&peers[0], &target, &response, &peers[2..], 0);
+    assert_eq!(anomalies(Position::from_peer(&peers[22])), []);
+    assert_eq!(anomalies(key().position()), [ResponseAnomaly::TooManyPeers(21)]);
+}
+
+#[test]
 fn anomalous_response_is_flagged_but_harmless() {
     let peers = sorted_peers(&key(), 3);
     let mut fixture = Fixture::new(&peers, 20, 3);
@@ -294,10 +303,7 @@ fn anomalous_response_is_flagged_but_harmless() {
     let phase = Phase::Answered { closer: vec![peers[0], local_id, peers[0]], unroutable: 2 };
     fixture.apply(&rpc(RpcKind::FindNode, peers[0], phase), at_secs(1));
     let entry = fixture.entry(peers[0]);
-    assert_eq!(
-        entry.anomalies,
-        [ResponseAnomaly::ContainsSender, ResponseAnomaly::ContainsLocalNode, ResponseAnomaly::UnroutablePeers(2)]
-    );
+    assert_eq!(entry.anomalies, [ResponseAnomaly::UnroutablePeers(2)]);
     assert_eq!(entry.new_peer_count, 0);
 
     // Results from peers that were never queried are ignored.
