@@ -14,8 +14,6 @@ pub struct QueryScore<'a> {
     /// The number of true closest nodes: k, or all nodes if there are fewer. A node is not counted if the query found a
     /// closer guest that displaces it.
     pub closest_count: usize,
-    /// The possible number of copies: k, or one per node if there are fewer.
-    pub max_copies: usize,
     /// Whether the network has guests. They may hold copies too, but the ground truth covers only demo nodes.
     pub has_guests: bool,
     /// The group that the closest nodes were chosen from, in the singular, such as `honest node`.
@@ -41,7 +39,7 @@ impl QueryScore<'_> {
         format!("{}{}", self.population, if self.closest_count == 1 { "" } else { "s" })
     }
 
-    /// Describes how many other nodes hold a copy, how many could, and whether this node holds one.
+    /// Describes how many other nodes hold a copy, and whether this node holds one.
     pub fn format_copies(&self) -> String {
         if self.holders == 0 {
             let holders = if self.is_local_holder { "this node only" } else { "none" };
@@ -51,7 +49,7 @@ impl QueryScore<'_> {
 
         let others = pluralize(self.holders, if self.has_guests { "other demo node" } else { "other node" });
         let local = if self.is_local_holder { "this node and " } else { "" };
-        format!("{local}{others} (k = {})", self.max_copies)
+        format!("{local}{others}")
     }
 }
 
@@ -114,7 +112,6 @@ pub fn score_query<'a>(query: &'a Query, state: &State) -> Option<QueryScore<'a>
 
     Some(QueryScore {
         closest_count: closest.len(),
-        max_copies: truth.closest.len(),
         has_guests,
         population,
         found: closest.len() - missed.len(),

@@ -46,7 +46,8 @@ fn compare_get(query: &Query, state: &State, score: &QueryScore) -> String {
     if !query.values.is_empty() {
         let is_only_copy = score.is_local_holder && score.holders == 0;
         let hint = if is_only_copy { republish_hint(query, state) } else { String::new() };
-        format!("Live copies: {}{hint}", score.format_copies())
+        let caveat = if query.values.len() > 1 { ", not all with this value" } else { "" };
+        format!("Live copies: {}{caveat}{hint}", score.format_copies())
     } else if have_all_holders_stopped(query) {
         describe_lost_value(state)
     } else {

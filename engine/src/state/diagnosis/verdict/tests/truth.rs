@@ -86,7 +86,7 @@ fn found_guest_is_not_counted_as_miss() {
 
     let got = Scenario::new().start(Kind::Get, "k", all.clone()).respond(RpcKind::GetValue, all.clone());
     let got = got.find_value([guest], "v").with_truth_and_guests(nodes.clone(), nodes[..2].to_vec(), [guest]);
-    got.finish().assert_success("get k: v (found at 1 peer). Live copies: 2 other demo nodes (k = 20)");
+    got.finish().assert_success("get k: v (found at 1 peer). Live copies: 2 other demo nodes");
 }
 
 #[test]
@@ -106,12 +106,12 @@ fn copies_on_running_nodes_are_counted() {
         .find_value([1, 2], "v")
         .with_truth(1..=20, 1..=12)
         .finish()
-        .assert_success("get k: v (found at 2 peers). Live copies: 12 other nodes (k = 20)");
+        .assert_success("get k: v (found at 2 peers). Live copies: 12 other nodes");
     start_get()
         .find_value([1, 2], "v")
         .with_truth(1..=20, 0..=12)
         .finish()
-        .assert_success("get k: v (found at 2 peers). Live copies: this node and 12 other nodes (k = 20)");
+        .assert_success("get k: v (found at 2 peers). Live copies: this node and 12 other nodes");
     start_get()
         .find_value([0], "v")
         .with_truth(1..=20, [0])
@@ -121,7 +121,7 @@ fn copies_on_running_nodes_are_counted() {
         .find_value([1], "v")
         .with_truth(1..=20, 1..=22)
         .finish()
-        .assert_success("get k: v (found at 1 peer). Live copies: 22 other nodes (k = 20)");
+        .assert_success("get k: v (found at 1 peer). Live copies: 22 other nodes");
     start_get()
         .respond(RpcKind::GetValue, 1..=20)
         .with_truth(1..=20, [])
@@ -145,7 +145,7 @@ fn copies_on_running_nodes_are_counted() {
     providers_query()
         .apply_each([3], |number| Event::Node(NodeEvent::ProviderFound { query: QUERY_ID, peer: peer_id(number) }))
         .finish()
-        .assert_success("providers k: 1 peer (bg4WzE). Live provider records: 1 other node (k = 20)");
+        .assert_success("providers k: 1 peer (bg4WzE). Live provider records: 1 other node");
 }
 
 #[test]
