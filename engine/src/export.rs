@@ -91,7 +91,7 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
         "listening": state.listen_addresses,
         "reachability": state.reachability,
         "requests_served": state.requests.received_count(),
-        "peers": state.peers.iter().map(|peer| peer_json(peer, state, demo)).collect::<Vec<_>>(),
+        "peers": state.peers.including_hidden().map(|peer| peer_json(peer, state, demo)).collect::<Vec<_>>(),
         "peer_addresses": state.address_log.iter().map(|(peer, addresses)| json!({
             "peer": peer_id_string(&peer),
             "addresses": addresses,

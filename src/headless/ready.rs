@@ -166,7 +166,10 @@ impl PeerSources {
     ///
     /// A peer could still dial this node, but that cannot be predicted.
     pub(super) fn is_exhausted(self, state: &State) -> bool {
-        if self.has_discovery || (self.configured_peers == 0 && (!self.has_saved_peers || state.peers.is_empty())) {
+        if self.has_discovery
+            || (self.configured_peers == 0
+                && (!self.has_saved_peers || state.peers.including_hidden().next().is_none()))
+        {
             return false;
         }
         let is_untried = |peer: &Peer| peer.status != PeerStatus::Connected && peer.last_failure.is_none();

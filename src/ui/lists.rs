@@ -65,15 +65,16 @@ impl Ui {
     pub fn peer_rows<'a>(&'a self, anchor: RowAnchor, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, &'a Peer> {
         let peers = &state.peers;
         let to_row = |peer: &'a Peer| (Row::Peer(peer.id), peer);
-        let by_status = |anchor: RowAnchor| match anchor.peer().and_then(|id| peers.get(&id)) {
-            Some(current) => {
-                let above = peers.before(&current.id).map(to_row);
-                let below = peers.after(&current.id).map(to_row);
-                Rows::new(above, Some(to_row(current)), below)
-            }
-            None if anchor == RowAnchor::Bottom => Rows::new(peers.iter().rev().map(to_row), None, iter::empty()),
-            None => Rows::new(iter::empty(), None, peers.iter().map(to_row)),
-        };
+        let by_status =
+            |anchor: RowAnchor| match anchor.peer().and_then(|id| peers.get(&id)).filter(|peer| !peer.is_hidden()) {
+                Some(current) => {
+                    let above = peers.before(&current.id).map(to_row);
+                    let below = peers.after(&current.id).map(to_row);
+                    Rows::new(above, Some(to_row(current)), below)
+                }
+                None if anchor == RowAnchor::Bottom => Rows::new(peers.iter().rev().map(to_row), None, iter::empty()),
+                None => Rows::new(iter::empty(), None, peers.iter().map(to_row)),
+            };
 
         let orders = self.navigation.orders;
         let rows = match orders.peers {

@@ -6,6 +6,8 @@ use std::time::Duration;
 pub const LAN_PROTOCOL: &str = "/ipfs/lan/kad/1.0.0";
 /// How long to wait for a listener to report its addresses.
 pub const LISTEN_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a server must stay connected before it gets values. A script that runs one command is gone by then.
+pub const GREETING_DELAY: Duration = Duration::from_secs(3);
 /// How long kad waits for a peer before it continues without it (`ClosestPeersIterConfig::peer_timeout`).
 pub const PEER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a step of a paused query waits for the responses to the previous step. Without this limit, an unresponsive

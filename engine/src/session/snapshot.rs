@@ -42,7 +42,7 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
         events.push(Event::QuorumChanged { quorum: state.quorum });
     }
 
-    for peer in state.peers.iter() {
+    for peer in state.peers.including_hidden() {
         push_peer_events(peer, &mut events);
     }
     for (peer, addresses) in state.address_log.iter() {
@@ -129,6 +129,9 @@ fn push_peer_events(peer: &Peer, events: &mut Vec<Event>) {
     }
     if let Some(rtt) = peer.rtt {
         events.push(Event::Node(NodeEvent::Rtt { peer: id, rtt }));
+    }
+    if peer.is_hidden() {
+        events.push(Event::PeerHidden { peer: id });
     }
 }
 

@@ -67,7 +67,10 @@ impl State {
             .iter()
             .filter(|earlier| self.routing_changes.is_departure(now.before(earlier.ago), &earlier.change));
         let left = left.map(|earlier| LostPeer { ago: earlier.ago, peer: earlier.change.peer }).collect();
-        let lost = self.peers.iter().filter_map(|peer| Some(LostPeer { ago: now.since(peer.lost_at?), peer: peer.id }));
+        let lost = self
+            .peers
+            .including_hidden()
+            .filter_map(|peer| Some(LostPeer { ago: now.since(peer.lost_at?), peer: peer.id }));
         History {
             notices,
             notices_period,

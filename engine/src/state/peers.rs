@@ -22,13 +22,16 @@ use std::{
 use super::HashMap;
 use crate::{
     command::MIN_PEER_SUFFIX_LEN,
-    dht::{AgentQuirks, Bucket, Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via, agent::Agent},
+    dht::{
+        AgentQuirks, Bucket, Direction, Failure, GREETING_DELAY, Multiaddr, PeerId, Position, Timestamp, Via,
+        agent::Agent,
+    },
 };
 pub(super) use peer::{LEFT, is_goodbye};
-use peer::{Role, serves_other_dht};
+use peer::{Role, Standing, serves_other_dht};
 
-/// The limit on stored peers, which exceeds the size of the public network and takes about 60 MB. Beyond it, the last
-/// peer in display order is evicted.
+/// The limit on stored peers, which exceeds the size of the public network and takes about 60 MB. Beyond it, a hidden
+/// peer is evicted, or else the last one in display order.
 pub const MAX_PEERS: usize = 120_000;
 /// The number of peers that a filter checks on each side of the selection, so that a frame takes under a millisecond.
 pub const MAX_FILTERED_PEERS: usize = 4_000;
@@ -63,6 +66,7 @@ struct SortKey {
 struct Classification {
     sort_key: SortKey,
     role: Role,
+    is_hidden: bool,
 }
 
 /// Running totals, so that drawing a frame does not have to visit every peer.
@@ -76,14 +80,14 @@ struct PeerCounts {
 }
 
 impl PeerCounts {
-    fn add(&mut self, Classification { sort_key, role }: Classification) {
+    fn add(&mut self, Classification { sort_key, role, .. }: Classification) {
         self.connected += usize::from(sort_key.status == PeerStatus::Connected);
         self.announced += usize::from(sort_key.is_announced.0);
         self.mentioned += usize::from(sort_key.is_only_mentioned);
         self.by_role[role as usize] += 1;
     }
 
-    fn subtract(&mut self, Classification { sort_key, role }: Classification) {
+    fn subtract(&mut self, Classification { sort_key, role, .. }: Classification) {
         self.connected = self.connected.wrapping_sub(usize::from(sort_key.status == PeerStatus::Connected));
         self.announced = self.announced.wrapping_sub(usize::from(sort_key.is_announced.0));
         self.mentioned = self.mentioned.wrapping_sub(usize::from(sort_key.is_only_mentioned));
@@ -91,7 +95,7 @@ impl PeerCounts {
     }
 }
 
-/// All known peers.
+/// All known peers. Lists and counts leave out the [hidden](Peer::is_hidden) ones.
 ///
 /// The event handlers that return a `bool` report whether they updated a peer.
 #[derive(Clone, Debug)]
@@ -101,6 +105,7 @@ pub struct Peers {
     by_id: HashMap<PeerId, Peer>,
     by_suffix: HashMap<IdSuffix, Vec<PeerId>>,
     order: BTreeSet<SortKey>,
+    hidden: BTreeSet<PeerId>,
     counts: PeerCounts,
     /// The entries of the routing table. A table can be reported before its peers are.
     in_table: HashSet<PeerId>,
@@ -114,6 +119,7 @@ impl Peers {
             by_id: HashMap::default(),
             by_suffix: HashMap::default(),
             order: BTreeSet::new(),
+            hidden: BTreeSet::new(),
             counts: PeerCounts::default(),
             in_table: HashSet::new(),
         }
@@ -139,11 +145,11 @@ impl Peers {
     }
 
     pub fn len(&self) -> usize {
-        self.by_id.len()
+        self.order.len()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.by_id.is_empty()
+        self.order.is_empty()
     }
 
     pub fn connected_count(&self) -> usize {
@@ -202,6 +208,10 @@ impl Peers {
         self.order.iter().filter_map(|key| self.by_id.get(&key.id))
     }
 
+    pub fn including_hidden(&self) -> impl Iterator<Item = &Peer> {
+        self.iter().chain(self.hidden.iter().filter_map(|id| self.by_id.get(id)))
+    }
+
     /// Returns the peers that follow `id` in display order, or all peers if `id` is unknown.
     ///
     /// The cost per item does not depend on the number of peers.
@@ -243,7 +253,15 @@ impl Peers {
 
     /// Records when a peer announced itself by mDNS.
     pub(super) fn on_mdns_announced(&mut self, id: PeerId, at: Timestamp) {
-        self.update(id, |peer| peer.last_seen = peer.last_seen.max(Some(at)));
+        self.update(id, |peer| {
+            // A peer that only refuses this node is still there.
+            if peer.standing == Standing::Past && Some(at) > peer.last_seen.map(|seen| seen.after(GREETING_DELAY)) {
+                peer.standing = Standing::Resident;
+            }
+            if peer.standing != Standing::Past {
+                peer.last_seen = peer.last_seen.max(Some(at));
+            }
+        });
     }
 
     /// Records which peers are in the routing table.
@@ -278,7 +296,26 @@ impl Peers {
         if self.get(&id).is_some_and(|peer| peer.sources.is_empty() && peer.status != PeerStatus::Connected) {
             self.remove(id);
         }
+        self.hide(id);
         was_known
+    }
+
+    /// Hides a peer that is not connected, for as long as it is outside the routing table.
+    pub(super) fn hide(&mut self, id: PeerId) -> bool {
+        self.get(&id).is_some_and(|peer| peer.status != PeerStatus::Connected)
+            && self.update(id, |peer| peer.standing = Standing::Past)
+    }
+
+    /// Hides a peer that has just disconnected if it was only a visitor, and returns whether it was.
+    pub(super) fn hide_if_visitor(&mut self, id: PeerId, now: Timestamp) -> bool {
+        let Some(peer) = self.get(&id).filter(|peer| peer.standing == Standing::New) else { return false };
+        if peer.connected_at.is_none_or(|at| now.since(at) > GREETING_DELAY) {
+            self.update(id, |peer| peer.standing = Standing::Resident);
+            return false;
+        }
+        // If a peer that the user has dialed hangs up, its row says why.
+        let is_stranger = peer.agent.is_none() && !peer.sources.contains(&Via::Dial);
+        !peer.is_in_table && (peer.has_left() || is_stranger) && self.hide(id)
     }
 
     pub(super) fn on_connected(
@@ -292,6 +329,9 @@ impl Peers {
             // An additional connection does not reset the time.
             if peer.status != PeerStatus::Connected || peer.connected_at.is_none() {
                 peer.connected_at = Some(now);
+            }
+            if peer.standing == Standing::Past {
+                peer.standing = Standing::New;
             }
             peer.status = PeerStatus::Connected;
             peer.direction = Some(direction);
@@ -493,23 +533,34 @@ impl Peers {
     /// Updates the display order and the counts for one peer, and evicts the last peer if there are too many.
     fn reindex(&mut self, old: Option<Classification>, new: Classification) {
         if let Some(old) = old {
-            self.counts.subtract(old);
-            self.order.remove(&old.sort_key);
+            self.unindex(old);
         }
-        self.counts.add(new);
-        self.order.insert(new.sort_key);
+        if new.is_hidden {
+            self.hidden.insert(new.sort_key.id);
+        } else {
+            self.counts.add(new);
+            self.order.insert(new.sort_key);
+        }
 
         if self.by_id.len() > MAX_PEERS
-            && let Some(last) = self.order.last()
+            && let Some(last) = self.hidden.last().or(self.order.last().map(|key| &key.id))
         {
-            self.remove(last.id);
+            self.remove(*last);
+        }
+    }
+
+    fn unindex(&mut self, class: Classification) {
+        if class.is_hidden {
+            self.hidden.remove(&class.sort_key.id);
+        } else {
+            self.counts.subtract(class);
+            self.order.remove(&class.sort_key);
         }
     }
 
     fn remove(&mut self, id: PeerId) {
         let Some(peer) = self.by_id.remove(&id) else { return };
-        self.order.remove(&peer.sort_key());
-        self.counts.subtract(peer.classify());
+        self.unindex(peer.classify());
 
         if let Some(suffix) = id_suffix(&peer.base58_id)
             && let Some(ids) = self.by_suffix.get_mut(&suffix)

@@ -7,12 +7,10 @@ use std::{
 };
 
 use crate::{
-    dht::{PeerId, Position},
+    dht::{GREETING_DELAY, PeerId, Position},
     event::RecordName,
 };
 
-/// How long a server must stay connected before it gets values. A script that runs one command is gone by then.
-const GREETING_DELAY: Duration = Duration::from_secs(3);
 /// Peers can connect as often as they like, and a greeting looks at every record. The burst suffices for a classroom.
 const GREETINGS: Rate = Rate { interval: Duration::from_secs(1), burst: 32 };
 /// The items that one peer may send. The burst suffices for the exit of a node with 100,000 values.

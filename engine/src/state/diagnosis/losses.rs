@@ -17,6 +17,10 @@ impl State {
             self.routing_changes.on_left(peer);
             self.on_dial_failed(peer, &Failure::Other(LEFT.to_owned()), now);
         }
+        if self.reports_losses() && self.session.program.is_none() && self.peers.hide_if_visitor(peer, now) {
+            self.turnover.forget_visit(peer);
+            self.peak_table_size = self.peak_table_size.saturating_sub(1).max(self.buckets.entry_count());
+        }
         self.peers.remove_if_temporary(peer);
         has_changed
     }

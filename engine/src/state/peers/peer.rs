@@ -50,6 +50,16 @@ pub(super) enum Role {
     ForeignServer,
 }
 
+/// Whether a peer is worth listing once it is neither connected nor in the routing table.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Standing {
+    New,
+    /// The peer has been here for longer than a visit.
+    Resident,
+    /// The peer was only a visitor, or mDNS has forgotten it. It is kept to explain its copies and records.
+    Past,
+}
+
 /// A remote peer, as seen from the local node.
 #[derive(Clone, Debug)]
 pub struct Peer {
@@ -62,6 +72,7 @@ pub struct Peer {
     pub cpl: u16,
     pub status: PeerStatus,
     pub is_in_table: bool,
+    pub(super) standing: Standing,
     /// When the peer last left, could not be dialed, or was stopped. It may have come back with an empty store.
     pub gone_at: Option<Timestamp>,
     /// All sources from which the peer was discovered.
@@ -117,6 +128,7 @@ impl Peer {
             cpl: local_position.common_prefix(&position),
             status: PeerStatus::Known,
             is_in_table: false,
+            standing: Standing::New,
             sources: BTreeSet::new(),
             is_mdns_expired: false,
             addresses: Vec::new(),
@@ -159,7 +171,7 @@ impl Peer {
             Some(false) if self.is_foreign_server => Role::ForeignServer,
             Some(false) => Role::Client,
         };
-        Classification { sort_key: self.sort_key(), role }
+        Classification { sort_key: self.sort_key(), role, is_hidden: self.is_hidden() }
     }
 
     pub(super) fn set_source_if_unknown(&mut self, via: Via) {
@@ -199,6 +211,11 @@ impl Peer {
             && !self.is_in_table
             && self.last_seen.is_none()
             && self.sources.iter().eq(&[Via::Kad])
+    }
+
+    /// Returns whether lists, counts and the tree leave the peer out.
+    pub fn is_hidden(&self) -> bool {
+        self.standing == Standing::Past && !self.is_in_table
     }
 
     /// Returns whether the peer is a client that another kadscope has created for a few direct requests.

@@ -51,6 +51,10 @@ impl TurnoverLog {
         self.push(peer, TurnoverKind::Left, now);
     }
 
+    pub(in crate::state) fn forget_visit(&mut self, peer: PeerId) {
+        self.entries.retain(|entry| entry.peer != peer || matches!(entry.kind, TurnoverKind::Handover { .. }));
+    }
+
     pub(in crate::state) fn on_exchange(
         &mut self,
         peer: PeerId,

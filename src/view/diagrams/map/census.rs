@@ -21,6 +21,7 @@ use kadscope_engine::{
     dht::{Distance, KEY_BITS, PeerId, Position, TAIL},
     format::pluralize,
     state::{
+        Peer,
         crawl::{Crawl, Reachability},
         demo::{DistanceOrder, LifecycleState, NodeRole},
         peers::MAX_FILTERED_PEERS,
@@ -246,7 +247,9 @@ impl<'a> Census<'a> {
         let position = scene.state.peers.position(&peer);
         let Some(cpl) = self.level_of(&position) else { return };
         let distance = position.distance(&self.tree.position);
-        if self.tree.nodes.contains_key(&distance) {
+        let is_hidden =
+            matches!(self.source, Source::KnownPeers) && scene.state.peers.get(&peer).is_some_and(Peer::is_hidden);
+        if self.tree.nodes.contains_key(&distance) || is_hidden {
             return;
         }
 

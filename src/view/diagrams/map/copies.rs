@@ -77,6 +77,7 @@ impl<'a> Copies<'a> {
         let mut peers: Vec<PeerId> = census.closest_servers().chain(responders.map(|peer| peer.id)).collect();
         peers.extend(self.holdings.keys().filter(|peer| **peer != state.session.peer));
         peers.retain(|peer| census.fault(peer).is_none() && progress(peer) != Some(PeerStage::Failed));
+        peers.retain(|id| state.peers.get(id).is_none_or(|peer| !peer.is_hidden()));
         peers.sort_by_cached_key(|peer| state.peers.position(peer).distance(&self.target.position));
         peers.dedup();
         peers.truncate(state.session.k);

@@ -153,6 +153,7 @@ fn last_events() -> Vec<Event> {
         GroundTruth { replaced, publisher_ids: vec!["0111".to_owned(), "0001".to_owned()], ..GroundTruth::default() };
     events.push(Event::Truth { query: QUERY_ID, truth });
     events.extend(notices().skip(TENTH_WARNING_GROUP));
+    events.push(Event::PeerHidden { peer: peer(2) });
     events
 }
 

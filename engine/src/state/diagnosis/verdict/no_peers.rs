@@ -69,6 +69,8 @@ pub(super) fn explain_empty_table(state: &State) -> String {
             .to_owned()
     } else if !state.peers.is_empty() {
         format!("No peers to query: {}", explain_unusable_peers(state))
+    } else if last_change.is_some_and(|(at, change)| state.routing_changes.is_departure(*at, change)) {
+        format!("No peers to query: the only known server has left. {JOIN_ADVICE}")
     } else if let Some(hint) = state.explain_local_mdns() {
         format!("No peers to query. {hint}. Start a second kadscope here")
     } else if let Some(hint) = state.explain_blocked_mdns() {
