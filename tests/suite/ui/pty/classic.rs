@@ -1,38 +1,58 @@
 //! The session of libp2p's key-value store example, typed and piped.
 
 use std::{
+    fs,
     io::Write as _,
+    path::Path,
     process::{Output, Stdio},
 };
+
+use kadscope_engine::dht::short_id;
 
 use crate::common::{
     NodeHarness,
     assertions::assert_contains,
+    identity::new_identity,
     process::{collect_output, kadscope, stderr_text, stdout_text},
+    temp_dir,
     terminal::Terminal,
 };
 
 const LOOPBACK: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
 const COMMANDS: [&str; 7] =
     ["GET 123", "PUT 123", "PUT 123 123456789", "GET 123", "PUT_PROVIDER 234", "GET_PROVIDERS 234", "GET 234"];
+const NO_PEERS: &str = "No peers to query. Connect to one with `dial`, or start with --peer";
 const ALONE: [&str; 7] = [
-    "get 123: not found",
-    "put: missing value",
-    "put 123: kept here only",
-    "get 123: 123456789 (found here)",
-    "provide 234: ",
-    "providers 234: ",
-    "get 234: not found",
+    "✗ get 123: not found. NO_PEERS",
+    "✗ put: missing value (usage: put KEY VALUE)",
+    "✗ put 123: kept here only. NO_PEERS. The value will be sent as soon as a server is reachable",
+    "✓ get 123: 123456789 (found here)",
+    "✗ provide 234: noted here only. NO_PEERS. The announcement will be sent as soon as a server is reachable",
+    "✓ providers 234: this peer (OWN_ID)",
+    "✗ get 234: not found. NO_PEERS",
 ];
 const BESIDE_A_PEER: [&str; 7] = [
-    "get 123: not found",
-    "put: missing value",
-    "put 123: acknowledged by 1 of 1 peer",
-    "get 123: 123456789 (found here and at 1 peer)",
-    "provide 234: told 1 peer",
-    "providers 234: ",
-    "get 234: not found",
+    "✗ get 123: not found. 1 peer responded but returned no value",
+    "✗ put: missing value (usage: put KEY VALUE)",
+    "✓ put 123: acknowledged by 1 of 1 peer",
+    "✓ get 123: 123456789 (found here and at 1 peer)",
+    "✓ provide 234: told 1 peer that this node has it (the protocol has no acknowledgment)",
+    "✓ providers 234: this peer (OWN_ID)",
+    "✗ get 234: not found. 1 peer responded but returned no value. This node knows a provider for this key; try \
+     `providers 234`",
 ];
+
+/// Saves a new identity, and returns the option for it and the results with their placeholders filled in.
+fn prepare(dir: &Path, results: [&str; 7]) -> (String, [String; 7]) {
+    let identity = new_identity();
+    let path = dir.join("identity");
+    fs::write(&path, identity.to_protobuf_encoding().expect("an Ed25519 key")).expect("failed to write");
+    let own_id = short_id(&identity.public().to_peer_id());
+    (
+        format!("--identity={}", path.display()),
+        results.map(|result| result.replace("NO_PEERS", NO_PEERS).replace("OWN_ID", &own_id)),
+    )
+}
 
 fn pipe(args: &[&str], input: &str) -> Output {
     let mut command = kadscope();
@@ -43,22 +63,25 @@ fn pipe(args: &[&str], input: &str) -> Output {
 }
 
 fn assert_piped(args: &[&str], results: [&str; 7]) {
-    let output = pipe(args, &COMMANDS.join("\n"));
+    let dir = temp_dir();
+    let (identity, results) = prepare(dir.path(), results);
+    let output = pipe(&[args, &[&identity]].concat(), &COMMANDS.join("\n"));
     assert_contains(&stderr_text(&output), "reading commands from standard input");
     assert_eq!(output.status.code(), Some(1));
     let stdout = stdout_text(&output);
     let lines: Vec<&str> = stdout.lines().filter(|line| !line.starts_with("  ")).collect();
-    assert_eq!(lines.len(), results.len(), "{stdout}");
-    for (line, result) in lines.into_iter().zip(results) {
-        assert_contains(line, result);
-    }
+    assert_eq!(lines, results.map(|result| result.replace('✓', "ok:").replace('✗', "not ok:")));
 }
 
 fn assert_typed(args: &[&str], ready: &str, results: [&str; 7]) {
-    let mut terminal = Terminal::start(args);
+    let dir = temp_dir();
+    let (identity, results) = prepare(dir.path(), results);
+    let mut terminal = Terminal::start(&[args, &[&identity]].concat());
     terminal.wait_for(ready);
     for (command, result) in COMMANDS.into_iter().zip(results) {
-        terminal.run(command, result);
+        terminal.type_line(command);
+        // The prompt follows, so nothing else can be part of the result.
+        terminal.wait_for_wrapped(&format!("{result} >"));
     }
 }
 

@@ -5,22 +5,30 @@
 //! | Step | Meaning |
 //! |---|---|
 //! | `join NAME`, `quit NAME`, `crash NAME` | starts or ends a regular node |
+//! | `visit NAME: COMMAND` | starts a node, runs the command and quits, while no time passes on the screens |
 //! | `await KEY` | waits until every node holds a value, and its publisher knows that |
 //! | `expire` | waits until all copies have expired |
 //! | `later` | lets eight minutes pass on the screens, so that a viewer depends on the history |
 
 mod checks;
+mod claims;
+mod evidence;
 mod network;
 mod random;
 
 use network::{Network, Setup};
 
-async fn play(setup: Setup, steps: &[impl AsRef<str>]) {
+async fn play(setup: Setup, steps: &[impl AsRef<str>]) -> Network {
     let mut network = Network::start(setup).await;
     for step in steps {
-        network.play(step.as_ref()).await;
+        let before = network.truth().await;
+        let outcome = network.play(step.as_ref()).await;
+        if let Some(outcome) = outcome {
+            claims::check_command(&mut network, &outcome, &before).await;
+        }
         checks::check_all(&mut network).await;
     }
+    network
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

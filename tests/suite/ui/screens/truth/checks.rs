@@ -22,7 +22,7 @@ use super::{
 };
 use crate::common::wait::Deadline;
 
-type Peers = BTreeSet<PeerId>;
+pub(super) type Peers = BTreeSet<PeerId>;
 /// The error describes a difference.
 type Comparison = Result<(), String>;
 
@@ -39,7 +39,7 @@ pub(super) async fn check_all(network: &mut Network) {
     }
 }
 
-fn draw(world: &World) -> Frame {
+pub(super) fn draw(world: &World) -> Frame {
     world.draw(160, 48, &Theme::color())
 }
 
@@ -48,19 +48,20 @@ fn list(world: &World, listing: &Listing) -> String {
     report::list(listing, view).expect("the node has this list")
 }
 
+/// [`compare_members`] makes sure that these are the nodes of the harness.
 fn other_nodes(world: &World) -> Peers {
-    let peers = world.state.peers.iter().filter(|peer| peer.name.is_some() && !peer.is_temporary()).map(|peer| peer.id);
+    let peers = world.state.peers.iter().map(|peer| peer.id);
     peers
         .chain(world.demo.nodes.iter().map(|node| node.peer))
         .filter(|peer| *peer != world.state.session.peer)
         .collect()
 }
 
-fn table(state: &State) -> Peers {
+pub(super) fn table(state: &State) -> Peers {
     state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer).collect()
 }
 
-fn typed_queries(world: &World) -> impl Iterator<Item = &Query> {
+pub(super) fn typed_queries(world: &World) -> impl Iterator<Item = &Query> {
     world.state.queries.iter().filter(|query| query.is_on_behalf_of_user())
 }
 
@@ -71,7 +72,7 @@ fn subjects(world: &World) -> BTreeSet<(RecordKind, Key)> {
     typed_queries(world).map(|query| (RecordKind::for_query(query.kind), query.key.clone())).chain(stored).collect()
 }
 
-fn with_query(world: &World, query: &Query) -> World {
+pub(super) fn with_query(world: &World, query: &Query) -> World {
     world.clone().with_selection(Pane::Queries, Row::Query(query.id))
 }
 
@@ -82,24 +83,29 @@ fn diagram_name(world: &World, peer: &PeerId) -> String {
     ids.and_then(|ids| ids.parse_bits(&name)).map_or(name, |id| format!("n{id}"))
 }
 
-fn marked_rows(world: &World, screen: &str) -> Peers {
+pub(super) fn marked_rows(world: &World, screen: &str, glyph: &str) -> Peers {
     let words: Vec<&str> = screen.split_whitespace().collect();
-    let is_marked = |name: String| words.windows(2).any(|pair| pair[0].ends_with('■') && pair[1] == name);
+    let is_marked = |name: String| words.windows(2).any(|pair| pair[0].ends_with(glyph) && pair[1] == name);
     other_nodes(world)
         .into_iter()
         .filter(|peer| is_marked(world.name(peer)) || is_marked(diagram_name(world, peer)))
         .collect()
 }
 
-fn marked_leaves(world: &World, frame: &Frame) -> Peers {
+pub(super) fn marked_leaves(world: &World, frame: &Frame, glyph: &str) -> Peers {
     let is_marked = |peer: &PeerId| {
         let claim = world.state.peers.get(peer).and_then(|peer| peer.name.clone());
         let name = claim.unwrap_or_else(|| diagram_name(world, peer));
         let width = u16::try_from(name.len()).expect("a name is short");
         let labels = frame.find_all(&format!(" {name} ")).into_iter().filter(|at| at.y > 0);
-        labels.map(|at| frame.text_in(Rect::new(at.x + 1, at.y - 1, width, 1))).any(|above| above.trim() == "■")
+        labels.map(|at| frame.text_in(Rect::new(at.x + 1, at.y - 1, width, 1))).any(|above| above.trim() == glyph)
     };
     other_nodes(world).into_iter().filter(is_marked).collect()
+}
+
+fn is_marked_as_outdated(tree: &Frame) -> bool {
+    let labels = tree.find_all(" you ").into_iter().filter(|at| at.y > 0);
+    labels.map(|at| tree.text_in(Rect::new(at.x + 1, at.y - 1, 3, 1))).any(|above| above.trim() == "≠")
 }
 
 /// Returns the peers that the screens mark as holders, and asserts that F4, F6 and F7 agree on them.
@@ -108,15 +114,20 @@ pub(super) fn shown_holders(world: &World, kind: RecordKind, key: &Key) -> Peers
     let record = values.find(|(_, record)| kind == RecordKind::Value && record.identity.key == *key);
     let f7 = record.map(|(id, _)| draw(&world.clone().with_selection(Pane::Records, Row::Record(id))).text());
     let query = typed_queries(world).find(|query| query.key == *key && RecordKind::for_query(query.kind) == kind);
-    let Some(query) = query else { return marked_rows(world, &f7.unwrap_or_default()) };
+    let Some(query) = query else { return marked_rows(world, &f7.unwrap_or_default(), "■") };
 
     let f6 = draw(&with_query(world, query).with_pane(Pane::Nodes));
-    let holders = marked_leaves(world, &f6);
-    if let Some(f7) = f7 {
-        assert!(marked_rows(world, &f7) == holders, "F6 and F7 name different holders:\n{}\n{f7}", f6.text());
+    let holders = marked_leaves(world, &f6, "■");
+    // F7 is about the value in this node's store, which need not be the latest.
+    if let Some(f7) = f7.filter(|_| !is_marked_as_outdated(&f6)) {
+        assert!(marked_rows(world, &f7, "■") == holders, "F6 and F7 name different holders:\n{}\n{f7}", f6.text());
     }
     let f4 = draw(&with_query(world, query)).pane_text(Pane::Queries);
-    assert!(marked_rows(world, &f4).is_subset(&holders), "F4 names a holder that F6 does not:\n{f4}\n{}", f6.text());
+    assert!(
+        marked_rows(world, &f4, "■").is_subset(&holders),
+        "F4 names a holder that F6 does not:\n{f4}\n{}",
+        f6.text()
+    );
     if query.finished.is_some() {
         let is_open =
             |row: &str| row.contains('◐') && ["storing", "waiting", "connecting"].iter().any(|word| row.contains(word));
@@ -237,6 +248,8 @@ async fn compare_with_nodes(network: &mut Network) -> Comparison {
     for (name, member) in &network.members {
         let live = member.live();
         compare_contents(name, &live.state, &truth[&live.state.session.peer])?;
+        compare_members(&live, network)?;
+        compare_records(&live, &truth, &network.silent_losers)?;
         for (kind, key) in subjects(&live) {
             compare_holders(&live, kind, &key, &truth, &network.silent_losers)
                 .map_err(|error| format!("{name}, {kind:?} {key}: {error}"))?;
@@ -250,6 +263,26 @@ async fn compare_with_nodes(network: &mut Network) -> Comparison {
             let viewer = member.attached().await.ok_or("the viewer got no events")?;
             compare_listings(&format!("a viewer of {name}"), &viewer, &live)?;
         }
+    }
+    Ok(())
+}
+
+fn compare_members(world: &World, network: &Network) -> Comparison {
+    let mut strangers = other_nodes(world);
+    strangers.retain(|peer| !network.names.contains_key(peer) && world.demo.index_of(peer).is_none());
+    compare("the peers that nobody has started", &strangers, &Peers::new())
+}
+
+/// Each holder in F7 has the very value or provider that this node's store has.
+fn compare_records(world: &World, truth: &Truth, silent_losers: &Peers) -> Comparison {
+    for (id, record) in world.state.records.iter() {
+        let stored = |peer: &PeerId| truth.get(peer)?.records.find(&record.identity).map(|record| &record.value);
+        let f7 = draw(&world.clone().with_selection(Pane::Records, Row::Record(id))).text();
+        let mut wrong = marked_rows(world, &f7, "■");
+        wrong.retain(|peer| {
+            stored(peer) != stored(&world.state.session.peer) && (world.demo.exists() || !silent_losers.contains(peer))
+        });
+        compare(&format!("the false holders in\n{f7}\n"), &wrong, &Peers::new())?;
     }
     Ok(())
 }

@@ -4,10 +4,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     path::{Path, PathBuf},
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Arc, Mutex, MutexGuard},
     thread,
     time::{Duration, Instant},
 };
@@ -20,7 +17,7 @@ use kadscope_engine::{
     recording::Player,
     replay::ReplayModel,
     session::{self, CommandTarget, Progress, Session},
-    state::{State, demo::LifecycleState, parse_command},
+    state::{Peer, State, demo::LifecycleState, parse_command},
 };
 use tempfile::TempDir;
 use tokio::{sync::oneshot, time::sleep};
@@ -41,6 +38,31 @@ pub(super) enum Setup {
     Expiring,
     Demo,
     DemoWithIds,
+    DemoWithGuests,
+}
+
+/// The clock of all screens.
+struct Clock {
+    elapsed: Duration,
+    read_at: Instant,
+    is_stopped: bool,
+}
+
+impl Clock {
+    fn now(&mut self) -> Timestamp {
+        let now = Instant::now();
+        // Events keep their order even while the clock is stopped.
+        self.elapsed += if self.is_stopped { Duration::from_micros(1) } else { now - self.read_at };
+        self.read_at = now;
+        self.elapsed.into()
+    }
+}
+
+/// How a command has ended.
+pub(super) struct Outcome {
+    pub(super) member: String,
+    pub(super) line: String,
+    pub(super) code: OutcomeCode,
 }
 
 /// A running kadscope: a regular node, or a whole demo network.
@@ -57,7 +79,9 @@ pub(super) struct Network {
     pub(super) members: BTreeMap<String, Member>,
     /// The nodes that have crashed or removed a record, which others need not have noticed.
     pub(super) silent_losers: BTreeSet<PeerId>,
-    skipped_seconds: Arc<AtomicU64>,
+    /// The regular nodes that were ever started.
+    pub(super) names: BTreeMap<PeerId, String>,
+    clock: Arc<Mutex<Clock>>,
     steps: Vec<String>,
     dir: TempDir,
 }
@@ -68,29 +92,38 @@ impl Network {
             setup,
             members: BTreeMap::new(),
             silent_losers: BTreeSet::new(),
-            skipped_seconds: Arc::default(),
+            names: BTreeMap::new(),
+            clock: Arc::new(Mutex::new(Clock { elapsed: Duration::ZERO, read_at: Instant::now(), is_stopped: false })),
             steps: Vec::new(),
             dir: temp_dir(),
         };
-        if matches!(setup, Setup::Demo | Setup::DemoWithIds) {
+        if matches!(setup, Setup::Demo | Setup::DemoWithIds | Setup::DemoWithGuests) {
             let mut node = default_node_config();
             node.k = 2;
             let mut config = demo::Config::new(7, 7, node);
             config.ids = (setup == Setup::DemoWithIds).then(|| ChosenIds::parse(IDS, Some(4)).expect("valid IDs"));
+            if setup == Setup::DemoWithGuests {
+                config.tcp_ip = Some([127, 0, 0, 1].into());
+                config.node.k = 20;
+            }
             network.add("demo", session::Config::Demo(config), |state| state.buckets.entry_count() > 0).await;
         }
         network
     }
 
     async fn add(&mut self, name: &str, config: session::Config, is_ready: impl Fn(&State) -> bool) {
-        let start = Instant::now();
-        let skipped = Arc::clone(&self.skipped_seconds);
-        let clock = move || Timestamp::from(start.elapsed() + Duration::from_secs(skipped.load(Ordering::Relaxed)));
+        let shared = Arc::clone(&self.clock);
+        let start = self.clock().now();
+        let clock = move || Timestamp::from(shared.lock().expect("the clock never panics").now().since(start));
         let recording = self.dir.path().join(format!("{name}.jsonl"));
         let (session, ()) = session::start(config, Arc::new(clock), |hub| hub.start_recording(&recording, None, None))
             .expect("failed to start the recording");
         wait_until_async(|| session.observed.read(&is_ready), || format!("{name} is not ready")).await;
         self.members.insert(name.to_owned(), Member { session, recording });
+    }
+
+    fn clock(&self) -> MutexGuard<'_, Clock> {
+        self.clock.lock().expect("the clock never panics")
     }
 
     async fn join(&mut self, name: &str) {
@@ -101,19 +134,45 @@ impl Network {
         if self.setup == Setup::Expiring {
             config.record_ttl = SHORT_TTL;
         }
+        self.names.insert(config.identity.public().to_peer_id(), name.to_owned());
         let peer_count = config.peers.len();
         let is_ready = |state: &State| !state.listen_addresses.is_empty() && state.peers.server_count() >= peer_count;
         self.add(name, session::Config::Node(config), is_ready).await;
     }
 
-    pub(super) async fn play(&mut self, step: &str) {
+    async fn quit(&mut self, name: &str) {
+        let Session { task, commands, .. } = self.members.remove(name).expect("a running node").session;
+        drop(commands);
+        within_deadline("the exit", task).await.expect("the node panicked").expect("the node failed");
+    }
+
+    async fn visit(&mut self, name: &str, line: &str) {
+        self.clock().is_stopped = true;
+        self.join(name).await;
+        let visitor = self.members[name].peer();
+        self.await_everywhere(|state| {
+            state.session.peer == visitor || state.peers.get(&visitor).is_some_and(|peer| peer.agent.is_some())
+        })
+        .await;
+        assert_eq!(self.run(name, line).await.code, OutcomeCode::Ok);
+        self.quit(name).await;
+        self.await_everywhere(|state| state.peers.get(&visitor).is_some_and(Peer::has_left)).await;
+        self.clock().is_stopped = false;
+    }
+
+    pub(super) async fn await_everywhere(&self, condition: impl Fn(&State) -> bool) {
+        let is_met = || self.members.values().all(|member| member.session.observed.read(&condition));
+        wait_until_async(is_met, || "a node has not caught up with the last step".to_owned()).await;
+    }
+
+    pub(super) async fn play(&mut self, step: &str) -> Option<Outcome> {
         self.steps.push(step.to_owned());
         match step.split_once(' ').unwrap_or((step, "")) {
             ("join", name) => self.join(name).await,
-            ("quit", name) => {
-                let Session { task, commands, .. } = self.members.remove(name).expect("a running node").session;
-                drop(commands);
-                within_deadline("the exit", task).await.expect("the node panicked").expect("the node failed");
+            ("quit", name) => self.quit(name).await,
+            ("visit", step) => {
+                let (name, line) = step.split_once(": ").expect("a name and a command");
+                self.visit(name, line).await;
             }
             ("crash", name) => {
                 let member = self.members.remove(name).expect("a running node");
@@ -123,20 +182,24 @@ impl Network {
             ("await", key) => self.await_value(&Key::new(key)).await,
             ("expire", _) => self.await_expiry().await,
             ("later", _) => self.skip_minutes(8),
-            (name, line) => self.run(name.trim_end_matches(':'), line).await,
+            (name, line) => return Some(self.run(name.trim_end_matches(':'), line).await),
         }
+        None
     }
 
-    async fn run(&mut self, name: &str, line: &str) {
+    async fn run(&mut self, name: &str, line: &str) -> Outcome {
         let line = match line.split_once('@') {
-            Some((command, other)) => format!("{command}{}", self.members[other].address()),
+            Some((command, rest)) => {
+                let (other, rest) = rest.split_once(' ').unwrap_or((rest, ""));
+                format!("{command}{} {rest}", self.members[other].address())
+            }
             None => line.to_owned(),
         };
         let member = self.members.get_mut(name).expect("a running node");
-        if line.starts_with("remove") {
+        if line.starts_with("remove") || line.starts_with("unprovide") {
             self.silent_losers.insert(member.peer());
         }
-        member.run(line).await;
+        Outcome { member: name.to_owned(), code: member.run(line.clone()).await, line }
     }
 
     async fn await_value(&self, key: &Key) {
@@ -158,13 +221,12 @@ impl Network {
         let has_copy = |state: &State| {
             state.records.iter().any(|(_, record)| record.identity.provider().is_none() && record.expires_at.is_some())
         };
-        let are_expired = || self.members.values().all(|member| !member.session.observed.read(has_copy));
-        wait_until_async(are_expired, || "a copy has not expired".to_owned()).await;
+        self.await_everywhere(|state| !has_copy(state)).await;
     }
 
     fn skip_minutes(&mut self, minutes: u32) {
         for _ in 0..minutes {
-            self.skipped_seconds.fetch_add(60, Ordering::Relaxed);
+            self.clock().elapsed += Duration::from_secs(60);
             // A node drops old events only when it has a new one.
             for member in self.members.values_mut() {
                 member.session.commands.run_local("wait 1m".to_owned(), || CommandReply::ok("waited"));
@@ -192,6 +254,7 @@ impl Drop for Network {
             Setup::Regular => regular.to_owned(),
             Setup::Expiring => format!("--record-ttl {}s --republish 22h {regular}", SHORT_TTL.as_secs()),
             Setup::Demo => "demo 7 --seed 7 --k 2".to_owned(),
+            Setup::DemoWithGuests => format!("demo 7 --seed 7 --tcp=127.0.0.1, and guests with {regular}"),
             Setup::DemoWithIds => format!("demo --ids {IDS} --bits 4 --seed 7 --k 2"),
         };
         print_captured(&format!("To repeat this, start kadscope with {options}:\n  {}", self.steps.join("\n  ")));
@@ -200,7 +263,7 @@ impl Drop for Network {
 }
 
 impl Member {
-    fn peer(&self) -> PeerId {
+    pub(super) fn peer(&self) -> PeerId {
         self.session.observed.read(|state| state.session.peer)
     }
 
@@ -209,8 +272,7 @@ impl Member {
         address.with_p2p(self.peer()).expect("a listen address has no peer ID")
     }
 
-    /// Runs a command, which may fail.
-    async fn run(&mut self, line: String) {
+    async fn run(&mut self, line: String) -> OutcomeCode {
         let world = self.live();
         let command = parse_command(&line, &world.state, &world.demo).expect("a valid command");
         let is_switch = line.starts_with("be ");
@@ -228,6 +290,7 @@ impl Member {
         }
         let have_started = || self.session.demo.borrow().count(LifecycleState::Waiting) == 0;
         wait_until_async(have_started, || "a node has not started".to_owned()).await;
+        outcome.code
     }
 
     async fn read_nodes(&mut self) -> Vec<State> {

@@ -23,7 +23,10 @@ fn pick<'a>(rng: &mut Rng, choices: &[&'a str]) -> &'a str {
 
 fn record_command(rng: &mut Rng) -> String {
     let key = pick(rng, &["foo", "foo", "12", "hash:film"]);
-    match pick(rng, &["put", "put", "put", "get", "get", "copies", "remove", "provide", "providers"]) {
+    match pick(
+        rng,
+        &["put", "put", "put", "get", "get", "copies", "remove", "provide", "providers", "copies --providers"],
+    ) {
         "put" => format!("put {key} v{}", rng.u16(..)),
         command => format!("{command} {key}"),
     }
