@@ -653,3 +653,28 @@ fn host_and_port_work_as_an_external_address_and_in_a_peer_file() {
     let hosts = ["/dns/dht.example", "/ip4/10.0.0.1", "/dns/laptop", "/ip6/fd00::1"];
     assert_eq!(addresses, hosts.map(|host| format!("{host}/tcp/4001")));
 }
+
+#[test]
+fn ids_conflict_with_any_other_size_but_the_default_of_run() {
+    for size in ["", " --demo", " --demo 3", " --demo 200"] {
+        assert_eq!(demo_config(&format!("kadscope run{size} --ids 00,01,10 -c id")).node_count, 3, "{size}");
+    }
+    for command in ["run -c id --demo 4", "demo 200"] {
+        let error = usage_error(&format!("kadscope {command} --ids 00,01,10"));
+        assert!(error.contains("--ids lists 3 nodes"), "{error}");
+    }
+}
+
+#[test]
+fn shebang_of_a_demo_serves_every_command_and_its_lists_append() {
+    let script = tempfile::NamedTempFile::new().expect("failed to create a file");
+    fs::write(&script, "#!/usr/bin/env -S kadscope demo 9 --k 3 --listen /memory/1 --script\nid")
+        .expect("failed to write");
+    for command in [&["run"][..], &["learn"], &["demo", "--script"]] {
+        let path = script.path().to_string_lossy();
+        let args = [&["kadscope"], command, &[&path, "--seed", "1", "--listen", "/memory/2"]].concat();
+        let task = parse(args, None).expect("valid arguments").into_task().expect("nothing is opened");
+        let session::Config::Demo(demo) = into_session(task) else { panic!("{command:?} starts no demo") };
+        assert_eq!((demo.node_count, demo.node.k, demo.node.listen.len()), (9, 3, 2), "{command:?}");
+    }
+}
