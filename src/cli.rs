@@ -1,11 +1,10 @@
-//! Parses the command line into a [`Task`], and reports invalid arguments before anything starts.
+//! Parses the command line into a [`Plan`], and reports invalid arguments before anything starts.
 
 mod check;
 mod compare;
 mod complete;
 mod config;
 mod conflicts;
-mod course;
 mod files_in_use;
 mod habits;
 mod help;
@@ -13,6 +12,7 @@ mod man;
 mod networks;
 mod options;
 mod peers;
+mod plan;
 mod rerun;
 mod shebang;
 mod swarm_key;
@@ -20,6 +20,7 @@ mod values;
 
 use std::{
     ffi::OsString,
+    mem,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -32,38 +33,25 @@ use clap_complete::Shell;
 use crate::{
     app::{self, EventSource, StartupScript, lecture::PageOptions},
     headless::{self, ScriptSource},
-    lessons,
-    lifecycle::Error,
-    metrics::{BindError, Listener},
-    serve,
+    lessons, serve,
 };
 pub use complete::complete;
 pub use config::ConfigLocation;
-use kadscope_engine::{
-    data::LockOwner,
-    files::expand_tilde,
-    format::escape_unsafe_chars,
-    remote::AttachTarget,
-    session::{self, RecordingOptions},
-};
+use kadscope_engine::{files::expand_tilde, format::escape_unsafe_chars, remote::AttachTarget};
+pub use plan::Plan;
 
 use config::{ConfigFile, SectionName};
-use options::{DemoOptions, DemoSetup, Options};
+use options::{DemoOptions, Options};
 use peers::{PeerList, parse_peers};
+use plan::{FrontEnd, Network, SessionPlan, Timeouts};
 use values::{parse_duration, parse_duration_or_zero, parse_node_count, path_parser};
 
-/// The default size of a demo network. With fewer than about 100 nodes, every node knows all others and lookups are
-/// trivial.
-const DEFAULT_NODE_COUNT: usize = 200;
-
-/// The default one-way latency of a demo network in the explorer. It is high enough to follow a lookup by eye.
-const DEFAULT_DEMO_LATENCY: Duration = Duration::from_millis(150);
-
-/// The default time limit for each command of a script.
-const DEFAULT_COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
-
-/// How long a script waits for its first peer by default, provided that there is a way to find one.
-const DEFAULT_READY_TIMEOUT: Duration = Duration::from_secs(10);
+/// Where the commands come from if the arguments ask for the explorer.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Input {
+    Terminal,
+    Pipe,
+}
 
 /// What was asked for on the command line.
 #[derive(Debug, Parser)]
@@ -97,6 +85,9 @@ pub struct Arguments {
     config: Option<PathBuf>,
     #[arg(skip)]
     config_file: ConfigFile,
+    /// What any subcommand says about its demo network.
+    #[arg(skip)]
+    demo: DemoOptions,
     /// The arguments as the user typed them, without the program name.
     #[arg(skip)]
     raw_args: Vec<String>,
@@ -175,9 +166,6 @@ struct Demo {
     /// options
     #[arg(long, value_name = "FILE", value_parser = path_parser().map(StartupScript::File))]
     script: Option<StartupScript>,
-    /// The web page that `learn --html` saves instead of opening the explorer.
-    #[arg(skip)]
-    page: Option<PageOptions>,
     #[command(flatten)]
     setup: DemoOptions,
     #[command(flatten)]
@@ -220,8 +208,9 @@ struct Run {
     #[arg(short, long, value_name = "COMMAND")]
     command: Vec<String>,
     /// Run in a demo network of N nodes [default: 200]
-    #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "200", value_parser = parse_node_count)]
-    demo: Option<usize>,
+    #[arg(long, value_name = "N", num_args = 0..=1, value_parser = parse_node_count)]
+    #[expect(clippy::option_option, reason = "the option may be passed without a value")]
+    demo: Option<Option<usize>>,
     /// Print all events as JSON Lines instead of printing results
     #[arg(long)]
     json: bool,
@@ -282,7 +271,7 @@ struct Serve {
     options: Options,
 }
 
-/// The work that the command line asks for.
+/// A [`Plan`] that has been opened.
 pub enum Task {
     /// Starts a node or a demo network, and opens the explorer.
     Explore(app::Config),
@@ -384,11 +373,8 @@ fn parse_with_config(args: &[OsString], default_config: Option<&ConfigLocation>)
         arguments = merged;
     }
 
-    if arguments.config_section() == Some(SectionName::Demo)
-        && let Some(Subcommands::Demo(demo)) = &mut arguments.subcommand
-        && demo.setup.ids.is_none()
-    {
-        demo.nodes = demo.nodes.or(config_file.demo_node_count());
+    if arguments.config_section() == Some(SectionName::Demo) && arguments.demo.ids.is_none() {
+        arguments.demo.nodes = arguments.demo.nodes.or(config_file.demo_node_count());
     }
     Ok(Arguments { config_file, has_network_options, ..arguments })
 }
@@ -397,16 +383,9 @@ fn parse_with_config(args: &[OsString], default_config: Option<&ConfigLocation>)
 fn parse_args(args: &[OsString]) -> Result<Arguments, clap::Error> {
     let matches = help::shorten(Arguments::command()).try_get_matches_from(values::join_tcp_address(args))?;
     let mut arguments = Arguments::from_arg_matches(&matches)?;
-    arguments.subcommand = arguments.subcommand.map(Subcommands::expand_lesson);
-
-    if let Some(Subcommands::Run(run)) = &mut arguments.subcommand
-        && run.setup.ids.is_some()
-    {
-        run.demo.get_or_insert(DEFAULT_NODE_COUNT);
-    }
-
+    arguments.demo = arguments.subcommand.as_ref().map(Subcommands::demo_options).unwrap_or_default();
     if let Some(options) = arguments.subcommand.as_mut().and_then(Subcommands::options_mut) {
-        arguments.options = arguments.options.merge(std::mem::take(options));
+        arguments.options = arguments.options.merge(mem::take(options));
     }
     Ok(arguments)
 }
@@ -423,15 +402,14 @@ fn parse_lesson(name: &str) -> Result<StartupScript, String> {
 }
 
 impl Subcommands {
-    /// Turns `learn LESSON` into the equivalent `demo --script LESSON`.
-    fn expand_lesson(self) -> Self {
-        match self {
-            Self::Learn(Learn { lesson: Some(lesson), html, title, setup, options }) => {
-                let page = html.map(|path| PageOptions { path, title });
-                Self::Demo(Demo { nodes: None, expert: false, script: Some(lesson), page, setup, options })
-            }
-            other => other,
-        }
+    fn demo_options(&self) -> DemoOptions {
+        let (setup, is_requested, nodes) = match self {
+            Self::Demo(demo) => (&demo.setup, true, demo.nodes),
+            Self::Learn(Learn { lesson: Some(_), setup, .. }) => (setup, true, None),
+            Self::Run(run) => (&run.setup, run.demo.is_some() || run.setup.ids.is_some(), run.demo.flatten()),
+            _ => return DemoOptions::default(),
+        };
+        DemoOptions { is_requested, nodes, ..setup.clone() }
     }
 
     /// Returns the node options that follow this subcommand, if it accepts any.
@@ -452,7 +430,7 @@ impl Arguments {
     pub fn needs_terminal(&self) -> bool {
         let has_screen = match &self.subcommand {
             Some(Subcommands::Run(_) | Subcommands::Replay { html: Some(_), .. } | Subcommands::Serve(_)) => false,
-            Some(Subcommands::Demo(demo)) => demo.page.is_none(),
+            Some(Subcommands::Learn(learn)) => learn.lesson.is_some() && learn.html.is_none(),
             Some(Subcommands::Attach(attach)) => !attach.lines && attach.run.is_empty(),
             _ => self.uses_config_file(),
         };
@@ -479,18 +457,21 @@ impl Arguments {
         )
     }
 
-    /// Returns whether the command starts a node or a demo network.
-    fn starts_node(&self) -> bool {
-        matches!(
-            self.subcommand,
-            None | Some(Subcommands::Demo(_) | Subcommands::Inspect(_) | Subcommands::Run(_) | Subcommands::Serve(_))
-        )
+    /// Returns the script that the arguments name.
+    fn script(&self) -> Option<StartupScript> {
+        match self.subcommand.as_ref()? {
+            Subcommands::Demo(Demo { script, .. }) | Subcommands::Learn(Learn { lesson: script, .. }) => script.clone(),
+            Subcommands::Run(run) => run.script.clone().map(StartupScript::File),
+            _ => None,
+        }
     }
 
     /// Returns the section of the configuration file that applies to the command, if any.
     fn config_section(&self) -> Option<SectionName> {
         match &self.subcommand {
-            None | Some(Subcommands::Run(Run { demo: None, .. }) | Subcommands::Serve(_)) => Some(SectionName::Node),
+            None | Some(Subcommands::Run(_) | Subcommands::Serve(_)) if !self.demo.is_requested => {
+                Some(SectionName::Node)
+            }
             // A script sets up its own network, so `[demo]` does not apply to it.
             Some(Subcommands::Demo(Demo { script: None, .. })) => Some(SectionName::Demo),
             Some(Subcommands::Inspect(_)) => Some(SectionName::Inspect),
@@ -539,20 +520,12 @@ impl Arguments {
         self.options.log.as_deref()
     }
 
-    /// Converts the arguments into the task to run.
-    ///
-    /// This binds the metrics port, opens the data folder and loads the identity file. The folder and the file are
-    /// created if they do not exist.
-    ///
-    /// # Errors
-    /// Returns an error if the port, the folder or the file cannot be used.
-    pub fn into_task(self) -> Result<Task, Error> {
+    /// Decides what to run.
+    pub fn into_plan(self, input: Input) -> Plan {
+        let ready = |task| Plan::Ready(Box::new(task));
         if self.lists_networks() {
-            return Ok(Task::Print(networks::format_list(&self.config_file.networks)));
+            return ready(Task::Print(networks::format_list(&self.config_file.networks)));
         }
-        let record =
-            self.options.record.clone().map(|file| RecordingOptions { path: file, max_bytes: self.options.record_max });
-        let metrics = self.bind_metrics()?;
         let cli_theme = self.theme.as_deref().and_then(|name| self.config_file.themes.get(name));
         let settings = app::Settings {
             theme: cli_theme.or(self.config_file.theme),
@@ -561,130 +534,59 @@ impl Arguments {
             is_presentation: self.present,
             is_ascii: self.ascii,
         };
-        let options = self.options;
-        let explorer = LockOwner::current_process("kadscope", None);
+        let Self { options, mut demo, raw_args: rerun_args, .. } = self;
+        let session = |command, network, front_end| {
+            Plan::Session(Box::new(SessionPlan { command, options: options.clone(), network, front_end }))
+        };
+        let explore = |network, script| {
+            let front_end = match input {
+                Input::Terminal => FrontEnd::Explorer { settings: Box::new(settings.clone()), script, rerun_args },
+                Input::Pipe => FrontEnd::Headless {
+                    script: ScriptSource::Piped,
+                    timeouts: Timeouts::default(),
+                    json: false,
+                    runs_without_commands: false,
+                },
+            };
+            session("kadscope", network, front_end)
+        };
 
-        let task = match self.subcommand {
-            None => {
-                let session = options.into_session(&explorer, None)?;
-                Task::Explore(app::Config { settings, session, script: None, record, rerun_command: None, metrics })
+        let Some(subcommand) = self.subcommand else { return explore(Network::Node, None) };
+        match subcommand {
+            Subcommands::Demo(Demo { script: None, expert: false, .. }) if demo.ids.is_none() => {
+                demo.is_tour_network = options.allows_tour_k(&demo);
+                explore(Network::Demo(demo.for_watching()), Some(StartupScript::Tour))
             }
-            Some(Subcommands::Demo(mut demo)) => {
-                if let Some(page) = demo.page.take() {
-                    return demo.into_page_config(page, options, record).map(Task::ExportScript);
+            Subcommands::Demo(Demo { script, .. }) => explore(Network::Demo(demo.for_watching()), script),
+            Subcommands::Learn(Learn { lesson, html, title, .. }) => match (lesson, html) {
+                (Some(script), None) => explore(Network::Demo(demo.for_watching()), Some(script)),
+                (Some(script), Some(path)) => {
+                    session("kadscope", Network::Demo(demo.for_page()), FrontEnd::lesson_page(script, path, title))
                 }
-                let DemoSession { session, opening, rerun_command } =
-                    demo.into_session(options, &explorer, &self.raw_args)?;
-                Task::Explore(app::Config { settings, session, script: opening, record, rerun_command, metrics })
+                (None, Some(directory)) => Plan::Course(directory),
+                (None, None) => ready(Task::Print(lessons::format_list())),
+            },
+            Subcommands::Inspect(inspect) => explore(Network::Inspected(inspect.address), None),
+            Subcommands::Run(run) => {
+                let front_end = run.into_front_end(self.has_network_options || demo.is_requested);
+                session("kadscope run", if demo.is_requested { Network::Demo(demo) } else { Network::Node }, front_end)
             }
-            Some(Subcommands::Inspect(Inspect { address, .. })) => {
-                let session = options.into_inspect_session(address);
-                Task::Explore(app::Config { settings, session, script: None, record, rerun_command: None, metrics })
+            Subcommands::Serve(Serve { socket, read_only, .. }) => {
+                session("kadscope serve", Network::Node, FrontEnd::Service { socket, read_only })
             }
-            Some(Subcommands::Serve(Serve { socket, read_only, .. })) => {
-                let certificates = options.certificate_files.clone();
-                let mut session =
-                    options.into_session(&LockOwner::current_process("kadscope serve", socket.as_deref()), None)?;
-                if let session::Config::Node(node) = &mut session {
-                    node.policy.awaits_addresses = true;
-                }
-                Task::Serve(serve::Config { session, record, socket, read_only, metrics, certificates })
+            Subcommands::Replay { file, html: Some(path), title } => {
+                ready(Task::ExportRecording { recording: file, page: PageOptions { path, title } })
             }
-            Some(Subcommands::Replay { file, html: Some(path), title }) => {
-                Task::ExportRecording { recording: file, page: PageOptions { path, title } }
+            Subcommands::Replay { file, .. } => ready(Task::Show { settings, shown: EventSource::Recording(file) }),
+            Subcommands::Attach(attach) => ready(attach.into_task(settings)),
+            Subcommands::Check(check) => ready(Task::Check(check.into_config(&options))),
+            Subcommands::Compare(compare) => {
+                ready(Task::Compare(compare.into_config(self.ascii || !crate::terminal::supports_utf8())))
             }
-            Some(Subcommands::Replay { file, html: None, .. }) => {
-                Task::Show { settings, shown: EventSource::Recording(file) }
-            }
-            Some(Subcommands::Attach(attach)) => attach.into_task(settings),
-            Some(Subcommands::Check(check)) => Task::Check(check.into_config(&options)),
-            Some(Subcommands::Compare(compare)) => {
-                let ascii = self.ascii || !crate::terminal::supports_utf8();
-                Task::Compare(compare.into_config(ascii))
-            }
-            Some(Subcommands::Learn(Learn { html: Some(directory), .. })) => {
-                Task::ExportCourse(course::course_config(directory)?)
-            }
-            Some(Subcommands::Learn(_)) => Task::Print(lessons::format_list()),
-            Some(Subcommands::Config) => Task::Print(config::TEMPLATE.to_owned()),
-            Some(Subcommands::Completions { shell }) => Task::Print(complete::registration_script(shell)),
-            Some(Subcommands::Man) => Task::Print(man::render()),
-            Some(Subcommands::Run(run)) => run.into_task(options, record, metrics, self.has_network_options)?,
-        };
-        Ok(task)
-    }
-
-    /// Binds the port of `--metrics`, if the command starts a node.
-    fn bind_metrics(&self) -> Result<Option<Listener>, BindError> {
-        match self.options.metrics {
-            // A service may start before the machine has its address.
-            Some(address) if matches!(self.subcommand, Some(Subcommands::Serve(_))) => {
-                Listener::bind_or_defer(address).map(Some)
-            }
-            Some(address) if self.starts_node() => Listener::bind(address).map(Some),
-            _ => Ok(None),
+            Subcommands::Config => ready(Task::Print(config::TEMPLATE.to_owned())),
+            Subcommands::Completions { shell } => ready(Task::Print(complete::registration_script(shell))),
+            Subcommands::Man => ready(Task::Print(man::render())),
         }
-    }
-}
-
-impl Task {
-    /// Runs the explorer's node or demo network without a screen.
-    #[must_use]
-    pub fn with_piped_commands(self) -> Self {
-        let Self::Explore(app::Config { session, record, metrics, .. }) = self else { return self };
-        let ready_timeout = if session.has_initial_peers() {
-            DEFAULT_READY_TIMEOUT
-        } else if session.has_only_mdns() {
-            headless::MDNS_READY_TIMEOUT
-        } else {
-            Duration::ZERO
-        };
-        Self::Run(headless::Config {
-            session,
-            script: ScriptSource::Piped,
-            runs_without_commands: false,
-            json: false,
-            command_timeout: DEFAULT_COMMAND_TIMEOUT,
-            ready_timeout,
-            waits_for_late_peers: false,
-            record,
-            metrics,
-            render_screen: app::headless_screenshot,
-        })
-    }
-}
-
-/// The parts of the explorer's configuration that `kadscope demo` determines.
-struct DemoSession {
-    session: session::Config,
-    opening: Option<StartupScript>,
-    /// The command line that starts the same network again.
-    rerun_command: Option<String>,
-}
-
-impl Demo {
-    fn node_count(&self) -> usize {
-        self.setup.implied_node_count().or(self.nodes).unwrap_or(DEFAULT_NODE_COUNT)
-    }
-
-    fn into_session(self, mut options: Options, user: &LockOwner, raw_args: &[String]) -> Result<DemoSession, Error> {
-        let node_count = self.node_count();
-        let opening = match self.script {
-            None if !self.expert && self.setup.ids.is_none() => Some(StartupScript::Tour),
-            script => script,
-        };
-        let uses_tour_k = opening == Some(StartupScript::Tour) && options.allows_tour_k(&self.setup);
-        if uses_tour_k {
-            options.k = Some(options::TOUR_K);
-        }
-
-        let setup = DemoSetup { node_count, options: self.setup, default_latency: DEFAULT_DEMO_LATENCY };
-        let mut session = options.into_session(user, Some(setup))?;
-        if uses_tour_k && let session::Config::Demo(demo) = &mut session {
-            demo.seed = options::TOUR_SEED;
-        }
-        let rerun_command = rerun::rerun_command(raw_args, &session, uses_tour_k);
-        Ok(DemoSession { session, opening, rerun_command })
     }
 }
 
@@ -713,49 +615,19 @@ impl Attach {
 }
 
 impl Run {
-    fn into_task(
-        self,
-        options: Options,
-        record: Option<RecordingOptions>,
-        metrics: Option<Listener>,
-        has_network_options: bool,
-    ) -> Result<Task, Error> {
-        let can_find_peers = !options.peer.is_empty() || options.network.is_some() || !options.no_mdns;
-        let timeout = self.timeout.unwrap_or(DEFAULT_COMMAND_TIMEOUT);
-
-        let demo =
-            self.demo.map(|node_count| DemoSetup { node_count, options: self.setup, default_latency: Duration::ZERO });
-        let session = options.into_session(&LockOwner::current_process("kadscope run", None), demo)?;
-
-        let has_saved_peers = matches!(&session, session::Config::Node(node) if node.has_saved_peers());
-        let default_ready = if can_find_peers || has_saved_peers { DEFAULT_READY_TIMEOUT } else { Duration::ZERO };
-        let ready = self.ready.unwrap_or(default_ready);
-
+    fn into_front_end(self, runs_without_commands: bool) -> FrontEnd {
+        let timeouts = Timeouts { ready: self.ready, command: self.timeout };
         let script = match (self.script, self.html) {
             (Some(script), Some(path)) => {
-                let script = StartupScript::File(script);
                 let page = PageOptions { path, title: self.title };
-                return Ok(Task::ExportScript(app::lecture::Config { session, script, page, record, ready, timeout }));
+                return FrontEnd::Page { script: StartupScript::File(script), timeouts, page };
             }
             (Some(path), None) if path.as_os_str() == "-" => ScriptSource::Stdin,
             (Some(path), None) if self.captions => ScriptSource::Lecture(path),
             (Some(path), None) => ScriptSource::File(path),
             (None, _) => ScriptSource::Inline(self.command),
         };
-        let runs_without_commands = has_network_options || self.demo.is_some() || record.is_some() || metrics.is_some();
-
-        Ok(Task::Run(headless::Config {
-            session,
-            script,
-            runs_without_commands,
-            json: self.json,
-            command_timeout: timeout,
-            ready_timeout: ready,
-            waits_for_late_peers: self.ready.is_some(),
-            record,
-            metrics,
-            render_screen: app::headless_screenshot,
-        }))
+        FrontEnd::Headless { script, timeouts, json: self.json, runs_without_commands }
     }
 }
 

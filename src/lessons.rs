@@ -1,5 +1,7 @@
 //! The lessons of `kadscope learn`. Each is a script with captions, questions and guesses.
 
+pub const TOUR_SCRIPT: &str = include_str!("../assets/tour.txt");
+
 struct Lesson {
     name: &'static str,
     script: &'static str,

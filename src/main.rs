@@ -1,10 +1,10 @@
 //! Parses the arguments, starts the program, and reports errors. Everything else is in the library.
 
-use std::{env, ffi::OsString, io, path::Path, process::ExitCode, time::Duration};
+use std::{env, io, path::Path, process::ExitCode, time::Duration};
 
 use kadscope::{
     app, check,
-    cli::{self, Task},
+    cli::{self, Input, Plan, Task},
     compare, headless,
     lifecycle::{self, Error, ExitReason},
     log, serve,
@@ -33,7 +33,7 @@ fn main() -> ExitCode {
     }
     cli::complete();
 
-    let result = run(env::args_os().collect());
+    let result = run();
     if let Some(warning) = log::take_warning() {
         print_message(&warning);
     }
@@ -52,62 +52,15 @@ fn main() -> ExitCode {
     }
 }
 
-fn parse_or_exit(args: &[OsString], config: Option<&cli::ConfigLocation>) -> cli::Arguments {
-    cli::parse(args, config).unwrap_or_else(|error| error.exit())
-}
-
 /// Runs the command, and then each tour or lesson that the user starts from the explorer.
-fn run(mut args: Vec<OsString>) -> Result<ExitReason, Error> {
-    let mut config_location = cli::ConfigLocation::from_env();
-    let arguments = parse_or_exit(&args, config_location.as_ref());
+fn run() -> Result<ExitReason, Error> {
+    let config_location = cli::ConfigLocation::from_env();
+    let parse = || cli::parse(env::args_os(), config_location.as_ref()).unwrap_or_else(|error| error.exit());
+    let arguments = parse();
     let is_piped = arguments.accepts_piped_commands() && terminal::is_input_redirected();
     if arguments.needs_terminal() && !is_piped {
         terminal::ensure_interactive()?;
     }
-    prepare_process(&arguments)?;
-    arguments.files_in_use(config_location.as_ref()).protect();
-    if is_piped {
-        return run_task(arguments.into_task()?.with_piped_commands());
-    }
-
-    let mut config = match arguments.into_task()? {
-        Task::Explore(config) => config,
-        task => return run_task(task),
-    };
-    loop {
-        let app::Ending { reason, settings, record } = explore(config)?;
-        match reason {
-            ExitReason::Lesson(name) => {
-                args = ["kadscope", "learn", name].map(OsString::from).to_vec();
-                config_location = None;
-            }
-            ExitReason::StartOver { .. } => {}
-            end => return Ok(end),
-        }
-
-        let Task::Explore(next) = parse_or_exit(&args, config_location.as_ref()).into_task()? else {
-            unreachable!("these arguments have opened the explorer before, or name a lesson");
-        };
-        config = app::Config { settings, record, ..next };
-        // The tour may have been started at the prompt rather than by the arguments.
-        if reason == (ExitReason::StartOver { is_tour: true }) {
-            config.script = Some(app::StartupScript::Tour);
-        }
-    }
-}
-
-fn explore(config: app::Config) -> Result<app::Ending, Error> {
-    let runtime = Runtime::new()?;
-    let result = runtime.block_on(app::start(config));
-    if matches!(result, Ok(app::Ending { reason: ExitReason::StartOver { .. }, .. })) {
-        runtime.shutdown_timeout(RELEASE_TIMEOUT);
-    } else {
-        runtime.shutdown_background();
-    }
-    result
-}
-
-fn prepare_process(arguments: &cli::Arguments) -> Result<(), Error> {
     open_files::raise_limit();
     if let Some(warning) = arguments.config_warning() {
         print_message(&warning);
@@ -115,7 +68,31 @@ fn prepare_process(arguments: &cli::Arguments) -> Result<(), Error> {
     if let Some(path) = arguments.log_path() {
         init_logging(path)?;
     }
-    Ok(())
+    arguments.files_in_use(config_location.as_ref()).protect();
+
+    let mut plan = arguments.into_plan(if is_piped { Input::Pipe } else { Input::Terminal });
+    let mut lesson: Option<&str> = None;
+    loop {
+        let ending = match plan.open()? {
+            Task::Explore(config) => explore(config)?,
+            task => return run_task(task),
+        };
+        match ending.reason {
+            ExitReason::Lesson(name) => lesson = Some(name),
+            ExitReason::StartOver { .. } => {}
+            reason => return Ok(reason),
+        }
+        // Starting over reads the files that the arguments name again.
+        plan = lesson.map_or_else(|| parse().into_plan(Input::Terminal), Plan::lesson).after(ending);
+    }
+}
+
+fn explore(config: app::Config) -> Result<app::Ending, Error> {
+    let runtime = Runtime::new()?;
+    let result = runtime.block_on(app::start(config));
+    let starts_over = matches!(result, Ok(app::Ending { reason: ExitReason::StartOver { .. }, .. }));
+    runtime.shutdown_timeout(if starts_over { RELEASE_TIMEOUT } else { Duration::ZERO });
+    result
 }
 
 fn run_task(task: Task) -> Result<ExitReason, Error> {

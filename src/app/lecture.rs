@@ -64,7 +64,7 @@ const TOUR_CLOSING_CAPTION: &str = "That was the tour. You have stored a value, 
     it outlive two of its holders. Nine short lessons explain each part, starting with what \"close\" means.";
 
 /// The web page to write.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct PageOptions {
     pub path: PathBuf,
     /// The title of the page. The default is the name of its file.

@@ -5,8 +5,8 @@ use std::{net::IpAddr, path::Path};
 use libp2p::multiaddr::Protocol;
 
 use super::{
-    Arguments, DEFAULT_NODE_COUNT, Demo, Inspect, Learn, Run, Subcommands,
-    options::{DemoOptions, Options, is_quic},
+    Arguments, Inspect, Learn, Run, Subcommands,
+    options::{DEFAULT_NODE_COUNT, DemoOptions, Options, is_quic},
     peers::PeerList,
 };
 use kadscope_engine::{
@@ -51,7 +51,7 @@ impl Arguments {
     }
 
     fn find_ids_conflict(&self) -> Option<String> {
-        let demo = self.demo_options()?;
+        let demo = &self.demo;
         let count = match demo.chosen_ids() {
             Ok(chosen) => chosen?.ids().len(),
             Err(error) => return Some(format!("--ids: {error}")),
@@ -61,13 +61,9 @@ impl Arguments {
                 "--ids cannot be used with --tcp or --listen, because a guest could have the ID of a demo node";
             return Some(message.to_owned());
         }
-        let requested = match &self.subcommand {
-            Some(Subcommands::Demo(demo)) => demo.nodes,
-            // A bare `--demo` cannot be told from its default.
-            Some(Subcommands::Run(run)) => run.demo.filter(|requested| *requested != DEFAULT_NODE_COUNT),
-            _ => None,
-        };
-        let requested = requested.filter(|requested| *requested != count)?;
+        // `run --demo 200` is documented to mean the same as a bare `--demo`.
+        let is_default = matches!(self.subcommand, Some(Subcommands::Run(_))) && demo.nodes == Some(DEFAULT_NODE_COUNT);
+        let requested = demo.nodes.filter(|requested| *requested != count && !is_default)?;
         Some(format!("--ids lists {}, not {requested}; leave out the number of nodes", pluralize(count, "node")))
     }
 
@@ -80,7 +76,7 @@ impl Arguments {
             ));
         }
 
-        let demo = self.demo_options()?;
+        let demo = &self.demo;
         if let Some(Some(ip)) = demo.tcp
             && ip.is_unspecified()
         {
@@ -89,7 +85,7 @@ impl Arguments {
             ));
         }
 
-        let node_count = self.demo_node_count()?;
+        let node_count = demo.node_count();
         if node_count > MAX_PLAIN_NODES && demo.plain {
             return Some(format!(
                 "--plain supports at most {MAX_PLAIN_NODES} nodes. With libp2p's defaults, bootstrap connections stay \
@@ -113,7 +109,7 @@ impl Arguments {
             Some(Subcommands::Inspect(inspect)) => Some(inspect),
             _ => None,
         };
-        let is_demo = self.demo_node_count().is_some();
+        let is_demo = self.demo.is_requested;
 
         if inspect.is_some_and(|inspect| inspect.address.is_empty()) && options.network.is_none() {
             return Some(
@@ -126,8 +122,10 @@ impl Arguments {
 
         let subcommand_conflict = match &self.subcommand {
             Some(Subcommands::Inspect(_)) => find_inspect_conflict(options),
-            Some(Subcommands::Run(run)) => find_run_conflict(run),
-            Some(Subcommands::Learn(Learn { html: Some(directory), .. })) => self.find_course_conflict(directory),
+            Some(Subcommands::Run(run)) => find_run_conflict(run, &self.demo),
+            Some(Subcommands::Learn(Learn { lesson: None, html: Some(directory), .. })) => {
+                self.find_course_conflict(directory)
+            }
             _ => None,
         };
         if subcommand_conflict.is_some() {
@@ -172,8 +170,8 @@ impl Arguments {
 
     /// Finds a `--peer` that a demo network cannot reach, because its nodes only use the in-memory transport.
     fn find_unreachable_peer(&self) -> Option<String> {
-        let opens_ports = self.demo_options().is_some_and(|demo| demo.tcp.is_some()) || !self.options.listen.is_empty();
-        if self.demo_node_count().is_none() || opens_ports {
+        let opens_ports = self.demo.tcp.is_some() || !self.options.listen.is_empty();
+        if !self.demo.is_requested || opens_ports {
             return None;
         }
 
@@ -225,22 +223,6 @@ impl Arguments {
             _ => &[],
         };
         self.options.peer.iter().chain(&self.options.bootstrap).chain(inspected)
-    }
-
-    fn demo_options(&self) -> Option<&DemoOptions> {
-        match &self.subcommand {
-            Some(Subcommands::Demo(Demo { setup, .. }) | Subcommands::Run(Run { setup, .. })) => Some(setup),
-            _ => None,
-        }
-    }
-
-    /// Returns the size of the demo network, or `None` if the command does not start one.
-    fn demo_node_count(&self) -> Option<usize> {
-        match &self.subcommand {
-            Some(Subcommands::Demo(demo)) => Some(demo.node_count()),
-            Some(Subcommands::Run(run)) => run.demo,
-            _ => None,
-        }
     }
 }
 
@@ -313,7 +295,7 @@ fn find_inspect_conflict(options: &Options) -> Option<&'static str> {
     None
 }
 
-fn find_run_conflict(run: &Run) -> Option<&'static str> {
+fn find_run_conflict(run: &Run, demo: &DemoOptions) -> Option<&'static str> {
     if run.script.is_none() && run.command.is_empty() {
         return Some(
             "nothing to run; pass a script file, a command as in `kadscope run -c help`, or standard input as in \
@@ -323,7 +305,7 @@ fn find_run_conflict(run: &Run) -> Option<&'static str> {
     if run.captions && run.script.as_deref() == Some(Path::new("-")) {
         return Some("--captions reads quiz answers from standard input, so the script must be a file");
     }
-    if run.demo.is_none() && run.setup.is_any_set() {
+    if !demo.is_requested && demo.is_any_set() {
         return Some("--seed, --latency, --join, --plain and --tcp only apply to a demo network; add --demo");
     }
     None

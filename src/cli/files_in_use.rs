@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Arguments, Attach, ConfigLocation, Demo, Run, Subcommands};
+use super::{Arguments, Attach, ConfigLocation, Subcommands};
 use crate::{
     app::StartupScript,
     safeguard::{FilesInUse, Role},
@@ -30,11 +30,11 @@ impl Arguments {
         let configs = self.config.iter().chain(default_config.map(|location| &location.path));
         files.extend(configs.map(|path| (Role::Configuration, path)));
 
+        let script = self.script();
+        if let Some(StartupScript::File(path)) = &script {
+            files.push((Role::Script, path));
+        }
         match &self.subcommand {
-            Some(
-                Subcommands::Run(Run { script: Some(path), .. })
-                | Subcommands::Demo(Demo { script: Some(StartupScript::File(path)), .. }),
-            ) => files.push((Role::Script, path)),
             Some(Subcommands::Replay { file: path, .. } | Subcommands::Attach(Attach { place: Some(path), .. })) => {
                 files.push((Role::Recording, path));
             }

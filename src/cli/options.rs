@@ -45,6 +45,13 @@ pub(super) const DEFAULT_LISTEN_IPV4: [&str; 2] = ["/ip4/0.0.0.0/tcp/0", "/ip4/0
 /// The additional default listen addresses on machines that support IPv6.
 pub(super) const DEFAULT_LISTEN_IPV6: [&str; 2] = ["/ip6/::/tcp/0", "/ip6/::/udp/0/quic-v1"];
 
+/// With fewer than about 100 nodes, every node knows all others and lookups are trivial.
+pub(super) const DEFAULT_NODE_COUNT: usize = 200;
+/// This one-way latency is high enough to follow a lookup by eye.
+const WATCHED_LATENCY: Duration = Duration::from_millis(150);
+/// The seed of a lesson that has none, so that its page shows the same network each time it is saved.
+const PAGE_SEED: u64 = 7;
+
 /// The value of k in the guided tour. It is small enough that each step of a lookup can show its nodes by name.
 pub(super) const TOUR_K: usize = 4;
 /// In the network with this seed, each lookup of the tour takes three hops that get closer to the key.
@@ -177,6 +184,7 @@ pub(super) struct Options {
 
 /// How a demo network is made.
 #[derive(Clone, Debug, Default, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub(super) struct DemoOptions {
     /// Start one node for each of these IDs of 2 to 8 bits, such as 0001,0100,0111. You are the first
     #[arg(long, value_name = "ID,…", help_heading = help::DEMO_NETWORK)]
@@ -206,17 +214,25 @@ pub(super) struct DemoOptions {
     /// Advertise this node over mDNS so that other peers can find the network (requires --tcp)
     #[arg(long, requires = "tcp", help_heading = help::DEMO_NETWORK)]
     pub(super) mdns: bool,
-}
-
-/// Everything that a demo network needs in addition to the node options.
-pub(super) struct DemoSetup {
-    pub(super) node_count: usize,
-    pub(super) options: DemoOptions,
-    /// The latency to use without `--latency`, which depends on the subcommand.
-    pub(super) default_latency: Duration,
+    /// Whether the command starts a demo network.
+    #[arg(skip)]
+    pub(super) is_requested: bool,
+    #[arg(skip)]
+    pub(super) nodes: Option<usize>,
+    /// Whether the tour chooses k and the seed.
+    #[arg(skip)]
+    pub(super) is_tour_network: bool,
 }
 
 impl DemoOptions {
+    pub(super) fn for_watching(self) -> Self {
+        Self { latency: self.latency.or(Some(WATCHED_LATENCY)), ..self }
+    }
+
+    pub(super) fn for_page(self) -> Self {
+        Self { seed: self.seed.or(Some(PAGE_SEED)), ..self.for_watching() }
+    }
+
     /// Returns whether any option is set. `--mdns` and `--bits` need no check, because they require others.
     pub(super) fn is_any_set(&self) -> bool {
         self.ids.is_some()
@@ -231,9 +247,8 @@ impl DemoOptions {
         self.ids.as_deref().map(|list| ChosenIds::parse(list, self.bits)).transpose()
     }
 
-    /// Returns the size of the network that `--ids` implies, if that option is valid.
-    pub(super) fn implied_node_count(&self) -> Option<usize> {
-        Some(self.chosen_ids().ok()??.ids().len())
+    pub(super) fn node_count(&self) -> usize {
+        self.chosen_ids().ok().flatten().map(|chosen| chosen.ids().len()).or(self.nodes).unwrap_or(DEFAULT_NODE_COUNT)
     }
 
     /// Merges two sets of options. Values in `overrides` take precedence.
@@ -247,6 +262,9 @@ impl DemoOptions {
             plain: overrides.plain || self.plain,
             tcp: overrides.tcp.or(self.tcp),
             mdns: overrides.mdns || self.mdns,
+            is_requested: overrides.is_requested || self.is_requested,
+            nodes: overrides.nodes.or(self.nodes.filter(|_| overrides.ids.is_none())),
+            ..self
         }
     }
 }
@@ -345,21 +363,14 @@ impl Options {
         Ok(())
     }
 
-    /// Builds the configuration of a single node or, with `demo`, of a demo network.
-    ///
-    /// This opens the data folder on behalf of `user` and loads the identity file. Both are created if they do not
-    /// exist.
-    pub(super) fn into_session(self, user: &LockOwner, demo: Option<DemoSetup>) -> Result<session::Config, Error> {
+    /// Opens the data folder on behalf of `user` and loads the identity file. Both are created if they do not exist.
+    pub(super) fn into_node_session(self, user: &LockOwner) -> Result<session::Config, Error> {
         let data = self.data.as_deref().map(|folder| DataDir::open(folder, user)).transpose()?;
         let key_path = self.identity.clone().or(data.as_ref().map(DataDir::identity_path));
         let keypair = match &key_path {
             Some(path) => identity::load_or_create(path)?,
             None => Keypair::generate_ed25519(),
         };
-
-        if let Some(setup) = demo {
-            return Ok(session::Config::Demo(self.into_demo_config(keypair, setup)?));
-        }
 
         let mut node = self.into_node_config(keypair);
         if let Some(path) = key_path
@@ -402,10 +413,10 @@ impl Options {
         self.k.unwrap_or(MAX_K)
     }
 
-    fn into_demo_config(self, identity: Keypair, setup: DemoSetup) -> Result<demo::Config, Error> {
-        let DemoSetup { node_count, mut options, default_latency } = setup;
+    pub(super) fn into_demo_session(mut self, mut options: DemoOptions) -> Result<session::Config, Error> {
         let ids = options.chosen_ids().expect("the IDs were checked together with the other arguments");
-        let node_count = ids.as_ref().map_or(node_count, |chosen| chosen.ids().len());
+        let node_count = options.node_count();
+        self.k = self.k.or(options.is_tour_network.then_some(TOUR_K));
         if ids.is_some() {
             options.seed.get_or_insert(IDS_SEED);
         }
@@ -419,22 +430,22 @@ impl Options {
             demo_node_count: node_count,
             // A demo network teaches how libp2p itself behaves.
             slow_after: self.slow_after.unwrap_or(SlowAfter::Off),
-            ..self.into_node_config(identity)
+            ..self.into_node_config(Keypair::generate_ed25519())
         };
 
-        let seed = options.seed.unwrap_or_else(|| fastrand::u64(..));
+        let seed = options.seed.unwrap_or_else(|| if options.is_tour_network { TOUR_SEED } else { fastrand::u64(..) });
         let mut config = demo::Config {
             ids,
             has_user_seed: options.seed.is_some(),
             join: options.join,
-            latency: options.latency.unwrap_or(default_latency),
+            latency: options.latency.unwrap_or_default(),
             tcp_ip: options.tcp.map(|address| address.or_else(lan_address).ok_or(Error::NoLocalAddress)).transpose()?,
             ..demo::Config::new(node_count, seed, node)
         };
         if options.plain {
             config.node.policy = node::Policy::PLAIN_DEMO;
         }
-        Ok(config)
+        Ok(session::Config::Demo(config))
     }
 
     fn into_node_config(self, identity: Keypair) -> node::Config {

@@ -7,8 +7,8 @@ use std::{ffi::OsString, path::Path};
 
 use clap::{CommandFactory as _, error::ErrorKind};
 
-use super::{Arguments, DEFAULT_NODE_COUNT, Demo, Options, Run, Subcommands, config::error_headline, parse_args};
-use crate::app::StartupScript;
+use super::{Arguments, DemoOptions, Options, Run, Subcommands, config::error_headline, parse_args};
+use crate::{app::StartupScript, lessons::TOUR_SCRIPT};
 use kadscope_engine::encoding::Lines;
 
 /// The options in a shebang line. The default value has none.
@@ -17,16 +17,21 @@ pub(super) struct Shebang {
     /// The command line that a shell would execute, from the program name to the path of the script.
     pub(super) args: Vec<OsString>,
     run: Run,
-    options: Options,
+    pub(super) demo: DemoOptions,
+    pub(super) options: Options,
 }
 
 impl Shebang {
+    pub(super) fn built_in(script: &StartupScript) -> Self {
+        Self::from_script(script).expect("the built-in scripts have valid options")
+    }
+
     /// Reads the shebang line of a script.
     ///
     /// A file that cannot be read has no options. The error is reported later, when the script is loaded.
     fn from_script(script: &StartupScript) -> Result<Self, clap::Error> {
         let (path, first_line) = match script {
-            StartupScript::Tour => return Ok(Self::default()),
+            StartupScript::Tour => return Self::from_script(&StartupScript::Lesson(TOUR_SCRIPT)),
             StartupScript::Lesson(text) => (Path::new("lesson"), first_non_blank(text.lines().map(str::to_owned))),
             StartupScript::File(path) => (path.as_path(), read_first_line(path)),
         };
@@ -54,12 +59,10 @@ impl Shebang {
         })?;
         let run = match arguments.subcommand {
             Some(Subcommands::Run(run)) => run,
-            Some(Subcommands::Demo(Demo { nodes, setup, .. })) => {
-                Run { demo: Some(nodes.unwrap_or(DEFAULT_NODE_COUNT)), setup, ..Run::default() }
-            }
+            _ if arguments.demo.is_requested => Run::default(),
             _ => return Ok(Self::default()),
         };
-        Ok(Self { args, run, options: arguments.options })
+        Ok(Self { args, run, demo: arguments.demo, options: arguments.options })
     }
 }
 
@@ -82,20 +85,17 @@ impl Arguments {
     /// `run` ignores the line if the command line selects another network, unless it also has an option that only
     /// applies to demo networks.
     pub(super) fn read_shebang(&self) -> Result<Shebang, clap::Error> {
-        match &self.subcommand {
-            Some(Subcommands::Demo(Demo { script: Some(script), .. })) => Shebang::from_script(script),
-            Some(Subcommands::Run(Run { script: Some(path), setup, .. })) if setup.ids.is_some() => {
+        let Some(script) = self.script() else { return Ok(Shebang::default()) };
+        let has_network = self.demo.is_requested || self.options.has_network_options() && !self.demo.is_any_set();
+        match self.subcommand {
+            Some(Subcommands::Run(_)) if self.demo.ids.is_some() => {
                 // Chosen IDs exist only in a demo without ports, so they replace any other network.
-                let shebang = Shebang::from_script(&StartupScript::File(path.clone()))?;
-                let is_other_network = shebang.run.setup.tcp.is_some() || shebang.options.has_network_options();
+                let shebang = Shebang::from_script(&script)?;
+                let is_other_network = shebang.demo.tcp.is_some() || shebang.options.has_network_options();
                 Ok(if is_other_network { Shebang::default() } else { shebang })
             }
-            Some(Subcommands::Run(Run { script: Some(path), demo: None, setup, .. }))
-                if !self.options.has_network_options() || setup.is_any_set() =>
-            {
-                Shebang::from_script(&StartupScript::File(path.clone()))
-            }
-            _ => Ok(Shebang::default()),
+            Some(Subcommands::Run(_)) if has_network => Ok(Shebang::default()),
+            _ => Shebang::from_script(&script),
         }
     }
 
@@ -106,15 +106,8 @@ impl Arguments {
         if self.options.certificate.len() < 2 {
             return;
         }
-        let shebang = match &self.subcommand {
-            Some(Subcommands::Demo(Demo { script: Some(script), .. })) => Shebang::from_script(script),
-            Some(Subcommands::Run(Run { script: Some(path), .. })) => {
-                Shebang::from_script(&StartupScript::File(path.clone()))
-            }
-            _ => return,
-        };
         // A shell could not have started kadscope from an invalid line.
-        let Ok(shebang) = shebang else { return };
+        let Some(Ok(shebang)) = self.script().as_ref().map(Shebang::from_script) else { return };
 
         let was_executed = shebang.args.get(1..).is_some_and(|from_script| args[1..].starts_with(from_script));
         let count = shebang.options.certificate.len();
@@ -125,23 +118,15 @@ impl Arguments {
 
     /// Adds the options of a shebang line. Options on the command line take precedence.
     pub(super) fn apply_shebang(&mut self, shebang: &Shebang) {
-        let Shebang { run: defaults, options, .. } = shebang.clone();
-        match &mut self.subcommand {
-            Some(Subcommands::Demo(demo)) if demo.script.is_some() => {
-                if demo.setup.ids.is_none() && defaults.setup.ids.is_none() {
-                    demo.nodes = demo.nodes.or(defaults.demo);
-                }
-                demo.setup = defaults.setup.merge(&demo.setup);
-            }
-            Some(Subcommands::Run(run)) => {
-                run.demo = run.demo.or(defaults.demo);
-                run.setup = defaults.setup.merge(&run.setup);
-                run.timeout = run.timeout.or(defaults.timeout);
-                run.ready = run.ready.or(defaults.ready);
-                run.json |= defaults.json;
-            }
-            _ => return,
+        let Shebang { run: defaults, mut demo, options, .. } = shebang.clone();
+        if let Some(Subcommands::Run(run)) = &mut self.subcommand {
+            run.timeout = run.timeout.or(defaults.timeout);
+            run.ready = run.ready.or(defaults.ready);
+            run.json |= defaults.json;
+        } else if demo.ids.is_some() {
+            demo.nodes = None;
         }
+        self.demo = demo.merge(&self.demo);
         self.options = std::mem::take(&mut self.options).with_shebang(options);
     }
 }

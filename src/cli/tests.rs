@@ -11,6 +11,7 @@ use kadscope_engine::{
     demo,
     dht::PROTOCOL,
     node::{self, RecordRules, SlowAfter},
+    session,
 };
 
 fn parse_line(line: &str) -> Arguments {
@@ -18,7 +19,7 @@ fn parse_line(line: &str) -> Arguments {
 }
 
 fn task(line: &str) -> Task {
-    parse_line(line).into_task().unwrap_or_else(|error| panic!("{line}: {error}"))
+    parse_line(line).into_plan(Input::Terminal).open().unwrap_or_else(|error| panic!("{line}: {error}"))
 }
 
 fn into_session(task: Task) -> session::Config {
@@ -303,7 +304,9 @@ fn network_option_without_name_lists_networks() {
         let arguments = parse_line(line);
         assert!(!arguments.needs_terminal(), "{line}");
 
-        let Ok(Task::Print(list)) = arguments.into_task() else { panic!("{line} does not print a list") };
+        let Ok(Task::Print(list)) = arguments.into_plan(Input::Terminal).open() else {
+            panic!("{line} does not print a list")
+        };
         assert!(list.contains("\nipfs-lan     IPFS DHT for local networks"), "{list}");
         assert!(list.contains("6 bootstrap peers"), "{list}");
         assert!(list.contains("\ncalibration  Filecoin testnet (/fil/kad/"), "{list}");
@@ -477,7 +480,9 @@ fn shebang_configures_the_network() {
     let network = |shebang: &str, extra_args: &str| {
         fs::write(file.path(), format!("{shebang}\r\nput a b\r\n")).expect("a temporary file");
         let line = format!("kadscope demo --script {} {extra_args}", file.path().display());
-        match parse(line.split_whitespace(), None).map(|arguments| into_session(arguments.into_task().expect(&line))) {
+        match parse(line.split_whitespace(), None)
+            .map(|arguments| into_session(arguments.into_plan(Input::Terminal).open().expect(&line)))
+        {
             Ok(session::Config::Demo(demo)) => Ok((demo.node_count, demo.node.k, demo.seed)),
             Ok(session::Config::Node(_)) => panic!("{line} is no demo network"),
             Err(error) => Err(error.to_string()),
@@ -673,7 +678,8 @@ fn shebang_of_a_demo_serves_every_command_and_its_lists_append() {
     for command in [&["run"][..], &["learn"], &["demo", "--script"]] {
         let path = script.path().to_string_lossy();
         let args = [&["kadscope"], command, &[&path, "--seed", "1", "--listen", "/memory/2"]].concat();
-        let task = parse(args, None).expect("valid arguments").into_task().expect("nothing is opened");
+        let task =
+            parse(args, None).expect("valid arguments").into_plan(Input::Terminal).open().expect("nothing is opened");
         let session::Config::Demo(demo) = into_session(task) else { panic!("{command:?} starts no demo") };
         assert_eq!((demo.node_count, demo.node.k, demo.node.listen.len()), (9, 3, 2), "{command:?}");
     }

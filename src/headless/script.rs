@@ -17,7 +17,7 @@ use kadscope_engine::{
 };
 
 /// Where the commands of a script come from.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum ScriptSource {
     /// The `-c` options on the command line, each of which holds one command.
     Inline(Vec<String>),

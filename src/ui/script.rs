@@ -22,8 +22,6 @@ use kadscope_engine::{
     state::{DemoNetwork, Query, State},
 };
 
-/// The guided tour.
-const TOUR_SCRIPT: &str = include_str!("../../assets/tour.txt");
 /// The tour's default key and its alternative. Their positions differ in the first bit, so one of them is far from any
 /// given node, and its lookup needs more than one hop.
 const TOUR_KEYS: [&str; 2] = ["greeting", "message"];
@@ -209,7 +207,7 @@ impl Script {
     /// offering the first lesson.
     pub fn tour(position: &Position, k: usize) -> Self {
         let [default_key, alternative_key] = TOUR_KEYS;
-        let mut text = TOUR_SCRIPT.to_owned();
+        let mut text = lessons::TOUR_SCRIPT.to_owned();
         if !Self::is_default_tour_key_far(position) {
             text = text.replace(default_key, alternative_key);
         }

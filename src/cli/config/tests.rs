@@ -5,7 +5,7 @@ use std::fs;
 use super::*;
 use crate::{
     app,
-    cli::{Task, parse},
+    cli::{Input, Task, parse},
 };
 use kadscope_engine::{command::ModeChoice, node, session};
 
@@ -54,7 +54,7 @@ fn parse_line(line: &str, config: &str) -> Result<Arguments, clap::Error> {
 
 fn task(line: &str, config: &str) -> Task {
     let arguments = parse_line(line, config).unwrap_or_else(|error| panic!("{line}: {error}"));
-    arguments.into_task().unwrap_or_else(|error| panic!("{line}: {error}"))
+    arguments.into_plan(Input::Terminal).open().unwrap_or_else(|error| panic!("{line}: {error}"))
 }
 
 fn session_config(line: &str, config: &str) -> session::Config {
@@ -182,7 +182,8 @@ fn paths_are_relative_to_the_file() {
     let arguments = parse(["kadscope"], Some(&required(&path))).expect("its files are found");
     assert_eq!(arguments.log_path(), Some(Path::new("Cargo.toml")), "the file exists in the current folder");
 
-    let Task::Explore(app::Config { session: session::Config::Node(node), .. }) = arguments.into_task().expect("a key")
+    let Task::Explore(app::Config { session: session::Config::Node(node), .. }) =
+        arguments.into_plan(Input::Terminal).open().expect("a key")
     else {
         panic!("no node")
     };
@@ -309,7 +310,9 @@ fn network_has_its_own_swarm_key() {
 
     for (line, has_key) in [("kadscope", true), ("kadscope --network mine", true), ("kadscope --network ipfs", false)] {
         let arguments = parse(line.split(' '), Some(&required(&path))).unwrap_or_else(|error| panic!("{error}"));
-        let Ok(Task::Explore(app::Config { session: session::Config::Node(node), .. })) = arguments.into_task() else {
+        let Ok(Task::Explore(app::Config { session: session::Config::Node(node), .. })) =
+            arguments.into_plan(Input::Terminal).open()
+        else {
             panic!("{line} should start a node")
         };
         assert_eq!(node.security.swarm_key.is_some(), has_key, "{line}");

@@ -31,7 +31,10 @@ use crate::common::{
 
 /// Parses a kadscope command line and returns the configuration of the node that it would start.
 fn node_config_from_args(args: &[&str]) -> node::Config {
-    let task = cli::parse(args.iter().copied(), None).expect("the arguments should be valid").into_task();
+    let task = cli::parse(args.iter().copied(), None)
+        .expect("the arguments should be valid")
+        .into_plan(cli::Input::Terminal)
+        .open();
     let Ok(Task::Explore(app::Config { session: session::Config::Node(config), .. })) = task else {
         panic!("{args:?} does not start a single node");
     };
