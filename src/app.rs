@@ -66,7 +66,14 @@ impl StartupScript {
 }
 
 fn load_file(path: &Path, session: &session::Config) -> Result<script::Outline, script::ScriptError> {
-    script::load(path, script::Network { find_node: &|name| session.peer_by_name(name), ids: session.ids() })
+    script::load(
+        path,
+        script::Network {
+            find_node: &|name| session.peer_by_name(name),
+            is_demo: session.is_demo(),
+            ids: session.ids(),
+        },
+    )
 }
 
 /// Options that affect only how the screen looks and behaves.

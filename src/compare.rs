@@ -23,8 +23,7 @@ use crate::{
 use condition::{Condition, Setting};
 pub use grid::{Grid, NodeLimit};
 use kadscope_engine::{
-    command::parse_node_index,
-    dht::PeerId,
+    command::{parse_node_index, placeholder_peer},
     format::{escape_unsafe_chars, pluralize, sanitize_input},
     session,
 };
@@ -105,13 +104,12 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
 /// Checks that every command is valid under every condition, so that a bad value does not abort the runs halfway.
 fn check_commands(templates: &[String], conditions: &[Condition]) -> Result<(), Error> {
     // Only a run can tell which nodes exist, so any name is accepted here.
-    let any_peer = PeerId::random();
-    let resolve_node = |name: &str| parse_node_index(name).map(|_| any_peer);
+    let resolve_node = |name: &str| parse_node_index(name).map(|_| placeholder_peer());
 
     for condition in conditions {
         for template in templates {
             let command = condition.fill(template, 1);
-            script::check_line(&command, script::Network { find_node: &resolve_node, ids: None })
+            script::check_line(&command, script::Network { find_node: &resolve_node, is_demo: true, ids: None })
                 .map_err(|error| Error::Compare(format!("invalid command `{}`: {error}", sanitize_input(&command))))?;
         }
     }

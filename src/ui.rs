@@ -162,8 +162,9 @@ impl Ui {
         }
 
         self.refresh_node_order(state, demo);
-        self.prompt
-            .refresh_interpretation(|line| interpret(line, &|word| resolve_peer_name(state, demo, word), demo.ids));
+        self.prompt.refresh_interpretation(|line| {
+            interpret(line, demo.parser_context(&|word| resolve_peer_name(state, demo, word)))
+        });
 
         let mut effects: Vec<Effect> = self.prompt.unsaved_history.drain(..).map(Effect::SaveToHistory).collect();
         if mem::take(&mut self.stepping.resume_before_effect) {

@@ -4,6 +4,7 @@
 //! run it.
 
 mod complete;
+mod context;
 mod demo;
 mod error;
 mod format;
@@ -17,18 +18,19 @@ mod variable;
 mod words;
 
 pub use complete::{Candidate, CandidateKind, Completion, CompletionSources, complete};
+pub use context::{Context, placeholder_peer};
 pub use demo::{DemoCommand, KeySelector, Newcomers, NodeSelector, PlainKey};
 pub use error::ParseError;
 pub use format::{format_argument, format_key};
 pub use interpretation::{Interpretation, NameMatch};
-pub use parse::{TypedKey, free_text_warning, interpret, is_pacing_line, parse, parse_key, parse_with_ids, typed_key};
+pub use parse::{TypedKey, free_text_warning, interpret, is_pacing_line, parse, parse_key, typed_key};
 pub use pasted::{has_command, strip_decorations};
 pub use spec::{
-    CommandSpec, Group, Needs, OptionSpec,
+    CommandSpec, Effect, Group, Needs, OptionSpec,
     arguments::{MAX_CHURN_RATE, MIN_PEER_SUFFIX_LEN, SPEED_EXPONENTS, parse_node_index, parse_node_number},
 };
 pub(crate) use table::NO_LISTING;
-pub use table::{COMMANDS, command_for_line, commands_mentioning};
+pub use table::{COMMANDS, command_for_line, commands_mentioning, effect_of};
 pub use variable::ScriptVariable;
 
 use std::{fmt, path::PathBuf, time::Duration};

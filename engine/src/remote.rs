@@ -30,7 +30,7 @@ use std::{
 use parking_lot::Mutex;
 
 use crate::{
-    command::{Command, NameMatch, parse, typed_key},
+    command::{Command, Context, parse, typed_key},
     recording::{
         OpenError,
         line::{DecodedLine, decode_line},
@@ -184,7 +184,7 @@ impl RemoteNode {
         }
         // Sending the line preserves how its key was typed. That is safe only if the line does not abbreviate a peer
         // or name a local file.
-        let is_self_contained = parse(&line, &|_| NameMatch::None).is_ok_and(|parsed| parsed == *command);
+        let is_self_contained = parse(&line, Context::syntax_only()).is_ok_and(|parsed| parsed == *command);
         let line = if is_self_contained && typed_key(&line).is_some() { line } else { command.to_string() };
         let (id_tx, ticket) = CommandTicket::awaited();
         self.0.commands_tx.send((line, id_tx)).map_err(|_| not_connected())?;

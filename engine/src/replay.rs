@@ -17,7 +17,7 @@ use std::{path::Path, time::Duration};
 use tokio::{sync::watch, task::JoinHandle};
 
 use crate::{
-    command::{NameMatch, parse},
+    command::{Context, parse},
     dht::Timestamp,
     encoding::Lines,
     recording::{OpenError, Player},
@@ -132,7 +132,10 @@ fn is_script(path: &Path) -> bool {
         return false;
     }
     let Ok(lines) = Lines::open(path) else { return false };
-    lines.map_while(Result::ok).take(MAX_SCRIPT_PROBE_LINES).any(|(_, line)| parse(&line, &|_| NameMatch::None).is_ok())
+    lines
+        .map_while(Result::ok)
+        .take(MAX_SCRIPT_PROBE_LINES)
+        .any(|(_, line)| parse(&line, Context::syntax_only()).is_ok())
 }
 
 /// Applies the first event, which must identify the node.

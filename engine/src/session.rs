@@ -91,6 +91,10 @@ impl Config {
         Some(config.identity(number).public().to_peer_id())
     }
 
+    pub fn is_demo(&self) -> bool {
+        matches!(self, Self::Demo(_))
+    }
+
     /// Returns the space of the IDs, if the user has chosen them.
     pub fn ids(&self) -> Option<IdSpace> {
         match self {

@@ -386,7 +386,8 @@ pub(super) fn run_session_command(
 ) {
     if let SessionCommand::Script(ScriptCommand::Play(path)) = &command {
         let demo = display.demo.borrow().clone();
-        let network = script::Network { find_node: &|name| demo.peer_by_name(name), ids: demo.ids };
+        let network =
+            script::Network { find_node: &|name| demo.peer_by_name(name), is_demo: demo.exists(), ids: demo.ids };
         let action = match script::load(path, network) {
             Ok(outline) => AppAction::PlayScript(Box::new(outline.into())),
             Err(error) => AppAction::SetStatus(Some(StatusMessage::error(error.to_string()))),

@@ -42,10 +42,10 @@ use crate::{
 };
 use kadscope_engine::{
     command::{
-        Command, Destination, DirectQuery, NameMatch, NodeCommand, ScriptCommand, SessionCommand, free_text_warning,
+        Command, Context, Destination, DirectQuery, NodeCommand, ScriptCommand, SessionCommand, free_text_warning,
         parse,
     },
-    dht::{Key, Kind, PeerId, STEP_TIMEOUT, Timestamp},
+    dht::{Key, Kind, STEP_TIMEOUT, Timestamp},
     encoding::{LineError, MAX_LINE_BYTES},
     event::{CommandId, CommandReply, IDENTIFY_TIMEOUT, NodeIndex},
     export::{self, Renderers},
@@ -254,7 +254,7 @@ impl Runner {
             Ok(command) => Ok(command),
             Err(_) if line.trim().is_empty() => Err(NOT_ONE_LINE_MESSAGE.to_owned()),
             // A node in another process may know peers that this one does not, and parses the line itself.
-            Err(error) => match parse(line, &|_| NameMatch::One(PeerId::random())) {
+            Err(error) => match parse(line, Context::syntax_only()) {
                 Ok(command @ (Command::Node(_) | Command::Demo(_))) if self.attachment.is_some() => Ok(command),
                 _ => Err(error.to_string()),
             },
@@ -421,7 +421,7 @@ impl Runner {
 
     /// Returns whether `line` is a `crawl` command and a crawl is running.
     fn is_running_crawl(&self, line: &str) -> bool {
-        let is_crawl = matches!(parse(line, &|_| NameMatch::None), Ok(Command::Node(NodeCommand::Crawl(_))));
+        let is_crawl = matches!(parse(line, Context::syntax_only()), Ok(Command::Node(NodeCommand::Crawl(_))));
         is_crawl && self.with_state(|state| state.crawls.is_running())
     }
 

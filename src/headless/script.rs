@@ -9,8 +9,7 @@ use crate::{
     stderr,
 };
 use kadscope_engine::{
-    command::{Command, Destination, NameMatch, NodeCommand, SessionCommand, has_command, parse},
-    dht::PeerId,
+    command::{Command, Context, Destination, NodeCommand, SessionCommand, has_command, parse},
     encoding::LineError,
     format::escape_unsafe_chars,
     session,
@@ -41,7 +40,11 @@ impl ScriptSource {
 
     /// Loads the script, and validates all commands that are known in advance.
     pub(super) fn load(self, session: &session::Config) -> Result<ScriptLines, Error> {
-        let network = script::Network { find_node: &|name| session.peer_by_name(name), ids: session.ids() };
+        let network = script::Network {
+            find_node: &|name| session.peer_by_name(name),
+            is_demo: session.is_demo(),
+            ids: session.ids(),
+        };
 
         let outline = match self {
             Self::Stdin => return Ok(ScriptLines::Stdin(spawn_stdin_reader(has_command)?)),
@@ -133,7 +136,7 @@ impl ScriptLines {
             Self::Stdin(_) | Self::Piped(_) => None,
         };
         lines.into_iter().flatten().filter_map(|line| match line {
-            ScriptLine::Command(line) => parse(line, &|_| NameMatch::One(PeerId::random())).ok(),
+            ScriptLine::Command(line) => parse(line, Context::syntax_only()).ok(),
             ScriptLine::Caption(_) => None,
         })
     }

@@ -6,8 +6,8 @@ use super::Outline;
 use crate::script::variables::find_misspelled_variable;
 use kadscope_engine::{
     command::{
-        Command, DemoCommand, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, command_for_line, has_command,
-        parse_node_index, parse_with_ids, strip_decorations,
+        Command, Context, DemoCommand, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, command_for_line, has_command,
+        parse, parse_node_index, strip_decorations,
     },
     dht::{IdSpace, PeerId, id_space::is_number, name::parse_typed_address, peer_id_from_address},
     encoding::{LineError, Lines},
@@ -54,6 +54,7 @@ pub enum InvalidLine {
 pub struct Network<'a> {
     /// Resolves the name of a demo node to its peer ID.
     pub find_node: &'a dyn Fn(&str) -> Option<PeerId>,
+    pub is_demo: bool,
     pub ids: Option<IdSpace>,
 }
 
@@ -149,11 +150,9 @@ pub fn check_line(line: &str, network: Network) -> Result<(), InvalidLine> {
         None => NameMatch::One(placeholder_peer),
     };
 
-    // Every other demo network has a node named n0.
-    let has_demo = network.ids.is_some() || (network.find_node)("n0").is_some();
-    match parse_with_ids(line, &find_peer, network.ids) {
+    match parse(line, Context { find_peer: &find_peer, is_demo: network.is_demo, ids: network.ids }) {
         Err(error) => Err(InvalidLine::Parse(error)),
-        Ok(Command::Demo(command)) if !has_demo => Err(InvalidLine::NeedsDemo(command)),
+        Ok(Command::Demo(command)) if !network.is_demo => Err(InvalidLine::NeedsDemo(command)),
         Ok(_) => Ok(()),
     }
 }
@@ -169,7 +168,7 @@ mod tests {
         let file = tempfile::NamedTempFile::new().expect("failed to create a temporary file");
         let try_open = |text: &str| {
             fs::write(file.path(), text).expect("failed to write the script");
-            load(file.path(), Network { find_node: &|_| None, ids: None })
+            load(file.path(), Network { find_node: &|_| None, is_demo: false, ids: None })
                 .map(|_| ())
                 .map_err(|error| error.to_string())
         };

@@ -10,8 +10,8 @@ use super::{
 };
 use kadscope_engine::{
     command::{
-        Command, Expectation, Group, NameMatch, NodeCommand, ScriptVariable, SessionCommand, command_for_line, parse,
-        parse_with_ids,
+        Command, Context, Effect, Expectation, NodeCommand, ScriptVariable, SessionCommand, command_for_line,
+        effect_of, parse,
     },
     dht::IdSpace,
     event::RecordKind,
@@ -105,7 +105,7 @@ impl Cue {
 
     /// Parses this cue's command without resolving node names.
     pub fn command(&self) -> Option<Command> {
-        parse_with_ids(&self.line, &|_| NameMatch::None, self.ids).ok()
+        parse(&self.line, Context { ids: self.ids, ..Context::syntax_only() }).ok()
     }
 
     /// Returns the quiz question, or an empty string if this cue is not a quiz.
@@ -118,8 +118,7 @@ impl Cue {
 
     /// Returns the figure in which the effect of this cue's command appears, if that changes the demo network.
     fn changed_figure(&self) -> Option<Spotlight> {
-        let changes_network =
-            command_for_line(&self.line).is_some_and(|spec| spec.group == Group::Demo && spec.name != "be");
+        let changes_network = effect_of(&self.line) == Some(Effect::ChangesNetwork);
         self.spotlight.filter(|spotlight| changes_network && spotlight.is_figure())
     }
 
@@ -170,7 +169,7 @@ impl CueKind {
         if command_for_line(line).is_some_and(|spec| spec.name == "guess") {
             return Some(Self::Guess);
         }
-        match parse(line, &|_| NameMatch::None) {
+        match parse(line, Context::syntax_only()) {
             Ok(Command::Session(SessionCommand::Quiz { variable, text })) => Some(Self::Quiz(variable, text)),
             Ok(Command::Session(SessionCommand::Wait { duration })) => {
                 if duration <= MAX_WAIT {
@@ -179,10 +178,8 @@ impl CueKind {
                     None
                 }
             }
-            Ok(
-                Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume)
-                | Command::Session(SessionCommand::Expect(_) | SessionCommand::Quit),
-            ) => None,
+            Ok(Command::Session(SessionCommand::Expect(_) | SessionCommand::Quit)) => None,
+            Ok(command) if command.controls_stepping() => None,
             _ => Some(Self::Command),
         }
     }
@@ -244,7 +241,8 @@ impl Parser {
             if let Some(kind) = CueKind::from_line(line) {
                 self.follows_blank_line = false;
                 self.finish_cue(kind, line);
-            } else if let Ok(Command::Session(SessionCommand::Expect(expectation))) = parse(line, &|_| NameMatch::None)
+            } else if let Ok(Command::Session(SessionCommand::Expect(expectation))) =
+                parse(line, Context::syntax_only())
                 && let Some(cue) = self.outline.cues.iter_mut().rfind(|cue| cue.kind == CueKind::Command)
             {
                 cue.expectations.push(expectation);

@@ -16,7 +16,7 @@ use super::{
     *,
 };
 use kadscope_engine::{
-    command::{NameMatch, NodeCommand, parse},
+    command::{Context, NameMatch, NodeCommand, parse},
     dht::{Bucket, Cause, Direction, Entry, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Via},
     event::{CommandId, Event, NodeIndex},
     replay::PlaybackState,
@@ -470,6 +470,6 @@ fn clear_hides_only_earlier_notices() {
 
 /// Returns the action with which the app reports that it has submitted a line.
 fn report(line: &str, id: u64) -> Action {
-    let command = parse(line, &|_| NameMatch::None).expect("the line should be valid");
+    let command = parse(line, Context::syntax_only()).expect("the line should be valid");
     AppAction::ReportCommand(Box::new(command), CommandId(id)).into()
 }

@@ -356,7 +356,8 @@ impl NodeHarness {
             Ok(peer) => NameMatch::One(peer),
             Err(_) => resolve_peer_name(&self.state, &self.demo.borrow(), name),
         };
-        let command = parse(line, &resolve_peer).expect("the command should be valid");
+        let context = self.demo.borrow().parser_context(&resolve_peer);
+        let command = parse(line, context).expect("the command should be valid");
         self.dispatch(line.to_owned(), command).await;
     }
 

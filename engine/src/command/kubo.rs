@@ -39,7 +39,7 @@ pub(super) fn explain_kubo_command<'a>(words: impl Iterator<Item = &'a str>) -> 
 
 #[cfg(test)]
 mod tests {
-    use crate::command::{NameMatch, parse};
+    use crate::command::{Context, parse};
 
     #[test]
     fn kubo_commands_name_their_equivalent() {
@@ -53,7 +53,7 @@ mod tests {
         ] {
             for prefix in ["", "ipfs ", "ipfs routing ", "$ IPFS dht "] {
                 let line = format!("{prefix}{command}");
-                let message = parse(&line, &|_| NameMatch::None).expect_err(&line).message;
+                let message = parse(&line, Context::syntax_only()).expect_err(&line).message;
                 assert!(message.ends_with(equivalent), "{line}: {message}");
             }
         }

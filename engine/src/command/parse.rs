@@ -3,14 +3,8 @@
 use std::ops::Range;
 
 use super::{
-    Command, NodeCommand,
-    error::ParseError,
-    interpretation::{Interpretation, NameMatch},
-    kubo::explain_kubo_command,
-    pasted,
-    spec::arguments::ArgumentReader,
-    table,
-    words::Words,
+    Command, Context, NodeCommand, error::ParseError, interpretation::Interpretation, kubo::explain_kubo_command,
+    pasted, spec::arguments::ArgumentReader, table, words::Words,
 };
 use crate::{
     dht::{IdSpace, Key, name::Name},
@@ -19,31 +13,17 @@ use crate::{
 
 /// Parses a command line.
 ///
-/// `find_peer` looks up a peer by a node name, or by the last four or more characters of its ID.
-///
 /// # Errors
 /// Returns an error that points at the offending word and says what was expected instead.
-pub fn parse(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Command, ParseError> {
-    parse_with_ids(line, find_peer, None)
-}
-
-/// Like [`parse`], but if the network has chosen `ids`, a number stands for the key or the node with that ID.
-///
-/// # Errors
-/// Returns an error that points at the offending word and says what was expected instead.
-pub fn parse_with_ids(
-    line: &str,
-    find_peer: &dyn Fn(&str) -> NameMatch,
-    ids: Option<IdSpace>,
-) -> Result<Command, ParseError> {
-    let error = match parse_strict(line, find_peer, ids) {
+pub fn parse(line: &str, context: Context) -> Result<Command, ParseError> {
+    let error = match parse_strict(line, context) {
         Ok(command) => return Ok(command),
         Err(error) => error,
     };
 
     // An unexpected `#` after a complete command starts a comment.
     if line.get(error.span.clone()) == Some("#")
-        && let Ok(command) = parse_strict(&line[..error.span.start], find_peer, ids)
+        && let Ok(command) = parse_strict(&line[..error.span.start], context)
     {
         return Ok(command);
     }
@@ -57,18 +37,13 @@ pub fn parse_with_ids(
 
 /// Parses a key as `providers` does, which accepts all of its forms.
 pub fn parse_key(text: &str, ids: Option<IdSpace>) -> Option<Key> {
-    match parse_strict(&format!("providers {text}"), &|_| NameMatch::None, ids) {
-        Ok(Command::Node(NodeCommand::Providers { key })) => Some(key),
-        _ => None,
-    }
+    let context = Context { ids, ..Context::syntax_only() };
+    let mut arguments = ArgumentReader::new(text, Words::new(text), &table::PROVIDERS, context);
+    arguments.content_key().ok().filter(|_| arguments.is_at_end())
 }
 
 /// Parses a line without allowing a trailing comment.
-fn parse_strict(
-    line: &str,
-    find_peer: &dyn Fn(&str) -> NameMatch,
-    ids: Option<IdSpace>,
-) -> Result<Command, ParseError> {
+fn parse_strict(line: &str, context: Context) -> Result<Command, ParseError> {
     let mut words = pasted::command_words(line);
     let Some(name) = words.next() else {
         return Err(ParseError::new(line.len()..line.len(), "type a command, or `help` for a list"));
@@ -80,18 +55,18 @@ fn parse_strict(
         });
     };
 
-    let mut arguments = ArgumentReader::new(line, words, spec, find_peer, ids);
+    let mut arguments = ArgumentReader::new(line, words, spec, context);
     let command = (spec.parse)(&mut arguments)?;
     arguments.expect_end()?;
     Ok(command)
 }
 
 /// Returns how the key or peer in a line is interpreted, even if the line is incomplete or invalid.
-pub fn interpret(line: &str, find_peer: &dyn Fn(&str) -> NameMatch, ids: Option<IdSpace>) -> Option<Interpretation> {
+pub fn interpret(line: &str, context: Context) -> Option<Interpretation> {
     let mut words = pasted::command_words(line);
     let spec = table::find(words.next()?.raw)?;
 
-    let mut arguments = ArgumentReader::new(line, words, spec, find_peer, ids);
+    let mut arguments = ArgumentReader::new(line, words, spec, context);
     // Errors are ignored here because they are reported when the line is run.
     let _ = (spec.parse)(&mut arguments);
     arguments.interpretation
@@ -175,7 +150,7 @@ pub fn free_text_warning(line: &str) -> Option<String> {
 
 /// Returns whether a line is one of those with which a lesson paces a query: `pause`, a single `step`, or `resume`.
 pub fn is_pacing_line(line: &str) -> bool {
-    let command = parse(line, &|_| NameMatch::None);
+    let command = parse(line, Context::syntax_only());
     matches!(command, Ok(Command::Node(NodeCommand::Pause | NodeCommand::Step { steps: 1 } | NodeCommand::Resume)))
 }
 
@@ -189,7 +164,7 @@ pub enum TypedKey {
 
 /// Returns the key of a line together with its typed form, if that is a CID or `hash:TEXT`.
 pub fn typed_key(line: &str) -> Option<(Key, TypedKey)> {
-    match interpret(line, &|_| NameMatch::None, None)? {
+    match interpret(line, Context::syntax_only())? {
         Interpretation::Hashed { key, word } => Some((key, TypedKey::Hashed(word))),
         Interpretation::Name(name) => match &name {
             Name::Content(cid) => Some((name.key(), TypedKey::Cid(cid.to_string()))),
@@ -209,7 +184,7 @@ mod tests {
     use crate::{
         command::{
             ChangeFilter, DemoCommand, Destination, DialTarget, Expectation, KeySelector, Listing, ModeChoice,
-            NodeCommand, NodeSelector, PlainKey, SessionCommand, parse_node_index,
+            NameMatch, NodeCommand, NodeSelector, PlainKey, SessionCommand, parse_node_index,
         },
         dht::{Key, PeerId},
         event::{NodeIndex, Quorum, verdict::OutcomeCode},
@@ -233,8 +208,8 @@ mod tests {
     /// Asserts that both lines are valid and parse to the same command.
     #[track_caller]
     fn assert_equivalent(line: &str, equivalent: &str) {
-        let command = parse(line, &find_peer).expect(line);
-        assert_eq!(Ok(command), parse(equivalent, &find_peer), "{line}");
+        let command = parse(line, Context::new(&find_peer)).expect(line);
+        assert_eq!(Ok(command), parse(equivalent, Context::new(&find_peer)), "{line}");
     }
 
     #[test]
@@ -276,7 +251,7 @@ mod tests {
             ("quorum all", NodeCommand::Quorum(Quorum::All)),
             ("quorum 3", NodeCommand::Quorum(Quorum::N(3.try_into().expect("not 0")))),
         ] {
-            assert_eq!(parse(line, &find_peer), Ok(Command::Node(expected)), "{line}");
+            assert_eq!(parse(line, Context::new(&find_peer)), Ok(Command::Node(expected)), "{line}");
         }
     }
 
@@ -294,8 +269,8 @@ mod tests {
             ("get --output '-' k", get_to(Destination::File("-".into()))),
         ] {
             let command = Command::Session(expected);
-            assert_eq!(parse(line, &find_peer), Ok(command.clone()), "{line}");
-            assert_eq!(parse(&command.to_string(), &find_peer), Ok(command), "{line}");
+            assert_eq!(parse(line, Context::new(&find_peer)), Ok(command.clone()), "{line}");
+            assert_eq!(parse(&command.to_string(), Context::new(&find_peer)), Ok(command), "{line}");
         }
         assert_equivalent("put k --file x", "put k '--file x'");
     }
@@ -310,8 +285,8 @@ mod tests {
             ("changes 10m nXTN", minutes, Some(peer())),
         ] {
             let expected = Command::Session(SessionCommand::Show(Listing::Changes(ChangeFilter { period, peer })));
-            assert_eq!(parse(line, &any_word_is_a_peer), Ok(expected.clone()), "{line}");
-            assert_eq!(parse(&expected.to_string(), &find_peer), Ok(expected), "{line}");
+            assert_eq!(parse(line, Context::new(&any_word_is_a_peer)), Ok(expected.clone()), "{line}");
+            assert_eq!(parse(&expected.to_string(), Context::new(&find_peer)), Ok(expected), "{line}");
         }
     }
 
@@ -324,7 +299,7 @@ mod tests {
         assert_equivalent("closest laptop:4001", "closest 'laptop:4001'");
 
         for word in ["far:1", "holders:2", "hash:7", "10.0.0:4001", "laptop:70000", ":4001", "fd00::6:4001", "a/b:1"] {
-            assert!(parse(&format!("dial {word}"), &find_peer).is_err(), "{word}");
+            assert!(parse(&format!("dial {word}"), Context::new(&find_peer)).is_err(), "{word}");
         }
     }
 
@@ -343,21 +318,21 @@ mod tests {
             ("expect OK", Expectation::Text("OK".to_owned())),
         ] {
             let command = Command::Session(SessionCommand::Expect(expected));
-            assert_eq!(parse(line, &find_peer), Ok(command.clone()), "{line}");
-            assert_eq!(parse(&command.to_string(), &find_peer), Ok(command), "{line}");
+            assert_eq!(parse(line, Context::new(&find_peer)), Ok(command.clone()), "{line}");
+            assert_eq!(parse(&command.to_string(), Context::new(&find_peer)), Ok(command), "{line}");
         }
     }
 
     #[test]
     fn parses_aliases_and_full_peer_ids() {
-        assert_eq!(parse("exit", &find_peer), Ok(Command::Session(SessionCommand::Quit)));
-        assert_eq!(parse("?", &find_peer), Ok(Command::Session(SessionCommand::Help { topic: None })));
+        assert_eq!(parse("exit", Context::new(&find_peer)), Ok(Command::Session(SessionCommand::Quit)));
+        assert_eq!(parse("?", Context::new(&find_peer)), Ok(Command::Session(SessionCommand::Help { topic: None })));
 
         let help = SessionCommand::Help { topic: Some("provide".to_owned()) };
-        assert_eq!(parse("help put_provider", &find_peer), Ok(Command::Session(help)));
+        assert_eq!(parse("help put_provider", Context::new(&find_peer)), Ok(Command::Session(help)));
 
         let line = format!("forget {OTHER_PEER}");
-        assert_eq!(parse(&line, &find_peer).map(|command| command.to_string()), Ok(line));
+        assert_eq!(parse(&line, Context::new(&find_peer)).map(|command| command.to_string()), Ok(line));
     }
 
     #[test]
@@ -381,7 +356,7 @@ mod tests {
             ("$ kadscope demo", "this is a shell command; `quit` first, then run it in your shell"),
             ("get greeting #1", "get: unexpected argument #1 (usage: get KEY)"),
         ] {
-            assert_eq!(parse(line, &find_peer).expect_err(line).to_string(), message);
+            assert_eq!(parse(line, Context::new(&find_peer)).expect_err(line).to_string(), message);
         }
     }
 
@@ -400,7 +375,7 @@ mod tests {
         }
 
         for line in ["jump 1:", "jump :30", "jump 1:nan", "jump at 24:00", "jump at 5", "jump at", "wait 1:30"] {
-            assert!(parse(line, &find_peer).is_err(), "{line}");
+            assert!(parse(line, Context::new(&find_peer)).is_err(), "{line}");
         }
     }
 
@@ -409,14 +384,14 @@ mod tests {
         for (line, power) in [("speed 2", 1), ("speed 1×", 0), ("speed 1/8×", -3), ("speed 0.5x", -1), ("speed 64", 6)]
         {
             assert_eq!(
-                parse(line, &find_peer),
+                parse(line, Context::new(&find_peer)),
                 Ok(Command::Session(SessionCommand::Speed { exponent: power })),
                 "{line}"
             );
         }
 
         for line in ["speed", "speed 3", "speed 0", "speed 1/16", "speed 128", "speed -2", "speed nan", "speed 2/1"] {
-            assert!(parse(line, &find_peer).is_err(), "{line}");
+            assert!(parse(line, Context::new(&find_peer)).is_err(), "{line}");
         }
     }
 
@@ -439,7 +414,7 @@ mod tests {
         }
 
         let line = "copies \"OFF\"";
-        assert_eq!(parse(line, &find_peer).map(|command| command.to_string()), Ok(line.to_owned()));
+        assert_eq!(parse(line, Context::new(&find_peer)).map(|command| command.to_string()), Ok(line.to_owned()));
     }
 
     #[test]
@@ -467,17 +442,17 @@ mod tests {
             ("kill nXTN", NodeSelector::Peer(peer())),
         ] {
             let command = DemoCommand::Kill { silent: false, nodes: vec![nodes] };
-            assert_eq!(parse(line, &find_peer), Ok(Command::Demo(command.clone())), "{line}");
-            assert_eq!(parse(&command.to_string(), &find_peer), Ok(Command::Demo(command)), "{line}");
+            assert_eq!(parse(line, Context::new(&find_peer)), Ok(Command::Demo(command.clone())), "{line}");
+            assert_eq!(parse(&command.to_string(), Context::new(&find_peer)), Ok(Command::Demo(command)), "{line}");
         }
-        assert!(parse("be holders:1", &find_peer).is_ok());
+        assert!(parse("be holders:1", Context::new(&find_peer)).is_ok());
     }
 
     #[test]
     fn sybils_take_only_plain_text_as_key() {
         for (line, key, count) in [("sybils coffee", "coffee", None), ("sybils 'a b' 25", "a b", Some(25))] {
             let command = DemoCommand::Sybils { key: PlainKey::new(key).expect("plain text"), count };
-            assert_eq!(parse(line, &find_peer), Ok(Command::Demo(command)), "{line}");
+            assert_eq!(parse(line, Context::new(&find_peer)), Ok(Command::Demo(command)), "{line}");
         }
 
         let cid = "bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq";
@@ -490,7 +465,8 @@ mod tests {
             [&format!("/pk/{PEER}"), &format!("/ipns/{ipns}"), &format!("/ipns/{PEER}"), "/ipns/a", ipns, "/PK/a"]
         {
             for argument in [key.to_owned(), format!("\"{key}\""), format!("hash:{key}")] {
-                let message = parse(&format!("sybils {argument}"), &find_peer).expect_err("is refused").message;
+                let message =
+                    parse(&format!("sybils {argument}"), Context::new(&find_peer)).expect_err("is refused").message;
                 assert!(
                     message.starts_with(&format!("sybils: {} is not plain text", sanitize_input(&argument))),
                     "{message}"
@@ -505,7 +481,7 @@ mod tests {
             [("get —providers", "—providers"), ("copies \"—providers\"", "—providers"), ("copies —", "—")]
         {
             let Ok(Command::Node(NodeCommand::Get { key: found } | NodeCommand::Copies { key: found, .. })) =
-                parse(line, &find_peer)
+                parse(line, Context::new(&find_peer))
             else {
                 panic!("{line}");
             };
@@ -514,7 +490,7 @@ mod tests {
 
         let value = "—last 5m".as_bytes().to_vec();
         assert_eq!(
-            parse("put a —last 5m", &find_peer),
+            parse("put a —last 5m", Context::new(&find_peer)),
             Ok(Command::Node(NodeCommand::Put { key: Key::new("a"), value, in_region: false }))
         );
     }
@@ -524,11 +500,11 @@ mod tests {
         let home = std::env::home_dir().expect("a home");
         for line in ["export ~/a.json", "export \"~/a.json\""] {
             let export = SessionCommand::Export { file: home.join("a.json"), last: None };
-            assert_eq!(parse(line, &find_peer), Ok(Command::Session(export)), "{line}");
+            assert_eq!(parse(line, Context::new(&find_peer)), Ok(Command::Session(export)), "{line}");
         }
 
         for line in ["export ~a.json", "export a/~/b.json"] {
-            assert_eq!(parse(line, &find_peer).map(|command| command.to_string()), Ok(line.to_owned()));
+            assert_eq!(parse(line, Context::new(&find_peer)).map(|command| command.to_string()), Ok(line.to_owned()));
         }
     }
 
@@ -538,7 +514,11 @@ mod tests {
             ["xor", "IPFS", "bucket", "recording", "routing table", "shared prefix", "k-bucket", "leading bits"]
         {
             let help = SessionCommand::Help { topic: Some(topic.to_owned()) };
-            assert_eq!(parse(&format!("help {topic}"), &find_peer), Ok(Command::Session(help)), "{topic}");
+            assert_eq!(
+                parse(&format!("help {topic}"), Context::new(&find_peer)),
+                Ok(Command::Session(help)),
+                "{topic}"
+            );
         }
     }
 
@@ -551,7 +531,7 @@ mod tests {
             ("gte a", "unknown command gte; did you mean get?"),
             ("§x", "unknown command §x; type `help` for a list"),
         ] {
-            assert_eq!(parse(line, &find_peer).expect_err(line).to_string(), message);
+            assert_eq!(parse(line, Context::new(&find_peer)).expect_err(line).to_string(), message);
         }
     }
 
@@ -595,7 +575,7 @@ mod tests {
             ("kill x", "x"),
             ("get a \u{202e}", "\u{202e}"),
         ] {
-            let error = parse(line, &find_peer).expect_err(line);
+            let error = parse(line, Context::new(&find_peer)).expect_err(line);
             assert_eq!(&line[error.span], word, "{line}");
         }
     }
@@ -603,7 +583,7 @@ mod tests {
     #[test]
     fn suggested_address_has_no_control_characters() {
         for line in ["ask /ip4/a\0b a", "dial /ip6/a\u{1b}[2J/tcp/1", "dial /ip4/a/unix/\u{7}"] {
-            let error = parse(line, &find_peer).expect_err(line);
+            let error = parse(line, Context::new(&find_peer)).expect_err(line);
             assert!(!error.message.contains(char::is_control), "{:?}", error.message);
         }
     }
@@ -611,9 +591,10 @@ mod tests {
     #[test]
     fn address_of_another_peer_is_rejected() {
         let line = |peer: &str| format!("add n7 /ip4/127.0.0.1/tcp/4001/p2p/{peer}");
-        assert!(parse(&line(PEER), &find_peer).is_ok());
-        assert!(parse(&format!("{}/p2p-circuit", line(OTHER_PEER)), &find_peer).is_ok());
-        let error = parse(&line(OTHER_PEER), &find_peer).expect_err("the address belongs to another peer");
+        assert!(parse(&line(PEER), Context::new(&find_peer)).is_ok());
+        assert!(parse(&format!("{}/p2p-circuit", line(OTHER_PEER)), Context::new(&find_peer)).is_ok());
+        let error =
+            parse(&line(OTHER_PEER), Context::new(&find_peer)).expect_err("the address belongs to another peer");
         let other: PeerId = OTHER_PEER.parse().expect("a peer id");
         assert_eq!(error.message, format!("add: this address belongs to another peer: {other}, not {}", peer()));
     }
@@ -621,8 +602,8 @@ mod tests {
     #[test]
     fn overlong_word_is_not_decoded() {
         let word = "z".repeat(64 * 1024);
-        assert!(parse(&format!("closest {word}"), &find_peer).is_ok());
-        assert!(parse(&format!("dial /p2p/{word}"), &find_peer).is_err());
+        assert!(parse(&format!("closest {word}"), Context::new(&find_peer)).is_ok());
+        assert!(parse(&format!("dial /p2p/{word}"), Context::new(&find_peer)).is_err());
     }
 
     #[test]
@@ -652,7 +633,7 @@ mod tests {
 
         for (line, usage) in [("put --file a", "put --file PATH KEY)"), ("get --output=a b", "get --output PATH KEY)")]
         {
-            let message = parse(line, &|_| NameMatch::None).expect_err(line).message;
+            let message = parse(line, Context::new(&|_| NameMatch::None)).expect_err(line).message;
             assert!(message.ends_with(usage), "{line}: {message}");
         }
     }

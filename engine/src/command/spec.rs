@@ -39,6 +39,16 @@ pub enum Needs {
     Script,
 }
 
+/// What a command does that matters to a lecture or its recording.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Effect {
+    /// It changes the demo network for all of its nodes.
+    ChangesNetwork,
+    ControlsStepping,
+    /// It saves the screen, the state or the events.
+    Captures,
+}
+
 #[derive(PartialEq, Eq, Debug)]
 pub struct OptionSpec {
     pub name: &'static str,
@@ -59,6 +69,7 @@ pub struct CommandSpec {
     pub about: &'static str,
     pub group: Group,
     pub needs: Needs,
+    pub effect: Option<Effect>,
     /// All options, including the rare ones that `arguments` leaves out.
     pub options: &'static [OptionSpec],
     pub(super) parse: ArgumentParser,
@@ -72,7 +83,18 @@ pub(super) const fn command(
     about: &'static str,
     parse: ArgumentParser,
 ) -> CommandSpec {
-    CommandSpec { name, aliases: &[], arguments: "", example: name, about, group, needs, options: &[], parse }
+    CommandSpec {
+        name,
+        aliases: &[],
+        arguments: "",
+        example: name,
+        about,
+        group,
+        needs,
+        effect: None,
+        options: &[],
+        parse,
+    }
 }
 
 impl CommandSpec {
@@ -82,6 +104,10 @@ impl CommandSpec {
 
     pub(super) const fn arguments(self, arguments: &'static str, example: &'static str) -> Self {
         Self { arguments, example, ..self }
+    }
+
+    pub(super) const fn effect(self, effect: Effect) -> Self {
+        Self { effect: Some(effect), ..self }
     }
 
     pub(super) const fn options(self, options: &'static [OptionSpec]) -> Self {

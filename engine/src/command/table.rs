@@ -6,8 +6,8 @@ use std::ops::Range;
 
 use super::{
     Command::{self, Demo, Node, Session},
-    CommandSpec, DemoCommand, DirectQuery, Group, Listing, Needs, NodeCommand, OptionSpec, ParseError, ScreenFormat,
-    ScriptCommand, SessionCommand,
+    CommandSpec, DemoCommand, DirectQuery, Effect, Group, Listing, Needs, NodeCommand, OptionSpec, ParseError,
+    ScreenFormat, ScriptCommand, SessionCommand,
     pasted::command_words,
     spec::{arguments::ArgumentReader, command},
 };
@@ -19,6 +19,13 @@ use crate::{
 const REGION: OptionSpec =
     OptionSpec { name: "--region", about: "also send to nearby peers to resist sybils (must precede KEY)" };
 const LAST: OptionSpec = OptionSpec { name: "--last", about: "also include events from the last DUR" };
+
+pub(super) const PROVIDERS: CommandSpec =
+    command("providers", Group::Data, Needs::Node, "find the providers of a key", |args| {
+        Ok(Node(NodeCommand::Providers { key: args.content_key()? }))
+    })
+    .arguments("KEY", "providers hash:greeting")
+    .aliases(&["get_providers", "find_providers"]);
 
 /// All commands, in the order in which completion offers them, and in which the help lists each group.
 pub const COMMANDS: &[CommandSpec] = &[
@@ -42,11 +49,7 @@ pub const COMMANDS: &[CommandSpec] = &[
     .arguments("KEY", "provide hash:greeting")
     .aliases(&["put_provider", "start_providing"])
     .options(&[REGION]),
-    command("providers", Group::Data, Needs::Node, "find the providers of a key", |args| {
-        Ok(Node(NodeCommand::Providers { key: args.content_key()? }))
-    })
-    .arguments("KEY", "providers hash:greeting")
-    .aliases(&["get_providers", "find_providers"]),
+    PROVIDERS,
     command("copies", Group::Inspect, Needs::Node, "check which of the closest peers hold a key", |args| {
         Ok(Node(args.copies()?))
     })
@@ -105,15 +108,18 @@ pub const COMMANDS: &[CommandSpec] = &[
     .arguments("server|client|auto", "mode client"),
     command("pause", Group::Step, Needs::Node, "pause this node's queries; it still responds to other peers", |_| {
         Ok(Node(NodeCommand::Pause))
-    }),
+    })
+    .effect(Effect::ControlsStepping),
     command("step", Group::Step, Needs::Node, "advance paused queries by one step, or by N", step)
-        .arguments("[N]", "step 3"),
+        .arguments("[N]", "step 3")
+        .effect(Effect::ControlsStepping),
     command("guess", Group::Step, Needs::Node, "predict which peers will be queried next, then step", |args| {
         Ok(Session(SessionCommand::Guess { peers: args.peers()? }))
     })
     .arguments("[PEER]…", "guess"),
     command("resume", Group::Step, Needs::Node, "resume paused queries", |_| Ok(Node(NodeCommand::Resume)))
-        .aliases(&["continue"]),
+        .aliases(&["continue"])
+        .effect(Effect::ControlsStepping),
     command("closest", Group::Inspect, Needs::Node, "find the peers closest to a key or a peer", |args| {
         Ok(Node(NodeCommand::Closest { key: args.key_or_peer()? }))
     })
@@ -178,13 +184,15 @@ pub const COMMANDS: &[CommandSpec] = &[
     .options(&[
         OptionSpec { name: "--paused", about: "do not join until you switch to the node and run `bootstrap`" },
         OptionSpec { name: "--peer", about: "join through this node only" },
-    ]),
+    ])
+    .effect(Effect::ChangesNetwork),
     command("kill", Group::Demo, Needs::Demo, "stop demo nodes", |args| {
         let (nodes, silent) = args.with_flag("--silent", ArgumentReader::nodes)?;
         Ok(Demo(DemoCommand::Kill { silent, nodes }))
     })
     .arguments("[--silent] NODE…", "kill n3-n9 holders:10")
-    .options(&[OptionSpec { name: "--silent", about: "keep their connections open, but stop responding" }]),
+    .options(&[OptionSpec { name: "--silent", about: "keep their connections open, but stop responding" }])
+    .effect(Effect::ChangesNetwork),
     command(
         "restart",
         Group::Demo,
@@ -192,27 +200,33 @@ pub const COMMANDS: &[CommandSpec] = &[
         "restart demo nodes with the same peer ID and an empty store",
         |args| Ok(Demo(DemoCommand::Restart { nodes: args.nodes()? })),
     )
-    .arguments("NODE…", "restart n3-n9"),
+    .arguments("NODE…", "restart n3-n9")
+    .effect(Effect::ChangesNetwork),
     command("churn", Group::Demo, Needs::Demo, "replace RATE random nodes with new ones every minute", |args| {
         Ok(Demo(DemoCommand::Churn { per_minute: args.churn_rate()? }))
     })
-    .arguments("RATE|off", "churn 60"),
+    .arguments("RATE|off", "churn 60")
+    .effect(Effect::ChangesNetwork),
     command("latency", Group::Demo, Needs::Demo, "set the one-way latency between demo nodes", |args| {
         Ok(Demo(DemoCommand::Latency { one_way: args.duration()? }))
     })
-    .arguments("DUR", "latency 150ms"),
+    .arguments("DUR", "latency 150ms")
+    .effect(Effect::ChangesNetwork),
     command("loss", Group::Demo, Needs::Demo, "drop and retransmit PERCENT of writes between demo nodes", |args| {
         Ok(Demo(DemoCommand::Loss { percent: args.percent()? }))
     })
-    .arguments("PERCENT", "loss 5"),
+    .arguments("PERCENT", "loss 5")
+    .effect(Effect::ChangesNetwork),
     command("partition", Group::Demo, Needs::Demo, "split demo nodes off into a separate network partition", |args| {
         Ok(Demo(DemoCommand::Partition { nodes: args.nodes()? }))
     })
     .arguments("NODE…", "partition n0-n99")
-    .aliases(&["cut"]),
+    .aliases(&["cut"])
+    .effect(Effect::ChangesNetwork),
     command("heal", Group::Demo, Needs::Demo, "end the partition and deliver the delayed messages", |_| {
         Ok(Demo(DemoCommand::Heal))
-    }),
+    })
+    .effect(Effect::ChangesNetwork),
     command(
         "sybils",
         Group::Demo,
@@ -220,11 +234,13 @@ pub const COMMANDS: &[CommandSpec] = &[
         "start N malicious demo nodes near a key to hide it (default: k)",
         |args| Ok(Demo(args.sybils()?)),
     )
-    .arguments("KEY [N]|off", "sybils greeting"),
+    .arguments("KEY [N]|off", "sybils greeting")
+    .effect(Effect::ChangesNetwork),
     command("liars", Group::Demo, Needs::Demo, "make PERCENT of demo nodes lie about every key", |args| {
         Ok(Demo(DemoCommand::Liars { percent: args.percent_or_off()? }))
     })
-    .arguments("PERCENT|off", "liars 30"),
+    .arguments("PERCENT|off", "liars 30")
+    .effect(Effect::ChangesNetwork),
     command(
         "unreachable",
         Group::Demo,
@@ -232,14 +248,16 @@ pub const COMMANDS: &[CommandSpec] = &[
         "turn PERCENT of demo nodes into clients that cannot be dialed",
         |args| Ok(Demo(DemoCommand::Unreachable { percent: args.percent_or_off()? })),
     )
-    .arguments("PERCENT|off", "unreachable 90"),
+    .arguments("PERCENT|off", "unreachable 90")
+    .effect(Effect::ChangesNetwork),
     command("record", Group::Script, Needs::Events, "record events to FILE for `kadscope replay`", |args| {
         let file = args.file_or_off()?;
         let last = if file.is_some() { args.last_option()? } else { None };
         Ok(Session(SessionCommand::Record { file, last }))
     })
     .arguments("FILE|off [--last DUR]", "record lecture.jsonl")
-    .options(&[LAST]),
+    .options(&[LAST])
+    .effect(Effect::Captures),
     command(
         "export",
         Group::Script,
@@ -248,7 +266,8 @@ pub const COMMANDS: &[CommandSpec] = &[
         |args| Ok(Session(SessionCommand::Export { file: args.file()?, last: args.last_option()? })),
     )
     .arguments("FILE [--last DUR]", "export now.json")
-    .options(&[LAST]),
+    .options(&[LAST])
+    .effect(Effect::Captures),
     command(
         "screen",
         Group::Script,
@@ -261,7 +280,8 @@ pub const COMMANDS: &[CommandSpec] = &[
     .options(&[
         OptionSpec { name: "--light", about: "dark text on a light background, as in light themes" },
         OptionSpec { name: "--picture", about: "only the lookup diagram" },
-    ]),
+    ])
+    .effect(Effect::Captures),
     command("jump", Group::Script, Needs::Playback, "go to a time or a percentage position in a recording", |args| {
         Ok(Session(SessionCommand::Jump { target: args.jump_target()? }))
     })
@@ -463,6 +483,10 @@ fn parse_screen(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
         ScreenFormat::Text { diagram_only: picture_only }
     };
     Ok(Session(SessionCommand::Screen { file, format }))
+}
+
+pub fn effect_of(line: &str) -> Option<Effect> {
+    command_for_line(line)?.effect
 }
 
 /// Returns the command that a possibly incomplete line starts with, so that its syntax can be shown as a hint.

@@ -4,7 +4,7 @@
 use std::{collections::HashMap, sync::Arc, time::SystemTime};
 
 use crate::{
-    command::{Command, DemoCommand, NameMatch, NodeCommand, is_pacing_line, parse, parse_node_index},
+    command::{Command, Context, Effect, NodeCommand, effect_of, is_pacing_line, parse, parse_node_index},
     demo::MAX_NODES,
     dht::{Direction, IdSpace, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
     event::{CommandId, Event, LineDetails, NodeIndex, RecordKind, StartedNodes, Warning},
@@ -227,13 +227,8 @@ impl ReplayModel {
             }
             Event::Node(NodeEvent::Session(_)) | Event::Clock { .. } => milestone.wall_clock = state.wall_clock_at(at),
             Event::Stepped { .. } | Event::Caption { .. } => milestone.round_ended = true,
-            Event::Command { command_id, line } => {
-                // It does not matter which node a name stands for.
-                if let Ok(Command::Demo(command)) = parse(line, &|_| NameMatch::One(state.session.peer))
-                    && !matches!(command, DemoCommand::Be { .. })
-                {
-                    self.network_command = Some(*command_id);
-                }
+            Event::Command { command_id, line } if effect_of(line) == Some(Effect::ChangesNetwork) => {
+                self.network_command = Some(*command_id);
             }
             Event::CommandFinished { command_id, answer } => {
                 milestone.network_changed = self.network_command == Some(*command_id) && answer.is_ok();
@@ -372,9 +367,9 @@ impl Replayable for ReplayModel {
     }
 }
 
-/// Parses a recorded command line, if it is for a node and names no peer by an abbreviation.
+/// Parses a recorded command line, if it is for a node.
 fn node_command(line: &str) -> Option<NodeCommand> {
-    match parse(line, &|_| NameMatch::None) {
+    match parse(line, Context::syntax_only()) {
         Ok(Command::Node(command)) => Some(command),
         _ => None,
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::DemoNetwork;
 use crate::{
-    command::{Command, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, parse_with_ids},
+    command::{Command, Context, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, parse},
     dht::{PeerId, id_space::is_number},
     state::State,
 };
@@ -25,12 +25,18 @@ impl State {
     }
 }
 
+impl DemoNetwork {
+    pub fn parser_context<'a>(&self, find_peer: &'a dyn Fn(&str) -> NameMatch) -> Context<'a> {
+        Context { find_peer, is_demo: self.exists(), ids: self.ids }
+    }
+}
+
 /// Parses a command line, with the names that the nodes have at this moment.
 ///
 /// # Errors
 /// Returns an error that points at the offending word and says what was expected instead.
 pub fn parse_command(line: &str, state: &State, demo: &DemoNetwork) -> Result<Command, ParseError> {
-    parse_with_ids(line, &|word| resolve_peer_name(state, demo, word), demo.ids)
+    parse(line, demo.parser_context(&|word| resolve_peer_name(state, demo, word)))
 }
 
 /// Resolves a demo node name, a peer ID, or a suffix of a peer ID with at least [`MIN_PEER_SUFFIX_LEN`] characters.

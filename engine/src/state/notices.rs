@@ -6,7 +6,7 @@ pub use crate::event::Tone;
 
 use super::push_bounded;
 use crate::{
-    command::{Command, DemoCommand, NameMatch, NodeCommand, SessionCommand, parse},
+    command::{Effect, effect_of},
     dht::{Failure, Key, Kind, Multiaddr, PeerId, QueryId, Timestamp, name::display_key, truncate_chars},
     event::{CommandId, CommandReply, ReplyDetail, Verdict, Warning},
     format::{Message, pluralize},
@@ -240,10 +240,10 @@ pub struct Notices {
 impl Notices {
     /// Adds a notice that echoes a command line.
     pub(super) fn on_command_started(&mut self, command_id: CommandId, line: &str, at: Timestamp) -> bool {
-        if is_presenter_command(line) {
+        if matches!(effect_of(line), Some(Effect::ControlsStepping | Effect::Captures)) {
             push_bounded(&mut self.presenter_commands, command_id, MAX_PRESENTER_COMMANDS);
         }
-        if changes_network(line) {
+        if effect_of(line) == Some(Effect::ChangesNetwork) {
             self.network_command = Some(command_id);
         }
         self.add(NoticeKind::CommandEntered(truncate_chars(line, MAX_COMMAND_CHARS)), at)
@@ -375,7 +375,7 @@ impl Notices {
             _ => Some(notice),
         };
         let Some(Notice { kind: NoticeKind::CommandEntered(line), .. }) = echo else { return false };
-        parse(line, &|_| NameMatch::None).is_ok_and(|command| command.controls_stepping())
+        effect_of(line) == Some(Effect::ControlsStepping)
     }
 
     pub fn last(&self) -> Option<&Notice> {
@@ -392,23 +392,6 @@ impl Notices {
     pub fn newest_first(&self) -> impl Iterator<Item = &Notice> {
         self.entries.iter().rev()
     }
-}
-
-/// Returns whether a command changes the demo network for all of its nodes.
-fn changes_network(line: &str) -> bool {
-    // It does not matter which node a name stands for.
-    let command = parse(line, &|_| NameMatch::One(PeerId::random()));
-    matches!(command, Ok(Command::Demo(command)) if !matches!(command, DemoCommand::Be { .. }))
-}
-
-/// Returns whether a command only controls the presentation, as `pause` and `screen` do.
-fn is_presenter_command(line: &str) -> bool {
-    use SessionCommand::{Export, Record, Screen};
-    matches!(
-        parse(line, &|_| NameMatch::None),
-        Ok(Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume)
-            | Command::Session(Record { .. } | Export { .. } | Screen { .. }))
-    )
 }
 
 fn format_step(step: u64, request_count: usize, lookup_step: Option<u16>) -> String {

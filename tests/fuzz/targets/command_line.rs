@@ -21,7 +21,8 @@ fn find_peer(name: &str) -> NameMatch {
 
 fuzz_target!(|line: &str| {
     for ids in [None, IdSpace::new(4)] {
-        match command::parse_with_ids(line, &find_peer, ids) {
+        let context = command::Context { ids, ..command::Context::new(&find_peer) };
+        match command::parse(line, context) {
             Ok(command) => drop(command.to_string()),
             Err(error) => {
                 assert!(line.get(error.span.clone()).is_some(), "invalid span {:?}", error.span);
@@ -29,7 +30,7 @@ fuzz_target!(|line: &str| {
                 assert!(!message.contains(char::is_control), "{message:?}");
             }
         }
-        if let Some(interpretation) = command::interpret(line, &find_peer, ids) {
+        if let Some(interpretation) = command::interpret(line, context) {
             drop(interpretation.to_string());
         }
     }

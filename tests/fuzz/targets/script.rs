@@ -15,7 +15,8 @@ fuzz_target!(|bytes: &[u8]| {
     reset_peer_names();
 
     let file = write_temp_file(bytes);
-    let network = script::Network { find_node: &|name| name.starts_with('n').then(sample_peer), ids: None };
+    let network =
+        script::Network { find_node: &|name| name.starts_with('n').then(sample_peer), ids: None, is_demo: true };
     match script::load(file.path(), network) {
         Ok(outline) => {
             let state = State::new(SessionInfo::new(sample_peer()));

@@ -1,6 +1,6 @@
 //! Tests that what a newcomer types either works, or leads to what does.
 
-use kadscope_engine::command::{NameMatch, free_text_warning, parse};
+use kadscope_engine::command::{Context, NameMatch, free_text_warning, parse};
 
 use crate::common::{
     assertions::assert_contains,
@@ -8,7 +8,7 @@ use crate::common::{
 };
 
 fn parse_error(line: &str) -> String {
-    parse(line, &|_| NameMatch::None).expect_err(line).message
+    parse(line, Context::new(&|_| NameMatch::None)).expect_err(line).message
 }
 
 #[test]
@@ -24,7 +24,10 @@ fn address_with_a_truncated_peer_id_says_so() {
 
 #[test]
 fn familiar_words_lead_to_their_commands() {
-    assert_eq!(parse("FIND_VALUE a", &|_| NameMatch::None).map(|command| command.to_string()), Ok("get a".to_owned()));
+    assert_eq!(
+        parse("FIND_VALUE a", Context::new(&|_| NameMatch::None)).map(|command| command.to_string()),
+        Ok("get a".to_owned())
+    );
     assert_contains(&parse_error("whoami"), "use `id`");
     assert_contains(&parse_error("bootstrap laptop:4001"), "use `dial ADDRESS`");
     assert_contains(

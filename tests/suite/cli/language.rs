@@ -5,7 +5,7 @@ use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 use kadscope_engine::{
     command::{
-        COMMANDS, ChangeFilter, Command, CompletionSources, DemoCommand, Destination, DialTarget, DirectQuery,
+        COMMANDS, ChangeFilter, Command, CompletionSources, Context, DemoCommand, Destination, DialTarget, DirectQuery,
         Expectation, JumpTarget, KeySelector, Listing, ModeChoice, NameMatch, Newcomers, NodeCommand, NodeSelector,
         PlainKey, SPEED_EXPONENTS, ScreenFormat, ScriptCommand, ScriptVariable, SessionCommand, command_for_line,
         complete, parse,
@@ -276,10 +276,10 @@ fn is_control_or_bidi(character: char) -> bool {
 #[test]
 fn every_command_example_round_trips() {
     for spec in COMMANDS {
-        let command = parse(spec.example, &find_peer).expect(spec.example);
+        let command = parse(spec.example, Context::new(&find_peer)).expect(spec.example);
         let line = command.to_string();
         assert!(line.starts_with(spec.name), "{line}");
-        assert_eq!(parse(&line, &find_peer), Ok(command), "{line}");
+        assert_eq!(parse(&line, Context::new(&find_peer)), Ok(command), "{line}");
     }
 }
 
@@ -293,7 +293,7 @@ fn formatted_command_round_trips() {
         let command = commands.new_tree(&mut runner).expect("a command can be generated").current();
         let line = command.to_string();
         assert!(!line.chars().any(char::is_control), "{line:?}");
-        assert_eq!(parse(&line, &find_peer), Ok(command), "{line}");
+        assert_eq!(parse(&line, Context::new(&find_peer)), Ok(command), "{line}");
         missing.retain(|spec| Some(*spec) != command_for_line(&line));
     }
     assert!(missing.is_empty(), "no generator produces {missing:?}");
@@ -302,7 +302,7 @@ fn formatted_command_round_trips() {
 proptest! {
     #[test]
     fn parse_error_has_valid_position_and_message(line in lines()) {
-        if let Err(error) = parse(&line, &find_peer) {
+        if let Err(error) = parse(&line, Context::new(&find_peer)) {
             prop_assert!(line.get(error.span.clone()).is_some(), "{:?}", error.span);
 
             let message = error.to_string();
@@ -351,7 +351,7 @@ fn check_completions(line: &str, cursor: usize, keys: &[Key]) -> Result<(), Test
 
         let completed = format!("{before}{}{after}", candidate.word);
         let word_end = before.len() + candidate.word.len();
-        if let Err(error) = parse(&completed, &find_peer) {
+        if let Err(error) = parse(&completed, Context::new(&find_peer)) {
             prop_assert!(error.span.start >= word_end, "{completed}: {error:?}");
         }
     }

@@ -11,7 +11,7 @@ use std::{
 
 use kadscope::metrics::Listener;
 use kadscope_engine::{
-    command::{NameMatch, parse},
+    command::{Context, parse},
     demo,
     dht::{Direction, RpcKind},
     event::Reachability,
@@ -172,7 +172,7 @@ async fn assert_metrics_match(state: &watch::Receiver<Arc<State>>, address: Sock
 }
 
 fn submit(commands: &mut CommandSender, line: &str) {
-    let command = parse(line, &|_| NameMatch::None).expect("valid command");
+    let command = parse(line, Context::syntax_only()).expect("valid command");
     commands.submit(line.to_owned(), command).expect("the inbox has room");
 }
 

@@ -136,8 +136,11 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
         } else {
             let current_state = state();
             let current_demo = demo.borrow().clone();
-            let command = parse(line, &|word| resolve_peer_name(&current_state, &current_demo, word))
-                .unwrap_or_else(|error| panic!("{line}: {error:?}"));
+            let command = parse(
+                line,
+                current_demo.parser_context(&|word| resolve_peer_name(&current_state, &current_demo, word)),
+            )
+            .unwrap_or_else(|error| panic!("{line}: {error:?}"));
             let is_node_command = matches!(command, Command::Node(_));
             let Ok(command_id) = commands.submit(line.clone(), command) else { continue };
 

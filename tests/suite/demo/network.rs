@@ -8,7 +8,7 @@ use std::{
 
 use kadscope::ui::Script;
 use kadscope_engine::{
-    command::{NameMatch, parse},
+    command::{Context, NameMatch, parse},
     demo,
     dht::{Kind, NodeEvent, PEER_TIMEOUT, PeerId, Phase, Position, Rpc, RpcKind, strip_peer_id},
     event::{Event, GroundTruth, NodeIndex, RecordKind},
@@ -130,7 +130,7 @@ async fn switching_back_to_a_node_restores_its_state() {
         common::start_session(session::Config::Demo(demo_config_with_small_k(60)));
     let resolve_peer = |name: &str| name.parse().map_or(NameMatch::None, NameMatch::One);
     let mut submit = |line: &str| {
-        let command = parse(line, &resolve_peer).expect("the command should be valid");
+        let command = parse(line, Context::new(&resolve_peer)).expect("the command should be valid");
         commands.submit(line.to_owned(), command).expect("the inbox should have room")
     };
 

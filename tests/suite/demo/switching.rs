@@ -3,7 +3,7 @@
 use std::{fs::File, sync::Arc, time::Duration};
 
 use kadscope_engine::{
-    command::{NameMatch, parse},
+    command::{Context, parse},
     demo,
     session::{self, Progress},
 };
@@ -30,7 +30,7 @@ async fn paste(lines: &[&str]) -> Vec<Value> {
         .expect("the session should start");
 
     for line in lines {
-        let command = parse(line, &|_| NameMatch::None).expect(line);
+        let command = parse(line, Context::syntax_only()).expect(line);
         session.commands.submit_in_key_order((*line).to_owned(), command).expect(line);
     }
     let all_results = async {

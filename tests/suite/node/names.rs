@@ -3,7 +3,7 @@
 
 use cid::{CidGeneric, multibase::Base, multihash::Multihash};
 use kadscope_engine::{
-    command::{Command, DialTarget, Interpretation, NameMatch, NodeCommand, interpret, parse},
+    command::{Command, Context, DialTarget, Interpretation, NameMatch, NodeCommand, interpret, parse},
     dht::{
         Cause, Key, Kind, NodeEvent, Outcome, PeerId, Position, QueryId, SessionInfo, Timestamp, Via,
         name::{Name, display_key},
@@ -62,7 +62,7 @@ fn find_no_peer(_: &str) -> NameMatch {
 
 /// Parses a command and returns its key argument.
 fn parse_key(line: &str) -> Key {
-    match parse(line, &find_no_peer) {
+    match parse(line, Context::new(&find_no_peer)) {
         Ok(Command::Node(
             NodeCommand::Get { key }
             | NodeCommand::Put { key, .. }
@@ -77,7 +77,7 @@ fn parse_key(line: &str) -> Key {
 }
 
 fn parse_peer(word: &str) -> PeerId {
-    match parse(&format!("forget {word}"), &find_no_peer) {
+    match parse(&format!("forget {word}"), Context::new(&find_no_peer)) {
         Ok(Command::Node(NodeCommand::Forget { peer })) => peer,
         other => panic!("{word}: {other:?}"),
     }
@@ -85,7 +85,7 @@ fn parse_peer(word: &str) -> PeerId {
 
 /// Returns the hint that the prompt shows for a line.
 fn hint(line: &str) -> Option<String> {
-    interpret(line, &find_no_peer, None).map(|meaning| meaning.to_string())
+    interpret(line, Context::new(&find_no_peer)).map(|meaning| meaning.to_string())
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn cid_becomes_multihash_for_provider_commands() {
 
             for line in [format!("get {word}"), format!("put {word} x"), format!("remove {word}")] {
                 assert_eq!(parse_key(&line), Key::new(word.as_str()), "{line}");
-                assert_eq!(interpret(&line, &find_no_peer, None), Some(Interpretation::CidAsText), "{line}");
+                assert_eq!(interpret(&line, Context::new(&find_no_peer)), Some(Interpretation::CidAsText), "{line}");
             }
         }
     }
@@ -160,13 +160,17 @@ fn hint_warns_that_malformed_name_is_used_as_text() {
     for word in ["/ipfs/foo", "https://example.org/film", "/ip4/1.2.3.4/tcp/4001", "n99"] {
         for command in ["provide", "providers", "closest"] {
             let line = format!("{command} {word}");
-            assert_eq!(interpret(&line, &find_no_peer, None), Some(Interpretation::ResemblesName), "{line}");
-            assert_eq!(interpret(&format!("{command} \"{word}\""), &find_no_peer, None), None, "a quoted word is text");
+            assert_eq!(interpret(&line, Context::new(&find_no_peer)), Some(Interpretation::ResemblesName), "{line}");
+            assert_eq!(
+                interpret(&format!("{command} \"{word}\""), Context::new(&find_no_peer)),
+                None,
+                "a quoted word is text"
+            );
         }
     }
 
     for word in ["greeting", "/x/a", "Qm", "n", "bafy", "httpd", "k51"] {
-        assert!(interpret(&format!("provide {word}"), &find_no_peer, None).is_none(), "{word}");
+        assert!(interpret(&format!("provide {word}"), Context::new(&find_no_peer)).is_none(), "{word}");
     }
 }
 
@@ -182,7 +186,7 @@ fn damaged_cid_is_rejected_by_commands_that_expect_cids() {
         "https://bafkreibm6jg3ux5q.ipfs.dweb.link/film",
     ] {
         for command in ["provide", "providers", "closest"] {
-            let error = parse(&format!("{command} {word}"), &find_no_peer).expect_err(word).to_string();
+            let error = parse(&format!("{command} {word}"), Context::new(&find_no_peer)).expect_err(word).to_string();
             assert!(error.contains("is not a valid CID or peer ID; it may be truncated or mistyped"), "{error}");
             assert_eq!(parse_key(&format!("{command} \"{word}\"")), Key::new(word), "a quoted word is text");
         }
@@ -198,7 +202,7 @@ fn dnslink_and_truncated_ipns_names_are_rejected() {
         ("/ipns/k51qzi5uqu5dlvj2baxnq", "it may be truncated or mistyped"),
     ] {
         for command in ["get", "providers"] {
-            let error = parse(&format!("{command} {word}"), &find_no_peer).expect_err(word).to_string();
+            let error = parse(&format!("{command} {word}"), Context::new(&find_no_peer)).expect_err(word).to_string();
             assert!(error.contains(reason), "{error}");
             assert_eq!(parse_key(&format!("{command} \"{word}\"")), Key::new(word), "a quoted word is text");
         }
@@ -242,16 +246,20 @@ fn uppercase_scheme_and_cid_encoded_peer_id_are_accepted() {
     let peer: PeerId = PEER.parse().expect("valid peer ID");
     for id in [encode_base36(&peer), encode_as_cid(&peer, Base::Base32Lower)] {
         let line = format!("forget /ip4/127.0.0.1/tcp/4001/p2p/{id}");
-        assert_eq!(parse(&line, &find_no_peer), Ok(Command::Node(NodeCommand::Forget { peer })), "{line}");
+        assert_eq!(
+            parse(&line, Context::new(&find_no_peer)),
+            Ok(Command::Node(NodeCommand::Forget { peer })),
+            "{line}"
+        );
     }
 }
 
 #[test]
 fn addresses_and_peer_ids_are_distinguished() {
-    assert!(parse("forget /ip4/1.2.3.4/tcp/1", &find_no_peer).is_err());
+    assert!(parse("forget /ip4/1.2.3.4/tcp/1", Context::new(&find_no_peer)).is_err());
 
     let address = "/ip4/1.2.3.4/tcp/1";
-    let dial = |line: &str| match parse(line, &find_no_peer) {
+    let dial = |line: &str| match parse(line, Context::new(&find_no_peer)) {
         Ok(Command::Node(NodeCommand::Dial(target))) => target,
         other => panic!("{line}: {other:?}"),
     };

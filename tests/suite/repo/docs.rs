@@ -15,7 +15,7 @@ use std::{
 
 use kadscope::cli;
 use kadscope_engine::{
-    command::{NameMatch, parse, parse_with_ids},
+    command::{Context, parse},
     dht::{IdSpace, PeerId},
     glossary,
 };
@@ -282,11 +282,6 @@ fn split_shell_commands(line: &str) -> Vec<Vec<String>> {
     commands
 }
 
-/// Resolves every name to a peer, since the examples may refer to any node.
-fn resolve_any_peer(_name: &str) -> NameMatch {
-    NameMatch::One(PeerId::random())
-}
-
 /// Replaces each placeholder that a `--vary` among `words` defines with its first value.
 fn fill_variables(command: &str, words: &[String]) -> String {
     let mut filled = command.to_owned();
@@ -303,7 +298,7 @@ fn invocation_errors(words: &[String], program_index: usize) -> Vec<String> {
     let ids = words.windows(2).find(|pair| pair[0] == "--bits").and_then(|pair| IdSpace::new(pair[1].parse().ok()?));
     for pair in words.windows(2) {
         if pair[0] == "-c"
-            && let Err(error) = parse_with_ids(&fill_variables(&pair[1], words), &resolve_any_peer, ids)
+            && let Err(error) = parse(&fill_variables(&pair[1], words), Context { ids, ..Context::syntax_only() })
         {
             errors.push(error.to_string());
         }
@@ -365,7 +360,7 @@ fn prompt_examples_are_valid_commands() {
                 continue;
             }
             example_count += 1;
-            if let Err(error) = parse(text, &resolve_any_peer) {
+            if let Err(error) = parse(text, Context::syntax_only()) {
                 errors.push(format!("{}:{number}: {text}: {error}", page.name()));
             }
         }

@@ -15,8 +15,8 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 
 use crate::{
     command::{
-        ChangeFilter, CommandSpec, DemoCommand, Destination, Expectation, Interpretation, JumpTarget, KeySelector,
-        ModeChoice, NameMatch, Newcomers, NodeSelector, ParseError, ScriptCommand, ScriptVariable,
+        ChangeFilter, CommandSpec, Context, DemoCommand, Destination, Expectation, Interpretation, JumpTarget,
+        KeySelector, ModeChoice, NameMatch, Newcomers, NodeSelector, ParseError, ScriptCommand, ScriptVariable,
         words::{QuoteError, Word, Words, option_name},
     },
     dht::{IdSpace, Key, Multiaddr, PeerId, id_space::is_number, name, peer_id_from_address},
@@ -48,9 +48,7 @@ pub(in crate::command) struct ArgumentReader<'a> {
     /// The words that have not been consumed yet.
     pub(in crate::command) words: Words<'a>,
     spec: &'static CommandSpec,
-    find_peer: &'a dyn Fn(&str) -> NameMatch,
-    /// The IDs that numbers stand for, if the network has chosen IDs.
-    ids: Option<IdSpace>,
+    context: Context<'a>,
     /// The syntax that errors show, if an option has changed it.
     pub(in crate::command) syntax: Option<&'static str>,
     /// How the key or peer argument was interpreted, if it is more than plain text.
@@ -63,10 +61,9 @@ impl<'a> ArgumentReader<'a> {
         line: &'a str,
         words: Words<'a>,
         spec: &'static CommandSpec,
-        find_peer: &'a dyn Fn(&str) -> NameMatch,
-        ids: Option<IdSpace>,
+        context: Context<'a>,
     ) -> Self {
-        Self { line, words, spec, find_peer, ids, syntax: None, interpretation: None }
+        Self { line, words, spec, context, syntax: None, interpretation: None }
     }
 
     /// Parses the rest of the line as the value of a record: text, or hex digits after an unquoted `0x`.
@@ -191,7 +188,7 @@ impl<'a> ArgumentReader<'a> {
     /// Parses an address of `peer`, and rejects one that contains the ID of a different peer. A demo knows its nodes'
     /// addresses, so it needs none.
     pub(in crate::command) fn address_for(&mut self, peer: &PeerId) -> Result<Option<Multiaddr>, ParseError> {
-        if self.is_at_end() && (self.ids.is_some() || matches!((self.find_peer)("n0"), NameMatch::One(_))) {
+        if self.is_at_end() && self.context.is_demo {
             return Ok(None);
         }
         let word = self.next_word("multiaddr")?;
@@ -266,7 +263,7 @@ impl<'a> ArgumentReader<'a> {
 
     /// A decimal number is a count, even where it could be an ID.
     fn newcomers(&mut self) -> Result<Newcomers, ParseError> {
-        if let (Some(ids), Some(word)) = (self.ids, self.words.peek()) {
+        if let (Some(ids), Some(word)) = (self.context.ids, self.words.peek()) {
             let id = if is_number(word.raw) { ids.parse_bits(word.raw) } else { self.node_number(word.raw) };
             if let Some(id) = id.filter(|id| *id < ids.size()) {
                 self.words.next();

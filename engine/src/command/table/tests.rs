@@ -3,7 +3,7 @@
 use std::{collections::HashSet, iter};
 
 use super::*;
-use crate::command::{CompletionSources, NameMatch, complete, parse};
+use crate::command::{CompletionSources, Context, complete, parse};
 
 #[test]
 fn command_names_are_unique() {
@@ -18,7 +18,7 @@ fn command_names_are_unique() {
 fn every_example_parses_as_its_command() {
     for spec in COMMANDS {
         assert_eq!(command_for_line(spec.example).map(|found| found.name), Some(spec.name));
-        parse(spec.example, &|_| NameMatch::None).expect(spec.example);
+        parse(spec.example, Context::syntax_only()).expect(spec.example);
     }
 }
 
@@ -59,9 +59,9 @@ fn flag_may_stand_on_either_side() {
     for (name, flag, arguments) in
         [("kill", "--silent", "n3 n4"), ("spawn", "--paused", "3"), ("be", "--disjoint-paths", "n3")]
     {
-        let leading = parse(&format!("{name} {flag} {arguments}"), &|_| NameMatch::None).expect(name);
+        let leading = parse(&format!("{name} {flag} {arguments}"), Context::syntax_only()).expect(name);
         assert!(leading.to_string().contains(flag), "{leading}");
-        assert_eq!(parse(&format!("{name} {arguments} {flag}"), &|_| NameMatch::None), Ok(leading));
+        assert_eq!(parse(&format!("{name} {arguments} {flag}"), Context::syntax_only()), Ok(leading));
     }
 }
 

@@ -5,7 +5,7 @@ use tokio::{sync::watch, time::timeout};
 
 use super::*;
 use crate::{
-    command::{Command, NameMatch, parse},
+    command::{Command, Context, NameMatch, parse},
     demo::{Config, DemoOrder},
     dht::{Failure, NodeEvent},
     event::{CommandId, NodeIndex},
@@ -40,7 +40,7 @@ impl Fixture {
     async fn submit(&mut self, line: &str) {
         let resolve_name =
             |name: &str| self.network.demo.borrow().peer_by_name(name).map_or(NameMatch::None, NameMatch::One);
-        let order = match parse(line, &resolve_name) {
+        let order = match parse(line, Context::new(&resolve_name)) {
             Ok(Command::Node(command)) => {
                 DemoOrder::Node(SubmittedCommand { command_id: CommandId(1), line: line.to_owned(), command })
             }

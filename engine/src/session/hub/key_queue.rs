@@ -202,7 +202,7 @@ mod tests {
     use parking_lot::Mutex;
 
     use super::*;
-    use crate::command::{NameMatch, parse};
+    use crate::command::{Context, parse};
 
     #[derive(Default)]
     struct Fixture {
@@ -216,7 +216,7 @@ mod tests {
         fn submit_all(&mut self, lines: &[&str]) -> Vec<Option<String>> {
             let mut blocked_by = Vec::new();
             for (command_id, &line) in (1..).map(CommandId).zip(lines) {
-                let command = parse(line, &|_| NameMatch::None).expect(line);
+                let command = parse(line, Context::syntax_only()).expect(line);
 
                 let dispatched = Arc::clone(&self.dispatched);
                 let owned_line = line.to_owned();

@@ -97,7 +97,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
 
 #[cfg(test)]
 mod tests {
-    use kadscope_engine::command::{NameMatch, parse};
+    use kadscope_engine::command::{Context, parse};
 
     use super::*;
     use crate::keymap::BINDINGS;
@@ -105,7 +105,7 @@ mod tests {
     #[test]
     fn examples_parse_and_keys_are_bound() {
         for (example, _) in EXAMPLES {
-            assert!(parse(example, &|_| NameMatch::None).is_ok(), "{example}");
+            assert!(parse(example, Context::syntax_only()).is_ok(), "{example}");
         }
         for (key, _) in GENERAL_KEYS.iter().chain(&LIVE_KEYS).chain(&REPLAY_KEYS) {
             assert!(BINDINGS.iter().any(|binding| binding.keys.starts_with(key)), "{key}");

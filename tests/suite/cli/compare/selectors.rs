@@ -1,7 +1,7 @@
 //! Tests of percentages in node selectors.
 
 use kadscope_engine::{
-    command::{NameMatch, parse},
+    command::{Context, NameMatch, parse},
     state::demo::LifecycleState,
 };
 
@@ -71,7 +71,7 @@ fn invalid_percentages_are_explained() {
         ("kill random:some", "a percentage or half"),
         ("be random:1%", "this command takes one node"),
     ] {
-        let error = parse(line, &|_| NameMatch::None).expect_err(line);
+        let error = parse(line, Context::new(&|_| NameMatch::None)).expect_err(line);
         assert_contains(&error.message, expected);
     }
 }

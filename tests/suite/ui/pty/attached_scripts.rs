@@ -13,7 +13,7 @@ use crate::common::{
     terminal::Terminal,
     wait::wait_until,
 };
-use kadscope_engine::command::{COMMANDS, Command, NameMatch, parse};
+use kadscope_engine::command::{COMMANDS, Command, Context, parse};
 
 /// Runs `kadscope attach` with these options and commands. Its working directory is not the node's.
 fn attach_in(folder: &TempDir, server: &Server, options: &[&str], commands: &[&str]) -> Output {
@@ -62,7 +62,7 @@ fn json_results(output: &Output) -> Vec<(String, bool, String)> {
 
 #[test]
 fn every_command_gets_the_same_kind_of_result_in_run_and_attach() {
-    let is_demo_command = |line: &&str| matches!(parse(line, &|_| NameMatch::None), Ok(Command::Demo(_)));
+    let is_demo_command = |line: &&str| matches!(parse(line, Context::syntax_only()), Ok(Command::Demo(_)));
     let examples = COMMANDS.iter().map(|spec| spec.example).filter(|line| !matches!(*line, "quit" | "wait 2s"));
     let (demo_commands, commands): (Vec<&str>, Vec<&str>) = examples.chain(["wait 1ms"]).partition(is_demo_command);
 

@@ -8,7 +8,7 @@ use libp2p::multiaddr::Protocol;
 use super::{ArgumentReader, MIN_PEER_SUFFIX_LEN, invalid_address_message, parse_node_index, parse_node_number};
 use crate::{
     command::{
-        DialTarget, Interpretation, NameMatch, ParseError,
+        DialTarget, Interpretation, NameMatch, ParseError, placeholder_peer,
         words::{Word, WordForm, Words},
     },
     dht::{
@@ -50,7 +50,7 @@ impl ArgumentReader<'_> {
     /// Parses the target of a lookup, which is a peer or any kind of key.
     pub(in crate::command) fn key_or_peer(&mut self) -> Result<Key, ParseError> {
         let word = self.next_word("key or peer")?;
-        if !word.is_bare() || word.raw.starts_with("0x") || self.ids.is_some() && is_number(word.raw) {
+        if !word.is_bare() || word.raw.starts_with("0x") || self.context.ids.is_some() && is_number(word.raw) {
             return self.literal_key(&word);
         }
         if let Some(name) = parse_name(&word) {
@@ -58,8 +58,8 @@ impl ArgumentReader<'_> {
         }
 
         match self.resolve_peer(word.raw) {
-            NameMatch::One(peer) => Ok(self.interpret_as(Name::Peer(peer))),
-            NameMatch::None | NameMatch::Claimed(_) => self.literal_content_key(&word),
+            NameMatch::One(peer) if peer != placeholder_peer() => Ok(self.interpret_as(Name::Peer(peer))),
+            NameMatch::One(_) | NameMatch::None | NameMatch::Claimed(_) => self.literal_content_key(&word),
             NameMatch::Many(count) => {
                 let message = ambiguous_suffix_message(word.raw, count);
                 Err(self.error(&word, format!("{message}, or quote it to use it as a key")))
@@ -128,7 +128,9 @@ impl ArgumentReader<'_> {
             }
             NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(text, count))),
             NameMatch::Claimed(peers) => Err(self.claimed_name(&word, &peers)),
-            NameMatch::None if is_cut_off_id(text) || self.ids.is_some() && is_number(strip_id_prefix(text)) => {
+            NameMatch::None
+                if is_cut_off_id(text) || self.context.ids.is_some() && is_number(strip_id_prefix(text)) =>
+            {
                 Err(self.unknown_peer(&word))
             }
             NameMatch::None => Err(self.error(&word, invalid_address_message(text, "is neither a known peer nor"))),
@@ -205,7 +207,7 @@ impl ArgumentReader<'_> {
                     self.words.next();
                     return Ok(key);
                 }
-                if let Some(ids) = self.ids
+                if let Some(ids) = self.context.ids
                     && is_number(word.raw)
                 {
                     return self.id_key(word, ids);
@@ -229,24 +231,24 @@ impl ArgumentReader<'_> {
 
     /// Returns the error for a number that should have been one of the network's IDs.
     pub(super) fn malformed_id(&self, word: &Word<'_>) -> Option<ParseError> {
-        let ids = self.ids?;
+        let ids = self.context.ids?;
         is_number(strip_id_prefix(word.unquoted())).then(|| self.invalid(word, id_advice(ids)))
     }
 
     /// Parses a word that can only be a demo node. Scripts rely on `n0010` being node 10 wherever that is an ID.
     pub(super) fn node_number(&self, text: &str) -> Option<usize> {
-        let Some(ids) = self.ids else {
+        let Some(ids) = self.context.ids else {
             // A longer word may be the end of a peer ID.
             let name = if text.len() < MIN_PEER_SUFFIX_LEN { &text.to_ascii_lowercase() } else { text };
             return parse_node_number(name, None);
         };
-        let number = parse_node_number(&text.to_ascii_lowercase(), self.ids);
+        let number = parse_node_number(&text.to_ascii_lowercase(), self.context.ids);
         number.filter(|number| *number < ids.size()).or_else(|| ids.parse_prefixed(text)).or(number)
     }
 
     /// Like [`Self::resolve_peer`], for a word that cannot be a key.
     pub(super) fn resolve_node(&self, text: &str) -> NameMatch {
-        match self.node_number(text).map(|number| (self.find_peer)(&format!("n{number}"))) {
+        match self.node_number(text).map(|number| (self.context.find_peer)(&format!("n{number}"))) {
             Some(node @ NameMatch::One(_)) => node,
             _ => self.resolve_peer(text),
         }
@@ -259,7 +261,7 @@ impl ArgumentReader<'_> {
             .or_else(|| name::parse_typed_address(text).and_then(|address| peer_id_from_address(&address)));
         match peer {
             Some(peer) => NameMatch::One(peer),
-            None => (self.find_peer)(text),
+            None => (self.context.find_peer)(text),
         }
     }
 }
