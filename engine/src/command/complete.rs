@@ -151,7 +151,7 @@ impl WordAtCursor {
     fn expected_argument(&self, line: &str) -> Option<&'static str> {
         let mut words = command_words(line);
         let syntax = table::find(words.next()?.raw)?.arguments.split_whitespace();
-        let position = words.take(self.index - 1).filter(|word| !word.raw.starts_with("--")).count();
+        let position = words.take(self.index - 1).filter(|word| super::words::option_name(word.raw).is_none()).count();
         let variadic = syntax.clone().next_back().filter(|last| last.ends_with('…'));
         syntax.filter(|argument| !argument.starts_with("[--")).nth(position).or(variadic)
     }

@@ -215,7 +215,8 @@ pub(super) fn format_lookup_target(key: &Key) -> String {
 
 /// Formats a key so that it cannot be mistaken for an option of `put`, `provide` or `get`.
 fn format_key_avoiding_options(key: &Key) -> String {
-    let is_option = ["--region", "--file", "--output"].iter().any(|option| key.bytes() == option.as_bytes());
+    let is_option =
+        matches!(super::words::option_name(&String::from_utf8_lossy(key.bytes())), Some("region" | "file" | "output"));
     if is_option { quote(&key.to_string()) } else { format_key(key, None) }
 }
 

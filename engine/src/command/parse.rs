@@ -106,12 +106,12 @@ pub fn free_text_warning(line: &str) -> Option<String> {
 
     let is_free_text = |argument: &str| argument == "VALUE" || argument.starts_with("TEXT");
     let leading_words = spec.arguments.split_whitespace().position(is_free_text)?;
-    if words.peek().is_some_and(|word| word.raw == "--region") {
+    if words.peek().is_some_and(|word| spec.find_option(word.raw) == Some("--region")) {
         words.next();
     }
     if let Some(word) = words.peek()
         && spec.name == "put"
-        && word.raw.starts_with("--")
+        && (word.raw.starts_with("--") || spec.find_option(word.raw) == Some("--file"))
     {
         let key = sanitize_input(word.raw);
         let advice = match word.raw.split('=').next() {
@@ -121,7 +121,7 @@ pub fn free_text_warning(line: &str) -> Option<String> {
             _ => "the only options are `--region` and `--file PATH`",
         };
         let warning = format!("put: `{key}` is treated as the key; {advice}");
-        return (word.raw != "--file").then_some(warning);
+        return (spec.find_option(word.raw) != Some("--file")).then_some(warning);
     }
     for _ in 0..leading_words {
         words.next();
@@ -134,7 +134,7 @@ pub fn free_text_warning(line: &str) -> Option<String> {
     if let Some(word) = Words::new(text.raw).find(|word| spec.name == "put" && is_ttl_option(word.raw)) {
         return Some(format!("put: `{}` is treated as part of the value; {TTL_ADVICE}", sanitize_input(word.raw)));
     }
-    if spec.name == "put" && Words::new(text.raw).any(|word| word.raw == "--region") {
+    if spec.name == "put" && Words::new(text.raw).any(|word| spec.find_option(word.raw) == Some("--region")) {
         return Some(
             "put: `--region` is treated as part of the value; to use it as an option, put it before the key".to_owned(),
         );

@@ -119,6 +119,14 @@ impl CommandSpec {
         format!("{} {}", self.name, self.arguments).trim_end().to_owned()
     }
 
+    /// Returns the option of this command that a word spells, with `--` or with the dash of a slide.
+    pub(super) fn find_option(&self, word: &str) -> Option<&'static str> {
+        let typed = format!("--{}", super::words::option_name(word)?);
+        // Where any other word is a key, so is an option in another case.
+        let typed = if self.group == Group::Data { typed } else { typed.to_ascii_lowercase() };
+        self.options.iter().map(|option| option.name).find(|name| *name == typed)
+    }
+
     /// Returns the name of the command and all of its aliases.
     pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
         iter::once(self.name).chain(self.aliases.iter().copied())

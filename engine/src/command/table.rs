@@ -41,9 +41,9 @@ pub const COMMANDS: &[CommandSpec] = &[
             about: "write the value to a file, or to - in scripts: get --output PATH KEY",
         }]),
     command("provide", Group::Data, Needs::Node, "announce this node as a provider (at most k per key)", |args| {
-        let has_leading_option = args.eat_exact_flag("--region");
+        let has_leading_option = args.eat_flag("--region");
         let key = args.content_key()?;
-        let in_region = has_leading_option || args.eat_exact_flag("--region");
+        let in_region = has_leading_option || args.eat_flag("--region");
         Ok(Node(NodeCommand::Provide { key, in_region }))
     })
     .arguments("KEY", "provide hash:greeting")
@@ -457,14 +457,14 @@ fn parse_bootstrap(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError>
 
 /// The options must precede the key, because everything after it is the value.
 fn parse_put(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
-    let in_region = args.eat_exact_flag("--region");
-    if !args.eat_exact_flag("--file") {
+    let in_region = args.eat_flag("--region");
+    if !args.eat_flag("--file") {
         return Ok(Node(NodeCommand::Put { key: args.record_key()?, value: args.value()?, in_region }));
     }
 
     args.syntax = Some("put --file PATH KEY");
     let file = args.file()?;
-    let in_region = in_region || args.eat_exact_flag("--region");
+    let in_region = in_region || args.eat_flag("--region");
     Ok(Session(SessionCommand::PutFile { file, key: args.record_key()?, in_region }))
 }
 

@@ -146,13 +146,13 @@ impl<'a> ArgumentReader<'a> {
 
     /// Parses `--output PATH`, if it is present.
     pub(in crate::command) fn output_option(&mut self) -> Result<Option<Destination>, ParseError> {
-        if self.words.peek().is_some_and(|word| word.raw.starts_with("--output")) {
+        if self.words.peek().is_some_and(|word| option_name(word.raw).is_some_and(|name| name.starts_with("output"))) {
             self.syntax = Some("get --output PATH KEY");
         }
-        if !self.eat_exact_flag("--output") {
+        if !self.eat_flag("--output") {
             return Ok(None);
         }
-        if self.eat_exact_flag("-") {
+        if self.eat_flag("-") {
             return Ok(Some(Destination::Stdout));
         }
         Ok(Some(Destination::File(self.file()?)))
@@ -277,9 +277,9 @@ impl<'a> ArgumentReader<'a> {
         Ok(Newcomers::Count(self.optional_count("nodes")?.unwrap_or(1)))
     }
 
-    /// Consumes the next word and returns `true` if it matches `flag`, ignoring case.
+    /// Consumes the next word and returns `true` if it is `flag`.
     pub(in crate::command) fn eat_flag(&mut self, flag: &str) -> bool {
-        let is_match = self.words.peek().is_some_and(|word| matches_flag(&word, flag));
+        let is_match = self.words.peek().is_some_and(|word| self.is_flag(&word, flag));
         if is_match {
             self.words.next();
         }
@@ -297,9 +297,13 @@ impl<'a> ArgumentReader<'a> {
         Ok((argument, is_leading || self.eat_flag(flag)))
     }
 
-    /// Like [`Self::eat_flag`], but requires the exact spelling, so that all other spellings remain usable as keys.
-    pub(in crate::command) fn eat_exact_flag(&mut self, flag: &str) -> bool {
-        self.words.peek().is_some_and(|word| word.raw == flag) && self.eat_flag(flag)
+    /// Returns `true` if `word` is `flag`, which is an option or a keyword such as `off`.
+    fn is_flag(&self, word: &Word<'_>, flag: &str) -> bool {
+        if flag.starts_with("--") {
+            self.spec.find_option(word.raw) == Some(flag)
+        } else {
+            word.raw.eq_ignore_ascii_case(flag)
+        }
     }
 
     /// Parses a key, unless the line ends or a comment starts here.
@@ -546,14 +550,6 @@ impl<'a> ArgumentReader<'a> {
 
     fn error_at(&self, span: Range<usize>, message: impl Display) -> ParseError {
         ParseError::new(span, format!("{}: {message}", self.spec.name))
-    }
-}
-
-/// Returns `true` if `word` is `flag`, which is an option or a keyword such as `off`.
-fn matches_flag(word: &Word<'_>, flag: &str) -> bool {
-    match (option_name(word.raw), option_name(flag)) {
-        (Some(actual), Some(expected)) => actual.eq_ignore_ascii_case(expected),
-        _ => word.raw.eq_ignore_ascii_case(flag),
     }
 }
 

@@ -78,3 +78,19 @@ fn every_option_is_completed() {
         }
     }
 }
+
+#[test]
+fn only_the_options_of_a_command_may_have_the_dash_of_a_slide() {
+    let parsed = |line: &str| parse(line, Context::syntax_only()).expect(line);
+    for (line, meaning) in [
+        ("put –file notes.txt doc", "put --file notes.txt doc"),
+        ("get doc —output notes.txt", "get doc --output notes.txt"),
+        ("provide –region doc", "provide --region doc"),
+        ("put –output –file", r#"put "–output" "–file""#),
+        ("put --FILE a", r#"put "--FILE" a"#),
+        (r#"put "–file" a"#, "put 0xe2809366696c65 a"),
+    ] {
+        assert_eq!(parsed(line), parsed(meaning));
+        assert_eq!(parsed(&parsed(line).to_string()), parsed(line));
+    }
+}

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{ArgumentReader, matches_flag};
+use super::ArgumentReader;
 use crate::{
     command::{
         DemoCommand, KeySelector, NodeCommand, NodeSelector, ParseError, PlainKey,
@@ -31,7 +31,7 @@ impl ArgumentReader<'_> {
         }
 
         // These options change how the key is parsed, so they have to be found first.
-        let has_flag = |flag| self.words.clone().any(|word| matches_flag(&word, flag));
+        let has_flag = |flag| self.words.clone().any(|word| self.is_flag(&word, flag));
         let needs_reachable = has_flag("--reachable");
         let checks_providers = needs_reachable || has_flag("--providers");
         let kind = if checks_providers { RecordKind::Provider } else { RecordKind::Value };
