@@ -37,7 +37,7 @@
 //! | [`check`] | stderr | checks recorded lookups against the Kademlia rules |
 //! | [`lifecycle`] | terminal stderr identity script metrics check | session startup and shutdown, errors and exit statuses |
 //! | [`app`] | ui keymap view terminal stderr history log safeguard script metrics lifecycle | the interactive event loop: wait, update, draw |
-//! | [`headless`] | lessons report ui terminal stderr safeguard script metrics lifecycle | runs commands without the interface, here or on another process's node, and prints results as text or JSON Lines |
+//! | [`headless`] | lessons report terminal stderr safeguard script metrics lifecycle | runs commands without the interface, here or on another process's node, and prints results as text or JSON Lines |
 //! | [`serve`] | stderr log certificate metrics lifecycle | runs a long-lived node that logs notices and accepts viewers |
 //! | [`compare`] | view stderr script lifecycle | runs the same commands in several demo networks, and tabulates and plots the results |
 //! | [`cli`] | safeguard identity certificate ui view lessons terminal stderr metrics check lifecycle app headless serve compare | turns command-line arguments into a configuration |

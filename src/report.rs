@@ -3,6 +3,7 @@
 //! `run` and `attach -c` print these lists. The explorer shows a list on a plain page unless it has a pane for it.
 
 pub mod census;
+pub mod key_names;
 pub mod mdns;
 
 use std::time::Duration;
@@ -22,6 +23,9 @@ use kadscope_engine::{
     },
     time_of_day,
 };
+
+pub const REPLAY_ONLY_MESSAGE: &str =
+    "`jump` and `speed` work only in a recording; open one with `kadscope replay FILE`";
 
 /// The selected node and the demo network at one point in time.
 #[derive(Clone, Copy)]

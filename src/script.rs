@@ -1,6 +1,7 @@
 //! Scripts: their commands, captions and directives. The explorer, `run` and `--html` all use this one model.
 
 pub(crate) mod expect;
+pub mod guess;
 mod load;
 mod outline;
 mod spotlight;

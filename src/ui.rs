@@ -11,10 +11,9 @@ pub mod lists;
 mod navigation;
 mod page;
 mod panes;
-pub mod player;
+mod player;
 pub mod prompt;
 pub mod review;
-mod script;
 mod scroll;
 mod source;
 mod spotlight;
@@ -31,8 +30,8 @@ pub use lists::{
 pub use navigation::{Focus, page_stack::MAX_CENSUS_PEERS};
 pub use page::{OpenPage, Page, Topic};
 pub use panes::{FUNCTION_KEY_VIEWS, LookupView, Pane};
+pub use player::script::{CaptionParts, Progress, Script};
 pub use prompt::Prompt;
-pub use script::{CaptionParts, Progress, Script};
 pub use scroll::{ScrollArea, ScrollOffsets};
 pub use source::Source;
 
@@ -48,8 +47,7 @@ use kadscope_engine::{
 };
 use lists::{movement::Movement, sort::SortChange};
 use navigation::Navigation;
-use player::stepping::Stepping;
-use script::deviation::Deviations;
+use player::{deviation::Deviations, stepping::Stepping};
 use status::{Confirmation, Status};
 
 /// How many rows Page Up and Page Down move. In a large window every pane shows more rows, so none is skipped.
@@ -207,7 +205,7 @@ impl Ui {
                 }
                 self.on_command_submitted(&command, command_id, state);
             }
-            AppAction::PlayScript(script) => self.play_script(*script),
+            AppAction::PlayScript(outline) => self.play_script(Script::from(*outline)),
             AppAction::OpenPage(page) => self.navigation.push_page(page.into()),
             AppAction::ClampScroll { max_scroll } => self.navigation.clamp_scroll(max_scroll),
             AppAction::ClampAreaScroll(limits) => self.navigation.scroll.clamp_to(limits),

@@ -389,7 +389,7 @@ pub(super) fn run_session_command(
         let network =
             script::Network { find_node: &|name| demo.peer_by_name(name), is_demo: demo.exists(), ids: demo.ids };
         let action = match script::load(path, network) {
-            Ok(outline) => AppAction::PlayScript(Box::new(outline.into())),
+            Ok(outline) => AppAction::PlayScript(Box::new(outline)),
             Err(error) => AppAction::SetStatus(Some(StatusMessage::error(error.to_string()))),
         };
         display.apply(ui, action);

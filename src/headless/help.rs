@@ -1,6 +1,6 @@
 //! The `help` command as plain text.
 
-use crate::ui::prompt::key_names::{command_for_key, describe_command, expand_page_references};
+use crate::report::key_names::{command_for_key, describe_command, expand_page_references};
 use kadscope_engine::{
     command::{COMMANDS, commands_mentioning},
     glossary,

@@ -30,6 +30,7 @@ use super::{
 };
 use crate::{
     lessons,
+    report::REPLAY_ONLY_MESSAGE,
     report::{self, SessionView},
     safeguard,
     script::expect::LastResult,
@@ -38,7 +39,6 @@ use crate::{
         variables::{self, RecordTarget, record_target},
     },
     stderr::{PROGRESS_DELAY, ProgressLine, print_message},
-    ui::status_message::REPLAY_ONLY_MESSAGE,
 };
 use kadscope_engine::{
     command::{

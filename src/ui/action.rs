@@ -3,7 +3,8 @@
 
 use tui_input::InputRequest;
 
-use super::{Page, Pane, Row, Script, ScrollOffsets, Source, status_message::StatusMessage};
+use super::{Page, Pane, Row, ScrollOffsets, Source, status_message::StatusMessage};
+use crate::script::Outline;
 use kadscope_engine::{
     command::Command,
     dht::{PeerId, QueryId, Timestamp},
@@ -107,7 +108,7 @@ pub enum AppAction {
     /// Report the ID of a command that has just been submitted.
     ReportCommand(Box<Command>, CommandId),
     /// Play a script from its start.
-    PlayScript(Box<Script>),
+    PlayScript(Box<Outline>),
     /// Report which of a script's steps is displayed.
     SetReviewPosition(ReviewPosition),
     /// Open and focus a page, without selecting any of its rows.

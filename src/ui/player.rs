@@ -3,31 +3,21 @@
 //! The player suggests one command at a time in the prompt, shows its caption, and waits for the user. A query advances
 //! by one step each time the user presses Enter.
 
-pub mod guess;
+pub(super) mod deviation;
+mod guess;
+pub(super) mod script;
 pub(super) mod stepping;
 
-use std::{mem, time::Duration};
-
-use super::{
-    Focus, Page, Pane, Script, Spotlight, Ui,
-    action::Effect,
-    node_command_effect,
-    script::{Prediction, QUERY_COOLDOWN, ScriptOrigin, deviation::Deviation},
-    status_message::StatusMessage,
-};
-use crate::{lessons, script::variables};
-use guess::{Guess, GuessError};
+use super::{Focus, Page, Pane, Spotlight, Ui, action::Effect, node_command_effect, status_message::StatusMessage};
+use crate::{lessons, script::guess::Guess};
+use deviation::Deviation;
 use kadscope_engine::{
     command::{Command, DemoCommand, Listing, NodeCommand, ScriptCommand, SessionCommand},
-    dht::Kind,
     event::CommandId,
     replay::{PlayerCommand, SeekDirection},
     state::{DemoNetwork, Query, State, parse_command},
 };
-
-/// How long Enter is ignored before it can start the next lesson, or start over. This is longer than
-/// [`QUERY_COOLDOWN`] because both shut down the current network.
-const NEXT_LESSON_COOLDOWN: Duration = Duration::from_secs(2);
+use script::{Script, ScriptOrigin};
 
 /// How the user ran a script's command.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -69,7 +59,7 @@ impl Ui {
 
     /// Returns whether a script has paused the queries in order to step through one.
     pub fn is_script_stepping(&self) -> bool {
-        self.shown_script().is_some_and(|script| script.has_paused)
+        self.shown_script().is_some_and(Script::has_paused)
     }
 
     /// Returns the panes that the current caption refers to, or `None` if no pane should be dimmed.
@@ -90,18 +80,18 @@ impl Ui {
     /// Returns the query that the caption of the tour or a lesson describes, even if the user has run others since.
     pub(super) fn described_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
         let script = self.active_script()?;
-        if script.origin == ScriptOrigin::File || self.spotlight(state).is_none() {
+        if !script.is_built_in() || self.spotlight(state).is_none() {
             return None;
         }
-        state.queries.get(script.last_query?)
+        state.queries.get(script.last_query()?)
     }
 
     /// Plays a script from its start.
     pub(super) fn play_script(&mut self, mut script: Script) {
-        if let Some(previous) = self.script.take() {
-            script.has_paused = previous.has_paused;
+        if self.script.as_ref().is_some_and(Script::has_paused) {
+            script.hold_pause();
         }
-        script.check_deviations(self.deviations.made(), self.now.after(NEXT_LESSON_COOLDOWN));
+        script.check_deviations(self.deviations.made(), self.now);
         self.status.message = script.warning();
         self.script = Some(script);
         self.navigation.reveal_queries_pane();
@@ -151,11 +141,11 @@ impl Ui {
             return self.resume_script(state, demo);
         }
         if script.offers_fresh_start() {
-            return Some(Effect::StartOver { is_tour: script.origin == ScriptOrigin::Tour });
+            return Some(Effect::StartOver { is_tour: script.origin() == ScriptOrigin::Tour });
         }
         if script.is_at_slide() {
             script.advance();
-            script.delay_next_lesson(self.now.after(NEXT_LESSON_COOLDOWN));
+            script.delay_next_lesson(self.now);
             return None;
         }
         if let Some(lesson) = script.offered_lesson() {
@@ -165,7 +155,7 @@ impl Ui {
         if script.quiz().is_some() {
             // A second Enter is needed, because the first may have been meant for the preceding lookup.
             if is_presenting || script.confirm_reveal() {
-                self.answer_quiz(None, state, demo);
+                script.answer_quiz(None, state, demo);
             } else {
                 self.status.message =
                     Some(StatusMessage::success("type a number, or press Enter again to see the answer"));
@@ -176,16 +166,12 @@ impl Ui {
         if script.has_query() && script.wants_guess() {
             return if self.opens_guesses() { None } else { self.start_script_guess(state, demo) };
         }
-        if let Some(active_query) = &mut script.active_query
-            && active_query.started_at.is_some()
-        {
-            // No step is possible while the query runs freely or the previous step is still in progress.
-            if state.paused.is_none() || active_query.last_step_request == state.paused {
+        if script.has_query() {
+            if !script.request_step(state) {
                 return self.show_error("waiting for responses");
             }
-            active_query.last_step_request = state.paused;
             // The feedback referred to the previous step.
-            script.feedback.clear();
+            script.clear_feedback();
             return self.step_queries(state);
         }
 
@@ -212,8 +198,7 @@ impl Ui {
     /// Returns to a suspended script, and to the node that its captions are about.
     fn resume_script(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let script = self.script.as_mut()?;
-        let left_node =
-            script.resume(self.now.after(NEXT_LESSON_COOLDOWN)).filter(|peer| *peer != state.session.peer)?;
+        let left_node = script.resume(self.now).filter(|peer| *peer != state.session.peer)?;
         let node = demo.selector_of(&left_node)?;
         let command = Command::Demo(DemoCommand::Be { node, disjoint_paths: false });
         self.execute(command.to_string(), command, state, demo)
@@ -233,21 +218,6 @@ impl Ui {
         None
     }
 
-    /// Checks the user's answer to a quiz and advances the script. Without an answer, it only reveals the solution.
-    pub(super) fn answer_quiz(&mut self, given: Option<usize>, state: &State, demo: &DemoNetwork) {
-        let Some(script) = &mut self.script else { return };
-        let Some(variable) = script.quiz() else { return };
-
-        let feedback = if variable.is_prediction() {
-            script.prediction = Some(Prediction { given });
-            given.map(|given| format!("You predict {given}.")).unwrap_or_default()
-        } else {
-            variables::quiz_feedback(given, variable, state, demo, script.last_record_target().as_ref())
-        };
-        script.advance();
-        script.feedback = feedback;
-    }
-
     /// Returns whether a guess opens together with its question. A lecturer's own script waits for a key in between,
     /// and a web page merges the two steps itself.
     pub fn opens_guesses(&self) -> bool {
@@ -256,33 +226,21 @@ impl Ui {
 
     /// Returns whether the next guess can open without a key press, and without interrupting the user.
     fn is_guess_due(&self, state: &State) -> bool {
-        let Some(script) = self.script.as_ref().filter(|script| script.wants_guess() && !script.is_guessing()) else {
-            return false;
-        };
-        let Some(active_query) = &script.active_query else { return false };
-        let query = active_query.query(state);
-        // The step that the previous guess has triggered may not have begun yet.
-        let has_moved_on =
-            query.and_then(Query::lookup).map(|lookup| lookup.steps.last) > active_query.guessed_after_step;
         let is_user_idle = self.navigation.focus == Focus::Prompt && self.prompt.is_empty();
-        self.opens_guesses() && is_user_idle && has_moved_on && Guess::new(state, query, self.now).is_ok()
+        self.opens_guesses() && is_user_idle && self.script().is_some_and(|script| script.is_guess_due(state, self.now))
     }
 
     /// Opens the page on which the user marks the peers of the next step.
     fn start_script_guess(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let active_query = self.script.as_ref()?.active_query.as_ref()?;
-        let query = active_query.query(state)?;
-        let query_id = query.id;
+        let query_id = self.script()?.query(state)?.id;
         let guess = self.try_create_guess(Some(query_id), state)?;
 
         let opens_guesses = self.opens_guesses();
         let script = self.script.as_mut()?;
-        let active_query = script.active_query.as_mut()?;
-        active_query.is_guessing = true;
-        active_query.guessed_after_step = query.lookup().map(|lookup| lookup.steps.last);
+        script.open_guess(state);
         // Old feedback would seem to be about the new guess, so it stays only if there was no time to read it.
         if !opens_guesses {
-            script.feedback.clear();
+            script.clear_feedback();
         }
         self.stepping.guess = Some(guess);
         self.open_page(Page::Query(query_id), state, demo);
@@ -295,12 +253,8 @@ impl Ui {
             return;
         };
         self.navigation.reveal_queries_pane();
-        if let Some(active_query) = &mut script.active_query
-            && self.stepping.guess.as_ref().is_some_and(Guess::is_incomplete)
-        {
-            active_query.is_guessing = false;
-            active_query.guessed_after_step = None;
-            self.stepping.guess = None;
+        if self.stepping.guess.take_if(|guess| guess.is_incomplete()).is_some() {
+            script.postpone_guess();
         }
     }
 
@@ -313,18 +267,9 @@ impl Ui {
     /// the step has not run yet, so this triggers it.
     fn finish_script_guess(&mut self, demo: &DemoNetwork) -> Option<Effect> {
         let opens_guesses = self.opens_guesses();
-        let script = self.script.as_mut()?;
-        script.active_query.as_mut()?.is_guessing = false;
-        script.advance_to_next_guess();
-        script.feedback.clear();
-
-        // A command that the user typed in the meantime has discarded the guess.
-        let guess = self.stepping.guess.take()?;
-        // The page of a complete guess has shown its score, which must not stand above the next one.
-        if guess.is_incomplete() || !(opens_guesses && script.wants_guess()) {
-            script.feedback = format!("{}.", guess.summary(demo));
-        }
-        guess.is_incomplete().then(|| node_command_effect(NodeCommand::Step { steps: 1 }))
+        let guess: Option<Guess> = self.stepping.guess.take();
+        self.script.as_mut()?.close_guess(guess.as_ref(), opens_guesses, demo);
+        guess?.is_incomplete().then(|| node_command_effect(NodeCommand::Step { steps: 1 }))
     }
 
     /// Copies the suggested command into the prompt for editing.
@@ -388,8 +333,7 @@ impl Ui {
         demo: &DemoNetwork,
     ) -> Option<Effect> {
         let script = self.script.as_mut()?;
-        script.resume(self.now.after(NEXT_LESSON_COOLDOWN));
-        script.has_begun = true;
+        script.begin_cue(self.now);
         if script.is_built_in() {
             self.deviations.expect(command.clone());
         }
@@ -401,7 +345,7 @@ impl Ui {
         let answers_quiz = script.has_prediction() && command.starts_query();
         if !is_steppable && !answers_quiz && script.expectations(script.cue_index()).is_empty() {
             script.advance();
-            script.delay_next_lesson(self.now.after(NEXT_LESSON_COOLDOWN));
+            script.delay_next_lesson(self.now);
             let effect = self.execute_for_audience(line, command, state, demo);
             // Even on a text page, Enter must continue the script.
             self.navigation.focus = Focus::Prompt;
@@ -411,8 +355,9 @@ impl Ui {
         script.begin_query();
         let is_typed_in_tour = script.is_tour() && trigger == CueTrigger::Typed;
         if !is_steppable || is_typed_in_tour || script.current_cue().is_some_and(|cue| cue.skips_steps) {
-            self.stepping.resume_before_effect = mem::take(&mut script.has_paused);
-            return self.start_script_query(line, command, state, demo);
+            self.stepping.resume_before_effect = script.release_pause();
+            script.start_query(&command, state.session.peer, self.now);
+            return self.execute_for_audience(line, command, state, demo);
         }
 
         if demo.is_starting() {
@@ -421,35 +366,14 @@ impl Ui {
         if state.paused.is_some() {
             return None;
         }
-        script.has_paused = true;
+        script.hold_pause();
         Some(node_command_effect(NodeCommand::Pause))
-    }
-
-    /// Starts the script's pending query.
-    fn start_script_query(
-        &mut self,
-        line: String,
-        command: Command,
-        state: &State,
-        demo: &DemoNetwork,
-    ) -> Option<Effect> {
-        let script = self.script.as_mut()?;
-        let active_query = script.active_query.as_mut()?;
-        active_query.started_at = Some(self.now);
-        active_query.node = Some(state.session.peer);
-        active_query.command = Some(command.clone());
-
-        script.feedback.clear();
-        // The script may ask the user to guess the very first step.
-        script.advance_to_next_guess();
-        self.execute_for_audience(line, command, state, demo)
     }
 
     /// Takes note of a command that has just been submitted. It is the script's query, or perhaps a deviation.
     pub(super) fn on_command_submitted(&mut self, command: &Command, command_id: CommandId, state: &State) {
-        let active_query = self.script.as_mut().and_then(|script| script.active_query.as_mut());
-        if let Some(active_query) = active_query.filter(|query| query.command.as_ref() == Some(command)) {
-            active_query.command_id.get_or_insert(command_id);
+        if let Some(script) = &mut self.script {
+            script.on_submitted(command, command_id);
         }
 
         let deviation = match self.script.as_ref().filter(|script| script.is_built_in()) {
@@ -463,28 +387,14 @@ impl Ui {
     fn check_deviations(&mut self, state: &State) {
         self.deviations.poll_outcomes(state);
         if let Some(script) = &mut self.script {
-            script.check_deviations(self.deviations.made(), self.now.after(NEXT_LESSON_COOLDOWN));
+            script.check_deviations(self.deviations.made(), self.now);
         }
     }
 
     /// Lets the script's query run freely before `command` runs. Otherwise the command would be blocked by the pause.
     pub(super) fn release_script_query(&mut self, command: &Command) {
-        let Some(script) = &mut self.script else { return };
-        script.is_user_stepping |= command.controls_stepping();
-        let is_resume = *command == Command::Node(NodeCommand::Resume);
-        match (command, &mut script.active_query) {
-            (Command::Session(_) | Command::Node(NodeCommand::Step { .. }), _) => return,
-            (Command::Node(NodeCommand::Pause), Some(active_query)) => {
-                active_query.last_step_request = None;
-                return;
-            }
-            (_, Some(active_query)) => active_query.should_repeat = script.has_paused && !is_resume,
-            (_, None) => {}
-        }
-
-        let had_paused = mem::take(&mut script.has_paused);
-        if had_paused && !is_resume {
-            self.stepping.resume_before_effect = true;
+        if let Some(script) = &mut self.script {
+            self.stepping.resume_before_effect |= script.yield_to(command);
         }
     }
 
@@ -497,98 +407,27 @@ impl Ui {
 
         self.check_deviations(state);
         let script = self.script.as_mut()?;
-        let has_pending_query =
-            script.active_query.as_ref().is_some_and(|active_query| active_query.started_at.is_none());
-        let is_waiting_for_pause = script.has_paused && state.paused.is_none();
-        if has_pending_query && !is_waiting_for_pause {
+        if script.can_start_query(state) {
             let line = script.current_cue()?.line.clone();
             let command = parse_command(&line, state, demo).ok()?;
-            return self.start_script_query(line, command, state, demo);
+            script.start_query(&command, state.session.peer, self.now);
+            return self.execute_for_audience(line, command, state, demo);
         }
-
-        if let Some(effect) = self.drive_script_query(state, demo) {
-            return Some(effect);
+        if let Some(command) = script.drive_query(state, demo, self.now) {
+            return Some(node_command_effect(command));
         }
         if self.is_guess_due(state) {
             return self.start_script_guess(state, demo);
         }
-        self.finish_script_query(state);
-
         let script = self.script.as_mut()?;
-        if script.cooldown_until.is_some_and(|deadline| deadline <= self.now) {
-            script.cooldown_until = None;
+        if script.poll_query(state, self.now) {
+            // Any status message was about waiting for this query.
+            self.status.message = None;
         }
-        if script.poll_wait(self.now) {
+        if script.poll_timers(self.now) {
             self.navigation.reveal_queries_pane();
         }
-
-        let script = self.script.as_mut()?;
-        if script.active_query.is_none() && script.has_paused && state.paused.is_some() {
-            script.has_paused = false;
-            return Some(node_command_effect(NodeCommand::Resume));
-        }
-        None
-    }
-
-    /// Skips the parts of the script's query that need no input from the user.
-    fn drive_script_query(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let script = self.script.as_mut()?;
-        let wants_guess = script.wants_guess();
-        let active_query = script.active_query.as_mut()?;
-
-        // The command is still waiting for the network, so it must not time out yet.
-        if active_query.started_at.is_some() && demo.is_starting() {
-            active_query.started_at = Some(self.now);
-        }
-
-        // Skip the guess if the next step is empty or cannot be predicted.
-        let query = active_query.query(state)?;
-        if wants_guess
-            && matches!(
-                Guess::new(state, Some(query), self.now),
-                Err(GuessError::NoNextRequest | GuessError::DisjointPaths)
-            )
-        {
-            active_query.is_guessing_done = true;
-        }
-
-        // After its own ID, a bootstrap looks up a key for each bucket. Stepping through those would teach nothing new.
-        if query.kind == Kind::Bootstrap && query.lookups.len() > 1 && mem::take(&mut script.has_paused) {
-            return Some(node_command_effect(NodeCommand::Resume));
-        }
-
-        // Once the record is stored, the last step only ends the query and has nothing to show.
-        let is_last_step = query.finished.is_none() && query.is_store_phase_done();
-        if is_last_step && state.paused.is_some() && active_query.last_step_request != state.paused {
-            active_query.last_step_request = state.paused;
-            return Some(node_command_effect(NodeCommand::Step { steps: 1 }));
-        }
-        None
-    }
-
-    /// Moves the script past its query if that query has ended.
-    fn finish_script_query(&mut self, state: &State) {
-        let now = self.now;
-        let Some(script) = &mut self.script else { return };
-        let Some(ended) =
-            script.active_query.take_if(|active_query| !active_query.is_guessing && active_query.has_ended(state, now))
-        else {
-            return;
-        };
-
-        script.last_query = ended.query(state).map(|query| query.id);
-        script.end_query(&ended, state, now.after(NEXT_LESSON_COOLDOWN));
-        if !ended.should_repeat
-            && let Some(query) = ended.query(state)
-            && let Some(Prediction { given }) = script.prediction.take()
-        {
-            script.feedback = variables::prediction_feedback(given, query);
-        }
-        // Any status message was about waiting for this query.
-        self.status.message = None;
-
-        let offers_next_lesson = script.is_at_end() && script.next_lesson.is_some();
-        let cooldown = if offers_next_lesson { NEXT_LESSON_COOLDOWN } else { QUERY_COOLDOWN };
-        script.cooldown_until = script.cooldown_until.max(Some(now.after(cooldown)));
+        let must_resume = !script.has_active_query() && state.paused.is_some() && script.release_pause();
+        must_resume.then(|| node_command_effect(NodeCommand::Resume))
     }
 }

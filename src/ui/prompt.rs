@@ -2,7 +2,6 @@
 //!
 //! Editing is delegated to `tui-input`. This module does no file I/O.
 
-pub mod key_names;
 mod search;
 mod typing;
 
@@ -217,7 +216,7 @@ impl Prompt {
     /// Submits a line that cannot run.
     pub(super) fn reject(&mut self, mut error: ParseError, at: Timestamp) {
         if error.recommends_pages {
-            error.message.push_str(key_names::PAGE_KEYS_HINT);
+            error.message.push_str(crate::report::key_names::PAGE_KEYS_HINT);
         }
         let line = self.line().to_owned();
         self.submit();

@@ -23,7 +23,7 @@ impl Ui {
             return None;
         }
 
-        let lookup_step = if script.active_query.is_some() {
+        let lookup_step = if script.has_active_query() {
             let query = script.stepped_query(state).filter(|query| query.store_requests == 0)?;
             Some(query.lookup()?.steps.last)
         } else {

@@ -62,7 +62,7 @@ impl Ui {
         let cleared_at = self.status.cleared_at;
         let shows_only_results = self.is_presenting() || self.is_in_tour();
         let hides_query_results = self.is_in_tour() || self.is_quiz_active() || self.quiz(demo).is_some();
-        let hides_stepping = self.script.as_ref().is_some_and(|script| !script.is_user_stepping);
+        let hides_stepping = self.script.as_ref().is_some_and(|script| !script.is_user_stepping());
 
         state
             .notices

@@ -2,10 +2,6 @@
 
 use kadscope_engine::event::CommandReply;
 
-/// The error for `jump` and `speed` outside of a replay.
-pub const REPLAY_ONLY_MESSAGE: &str =
-    "`jump` and `speed` work only in a recording; open one with `kadscope replay FILE`";
-
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StatusMessage {
     pub text: String,

@@ -10,11 +10,8 @@ use std::time::Duration;
 use proptest::{prelude::*, sample::select};
 use tui_input::InputRequest;
 
-use super::{
-    ClickTarget, Row,
-    status_message::{REPLAY_ONLY_MESSAGE, StatusMessage},
-    *,
-};
+use super::{ClickTarget, Row, status_message::StatusMessage, *};
+use crate::report::REPLAY_ONLY_MESSAGE;
 use kadscope_engine::{
     command::{Context, NameMatch, NodeCommand, parse},
     dht::{Bucket, Cause, Direction, Entry, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Via},

@@ -3,7 +3,8 @@
 mod hidden;
 
 use super::theme::Theme;
-use crate::ui::{Spotlight, Ui, player::guess::Guess};
+use crate::script::guess::Guess;
+use crate::ui::{Spotlight, Ui};
 use hidden::Hidden;
 use kadscope_engine::{
     dht::{PeerId, Timestamp},

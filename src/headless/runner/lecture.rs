@@ -6,8 +6,8 @@ use super::{PendingCommand, Runner, STATE_POLL_INTERVAL};
 use crate::{
     headless::printer::Stream,
     report::SessionView,
+    script::guess::{Guess, GuessError},
     script::variables,
-    ui::player::guess::{Guess, GuessError},
 };
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptVariable},

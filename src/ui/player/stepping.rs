@@ -4,7 +4,7 @@ use std::{ops::ControlFlow, time::Duration};
 
 use tui_input::InputRequest;
 
-use super::guess::Guess;
+use crate::script::guess::Guess;
 use crate::ui::{
     Script, Ui,
     action::{Action, Effect},

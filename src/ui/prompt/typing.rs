@@ -6,13 +6,11 @@ use unicode_segmentation::UnicodeSegmentation;
 use super::{HistorySearch, MAX_PROMPT_BYTES, Prompt};
 use crate::{
     lessons,
+    report::REPLAY_ONLY_MESSAGE,
     report::{self, SessionView},
     ui::{
-        Focus, Page, Pane, Script, Ui,
-        action::Effect,
-        lists::node_list::NodesView,
-        player::CueTrigger,
-        status_message::{REPLAY_ONLY_MESSAGE, StatusMessage},
+        Focus, Page, Pane, Script, Ui, action::Effect, lists::node_list::NodesView, player::CueTrigger,
+        status_message::StatusMessage,
     },
 };
 use kadscope_engine::{
@@ -129,16 +127,14 @@ impl Ui {
     fn run_command_line(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let input = self.prompt.line();
         if let Some(script) = &mut self.script
-            && input.trim().parse::<usize>().is_ok()
-        {
-            script.resume_quiz();
-        }
-        if self.is_quiz_active()
             && let Ok(number) = input.trim().parse()
         {
-            self.prompt.clear();
-            self.answer_quiz(Some(number), state, demo);
-            return None;
+            script.resume_quiz();
+            if script.quiz().is_some() {
+                script.answer_quiz(Some(number), state, demo);
+                self.prompt.clear();
+                return None;
+            }
         }
 
         let command = match parse_command(input, state, demo) {

@@ -9,7 +9,8 @@ use ratatui::{
 
 use super::prompt;
 use crate::{
-    ui::{ClickTarget, prompt::key_names::describe_command},
+    report::key_names::describe_command,
+    ui::ClickTarget,
     view::{
         Scene,
         widgets::{

@@ -2,7 +2,7 @@
 
 use std::{iter, net::IpAddr};
 
-use crate::ui::prompt::key_names::notice_with_hint;
+use crate::report::key_names::notice_with_hint;
 use kadscope_engine::{
     format::{Message, format_omitted},
     state::{

@@ -11,7 +11,8 @@ use unicode_segmentation::UnicodeSegmentation;
 
 use super::card;
 use crate::{
-    ui::{Focus, Script, prompt::key_names::describe_command},
+    report::key_names::describe_command,
+    ui::{Focus, Script},
     view::{
         Scene,
         widgets::{

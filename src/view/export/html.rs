@@ -11,7 +11,7 @@ use std::{collections::HashSet, fmt::Write as _, mem};
 
 use super::svg;
 use crate::{
-    ui::prompt::key_names::notice_with_hint,
+    report::key_names::notice_with_hint,
     view::{
         Scene,
         chrome::card,

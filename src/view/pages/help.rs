@@ -6,10 +6,8 @@ use ratatui::text::Line;
 
 use crate::{
     keymap::{BINDINGS, Scope},
-    ui::{
-        LookupView, Pane, Topic,
-        prompt::key_names::{command_for_key, describe_command, expand_page_references},
-    },
+    report::key_names::{command_for_key, describe_command, expand_page_references},
+    ui::{LookupView, Pane, Topic},
     view::{Scene, widgets::page_writer::PageWriter},
 };
 use kadscope_engine::{

@@ -1,7 +1,8 @@
 //! The log page: the facts about this node that the header has no room for, and all notices.
 
 use crate::{
-    ui::{Row, lists::orders::NoticeColumn, prompt::key_names::notice_with_hint},
+    report::key_names::notice_with_hint,
+    ui::{Row, lists::orders::NoticeColumn},
     view::{
         Scene,
         widgets::{line, names, notice, page_writer::PageWriter, text},

@@ -32,7 +32,8 @@ use super::{
     tree::Path,
 };
 use crate::{
-    ui::{ClickTarget, LookupView, Row, lists::lookup::LookupColumn, player::guess::Guess},
+    script::guess::Guess,
+    ui::{ClickTarget, LookupView, Row, lists::lookup::LookupColumn},
     view::{
         Scene,
         widgets::{

@@ -7,10 +7,10 @@ use super::{
     status::{self, Mark, Status},
 };
 use crate::{
+    script::guess::Guess,
     ui::{
         Row,
         lists::lookup::{self as order, LookupColumn},
-        player::guess::Guess,
     },
     view::{Scene, widgets::query_status::next_peers},
 };

@@ -6,7 +6,7 @@ use ratatui::style::Style;
 
 use super::format_oddities;
 use crate::{
-    ui::player::guess::Guess,
+    script::guess::Guess,
     view::{
         Scene,
         theme::Theme,

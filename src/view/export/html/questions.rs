@@ -7,11 +7,9 @@ use std::{fmt::Write as _, ops::RangeInclusive};
 
 use super::{escape, figure};
 use crate::{
+    script::guess::{GUESS_QUESTION, Guess},
     script::variables,
-    ui::{
-        Script,
-        player::guess::{GUESS_QUESTION, Guess},
-    },
+    ui::Script,
     view::{Scene, widgets::names},
 };
 use kadscope_engine::{command::ScriptVariable, dht::PeerId};

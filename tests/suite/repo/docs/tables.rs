@@ -6,7 +6,7 @@ use std::{env, fs};
 
 use kadscope::{
     keymap::BINDINGS,
-    ui::prompt::key_names::{describe_command, expand_page_references},
+    report::key_names::{describe_command, expand_page_references},
     view::{KEY_GROUPS, MOUSE_ACTIONS},
 };
 use kadscope_engine::{

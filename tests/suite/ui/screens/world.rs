@@ -268,7 +268,7 @@ impl World {
     }
 
     pub(super) fn with_script(self, lines: &[&str]) -> Self {
-        self.after(AppAction::PlayScript(Box::new(Script::new(lines))))
+        self.after(AppAction::PlayScript(Box::new(kadscope::script::Outline::parse(lines))))
     }
 
     /// Shows the world as a recording. The default playback state has stopped.

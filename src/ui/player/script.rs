@@ -1,21 +1,20 @@
 //! A script that is being played in the UI: the current cue, and the query that it is running.
 
-pub(super) mod deviation;
-
 use std::{mem, sync::Arc, time::Duration};
 
-use super::{Spotlight, status_message::StatusMessage};
+use super::deviation::Deviation;
 use crate::{
     lessons,
     script::{
         Cue, CueKind, Outline, expect,
-        variables::{RecordTarget, expand_variables},
+        guess::{Guess, GuessError},
+        variables::{self, RecordTarget, expand_variables},
     },
+    ui::{Spotlight, status_message::StatusMessage},
 };
-use deviation::Deviation;
 use kadscope_engine::{
-    command::{Command, DemoCommand, Expectation, ScriptVariable, SessionCommand},
-    dht::{IdSpace, Key, PeerId, Position, QueryId, Timestamp},
+    command::{Command, DemoCommand, Expectation, NodeCommand, ScriptVariable, SessionCommand},
+    dht::{IdSpace, Key, Kind, PeerId, Position, QueryId, Timestamp},
     event::{CommandId, CuePosition, verdict::OutcomeCode},
     format::list_names,
     session::CommandOutcome,
@@ -36,7 +35,9 @@ const REPEAT_FEEDBACK: &str = "Your command interrupted the lookup, so it starts
 /// The weight of a stepped query in the progress bar. Few lookups take more key presses than this.
 const PRESSES_PER_STEPPED_QUERY: usize = 9;
 /// How long Enter is ignored after a query ends, since the user may have meant it for another step.
-pub(super) const QUERY_COOLDOWN: Duration = Duration::from_millis(400);
+const QUERY_COOLDOWN: Duration = Duration::from_millis(400);
+/// How long Enter is ignored before it can start the next lesson, or start over. Both shut down the current network.
+const NEXT_LESSON_COOLDOWN: Duration = Duration::from_secs(2);
 /// How long to wait for a command to reach the node before assuming that it never will.
 const QUERY_START_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -105,22 +106,22 @@ pub struct Script {
     cues: Arc<[Cue]>,
     warnings: Arc<[String]>,
     cue_index: usize,
-    pub(super) origin: ScriptOrigin,
+    origin: ScriptOrigin,
     phase: Phase,
     /// Whether any of the script's commands has run.
-    pub(super) has_begun: bool,
+    has_begun: bool,
     /// Feedback on the user's last guess or quiz answer.
-    pub(super) feedback: String,
+    feedback: String,
     /// The quiz that the next query answers.
-    pub(super) prediction: Option<Prediction>,
+    prediction: Option<Prediction>,
     /// The query that the script is running.
-    pub(super) active_query: Option<ScriptQuery>,
+    active_query: Option<ScriptQuery>,
     /// The script's latest query, once it has ended.
-    pub(super) last_query: Option<QueryId>,
+    last_query: Option<QueryId>,
     /// Whether the script has paused the queries and must resume them.
-    pub(super) has_paused: bool,
+    has_paused: bool,
     /// Whether the user has paused, stepped or resumed the queries, and so expects to see the results of that.
-    pub(super) is_user_stepping: bool,
+    is_user_stepping: bool,
     /// What is shown instead of the current cue, until the script advances.
     substitute_cue: Option<Cue>,
     /// The first change by the user that the captions do not expect.
@@ -128,42 +129,42 @@ pub struct Script {
     /// The name of the lesson.
     name: Option<&'static str>,
     /// When the current cooldown ends. No command is suggested before then.
-    pub(super) cooldown_until: Option<Timestamp>,
+    cooldown_until: Option<Timestamp>,
     /// When the current `wait` ends.
-    pub(super) wait_deadline: Option<Timestamp>,
+    wait_deadline: Option<Timestamp>,
     /// The lesson that the user can start once this script has ended.
-    pub(super) next_lesson: Option<&'static str>,
+    next_lesson: Option<&'static str>,
 }
 
 /// The user's answer to a quiz about the next query.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Prediction {
+struct Prediction {
     /// This is `None` if the user skipped the question.
-    pub(super) given: Option<usize>,
+    given: Option<usize>,
 }
 
 /// A query that a script has started or is about to start.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct ScriptQuery {
+struct ScriptQuery {
     /// The index of the cue that starts the query.
     cue_index: usize,
     /// When the command ran, or `None` while the script is waiting for the node to pause.
-    pub(super) started_at: Option<Timestamp>,
+    started_at: Option<Timestamp>,
     /// The node that runs the query.
-    pub(super) node: Option<PeerId>,
-    pub(super) command: Option<Command>,
-    pub(super) command_id: Option<CommandId>,
+    node: Option<PeerId>,
+    command: Option<Command>,
+    command_id: Option<CommandId>,
     /// The node's step count when the user last requested a step.
-    pub(super) last_step_request: Option<u64>,
+    last_step_request: Option<u64>,
     /// Whether to suggest the command again afterwards. This is set when another command interrupts the query, which
     /// then finishes without showing its steps.
-    pub(super) should_repeat: bool,
+    should_repeat: bool,
     /// Whether the page for guessing the next step is open.
-    pub(super) is_guessing: bool,
+    is_guessing: bool,
     /// How many steps the lookup had made when the last guess opened.
-    pub(super) guessed_after_step: Option<u16>,
+    guessed_after_step: Option<u16>,
     /// Whether no guesses remain for this query.
-    pub(super) is_guessing_done: bool,
+    is_guessing_done: bool,
 }
 
 impl From<Outline> for Script {
@@ -179,7 +180,7 @@ impl Script {
     }
 
     /// Returns a message about the directives that are ignored, if there are any.
-    pub(super) fn warning(&self) -> Option<StatusMessage> {
+    pub(in crate::ui) fn warning(&self) -> Option<StatusMessage> {
         let warnings = self.warnings.iter().cloned();
         (!self.warnings.is_empty()).then(|| StatusMessage::error(list_names(warnings, 1, 0)))
     }
@@ -283,6 +284,10 @@ impl Script {
         self.cues[self.cue_index..].iter().find_map(Cue::record_target)
     }
 
+    pub(super) fn origin(&self) -> ScriptOrigin {
+        self.origin
+    }
+
     /// Returns the noun by which messages refer to the script.
     pub fn kind(&self) -> &'static str {
         self.origin.into()
@@ -324,10 +329,7 @@ impl Script {
 
     /// Returns the query that the script is stepping through.
     pub fn stepped_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
-        if !self.has_paused {
-            return None;
-        }
-        self.active_query.as_ref()?.query(state)
+        self.query(state).filter(|_| self.has_paused)
     }
 
     /// Returns the figure of the current caption. Unlike the spotlight, it outlasts the user's commands, until one of
@@ -362,7 +364,7 @@ impl Script {
             ScriptOrigin::File => None,
             ScriptOrigin::Lesson | ScriptOrigin::Tour => Some(Spotlight::Queries),
         };
-        if self.active_query.as_ref().is_none_or(|active_query| active_query.query(state).is_none()) {
+        if self.query(state).is_none() {
             return self.current_cue()?.spotlight_before_query().or(default);
         }
 
@@ -382,7 +384,7 @@ impl Script {
 
     /// Handles a command that the user typed. This stops dimming panes so that its result is readable, and suspends the
     /// tour or a lesson.
-    pub(super) fn on_user_command(&mut self, command: &Command, state: &State, demo: &DemoNetwork) {
+    pub(in crate::ui) fn on_user_command(&mut self, command: &Command, state: &State, demo: &DemoNetwork) {
         if self.phase == Phase::Closed {
             return;
         }
@@ -430,7 +432,7 @@ impl Script {
     }
 
     /// Returns whether the user has typed a command since the current caption appeared.
-    pub(super) fn is_exploring(&self) -> bool {
+    pub(in crate::ui) fn is_exploring(&self) -> bool {
         self.detour().is_some()
     }
 
@@ -466,19 +468,18 @@ impl Script {
     }
 
     /// Stops the tour or a lesson if one of the user's changes contradicts its remaining captions.
-    pub(super) fn check_deviations(&mut self, made: &[Deviation], until: Timestamp) {
+    pub(super) fn check_deviations(&mut self, made: &[Deviation], now: Timestamp) {
         if !self.is_built_in() || self.is_at_end() || self.phase == Phase::Closed || self.deviation.is_some() {
             return;
         }
         self.deviation = made.iter().copied().find(|deviation| deviation.affects(&self.cues));
         if !self.is_suspended() {
-            self.derail(until);
+            self.derail(now);
         }
     }
 
-    /// Replaces the rest of the script with the offer to start over, if the user has deviated from it. The offer
-    /// ignores Enter `until` then, because starting over shuts down the network.
-    fn derail(&mut self, until: Timestamp) {
+    /// Replaces the rest of the script with the offer to start over, if the user has deviated from it.
+    fn derail(&mut self, now: Timestamp) {
         let Some(deviation) = self.deviation else { return };
         // The fresh network has the same options, which may be the cause.
         let may_recur = deviation == Deviation::FailedExpectation;
@@ -490,7 +491,7 @@ impl Script {
         );
         self.substitute_cue = Some(Cue { kind: CueKind::End, spotlight: Some(Spotlight::All), ..Cue::slide(&caption) });
         self.phase = Phase::Derailed;
-        self.cooldown_until = Some(until);
+        self.cooldown_until = Some(now.after(NEXT_LESSON_COOLDOWN));
         if let Some(active_query) = self.active_query.take() {
             self.cue_index = active_query.cue_index;
         }
@@ -509,7 +510,7 @@ impl Script {
     }
 
     /// Returns whether a typed command is the suggested one. The tour and the lessons also accept other spellings.
-    pub(super) fn is_suggestion(&self, line: &str, command: &Command) -> bool {
+    pub(in crate::ui) fn is_suggestion(&self, line: &str, command: &Command) -> bool {
         if self.is_offered_tour() {
             return false;
         }
@@ -518,10 +519,10 @@ impl Script {
     }
 
     /// Returns to the captions, and tells to which node the user must switch back for them.
-    pub(super) fn resume(&mut self, until: Timestamp) -> Option<PeerId> {
+    pub(super) fn resume(&mut self, now: Timestamp) -> Option<PeerId> {
         let left_node = self.detour().and_then(|detour| detour.left_node);
         self.phase = Phase::Playing;
-        self.derail(until);
+        self.derail(now);
         if self.is_derailed() { None } else { left_node }
     }
 
@@ -552,9 +553,9 @@ impl Script {
 
     /// Delays offering the next lesson if the script is at its end, because a stray Enter would shut down the current
     /// network.
-    pub(super) fn delay_next_lesson(&mut self, until: Timestamp) {
+    pub(super) fn delay_next_lesson(&mut self, now: Timestamp) {
         if self.is_at_end() && self.next_lesson.is_some() {
-            self.cooldown_until = Some(until);
+            self.cooldown_until = Some(now.after(NEXT_LESSON_COOLDOWN));
         }
     }
 
@@ -612,9 +613,7 @@ impl Script {
 
     /// Returns whether the script has run a command whose query has not appeared in `state` yet.
     pub fn is_awaiting_query(&self, state: &State) -> bool {
-        self.active_query
-            .as_ref()
-            .is_some_and(|active_query| active_query.started_at.is_some() && active_query.query(state).is_none())
+        self.has_query() && self.query(state).is_none()
     }
 
     /// Returns whether the user is due to guess the next step.
@@ -630,7 +629,7 @@ impl Script {
     }
 
     /// Resumes at a quiz that the user has left only to look something up.
-    pub(super) fn resume_quiz(&mut self) {
+    pub(in crate::ui) fn resume_quiz(&mut self) {
         let is_at_quiz = self.current_cue().is_some_and(|cue| matches!(cue.kind, CueKind::Quiz(..)));
         if is_at_quiz
             && self.deviation.is_none()
@@ -660,7 +659,7 @@ impl Script {
 
     /// Returns whether the script's query is paused between two steps and has no responses pending.
     pub fn is_awaiting_step(&self, state: &State, now: Timestamp) -> bool {
-        let query = self.active_query.as_ref().and_then(|active_query| active_query.query(state));
+        let query = self.query(state);
         let lookup =
             query.filter(|query| query.finished.is_none() && query.store_requests == 0).and_then(Query::lookup);
         state.paused.is_some() && lookup.is_some_and(|lookup| lookup.awaited_responses(now) == 0)
@@ -718,8 +717,56 @@ impl Script {
         self.prediction.is_some()
     }
 
-    pub(super) fn cue_index(&self) -> usize {
+    pub(in crate::ui) fn cue_index(&self) -> usize {
         self.cue_index
+    }
+
+    pub(super) fn last_query(&self) -> Option<QueryId> {
+        self.last_query
+    }
+
+    pub(super) fn has_paused(&self) -> bool {
+        self.has_paused
+    }
+
+    pub(in crate::ui) fn is_user_stepping(&self) -> bool {
+        self.is_user_stepping
+    }
+
+    pub(in crate::ui) fn has_active_query(&self) -> bool {
+        self.active_query.is_some()
+    }
+
+    /// Makes the script responsible for resuming the queries.
+    pub(super) fn hold_pause(&mut self) {
+        self.has_paused = true;
+    }
+
+    /// Returns whether the caller must resume the queries.
+    pub(super) fn release_pause(&mut self) -> bool {
+        mem::take(&mut self.has_paused)
+    }
+
+    pub(super) fn clear_feedback(&mut self) {
+        self.feedback.clear();
+    }
+
+    pub(super) fn begin_cue(&mut self, now: Timestamp) {
+        self.resume(now);
+        self.has_begun = true;
+    }
+
+    /// Checks the user's answer to a quiz and advances. Without an answer, it only reveals the solution.
+    pub(in crate::ui) fn answer_quiz(&mut self, given: Option<usize>, state: &State, demo: &DemoNetwork) {
+        let Some(variable) = self.quiz() else { return };
+        let feedback = if variable.is_prediction() {
+            self.prediction = Some(Prediction { given });
+            given.map(|given| format!("You predict {given}.")).unwrap_or_default()
+        } else {
+            variables::quiz_feedback(given, variable, state, demo, self.last_record_target().as_ref())
+        };
+        self.advance();
+        self.feedback = feedback;
     }
 
     /// Marks the query of the current cue as pending.
@@ -730,14 +777,133 @@ impl Script {
         self.active_query = Some(ScriptQuery { cue_index: self.cue_index, ..ScriptQuery::default() });
     }
 
+    /// Returns whether a query is pending, and no longer has to wait for the node to pause.
+    pub(super) fn can_start_query(&self, state: &State) -> bool {
+        self.has_active_query() && !self.has_query() && (!self.has_paused || state.paused.is_some())
+    }
+
+    pub(super) fn start_query(&mut self, command: &Command, node: PeerId, now: Timestamp) {
+        let Some(active_query) = &mut self.active_query else { return };
+        active_query.started_at = Some(now);
+        active_query.node = Some(node);
+        active_query.command = Some(command.clone());
+        self.feedback.clear();
+        // The script may ask the user to guess the very first step.
+        self.advance_to_next_guess();
+    }
+
+    pub(super) fn on_submitted(&mut self, command: &Command, command_id: CommandId) {
+        if let Some(query) = self.active_query.as_mut().filter(|query| query.command.as_ref() == Some(command)) {
+            query.command_id.get_or_insert(command_id);
+        }
+    }
+
+    pub(super) fn query<'a>(&self, state: &'a State) -> Option<&'a Query> {
+        self.active_query.as_ref()?.query(state)
+    }
+
+    /// Returns `false` while the query runs freely or the previous step is still in progress.
+    pub(super) fn request_step(&mut self, state: &State) -> bool {
+        let Some((query, step)) = self.active_query.as_mut().zip(state.paused) else { return false };
+        query.last_step_request.replace(step) != Some(step)
+    }
+
+    /// Makes way for a command of the user's. Returns whether the queries must be resumed, so that it is not blocked.
+    pub(super) fn yield_to(&mut self, command: &Command) -> bool {
+        self.is_user_stepping |= command.controls_stepping();
+        let is_resume = *command == Command::Node(NodeCommand::Resume);
+        match (command, &mut self.active_query) {
+            (Command::Session(_) | Command::Node(NodeCommand::Step { .. }), _) => return false,
+            (Command::Node(NodeCommand::Pause), Some(active_query)) => {
+                active_query.last_step_request = None;
+                return false;
+            }
+            (_, Some(active_query)) => active_query.should_repeat = self.has_paused && !is_resume,
+            (_, None) => {}
+        }
+        self.release_pause() && !is_resume
+    }
+
+    /// Skips the parts of the query that need no input from the user.
+    pub(super) fn drive_query(&mut self, state: &State, demo: &DemoNetwork, now: Timestamp) -> Option<NodeCommand> {
+        let wants_guess = self.wants_guess();
+        let active_query = self.active_query.as_mut()?;
+        // The command is still waiting for the network, so it must not time out yet.
+        if active_query.started_at.is_some() && demo.is_starting() {
+            active_query.started_at = Some(now);
+        }
+
+        // Skip the guess if the next step is empty or cannot be predicted.
+        let query = active_query.query(state)?;
+        if wants_guess
+            && let Err(GuessError::NoNextRequest | GuessError::DisjointPaths) = Guess::new(state, Some(query), now)
+        {
+            active_query.is_guessing_done = true;
+        }
+
+        // After its own ID, a bootstrap looks up a key for each bucket. Stepping through those would teach nothing new.
+        if query.kind == Kind::Bootstrap && query.lookups.len() > 1 && self.release_pause() {
+            return Some(NodeCommand::Resume);
+        }
+
+        // Once the record is stored, the last step only ends the query and has nothing to show.
+        let is_last_step = query.finished.is_none() && query.is_store_phase_done();
+        (is_last_step && self.request_step(state)).then_some(NodeCommand::Step { steps: 1 })
+    }
+
+    pub(super) fn is_guess_due(&self, state: &State, now: Timestamp) -> bool {
+        let Some(active_query) = &self.active_query else { return false };
+        // The step that the previous guess has triggered may not have begun yet.
+        let has_moved_on = active_query.last_step(state) > active_query.guessed_after_step;
+        self.wants_guess() && !self.is_guessing() && has_moved_on && Guess::new(state, self.query(state), now).is_ok()
+    }
+
+    pub(super) fn open_guess(&mut self, state: &State) {
+        let Some(active_query) = &mut self.active_query else { return };
+        active_query.is_guessing = true;
+        active_query.guessed_after_step = active_query.last_step(state);
+    }
+
+    pub(super) fn postpone_guess(&mut self) {
+        let Some(active_query) = &mut self.active_query else { return };
+        active_query.is_guessing = false;
+        active_query.guessed_after_step = None;
+    }
+
+    /// Moves on to the next guess. `guess` is `None` if a command of the user's has discarded it.
+    pub(super) fn close_guess(&mut self, guess: Option<&Guess>, opens_next: bool, demo: &DemoNetwork) {
+        self.advance_to_next_guess();
+        // The page of a complete guess has shown its score, which must not stand above the next one.
+        let unseen = guess.filter(|guess| guess.is_incomplete() || !(opens_next && self.wants_guess()));
+        self.feedback = unseen.map(|guess| format!("{}.", guess.summary(demo))).unwrap_or_default();
+    }
+
+    /// Moves past the query if it has ended, and returns whether it has.
+    pub(super) fn poll_query(&mut self, state: &State, now: Timestamp) -> bool {
+        let Some(ended) = self.active_query.take_if(|query| !query.is_guessing && query.has_ended(state, now)) else {
+            return false;
+        };
+        self.last_query = ended.query(state).map(|query| query.id);
+        self.end_query(&ended, state, now);
+        if !ended.should_repeat
+            && let Some(query) = ended.query(state)
+            && let Some(Prediction { given }) = self.prediction.take()
+        {
+            self.feedback = variables::prediction_feedback(given, query);
+        }
+        self.cooldown_until = self.cooldown_until.max(Some(now.after(QUERY_COOLDOWN)));
+        self.delay_next_lesson(now);
+        true
+    }
+
     /// Returns what the result of a cue must be for the next caption to hold. A user's lecture goes on regardless.
     pub(super) fn expectations(&self, cue_index: usize) -> &[Expectation] {
         if self.is_built_in() { &self.cues[cue_index].expectations } else { &[] }
     }
 
     /// Moves past a query that has ended, or back to its command if the query should be repeated. An unexpected result
-    /// stops the script, which ignores Enter `until` then.
-    pub(super) fn end_query(&mut self, ended: &ScriptQuery, state: &State, until: Timestamp) {
+    /// stops the script.
+    fn end_query(&mut self, ended: &ScriptQuery, state: &State, now: Timestamp) {
         let expectations = self.expectations(ended.cue_index);
         let outcome = ended.outcome(state).filter(|outcome| outcome.code != OutcomeCode::Unseen);
         let is_unexpected = |outcome: CommandOutcome| {
@@ -752,7 +918,7 @@ impl Script {
             REPEAT_FEEDBACK.clone_into(&mut self.feedback);
         } else if outcome.is_some_and(is_unexpected) {
             self.prediction = None;
-            self.check_deviations(&[Deviation::FailedExpectation], until);
+            self.check_deviations(&[Deviation::FailedExpectation], now);
         } else {
             let feedback = mem::take(&mut self.feedback);
             self.advance();
@@ -761,18 +927,20 @@ impl Script {
     }
 
     /// Moves to the next guess for the running query, or records that none is left.
-    pub(super) fn advance_to_next_guess(&mut self) {
+    fn advance_to_next_guess(&mut self) {
         let has_next_guess = self.cues.get(self.cue_index + 1).is_some_and(|cue| cue.kind == CueKind::Guess);
         if has_next_guess {
             self.cue_index += 1;
         }
         if let Some(active_query) = &mut self.active_query {
+            active_query.is_guessing = false;
             active_query.is_guessing_done = !has_next_guess;
         }
     }
 
-    /// Starts or checks the timer of a `wait` cue. Returns `true` if it has expired and the script has advanced.
-    pub(super) fn poll_wait(&mut self, now: Timestamp) -> bool {
+    /// Checks the cooldown and the timer of a `wait`. Returns `true` if the script has advanced.
+    pub(super) fn poll_timers(&mut self, now: Timestamp) -> bool {
+        self.cooldown_until.take_if(|deadline| *deadline <= now);
         let Some(&Cue { kind: CueKind::Wait(duration), .. }) = self.current_cue() else { return false };
         if !self.is_ready() {
             return false;
@@ -796,6 +964,10 @@ impl ScriptQuery {
     /// Returns the query once it has started.
     pub(super) fn query<'a>(&self, state: &'a State) -> Option<&'a Query> {
         state.queries.for_command(self.command_id?)
+    }
+
+    fn last_step(&self, state: &State) -> Option<u16> {
+        Some(self.query(state)?.lookup()?.steps.last)
     }
 
     fn outcome(&self, state: &State) -> Option<CommandOutcome> {
