@@ -37,7 +37,7 @@ use kadscope_engine::{
 };
 use rows::{Importance, Rows};
 
-pub(crate) use diagram::{Diagram, NodeCounts};
+pub(crate) use diagram::Diagram;
 pub(crate) use narration::tour_caption;
 pub(super) use rows::highlighted_path;
 pub(crate) use status::describe_problem;
@@ -52,14 +52,14 @@ const MIN_SPACIOUS_HEIGHT: u16 = 15;
 const LINES_WITHOUT_PEERS: u16 = 4;
 
 /// Draws a query's current lookup, and returns the legend. `area` reaches from one side of the frame to the other.
-pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query, counts: NodeCounts) -> Legend {
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
     let Some(lookup) = query.lookup() else { return Legend::default() };
     canvas.add_click_target(area, ClickTarget::Lookup(query.id, None));
 
     let is_enlarged = picture::enlarged_pane(scene, canvas.frame.area()).is_some();
     let is_told_elsewhere = scene.hides.narration || is_enlarged && is_described_by_caption(scene, query);
     let area = if is_told_elsewhere { area } else { draw_sentences(canvas, area, scene, query, lookup) };
-    draw_diagram(canvas, padded(area), scene, query, counts)
+    draw_diagram(canvas, padded(area), scene, query)
 }
 
 /// Returns whether a script's caption and the diagram make the narration redundant.
@@ -72,15 +72,9 @@ fn is_described_by_caption(scene: &Scene, query: &Query) -> bool {
 }
 
 /// Draws only the diagram, and returns its legend.
-pub(crate) fn draw_diagram(
-    canvas: &mut Canvas,
-    area: Rect,
-    scene: &Scene,
-    query: &Query,
-    counts: NodeCounts,
-) -> Legend {
+pub(crate) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
     let Some(lookup) = query.lookup() else { return Legend::default() };
-    let diagram = Diagram::new(scene, query, lookup, area.as_size(), counts);
+    let diagram = Diagram::new(scene, query, lookup, area.as_size());
     diagram.draw(canvas, area);
     diagram.legend()
 }

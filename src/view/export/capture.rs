@@ -71,7 +71,7 @@ fn to_text(buffer: &Buffer) -> String {
 pub(crate) fn draw_lookup_or_map(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let (compact_area, _) = split_top(area, MAP_HEIGHT);
     match scene.ui.followed_query(scene.state) {
-        Some(query) => lookup::draw_diagram(canvas, area, scene, query, lookup::NodeCounts::Shown),
+        Some(query) => lookup::draw_diagram(canvas, area, scene, query),
         None if scene.state.buckets.entry_count() > 0 && map::fits(compact_area) => {
             map::draw_own_table(canvas, compact_area, scene, Pane::Peers)
         }

@@ -66,7 +66,7 @@ pub(crate) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene
     query_status::animate_if_running(canvas, scene, query);
     // The details would give away a guess, or the answer to a quiz.
     if ui.is_guessing() || scene.hides.details || scene.hides.next_step && query.finished.is_none() {
-        let legend = lookup::draw(canvas, inside, scene, query, lookup::NodeCounts::Shown);
+        let legend = lookup::draw(canvas, inside, scene, query);
         return frame::draw_legend(canvas, frame, scene, &legend, Overflow::default());
     }
 
@@ -83,7 +83,7 @@ pub(crate) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene
 
     // The page opens with an overview. The other rows appear once the user selects one.
     let height = if ui.selected_page_row().is_some() { u16::MAX } else { rest.height };
-    let diagram = Diagram::new(scene, query, lookup, Size::new(width, height), lookup::NodeCounts::Shown);
+    let diagram = Diagram::new(scene, query, lookup, Size::new(width, height));
     let (titles, list) = split_top(padded(rest), 1);
     diagram.draw_titles(canvas, titles);
     let overflow = draw_rows_and_details(canvas, list, scene, query, lookup, &diagram);

@@ -21,7 +21,7 @@ use crate::{
     ui::{ClickTarget, LookupView, Pane},
     view::{
         Scene,
-        diagrams::lookup::{self, NodeCounts},
+        diagrams::lookup,
         widgets::{
             canvas::{Canvas, padded, split_left, split_top, to_u16},
             detail::Detail,
@@ -99,13 +99,13 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
     title
 }
 
-/// Returns what the pane shows below the list of queries.
+/// Returns what the pane shows in place of a lookup's diagram.
 fn view_name(scene: &Scene) -> Option<&'static str> {
     match (scene.ui.lookup_view(), scene.ui.followed_query(scene.state)) {
         _ if shows_table(scene) => Some("table"),
         (_, None) => idle::has_map(scene).then_some("bucket map"),
         (LookupView::Timeline, Some(_)) => Some("timeline"),
-        (_, Some(_)) => Some("lookup"),
+        (_, Some(_)) => None,
     }
 }
 
@@ -137,10 +137,10 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
     };
     let (top, map_area) = split_top(area, lookup_map::lookup_height(scene, area, canvas.frame.area()));
     let rest = draw_lists(canvas, top, scene, followed);
+    let lookup_legend = lookup::draw(canvas, rest, scene, query);
     if map_area.is_empty() {
-        return (lookup::draw(canvas, rest, scene, query, NodeCounts::Shown), Overflow::default());
+        return (lookup_legend, Overflow::default());
     }
-    let lookup_legend = lookup::draw(canvas, rest, scene, query, NodeCounts::Hidden);
     (lookup_map::draw(canvas, map_area, scene, query, &lookup_legend), Overflow::default())
 }
 

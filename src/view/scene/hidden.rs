@@ -28,7 +28,6 @@ pub(crate) struct Hidden {
     // These would distract from a caption, or repeat it.
     /// Timelines, charts, and the details of a record that nobody has selected.
     pub(crate) extras: bool,
-    pub(crate) lookup_node_counts: bool,
     pub(crate) previews: bool,
     pub(crate) idle_hint: bool,
     pub(crate) incoming_requests: bool,
@@ -72,7 +71,6 @@ impl Hidden {
             next_step,
 
             extras: has_audience || script.is_some(),
-            lookup_node_counts: script.is_some(),
             previews: has_audience || has_caption,
             idle_hint: has_caption,
             incoming_requests: has_spotlight,

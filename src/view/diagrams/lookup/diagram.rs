@@ -1,14 +1,14 @@
 //! The lookup diagram: a list of peers that closes in on the key.
 //!
 //! ```text
-//! rank hash ↓ closer    hop 1     hop 2  via   result
-//!      0101 0110 0010 @ you
-//!      1111 1011 1000 │ ● n815                 no value
-//!      1010 0111 1011 ╰─● n207 ─╮              no value
-//! 2 closest that responded ╌╌╌╌╌│╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌
-//!    2 1010 1011 1101           │ ● n75  n207  no value
-//!    1 1010 1000 0010           ╰─■ n445 n207  has “green”
-//!      1010 1001 1111 ◆ key  hash of “tea”
+//! hash (↓ closer)   hop 1     hop 2   via   result
+//! 0101 0110 0010  @ you
+//! 1111 1011 1000  │ ● n815                  no value
+//! 1010 0111 1011  ╰─● n207 ─╮               no value
+//! 2 closest that responded ╌│╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌
+//! 1010 1011 1101            │ ● n75   n207  no value
+//! 1010 1000 0010            ╰─■ n445  n207  has “green”
+//! 1010 1001 1111  ◆ key  hash of “tea”
 //! ```
 //!
 //! The timeline has the same rows, with bars in place of the hops.
@@ -29,7 +29,7 @@ use super::{
     referral_path,
     rows::{PeerRow, Rows},
     status::{self, Mark, Status},
-    tree::Path,
+    tree::{COLUMN_GAP, Path},
 };
 use crate::{
     script::guess::Guess,
@@ -47,6 +47,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Kind, PeerId, Position, TAIL, id_space::key_bits},
+    format::format_peer_count,
     state::{Lookup, Query},
 };
 
@@ -55,20 +56,12 @@ const MAX_KEY_CHARS: usize = 60;
 /// Marks the hop of a peer whose glyph and name are in a column of their own.
 const HOP_MARK: &str = "•";
 const MISSED_NOTES: [&str; 2] = ["(no response named it)", "(missed)"];
-/// In a lower diagram, only the ranks mark the closest peers, which saves up to two lines.
+/// A lower diagram needs the lines of the divider and of a second fold for its peers.
 const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
 /// The titles, this node, the divider and the key.
 const LINES_BESIDE_PEERS: usize = 4;
 /// From this width on, working out the distances of short IDs matters more than the optional columns.
 const MIN_WIDTH_FOR_EQUATIONS: u16 = 56;
-
-/// Whether a demo's diagram says how many nodes share each prefix. Those counts are cumulative, so they would seem to
-/// contradict a map.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum NodeCounts {
-    Shown,
-    Hidden,
-}
 
 pub(crate) struct Diagram<'a> {
     scene: &'a Scene<'a>,
@@ -82,8 +75,6 @@ pub(crate) struct Diagram<'a> {
     hashes: Hashes,
     path: Path,
     bars: Bars<'a>,
-    /// The number of running demo nodes with each common prefix length with the key.
-    counts_by_cpl: Vec<(u16, usize)>,
 }
 
 /// One line of the screen, addressed by the columns of the diagram.
@@ -104,9 +95,9 @@ impl Pen<'_, '_, '_> {
         }
     }
 
-    /// Writes text so that it ends before the last blank of a column.
+    /// Writes text so that it ends before the gap after a column.
     fn right(&mut self, column: &Range<usize>, content: &str, style: Style) {
-        if let Some(indent) = column.len().checked_sub(text::width(content) + 1) {
+        if let Some(indent) = column.len().checked_sub(text::width(content) + COLUMN_GAP) {
             self.print(column.start + indent, &[Span::styled(content, style)]);
         }
     }
@@ -114,31 +105,8 @@ impl Pen<'_, '_, '_> {
 
 impl<'a> Diagram<'a> {
     /// Lays out the diagram so that it fits into `size`, including the line of titles.
-    pub(crate) fn new(
-        scene: &'a Scene<'a>,
-        query: &'a Query,
-        lookup: &'a Lookup,
-        size: Size,
-        counts: NodeCounts,
-    ) -> Self {
+    pub(crate) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, size: Size) -> Self {
         let mut rows = Rows::new(scene, query, lookup);
-        let diagram = Self::with_rows(scene, query, lookup, rows.clone(), size, counts);
-        if diagram.layout.name.is_empty() || Rows::lists_all_peers(scene) {
-            return diagram;
-        }
-        rows.conceal_unneeded_hops();
-        let narrower = Self::with_rows(scene, query, lookup, rows, size, counts);
-        if narrower.layout.name.is_empty() { narrower } else { diagram }
-    }
-
-    fn with_rows(
-        scene: &'a Scene<'a>,
-        query: &'a Query,
-        lookup: &'a Lookup,
-        mut rows: Rows<'a>,
-        size: Size,
-        counts: NodeCounts,
-    ) -> Self {
         let Scene { state, demo, ui, .. } = *scene;
         let guess = scene.guess(query);
         let is_crowded = rows.peers.len() + LINES_BESIDE_PEERS > size.height.into();
@@ -149,7 +117,7 @@ impl<'a> Diagram<'a> {
         let entries =
             fold::fold(peers, rows.own_distance, rows.divider.is_some(), usize::from(size.height.saturating_sub(1)));
 
-        let shown = || entries.iter().filter_map(|entry| if let Entry::Peer(row) = entry { Some(row) } else { None });
+        let shown = || entries.iter().filter_map(Entry::row);
         let hops = shown().filter_map(PeerRow::hop).max().unwrap_or(1);
         let positions = shown().map(|row| lookup.target.at_distance(&row.distance)).chain([lookup.target]);
         let hash_groups = match state.short_ids() {
@@ -178,12 +146,8 @@ impl<'a> Diagram<'a> {
             } else {
                 0
             },
-            has_counts: counts == NodeCounts::Shown
-                && demo.exists()
-                && demo.ids.is_none()
-                && !scene.hides.lookup_node_counts
-                && !scene.hides.peer_counts
-                && guess.is_none(),
+            has_values: !query.values.is_empty(),
+            has_ranks: ui.top_page().is_some() && shown().any(|row| row.rank.is_some()),
             has_chains: state.session.disjoint_paths && hops > 1,
             has_times: query.requests > 0 && !scene.hides.extras,
         };
@@ -192,8 +156,6 @@ impl<'a> Diagram<'a> {
             layout = layout.into_timeline(size.width.into());
         }
 
-        let counts_by_cpl =
-            if layout.count.is_empty() { Vec::new() } else { demo.running_counts_by_cpl(&lookup.target).collect() };
         Self {
             scene,
             query,
@@ -205,22 +167,19 @@ impl<'a> Diagram<'a> {
             rows,
             entries,
             layout,
-            counts_by_cpl,
         }
     }
 
     /// Returns the peer in each line below the titles, if the line has one that the lookup knows.
     pub(crate) fn line_peers(&self) -> impl Iterator<Item = Option<PeerId>> {
-        self.entries.iter().map(|entry| match entry {
-            Entry::Peer(row) => row.peer.map(|peer| peer.id),
-            _ => None,
-        })
+        self.entries.iter().map(|entry| Some(entry.row()?.peer?.id))
     }
 
     pub(super) fn draw(&self, canvas: &mut Canvas, area: Rect) {
         let Scene { ui, theme, .. } = *self.scene;
         let (titles, body) = split_top(area, 1);
         self.draw_titles(canvas, titles);
+        self.draw_unneeded(canvas, split_top(body, to_u16(self.entries.len())).1);
         // Only the choices of a guess can overflow. They then scroll with the selection.
         let selected =
             self.line_peers().position(|peer| peer.is_some() && peer.map(Row::Peer) == ui.selected_page_row());
@@ -239,34 +198,46 @@ impl<'a> Diagram<'a> {
         }
     }
 
+    /// Names the peers that the lookup did not wait for, if the others have left a line.
+    fn draw_unneeded(&self, canvas: &mut Canvas, area: Rect) {
+        let peers = &self.rows.unneeded;
+        if peers.is_empty() {
+            return;
+        }
+
+        let wordings = [names::in_sentence(self.scene, peers), format_peer_count(peers.len())];
+        let [named, counted] = wordings.map(|peers| format!("The lookup ended before {peers} responded."));
+        let sentence = if text::width(&named) <= area.width.into() { &named } else { &counted };
+        let (_, line) = split_top(area, (area.height > 1).into());
+        Pen { canvas, line }.left(&(0..area.width.into()), sentence, self.scene.theme.quiet);
+    }
+
     pub(crate) fn draw_titles(&self, canvas: &mut Canvas, line: Rect) {
         let Self { layout, scene, .. } = self;
         let sort = scene.ui.lookup_sort();
         let style = scene.theme.quiet;
         let mut pen = Pen { canvas, line };
 
-        if self.entries.iter().any(|entry| matches!(entry, Entry::Peer(row) if row.rank.is_some())) {
-            pen.right(&layout.rank, if layout.rank.len() > "rank".len() { "rank" } else { "#" }, style);
-        }
+        pen.right(&layout.rank, "rank", style);
         let has_short_ids = self.scene.state.short_ids().is_some();
         let hash_titles = match sort.is_ascending(LookupColumn::Distance) {
             _ if self.guess.is_some_and(Guess::is_incomplete) => [if has_short_ids { "ID" } else { "hash" }; 2],
             _ if has_short_ids => ["ID ⊕ key", "ID  dist."],
-            Some(false) => ["hash ↓ closer", "hash ↓"],
-            Some(true) => ["hash ↑ closer", "hash ↑"],
+            Some(false) => ["hash (↓ closer)", "hash ↓"],
+            Some(true) => ["hash (↑ closer)", "hash ↑"],
             None => ["hash"; 2],
         };
-        pen.left(&layout.hash, hash_titles[usize::from(layout.hash.len() <= hashes::MIN_GROUPS * GROUP_WIDTH)], style);
-        pen.right(&layout.count, "nodes°", style);
-        pen.left(&layout.name, "peer", style);
+        let is_narrow = layout.hash.len() / GROUP_WIDTH <= hashes::MIN_GROUPS;
+        pen.left(&layout.hash, hash_titles[usize::from(is_narrow)], style);
+        pen.left(&layout.name, "  peer", style);
         for (x, title) in layout.tree.iter().flat_map(|tree| tree.titles()) {
             pen.print(x, &[Span::styled(title, style)]);
         }
         pen.right(&layout.hop, "hop", style);
         pen.left(&layout.via, "via", style);
         pen.left(&layout.chain, "chain", style);
-        pen.left(&layout.bars, &self.bars.title(layout.bars.len().saturating_sub(1)), style);
-        pen.right(&layout.took, "took", style);
+        pen.left(&layout.bars, &self.bars.title(layout.bar_width()), style);
+        pen.right(&layout.time, "time", style);
         let order = match sort.column {
             LookupColumn::Distance => "result",
             LookupColumn::Start => &sorted_title(sort, LookupColumn::Start, "by start"),
@@ -292,7 +263,10 @@ impl<'a> Diagram<'a> {
         match entry {
             Entry::ThisNode => self.draw_this_node(&mut pen),
             Entry::Peer(row) => {
-                self.draw_distance(&mut pen, row, index);
+                if let Some(rank) = row.rank {
+                    pen.right(&self.layout.rank, &rank.to_string(), theme.strong);
+                }
+                self.draw_hash(&mut pen, &self.lookup.target.at_distance(&row.distance), Some(row));
                 self.draw_peer(&mut pen, row);
                 self.draw_result(&mut pen, &row.status);
             }
@@ -310,27 +284,10 @@ impl<'a> Diagram<'a> {
         if let Some(tree) = layout.tree.filter(|tree| !tree.has_names()) {
             pen.print(tree.trunk_x(1), &[Span::styled(HOP_MARK, theme.accent)]);
         }
-        let x = if layout.name.is_empty() { layout.middle_start() } else { layout.name.start };
+        let x = if layout.name.is_empty() { layout.hash.end } else { layout.name.start };
         pen.print(x, &[Span::styled("@ you", theme.strong_accent)]);
         if let Some(status) = &self.rows.own_status {
             self.draw_result(pen, status);
-        }
-    }
-
-    /// Draws a peer's rank, its hash, and how many demo nodes share as many bits with the key.
-    fn draw_distance(&self, pen: &mut Pen, row: &PeerRow, index: usize) {
-        let theme = self.scene.theme;
-        if let Some(rank) = row.rank {
-            pen.right(&self.layout.rank, &rank.to_string(), theme.strong);
-        }
-        self.draw_hash(pen, &self.lookup.target.at_distance(&row.distance), Some(row));
-
-        let cpl = row.distance.leading_zeros();
-        let is_repeated =
-            matches!(self.entries[..index].last(), Some(Entry::Peer(above)) if above.distance.leading_zeros() == cpl);
-        if !is_repeated {
-            let sharing = self.counts_by_cpl.iter().filter(|(other, _)| *other >= cpl).map(|(_, count)| count);
-            pen.right(&self.layout.count, &sharing.sum::<usize>().to_string(), theme.quiet);
         }
     }
 
@@ -406,11 +363,11 @@ impl<'a> Diagram<'a> {
             };
             pen.left(&layout.chain, &names::numbered(scene, &start), style);
         }
-        if layout.bars.len() > 1 {
-            pen.print(layout.bars.start, &self.bars.spans(peer, &row.status, layout.bars.len() - 1));
+        if layout.bar_width() > 0 {
+            pen.print(layout.bars.start, &self.bars.spans(peer, &row.status, layout.bar_width()));
         }
         if let Some(duration) = self.bars.duration(peer) {
-            pen.right(&layout.took, &text::format_short_duration(duration), referrer_style);
+            pen.right(&layout.time, &text::format_short_duration(duration), referrer_style);
         }
     }
 
@@ -451,7 +408,7 @@ impl<'a> Diagram<'a> {
             _ => names::quoted_key(scene, &query.key, MAX_KEY_CHARS),
         };
         let badge = " ◆ key ";
-        let room = usize::from(pen.line.width).saturating_sub(layout.middle_start() + text::width(badge) + 1);
+        let room = usize::from(pen.line.width).saturating_sub(layout.hash.end + text::width(badge) + 1);
         let description = match scene.state.short_ids() {
             Some(ids) if key_bits(&query.key).is_some() => format!("= {}", ids.id_of(&self.lookup.target)),
             _ if text::width(&name) + "hash of ".len() <= room => format!("hash of {name}"),
@@ -462,7 +419,7 @@ impl<'a> Diagram<'a> {
             Span::styled(format!(" {}", text::escape_key(&description, room)), scene.theme.mark),
         ];
         self.draw_hash(pen, &self.lookup.target, None);
-        pen.print(layout.middle_start(), &spans);
+        pen.print(layout.hash.end, &spans);
     }
 
     /// Explains what the words in the diagram do not.
@@ -477,21 +434,21 @@ impl<'a> Diagram<'a> {
         if layout.tree.is_some() && self.path.has_referrals() {
             legend.push_either("╰─", theme.accent, ["path of referrals (not forwarded)", "path of referrals"]);
         }
-        if !layout.bars.is_empty() {
-            legend.push("─", theme.quiet, "connecting");
-            legend.push("━", theme.good, "request");
-            if self.query.store_requests > 0 {
-                legend.push("═", theme.mark, "storing");
+        if layout.bar_width() > 0 {
+            let rows = self.entries.iter().filter_map(Entry::row);
+            let bars = rows.filter_map(|row| Some(self.bars.spans(row.peer?, &row.status, layout.bar_width())));
+            let spans: Vec<Span> = bars.flatten().collect();
+            let parts = [("─", theme.quiet, "connecting"), ("━", theme.good, "request"), ("═", theme.mark, "storing")];
+            for (glyph, style, meaning) in parts {
+                if spans.iter().any(|span| span.content.starts_with(glyph)) {
+                    legend.push(glyph, style, meaning);
+                }
             }
         }
         if !layout.hash.is_empty() && !self.guess.is_some_and(Guess::is_incomplete) {
             legend.push_either("bold", theme.strong, ["bits match the key", "bits match"]);
         }
-        if !layout.count.is_empty() {
-            legend.push_either("nodes", Style::new(), ["that share those bits", "that match"]);
-        }
-        let is_demo_only = |entry: &Entry| matches!(entry, Entry::Peer(row) if row.status.mark.is_demo_only());
-        if !layout.count.is_empty() || self.entries.iter().any(is_demo_only) {
+        if self.entries.iter().filter_map(Entry::row).any(|row| row.status.mark.is_demo_only()) {
             legend.push("°", Style::new(), "demo only");
         }
         legend

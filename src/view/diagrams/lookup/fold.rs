@@ -18,6 +18,12 @@ pub(super) enum Entry<'a> {
     Key,
 }
 
+impl<'a> Entry<'a> {
+    pub(super) fn row(&self) -> Option<&PeerRow<'a>> {
+        if let Self::Peer(row) = self { Some(row) } else { None }
+    }
+}
+
 /// The folded peers on one side of the divider.
 #[derive(Debug)]
 pub(super) struct Fold {

@@ -1,33 +1,33 @@
 //! The columns of the lookup diagram. Each gets room in the order of its importance.
 //!
 //! ```text
-//! rank  hash  nodes°  tree  [name]  via    chain  bars  took  result     the diagram
-//! rank  hash          name    hop   via                       result     a diagram with too many hops for a tree
-//! rank  hash  nodes°  name    bars                      took  result     the timeline
+//! [rank]  hash  tree  [name]  via  chain  bars  time  result     the diagram
+//! [rank]  hash  name  hop     via                     result     a diagram with too many hops for a tree
+//! [rank]  hash  name  bars                      time  result     the timeline
 //! ```
 
 use std::ops::Range;
 
 use super::{
     hashes::{self, GROUP_WIDTH},
-    tree::TreeColumns,
+    tree::{COLUMN_GAP, TreeColumns},
 };
 
-/// Any result fits into this many columns, except for a value.
+/// Most results fit into this many columns.
 pub(super) const MIN_RESULT_WIDTH: usize = 11;
 /// With less room than this, no claimed name would be shown.
 const MIN_CLAIM_ROOM: usize = " (name)".len();
-const NARROW_RANK_WIDTH: usize = 3;
-const RANK_WIDTH: usize = "rank ".len();
-const HOP_WIDTH: usize = "hop ".len();
-const COUNT_WIDTH: usize = 7;
-const TOOK_WIDTH: usize = 8;
+const RANK_WIDTH: usize = "rank".len() + COLUMN_GAP;
+const MIN_HASH_WIDTH: usize = hashes::MIN_GROUPS * GROUP_WIDTH - 1 + COLUMN_GAP;
+const HOP_WIDTH: usize = "hop".len() + COLUMN_GAP;
+const TIME_WIDTH: usize = "<0.1 ms".len() + COLUMN_GAP;
 const MIN_BARS_WIDTH: usize = 14;
 /// If there is room to spare, this much goes before the results, which leaves it to the notes about single nodes.
 const MAX_GAP: usize = 16;
 
 /// What the columns have to hold.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each flag is about another column")]
 pub(super) struct Needs {
     /// This is 0 if the hops are not worth showing.
     pub(super) hops: usize,
@@ -38,26 +38,27 @@ pub(super) struct Needs {
     pub(super) hash_groups: usize,
     /// How many of those groups matter more than any other column. In a guess, all of them do.
     pub(super) essential_hash_groups: usize,
-    pub(super) has_counts: bool,
+    /// Values in the results can be cut, unlike words.
+    pub(super) has_values: bool,
+    pub(super) has_ranks: bool,
     pub(super) has_chains: bool,
     pub(super) has_times: bool,
 }
 
-/// The range of each column, including the blank after it. A column that is left out is empty.
+/// The range of each column, including the gap after it. A column that is left out is empty.
 #[derive(Clone, Debug)]
 pub(super) struct Layout {
     /// The room for the name of a peer, in whichever column it is.
     pub(super) name_width: usize,
     pub(super) rank: Range<usize>,
     pub(super) hash: Range<usize>,
-    pub(super) count: Range<usize>,
     pub(super) name: Range<usize>,
     pub(super) tree: Option<TreeColumns>,
     pub(super) hop: Range<usize>,
     pub(super) via: Range<usize>,
     pub(super) chain: Range<usize>,
     pub(super) bars: Range<usize>,
-    pub(super) took: Range<usize>,
+    pub(super) time: Range<usize>,
     pub(super) result: Range<usize>,
 }
 
@@ -96,20 +97,22 @@ impl Layout {
     }
 
     fn with_name_width(needs: Needs, name_width: usize, width: usize) -> Self {
-        let via_width = needs.name_width + 1;
+        let rank = if needs.has_ranks { RANK_WIDTH } else { 0 };
+        let via_width = needs.name_width + COLUMN_GAP;
         let compact = TreeColumns::compact(needs.hops);
-        let room = width.saturating_sub(NARROW_RANK_WIDTH + MIN_RESULT_WIDTH);
-        let name = "● ".chars().count() + name_width + 1;
-        let has_tree = needs.hops > 0 && name + compact.width() + hashes::MIN_GROUPS * GROUP_WIDTH <= room;
+        let room = width.saturating_sub(rank + MIN_RESULT_WIDTH);
+        let name = "● ".chars().count() + name_width + COLUMN_GAP;
+        let has_tree = needs.hops > 0 && name + compact.width() + MIN_HASH_WIDTH <= room;
         let hop = if has_tree || needs.hops == 0 { 0 } else { HOP_WIDTH };
         let mut budget = Budget(room.saturating_sub(name + if has_tree { compact.width() } else { hop }));
 
-        let mut hash = budget.take(true, hashes::MIN_GROUPS * GROUP_WIDTH);
+        let mut hash = budget.take(true, MIN_HASH_WIDTH);
         let more_groups =
             |hash: usize| if hash == 0 { 0 } else { needs.hash_groups.saturating_sub(hash / GROUP_WIDTH) };
         hash += budget.take_up_to(more_groups(hash).min(needs.essential_hash_groups), GROUP_WIDTH);
         let chain = budget.take(needs.has_chains, via_width.max("chain  ".len()));
 
+        let mut result = MIN_RESULT_WIDTH + budget.take(!needs.has_values, needs.result_width - MIN_RESULT_WIDTH);
         // A tree with names needs no column of names.
         let freed = name + compact.width();
         let forms = [TreeColumns::named(needs.hops, name_width), TreeColumns::tight(needs.hops, name_width)];
@@ -117,21 +120,17 @@ impl Layout {
         if let Some(named) = named {
             budget.0 = budget.0 + freed - named.width();
         }
-        let via = budget.take(needs.hops > 1, via_width + usize::from(needs.has_chains));
+        let via = budget.take(needs.hops > 1, via_width);
         hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
-        let rank = NARROW_RANK_WIDTH + budget.take(true, RANK_WIDTH - NARROW_RANK_WIDTH);
-        let result = MIN_RESULT_WIDTH + budget.take_up_to(needs.result_width.saturating_sub(MIN_RESULT_WIDTH), 1);
-        hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
-        let count = budget.take(needs.has_counts && hash > 0, COUNT_WIDTH);
+        result += budget.take_up_to(needs.result_width - result, 1);
         hash += budget.take_up_to(more_groups(hash), GROUP_WIDTH);
         // A third group makes room for the full title.
-        hash += budget.take(hash == hashes::MIN_GROUPS * GROUP_WIDTH, GROUP_WIDTH);
+        hash += budget.take(hash == MIN_HASH_WIDTH, GROUP_WIDTH);
 
         let mut tree = has_tree.then_some(named.unwrap_or(compact));
-        let has_bars = needs.has_times && budget.0 >= MIN_BARS_WIDTH + TOOK_WIDTH;
-        let took = budget.take(needs.has_times, TOOK_WIDTH);
+        let has_bars = needs.has_times && budget.0 >= MIN_BARS_WIDTH + TIME_WIDTH;
+        let time = budget.take(needs.has_times, TIME_WIDTH);
         let bars = budget.take(has_bars, budget.0);
-        let via_gap = budget.take(via > 0, 2);
         budget.0 -= tree.as_mut().map_or(0, |tree| tree.widen(budget.0));
         let gap = budget.take_up_to(MAX_GAP, 1);
 
@@ -144,17 +143,13 @@ impl Layout {
             name_width,
             rank: next(rank),
             hash: next(hash),
-            count: next(count),
             tree: tree.map(|tree| tree.starting_at(next(tree.width()).start)),
             name: next(if named.is_some() { 0 } else { name }),
             hop: next(hop),
-            via: {
-                next(via_gap);
-                next(via)
-            },
+            via: next(via),
             chain: next(chain),
             bars: next(bars),
-            took: next(took),
+            time: next(time),
             result: {
                 next(gap);
                 next(result)
@@ -164,17 +159,16 @@ impl Layout {
 
     /// Replaces the middle columns of a diagram by names and bars.
     pub(super) fn into_timeline(self, width: usize) -> Self {
-        let name = self.count.end..self.count.end + self.name_width + "● ".chars().count() + 1;
+        let name = self.hash.end..self.hash.end + self.name_width + "● ".chars().count() + COLUMN_GAP;
         let room = width.saturating_sub(name.end + self.result.len());
-        let took_width = if room >= 2 * MIN_BARS_WIDTH + TOOK_WIDTH { TOOK_WIDTH } else { 0 };
-        let bars = name.end..name.end + room - took_width;
-        let took = bars.end..bars.end + took_width;
-        let result = took.end..took.end + self.result.len();
-        Self { name, tree: None, hop: 0..0, via: 0..0, chain: 0..0, bars, took, result, ..self }
+        let time_width = if room >= 2 * MIN_BARS_WIDTH + TIME_WIDTH { TIME_WIDTH } else { 0 };
+        let bars = name.end..name.end + room - time_width;
+        let time = bars.end..bars.end + time_width;
+        let result = time.end..time.end + self.result.len();
+        Self { name, tree: None, hop: 0..0, via: 0..0, chain: 0..0, bars, time, result, ..self }
     }
 
-    /// Returns the first column after the hashes, where the nodes begin.
-    pub(super) fn middle_start(&self) -> usize {
-        self.count.end
+    pub(super) fn bar_width(&self) -> usize {
+        self.bars.len().saturating_sub(COLUMN_GAP)
     }
 }

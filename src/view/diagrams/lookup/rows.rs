@@ -25,7 +25,7 @@ use kadscope_engine::{
 /// When lines run out, rows are folded in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Importance {
-    /// The row is always folded, because it would give a guess away or cost the tree its names.
+    /// The row is always folded, because it would give a guess away.
     Concealed,
     /// The candidate does not matter yet, so it is folded even if there is room.
     Idle,
@@ -55,9 +55,10 @@ pub(super) struct PeerRow<'a> {
     pub(super) is_below_divider: bool,
 }
 
-#[derive(Clone)]
 pub(super) struct Rows<'a> {
     pub(super) peers: Vec<PeerRow<'a>>,
+    /// The peers that the lookup did not wait for. They have rows only on the query's page.
+    pub(super) unneeded: Vec<PeerId>,
     /// The long and the short label of the divider, if there is one.
     pub(super) divider: Option<[String; 2]>,
     /// The highlighted chain of referrals, starting with hop 1.
@@ -107,6 +108,7 @@ impl<'a> Rows<'a> {
 
         let mut rows = Self {
             peers,
+            unneeded: Vec::new(),
             divider: boundary.map(|_| divider_labels(lookup.num_results, is_search_over)),
             path,
             own_status,
@@ -121,6 +123,11 @@ impl<'a> Rows<'a> {
             }
         }
         rows.sort(scene, lookup);
+        if scene.ui.top_page().is_none() {
+            let is_unneeded =
+                |row: &mut PeerRow| row.importance < Importance::Cause && row.status.words == status::NOT_NEEDED;
+            rows.unneeded = rows.peers.extract_if(.., is_unneeded).map(|row| row.id).collect();
+        }
         if let Some(guess) = scene.guess(query) {
             rows.add_guess(scene, guess);
         }
@@ -128,7 +135,7 @@ impl<'a> Rows<'a> {
     }
 
     /// In a large network, the other candidates would only distract. The query's page still has them.
-    pub(super) fn lists_all_peers(scene: &Scene) -> bool {
+    fn lists_all_peers(scene: &Scene) -> bool {
         scene.ui.top_page().is_some() || scene.small_network_size().is_some() || scene.demo.ids.is_some()
     }
 
@@ -223,15 +230,6 @@ impl<'a> Rows<'a> {
         if !is_farthest_first {
             self.own_distance = None;
             self.remove_divider();
-        }
-    }
-
-    /// Folds the last hops if none of their requests mattered.
-    pub(super) fn conceal_unneeded_hops(&mut self) {
-        let needed = self.peers.iter().filter(|row| row.importance > Importance::Unneeded);
-        let last_hop = needed.filter_map(PeerRow::hop).max();
-        for row in self.peers.iter_mut().filter(|row| row.hop() > last_hop) {
-            row.importance = Importance::Concealed;
         }
     }
 

@@ -28,6 +28,7 @@ use kadscope_engine::{
 };
 
 const MAX_VALUE_WIDTH: usize = 18;
+pub(super) const NOT_NEEDED: &str = "not needed";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Mark {
@@ -120,7 +121,7 @@ impl Status {
             PeerStage::Dialing if !is_over => Self::new(Mark::Waiting, "connecting"),
             _ if !is_over => Self::new(Mark::Waiting, "waiting"),
             _ if matches!(lookup.end_reason, None | Some(LookupEnd::ClosestResponded)) => {
-                Self::new(Mark::Unused, "not needed")
+                Self::new(Mark::Unused, NOT_NEEDED)
             }
             _ => Self::new(Mark::Unused, "abandoned"),
         }

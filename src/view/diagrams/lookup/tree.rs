@@ -13,6 +13,8 @@
 use super::fold::Entry;
 use kadscope_engine::dht::PeerId;
 
+/// The blanks between any two columns of the diagram.
+pub(super) const COLUMN_GAP: usize = 2;
 /// The columns of a hop that the glyph, the line and the blanks take.
 const NAMED_GAP: usize = 5;
 /// The same if the line touches the names.
@@ -66,7 +68,7 @@ impl TreeColumns {
 
     pub(super) fn width(self) -> usize {
         let label_width = self.name_width.map_or(1, |width| width + "● ".chars().count());
-        self.glyph_x(self.hops.max(1)) - self.start + label_width + 1
+        self.glyph_x(self.hops.max(1)) - self.start + label_width + COLUMN_GAP
     }
 
     /// Returns the column of the glyphs of a hop.
