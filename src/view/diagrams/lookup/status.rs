@@ -187,7 +187,7 @@ pub(super) fn attacker(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Ma
 }
 
 /// Returns the status of each node that has the record or was sent it, including this node.
-pub(super) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
+pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
     let mut statuses = HashMap::new();
     if scene.hides.holders {
         return statuses;

@@ -7,6 +7,7 @@ use crate::{
     ui::lists::node_list::SortTarget,
     view::{
         Scene,
+        diagrams::lookup::status::{self, Status},
         widgets::{names, page_writer::Answer, text},
     },
 };
@@ -126,6 +127,21 @@ impl<'a> Copies<'a> {
     /// Returns whether the closest nodes ought to have the record by now.
     fn is_expected(&self) -> bool {
         !self.is_storing && (self.holders().next().is_some() || self.is_lost())
+    }
+
+    /// Returns whether a copy that a query saw is gone, or is missing on a close node that the query never heard of.
+    pub(super) fn have_changed_since(&self, query: &Query) -> bool {
+        let Some(lookup) = query.lookup().filter(|_| query.finished.is_some()) else { return false };
+        let is_gone = |(peer, status): (PeerId, Status)| {
+            matches!(status.mark, status::Mark::Lost | status::Mark::FormerHolder) || self.is_cut_off(&peer)
+        };
+        let is_new_gap = |peer: &PeerId| {
+            *peer != self.scene.state.session.peer
+                && lookup.peer(peer).is_none()
+                && self.vacancy_mark(peer) == Mark::Missing
+        };
+        status::record_statuses(self.scene, query, lookup).into_iter().any(is_gone)
+            || self.closest.iter().any(is_new_gap)
     }
 
     fn is_checked(&self, peer: &PeerId) -> bool {

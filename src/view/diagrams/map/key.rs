@@ -34,20 +34,27 @@ pub(crate) struct KeyMap<'a> {
     scene: &'a Scene<'a>,
     target: SortTarget,
     query: Option<&'a Query>,
-    /// Whether the map shows where a lookup would start, instead of how one went.
-    is_preview: bool,
+    role: Role,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    /// The map shows where a lookup would start.
+    Preview,
+    BelowLookup,
+    Standalone,
 }
 
 impl<'a> KeyMap<'a> {
     pub(crate) fn for_query(scene: &'a Scene<'a>, query: &'a Query) -> Self {
-        Self { scene, target: scene.ui.target_of(query, scene.state), query: Some(query), is_preview: false }
+        Self { scene, target: scene.ui.target_of(query, scene.state), query: Some(query), role: Role::BelowLookup }
     }
 
     pub(crate) fn with_last_lookup(scene: &'a Scene<'a>, target: SortTarget) -> Self {
         let Scene { state, ui, .. } = *scene;
         let mut queries = ui.followed_query(state).into_iter().chain(state.queries.iter());
         let query = queries.find(|query| query.key == target.key);
-        Self { scene, target, query, is_preview: false }
+        Self { scene, target, query, role: Role::Standalone }
     }
 
     /// Leaves out a lookup that has ended, so that only the copies stand out.
@@ -57,7 +64,7 @@ impl<'a> KeyMap<'a> {
     }
 
     pub(crate) fn before_lookup(scene: &'a Scene<'a>, target: SortTarget) -> Self {
-        Self { scene, target, query: None, is_preview: true }
+        Self { scene, target, query: None, role: Role::Preview }
     }
 
     /// Draws the map, and returns its legend.
@@ -82,7 +89,7 @@ impl<'a> KeyMap<'a> {
         for (peer, mark) in requests {
             census.mark(peer, census.fault(&peer).unwrap_or(mark));
         }
-        if self.is_preview {
+        if self.role == Role::Preview {
             for entry in state.buckets.iter().flat_map(|bucket| &bucket.entries) {
                 census.mark(entry.peer, Mark::InTable);
             }
@@ -95,10 +102,11 @@ impl<'a> KeyMap<'a> {
         let mut tree = census.finish(copies.closest());
         tree.own_copy = copies.own_mark();
         tree.hides_names = is_guessed;
+        tree.is_below_lookup = self.role == Role::BelowLookup;
         if !is_guessed && !tree.hides_counts {
             add_bracket(&mut tree, copies.bracket(&closer_faults), state.session.k);
         }
-        if self.is_preview || tree.hides_counts {
+        if self.role == Role::Preview || tree.hides_counts {
             return draw_tree(canvas, area, scene, &tree);
         }
         if let Some(lookup) = self.query.and_then(Query::lookup) {
@@ -110,6 +118,9 @@ impl<'a> KeyMap<'a> {
                     .map(|peer| state.peers.position(peer).distance(&tree.position))
                     .collect(),
             );
+        }
+        if tree.is_below_lookup && !self.query.is_some_and(|query| copies.have_changed_since(query)) {
+            return draw_tree(canvas, area, scene, &tree);
         }
         let answer = if self.target.peer.is_some() {
             Answer::new(format!("The network around the peer {name}."), "")

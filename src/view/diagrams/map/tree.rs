@@ -7,6 +7,7 @@ use crate::{ui::ClickTarget, view::widgets::names::Label};
 use kadscope_engine::dht::{Distance, IdSpace, KEY_BITS, Position};
 
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each part is hidden independently")]
 pub(super) struct Tree {
     pub(super) center: Center,
     pub(super) position: Position,
@@ -30,6 +31,8 @@ pub(super) struct Tree {
     /// The peer of each hop. This is `None` if the map is not about a lookup.
     pub(super) route: Option<Vec<Distance>>,
     pub(super) own_copy: Option<Mark>,
+    /// Whether a diagram above the tree already has the key and the route.
+    pub(super) is_below_lookup: bool,
     pub(super) selected_level: Option<u16>,
     /// Whether a quiz forbids saying how many nodes there are.
     pub(super) hides_counts: bool,
@@ -91,6 +94,7 @@ impl Tree {
             id_width: 0,
             route: None,
             own_copy: None,
+            is_below_lookup: false,
             selected_level: None,
             hides_counts: false,
             hides_nodes: false,

@@ -50,8 +50,6 @@ pub(super) enum LeafRow {
     Id,
     /// This many leading bits of the hash.
     Bits(usize),
-    /// This many leading bits of the distance to the center.
-    Xor(usize),
     /// A short ID in the form that the name does not have: in bits, or else as `n7`.
     ShortId(IdSpace),
     /// The distance from a short ID to the center. It is in decimal, and also in bits if there is room.
@@ -91,7 +89,7 @@ impl<'a> Grid<'a> {
         let mut spare = (height - MIN_FOOT_HEIGHT).saturating_sub(columns::min_height(tree, &columns));
         let top = usize::from(spare > 0);
         spare -= top;
-        let has_route = tree.route.is_some() && spare > 0;
+        let has_route = tree.route.is_some() && !tree.is_below_lookup && spare > 0;
         spare -= usize::from(has_route);
         let has_tall_pile = columns.iter().any(|column| column.count > MAX_LOW_PILE);
         let max_label_rows = 1 + if has_tall_pile { spare.div_ceil(SPARE_ROWS_PER_LABEL) } else { spare };
@@ -148,7 +146,7 @@ impl<'a> Grid<'a> {
             }
             rows.push(LeafRow::Distance(ids));
         } else if shown >= tree.levels.len().max(MIN_SHOWN_BITS).min(needed) && !tree.hides_names {
-            rows.extend([LeafRow::Bits(shown), LeafRow::Xor(shown)]);
+            rows.push(LeafRow::Bits(shown));
         }
         rows.truncate(limit);
         rows

@@ -71,7 +71,9 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, bracket: Option<PlannedBrac
     if grid.top > 0 {
         draw_heading(figure, grid);
     }
-    draw_trunk_label(figure, grid);
+    if !grid.tree.is_below_lookup {
+        draw_trunk_label(figure, grid);
+    }
 
     let first_free_row = |figure: &Figure, cells: Range<usize>| {
         let last = grid.ground + grid.label_rows;
@@ -89,25 +91,14 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, bracket: Option<PlannedBrac
 
 fn draw_heading(figure: &mut Figure, grid: &Grid) {
     let Grid { tree, theme, width, .. } = *grid;
-    let whose = if tree.center == Center::ThisNode {
-        "yours"
-    } else if tree.is_around_key() {
-        "the key's"
-    } else {
-        "its own"
-    };
     let scope = &tree.scope;
-    let wordings = [
-        (format!("{scope}, split by hash bits"), format!("the bit that matches {whose} goes right: closer →")),
-        (format!("{scope}, split by hash bits"), "matching bit goes right: closer →".to_owned()),
-        (scope.clone(), "matching bit goes right: closer →".to_owned()),
-        (format!("{scope}, split by hash bits"), "closer →".to_owned()),
-        (scope.clone(), "closer →".to_owned()),
-    ];
-    let fits = |(left, right): &(String, String)| text::width(left) + text::width(right) + 3 <= width;
-    let (left, right) = wordings.into_iter().find(fits).unwrap_or((scope.clone(), String::new()));
-    figure.put(0, 0, Span::styled(text::truncate(&left, width).into_owned(), theme.quiet));
-    figure.put(width - text::width(&right), 0, Span::styled(right, theme.quiet));
+    let sorted = format!("{scope}, by hash");
+    let rule = "matching bit goes right: closer →";
+    let wordings = [(&sorted, rule), (scope, rule), (&sorted, "closer →"), (scope, "closer →")];
+    let fits = |(left, right): &(&String, &str)| text::width(left) + text::width(right) + 3 <= width;
+    let (left, right) = wordings.into_iter().find(fits).unwrap_or((scope, ""));
+    figure.put(0, 0, Span::styled(text::truncate(left, width).into_owned(), theme.quiet));
+    figure.put(width - text::width(right), 0, Span::styled(right, theme.quiet));
 }
 
 /// Writes the hash of the center beside the first fork, if there is room.

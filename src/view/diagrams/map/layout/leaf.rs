@@ -15,7 +15,7 @@ use crate::view::{
         mark::Mark,
         tree::{Center, Node},
     },
-    widgets::{bits, canvas::to_u16, text},
+    widgets::{bits, text},
 };
 use kadscope_engine::dht::Position;
 
@@ -54,10 +54,6 @@ fn draw_node(figure: &mut Figure, grid: &Grid, index: usize, node: &Node) {
             LeafRow::Id if y == grid.ground => Line::styled(node.name.id.clone(), name_style(grid, node)),
             LeafRow::Id => continue,
             LeafRow::Bits(count) => format_bits(grid, &position, *count),
-            LeafRow::Xor(count) => {
-                let digits = bits::format_bits(&position.distance(&tree.position).bytes(), to_u16(*count));
-                Line::styled(digits.replace(' ', "") + ellipsis(grid, *count), theme.quiet)
-            }
             LeafRow::ShortId(ids) => {
                 let id = ids.id_of(&position);
                 let is_repeated = node.name.id == ids.format(id) || grid.spans[index].len() < ids.bits().into();
@@ -101,8 +97,10 @@ fn draw_center(figure: &mut Figure, grid: &Grid, index: usize) {
             (LeafRow::Distance(_), _) if width >= "◂ distance".chars().count() => {
                 Line::styled("◂ distance", theme.quiet)
             }
-            (LeafRow::Xor(_) | LeafRow::Distance(_), _) => Line::styled("◂ XOR", theme.quiet),
-            (LeafRow::Id, Center::Key(name)) => Line::styled(text::truncate(name, width).into_owned(), theme.quiet),
+            (LeafRow::Distance(_), _) => Line::styled("◂ XOR", theme.quiet),
+            (LeafRow::Id, Center::Key(name)) if !tree.is_below_lookup => {
+                Line::styled(text::truncate(name, width).into_owned(), theme.quiet)
+            }
             _ => continue,
         };
         figure.put_centered(grid, index, y, line);
