@@ -74,7 +74,6 @@ struct Classification {
 struct PeerCounts {
     connected: usize,
     announced: usize,
-    mentioned: usize,
     /// The number of peers in each [`Role`].
     by_role: [usize; 4],
 }
@@ -83,14 +82,12 @@ impl PeerCounts {
     fn add(&mut self, Classification { sort_key, role, .. }: Classification) {
         self.connected += usize::from(sort_key.status == PeerStatus::Connected);
         self.announced += usize::from(sort_key.is_announced.0);
-        self.mentioned += usize::from(sort_key.is_only_mentioned);
         self.by_role[role as usize] += 1;
     }
 
     fn subtract(&mut self, Classification { sort_key, role, .. }: Classification) {
         self.connected = self.connected.wrapping_sub(usize::from(sort_key.status == PeerStatus::Connected));
         self.announced = self.announced.wrapping_sub(usize::from(sort_key.is_announced.0));
-        self.mentioned = self.mentioned.wrapping_sub(usize::from(sort_key.is_only_mentioned));
         self.by_role[role as usize] = self.by_role[role as usize].wrapping_sub(1);
     }
 }
@@ -159,11 +156,6 @@ impl Peers {
     /// Returns the number of peers with a valid mDNS announcement.
     pub fn announced_count(&self) -> usize {
         self.counts.announced
-    }
-
-    /// Returns the number of peers that are known only because a response contained them.
-    pub fn mentioned_count(&self) -> usize {
-        self.counts.mentioned
     }
 
     /// Returns the number of peers that serve this DHT.

@@ -29,11 +29,11 @@ use texts::Explanation;
 const HORIZONTAL_OVERHEAD: u16 = 4;
 const VERTICAL_OVERHEAD: u16 = 2;
 
+/// The lines that are set aside for the glyphs, which are known only once the pane has been drawn.
+const GLYPH_LINES: u16 = 3;
+
 pub(crate) struct Overlay {
-    title: &'static str,
-    lines: Vec<Line<'static>>,
-    /// Whether some of the explanation has been left out.
-    is_cut: bool,
+    explanation: Explanation,
     area: Rect,
     /// The areas that are dimmed, because the overlay is not about them.
     background: Vec<Rect>,
@@ -75,9 +75,9 @@ impl Overlay {
         let explanation = texts::explain(scene, topic);
         let width = room.width.saturating_sub(HORIZONTAL_OVERHEAD);
         let max_lines = room.height.saturating_sub(VERTICAL_OVERHEAD).into();
-        let (lines, is_cut) = fitting_lines(scene, &explanation, width, max_lines);
-        let height = (to_u16(lines.len()) + VERTICAL_OVERHEAD).min(room.height);
-        Self { title: explanation.title, lines, is_cut, area: Rect { height, ..room }, background: Vec::new() }
+        let (lines, _) = fitting_lines(scene, &explanation, &Legend::default(), width, max_lines);
+        let height = (to_u16(lines.len()) + GLYPH_LINES + VERTICAL_OVERHEAD).min(room.height);
+        Self { explanation, area: Rect { height, ..room }, background: Vec::new() }
     }
 
     pub(crate) fn covers(&self, area: Rect) -> bool {
@@ -90,14 +90,22 @@ impl Overlay {
     }
 
     pub(crate) fn draw(self, canvas: &mut Canvas, scene: &Scene) {
+        let mut glyphs = Legend::default();
+        for (area, glyph, meaning) in canvas.glyphs.drain(..) {
+            if !self.background.iter().any(|dimmed| dimmed.intersects(area)) {
+                glyphs.push_span(glyph, meaning);
+            }
+        }
         for area in self.background {
             canvas.dim(area, scene.theme);
         }
         canvas.render_widget(Clear, self.area);
-        let title = vec![part(0, self.title, scene.theme.strong)];
+        let title = vec![part(0, self.explanation.title, scene.theme.strong)];
         let inside = frame::draw_frame(canvas, self.area, scene, Emphasis::Focused, title);
-        canvas.write_lines(padded(inside), self.lines);
-        if self.is_cut {
+        let (lines, is_cut) =
+            fitting_lines(scene, &self.explanation, &glyphs, padded(inside).width, inside.height.into());
+        canvas.write_lines(padded(inside), lines);
+        if is_cut {
             let legend = Legend::default().with("…", scene.theme.quiet, "more in a larger terminal");
             frame::draw_legend(canvas, self.area, scene, &legend, Overflow::default());
         }
@@ -107,7 +115,13 @@ impl Overlay {
 
 /// Returns the answer, the glyphs, the notes and the keys. Whatever does not fit is left out from the end, in which
 /// case the flag is set.
-fn fitting_lines(scene: &Scene, explanation: &Explanation, width: u16, height: usize) -> (Vec<Line<'static>>, bool) {
+fn fitting_lines(
+    scene: &Scene,
+    explanation: &Explanation,
+    glyphs: &Legend,
+    width: u16,
+    height: usize,
+) -> (Vec<Line<'static>>, bool) {
     let theme = scene.theme;
     let paragraph = |write: &dyn Fn(&mut PageWriter)| {
         let mut page = PageWriter::new(scene, width);
@@ -125,7 +139,7 @@ fn fitting_lines(scene: &Scene, explanation: &Explanation, width: u16, height: u
 
     let mut blocks = vec![
         paragraph(&|page| page.answer(&explanation.answer)),
-        table(explanation.glyphs.entries().map(|(glyph, meaning)| (glyph.clone(), meaning)).collect()),
+        table(glyphs.entries().map(|(glyph, meaning)| (glyph.clone(), meaning)).collect()),
     ];
     blocks.extend(explanation.notes.iter().map(|note| text::wrap_escaped(note, width.into())));
     blocks.push(table(

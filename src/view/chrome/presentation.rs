@@ -31,6 +31,7 @@ pub(crate) fn draw(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     } else {
         let (contents, legend_line) = split_top(body, body.height.saturating_sub(1));
         let (legend, _) = queries::draw_contents(canvas, contents, scene);
+        legend.register(canvas, contents);
         canvas.render_widget(legend.to_line(scene, padded(legend_line).width.into()), legend_line);
     }
 

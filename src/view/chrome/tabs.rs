@@ -36,7 +36,7 @@ fn short_name(pane: Pane) -> &'static str {
 fn item_count(scene: &Scene, pane: Pane) -> usize {
     let state = scene.state;
     match pane {
-        Pane::Peers => state.peers.len() - state.peers.mentioned_count(),
+        Pane::Peers => state.peers.len(),
         Pane::Buckets => state.buckets.entry_count(),
         Pane::Queries => state.queries.len(),
         Pane::Nodes => scene.demo.nodes.len(),

@@ -25,7 +25,6 @@ mod table;
 mod tree;
 
 pub(crate) use key::KeyMap;
-pub(crate) use mark::fault_legend;
 pub(crate) use table::{draw_own_table, draw_remote_table};
 
 use ratatui::{layout::Rect, text::Span};

@@ -94,6 +94,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         );
     }
     let shown = window.rows.len();
+    peer_status::legend(window.rows.iter().map(|(_, peer)| StatusLabel::for_peer(scene, &peer.id)))
+        .register(canvas, area);
     let legend = legend(scene, area.width, window.rows.iter().map(|(_, peer)| *peer));
     let rows = window.rows.into_iter().map(|(row, peer)| (row, PeerRow::from(peer)));
     draw_table(canvas, inside, scene, Pane::Peers, rows.collect());
@@ -122,13 +124,7 @@ fn legend<'a>(scene: &Scene, width: u16, peers: impl Iterator<Item = &'a Peer>) 
     if connected > 0 && !frame::fits_title(width, kept_parts) {
         legend.push("●", scene.theme.good, format!("{connected} connected"));
     }
-    let mentioned = scene.state.peers.mentioned_count();
-    if mentioned > 0 {
-        let wordings = [format!("{mentioned} only mentioned"), format!("{mentioned} mentioned")];
-        legend.push_either("·", scene.theme.quiet, [&wordings[0], &wordings[1]]);
-    }
-
-    for peer in peers.filter(|peer| !peer.is_only_mentioned()) {
+    for peer in peers {
         let label = StatusLabel::for_peer(scene, &peer.id);
         let is_unusual = label.glyph != StatusLabel::new(scene, peer.status).glyph;
         if is_unusual {
@@ -152,10 +148,10 @@ fn title(scene: &Scene) -> Vec<Part> {
         return title;
     }
 
-    // On a LAN, the count of the table goes first, because the pane below repeats it.
     let announced = peers.announced_count();
-    let in_table = format!("{} in table", state.buckets.entry_count());
-    title.push(part(if announced > 0 { 4 } else { 2 }, in_table, theme.quiet));
+    if announced != peers.len() {
+        title.push(part(1, peers.len().to_string(), theme.quiet));
+    }
     if announced > 0 {
         title.push(part(2, format!("{announced} by mDNS"), theme.quiet));
     }

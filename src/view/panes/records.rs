@@ -115,11 +115,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         }
         None => (Legend::default(), window.overflow),
     };
-    let legend = legend.with(BAR_FILLED, theme.good, "TTL left").with(BAR_EMPTY, theme.quiet, "elapsed").with(
-        "~",
-        theme.quiet,
-        "estimated",
-    );
+    let times = Legend::default().with(BAR_FILLED, theme.good, "TTL left").with(BAR_EMPTY, theme.quiet, "elapsed");
+    let legend = legend.merged(times.with("~", theme.quiet, "estimated").drawn_in(canvas, list_area));
     frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 

@@ -136,7 +136,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let mut window = frame::visible_rows(scene, Pane::Requests, inside, rows);
     window.overflow.hidden = Some(row_count - window.rows.len());
     request_status::columns(scene, PeerNames::Shown).draw(canvas, inside, scene, Pane::Requests, window.rows);
-    let legend = Legend::default().with("←", theme.accent, "in").with("→", theme.good, "out");
+    let legend = Legend::default().with("←", theme.accent, "in").with("→", theme.good, "out").drawn_in(canvas, inside);
     frame::draw_legend(canvas, area, scene, &legend, window.overflow);
 }
 

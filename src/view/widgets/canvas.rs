@@ -40,11 +40,13 @@ pub(crate) struct Canvas<'a, 'b> {
     pub(crate) drawn: FrameInfo,
     /// The rows of the panes that a longer caption or result would take away.
     pub(crate) borrowed_rows: u16,
+    /// The meaning of each glyph that has been drawn, with the area of its pane. `?` lists them.
+    pub(crate) glyphs: Vec<(Rect, Span<'static>, String)>,
 }
 
 impl<'a, 'b> Canvas<'a, 'b> {
     pub(crate) fn new(frame: &'a mut Frame<'b>) -> Self {
-        Self { frame, drawn: FrameInfo::default(), borrowed_rows: 0 }
+        Self { frame, drawn: FrameInfo::default(), borrowed_rows: 0, glyphs: Vec::new() }
     }
 
     pub(crate) fn render_widget(&mut self, widget: impl Widget, area: Rect) {

@@ -64,6 +64,22 @@ impl Legend {
         self
     }
 
+    /// Keeps the entries whose glyph is somewhere in `area`.
+    #[must_use]
+    pub(crate) fn drawn_in(mut self, canvas: &mut Canvas, area: Rect) -> Self {
+        let buffer = canvas.frame.buffer_mut();
+        let cells = || area.positions().filter_map(|position| buffer.cell(position));
+        self.0.retain(|entry| cells().any(|cell| cell.symbol() == entry.glyph.content));
+        self
+    }
+
+    /// Lets `?` explain the glyphs in `area`. Words and keys need no explanation.
+    pub(crate) fn register(&self, canvas: &mut Canvas, area: Rect) {
+        let is_word = |glyph: &Span| glyph.content.contains(|c: char| c.is_ascii_alphabetic() || c == ';');
+        let entries = self.entries().filter(|(glyph, _)| !is_word(glyph));
+        canvas.glyphs.extend(entries.map(|(glyph, meaning)| (area, glyph.clone(), meaning.to_owned())));
+    }
+
     /// Appends the entries of `other` whose glyphs are new.
     #[must_use]
     pub(crate) fn merged(mut self, other: Self) -> Self {
@@ -222,6 +238,7 @@ pub(crate) fn print_on_border(canvas: &mut Canvas, frame: Rect, x: u16, y: u16, 
 
 /// Writes a legend and a scroll hint into the bottom border of a frame.
 pub(crate) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend: &Legend, overflow: Overflow) {
+    legend.register(canvas, area);
     if !is_framed(canvas, area) || area.width < 20 {
         return;
     }

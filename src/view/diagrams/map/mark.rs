@@ -2,7 +2,7 @@
 
 use ratatui::{style::Style, text::Span};
 
-use crate::view::{Scene, Theme, widgets::frame::Legend};
+use crate::view::{Theme, widgets::frame::Legend};
 use kadscope_engine::state::{
     Peer, PeerStatus,
     demo::{DemoNode, LifecycleState, NodeRole},
@@ -183,19 +183,4 @@ pub(super) fn legend(marks: &[Mark], theme: &Theme) -> Legend {
         legend.push_either(mark.glyph(), mark.style(theme), [&long, &short]);
     }
     legend
-}
-
-/// Explains the faults that the demo network has.
-pub(crate) fn fault_legend(scene: &Scene) -> Legend {
-    let demo = scene.demo;
-    let faults = [
-        (Mark::CutOff, demo.conditions.partition_count > 0),
-        (Mark::Sybil, demo.sybils().next().is_some()),
-        (Mark::Liar, !demo.roles().liars.is_empty()),
-        (Mark::Silent, demo.count(LifecycleState::Silent) > 0),
-        (Mark::Stopped, demo.count(LifecycleState::Stopped) > 0),
-        (Mark::Unreachable, !demo.roles().unreachable.is_empty()),
-    ];
-    let marks: Vec<Mark> = faults.into_iter().filter_map(|(mark, exists)| exists.then_some(mark)).collect();
-    legend(&marks, scene.theme)
 }

@@ -91,6 +91,7 @@ fn usual_peer_count(scene: &Scene) -> usize {
 /// Draws a divider with the legend of the lookup above it, and the map of a query. Returns the legend of the map.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query, lookup_legend: &Legend) -> Legend {
     let (divider, rest) = split_top(area, 1);
+    lookup_legend.register(canvas, area);
     frame::draw_divider(canvas, divider, scene, Vec::new());
     canvas.print(divider, divider.x, divider.y, &lookup_legend.to_line(scene, divider.width.into()).spans);
     if query.kind == Kind::Bootstrap {

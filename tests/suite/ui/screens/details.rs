@@ -337,7 +337,7 @@ fn second_copy_gives_the_full_address() {
 }
 
 #[test]
-fn mentioned_peers_are_counted_separately_and_listed_last() {
+fn mentioned_peers_are_marked_and_listed_last() {
     let mut world = demo_network(30);
     let in_table = world.state.buckets.entry_count();
     world.start_query(80.0, 1, Kind::Get, "greeting");
@@ -345,12 +345,12 @@ fn mentioned_peers_are_counted_separately_and_listed_last() {
     world.send(80.1, 1, RpcKind::GetValue, id(1), answered((200..205).map(id).collect()));
 
     assert_shows(&screen(&world), &format!("Peers · {in_table} in table · 5 connected"));
-    assert_shows(&screen(&world), "5 only mentioned");
+    assert_shows(&screen(&world), "· mentioned");
     let last: BTreeSet<PeerId> = world.state.peers.iter().rev().take(5).map(|peer| peer.id).collect();
     assert_eq!(last, (200..205).map(id).collect());
 
     world.send(81.0, 1, RpcKind::GetValue, id(200), answered(Vec::new()));
-    assert_eq!(world.state.peers.mentioned_count(), 4);
+    assert_eq!(world.state.peers.iter().filter(|peer| peer.is_only_mentioned()).count(), 4);
 }
 
 #[test]
