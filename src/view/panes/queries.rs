@@ -34,11 +34,7 @@ use crate::{
         },
     },
 };
-use kadscope_engine::{
-    dht::{Cause, Kind},
-    format::pluralize,
-    state::Query,
-};
+use kadscope_engine::{dht::Kind, format::pluralize, state::Query};
 
 /// From this height on, the pane starts with charts of the last minutes.
 const MIN_HEIGHT_FOR_CHARTS: u16 = 48;
@@ -259,7 +255,7 @@ fn name(scene: &Scene, query: &Query) -> String {
 fn list_row(scene: &Scene, query: &Query, is_followed: bool, name_width: usize, width: usize) -> Line<'static> {
     let Scene { state, theme, now, .. } = *scene;
     let is_running = query.finished.is_none();
-    let is_background = query.is_upkeep || (query.cause == Cause::Automatic && query.kind.is_automatic());
+    let is_background = rows::is_background(query);
     let name_style = if is_followed { theme.strong } else { Style::new() };
     let name_style = if is_background { theme.quiet } else { name_style };
     let summary_style = if is_running && !is_background { theme.active } else { theme.quiet };

@@ -11,7 +11,7 @@ use crate::{
         },
     },
 };
-use kadscope_engine::{dht::QueryId, state::Query};
+use kadscope_engine::{dht::Cause, dht::QueryId, state::Query};
 
 /// The queries that fit into a list, and the numbers of those that do not.
 pub(super) struct VisibleQueries<'a> {
@@ -30,7 +30,7 @@ impl<'a> VisibleQueries<'a> {
         height_of: impl Fn(&Query) -> usize,
     ) -> Self {
         let listed = scene.ui.query_rows(RowAnchor::Top, scene.state, scene.demo).below.map(|(_, query)| query);
-        let (running, finished): (Vec<&Query>, Vec<&Query>) = listed.partition(|query| query.finished.is_none());
+        let (running, mut finished): (Vec<&Query>, Vec<&Query>) = listed.partition(|query| query.finished.is_none());
         let window = |queries: &[&'a Query], height: usize, lead: Option<u16>| {
             let index = queries.iter().position(|query| Some(query.id) == pinned);
             let (before, rest) = queries.split_at(index.unwrap_or(0));
@@ -47,11 +47,29 @@ impl<'a> VisibleQueries<'a> {
 
         let used: usize = upper.rows.iter().map(|query| height_of(query)).sum();
         let remaining = if hidden_running > 0 { reserved } else { height.saturating_sub(used) };
+        let finished_count = finished.len();
+        if !frame::has_focus(scene, Pane::Queries) {
+            // Routine queries get only the lines that the others leave.
+            let is_routine = |query: &Query| {
+                is_background(query)
+                    && Some(query.id) != pinned
+                    && query.verdict.as_ref().is_none_or(|verdict| verdict.is_ok())
+            };
+            let mut lines: usize =
+                finished.iter().filter(|query| !is_routine(query)).map(|query| height_of(query)).sum();
+            finished.retain(|query| {
+                if !is_routine(query) {
+                    return true;
+                }
+                lines += height_of(query);
+                lines <= remaining
+            });
+        }
         let lower = window(&finished, remaining, clicked_line.map(|line| line.saturating_sub(to_u16(used))));
         let overflow = Overflow {
             above: upper.overflow.above || lower.overflow.above,
-            below: upper.overflow.below || lower.overflow.below,
-            hidden: Some(hidden_running + finished.len() - lower.rows.len()),
+            below: upper.overflow.below || lower.overflow.below || finished.len() < finished_count,
+            hidden: Some(hidden_running + finished_count - lower.rows.len()),
         };
         Self { queries: [upper.rows, lower.rows].concat(), overflow, hidden_running }
     }
@@ -69,4 +87,9 @@ impl<'a> VisibleQueries<'a> {
             (hidden, running) => format!("{running} more in flight, {} done", hidden - running),
         }
     }
+}
+
+/// Returns whether the node started a query by itself.
+pub(super) fn is_background(query: &Query) -> bool {
+    query.is_upkeep || query.cause == Cause::Automatic && query.kind.is_automatic()
 }
