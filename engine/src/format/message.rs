@@ -34,6 +34,8 @@ enum Part {
     Cause,
     /// A sentence that must stay visible if the message is shortened.
     Warning,
+    /// A sentence that only confirms the rest.
+    Confirmation,
 }
 
 impl Message {
@@ -100,6 +102,19 @@ impl Message {
     #[must_use]
     pub fn into_warning(self) -> Self {
         self.marked(Part::Warning)
+    }
+
+    /// Marks the whole message as a sentence that only confirms what precedes it.
+    #[must_use]
+    pub fn into_confirmation(self) -> Self {
+        self.marked(Part::Confirmation)
+    }
+
+    #[must_use]
+    pub fn without_confirmation(self) -> Self {
+        let Some(range) = self.range_of(&Part::Confirmation) else { return self };
+        let before = self.text[..range.start].trim_end_matches(". ");
+        self.slice(0..before.len()) + self.slice(range.end..self.len())
     }
 
     /// Marks the whole message as the name of a key.

@@ -20,7 +20,7 @@ pub(crate) fn summarize_notices<'a>(
     iter::from_fn(move || {
         let notice = notices.next()?;
         let NoticeKind::Listening(address) = notice else {
-            return Some((notice_with_hint(notice), notice.tone()));
+            return Some((notice_with_hint(notice).without_confirmation(), notice.tone()));
         };
 
         let mut best_address = address;

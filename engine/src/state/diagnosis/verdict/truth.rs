@@ -7,8 +7,8 @@ use crate::{
     command::format_key,
     dht::{Kind, PeerId, REPLICATION_INTERVAL},
     format::{
-        format_exact_duration, format_long_duration, format_peer_count, format_session_time, inflect, pluralize,
-        sanitize_input,
+        Message, format_exact_duration, format_long_duration, format_peer_count, format_session_time, inflect,
+        pluralize, sanitize_input,
     },
     state::{
         Query, State,
@@ -23,13 +23,16 @@ use crate::{
 const STALE_CRAWL_AGE: Duration = Duration::from_secs(5 * 60);
 
 /// Returns a sentence that compares the result with the truth, or `None` if the truth is unknown or adds nothing.
-pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<String> {
+pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<Message> {
     if let Some(comparison) = compare_with_crawl(query) {
-        return Some(comparison);
+        return Some(comparison.into());
     }
 
     let score = score_query(query, state).filter(|score| score.closest_count > 0)?;
-    match query.kind {
+    let sentence = match query.kind {
+        Kind::Get if has_found_all_copies(query, &score) => {
+            return Some(Message::from(compare_get(query, state, &score)).into_confirmation());
+        }
         Kind::Get => Some(compare_get(query, state, &score)),
         Kind::Providers => compare_providers(query, &score),
         Kind::Copies | Kind::ProviderCopies | Kind::Closest if query.responses > 0 => Some(format!(
@@ -39,7 +42,14 @@ pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<String>
         )),
         kind if kind.stores() => compare_store(query, state, &score),
         _ => None,
-    }
+    };
+    sentence.map(Message::from)
+}
+
+fn has_found_all_copies(query: &Query, score: &QueryScore) -> bool {
+    let [found] = &query.values[..] else { return false };
+    let peer_count = found.holders.iter().flatten().count();
+    peer_count > 0 && peer_count == score.holders && found.holders.contains(&None) == score.is_local_holder
 }
 
 fn compare_get(query: &Query, state: &State, score: &QueryScore) -> String {

@@ -186,7 +186,7 @@ fn early_verdict_counts_only_pending_stores() {
     let scenario = scenario.rpcs(RpcKind::PutValue, 1..=3, &Phase::Failed { failure: STREAM_CLOSED });
     let scenario = scenario.rpcs(RpcKind::PutValue, [4], &Phase::Answered { closer: vec![], unroutable: 0 });
     scenario.assert_success("put k: acknowledged by 1, waiting for 16 more");
-    start_get().find_value([1], "v").assert_success("get k: v, still searching");
+    start_get().find_value([1], "v").assert_success("get k: v (still searching for other copies)");
 }
 
 #[test]
