@@ -95,7 +95,10 @@ impl State {
         for kind in snapshot_notices {
             if !matches!(
                 kind,
-                NoticeKind::Listening(_) | NoticeKind::PeersLost { .. } | NoticeKind::PeersReconnected { .. }
+                NoticeKind::Listening(_)
+                    | NoticeKind::PeerDiscovered(_)
+                    | NoticeKind::PeersLost { .. }
+                    | NoticeKind::PeersReconnected { .. }
             ) {
                 self.notices.add(kind, now);
             }

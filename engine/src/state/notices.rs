@@ -93,6 +93,8 @@ pub enum NoticeKind {
         /// Whether this notice reaches the rate limit.
         is_last: bool,
     },
+    /// mDNS discovered a peer for the first time. Only the log shows this, since the peer gets a row anyway.
+    PeerDiscovered(PeerWithAddress),
     /// A node of another process joined the demo network.
     GuestJoined(PeerId),
     /// The local node is listening on a new address.
@@ -136,6 +138,7 @@ impl NoticeKind {
                 let replaced = format!(" replaced the value that this node published under {key_name}");
                 Message::from(*publisher) + replaced + ", so this node no longer republishes it" + limit
             }
+            Self::PeerDiscovered(peer) => Message::from("mDNS discovered ") + format_peer(peer),
             Self::GuestJoined(peer) => Message::from("a guest joined: ") + *peer,
             Self::Listening(address) => format!("listening on {address}").into(),
             Self::Success(text) | Self::Problem(text) => text.as_str().into(),
@@ -178,6 +181,7 @@ impl NoticeKind {
             Self::Stepped { .. }
             | Self::NodeSelected(_)
             | Self::GuestJoined(_)
+            | Self::PeerDiscovered(_)
             | Self::PeersReconnected { .. }
             | Self::ValueReplaced { .. }
             | Self::Listening(_)

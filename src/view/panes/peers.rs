@@ -499,7 +499,7 @@ fn why_empty(scene: &Scene) -> String {
     } else if state.notices.has_warning(&Warning::MaybeIsolated) {
         format!("No peers found: {}.", Warning::MaybeIsolated)
     } else if session.mdns {
-        "No peers found yet. Start a second kadscope on this network, `dial` a peer, or run `kadscope demo`.".to_owned()
+        "No peers found yet. You can `dial` one, or run `kadscope demo`.".to_owned()
     } else {
         format!("No peers known, and mDNS is off. Use `dial` or --peer to reach a peer that speaks {protocol}.")
     }

@@ -80,6 +80,10 @@ fn hint(scene: &Scene) -> String {
     } else if let Some(ids) = scene.demo.ids {
         let key = ids.format(ids.size() / 2);
         return format!("Type `put {key} hello`, then `get {key}`.");
+    } else if !has_map(scene) && state.session.mdns && !state.session.is_demo() {
+        "Looking for peers with mDNS. To start one, run `kadscope` in another terminal, or on another machine in this network."
+    } else if !has_map(scene) {
+        "Queries need a peer in the routing table."
     } else if is_full_mesh(scene) {
         "All nodes here know each other. For longer lookups, try `kadscope demo 1000` or --k 4."
     } else if state.session.mode == Mode::Client {
