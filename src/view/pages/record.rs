@@ -9,7 +9,7 @@ use crate::{
     view::{
         Scene,
         panes::records::{
-            EXPIRED_LABEL, Neighbors, copies, detail, expired_copies, format_expiry, format_remaining, format_removal,
+            EXPIRED_LABEL, copies, detail, expired_copies, format_expiry, format_remaining, format_removal,
             format_value, item_name, record_style,
         },
         widgets::{names, page_writer::PageWriter, query_status, text},
@@ -143,8 +143,6 @@ fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
 /// Writes what will happen to a record in the store.
 fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let Scene { state, now, .. } = *scene;
-    let rank = Neighbors::new(state).format_rank(&record.identity.key);
-    page.field("rank", &format!("{rank} by distance to the key, among this node and its routing table"));
 
     let expiry = match record.expires_at {
         None => "never".to_owned(),
@@ -163,7 +161,7 @@ fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
         }
         NextResend::Never => "–".to_owned(),
     };
-    page.field("resend", &resend);
+    page.field("republish", &resend);
 }
 
 /// Writes the value as indented JSON if it is that, and in hex unless it has already been shown that way.

@@ -5,7 +5,7 @@ pub(crate) mod copies;
 pub(crate) mod detail;
 mod facts;
 
-pub(crate) use facts::{Neighbors, format_remaining, format_value};
+pub(crate) use facts::{format_remaining, format_value};
 
 use std::cmp::Reverse;
 
@@ -167,7 +167,6 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
     let max_key_width = usize::from(area.width / 6).max(12);
 
     let Scene { state, now, .. } = *scene;
-    let neighbors = Neighbors::new(state);
     let short_name = |peer: PeerId| names::short(scene, &peer);
     let claims_width = names::claims_width(scene);
     let sort = if scene.ui.top_page().is_none() { scene.ui.orders().records } else { Sort::default() };
@@ -195,21 +194,18 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
         .with(Column::text("publisher").width(10).up_to(12 + claims_width).only_if(!has_detail), |record, width| {
             record.publisher.map(|peer| Label::short(scene, &peer).fit(width))
         })
-        .with(Column::text("rank").width(10).up_to(11).only_if(!has_detail), |record, _| {
-            neighbors.format_rank(&record.identity.key)
-        })
         .with(Column::text("TTL left").up_to(12), |record, width| ttl_bar(scene, record, width))
         .with(
             Column::number("expires").sorts(sort, RecordColumn::Expiry).width(expiry_width).up_to(max_expiry_width),
             |record, width| format_expiry(scene, record, width),
         )
-        .with(Column::number("resend").width(8), |record, _| {
+        .with(Column::number("republish").width(9), |record, _| {
             match state.records.schedule.next_resend(record, &state.session, now) {
                 NextResend::At(at) => format!("~{}", format_remaining(at.since(now))),
                 NextResend::Never => "–".to_owned(),
             }
         })
-        .hide_first(&["resend", "publisher", "rank", "size", "TTL left", "origin", "value or provider", "expires"])
+        .hide_first(&["republish", "publisher", "size", "TTL left", "origin", "value or provider", "expires"])
         .draw(canvas, area, scene, Pane::Records, rows);
 }
 

@@ -60,15 +60,14 @@ pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Column
         .hide_first(&["response", "when", "key", "result", "type"])
 }
 
-/// Returns the name of a requested key: a peer's, if the key is certainly a peer ID, or that of a known peer.
+/// Returns the name of a requested key: a peer's, if it is the ID of a known peer.
 pub(crate) fn format_key(scene: &Scene, key: &Key, width: usize) -> String {
     let is_known = |peer: &PeerId| {
         *peer == scene.state.session.peer
             || scene.state.peers.get(peer).is_some()
             || scene.demo.index_of(peer).is_some()
     };
-    let peer = name::unambiguous_peer_id(key).or_else(|| name::possible_peer_id(key).filter(is_known));
-    match peer {
+    match name::possible_peer_id(key).filter(is_known) {
         Some(peer) => PEER_PREFIX.to_owned() + &Label::short(scene, &peer).fit(width.saturating_sub(PEER_PREFIX.len())),
         None => scene.state.key_label(key),
     }

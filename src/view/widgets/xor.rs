@@ -54,6 +54,11 @@ pub(crate) fn equation(theme: &Theme, ids: IdSpace, one: &Position, other: &Posi
     line
 }
 
+fn summarize(shared: u16, conclusion: &str) -> String {
+    let bits = pluralize(shared.into(), "shared bit");
+    if conclusion.is_empty() { bits } else { format!("{bits}, {conclusion}") }
+}
+
 fn equation_lines(
     theme: &Theme,
     ids: IdSpace,
@@ -63,7 +68,7 @@ fn equation_lines(
 ) -> Vec<Line<'static>> {
     let shared = first.position.common_prefix(&second.position).min(ids.bits());
     let mut lines = vec![equation(theme, ids, &second.position, &first.position)];
-    lines.extend(text::wrap_escaped(&format!("{}, {conclusion}", pluralize(shared.into(), "shared bit")), width));
+    lines.extend(text::wrap_escaped(&summarize(shared, conclusion), width));
     lines
 }
 
@@ -95,7 +100,7 @@ fn column_lines(
         .collect();
 
     let xor = bits::format_bits(&first.position.distance(&second.position).bytes(), shown);
-    let summary = format!("{}, {conclusion}", pluralize(shared.into(), "shared bit"));
+    let summary = summarize(shared, conclusion);
     if shared >= shown {
         lines.push(row("XOR", vec![Span::raw(xor)]));
         let summary = if shared == KEY_BITS { "The hashes are identical.".to_owned() } else { summary };

@@ -4,10 +4,7 @@ use std::cmp::Reverse;
 
 use ratatui::text::{Line, Span};
 
-use super::{
-    copies,
-    facts::{Neighbors, format_remaining},
-};
+use super::{copies, facts::format_remaining};
 use crate::view::{
     Scene,
     widgets::{
@@ -155,9 +152,8 @@ fn write_distance(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let key = &record.identity.key;
     let operands =
         [Operand { name: "key", position: key.position() }, Operand { name: "you", position: scene.state.position }];
-    let rank = format!("rank {} known", Neighbors::new(scene.state).format_rank(key));
     page.heading("Distance");
-    page.lines.extend(xor::lines(scene, operands, &rank, page.width));
+    page.lines.extend(xor::lines(scene, operands, "", page.width));
 }
 
 fn write_facts(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
@@ -169,13 +165,12 @@ fn write_facts(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     }
     page.optional_field("sender", record.sender().map(|peer| names::short(scene, &peer)));
 
-    let is_own = record.is_own(&state.session.peer);
     let resend = match state.records.schedule.next_resend(record, &state.session, now) {
         NextResend::At(_) if state.session.program.is_some() => "time not known".to_owned(),
         NextResend::At(at) => format!("in about {}", format_remaining(at.since(now))),
         NextResend::Never => "not by this node".to_owned(),
     };
-    page.field(if is_own { "republish" } else { "replicate" }, &resend);
+    page.field("republish", &resend);
 }
 
 /// Something that happened to a record. Its time is `None` if it was not observed.
