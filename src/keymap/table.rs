@@ -224,12 +224,21 @@ pub static BINDINGS: &[Binding] = &[
     },
     // Searching the history.
     Binding {
-        keys: "Enter",
+        keys: "Enter Tab arrows Home End",
         description: "accept the match",
         scope: Scope::Search,
         condition: Precondition::Always,
         hint: Some(Hint::new("Enter", HintLabel::UseMatch)),
-        chords: &[(KeyCode::Enter, NONE, Action::Submit)],
+        chords: &[
+            (KeyCode::Enter, NONE, Action::Submit),
+            (KeyCode::Tab, NONE, Action::Submit),
+            (KeyCode::Up, NONE, Action::Submit),
+            (KeyCode::Down, NONE, Action::Submit),
+            (KeyCode::Left, NONE, Action::Edit(InputRequest::GoToPrevChar)),
+            (KeyCode::Right, NONE, Action::Submit),
+            (KeyCode::Home, NONE, Action::Edit(InputRequest::GoToStart)),
+            (KeyCode::End, NONE, Action::Submit),
+        ],
     },
     Binding {
         keys: "Backspace Ctrl-H",

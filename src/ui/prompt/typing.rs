@@ -40,7 +40,10 @@ impl Ui {
             (Focus::Filter, _) => self.edit_filter(request),
             (Focus::Search, InputRequest::InsertChar(character)) => self.prompt.search.push(character),
             (Focus::Search, InputRequest::DeletePrevChar) => self.prompt.search.pop(),
-            (Focus::Prompt | Focus::Pane | Focus::Search, _) => {
+            (focus, _) => {
+                if focus == Focus::Search {
+                    self.prompt.accept_search_match();
+                }
                 self.navigation.focus = Focus::Prompt;
                 if !self.prompt.edit(request) {
                     self.report_line_too_long();
