@@ -171,7 +171,7 @@ impl Guess {
     /// Returns instructions while the guess is incomplete, and the result afterwards.
     pub fn status_text(&self, demo: &DemoNetwork) -> String {
         if !self.is_incomplete() {
-            return self.format_result(demo);
+            return self.format_result(|peer| demo.shown_name(peer));
         }
         format!("{GUESS_QUESTION} {} of {} marked. {INSTRUCTIONS}", self.marked.len(), self.required_marks)
     }
@@ -184,32 +184,32 @@ impl Guess {
 
     /// Returns the result as complete sentences.
     pub fn feedback(&self, demo: &DemoNetwork) -> String {
-        format!("{}.", self.format_result(demo))
+        format!("{}.", self.format_result(|peer| demo.shown_name(peer)))
     }
 
     /// Returns the score and the queried peers. It omits the other choices, which the next diagram may hide.
-    pub fn summary(&self, demo: &DemoNetwork) -> String {
+    pub fn summary(&self, name: impl Fn(&PeerId) -> String) -> String {
         let correct = self.marked.iter().filter(|peer| self.is_correct(peer)).count();
         let score = match self.marked.len() {
             0 => String::new(),
             total => format!("{correct} of {total} right. "),
         };
         let subject = if self.rule == StepReason::Stalled { "The stalled lookup" } else { "The lookup" };
-        format!("{score}{subject} queried {} ({})", self.describe_rule(), list_peers(demo, &self.solution))
+        format!("{score}{subject} queried {} ({})", self.describe_rule(), list_peers(&name, &self.solution))
     }
 
     /// Returns the summary, followed by the deciding bit or the wrong guesses.
-    fn format_result(&self, demo: &DemoNetwork) -> String {
+    pub fn format_result(&self, name: impl Fn(&PeerId) -> String) -> String {
         let wrong: Vec<PeerId> = self.marked.iter().copied().filter(|peer| !self.is_correct(peer)).collect();
         let correction = match self.decision() {
             Some(Decision { winner, loser, bit }) if !self.marked.is_empty() => {
-                let [winner, loser] = [winner, loser].map(|peer| demo.short_name(&peer));
+                let [winner, loser] = [winner, loser].map(|peer| name(&peer));
                 format!(". At bit {}, {winner} matches the key and {loser} does not", bit + 1)
             }
             _ if wrong.is_empty() => String::new(),
-            _ => format!(", but not {}", list_peers(demo, &wrong)),
+            _ => format!(", but not {}", list_peers(&name, &wrong)),
         };
-        self.summary(demo) + &correction
+        self.summary(name) + &correction
     }
 
     fn describe_rule(&self) -> String {
@@ -221,8 +221,8 @@ impl Guess {
     }
 }
 
-fn list_peers(demo: &DemoNetwork, peers: &[PeerId]) -> String {
-    list_names(peers.iter().map(|peer| demo.short_name(peer)), MAX_LISTED_PEERS, 0)
+fn list_peers(name: impl Fn(&PeerId) -> String, peers: &[PeerId]) -> String {
+    list_names(peers.iter().map(name), MAX_LISTED_PEERS, 0)
 }
 
 /// Picks `required` peers from the solution, and adds plausible decoys.

@@ -165,7 +165,11 @@ fn apply_statistic(
         Statistic::Ready if demo.nodes[node_index].state == LifecycleState::Running => {}
         Statistic::Ready => {
             demo.set_state(node_index, LifecycleState::Running);
-            return Some(Event::NodeStarted { name: node_index.to_string(), peer: demo.nodes[node_index].peer });
+            return Some(Event::NodeStarted {
+                name: node_index.to_string(),
+                peer: demo.nodes[node_index].peer,
+                decimal: demo.has_decimal_ids,
+            });
         }
         Statistic::Mode(mode) => demo.nodes[node_index].is_client = mode == Mode::Client,
         Statistic::Connections(count) => demo.nodes[node_index].connection_count = count,

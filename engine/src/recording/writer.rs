@@ -65,12 +65,13 @@ pub struct Preamble {
     /// The demo nodes that were already running before the first entry.
     pub running_nodes: Vec<StartedNodes>,
     pub ids: Option<IdSpace>,
+    pub has_decimal_ids: bool,
 }
 
 impl Preamble {
     /// Encodes the entries as lines.
     pub fn into_text(self) -> String {
-        let mut encoder = EntryEncoder::new(self.running_nodes, self.ids);
+        let mut encoder = EntryEncoder::new(&self);
         for entry in self.entries {
             encoder.push(entry);
         }
@@ -197,11 +198,13 @@ struct EntryEncoder {
     /// Nodes that were running before the first line, and whose start has yet to be written.
     unannounced_nodes: Vec<StartedNodes>,
     ids: Option<IdSpace>,
+    has_decimal_ids: bool,
 }
 
 impl EntryEncoder {
-    fn new(already_running: Vec<StartedNodes>, ids: Option<IdSpace>) -> Self {
-        Self { unannounced_nodes: already_running, ids, ..Self::default() }
+    fn new(preamble: &Preamble) -> Self {
+        let Preamble { ids, has_decimal_ids, .. } = *preamble;
+        Self { unannounced_nodes: preamble.running_nodes.clone(), ids, has_decimal_ids, ..Self::default() }
     }
 
     fn push(&mut self, entry: RecordingEntry) {
@@ -237,7 +240,7 @@ impl EntryEncoder {
             }
             (event, _) => self.encode(&event, derived),
         }
-        for event in start_events(&started_nodes) {
+        for event in start_events(&started_nodes, self.has_decimal_ids) {
             self.track_nodes(&event);
             self.encode(&event, &Derived::Nothing);
         }
@@ -256,7 +259,7 @@ impl EntryEncoder {
             Event::NodeSelected { name, peer } => {
                 self.node_names.insert(*peer, name.clone());
             }
-            Event::NodeStarted { name, peer } => {
+            Event::NodeStarted { name, peer, .. } => {
                 self.node_names.insert(*peer, name.clone());
                 return self.running_nodes.insert(*peer);
             }
@@ -274,7 +277,7 @@ impl EntryEncoder {
 }
 
 /// Returns the events that announce the start of these nodes: one per node, or one per batch in a large network.
-fn start_events(groups: &[StartedNodes]) -> impl Iterator<Item = Event> {
+fn start_events(groups: &[StartedNodes], decimal: bool) -> impl Iterator<Item = Event> {
     let node_count: usize = groups.iter().map(|group| group.peers.len()).sum();
     let is_small_network = node_count <= MAX_INDIVIDUAL_STARTS;
     let batch_size = if is_small_network { 1 } else { MAX_INDIVIDUAL_STARTS };
@@ -282,7 +285,7 @@ fn start_events(groups: &[StartedNodes]) -> impl Iterator<Item = Event> {
     let batches =
         groups.iter().flat_map(move |group| (group.first.0..).step_by(batch_size).zip(group.peers.chunks(batch_size)));
     batches.map(move |(first, peers)| match *peers {
-        [peer] if is_small_network => Event::NodeStarted { name: format!("n{first}"), peer },
+        [peer] if is_small_network => Event::NodeStarted { name: format!("n{first}"), peer, decimal },
         _ => Event::NetworkStarted(Arc::new(StartedNodes { first: NodeIndex(first), peers: peers.to_vec() })),
     })
 }
@@ -377,7 +380,7 @@ impl WriterThread {
 
     /// Resets the encoder and writes the first lines of a file.
     fn write_preamble(&mut self, preamble: Preamble) -> io::Result<()> {
-        self.encoder = EntryEncoder::new(preamble.running_nodes, preamble.ids);
+        self.encoder = EntryEncoder::new(&preamble);
         for entry in preamble.entries {
             self.encoder.push(entry);
             if self.encoder.should_flush() {

@@ -295,7 +295,10 @@ impl Replayable for ReplayModel {
                     self.command_count += 1;
                 }
             }
-            Event::NodeStarted { name, peer } => self.set_lifecycle_state(name, *peer, LifecycleState::Running),
+            Event::NodeStarted { name, peer, decimal } => {
+                self.demo_mut().has_decimal_ids = *decimal;
+                self.set_lifecycle_state(name, *peer, LifecycleState::Running);
+            }
             Event::NodeStopped { name, peer } => self.on_node_stopped(name, *peer),
             Event::NetworkStarted(started) => self.on_network_started(started),
             Event::NodeRoles(roles) => self.demo_mut().set_roles(roles),

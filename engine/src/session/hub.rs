@@ -508,7 +508,7 @@ impl Hub {
             });
             entries.splice(1..1, stopped);
         }
-        Preamble { entries, running_nodes, ids: demo.ids }
+        Preamble { entries, running_nodes, ids: demo.ids, has_decimal_ids: demo.has_decimal_ids }
     }
 }
 

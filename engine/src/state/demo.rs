@@ -712,7 +712,17 @@ impl DemoNetwork {
         self.name(peer).or_else(|| self.guests.is_probe_client(peer).then(|| "probe".to_owned()))
     }
 
-    /// Returns what the screen calls a peer: its [label](Self::label), or else the end of its peer ID.
+    /// Like [`Self::node_name`], but says `n10` for `1010` if the user has given the IDs in decimal.
+    pub fn shown_node_name(&self, index: NodeIndex) -> String {
+        if self.has_decimal_ids { format!("n{}", self.node_number(index)) } else { self.node_name(index) }
+    }
+
+    /// Returns what panes, diagrams and their sentences call a peer.
+    pub fn shown_name(&self, peer: &PeerId) -> String {
+        self.index_of(peer).map_or_else(|| self.short_name(peer), |index| self.shown_node_name(index))
+    }
+
+    /// Returns what results call a peer: its [label](Self::label), or else the end of its peer ID.
     pub fn short_name(&self, peer: &PeerId) -> String {
         self.label(peer).unwrap_or_else(|| short_id(peer))
     }

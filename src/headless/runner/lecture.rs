@@ -95,7 +95,7 @@ impl Runner {
         if peers.is_empty() {
             return Ok(guess.describe_step(&self.demo.borrow()));
         }
-        let message = guess.status_text(&self.demo.borrow());
+        let message = guess.format_result(|peer| self.demo.borrow().short_name(peer));
         if guess.is_all_correct() { Ok(message) } else { Err(message) }
     }
 

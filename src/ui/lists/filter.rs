@@ -44,6 +44,7 @@ impl<'a> Filter<'a> {
     pub(crate) fn matches_peer(&self, peer: &Peer) -> bool {
         let mut sources = peer.sources.iter().flat_map(|via| [via.word(), source_label(*via)]);
         self.matches_text(&peer.base58_id)
+            || self.demo.has_decimal_ids && self.matches_text(&self.demo.shown_name(&peer.id))
             || self.demo.name(&peer.id).iter().chain(&peer.name).chain(&peer.agent).any(|text| self.matches_text(text))
             || self.matches_text(peer.status.word())
             || peer.status == PeerStatus::Unreachable && self.matches_text("unreachable")
@@ -105,7 +106,10 @@ impl<'a> Filter<'a> {
             let id = if self.pattern.len() < MIN_WHOLE_ID_PATTERN { short_id(peer) } else { peer.to_base58() };
             self.matches_text(&id)
                 || self.node == Some(*peer)
-                || self.demo.label(peer).is_some_and(|name| self.matches_text(&name))
+                || self
+                    .demo
+                    .label(peer)
+                    .is_some_and(|name| self.matches_text(&name) || self.matches_text(&self.demo.shown_name(peer)))
                 || self.state.claimed_name(self.demo, peer).is_some_and(|name| self.matches_text(name))
                 || *peer == self.state.session.peer && self.pattern == "you"
         })

@@ -875,7 +875,8 @@ impl Script {
         self.advance_to_next_guess();
         // The page of a complete guess has shown its score, which must not stand above the next one.
         let unseen = guess.filter(|guess| guess.is_incomplete() || !(opens_next && self.wants_guess()));
-        self.feedback = unseen.map(|guess| format!("{}.", guess.summary(demo))).unwrap_or_default();
+        self.feedback =
+            unseen.map(|guess| format!("{}.", guess.summary(|peer| demo.shown_name(peer)))).unwrap_or_default();
     }
 
     /// Moves past the query if it has ended, and returns whether it has.

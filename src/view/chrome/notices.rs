@@ -56,7 +56,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 /// Wraps a notice into at most `max_lines` lines. If it is longer, its warning comes first, and it points to the log.
 fn fit_notice(scene: &Scene, message: &Message, tone: Tone, width: usize, max_lines: usize) -> Vec<Line<'static>> {
     let wrap = |message: &Message, line_count: usize| {
-        let text = names::render(scene, message);
+        let text = names::render_result(scene, message);
         notice_lines(scene.theme, text::visible_prefix(&text, width, line_count), tone, width, line_count)
     };
     let whole = wrap(message, max_lines + 1);

@@ -72,7 +72,8 @@ pub(crate) fn screen_column(scene: &Scene, area: Rect, byte_offset: usize) -> u1
 
 /// Returns what precedes the line: in a demo network, the name of the node.
 fn prompt_text(scene: &Scene) -> String {
-    format!("{}> ", scene.demo.name(&scene.state.session.peer).unwrap_or_default())
+    let node = scene.demo.index_of(&scene.state.session.peer);
+    format!("{}> ", node.map(|index| scene.demo.shown_node_name(index)).unwrap_or_default())
 }
 
 /// Returns whether the input line holds a command, rather than a filter or a history search.

@@ -37,7 +37,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
         let time = format!("{wall_clock}{:>1$}  ", text::format_session_time(notice.at), time_width - wall_clock.len());
         let lines = notice::notice_lines(
             scene.theme,
-            &names::render(scene, &notice_with_hint(&notice.kind)),
+            &names::render_result(scene, &notice_with_hint(&notice.kind)),
             notice.kind.tone(),
             text_width,
             usize::MAX,
@@ -88,13 +88,13 @@ pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
         &format!("{} into the session{}", text::format_session_time(notice.at), date.unwrap_or_default()),
     );
     if let NoticeKind::QueryFinished { query, kind, target_name, .. } = &notice.kind {
-        let target_name = names::render(scene, target_name);
+        let target_name = names::render_result(scene, target_name);
         page.field("about", &format!("query {query}, {} {target_name} (press Enter to open it)", kind.word()));
     }
     page.blank_line();
     page.lines.extend(notice::notice_lines(
         scene.theme,
-        &names::render(scene, &notice_with_hint(&notice.kind)),
+        &names::render_result(scene, &notice_with_hint(&notice.kind)),
         notice.kind.tone(),
         page.width,
         usize::MAX,

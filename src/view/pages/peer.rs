@@ -118,7 +118,7 @@ fn write_distance(page: &mut PageWriter, scene: &Scene, id: PeerId) {
 fn write_demo_node(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     let Some(index) = scene.demo.index_of(&id) else { return };
     let node = &scene.demo.nodes[index];
-    let mut facts = vec![scene.demo.node_name(index), node.state.text().to_owned()];
+    let mut facts = vec![scene.demo.shown_node_name(index), node.state.text().to_owned()];
     // Only a running node reports statistics, and recordings do not have them.
     if scene.ui.is_live() && node.state == LifecycleState::Running {
         facts.push(format!("{} in its table", pluralize(node.table_size, "peer")));

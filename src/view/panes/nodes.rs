@@ -228,7 +228,9 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
     };
 
     Columns::<NodeIndex>::styled(row_style)
-        .with(Column::text("node").sorts(*sort, NodeColumn::Node).width(name_width), |index, _| demo.node_name(*index))
+        .with(Column::text("node").sorts(*sort, NodeColumn::Node).width(name_width), |index, _| {
+            demo.shown_node_name(*index)
+        })
         .with(Column::text("marks").title("").width(3), |index, _| if is_this_node(index) { "you" } else { "" })
         .with(Column::text("ID").width(TAIL), |index, _| Line::styled(short_id(&node(index).peer), theme.quiet))
         .with(Column::text("state").sorts(*sort, NodeColumn::Status).width(9), |index, _| status(scene, node(index)))

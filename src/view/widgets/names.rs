@@ -34,11 +34,6 @@ impl Label {
         Self { id: id(scene, peer), claim: claim(scene, peer).map(str::to_owned) }
     }
 
-    /// Identifies a peer by its [`numbered`] name.
-    pub(crate) fn numbered(scene: &Scene, peer: &PeerId) -> Self {
-        Self { id: numbered(scene, peer), claim: claim(scene, peer).map(str::to_owned) }
-    }
-
     /// Like [`Self::short`], but calls this node "you".
     pub(crate) fn short_or_you(scene: &Scene, peer: &PeerId) -> Self {
         if *peer == scene.state.session.peer {
@@ -50,7 +45,7 @@ impl Label {
     /// Identifies a peer by the name of its demo node, if any, and the end of its peer ID.
     pub(crate) fn full_unmarked(scene: &Scene, peer: &PeerId) -> Self {
         let id = match scene.demo.label(peer) {
-            Some(name) => format!("{name} {}", short_id(peer)),
+            Some(_) => format!("{} {}", id(scene, peer), short_id(peer)),
             None => short_id(peer),
         };
         Self { id, claim: claim(scene, peer).map(str::to_owned) }
@@ -109,15 +104,7 @@ pub(crate) fn claims_width(scene: &Scene) -> usize {
 
 /// Returns what a command calls a peer: the name of its demo node, or else the end of its peer ID.
 pub(crate) fn id(scene: &Scene, peer: &PeerId) -> String {
-    scene.demo.short_name(peer)
-}
-
-/// Like [`id`], but says `n10` for `1010` if the user has given the IDs in decimal. This is for diagrams that show the
-/// bits anyway.
-pub(crate) fn numbered(scene: &Scene, peer: &PeerId) -> String {
-    let name = id(scene, peer);
-    let ids = if scene.demo.has_decimal_ids { scene.demo.ids } else { None };
-    ids.and_then(|ids| ids.parse_bits(&name)).map_or(name, |number| format!("n{number}"))
+    scene.demo.shown_name(peer)
 }
 
 /// Returns the text of [`Label::short`].
@@ -133,6 +120,12 @@ pub(crate) fn full(scene: &Scene, peer: &PeerId) -> String {
 /// Returns the text of a message, with a label for each peer that it mentions.
 pub(crate) fn render(scene: &Scene, message: &Message) -> String {
     scene.state.label_key_in(message).with_names(|peer| Some(short(scene, peer)))
+}
+
+/// Like [`render`], but chosen IDs stay binary, as in a script's output.
+pub(crate) fn render_result(scene: &Scene, message: &Message) -> String {
+    let label = |peer: &PeerId| Label { id: scene.demo.short_name(peer), ..Label::short(scene, peer) };
+    scene.state.label_key_in(message).with_names(|peer| Some(label(peer).to_string()))
 }
 
 /// Returns the label of a key for use in a sentence.

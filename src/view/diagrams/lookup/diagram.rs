@@ -136,7 +136,7 @@ impl<'a> Diagram<'a> {
             } else {
                 TAIL.max(names::demo_name_width(scene))
             },
-            label_width: shown().map(|row| Label::numbered(scene, &row.id).width()).max().unwrap_or(0),
+            label_width: shown().map(|row| Label::short(scene, &row.id).width()).max().unwrap_or(0),
             result_width: statuses.map(|status| text::width(&status.words)).fold(MIN_RESULT_WIDTH, usize::max),
             hash_groups,
             essential_hash_groups: if guess.is_some()
@@ -329,7 +329,7 @@ impl<'a> Diagram<'a> {
         let is_choice = self.guess.is_some_and(|guess| guess.choices.contains(&row.id));
         let style = if mark == Mark::Unused && is_choice { Style::new() } else { mark.style(theme) };
         let style = if self.rows.path.contains(&row.id) { style.patch(theme.strong) } else { style };
-        let name = Label::numbered(scene, &row.id).fit(layout.name_width);
+        let name = Label::short(scene, &row.id).fit(layout.name_width);
         let label = format!("{} {name} ", mark.glyph());
 
         let Some(peer) = row.peer else {
@@ -341,7 +341,7 @@ impl<'a> Diagram<'a> {
             return;
         };
 
-        let referrer = peer.referrer.map(|referrer| names::numbered(scene, &referrer));
+        let referrer = peer.referrer.map(|referrer| names::id(scene, &referrer));
         let referrer_style = if mark == Mark::Unused { theme.quiet } else { Style::new() };
         let hop = usize::from(peer.depth) + 1;
         match layout.tree {
@@ -361,7 +361,7 @@ impl<'a> Diagram<'a> {
                 Some(mark) => mark.style(theme),
                 None => referrer_style,
             };
-            pen.left(&layout.chain, &names::numbered(scene, &start), style);
+            pen.left(&layout.chain, &names::id(scene, &start), style);
         }
         if layout.bar_width() > 0 {
             pen.print(layout.bars.start, &self.bars.spans(peer, &row.status, layout.bar_width()));

@@ -273,7 +273,7 @@ impl<'a> Census<'a> {
             name: if peer == scene.state.session.peer {
                 Label::short_or_you(scene, &peer)
             } else {
-                Label::numbered(scene, &peer)
+                Label::short(scene, &peer)
             },
             is_selected: self.selected_peer() == Some(peer),
             on_click: (!is_this_node).then(|| select(self.pane, peer)),

@@ -117,13 +117,13 @@ impl<'a> TableLayout<'a> {
 
 /// Returns the width of a bucket's peers if each of their names has `name_width` columns at most.
 fn names_width(scene: &Scene, bucket: &Bucket, name_width: usize) -> usize {
-    let names = bucket.entries.iter().map(|entry| Label::numbered(scene, &entry.peer).fit(name_width));
+    let names = bucket.entries.iter().map(|entry| Label::short(scene, &entry.peer).fit(name_width));
     names.map(|name| text::width(&name) + text::width("●  ")).sum::<usize>().saturating_sub(1)
 }
 
 /// Returns the width to which the names of a bucket's peers are cut, so that they fit into `width` columns.
 fn name_width(scene: &Scene, bucket: &Bucket, width: usize) -> usize {
-    let widest = bucket.entries.iter().map(|entry| Label::numbered(scene, &entry.peer).width()).max().unwrap_or(0);
+    let widest = bucket.entries.iter().map(|entry| Label::short(scene, &entry.peer).width()).max().unwrap_or(0);
     (0..=widest).rfind(|&name_width| names_width(scene, bucket, name_width) <= width).unwrap_or(0)
 }
 
@@ -238,7 +238,7 @@ fn slots(scene: &Scene, table: Table, bucket: Option<&Bucket>, cpl: u16, width: 
         let mut spans = Vec::new();
         let name_width = name_width(scene, bucket, width);
         for (glyph, entry) in glyphs.into_iter().zip(&bucket.entries) {
-            let name = Label::numbered(scene, &entry.peer).fit(name_width);
+            let name = Label::short(scene, &entry.peer).fit(name_width);
             spans.extend([glyph, Span::raw(format!(" {name}")), Span::raw(" ")]);
         }
         spans.pop();

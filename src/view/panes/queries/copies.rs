@@ -107,7 +107,9 @@ fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
     let is_publisher = move |row: &NodeRow| demo.publishers(key).contains(&row.index);
 
     Columns::<NodeRow>::new()
-        .with(Column::text("node").width(names::demo_name_width(scene) + 1), |row, _| scene.demo.node_name(row.index))
+        .with(Column::text("node").width(names::demo_name_width(scene) + 1), |row, _| {
+            scene.demo.shown_node_name(row.index)
+        })
         .with(Column::text("rank").width(5), |row, _| row.rank.map(|rank| format!("#{rank}")))
         .with(Column::text("copy").width(10), move |row, _| {
             if row.holding == Holding::Copy {

@@ -55,7 +55,7 @@ fn write_recording(world: &World, to: &Path) {
     let ((start, session), others) = world.events.split_first().expect("the first event should describe the session");
     write(*start, session);
     for (number, node) in world.demo.nodes.enumerate() {
-        write(*start, &Event::NodeStarted { name: format!("{number}"), peer: node.peer });
+        write(*start, &Event::NodeStarted { name: format!("{number}"), peer: node.peer, decimal: false });
     }
     let mut others: Vec<_> = others.iter().filter(|(at, _)| *at <= timestamp(END_SECONDS)).collect();
     others.sort_by_key(|(at, _)| *at);

@@ -672,7 +672,7 @@ fn demo_events() -> Vec<Event> {
     let truth = GroundTruth { closest: vec![peer(2)], holders: vec![peer(3)], ..GroundTruth::default() };
     vec![
         Event::NodeSelected { name: name(), peer: peer(2) },
-        Event::NodeStarted { name: name(), peer: peer(2) },
+        Event::NodeStarted { name: name(), peer: peer(2), decimal: false },
         Event::NetworkStarted(StartedNodes { first: NodeIndex(10_000), peers: vec![peer(2), peer(3)] }.into()),
         Event::NodeStopped { name: name(), peer: peer(2) },
         Event::GuestJoined { peer: peer(2), address: tcp_address() },
