@@ -29,7 +29,7 @@ pub use backend::Backend;
 pub use event_loop::{Channels, run};
 use kadscope_engine::{
     command::ScreenFormat,
-    dht::{Position, SessionInfo, Timestamp},
+    dht::{Position, Timestamp},
     event::Warning,
     replay::{PlaybackState, ReplaySession},
     session::{self, ObservedState, RecordingOptions, Session, Signal},
@@ -55,10 +55,7 @@ impl StartupScript {
     /// Loads the script for a session that has not started yet.
     fn load(&self, session: &session::Config) -> Result<Script, Error> {
         Ok(match self {
-            Self::Tour => {
-                let SessionInfo { peer, k, .. } = session.session_info();
-                Script::tour(&Position::from_peer(&peer), k)
-            }
+            Self::Tour => Script::tour(&Position::from_peer(&session.session_info().peer)),
             Self::Lesson(text) => Script::lesson(text, session.ids()),
             Self::File(path) => load_file(path, session)?.into(),
         })

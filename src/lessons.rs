@@ -1,5 +1,6 @@
 //! The lessons of `kadscope learn`. Each is a script with captions, questions and guesses.
 
+pub const TOUR_NAME: &str = "tour";
 pub const TOUR_SCRIPT: &str = include_str!("../assets/tour.txt");
 
 struct Lesson {

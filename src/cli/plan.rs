@@ -19,6 +19,7 @@ use crate::{
     lifecycle::{Error, ExitReason},
     metrics::Listener,
     serve,
+    ui::Script,
     view::export::html::course::Chapter,
 };
 use kadscope_engine::{
@@ -30,7 +31,8 @@ const DEFAULT_COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long a script waits for its first peer by default, provided that there is a way to find one.
 const DEFAULT_READY_TIMEOUT: Duration = Duration::from_secs(10);
 
-const TOUR: Chapter = Chapter { name: "tour", summary: "2 minutes: how a value is stored, and how it is found again" };
+const TOUR: Chapter =
+    Chapter { name: lessons::TOUR_NAME, summary: "2 minutes: how a value is stored, and how it is found again" };
 
 pub enum Plan {
     Session(Box<SessionPlan>),
@@ -73,11 +75,15 @@ pub(super) struct Timeouts {
 }
 
 impl Plan {
-    /// Plays a built-in lesson in its own network.
+    /// Plays the tour or a lesson in its own network.
     pub fn lesson(name: &str) -> Self {
         let script = built_in_script(name);
         let Shebang { options, demo, .. } = Shebang::built_in(&script);
-        let rerun_args = vec!["learn".to_owned(), name.to_owned()];
+        let rerun_args = if script == StartupScript::Tour {
+            vec!["demo".to_owned()]
+        } else {
+            vec!["learn".to_owned(), name.to_owned()]
+        };
         let front_end = FrontEnd::Explorer { settings: Box::default(), script: Some(script), rerun_args };
         Self::Session(Box::new(SessionPlan {
             command: "kadscope",
@@ -146,6 +152,8 @@ impl SessionPlan {
         };
         Ok(match front_end {
             FrontEnd::Explorer { settings, script, rerun_args } => {
+                let script = script
+                    .filter(|script| *script != StartupScript::Tour || Script::suits_tour(&session.session_info()));
                 let rerun_command = rerun_command(&rerun_args, &session, is_tour_network);
                 Task::Explore(app::Config { settings: *settings, session, script, record, rerun_command, metrics })
             }

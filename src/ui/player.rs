@@ -297,7 +297,10 @@ impl Ui {
                     Err(message) => self.show_error(message),
                 };
             }
-            (ScriptCommand::Tour, _) => self.play_script(Script::tour(&state.position, state.session.k)),
+            (ScriptCommand::Tour, _) if demo.ids.is_none() && Script::suits_tour(&state.session) => {
+                self.play_script(Script::tour(&state.position));
+            }
+            (ScriptCommand::Tour, _) => self.play_script(Script::tour_offer()),
             (ScriptCommand::Restart, Some(script))
                 if script.has_spent_its_network() && !script.is_affected_by(self.deviations.made()) =>
             {

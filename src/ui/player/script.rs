@@ -14,7 +14,7 @@ use crate::{
 };
 use kadscope_engine::{
     command::{Command, DemoCommand, Expectation, NodeCommand, ScriptVariable, SessionCommand},
-    dht::{IdSpace, Key, Kind, PeerId, Position, QueryId, Timestamp},
+    dht::{IdSpace, Key, Kind, PeerId, Position, QueryId, SessionInfo, Timestamp},
     event::{CommandId, CuePosition, verdict::OutcomeCode},
     format::list_names,
     session::CommandOutcome,
@@ -26,8 +26,7 @@ use kadscope_engine::{
 const TOUR_KEYS: [&str; 2] = ["greeting", "message"];
 /// How many of the nodes that hold the value the tour stops.
 const TOUR_STOPPED_NODES: usize = 2;
-/// Replaces the tour's last slide, which says that the value survived, if those nodes may have held every copy.
-const VALUE_AT_RISK_CAPTION: &str = "{verdict}. More copies would be safer; real networks store 20 copies.";
+const TOUR_OFFER: &str = "# The tour needs a network of its own. Press Enter to replace this one, or Esc to stay here.";
 /// The caption shown while a query continues after the last guess.
 const NO_GUESS_LEFT_CAPTION: &str = "Press Enter until the lookup shows its result.";
 /// Explains why a query is suggested again.
@@ -204,9 +203,22 @@ impl Script {
         Key::new(default_key).position().common_prefix(position) == 0
     }
 
-    /// Creates the guided tour for a node at `position` in a network with replication factor `k`. The tour ends by
-    /// offering the first lesson.
-    pub fn tour(position: &Position, k: usize) -> Self {
+    /// Returns whether the tour's captions hold in a network: a copy must survive, and a node must not know all others.
+    pub fn suits_tour(session: &SessionInfo) -> bool {
+        session.k > TOUR_STOPPED_NODES && session.nodes > 2 * session.k && !session.disjoint_paths
+    }
+
+    /// Creates a single caption that offers the tour in its own network.
+    pub(super) fn tour_offer() -> Self {
+        Self {
+            origin: ScriptOrigin::Tour,
+            next_lesson: Some(lessons::TOUR_NAME),
+            ..Self::new(&[TOUR_OFFER, "#! show all"])
+        }
+    }
+
+    /// Creates the guided tour for a node at `position`. It ends by offering the first lesson.
+    pub fn tour(position: &Position) -> Self {
         let [default_key, alternative_key] = TOUR_KEYS;
         let mut text = lessons::TOUR_SCRIPT.to_owned();
         if !Self::is_default_tour_key_far(position) {
@@ -214,14 +226,7 @@ impl Script {
         }
 
         let lines: Vec<&str> = text.lines().collect();
-        let mut tour = Self::new(&lines);
-        if k <= TOUR_STOPPED_NODES
-            && let [.., last_get, slide, _end] = Arc::make_mut(&mut tour.cues)
-        {
-            last_get.expectations.clear();
-            *slide = Cue::slide(VALUE_AT_RISK_CAPTION);
-        }
-        Self { origin: ScriptOrigin::Tour, next_lesson: lessons::names().first().copied(), ..tour }
+        Self { origin: ScriptOrigin::Tour, next_lesson: lessons::names().first().copied(), ..Self::new(&lines) }
     }
 
     #[must_use]
@@ -368,13 +373,11 @@ impl Script {
             return self.current_cue()?.spotlight_before_query().or(default);
         }
 
-        // The tour introduces the other panes during the first steps of its lookup.
-        let step = self.stepped_query(state).and_then(Query::lookup).map(|lookup| lookup.steps.last);
-        match step {
-            Some(0) if self.is_tour() => Some(Spotlight::BucketsAndQueries),
-            Some(1) if self.is_tour() => Some(Spotlight::PeersAndQueries),
-            _ => self.current_cue()?.spotlight.filter(|spotlight| spotlight.lasts_during_query()).or(default),
+        // The tour steps its first lookup on the tree, and shows the second as a list.
+        if self.is_tour() {
+            return if self.has_paused { Some(Spotlight::Copies) } else { default };
         }
+        self.current_cue()?.spotlight.filter(|spotlight| spotlight.lasts_during_query()).or(default)
     }
 
     /// Returns whether this is the tour or a lesson, rather than the user's own script.

@@ -226,7 +226,7 @@ fn late_report_of_step_does_not_pause_again() {
 
 #[test]
 fn only_enter_starts_the_tour() {
-    let mut harness = Harness::playing(Script::tour(&Key::new("other").position(), 4));
+    let mut harness = Harness::playing(Script::tour(&Key::new("other").position()));
     let suggested = harness.ui.suggested_script_line().expect("the tour should start with a command").to_owned();
     harness.perform(Action::Paste(suggested.clone()));
     assert_eq!(harness.perform(Action::Submit), [suggested.as_str()], "a typed query is not paused");
@@ -351,7 +351,7 @@ fn escape_ends_script_and_resumes_queries() {
 fn tour_begins_with_key_far_from_this_node() {
     for seed in 0..20 {
         let me = Key::new(format!("node {seed}")).position();
-        let script = Script::tour(&me, 4);
+        let script = Script::tour(&me);
         let line = script.current_cue().expect("the tour should start with a command").line.clone();
         let key = line.split(' ').nth(1).expect("put KEY VALUE");
         assert_eq!(Key::new(key).position().common_prefix(&me), 0, "{line}");
@@ -482,7 +482,7 @@ fn first_enter_without_number_answers_no_question() {
 /// Starting a lesson ends the current network, and Enter is easily pressed once too often.
 #[test]
 fn end_of_tour_ignores_enter_for_a_moment_and_then_starts_lesson() {
-    let mut harness = Harness::playing(Script::tour(&Key::new("other").position(), 4));
+    let mut harness = Harness::playing(Script::tour(&Key::new("other").position()));
     let is_at_end = |harness: &Harness| harness.caption().is_some_and(|text| text.starts_with("That was the tour."));
     for press in 1.. {
         assert!(press < 20, "the tour is stuck at {:?}", harness.caption());
@@ -502,14 +502,6 @@ fn end_of_tour_ignores_enter_for_a_moment_and_then_starts_lesson() {
     harness.perform(Action::FocusPrompt);
     let effect = harness.update(Action::AdvanceScript);
     assert!(matches!(effect, Some(Effect::StartLesson(_))), "{effect:?}");
-}
-
-#[test]
-fn tour_claims_no_copy_that_may_be_lost() {
-    for (k, claims_survival) in [(2, false), (3, true)] {
-        let script = format!("{:?}", Script::tour(&Key::new("other").position(), k));
-        assert_eq!(script.contains("the other nodes still hold it"), claims_survival, "k {k}");
-    }
 }
 
 /// A terminal reports `Esc` followed by `p` as `Alt-P`, which would resume the queries.

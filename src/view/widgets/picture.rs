@@ -26,8 +26,7 @@ pub(crate) fn enlarged_pane(scene: &Scene, window: Rect) -> Option<Pane> {
         {
             None
         }
-        Spotlight::BucketsAndQueries | Spotlight::PeersAndQueries if !script.is_tour() => None,
-        Spotlight::All => None,
+        Spotlight::BucketsAndQueries | Spotlight::PeersAndQueries | Spotlight::All => None,
         Spotlight::Peers => Some(Pane::Peers),
         Spotlight::Buckets => Some(Pane::Buckets),
         _ => Some(Pane::Queries),

@@ -84,7 +84,7 @@ fn all_nodes_know_k_peers(demo: &DemoNetwork) -> bool {
 async fn first_lookup_of_tour_takes_several_rounds() {
     for seed in 1..=5 {
         let mut network = NodeHarness::start_demo_with_config(demo::Config { seed, ..demo_config(60) }).await;
-        let tour = Script::tour(&network.state.position, network.state.session.k);
+        let tour = Script::tour(&network.state.position);
 
         network.run_ok(&tour.current_cue().expect("the tour should begin with a command").line).await;
 

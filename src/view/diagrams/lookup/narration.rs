@@ -83,22 +83,24 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
 /// Returns the tour's caption for the current step of its first lookup.
 pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
     let Some(lookup) = query.lookup() else { return String::new() };
-    let explanation = explain(scene, query, lookup);
-    if lookup.awaited_responses(scene.now) > 0 {
-        return explanation;
+    let next = query.next_recipients(scene.now);
+    if next.is_empty() || query.store_requests > 0 || lookup.awaited_responses(scene.now) > 0 {
+        return explain(scene, query, lookup);
     }
-    match lookup.steps.last {
-        0 => {
-            let known = format_peer_count(lookup.peers.len());
-            let first = format_peer_count(query.next_recipients(scene.now).len());
-            format!(
-                "You start with the closest {known} in your routing table. The more leading bits of a hash match the \
-                 key (bold), the closer the peer. You query {first} at a time (α), closest first (▸)."
-            )
+
+    let has_progressed = lookup.peers.values().next().is_some_and(|closest| next.contains(&closest.id));
+    let caption = match lookup.steps.last {
+        0 => "Start with the closest nodes that you know (▸). Ask them which nodes they know near the key.",
+        _ if next.iter().all(|peer| lookup.has_response_from(peer)) => {
+            "The closest nodes have all responded, and none of them knows a closer one. You have found them, so store the value there (▸)."
         }
-        1 => format!("Each peer (●) returned the closest peers that it knows, which form hop 2. {explanation}"),
-        _ => explanation,
-    }
+        1 if has_progressed => {
+            "They responded (●), and referred you to nodes that are closer to the key. Ask those next (▸)."
+        }
+        _ if has_progressed => "Those knew even closer nodes. Again, ask the closest that you have not asked yet (▸).",
+        _ => "Nobody named a node that beats the closest so far. To be sure, ask the other close ones too (▸).",
+    };
+    caption.to_owned()
 }
 
 /// Returns the opening clause of the result, or all of it if the query began before this viewer attached.

@@ -66,8 +66,7 @@ pub(super) fn render(scene: &Scene) -> String {
     let Scene { state, ui, .. } = *scene;
     let figure = render_forms(|columns| draw_current(scene, columns));
     // Without a lookup, the map already shows the routing table. The tour refers to the panes only in the terminal.
-    let adds_table =
-        scene.spotlight == Some(Spotlight::BucketsAndQueries) && ui.followed_query(state).is_some() && !ui.is_in_tour();
+    let adds_table = scene.spotlight == Some(Spotlight::BucketsAndQueries) && ui.followed_query(state).is_some();
     if adds_table { render_choice(scene, Choice::Pane(Pane::Buckets)) + &figure } else { figure }
 }
 

@@ -135,7 +135,7 @@ impl LessonFigure {
             Spotlight::Copies if demo.exists() => {
                 let record = record?;
                 let counts_down = record.kind == RecordKind::Value && state.session.record_ttl <= MAX_SHOWN_TTL;
-                if counts_down && !scene.hides.holders {
+                if counts_down && !scene.hides.holders && !ui.is_in_tour() {
                     Some(Self::Countdown(record.key))
                 } else {
                     map::fits(area).then(|| Self::Copies(record.into()))

@@ -15,10 +15,10 @@ use crate::common::{
 /// A part of each caption of the tour, in order.
 const CAPTIONS: [&str; 9] = [
     FIRST_CAPTION,
-    "without any central server",
-    "Can a different node find it?",
-    "You are now a different node",
-    "it ended at the same nodes",
+    "so quickly?",
+    "sorted around you",
+    "their own neighborhood",
+    "Can a different node find",
     "stop two of the nodes",
     "Is the value lost?",
     "The value survived",
@@ -131,7 +131,7 @@ fn own_command_pauses_tour_and_enter_continues_it() {
 #[test]
 fn continued_tour_shows_its_own_lookup_again() {
     play_tour(start_tour("60", "7"), |session, number| {
-        if CAPTIONS[number - 1] == "it ended at the same nodes" {
+        if CAPTIONS[number - 1] == "The value survived" {
             pause_tour(session, "other");
             session.assert_shows("“other”");
             session.type_keys(key::ENTER);
@@ -177,7 +177,7 @@ fn readme_commands_give_their_results_on_normal_screen() {
 
 #[test]
 fn get_typed_during_tour_waits_for_put_of_same_key() {
-    let mut session = Terminal::start(&["demo", "30", "--seed", "7", "--latency", "100ms"]);
+    let mut session = Terminal::start(&["demo", "60", "--seed", "7", "--latency", "100ms"]);
     session.wait_for("put greeting hello   (press Enter to run it");
     session.type_keys("put greeting hello\rget greeting\r");
     session.type_keys(key::F5);
@@ -185,7 +185,38 @@ fn get_typed_during_tour_waits_for_put_of_same_key() {
     session.quit();
 }
 
+/// Plays the tour in a network, or in its own if that network opens without it. Returns which it was.
+fn opens_with_tour(nodes: usize, k: usize) -> bool {
+    let args = ["demo", &nodes.to_string(), "--k", &k.to_string(), "--seed", "7", "--latency", "0"];
+    let mut session = Terminal::start_with_size(pty_size(36, 120), KADSCOPE_BIN, &args, &[]);
+    session.wait_for(&format!(" nodes · k {k} "));
+    session.wait_for("n0>");
+    let has_tour = session.contents().contains("╭ Tour");
+    if !has_tour {
+        session.run("tour", "press Enter to start the tour");
+        session.type_keys(key::ENTER);
+        session.wait_for("demo, 200 nodes · k 4");
+    }
+    assert_eq!(play_tour(session, |_, _| {}).captions, CAPTIONS, "{args:?}");
+    has_tour
+}
+
+#[test]
+fn tour_offers_its_own_network_where_it_would_fail() {
+    assert!(!opens_with_tour(5, 4));
+    assert!(!opens_with_tour(60, 2));
+}
+
 mod slow {
+    #[test]
+    #[ignore = "takes minutes: cargo test -- --ignored slow::"]
+    fn enter_finishes_the_tour_wherever_it_is_offered() {
+        for k in [4, 20] {
+            for nodes in (k + 1..=k + 4).chain([2 * k + 1, 200, 100_000]) {
+                assert_eq!(super::opens_with_tour(nodes, k), nodes > 2 * k);
+            }
+        }
+    }
     #[test]
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
     fn tour_is_complete_with_ten_seeds() {
@@ -205,7 +236,7 @@ fn readme_commands_show_every_holder_by_name_in_a_small_window() {
     session.assert_shows(OFFER_NOTICE);
     assert_shows_all_panes(&session);
     session.type_keys("get greeting\r");
-    session.wait_for("Live copies");
+    session.wait_for("hello (found");
     session.wait_for_screen("four holders in a tree with names", |screen| {
         screen.matches("■ n").count() == 4 && screen.contains("hop 2") && screen.contains("Found “hello”")
     });

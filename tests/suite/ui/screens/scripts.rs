@@ -39,7 +39,7 @@ fn showing_figure(name: &str) -> World {
 
 fn tour() -> World {
     let world = panes::demo_network_with_k(NODE_COUNT, 4);
-    let script = Some(Script::tour(&world.state.position, 4));
+    let script = Some(Script::tour(&world.state.position));
     world.with_options(UiOptions { script, ..UiOptions::default() })
 }
 
@@ -80,7 +80,7 @@ fn each_quiz_hides_its_answer_in_all_panes() {
             ScriptVariable::Nodes => &["200 nodes", "200 running"],
             ScriptVariable::K => &["k 20", "16/20", "○ in your table", "20 closest"],
             ScriptVariable::Holders => &["stored on 20", "Stored on the 20", "held by you", "■"],
-            ScriptVariable::Peers => &["87 peers", "87 in table", "Table 87", "16/20"],
+            ScriptVariable::Peers => &["87 peers", "Table 87", "16/20"],
             ScriptVariable::Far => &["100 nodes", "nodes°"],
             ScriptVariable::FarPeers => &["20/20+", "○ in your table"],
             ScriptVariable::Asked => &["By type"],
@@ -351,7 +351,7 @@ fn paused_lesson_shows_the_normal_screen() {
 
     assert_shows(&paused, "Lesson paused.");
     assert_hides(&paused, "How many?");
-    for text in ["took result", "stored on 20 peers"] {
+    for text in ["time  result", "stored on 20 peers"] {
         assert_hides(&playing, text);
         assert_shows(&paused, text);
     }
