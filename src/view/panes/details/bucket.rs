@@ -108,12 +108,10 @@ fn answer(scene: &Scene, cpl: u16, bucket: Option<&Bucket>) -> Answer {
             (true, None) => "this node dials a newcomer, it also",
             (true, Some(_)) => "this node dials a newcomer or meets one from `spawn`, it",
         };
-        let others =
-            if state.session.is_demo() { " Without --plain, a demo node ignores other newcomers." } else { "" };
         Answer::new(
             "Full.",
             format!(
-                "When {occasion} dials {oldest}, the least recently connected peer, and evicts it only if it does not respond.{others}"
+                "When {occasion} dials {oldest}, the least recently connected peer, and evicts it only if it does not respond."
             ),
         )
     }

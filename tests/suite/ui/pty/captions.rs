@@ -13,18 +13,19 @@ use crate::common::{
 
 const SYMBOLS: &str = "@■□▨●○▲△×▸◆";
 /// The nodes that `buckets` introduces just before a command brings them into the picture.
-const NEWCOMERS: [&str; 3] = ["n200", "n35", "n99"];
+const NEWCOMERS: [&str; 2] = ["n35", "n99"];
 
 fn node_names(text: &str) -> impl Iterator<Item = &str> {
     let words = text.split(|c: char| !c.is_alphanumeric());
     words.filter(|word| word.strip_prefix('n').is_some_and(|number| number.parse::<u32>().is_ok()))
 }
 
-/// Returns whether the panes show the caption's symbols and peers. A legend in a border does not count.
+/// Returns whether the panes show the caption's symbols and peers. A legend or the prompt does not count.
 fn is_caption_illustrated(screen: &str) -> bool {
     let state = ScriptState::from_screen(screen);
     let caption = state.caption();
-    let below_card = screen.lines().skip_while(|line| !line.starts_with('╰'));
+    let below_card =
+        screen.lines().skip_while(|line| !line.starts_with('╰')).filter(|line| !line.contains("(press Enter to run"));
     let picture: String = below_card.filter(|line| !(line.starts_with('╰') && line.ends_with('╯'))).collect();
 
     let is_announced = |name: &str| state.invitation == Some(Invitation::RunCommand) && NEWCOMERS.contains(&name);
