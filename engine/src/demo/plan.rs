@@ -176,6 +176,9 @@ impl Plan {
             ..template.clone()
         };
 
+        // An exercise asks for the tables afterward, so only its own commands may change them.
+        config.policy.refills_table = self.config.ids.is_none() || template.policy == node::Policy::PLAIN_DEMO;
+
         // The user's network settings apply only to n0.
         let address = self.address(node_index);
         if is_first {

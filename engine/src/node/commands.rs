@@ -107,7 +107,7 @@ impl Node {
                 peer + " is pending: its bucket is full, so the bucket's least recently connected peer is being dialed",
             ),
             RoutingUpdate::Failed => CommandReply::failed(
-                peer + " was not added: its bucket is full, and only a connected peer can wait for a slot",
+                peer + " was not added: its bucket is full, and only a connected peer can wait for a slot; make room with `forget PEER`",
             ),
         };
         self.ctx.finish_command(command_id, answer);

@@ -17,6 +17,8 @@ pub struct Policy {
     pub starts_settled: bool,
     /// The interval between periodic bootstraps, or `None` to disable them.
     pub bootstrap_interval: Option<Duration>,
+    /// Whether kad also bootstraps by itself after the node has joined, whenever a small table gains a peer.
+    pub refills_table: bool,
     /// Whether a node that knows at least 20 peers after joining skips the second bootstrap, which kad scheduled while
     /// the node knew fewer.
     pub skips_second_bootstrap: bool,
@@ -58,6 +60,7 @@ impl Policy {
         extends_kad: true,
         starts_settled: false,
         bootstrap_interval: Some(Duration::from_secs(5 * 60)),
+        refills_table: true,
         skips_second_bootstrap: false,
         refreshes_full_buckets: true,
         offers_to_full_buckets: true,
@@ -78,6 +81,7 @@ impl Policy {
         extends_kad: false,
         starts_settled: true,
         bootstrap_interval: None,
+        refills_table: true,
         skips_second_bootstrap: true,
         refreshes_full_buckets: false,
         offers_to_full_buckets: false,

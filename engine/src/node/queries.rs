@@ -396,7 +396,7 @@ impl Queries {
         self.unobserved.retain(|query| query.id != id);
         let is_bootstrap = matches!(result, Some(QueryResult::Bootstrap(_)));
         if is_bootstrap && !timed_out {
-            bootstrap::skip_second_bootstrap(ctx);
+            bootstrap::on_finished(ctx);
         }
 
         let query = self.ids.get(id);

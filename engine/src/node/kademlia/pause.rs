@@ -120,6 +120,7 @@ impl Kademlia {
     pub(in crate::node) fn resume(&mut self) {
         if let Some(paused_at) = self.pause.paused_at.take() {
             let now = Instant::now();
+            self.skip_refill();
             self.pacer.forbid_early_ends();
             for query in self.queries.values_mut() {
                 for start in [&mut query.phase_started_at, &mut query.started_at] {
@@ -163,11 +164,15 @@ impl Kademlia {
             return false;
         }
 
+        self.skip_refill();
         // kad gives up on unresponsive peers in one pass, and only replaces them in the next.
         let mut contacted = self.drain_kad(cx);
         if contacted.is_empty() {
             contacted = self.drain_kad(cx);
         }
+
+        // This one lasts until the next step, so that polling for an urgent event starts no bootstrap either.
+        self.skip_refill();
 
         let has_finished_all_queries = self.queries.is_empty();
         if has_finished_all_queries {

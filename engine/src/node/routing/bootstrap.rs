@@ -1,4 +1,4 @@
-//! Cuts kad's automatic bootstraps short where they cannot improve the routing table of a demo node.
+//! Cuts kad's automatic bootstraps short where they cannot improve a demo node's routing table, or must not change it.
 //!
 //! They are canceled, if possible before they send a request.
 
@@ -12,8 +12,10 @@ use crate::{
 
 /// Cancels the redundant second bootstrap of a joining node. kad scheduled it when the first peers were inserted,
 /// because the node knew fewer than 20 peers at that time.
-pub(in crate::node) fn skip_second_bootstrap(ctx: &mut Context) {
-    if ctx.config.policy.skips_second_bootstrap && table::len(ctx) >= MAX_K {
+pub(in crate::node) fn on_finished(ctx: &mut Context) {
+    let refills_table = ctx.config.policy.refills_table;
+    ctx.kademlia_mut().may_bootstrap = refills_table;
+    if !refills_table || ctx.config.policy.skips_second_bootstrap && table::len(ctx) >= MAX_K {
         ctx.kademlia_mut().suppress_bootstrap();
     }
 }

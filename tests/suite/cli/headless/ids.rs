@@ -209,3 +209,19 @@ fn competing_publishers_are_named_by_id_but_keep_their_numbers_in_json() {
     assert_contains(&output, r#""publishers":["n0","n2"]"#);
     assert_contains(&output, "0001 and 0111 publish this key");
 }
+
+/// The wait gives an unwanted bootstrap the time to start.
+#[test]
+fn node_that_has_joined_bootstraps_only_on_command() {
+    let output = run(&["--ids", "000,100,101", "--k", "2"], &["spawn 111", "wait 4s", "buckets"]);
+    assert_contains(&output, "2 of 2: 101, 100");
+
+    for lookup in [
+        &["closest 1000"][..],
+        &["pause", "closest 1000", "step 2", "wait 1s", "step"],
+        &["pause", "closest 1000", "step 2", "wait 1s", "resume"],
+    ] {
+        let commands = [&["forget 0100", "forget 0111", "forget 1010"], lookup, &["wait 2s", "queries"]].concat();
+        assert_contains(&run(&BINARY, &commands), "ok: 1 query\n");
+    }
+}
