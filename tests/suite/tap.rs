@@ -288,7 +288,7 @@ fn program_that_reports_only_requests_shows_its_result_but_no_connection_count()
 
     let viewer = attach(&file);
     viewer.wait_for("1 found, 1 of 1 queried peers responded");
-    viewer.wait_for("Peers · 0 in table");
+    viewer.wait_for("Peers · 1");
     let screen = viewer.contents();
     assert!(!screen.contains("0 connected"), "{screen}");
 }

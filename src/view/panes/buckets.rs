@@ -58,7 +58,7 @@ pub(crate) fn preferred_height(scene: &Scene, width: u16) -> u16 {
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, .. } = *scene;
-    let inside = frame::draw(canvas, area, scene, Pane::Buckets, title(scene));
+    let inside = frame::draw(canvas, area, scene, Pane::Buckets, title(scene, area.width));
     let shows_map = ui.is_zoomed() && state.buckets.entry_count() > 0 && map::fits(padded(inside));
 
     let (legend, overflow) = if shows_map && inside.width >= MIN_WIDTH_FOR_DETAILS {
@@ -80,11 +80,14 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
-fn title(scene: &Scene) -> Vec<Part> {
+fn title(scene: &Scene, width: u16) -> Vec<Part> {
     let Scene { state, theme, .. } = *scene;
     let mut title = vec![part(0, "Routing table", theme.strong)];
     if !scene.hides.peer_counts && state.buckets.entry_count() > 0 {
         title.push(part(1, pluralize(state.buckets.entry_count(), "peer"), theme.quiet));
+        if !frame::fits_title(width, title.iter().cloned()) {
+            title[1] = part(1, state.buckets.entry_count().to_string(), theme.quiet);
+        }
     }
     title
 }

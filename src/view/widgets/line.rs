@@ -7,6 +7,7 @@ use ratatui::{
 
 use super::text;
 
+#[derive(Clone)]
 pub(crate) struct Part {
     /// The part with the highest number is dropped first.
     pub(crate) priority: u8,

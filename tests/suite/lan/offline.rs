@@ -120,7 +120,7 @@ fn node_on_127_0_0_1_stays_apart_beside_an_address_without_carrier() {
     let mut terminals = [(); 2].map(|()| start_tui(&lan, 1, &[]));
     wait_for_peers(&terminals);
     terminals[0].run("put foo bar", "acknowledged by 1 of 1 peer");
-    by_hand.wait_for("0 in table · 2 by mDNS");
+    by_hand.wait_for("Peers · 2 by mDNS");
 }
 
 #[test]

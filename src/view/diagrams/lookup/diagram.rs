@@ -227,7 +227,9 @@ impl<'a> Diagram<'a> {
             Some(true) => ["hash (↑ closer)", "hash ↑"],
             None => ["hash"; 2],
         };
-        let is_narrow = layout.hash.len() / GROUP_WIDTH <= hashes::MIN_GROUPS;
+        // The title of a tree without names starts right after the hashes.
+        let is_narrow = layout.hash.len() / GROUP_WIDTH <= hashes::MIN_GROUPS
+            || !has_short_ids && layout.tree.is_some_and(|tree| !tree.has_names());
         pen.left(&layout.hash, hash_titles[usize::from(is_narrow)], style);
         pen.left(&layout.name, "  peer", style);
         for (x, title) in layout.tree.iter().flat_map(|tree| tree.titles()) {

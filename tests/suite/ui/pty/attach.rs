@@ -51,7 +51,7 @@ fn viewers_share_node_and_survive_its_restart() {
     let mut piped = Terminal::start(&["attach", "--", KADSCOPE_BIN, "attach", "--lines", &server.socket()]);
     for viewer in [&direct, &piped] {
         viewer.wait_for(" LIVE ");
-        viewer.wait_for("Peers · 1 in table");
+        viewer.wait_for("Routing table · 1");
         viewer.wait_for("1 connected");
     }
     // A peer that has dialed the node enters the routing table only after it has identified itself.

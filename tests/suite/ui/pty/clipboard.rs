@@ -21,7 +21,7 @@ fn start_with_stand_in(script: &str, variables: &[(&str, &str)]) -> (Terminal, T
     }
     let path = format!("{}:{}", folder.path().display(), env::var("PATH").unwrap_or_default());
     let session = Terminal::start_small_demo_with(&[], &[&[("PATH", &*path), ("DISPLAY", ":0")], variables].concat());
-    session.wait_for("11 in table");
+    session.wait_for("Routing table · 11");
     (session, folder)
 }
 

@@ -50,7 +50,7 @@ fn table_of_a_peer_names_its_entries_without_scrolling() {
     let args = ["demo", "--ids", "1,4,7,10,11,13,14", "--bits", "4", "--k", "2", "--latency", "0"];
     let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &args, &[]);
     session.wait_for("#0: 8–15");
-    session.run("table 10", "Routing table of 1010");
+    session.run("table 10", "Routing table of n10");
     session.wait_for("n11");
     session.terminate();
 }
@@ -66,5 +66,20 @@ fn recording_of_a_student_shows_ids_at_their_own_width() {
     let mut replay = start(&["replay", &write_file(&folder, "student.jsonl", lines.join("\n") + "\n")]);
     replay.type_keys("}");
     replay.wait_for("00110 ⊕ 00111");
+    replay.quit();
+}
+
+#[test]
+fn replay_keeps_decimal_names() {
+    let folder = temp_dir();
+    let file = write_file(&folder, "ids.jsonl", "");
+    let mut session =
+        Terminal::start(&["demo", "--ids", "1,10,11", "--bits", "4", "--latency", "0", "--record", &file]);
+    session.wait_for("n1>");
+    session.run("closest 8", "closest peers are n10 and n11");
+    session.quit();
+
+    let mut replay = start(&["replay", &file]);
+    replay.run("jump 100%", "closest peers are n10 and n11");
     replay.quit();
 }

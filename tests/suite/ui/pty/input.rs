@@ -25,7 +25,7 @@ fn mouse_selects_opens_scrolls_and_can_be_disabled() {
 
     let mut session = Terminal::start_small_demo();
     wait_until(|| session.mouse_mode() == MouseProtocolMode::PressRelease, || "mouse input is off".to_owned());
-    session.wait_for("11 in table");
+    session.wait_for("Routing table · 11");
     session.type_keys("get a");
     session.use_mouse(MouseButton::Left, session.locate(" n4 "));
     session.use_mouse(MouseButton::Left, session.locate(SELECTED_ROW));

@@ -165,7 +165,7 @@ fn readme_animation() {
     animation.push(demo.settled_screenshot(), Duration::from_millis(600));
 
     demo.film_typing(&mut animation, "get greeting");
-    demo.film_lookup(&mut animation, "Live copies");
+    demo.film_lookup(&mut animation, "hello (found");
     animation.push(demo.settled_screenshot(), Duration::from_secs(3));
     demo.quit();
 

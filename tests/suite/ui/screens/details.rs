@@ -344,8 +344,9 @@ fn mentioned_peers_are_marked_and_listed_last() {
     world.send(80.0, 1, RpcKind::GetValue, id(1), ASKED);
     world.send(80.1, 1, RpcKind::GetValue, id(1), answered((200..205).map(id).collect()));
 
-    assert_shows(&screen(&world), &format!("Peers · {in_table} in table · 5 connected"));
-    assert_shows(&screen(&world), "· mentioned");
+    assert_shows(&screen(&world), &format!("Peers · {} · 5 connected", in_table + 5));
+    assert_hides(&screen(&world), "mentioned");
+    assert_shows(&world.clone().with_zoomed(Pane::Peers).screen(200, 55), "· mentioned");
     let last: BTreeSet<PeerId> = world.state.peers.iter().rev().take(5).map(|peer| peer.id).collect();
     assert_eq!(last, (200..205).map(id).collect());
 

@@ -410,7 +410,7 @@ fn eight_hops_with_long_names_fit_into_a_small_window() {
     let pane = simulation.world.draw(80, 24, &Theme::color()).pane_text(Pane::Queries);
     let [referrer, last] = [6, 7].map(|index| simulation.world.name(&chain[index]));
     assert_shows(&pane, "hash ↓");
-    assert_shows(line_with(&pane, &format!("● {last}   8 {referrer}")), "responded");
+    assert_shows(line_with(&pane, &format!("● {last}    8  {referrer}")), "responded");
 }
 
 /// Returns a lookup of a value among peers that know nobody else, none of which has responded yet.

@@ -59,7 +59,7 @@ fn three_running_queries_each_update_their_row() {
 fn semicolon_cycles_through_views_of_lookup() {
     let mut world = lookups::scored().at_prompt();
     for (view, title) in
-        [(LookupView::Diagram, "lookup"), (LookupView::Timeline, "timeline"), (LookupView::QueryTable, "table")]
+        [(LookupView::Diagram, "1 done"), (LookupView::Timeline, "timeline"), (LookupView::QueryTable, "table")]
     {
         assert_eq!(world.ui.lookup_view(), view);
         for (width, height) in WINDOW_SIZES {
@@ -192,7 +192,7 @@ fn result_that_does_not_fit_starts_with_its_warning() {
 #[test]
 fn title_names_bucket_map_until_first_query() {
     assert_shows(&panes::demo_network(40).screen(120, 36), "F4 Queries · bucket map ─");
-    assert_shows(&lookups::done().at_prompt().screen(120, 36), "F4 Queries · lookup");
+    assert_shows(&lookups::done().at_prompt().screen(120, 36), "hash (↓ closer)");
 }
 
 #[test]
@@ -214,5 +214,46 @@ fn ascii_glyphs_do_not_join_names() {
         };
         let joined = screen.split(|c: char| !c.is_ascii_alphanumeric()).find(is_joined);
         assert_eq!(joined, None, "{name}:\n{screen}");
+    }
+}
+
+#[test]
+fn routine_queries_leave_typed_ones_in_the_list() {
+    let mut world = World::real(true);
+    for number in 1..=30 {
+        let query = QueryId(number);
+        let (kind, cause) =
+            if number % 15 == 1 { (Kind::Get, Cause::Command(number)) } else { (Kind::Bootstrap, Cause::Automatic) };
+        let key = Key::new(format!("key{number}"));
+        world.apply(1.0, NodeEvent::QueryStarted { query, kind, key, cause, known: vec![id(1)] });
+        world.send(1.0, number, RpcKind::FindNode, id(1), ASKED);
+        world.send(1.0, number, RpcKind::FindNode, id(1), answered(Vec::new()));
+        world.finish_query(1.0, number, 1, 0);
+    }
+
+    let pane = world.at_prompt().draw(120, 36, &Theme::color()).pane_text(Pane::Queries);
+    assert_shows(&pane, "get key1 ");
+    assert_shows(&pane, "get key16");
+}
+
+#[test]
+fn lone_node_looks_for_peers_and_logs_each_discovery_once() {
+    let mut world = World::real(true);
+    assert_shows(&world.screen(120, 36), "Looking for peers with mDNS");
+    for number in [1, 2, 1] {
+        world.apply(1.0, NodeEvent::PeerDiscovered { peer: id(number), via: Via::Mdns, addresses: Vec::new() });
+    }
+
+    assert_hides(&world.screen(120, 36), "mDNS discovered");
+    assert_eq!(world.with_page(Page::Notices).screen(120, 36).matches("mDNS discovered").count(), 2);
+}
+
+#[test]
+fn movement_keys_accept_a_history_match() {
+    for key in [KeyCode::Left, KeyCode::Right, KeyCode::Up, KeyCode::Down, KeyCode::Home, KeyCode::End, KeyCode::Tab] {
+        let world = World::real(true).with_typed("get greeting").after(Action::Submit);
+        let mut world = world.after(Action::SearchHistory).after(Action::Paste("gree".to_owned()));
+        assert_eq!(world.press(key), None);
+        assert_eq!((world.ui.focus(), world.ui.prompt().line()), (Focus::Prompt, "get greeting"), "{key}");
     }
 }

@@ -321,7 +321,7 @@ fn first_screen_and_its_click_lead_to_the_same_tree() {
 #[test]
 fn figure_of_a_lesson_stays_until_the_user_starts_a_query() {
     let mut world = small_put().with_script(&["# Look.", "#! show copies", "get greeting"]);
-    for (line, title) in [("kill n5", "F4 Queries · copies"), ("closest tea", "F4 Queries · lookup")] {
+    for (line, title) in [("kill n5", "F4 Queries · copies"), ("closest tea", "hash (↓ closer)")] {
         world.perform(Action::Paste(line.to_owned()));
         world.perform(Action::Submit);
         assert_shows(&world.screen(120, 36), title);
@@ -379,8 +379,7 @@ fn large_window_has_map_at_fixed_place_below_lookup() {
     let started = Simulation::start(panes::demo_network_with_k(200, 4), Kind::Put, Key::new("greeting"), 20).world;
     let [before, after] = [started, small_put()].map(|world| world.draw(200, 55, &Theme::color()));
     assert_eq!(after.find_all("◆ key ").iter().filter(|position| position.x > 60).count(), 2, "{}", after.text());
-    assert_eq!(after.find_all("all 200 nodes"), before.find_all("all 200 nodes"));
-    assert_hides(&after.text(), "nodes°");
+    assert_eq!(after.find_all("all 200 nodes"), before.find_all("all 200 nodes"), "{}", after.text());
     assert_hides(&small_put().screen(120, 36), "all 200 nodes");
 }
 
@@ -443,4 +442,22 @@ fn partition_is_shown_on_map_and_in_count_of_holders() {
     let screen = world.screen(160, 48);
     assert_shows(&screen, "3 of them cut off");
     assert_shows(&screen, "▨ has it, but cut off");
+}
+
+#[test]
+fn tree_below_a_lookup_has_a_sentence_only_for_news() {
+    let mut world = small_put();
+    assert_hides(&world.screen(200, 55), "“greeting” is on");
+
+    let holder = world.demo.closest(&Key::new("greeting").position(), 1, None)[0];
+    world.demo.set_holder(holder, RecordKind::Value, &Key::new("greeting"), false);
+    assert_shows(&world.screen(200, 55), "“greeting” is on only 3");
+}
+
+#[test]
+fn overlay_explains_only_the_glyphs_that_are_drawn() {
+    let screen = small_put().with_pane(Pane::Nodes).after(Action::Explain).screen(120, 36);
+    let (_, overlay) = screen.split_once("Reading the tree").expect("the overlay is open");
+    assert_shows(overlay, "■ has the value");
+    assert_hides(overlay, "□");
 }

@@ -154,6 +154,7 @@ fn last_events() -> Vec<Event> {
     events.push(Event::Truth { query: QUERY_ID, truth });
     events.extend(notices().skip(TENTH_WARNING_GROUP));
     events.push(Event::PeerHidden { peer: peer(2) });
+    events.push(Event::NodeStarted { name: "n3".to_owned(), peer: peer(3), decimal: true });
     events
 }
 
