@@ -68,7 +68,6 @@ impl Ui {
             .notices
             .newest_first()
             .take_while(move |notice| cleared_at.is_none_or(|time| notice.at > time))
-            .filter(|notice| !matches!(notice.kind, NoticeKind::PeerDiscovered(_)))
             .filter(move |notice| !shows_only_results || notice.kind.is_result())
             .filter(move |notice| !(hides_stepping && state.notices.is_about_stepping(notice)))
             .filter(move |notice| !(hides_query_results && matches!(notice.kind, NoticeKind::QueryFinished { .. })))

@@ -672,6 +672,7 @@ fn lesson_is_not_replayed_in_a_network_that_has_derailed_it() {
 fn changes_before_the_tour_and_after_its_end_are_noticed() {
     for script in [None, Some(Script::lesson("# The end.", None))] {
         let mut harness = Harness::with_options(UiOptions { script, ..UiOptions::default() });
+        harness.state.session.nodes = 200;
         harness.run("put name Ada", CommandReply::ok("done"));
         harness.run("kill n0", CommandReply::failed("n0 is selected"));
         harness.type_line("tour");

@@ -7,7 +7,6 @@ use ratatui::{
 };
 
 use crate::{
-    lessons::TOUR_NAME,
     script::variables,
     ui::{Cue, Focus, Progress, Script},
     view::{
@@ -290,8 +289,8 @@ pub(crate) fn prompt_hint(scene: &Scene) -> Option<String> {
     let script = scene.ui.active_script()?;
     let hint = if script.offers_fresh_start() {
         "press Enter to start over, or type a command"
-    } else if let Some(name) = script.offered_lesson() {
-        if name == TOUR_NAME { "press Enter to start the tour" } else { "press Enter to start the next lesson" }
+    } else if script.offered_lesson().is_some() {
+        if script.is_offered_tour() { "press Enter to start the tour" } else { "press Enter to start the next lesson" }
     } else if let Some(line) = scene.ui.suggested_script_line() {
         return Some(format!("{}   (press Enter to run it, or type your own)", text::escape(line)));
     } else if script.is_at_slide() {

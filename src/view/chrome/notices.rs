@@ -81,9 +81,11 @@ fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (Message, Tone)> + 'a
     let notices = scene.ui.visible_notices(scene.state, scene.demo);
     summarize_notices(
         scene.state.lan_address,
-        notices.filter(
-            move |notice| !matches!(&notice.kind, NoticeKind::Listening(address) if is_memory_address(address)),
-        ),
+        notices.filter(move |notice| match &notice.kind {
+            NoticeKind::Listening(address) => !is_memory_address(address),
+            NoticeKind::PeerDiscovered(_) => false,
+            _ => true,
+        }),
     )
 }
 

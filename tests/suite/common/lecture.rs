@@ -30,9 +30,8 @@ impl Lecture {
 
     /// Creates the example lecture of the manual.
     pub(crate) fn from_manual() -> Self {
-        let manual = include_str!("../../../docs/guide/teaching.md");
-        let (_, rest) = manual.split_once(SHEBANG).expect("the manual should have a lecture");
-        let (script, _) = rest.split_once("```").expect("the code block should end");
+        let script =
+            include_str!("../../../assets/lecture.kad").strip_prefix(SHEBANG).expect("the network should be the same");
         Self::new(script)
     }
 

@@ -80,6 +80,8 @@ fn replay_keeps_decimal_names() {
     session.quit();
 
     let mut replay = start(&["replay", &file]);
-    replay.run("jump 100%", "closest peers are n10 and n11");
+    replay.wait_for("Queries");
+    replay.type_keys("}");
+    replay.wait_for("closest peers are n10 and n11");
     replay.quit();
 }

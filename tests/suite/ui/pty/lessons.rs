@@ -311,9 +311,10 @@ fn lookup_lesson_names_the_bit_that_decided_a_wrong_guess() {
 
     // The next picture no longer has the peer that lost.
     session.type_keys(key::ENTER);
-    session.wait_for_screen("the next guess", |screen| ScriptState::from_screen(screen).caption().ends_with("next?"));
+    session
+        .wait_for_screen("the next guess", |screen| ScriptState::from_screen(screen).caption().ends_with("Which 4?"));
     let caption = wait_for_invitation(&session).caption();
-    assert_eq!(caption, "Which three are next?");
+    assert!(caption.starts_with("Three responses in a row"), "{caption}");
     session.assert_shows("│ choices");
     session.terminate();
 }

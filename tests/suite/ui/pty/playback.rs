@@ -44,6 +44,8 @@ pub(super) struct ScriptState {
     pub(super) caption_lines: Vec<String>,
     /// The row of the query that waits for its next step, or its progress if a figure of hops replaces the list.
     pub(super) paused_query: Option<String>,
+    /// The tour steps on the tree, where the marks of the next peers tell the steps apart.
+    next_marks: Option<String>,
     pub(super) invitation: Option<Invitation>,
 }
 
@@ -60,8 +62,10 @@ impl ScriptState {
             let (_, row) = line.split_once('‖')?;
             Some(unwrap_lines(row.split_once(" paused")?.0))
         });
+        let marks = screen.lines().filter_map(|line| line.split_once('▸')).map(|(_, rest)| rest);
+        let next_marks = screen.contains("(▸)").then(|| marks.collect());
         let invitation = PROMPT_HINTS.iter().find(|(hint, _)| screen.contains(hint)).map(|(_, invitation)| *invitation);
-        Self { card_title, caption_lines, paused_query, invitation }
+        Self { card_title, caption_lines, paused_query, next_marks, invitation }
     }
 
     pub(super) fn caption(&self) -> String {
@@ -82,7 +86,7 @@ pub(super) fn wait_for_invitation(session: &Terminal) -> ScriptState {
         let state = ScriptState::from_screen(screen);
         let is_ready = match state.invitation? {
             // The prompt stops waiting for responses after a few seconds, which is too early on a busy machine.
-            Invitation::Step => state.paused_query.is_some() && !state.is_query_busy(),
+            Invitation::Step => (state.paused_query.is_some() || state.next_marks.is_some()) && !state.is_query_busy(),
             _ => !state.card_title.is_empty(),
         };
         is_ready.then_some(state)

@@ -45,7 +45,7 @@ fn script_from_manual(page: &str, text: &str) -> String {
 fn scripts_of_manual_run_in_each_way_with_an_extra_option() {
     let folder = temp_dir();
     let survive = &write_file(&folder, "survive.kad", script_from_manual("guide/scripts.md", "# A value must survive"));
-    let lecture = &write_file(&folder, "lecture.kad", script_from_manual("guide/teaching.md", "# One copy is enough."));
+    let lecture = &write_file(&folder, "lecture.kad", include_str!("../../../../assets/lecture.kad"));
     fs::set_permissions(lecture, fs::Permissions::from_mode(0o755)).expect("failed to set permissions");
 
     for (program, arguments, expected) in [

@@ -80,7 +80,7 @@ fn closed_terminal_ends_program_that_ignores_hangup() {
 #[test]
 fn demo_prints_command_that_restarts_it() {
     let mut session = Terminal::start(&["demo", "3"]);
-    session.wait_for("press Enter to run it");
+    session.wait_for("n0>");
     session.type_keys(key::CTRL_C);
     session.wait_for("again to quit");
     session.type_keys(key::CTRL_C);

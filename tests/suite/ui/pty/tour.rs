@@ -20,7 +20,7 @@ const CAPTIONS: [&str; 9] = [
     "their own neighborhood",
     "Can a different node find",
     "stop two of the nodes",
-    "Is the value lost?",
+    "Can you still find the value?",
     "The value survived",
     LAST_CAPTION,
 ];

@@ -71,7 +71,7 @@ fn semicolon_cycles_through_views_of_lookup() {
                 view != LookupView::QueryTable,
                 "{view:?}\n{screen}"
             );
-            let has_hops = screen.lines().any(|line| line.contains("hash ↓") && line.contains("hop 1"));
+            let has_hops = screen.lines().any(|line| line.contains("hash ") && line.contains("hop 1"));
             assert_eq!(has_hops, view == LookupView::Diagram, "{view:?}\n{screen}");
             let says_way_back = screen.contains("; diagram") || screen.contains("; table, then diagram");
             assert_eq!(says_way_back, view != LookupView::Diagram, "{view:?}\n{screen}");
@@ -191,7 +191,7 @@ fn result_that_does_not_fit_starts_with_its_warning() {
 
 #[test]
 fn title_names_bucket_map_until_first_query() {
-    assert_shows(&panes::demo_network(40).screen(120, 36), "F4 Queries · bucket map ─");
+    assert_shows(&panes::demo_network(40).screen(120, 36), "F4 Queries · buckets ─");
     assert_shows(&lookups::done().at_prompt().screen(120, 36), "hash (↓ closer)");
 }
 

@@ -47,7 +47,17 @@ fn first_bucket_counts(frame: &Frame) -> Vec<usize> {
 
 /// Returns a demo network with small buckets, in which the closest nodes have received a value.
 fn small_put() -> World {
-    let mut simulation = Simulation::start(panes::demo_network_with_k(200, 4), Kind::Put, Key::new("greeting"), 20);
+    put_knowing(20)
+}
+
+/// Returns a put that has reached the closest nodes, because this node knew them.
+fn complete_put() -> World {
+    put_knowing(199)
+}
+
+fn put_knowing(peer_count: u16) -> World {
+    let world = panes::demo_network_with_k(200, 4);
+    let mut simulation = Simulation::start(world, Kind::Put, Key::new("greeting"), peer_count);
     simulation.run_to_end();
     simulation.store(&simulation.closest_peers(), None);
     simulation.finish();
@@ -377,7 +387,7 @@ fn small_network_has_its_tree_below_the_lookup_rather_than_a_list_of_requests() 
 #[test]
 fn large_window_has_map_at_fixed_place_below_lookup() {
     let started = Simulation::start(panes::demo_network_with_k(200, 4), Kind::Put, Key::new("greeting"), 20).world;
-    let [before, after] = [started, small_put()].map(|world| world.draw(200, 55, &Theme::color()));
+    let [before, after] = [started, complete_put()].map(|world| world.draw(200, 55, &Theme::color()));
     assert_eq!(after.find_all("◆ key ").iter().filter(|position| position.x > 60).count(), 2, "{}", after.text());
     assert_eq!(after.find_all("all 200 nodes"), before.find_all("all 200 nodes"), "{}", after.text());
     assert_hides(&small_put().screen(120, 36), "all 200 nodes");
@@ -446,7 +456,7 @@ fn partition_is_shown_on_map_and_in_count_of_holders() {
 
 #[test]
 fn tree_below_a_lookup_has_a_sentence_only_for_news() {
-    let mut world = small_put();
+    let mut world = complete_put();
     assert_hides(&world.screen(200, 55), "“greeting” is on");
 
     let holder = world.demo.closest(&Key::new("greeting").position(), 1, None)[0];

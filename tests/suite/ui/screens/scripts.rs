@@ -81,7 +81,7 @@ fn each_quiz_hides_its_answer_in_all_panes() {
             ScriptVariable::K => &["k 20", "16/20", "○ in your table", "20 closest"],
             ScriptVariable::Holders => &["stored on 20", "Stored on the 20", "held by you", "■"],
             ScriptVariable::Peers => &["87 peers", "Table 87", "16/20"],
-            ScriptVariable::Far => &["100 nodes", "nodes°"],
+            ScriptVariable::Far => &["100 nodes"],
             ScriptVariable::FarPeers => &["20/20+", "○ in your table"],
             ScriptVariable::Asked => &["By type"],
             // The query that this asks about has not started yet.
