@@ -159,7 +159,7 @@ struct Demo {
     /// Number of nodes [default: 200]
     #[arg(value_name = "N", value_parser = parse_node_count)]
     nodes: Option<usize>,
-    /// Skip the guided tour
+    /// Skip the guided tour, and use k = 20 instead of its 4
     #[arg(long)]
     expert: bool,
     /// Play a script instead of the guided tour. Press Enter to advance. A #! line at the top of the script can set

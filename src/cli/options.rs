@@ -151,7 +151,7 @@ pub(super) struct Options {
     #[arg(long, value_name = "auto|DUR|off", value_parser = parse_slow_after)]
     #[arg(help_heading = help::KADEMLIA)]
     pub(super) slow_after: Option<SlowAfter>,
-    /// Time to live for records, e.g. 90s or 5m [default: 48h]
+    /// Time to live for values, and for the provider records that this node holds, e.g. 90s or 5m [default: 48h]
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     #[arg(help_heading = help::KADEMLIA)]
     pub(super) record_ttl: Option<Duration>,

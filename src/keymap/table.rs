@@ -508,7 +508,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: ";",
-        description: "switch between the diagram, timeline and query table; on F6, between the map, list and last \
+        description: "switch between the diagram, timeline and query table; on F6, between the tree, list and last \
                       crawl; on F8, between all, incoming and outgoing requests and the totals",
         scope: Scope::EmptyLine,
         condition: Precondition::NoPage,

@@ -232,7 +232,7 @@ fn narrate(scene: &Scene) -> String {
     let Some(query) = ui.followed_query(state) else {
         let sentence = match state.buckets.entry_count() {
             0 => "This node does not know any peers yet.",
-            _ => "The map shows this node's routing table.",
+            _ => "The tree shows this node's routing table.",
         };
         return sentence.to_owned();
     };

@@ -17,7 +17,7 @@ use kadscope_engine::{
 };
 
 /// Sections of the glossary that have no [`Topic`] of their own.
-const MAP_SECTION: &str = "map";
+const MAP_SECTION: &str = "tree";
 const TIMELINE_SECTION: &str = "request timeline";
 
 /// The scopes of the key bindings, each with its title in the help and the manual.

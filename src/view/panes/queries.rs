@@ -99,7 +99,7 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
 fn view_name(scene: &Scene) -> Option<&'static str> {
     match (scene.ui.lookup_view(), scene.ui.followed_query(scene.state)) {
         _ if shows_table(scene) => Some("table"),
-        (_, None) => idle::has_map(scene).then_some("bucket map"),
+        (_, None) => idle::has_map(scene).then_some("buckets"),
         (LookupView::Timeline, Some(_)) => Some("timeline"),
         (_, Some(_)) => None,
     }

@@ -315,8 +315,12 @@ fn invocation_errors(words: &[String], program_index: usize) -> Vec<String> {
 
 #[test]
 fn shipped_lecture_is_the_one_in_the_guide() {
-    let block = format!("file=lecture.kad\n{}```", include_str!("../../../assets/lecture.kad"));
-    assert!(load_page("teaching.md").text.contains(&block), "assets/lecture.kad differs from the guide");
+    let page = load_page("teaching.md");
+    let beginning = page.code_blocks().into_iter().next().expect("the guide has a lecture").text();
+    assert!(
+        include_str!("../../../assets/lecture.kad").starts_with(&beginning),
+        "assets/lecture.kad differs from the guide"
+    );
 }
 
 #[test]

@@ -146,7 +146,7 @@ fn routing_table() -> Explanation {
         notes: &[
             "A full bucket keeps old peers that still respond. A newcomer is pending while the least recently connected peer is dialed.",
         ],
-        keys: &[("Enter", "list a bucket's peers"), ("F3", "zoom to the map")],
+        keys: &[("Enter", "list a bucket's peers"), ("F3", "zoom to the tree")],
     }
 }
 

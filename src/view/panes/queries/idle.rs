@@ -155,9 +155,9 @@ impl LessonFigure {
 
     pub(super) fn title(&self) -> &'static str {
         match self {
-            Self::Keyspace(_) => "map of the network",
+            Self::Keyspace(_) => "tree of the key",
             Self::Xor => "XOR distance",
-            Self::Map => "bucket map",
+            Self::Map => "buckets",
             Self::Bucket(_) => "one bucket",
             Self::Copies(_) | Self::Countdown(_) => "copies",
             Self::Hops(_) => "hops",

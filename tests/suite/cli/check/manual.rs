@@ -24,7 +24,7 @@ fn documented_results() -> Vec<String> {
 
 /// Returns the example log: a `put`, a `get` and a node lookup, all of them correct.
 pub(super) fn example_log() -> String {
-    code_blocks("json file=node0.jsonl").remove(0)
+    include_str!("../../../../assets/node0.jsonl").to_owned()
 }
 
 /// Returns `log` without the lines that contain all of the given texts.

@@ -90,8 +90,10 @@ impl Reader {
             dir: temp_dir(),
         };
         fs::write(reader.path("loopback.toml"), LOOPBACK_CONFIG).expect("failed to write the configuration");
-        let manual = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs");
-        symlink(manual, reader.path("docs")).expect("failed to link the manual");
+        for directory in ["docs", "assets"] {
+            symlink(Path::new(env!("CARGO_MANIFEST_DIR")).join(directory), reader.path(directory))
+                .expect("failed to link the directory");
+        }
         reader
     }
 

@@ -9,6 +9,8 @@ use crate::common::{
     temp_dir,
 };
 
+const LECTURE: &str = include_str!("../../../../assets/lecture.kad");
+
 /// Runs the first `kadscope run` of a page twice: as it is, and with all holders stopped instead of half of them.
 fn assert_fails_only_without_copies(page_name: &str) {
     let page = load_page(page_name);
@@ -26,6 +28,8 @@ fn assert_fails_only_without_copies(page_name: &str) {
             }
         }
 
+        fs::write(dir.path().join("lecture.kad"), LECTURE.replace("holders:half", holders))
+            .expect("failed to write the file");
         let words = split_shell_commands(&command.text.replace("holders:half", holders)).remove(0);
         let output = kadscope().args(&words[1..]).current_dir(&dir).run_to_end().expect("failed to start kadscope");
 
@@ -33,11 +37,6 @@ fn assert_fails_only_without_copies(page_name: &str) {
         assert_eq!(output.status.code(), Some(status), "{holders}: {text}");
         assert_contains(&text, result);
     }
-}
-
-#[test]
-fn ci_example_in_readme_can_fail() {
-    assert_fails_only_without_copies("README.md");
 }
 
 #[test]

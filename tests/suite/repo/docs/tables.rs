@@ -29,7 +29,7 @@ const SYMBOL_SECTIONS: [(&str, &str); 7] = [
     ("queries", "Queries"),
     ("lookup diagram", "Lookup diagram"),
     ("request timeline", "Timeline"),
-    ("map", "Maps"),
+    ("tree", "Trees"),
     ("header and commands", "Other symbols"),
 ];
 
