@@ -94,7 +94,7 @@ fn encode_state(encoder: &mut DescriptorEncoder, state: &State) -> fmt::Result {
     encode_family(encoder, Gauge, "public_addresses", help, verdicts)?;
 
     let RecordCounts { values, providers } = state.records.counts();
-    let lost_peers = state.peers.iter().filter(|peer| peer.lost_at.is_some()).count();
+    let lost_peers = state.peers.including_hidden().filter(|peer| peer.lost_at.is_some()).count();
     for (name, help, count) in [
         ("records", "Values in the store", values),
         ("provider_records", "Provider records in the store", providers),
