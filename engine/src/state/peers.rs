@@ -305,8 +305,9 @@ impl Peers {
             self.update(id, |peer| peer.standing = Standing::Resident);
             return false;
         }
+        let has_no_goodbye = peer.agent.is_none() || matches!(peer.classify().role, Role::Client);
         // If a peer that the user has dialed hangs up, its row says why.
-        let is_stranger = peer.agent.is_none() && !peer.sources.contains(&Via::Dial);
+        let is_stranger = has_no_goodbye && !peer.sources.contains(&Via::Dial);
         !peer.is_in_table && (peer.has_left() || is_stranger) && self.hide(id)
     }
 

@@ -182,6 +182,24 @@ mod tests {
     }
 
     #[test]
+    fn client_is_listed_after_leaving_only_if_it_stayed_a_while() {
+        for (seconds, rows) in [(1, 0), (60, 1)] {
+            let peer = PeerId::random();
+            let mut state = state_with_servers(0, &[]);
+            let identified = NodeEvent::Identified {
+                peer,
+                agent: "client".to_owned(),
+                protocols: Vec::new(),
+                addresses: Vec::new(),
+            };
+            state.apply(&inbound_connection(peer), at_secs(0));
+            state.apply(&identified.into(), at_secs(0));
+            state.apply(&NodeEvent::Disconnected { peer, failure: Failure::ClosedThere }.into(), at_secs(seconds));
+            assert_eq!(state.peers.iter().count(), rows, "after {seconds} s");
+        }
+    }
+
+    #[test]
     fn routing_changes_include_lost_entries() {
         let peer = PeerId::random();
         let mut state = state_with_servers(0, &[peer]);
