@@ -280,7 +280,8 @@ impl<'a> NodeList<'a> {
             .indices()
             .filter(|index| {
                 marked.contains(index)
-                    || self.demo.nodes[*index].matches_filter(&self.demo.shown_node_name(*index), &params.filter)
+                    || self.demo.nodes[*index].matches_filter(&self.demo.node_name(*index), &params.filter)
+                    || matches_filter(&params.filter, &self.demo.shown_node_name(*index))
                     || self.demo.peer_by_name(&params.filter) == Some(self.demo.nodes[*index].peer)
             })
             .collect();

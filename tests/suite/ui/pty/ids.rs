@@ -70,6 +70,16 @@ fn recording_of_a_student_shows_ids_at_their_own_width() {
 }
 
 #[test]
+fn filter_matches_the_bits_of_decimal_ids() {
+    let mut session = Terminal::start(&["demo", "--ids", "1,4,10,11,13", "--bits", "4"]);
+    session.wait_for("n1>");
+    session.type_keys(key::F6);
+    session.type_keys("/101");
+    session.wait_for("3 of 5");
+    session.terminate();
+}
+
+#[test]
 fn replay_keeps_decimal_names() {
     let folder = temp_dir();
     let file = write_file(&folder, "ids.jsonl", "");
