@@ -48,6 +48,10 @@ impl State {
         let mut notices = Vec::new();
         let mut text_bytes = 0;
         for notice in self.notices.newest_first().take_while(|notice| now.since(notice.at) <= HISTORY_PERIOD) {
+            // As plain text, a discovery would reach the viewer's Command pane.
+            if matches!(notice.kind, NoticeKind::PeerDiscovered(_)) {
+                continue;
+            }
             let earlier =
                 EarlierNotice { ago: now.since(notice.at), tone: notice.kind.tone(), text: notice.kind.text() };
             text_bytes += earlier.text.len();

@@ -195,7 +195,7 @@ impl NoticeKind {
     /// Merges the peers of `other` into this notice if both report the same loss or reconnection.
     ///
     /// Returns whether the notices were merged.
-    fn try_merge(&mut self, other: &Self) -> bool {
+    pub fn try_merge(&mut self, other: &Self) -> bool {
         let (peers, other_peers) = match (self, other) {
             (Self::PeersLost { peers, failure }, Self::PeersLost { peers: other_peers, failure: other_failure })
                 if failure == other_failure =>

@@ -1,4 +1,4 @@
-//! Condenses notices for a pane with little room: consecutive "listening on" notices share one line.
+//! Condenses notices for a pane with little room: consecutive listeners share one line, and so do consecutive losses.
 
 use std::{iter, net::IpAddr};
 
@@ -19,6 +19,11 @@ pub(crate) fn summarize_notices<'a>(
     let mut notices = notices.map(|notice| &notice.kind).peekable();
     iter::from_fn(move || {
         let notice = notices.next()?;
+        if matches!(notice, NoticeKind::PeersLost { .. }) {
+            let mut losses = notice.clone();
+            while notices.next_if(|earlier| losses.try_merge(earlier)).is_some() {}
+            return Some((notice_with_hint(&losses), losses.tone()));
+        }
         let NoticeKind::Listening(address) = notice else {
             return Some((notice_with_hint(notice).without_confirmation(), notice.tone()));
         };

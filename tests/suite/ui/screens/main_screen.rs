@@ -249,6 +249,19 @@ fn lone_node_looks_for_peers_and_logs_each_discovery_once() {
 }
 
 #[test]
+fn losses_share_a_line_despite_discoveries_between_them() {
+    let mut world = World::real(true);
+    for peer in [1, 2, 3].map(id) {
+        world.apply(1.0, NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: Vec::new() });
+        world.apply(1.0, NodeEvent::Connected { peer, direction: Direction::In, address: Multiaddr::empty() });
+        world.apply(1.0, panes::identified(peer, "kadscope/0.1.0", &[kadscope_engine::dht::PROTOCOL]));
+        world.apply(1.0, NodeEvent::Disconnected { peer, failure: Failure::ClosedThere });
+        world.apply(1.0, NodeEvent::DialFailed { peer, failure: Failure::Refused });
+    }
+    assert_shows(&world.screen(120, 36), "lost 3 peers");
+}
+
+#[test]
 fn movement_keys_accept_a_history_match() {
     for key in [KeyCode::Left, KeyCode::Right, KeyCode::Up, KeyCode::Down, KeyCode::Home, KeyCode::End, KeyCode::Tab] {
         let world = World::real(true).with_typed("get greeting").after(Action::Submit);

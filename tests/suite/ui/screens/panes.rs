@@ -50,7 +50,7 @@ fn lan_address(number: u16) -> Multiaddr {
     multiaddr(&format!("/ip4/192.168.1.{}/tcp/4001", 10 + number % 200))
 }
 
-fn identified(peer: PeerId, agent: &str, protocols: &[&str]) -> NodeEvent {
+pub(super) fn identified(peer: PeerId, agent: &str, protocols: &[&str]) -> NodeEvent {
     let protocols = protocols.iter().map(ToString::to_string).collect();
     NodeEvent::Identified { peer, agent: agent.to_owned(), protocols, addresses: Vec::new() }
 }
