@@ -263,7 +263,7 @@ impl DemoOptions {
             tcp: overrides.tcp.or(self.tcp),
             mdns: overrides.mdns || self.mdns,
             is_requested: overrides.is_requested || self.is_requested,
-            nodes: overrides.nodes.or(self.nodes.filter(|_| overrides.ids.is_none())),
+            nodes: if overrides.ids.is_some() { overrides.nodes } else { overrides.nodes.or(self.nodes) },
             ..self
         }
     }

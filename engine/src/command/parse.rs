@@ -39,7 +39,8 @@ pub fn parse(line: &str, context: Context) -> Result<Command, ParseError> {
 pub fn parse_key(text: &str, ids: Option<IdSpace>) -> Option<Key> {
     let context = Context { ids, ..Context::syntax_only() };
     let mut arguments = ArgumentReader::new(text, Words::new(text), &table::PROVIDERS, context);
-    arguments.content_key().ok().filter(|_| arguments.is_at_end())
+    let key = arguments.content_key().ok()?;
+    arguments.is_at_end().then_some(key)
 }
 
 /// Parses a line without allowing a trailing comment.

@@ -334,7 +334,7 @@ impl Script {
 
     /// Returns the query that the script is stepping through.
     pub fn stepped_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
-        self.query(state).filter(|_| self.has_paused)
+        if self.has_paused { self.query(state) } else { None }
     }
 
     /// Returns the figure of the current caption. Unlike the spotlight, it outlasts the user's commands, until one of

@@ -131,7 +131,7 @@ impl<'a> Copies<'a> {
 
     /// Returns whether a copy that a query saw is gone, or is missing on a close node that the query never heard of.
     pub(super) fn have_changed_since(&self, query: &Query) -> bool {
-        let Some(lookup) = query.lookup().filter(|_| query.finished.is_some()) else { return false };
+        let (Some(lookup), Some(_)) = (query.lookup(), query.finished) else { return false };
         let is_gone = |(peer, status): (PeerId, Status)| {
             matches!(status.mark, status::Mark::Lost | status::Mark::FormerHolder) || self.is_cut_off(&peer)
         };

@@ -112,12 +112,8 @@ impl<'a> KeyMap<'a> {
         if let Some(lookup) = self.query.and_then(Query::lookup) {
             // The last peer of a longer route need only have been named.
             let is_reached = hops.first().is_some_and(|first| lookup.has_response_from(first));
-            tree.route = Some(
-                hops.iter()
-                    .filter(|_| is_reached)
-                    .map(|peer| state.peers.position(peer).distance(&tree.position))
-                    .collect(),
-            );
+            let route = hops.iter().map(|peer| state.peers.position(peer).distance(&tree.position));
+            tree.route = Some(if is_reached { route.collect() } else { Vec::new() });
         }
         if tree.is_below_lookup && !self.query.is_some_and(|query| copies.have_changed_since(query)) {
             return draw_tree(canvas, area, scene, &tree);

@@ -141,12 +141,12 @@ async fn goodbye_reaches_a_distant_peer() {
 
 #[tokio::test]
 async fn announcements_and_puts_share_the_streams_of_a_connection() {
-    const COUNT: usize = 80;
+    const KEY_COUNT: usize = 80;
     let mut node = NodeHarness::start_in_memory(|config| config.listen = vec![random_identity().2]).await;
     let mut distant = join_peer(&mut node, Duration::from_millis(50)).await;
-    for number in 0..COUNT {
+    for number in 0..KEY_COUNT {
         node.submit(&format!("provide film{number}")).await;
         node.submit(&format!("put key{number} x")).await;
     }
-    distant.wait_for_state(|state| state.records.len() == 2 * COUNT).await;
+    distant.wait_for_state(|state| state.records.len() == 2 * KEY_COUNT).await;
 }

@@ -95,7 +95,8 @@ impl Sighting {
             return (self.at, with_holding(if value.is_in(shown) { Holding::Copy } else { Holding::OtherValue }));
         }
         let is_other_provider = subject.provider.is_some_and(|provider| provider != local_peer);
-        match (self.seen.holding, subject.provider, self.announced_at.filter(|_| !is_other_provider)) {
+        let announced_at = if is_other_provider { None } else { self.announced_at };
+        match (self.seen.holding, subject.provider, announced_at) {
             (_, Some(provider), _) if self.providers.contains(&provider) => {
                 (self.at, NodeHolding::new(Holding::Copy, "returned this provider"))
             }

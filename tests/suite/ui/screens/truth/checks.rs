@@ -119,7 +119,9 @@ pub(super) fn shown_holders(world: &World, kind: RecordKind, key: &Key) -> Peers
     let f6 = draw(&with_query(world, query).with_pane(Pane::Nodes));
     let holders = marked_leaves(world, &f6, "■");
     // F7 is about the value in this node's store, which need not be the latest.
-    if let Some(f7) = f7.filter(|_| !is_marked_as_outdated(&f6)) {
+    if let Some(f7) = f7
+        && !is_marked_as_outdated(&f6)
+    {
         assert!(marked_rows(world, &f7, "■") == holders, "F6 and F7 name different holders:\n{}\n{f7}", f6.text());
     }
     let f4 = draw(&with_query(world, query)).pane_text(Pane::Queries);
