@@ -38,6 +38,11 @@ const MAX_VALUE_CHARS: usize = 200;
 
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: RecordKind) {
     let Some(rounds) = scene.state.copy_history.get(key, kind) else {
+        let latest = scene.state.queries.iter().find(|query| query.kind == kind.query_kind() && query.key == *key);
+        if let Some(result) = latest.and_then(Query::format_result) {
+            page.paragraph(&names::render(scene, &result));
+            return;
+        }
         page.paragraph(if scene.ui.is_replay() {
             "This key has not been checked yet at this point in the recording."
         } else {

@@ -29,7 +29,7 @@ fn symbol(scene: &Scene, holding: Holding) -> (Span<'static>, &'static str) {
         Holding::OtherValue => (Span::styled("≠", theme.bad), "different value"),
         Holding::Nothing | Holding::Expired(_) => (Span::styled("□", theme.active), "no copy"),
         Holding::Gone => (Span::styled("×", theme.bad), "gone"),
-        Holding::Unchecked => (Span::styled("?", theme.mark), "not checked"),
+        Holding::Unchecked => (Span::styled("?", theme.mark), "may have it"),
     }
 }
 

@@ -57,6 +57,18 @@ async fn empty_provider_list_leaves_an_announcement_as_sent() {
     assert_shows(&query_view(&network, "alice", Pane::Queries), "returned none");
     assert_shows(&query_view(&network, "alice", Pane::Nodes), "was sent to its closest known peer");
     assert_shows(&record_view(&network, "alice", Some("alice")), "(bob)  sent");
+
+    network.play("alice: unprovide film").await;
+    network.play("alice: providers film").await;
+    assert_shows(&query_view(&network, "alice", Pane::Queries), "no close peer returned a provider");
+}
+
+#[tokio::test]
+async fn copies_page_says_why_no_peer_was_checked() {
+    let network = play(Setup::Regular, &["join alice", "alice: copies foo"]).await;
+    let world =
+        network.members["alice"].live().with_page(Page::Copies { key: Key::new("foo"), kind: RecordKind::Value });
+    assert_eq!(draw(&world).text().matches("No peers to query").count(), 2);
 }
 
 #[tokio::test]
