@@ -136,7 +136,7 @@ impl NoticeKind {
             Self::ValueReplaced { key_name, publisher, is_last } => {
                 let limit = if *is_last { ". More replacements within a minute are not reported" } else { "" };
                 let replaced = format!(" replaced the value that this node published under {key_name}");
-                Message::from(*publisher) + replaced + ", so this node no longer republishes it" + limit
+                Message::from(*publisher) + replaced + ", so this node no longer republishes its own" + limit
             }
             Self::PeerDiscovered(peer) => Message::from("mDNS discovered ") + format_peer(peer),
             Self::GuestJoined(peer) => Message::from("a guest joined: ") + *peer,

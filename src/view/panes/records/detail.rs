@@ -88,7 +88,7 @@ pub(crate) fn answer(scene: &Scene, record: &RecordEntry) -> Answer {
         };
         return Answer::new(
             format!("{} replaced your value{when}.", names::short(scene, publisher)),
-            format!("This node no longer republishes it. {rule}"),
+            format!("This node no longer republishes yours. {rule}"),
         );
     }
     if state.is_unsent(record) {
