@@ -35,6 +35,7 @@ pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
             (Some(LessonFigure::Xor | LessonFigure::Bucket(_)), ..) => routing_table(),
             (Some(LessonFigure::Countdown(_)), ..) => countdown(),
             (Some(LessonFigure::Hops(_)), ..) => hops(),
+            (None, None, _) if state.buckets.entry_count() == 0 => Explanation { keys: &[], ..query_table() },
             (Some(LessonFigure::Map), ..) | (None, None, _) => bucket_map(scene),
             (None, Some(_), LookupView::Timeline) => timeline(),
             (None, Some(query), _) => lookup(query),
@@ -73,7 +74,7 @@ fn lookup(query: &Query) -> Explanation {
         } else {
             &[]
         },
-        keys: &[(";", "diagram or timeline"), ("Alt-P", "pause, then Space to step")],
+        keys: &[(";", "diagram or timeline"), ("Alt-P", "pause; Space steps")],
     }
 }
 
