@@ -45,6 +45,7 @@ pub(super) fn format_distance(ids: IdSpace, position: &Position, key: &Position,
         format!(" ⊕ {key} = {xor} = {distance:>digits$}"),
         format!(" ⊕ {key} = {distance:>digits$}"),
         format!(" d={distance:<digits$}"),
+        format!("  {distance:>digits$}"),
     ];
     wordings.into_iter().find(|text| text.chars().count() <= room).unwrap_or_default()
 }
