@@ -65,7 +65,12 @@ mod slow {
     #[test]
     #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
     fn honest_chain_stays_in_the_picture_while_liars_are_closer() {
-        let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["learn", "attack"], &[]);
+        let lesson = include_str!("../../../../assets/lessons/attack.txt");
+        let stepped = lesson.replace("#! no-steps\nget coffee", "pause\nget coffee\nstep 3\nresume");
+        let folder = crate::common::temp_dir();
+        let file = super::super::write_file(&folder, "attack.kad", &stepped);
+        // The Queries pane is about as large as a lesson's picture at 80x24.
+        let mut session = Terminal::start_with_size(pty_size(28, 120), KADSCOPE_BIN, &["demo", "--script", &file], &[]);
         let deadline = Deadline::after(SESSION_TIMEOUT);
         loop {
             deadline.check(|| session.contents());
