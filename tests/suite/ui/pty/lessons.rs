@@ -419,7 +419,7 @@ mod slow {
         play_until(&mut session, "knows only the 3 peers");
         play_until(&mut session, "is turned away");
         session.wait_for("n35: n62 responded");
-        play_until(&mut session, "n120 was evicted");
+        play_until(&mut session, "so it was evicted");
         session.wait_for("n120 did not respond; n99 took its slot");
         play_until(&mut session, "The refresh replaced");
         session.wait_for("n74 did not respond");

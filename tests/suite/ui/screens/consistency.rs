@@ -172,7 +172,7 @@ fn check_counts(world: &World, query: &Query) {
     let frame = world.clone().with_page(Page::Query(query.id)).draw(PAGE_SIZE.0, PAGE_SIZE.1, &Theme::color());
     let page = frame.text();
     check_glyphs(&page);
-    let (_, rows) = page.split_once("hash ↓").expect("the page should have a diagram");
+    let (_, rows) = page.split_once("hash (↓ closer)").expect("the page should have a diagram");
     let (rows, details) = rows.split_once("│ Details").expect("the page should have details");
     let counts = line_with(details, "│ requests ");
     let count = |label: &str| count_before(counts, label);
@@ -190,7 +190,8 @@ fn check_counts(world: &World, query: &Query) {
         (count(" not serving"), &["client", "other DHT"]),
         (unfinished, &["not needed", "too slow", "abandoned", "waiting", "connecting"]),
     ];
-    let (before_results, _) = line_with(&page, "hash ↓").split_once("result").expect("the results have a title");
+    let (before_results, _) =
+        line_with(&page, "hash (↓ closer)").split_once("result").expect("the results have a title");
     let result_column = before_results.chars().count();
     let result_of = |line: &str| line.chars().skip(result_column).collect::<String>();
     let queried =

@@ -42,6 +42,7 @@ pub(super) async fn check_command(network: &mut Network, outcome: &Outcome, befo
             };
             !neighbors.iter().filter(is_asked).any(|peer| query.kind.stores() || is_holder(peer))
         }
+        "restart" => world.demo.nodes.iter().all(|node| before.contains_key(&node.peer)),
         _ => match parse_command(line, &world.state, &world.demo).expect("a valid command") {
             Command::Node(NodeCommand::Remove { key }) => !has_held(&own, RecordKind::Value, &key),
             Command::Node(NodeCommand::Forget { peer }) => !neighbors.contains(&peer),
