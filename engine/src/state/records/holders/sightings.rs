@@ -338,6 +338,14 @@ impl State {
 
         seen.remove(&self.session.peer);
         for (peer, sighting) in seen {
+            // A failed request leaves no doubt about a peer that ignores the key.
+            let is_unchecked = sighting.seen.holding == Holding::Unchecked;
+            if is_unchecked
+                && record_kind(query) == Some(RecordKind::Provider)
+                && self.ignores_announcement(query, &peer)
+            {
+                continue;
+            }
             if !is_overtaken || sighting.seen.holding == Holding::Copy {
                 log.add(peer, sighting);
             }

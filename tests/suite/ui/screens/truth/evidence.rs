@@ -135,9 +135,9 @@ async fn peer_that_ignores_a_key_is_neither_a_holder_nor_gone() {
     .await;
     let mut network = play(Setup::Regular, &["join alice", "join bob"]).await;
     dial(&mut network, &js).await;
-    for (step, glyph) in [("alice: provide film", '□'), ("alice: providers film", '?')] {
+    for step in ["alice: provide film", "alice: providers film"] {
         network.play(step).await;
-        assert_shows(&record_view(&network, "alice", Some("alice")), &format!("{glyph} {}", short_id(&js.peer)));
+        assert_shows(&record_view(&network, "alice", Some("alice")), &format!("□ {}", short_id(&js.peer)));
     }
 }
 
