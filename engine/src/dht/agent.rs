@@ -1,5 +1,7 @@
 //! The name that a user gives a node. It travels in identify's agent version, and is only a claim.
 
+use unicode_normalization::UnicodeNormalization as _;
+
 use super::is_unsafe_char;
 
 const MAX_NAME_CHARS: usize = 16;
@@ -10,9 +12,13 @@ const SEPARATOR: &str = " name=";
 /// # Errors
 /// Returns what is wrong with the name.
 pub fn parse_name(text: &str) -> Result<String, String> {
-    let name = text.trim();
-    if is_valid(name) {
-        Ok(name.to_owned())
+    let typed = text.trim();
+    let composed: String = typed.nfc().collect();
+    // Normalizing lengthens some letters, and peers refer to a name as it was typed.
+    if is_valid(typed) {
+        Ok(typed.to_owned())
+    } else if is_valid(&composed) {
+        Ok(composed)
     } else {
         Err(format!(
             "a name must have 1 to {MAX_NAME_CHARS} printable characters, without parentheses, and not be `you`"
@@ -54,6 +60,12 @@ impl From<String> for Agent {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn decomposed_accents_do_not_count() {
+        assert_eq!(parse_name(&"e\u{301}".repeat(16)), Ok("é".repeat(16)));
+        assert!(parse_name(&"e\u{301}".repeat(17)).is_err());
+    }
 
     #[test]
     fn only_a_valid_name_is_sent_or_shown() {
