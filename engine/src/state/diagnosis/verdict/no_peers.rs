@@ -1,5 +1,7 @@
 //! Explains why there was no peer to query, by describing the known peers and why none is in the routing table.
 
+use std::collections::BTreeSet;
+
 use crate::{
     dht::{ChangeCause, Failure, LAN_PROTOCOL, Timestamp, sanitize_message},
     event::{CLOSED_HANDSHAKE_HINT, Warning},
@@ -135,8 +137,11 @@ fn explain_unusable_peers(state: &State) -> String {
 
     let protocol = sanitize_message(&state.session.protocol);
     // A client of this DHT may serve another one, as Kubo does behind NAT.
-    let other_protocol =
-        state.peers.filter_candidates().filter(|peer| peer.is_server == Some(false)).find_map(Peer::kademlia_protocol);
+    let others = state.peers.filter_candidates().filter(|peer| peer.is_server == Some(false));
+    let others: Vec<&Peer> = others.filter(|peer| peer.kademlia_protocol().is_some()).collect();
+    let is_shared = |protocol: &&str| others.iter().all(|peer| peer.protocols.iter().any(|other| other == protocol));
+    let candidates: BTreeSet<&str> = others.iter().filter_map(|peer| peer.kademlia_protocol()).collect();
+    let other_protocol = candidates.into_iter().find(is_shared);
     let subject = if total == 1 { "the only known peer".to_owned() } else { format!("all {total} known peers") };
 
     if let Some(reason) = state.explain_gone_servers() {
@@ -156,7 +161,9 @@ fn explain_unusable_peers(state: &State) -> String {
                 sanitize_message(other),
                 options_to_join(other)
             ),
-            None => format!("{subject} {verb} another DHT, not {protocol}. All peers must use the same --protocol"),
+            None => {
+                format!("{subject} {verb} other DHTs, not {protocol}. To join one, start kadscope with its --protocol")
+            }
         };
     }
 

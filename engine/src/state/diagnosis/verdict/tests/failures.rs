@@ -26,6 +26,10 @@ fn query_without_peers_explains_why() {
         "the only known peer uses another DHT (/ipfs/lan/kad/1.0.0), not /ipfs/kad/1.0.0. To join it, start \
          kadscope with --network ipfs-lan",
     );
+    assert_reason(
+        Scenario::new().discover(1..=3).identify(1..=2, &["/team-1/kad/1.0.0"]).identify([3], &["/team-3/kad/1.0.0"]),
+        "all 3 known peers use other DHTs, not /ipfs/kad/1.0.0. To join one, start kadscope with its --protocol",
+    );
     let kubo_behind_nat = Event::Node(NodeEvent::Identified {
         peer: peer_id(1),
         agent: "kubo/0.40.0/desktop".to_owned(),
