@@ -128,15 +128,15 @@ pub enum Warning {
     NotRepublished { key: Key, why: String },
     /// The node has stopped before it knew that the closest peers hold these values.
     #[error(
-        "stopped before {} could be handed over to the closest peers; {}",
-        pluralize(*.count, "value"),
+        "{}; {}",
+        describe_missed_handover(*.count, *.has_peers),
         if *.is_saved {
             "what they lack stays unavailable until this node runs again"
         } else {
             "what no other node holds is lost. Use --data DIR to keep values across restarts"
         }
     )]
-    NotHandedOver { count: usize, is_saved: bool },
+    NotHandedOver { count: usize, is_saved: bool, has_peers: bool },
     #[error(
         "{} that peers had acknowledged {} not checked again before the exit",
         pluralize(*.count, "value"),
@@ -297,6 +297,15 @@ fn describe_new_peer_id(address: &Multiaddr, old: &PeerId, new: &PeerId) -> Stri
     )
 }
 
+fn describe_missed_handover(count: usize, has_peers: bool) -> String {
+    let values = pluralize(count, "value");
+    if has_peers {
+        format!("stopped before {values} could be handed over to the closest peers")
+    } else {
+        format!("no peer was left to take over {values}")
+    }
+}
+
 fn describe_mdns_error(interface: Option<&str>, reason: &str) -> String {
     match interface {
         Some(interface) => format!("cannot receive mDNS on {interface}: {reason}"),
@@ -396,7 +405,7 @@ impl Warning {
                 addresses: vec!["/ip4/5.6.7.8/tcp/4001".parse().expect("a multiaddr")],
                 should_be_client: true,
             },
-            Self::NotHandedOver { count: 7, is_saved: false },
+            Self::NotHandedOver { count: 7, is_saved: false, has_peers: true },
             Self::PutOvertaken { key: Key::new("greeting") },
             Self::ClocksDiffer {
                 peer: crate::testing::peer(1),

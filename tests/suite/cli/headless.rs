@@ -341,7 +341,7 @@ fn failed_node_start_exits_with_code_3() {
 fn node_without_peers_waits_only_if_ready_is_given() {
     let output = run_kadscope(&LOOPBACK_ARGS, &["put a b"]);
     assert_exit_code(&output, 1);
-    assert_starts_with(&stderr_text(&output), "kadscope: stopped before 1 value could be handed over");
+    assert_starts_with(&stderr_text(&output), "kadscope: no peer was left to take over 1 value; what no other node");
     assert_starts_with(&stdout_text(&output), "not ok: put a: ");
 
     let output = run_kadscope(&loopback_args(&["--ready", "300ms"]), &["get a"]);

@@ -334,7 +334,7 @@ impl Queries {
         let is_saved = ctx.config.data.is_some();
         // The last node of a network loses nothing if it saves its values.
         if count > 0 && (!is_saved || is_connected) {
-            ctx.warn(Warning::NotHandedOver { count, is_saved });
+            ctx.warn(Warning::NotHandedOver { count, is_saved, has_peers: is_connected });
         }
     }
 
