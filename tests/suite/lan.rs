@@ -18,6 +18,7 @@ mod laptop;
 mod late_network;
 mod legacy_mdns;
 mod listen_addresses;
+mod mdns_queries;
 mod name_server;
 mod names;
 pub(crate) mod net;

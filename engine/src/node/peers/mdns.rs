@@ -16,6 +16,7 @@
 //! ```
 
 mod events;
+mod extra_queries;
 mod packet;
 mod probe;
 mod response;

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use crate::node::behaviour::MDNS_QUERY_INTERVAL;
 
-/// libp2p-mdns has queried by then, so that nothing more is sent where mDNS works.
+/// libp2p-mdns has queried by then, so that no probe is sent where mDNS works.
 const FIRST_DELAY: Duration = Duration::from_secs(1);
 /// How long each of the first queries has to arrive.
 const ECHO_TIMEOUT: Duration = Duration::from_millis(400);

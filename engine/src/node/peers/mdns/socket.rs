@@ -1,8 +1,7 @@
 //! The mDNS socket, which receives messages on every IPv4 interface and sends responses. On loopback, which libp2p-mdns
-//! skips, and for a [`Probe`], it also sends queries.
+//! skips, for a [`Probe`] and for [`ExtraQueries`], it also sends queries.
 
 use std::{
-    collections::BTreeSet,
     io,
     net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket},
     time::Duration,
@@ -18,6 +17,7 @@ use tokio::{
 
 use super::{
     MIN_RESPONSE_INTERVAL,
+    extra_queries::ExtraQueries,
     packet::{self, Packet},
     probe::Probe,
 };
@@ -91,7 +91,7 @@ pub(super) fn spawn() -> io::Result<SocketHandle> {
         response_rx,
         connectivity_rx,
         connectivity: Connectivity::default(),
-        interfaces: BTreeSet::new(),
+        extra_queries: ExtraQueries::default(),
         probe: None,
         loopback_query: None,
     };
@@ -133,8 +133,7 @@ struct SocketTask {
     response_rx: mpsc::Receiver<Datagram>,
     connectivity_rx: mpsc::UnboundedReceiver<Connectivity>,
     connectivity: Connectivity,
-    /// The addresses on which the group was joined, other than loopback.
-    interfaces: BTreeSet<Ipv4Addr>,
+    extra_queries: ExtraQueries,
     /// Runs from the moment that the machine is online until it hears itself.
     probe: Option<Probe>,
     /// The next query on loopback, or `None` while that interface is not used.
@@ -187,6 +186,12 @@ impl SocketTask {
                     self.send_probe().await;
                     None
                 }
+                () = sleep_until_some(self.extra_queries.due()) => {
+                    for interface in self.extra_queries.take_due(Instant::now()) {
+                        send_query(interface).await;
+                    }
+                    None
+                }
                 () = sleep_until_some(self.loopback_query.map(|query| query.due)) => {
                     self.query_loopback().await;
                     None
@@ -207,7 +212,7 @@ impl SocketTask {
     }
 
     fn is_online(&self) -> bool {
-        !self.connectivity.is_offline && !self.interfaces.is_empty()
+        !self.connectivity.is_offline && self.extra_queries.interfaces().next().is_some()
     }
 
     fn is_blocked(&self) -> bool {
@@ -215,8 +220,8 @@ impl SocketTask {
     }
 
     async fn send_probe(&mut self) {
-        for interface in &self.interfaces {
-            send_query(*interface).await;
+        for interface in self.extra_queries.interfaces() {
+            send_query(interface).await;
         }
         if let Some(probe) = &mut self.probe {
             probe.on_query_sent(Instant::now());
@@ -227,7 +232,7 @@ impl SocketTask {
         match change {
             IfEvent::Up(IpNet::V4(network)) if !network.addr().is_loopback() => Some(self.join_group(network)),
             IfEvent::Down(IpNet::V4(network)) => {
-                self.interfaces.remove(&network.addr());
+                self.extra_queries.remove_interface(network.addr());
                 Some(SocketEvent::InterfaceDown(network.addr()))
             }
             IfEvent::Up(_) | IfEvent::Down(_) => None,
@@ -241,7 +246,7 @@ impl SocketTask {
                 SocketEvent::ListenFailed { network: Some(network), reason: plain_error_message(&error) }
             }
             _ => {
-                self.interfaces.insert(network.addr());
+                self.extra_queries.add_interface(network, Instant::now());
                 SocketEvent::InterfaceUp(network)
             }
         }
@@ -285,7 +290,10 @@ impl SocketTask {
             return None;
         }
         let packet = packet::parse(bytes)?;
-        if self.interfaces.contains(&sender) {
+        if packet == Packet::Query {
+            self.extra_queries.on_query_heard(sender, Instant::now());
+        }
+        if self.extra_queries.interfaces().any(|interface| interface == sender) {
             self.probe = None;
         }
         Some(SocketEvent::Packet(sender, packet))
