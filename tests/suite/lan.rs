@@ -10,6 +10,7 @@ mod announcer;
 mod cluster;
 mod diagnostics;
 mod firewall;
+mod forwarded_port;
 mod ipfs;
 mod ipv6_only;
 mod kv_store_peer;

@@ -2,7 +2,7 @@
 //! peer on another machine (which would point to this machine instead), and more peers than an honest implementation
 //! returns.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use kadscope_tap::{FromHandler, ToHandler};
 use libp2p::{Multiaddr, PeerId, kad::KadPeer, swarm::FromSwarm};
@@ -22,18 +22,27 @@ pub(super) struct AddressFilter {
     resolved: ResolvedDials,
     /// The connected peers that are on other machines.
     remote_peers: HashSet<PeerId>,
+    /// Where the connected peers were reached that have been dialed by name.
+    resolved_addresses: HashMap<PeerId, Multiaddr>,
 }
 
 impl AddressFilter {
     pub(super) fn new(resolved: ResolvedDials) -> Self {
-        Self { resolved, remote_peers: HashSet::new() }
+        Self { resolved, remote_peers: HashSet::new(), resolved_addresses: HashMap::new() }
     }
 
     pub(super) fn on_connected(&mut self, peer: PeerId, address: &Multiaddr) {
-        let ip = transport::ip_address(address).or_else(|| self.resolved.take(peer, address));
-        if ip.is_some_and(|ip| !interfaces::has_address(ip)) {
+        let resolved = self.resolved.take(peer, address);
+        if transport::ip_address(resolved.as_ref().unwrap_or(address)).is_some_and(|ip| !interfaces::has_address(ip)) {
             self.remote_peers.insert(peer);
         }
+        if let Some(resolved) = resolved {
+            self.resolved_addresses.insert(peer, resolved);
+        }
+    }
+
+    pub(super) fn resolved_address(&self, peer: &PeerId) -> Option<&Multiaddr> {
+        self.resolved_addresses.get(peer)
     }
 
     pub(super) fn is_remote(&self, peer: &PeerId) -> bool {
@@ -45,6 +54,7 @@ impl AddressFilter {
             && closed.remaining_established == 0
         {
             self.remote_peers.remove(&closed.peer_id);
+            self.resolved_addresses.remove(&closed.peer_id);
         }
     }
 

@@ -88,6 +88,13 @@ impl Peers {
         known.any(|known| strip_peer_id(known.clone()) == *address)
     }
 
+    /// Returns the address that a name has resolved to, if the user has typed it and it has reached `peer`.
+    ///
+    /// The name itself could lead to another node next time, and would hide that the peer is on a private network.
+    pub(in crate::node) fn resolved_named_address(&self, ctx: &Context, peer: PeerId) -> Option<Multiaddr> {
+        if self.is_named(ctx, peer) { ctx.kademlia().resolved_address(&peer).cloned() } else { None }
+    }
+
     /// Returns the scope of a connected peer. Any other peer counts as public.
     pub(in crate::node) fn scope_of(&self, peer: &PeerId) -> AddressScope {
         self.connected

@@ -129,10 +129,13 @@ fn initial_frontier(ctx: &mut Context, peers: &Peers, max_peers: usize) -> Front
     let fallback_scope = fallback_scope(ctx, peers, &entries);
 
     for (peer, addresses) in entries {
-        let configured: Vec<_> =
-            ctx.config.peers.iter().filter(|address| peer_id_from_address(address) == Some(peer)).cloned().collect();
+        let configured = ctx.config.peers.iter().filter(|address| peer_id_from_address(address) == Some(peer));
+        let trusted: Vec<Multiaddr> = match peers.resolved_named_address(ctx, peer) {
+            Some(address) => vec![address],
+            None => configured.cloned().collect(),
+        };
         let scope = source_scope(peers, &peer).unwrap_or(fallback_scope);
-        frontier.add_trusted(peer, &configured);
+        frontier.add_trusted(peer, &trusted);
         frontier.add_peers(scope, &[(peer, addresses)]);
     }
     frontier

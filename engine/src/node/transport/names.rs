@@ -6,7 +6,6 @@
 use std::{
     collections::VecDeque,
     io,
-    net::IpAddr,
     pin::{Pin, pin},
     sync::Arc,
     task::{Context, Poll},
@@ -22,7 +21,7 @@ use libp2p::{
 use parking_lot::Mutex;
 
 use super::{
-    Connection, QuicSupport, SharedTransport, Transport, ip_address,
+    Connection, QuicSupport, SharedTransport, Transport,
     resolver::{Resolver, is_dns_name},
 };
 use crate::dht::{Failure, Way};
@@ -41,15 +40,15 @@ pub(in crate::node) struct ResolvedDials(Arc<Mutex<VecDeque<ResolvedDial>>>);
 struct ResolvedDial {
     peer: PeerId,
     name: Multiaddr,
-    ip: Option<IpAddr>,
+    address: Multiaddr,
 }
 
 impl ResolvedDials {
-    /// Returns the IP address of the connection that has just been established to `peer` at `name`.
-    pub(in crate::node) fn take(&self, peer: PeerId, name: &Multiaddr) -> Option<IpAddr> {
+    /// Returns the resolved address of the connection that has just been established to `peer` at `name`.
+    pub(in crate::node) fn take(&self, peer: PeerId, name: &Multiaddr) -> Option<Multiaddr> {
         let mut dials = self.0.lock();
         let index = dials.iter().rposition(|dial| dial.peer == peer && dial.name == *name)?;
-        dials.remove(index)?.ip
+        Some(dials.remove(index)?.address)
     }
 }
 
@@ -135,8 +134,8 @@ async fn resolve_and_dial(
             Some(answer) = answers.next() => answer,
             Some(result) = dials.next() => {
                 match result {
-                    Ok((ip, (peer, muxer))) => {
-                        push_bounded(&mut log.0.lock(), ResolvedDial { peer, name, ip }, MAX_RESOLVED_DIALS);
+                    Ok((address, (peer, muxer))) => {
+                        push_bounded(&mut log.0.lock(), ResolvedDial { peer, name, address }, MAX_RESOLVED_DIALS);
                         return Ok((peer, muxer));
                     }
                     Err(attempt) => failed.push(attempt),
@@ -157,7 +156,7 @@ async fn resolve_and_dial(
                 attempt_count += 1;
                 match transport.dial(address.clone(), opts) {
                     Ok(dial) => dials.push(dial.map(|result| match result {
-                        Ok(connection) => Ok((ip_address(&address), connection)),
+                        Ok(connection) => Ok((address, connection)),
                         Err(error) => Err((address, TransportError::Other(error))),
                     })),
                     Err(error) => failed.push((address, error)),
